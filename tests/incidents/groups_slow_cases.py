@@ -116,8 +116,6 @@ def lose_777_records(scene: Scene, c: wire.Connection) -> None:
 @incident("GroupLostRecords")
 def retention_deletes_unread_records() -> None:
     with scene_with_topic() as (scene, c):
-        for i in range(60):  # more than one survey of the alerts examines
-            commit(c, f"abandoned-{i}", "t", {0: 800})
         lose_777_records(scene, c)
         finding = scene.all_name("GroupLostRecords", GROUP, saying="777 records", group="g", topic="t")
         equal(quoted_commands(why(scene, *GROUP)["mend"]), [finding["command"]], "the commands of `why`")
@@ -149,11 +147,26 @@ def a_consumer_goes_on_without_deleted_records() -> None:
         scene.all_clear()
 
 
+@incident("GroupAhead")
+def an_offset_is_beyond_the_end() -> None:
+    with scene_with_topic() as (scene, c):
+        fill(c, "t", 10)
+        commit(c, "g", "t", {0: 5000})
+        said = scene.follow(scene.all_name("GroupAhead", GROUP, saying="offset 5000, but t:0 ends at 10", group="g", topic="t"))
+        (reset,) = quoted_commands(said)
+        scene.shell(reset)
+
+        fill(c, "t", 2)
+        equal(read_on(scene), 2, "the new records")
+        scene.all_clear()
+
+
 @incident("GroupBehind", "GroupStuck")
 def one_partition_at_a_time() -> None:
     with scene_with_topic(2) as (scene, c):
+        scene.ottla("alert", "set", "GroupBehind", "threshold=3")
         for partition in (0, 1):
-            fill(c, "t", 3000, partition, age_ms=HOUR_MS)
+            fill(c, "t", 3000, partition)
         member = Classic(scene, "g", "t", "reader", (0, 1)).join()
         offsets = itertools.count()
 
@@ -210,7 +223,7 @@ def health_agrees_with_why_before_an_alert_is_due() -> None:
             return [f["cause"] for f in json.loads(scene.ottla("cluster", "health", "--json")) if f["cause"] != "GroupBehind"]
 
         create(c, "t")
-        fill(c, "t", 10, age_ms=90_000)
+        fill(c, "t", 10)
         member = Classic(scene, "g", "t", "reader").join()
         member.commit({0: 4})
         node.advance(90_000)
@@ -272,7 +285,7 @@ def a_slow_member_does_not_hide_a_stuck_one() -> None:
     with Broker("ottla", extra=settings).start() as broker, wire.Connection(broker.bootstrap) as c:
         create(c, "t", 2)
         for partition in (0, 1):
-            fill(c, "t", 9000, partition, age_ms=HOUR_MS)
+            fill(c, "t", 9000, partition)
         alone = Classic(broker, "alone", "t", "a", (0, 1)).join()
         committers = [alone.commit, join_two_classic(broker, "classic"), join_two_modern(broker, "modern")]
         offsets = itertools.count()
@@ -322,7 +335,7 @@ def a_record_crashes_its_consumer() -> None:
 def a_group_rebalances_again_and_again() -> None:
     with scene_with_topic() as (scene, _):
         with again_and_again(lambda: come_and_go(scene)):
-            finding = scene.all_name("GroupRebalancing", GROUP, saying="times in 10 s", group="g")
+            finding = scene.all_name("GroupRebalancing", GROUP, saying="times in 14 s", group="g")
             said = scene.follow(finding)
             check("cause: rebalancing: it has rebalanced" in said and "reader at 127.0.0.1 left" in said, said)
             equal(set(quoted_commands(said)), {finding["command"]}, "the commands in the answer")

@@ -224,9 +224,9 @@ def more_topics_are_offline_than_a_rule_names() -> None:
 def a_lagging_group_does_not_hold_up_a_restart() -> None:
     """Its name looks like the end of a command, and stays a name in the advice and in the console's button."""
     group = "it's  # $(mine)"
-    with Scene(rules={"GroupBehind": {"all": "true"}}) as scene:
+    with Scene(rules={"GroupBehind": {"all": "true", "threshold": "1"}}) as scene:
         scene.ottla("topic", "create", "orders", "-p", "1")
-        wait_for(lambda: write(scene.bootstrap, "orders", 5, age=3600), "old records", PATIENCE)
+        wait_for(lambda: write(scene.bootstrap, "orders", 5), "records", PATIENCE)
         commit(scene.bootstrap, group, "orders", 1)
 
         finding = scene.all_name("GroupBehind", why=("group", group), group=group)

@@ -17,7 +17,7 @@ from lib.broker import Broker, free_port, ottla_binary
 from lib.case import Skip, case, check, equal, main, run, unique, wait_for
 from lib.dead_port import DeadPort
 from lib.health import check_healthy
-from lib.nodes import Nodes
+from lib.nodes import Nodes, NodeWithClock
 from lib.records import batch
 from lib.why import HOUR_MS, LONG_SESSIONS, Classic, Modern
 from lib.why import ask_for_leaders, causes, commit, coordinated, create, fill, produce, start_astray, why
@@ -59,14 +59,27 @@ class Scraped(Broker):
         wait_for(lambda: any(sample in line for line in self.samples(family)), f"{sample} in {family}")
 
 
+class ScrapedWithClock(NodeWithClock):
+    samples, has = Scraped.samples, Scraped.has
+
+    def __init__(self):
+        self.http = free_port()
+        super().__init__({"ottla.http.listeners": f"HTTP://127.0.0.1:{self.http}"})
+
+    @property
+    def bootstrap(self):
+        return self[1].bootstrap
+
+
 # ---- groups ----
 
 
 @case(needs=())
 def slow_gone_and_keeping_up():
-    with Scraped(FEW).start() as broker, wire.Connection(broker.bootstrap) as c:
+    with ScrapedWithClock() as broker, wire.Connection(broker.bootstrap) as c:
         create(c, "t", 2)
-        fill(c, "t", 10, age_ms=HOUR_MS)
+        fill(c, "t", 10)
+        broker.advance(HOUR_MS)
         member = Classic(broker, "g", "t", "reader", (0, 1)).join()
         member.commit({0: 4, 1: 0})
         x = why(broker, "group", "g")
@@ -129,7 +142,8 @@ def transactions():
 
         equal(write_another(False, 3), "none", "a group before aborted records")
         broker.has("ottla_group_lag_cause", '{group="done",cause="none"} 1')
-        equal(write_another(True, 5), "stuck", "with a committed record behind them")
+        write_another(True, 5)
+        wait_for_cause(broker, "done", "stuck")  # a committed record is behind them
 
 
 @case(needs=())

@@ -153,7 +153,7 @@ def groups_on(kind):
         commit(to, "abandoned", "orders", 1)
         member = wait_for(lambda: join(to, name, "orders"), "the member")
         commit(to, name, "orders", 1, **member)
-        alert(to, "set", "GroupBehind", "for=0s")
+        alert(to, "set", "GroupBehind", "for=0s", *(["threshold=0"] if kind == "ottla" else []))
         alert(to, "set", "GroupLagGrowing", "window=100ms", "threshold=10")
         alert(to, "set", "GroupStuck", "window=100ms")
         alert(to, "set", "TopicSilent", "window=100ms", "threshold=1")
@@ -166,7 +166,8 @@ def groups_on(kind):
 
             wait_for(all_fire, "the lag to grow", 60, 0.01)
             texts = receiver.fires("GroupBehind", group=name, topic="orders")
-            check(re.search(r"is (6\d min|1(\.\d)? h) behind in orders", texts["summary"]), texts["summary"])
+            by_timestamps = bool(re.search(r"is (6\d min|1(\.\d)? h) behind", texts["summary"]))  # only Apache Kafka has no better clock
+            check("behind in orders" in texts["summary"] and by_timestamps == (kind != "ottla"), texts["summary"])
             words = run(["sh", "-c", f"printf '%s\\n' {texts['mend']}"]).splitlines()
             equal(words, ["ottla", "why", "group", name], "what a shell makes of the command")
             check("offset 1 of orders:0" in receiver.fires("GroupStuck", group=name)["summary"], "it does not name the record")
@@ -303,7 +304,7 @@ def in_the_console():
             ottla(to, "topic", "create", "orders", "-p", "1")
             wait_for(lambda: write(to, "orders", 5, age=3600), "old records")
             commit(to, '<img src=x onerror="document.title=1">', "orders", 1)
-            alert(to, "set", "GroupBehind", "for=0s", "all=true")
+            alert(to, "set", "GroupBehind", "for=0s", "all=true", "threshold=0")
             receiver.fires("GroupBehind")
             receiver.fires("DiskLow")
 

@@ -39,7 +39,8 @@ static void add_events(struct admin *a, struct json *j, const struct node_event 
 
 void explanation_lag_json(struct admin *a, const struct group_lag *l, struct json *j) {
     json_int_or_nil(j, "lag", lag_records(l));
-    json_seconds_or_nil(j, "lag_seconds", lag_records(l) < 0 ? -1 : l->verdict.age_ms);
+    json_seconds_or_nil(j, "lag_seconds", lag_records(l) < 0 ? -1 : l->verdict.timestamp_age_ms);
+    json_seconds_or_nil(j, "waited_seconds", lag_records(l) < 0 ? -1 : l->verdict.age_ms);
     json_int_or_nil(j, "lost", l->verdict.unreachable && !l->verdict.lost ? -1 : l->verdict.lost);
     json_text(j, "cause", lag_cause_names[l->verdict.cause]);
     json_text(j, "why", lag_sentence(a, l));
@@ -47,7 +48,8 @@ void explanation_lag_json(struct admin *a, const struct group_lag *l, struct jso
 }
 
 void explanation_partition_json(const struct group_lag *l, int32_t i, struct json *j) {
-    json_seconds_or_nil(j, "lag_seconds", l->partitions[i].age_ms);
+    json_seconds_or_nil(j, "lag_seconds", l->partitions[i].timestamp_age_ms);
+    json_seconds_or_nil(j, "waited_seconds", l->partitions[i].age_ms);
     json_seconds_or_nil(j, "still_seconds", l->partitions[i].still_ms);
     json_text(j, "cause", lag_cause_names[lag_cause_of(&l->facts, &l->partitions[i])]);
 }

@@ -5,8 +5,12 @@
 
 #include "client/admin/groups/groups.h"
 #include "kafka/wire/cause.h"
+#include "kafka/wire/event.h"
 
+struct describe_causes_response;
+struct describe_causes_response_progress;
 struct held_back;
+struct node_event;
 
 struct group_lag {
     struct group_view view; /* with its offsets and the ends of its partitions */
@@ -16,6 +20,8 @@ struct group_lag {
     /* NULL: the coordinator does not tell when offsets moved, as Apache Kafka does not. */
     const struct describe_causes_response_progress *progress;
     const struct held_back *held_back; /* lag_ask_transaction's; may be NULL */
+    const struct node_event *obstacle; /* what the cluster does to its consumers; may be NULL */
+    int64_t told_ms;                   /* monotonic: when `progress` came */
 };
 
 /* Asks the coordinator and the leaders: a few requests to each. It needs the right to describe the group and
@@ -29,14 +35,29 @@ void lag_ask_transaction(struct admin *a, struct group_lag *lag);
  * `ms` earlier. An offset that has stayed since then counts as stuck. */
 void lag_compare(struct group_lag *lag, const struct group_lag *earlier, int64_t ms);
 
+/* For many groups at once. First each one's view and facts are made from its progress, which they borrow.
+ * Then the caller sets the partitions' leaders, and lag_ask_leaders judges them all, with few requests. The
+ * ages by timestamps stay unknown. Both return 0 or ADMIN_FAILED. */
+int lag_of_progress(struct admin *a, const struct list_groups_response_listed_group *group,
+                    const struct describe_causes_response_progress *progress, struct group_lag *lag);
+/* Sends a DescribeCauses. 0 or an error of client_do. */
+typedef int lag_sender(void *context, struct admin *a, int32_t node, const void *request, void *response);
+int lag_ask_leaders(struct admin *a, struct group_lag *lags, int32_t n, lag_sender *send, void *context);
+
+/* Would the verdict blame the consumers? Only then call lag_find_obstacle, which searches a broker's events
+ * of these chapters for a refusal or a quota that holds them up. */
+enum { LAG_OBSTACLE_CHAPTERS = 1 << EVENTS_REFUSAL | 1 << EVENTS_THROTTLE };
+bool lag_may_have_obstacle(const struct group_lag *lag);
+void lag_find_obstacle(struct admin *a, struct group_lag *lag, const struct describe_causes_response *events);
+
 /* The records that wait; -1: not known, or not of all partitions. */
 int64_t lag_records(const struct group_lag *lag);
 
 /* The verdict as a sentence, and what to do about it ("": nothing). They hold names that clients chose. */
 const char *lag_sentence(struct admin *a, const struct group_lag *lag);
 const char *lag_mend(struct admin *a, const struct group_lag *lag);
-/* The sentence for a group that churns (group_churns), whatever its verdict. */
-const char *lag_churn_sentence(struct admin *a, const struct group_lag *lag);
+/* The sentence for a group that churns or is rebalancing, whatever its verdict. */
+const char *lag_rebalance_sentence(struct admin *a, const struct group_lag *lag);
 
 /* lag_sentence has these words if the group waits behind an open transaction. */
 #define LAG_IN_TRANSACTION "a transaction is still open there"

@@ -1,12 +1,13 @@
 /* A group's verdict in words: what is so, and what to do. */
 #include "api/describe_causes.h"
+#include "client/diagnosis/events.h"
 #include "client/diagnosis/held_back.h"
 #include "client/diagnosis/lag.h"
 #include "client/text/words.h"
 
 #define QUERY_GROUPS "ottla-sql-" /* the prefix of their names */
 
-enum { DAY_MS = 24 * 60 * 60 * 1000 };
+enum { MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS };
 
 static const char *or_nothing(const char *text) { return text ? text : ""; }
 
@@ -24,9 +25,15 @@ static const char *reader(struct admin *a, const struct group_lag *l) {
     return or_nothing(arena_printf(&a->arena, ", read by %s", format_client(&a->arena, m->client, m->host)));
 }
 
+/* The offset of the record that the group reads next there. */
+static long long next_offset(const struct group_lag *l) {
+    const struct group_partition *p = &l->view.partitions[l->verdict.worst];
+    return p->committed < 0 ? p->start : p->committed;
+}
+
 /* ---- what is so ---- */
 
-const char *lag_churn_sentence(struct admin *a, const struct group_lag *l) {
+static const char *churn(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
     return or_nothing(arena_printf(&a->arena, "it has rebalanced %s%d times in %s",
                                    l->facts.recent_rebalances >= REBALANCES_COUNTED ? "at least " : "",
@@ -34,8 +41,8 @@ const char *lag_churn_sentence(struct admin *a, const struct group_lag *l) {
                                    format_duration(time, RECENT_PATIENCES * l->facts.patience_ms)));
 }
 
-static const char *rebalancing(struct admin *a, const struct group_lag *l) {
-    if (group_churns(&l->facts)) return lag_churn_sentence(a, l);
+const char *lag_rebalance_sentence(struct admin *a, const struct group_lag *l) {
+    if (group_churns(&l->facts)) return churn(a, l);
     if (!l->facts.rebalancing) return "it keeps rebalancing, and reads little in between";
     if (kstr_is(l->view.state, "NotReady"))
         return "its topology is not ready: a topic is missing, or has the wrong number of partitions";
@@ -62,6 +69,12 @@ static const char *others_stalled(struct admin *a, const struct group_lag *l) {
 
 static const char *stuck(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
+    if (l->partitions[l->verdict.worst].offset < 0)
+        return arena_printf(
+            &a->arena, "it has no offset in %s%s, although records have waited there for %s%s%s", place(a, l),
+            reader(a, l), format_duration(time, l->partitions[l->verdict.worst].age_ms), transaction(a, l),
+            others_stalled(a, l));
+
     return arena_printf(&a->arena, "its offset has stayed at %lld of %s for %s%s%s%s",
                         (long long)l->view.partitions[l->verdict.worst].committed, place(a, l),
                         format_duration(time, l->partitions[l->verdict.worst].still_ms), reader(a, l),
@@ -72,8 +85,8 @@ static const char *crashing(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
     return arena_printf(
         &a->arena, "its consumers keep restarting, and none has got past offset %lld of %s for %s%s",
-        (long long)l->view.partitions[l->verdict.worst].committed, place(a, l),
-        format_duration(time, l->partitions[l->verdict.worst].still_ms), others_stalled(a, l));
+        next_offset(l), place(a, l), format_duration(time, l->partitions[l->verdict.worst].still_ms),
+        others_stalled(a, l));
 }
 
 static const char *gone(struct admin *a, const struct group_lag *l) {
@@ -85,6 +98,12 @@ static const char *gone(struct admin *a, const struct group_lag *l) {
 
 static const char *lost(struct admin *a, const struct group_lag *l) {
     const struct partition_facts *worst = &l->partitions[l->verdict.worst];
+    char count[COUNT_TEXT];
+    if (worst->dropped)
+        return arena_printf(
+            &a->arena,
+            "it has dropped %s that no consumer had accepted by the last delivery, such as offset %lld of %s",
+            format_count(count, l->verdict.lost, "record"), (long long)worst->dropped_offset, place(a, l));
     if (l->verdict.lost == 1)
         return arena_printf(&a->arena, "1 record of %s was deleted before the group read it%s", place(a, l),
                             lag_lost_ahead(&l->facts, worst) ? "" : ", and the group has skipped it");
@@ -93,6 +112,41 @@ static const char *lost(struct admin *a, const struct group_lag *l) {
                         (long long)l->verdict.lost, place(a, l),
                         lag_lost(&l->facts, worst) < l->verdict.lost ? " and other partitions" : "",
                         lag_lost_ahead(&l->facts, worst) ? "" : ", and it has skipped them");
+}
+
+static const char *held(struct admin *a, const struct group_lag *l) {
+    char time[DURATION_TEXT];
+    return arena_printf(&a->arena,
+                        "the newest records of %s cannot be read: they are not replicated, and its high "
+                        "watermark has not moved for %s",
+                        place(a, l), format_duration(time, l->partitions[l->verdict.worst].held_ms));
+}
+
+static const char *ahead(struct admin *a, const struct group_lag *l) {
+    return arena_printf(
+        &a->arena,
+        "it has committed offset %lld, but %s ends at %lld, so it may skip records or read them twice",
+        next_offset(l), place(a, l), (long long)l->view.partitions[l->verdict.worst].end);
+}
+
+static const char *circling(struct admin *a, const struct group_lag *l) {
+    const struct partition_facts *worst = &l->partitions[l->verdict.worst];
+    char time[DURATION_TEXT];
+    return arena_printf(&a->arena, "its offset has gone back %d times in %s, to the same records of %s%s",
+                        worst->rewinds, format_duration(time, worst->still_ms), place(a, l), reader(a, l));
+}
+
+/* "; the cluster holds it up: …", or nothing */
+static const char *obstacle(struct admin *a, const struct group_lag *l) {
+    if (l->obstacle)
+        return or_nothing(
+            arena_printf(&a->arena, "; the cluster holds it up: %s", event_sentence(a, l->obstacle)));
+    if (!l->verdict.stalled) return "";
+
+    const struct partition_facts *worst = &l->partitions[l->verdict.worst];
+    if (worst->is_damaged)
+        return "; the cluster holds it up: the next record is damaged, and waits for a repair";
+    return worst->is_remote ? "; only the remote store has the next record" : "";
 }
 
 static const char *keeps_up(struct admin *a, const struct group_lag *l) {
@@ -120,18 +174,27 @@ const char *lag_sentence(struct admin *a, const struct group_lag *l) {
                             transaction(a, l));
         break;
     case CAUSE_SLOW:
-        text = arena_printf(&a->arena, "it makes progress, but is behind, mostly in %s%s%s", place(a, l),
+        text = arena_printf(&a->arena, "it makes progress, but %s, mostly in %s%s%s",
+                            l->verdict.falls_behind ? "falls further behind" : "is behind", place(a, l),
                             reader(a, l), transaction(a, l));
         break;
     case CAUSE_NEVER_COMMITTED:
-        return "it has members, but has never committed an offset, so its position is not known";
+        text = "it has members, but has never committed an offset, so its position is not known";
+        break;
+    case CAUSE_HELD: text = held(a, l); break;
+    case CAUSE_AHEAD: text = ahead(a, l); break;
+    case CAUSE_CIRCLING: text = circling(a, l); break;
+    case CAUSE_UNASSIGNED:
+        text =
+            arena_printf(&a->arena, "records are waiting in %s, which is assigned to no member", place(a, l));
+        break;
     case CAUSE_GONE: text = gone(a, l); break;
     case CAUSE_STUCK: text = stuck(a, l); break;
-    case CAUSE_REBALANCING: text = rebalancing(a, l); break;
+    case CAUSE_REBALANCING: text = lag_rebalance_sentence(a, l); break;
     case CAUSE_CRASHING: text = crashing(a, l); break;
     case CAUSE_LOST: text = lost(a, l); break;
     }
-    return or_nothing(text);
+    return or_nothing(arena_printf(&a->arena, "%s%s", or_nothing(text), obstacle(a, l)));
 }
 
 /* ---- what to do ---- */
@@ -147,11 +210,19 @@ static const char *unstick(struct admin *a, const struct group_lag *l, const cha
                             "consumers with read_committed wait until it ends; `ottla why topic %s` names it",
                             topic);
 
+    if (l->partitions[l->verdict.worst].is_damaged)
+        return "`ottla cluster health` says what the repair needs";
+    if (l->partitions[l->verdict.worst].is_remote)
+        return arena_printf(&a->arena,
+                            "see whether the store answers: `ottla consume %s --partition %d --from %lld "
+                            "--count 1`; if it does, look at the consumer's log",
+                            topic, p->partition, next_offset(l));
+
     const char *look = arena_printf(&a->arena,
                                     "look at the consumer's log, and at the record: `ottla consume %s "
                                     "--partition %d --from %lld --count 1`",
-                                    topic, p->partition, (long long)p->committed);
-    if (!look) return NULL;
+                                    topic, p->partition, next_offset(l));
+    if (!look || l->facts.is_share) return look; /* it drops a record that keeps failing by itself */
     if (l->verdict.stalled > 1)
         return arena_printf(&a->arena, "%s; the cause may also be in another stalled partition", look);
 
@@ -159,13 +230,21 @@ static const char *unstick(struct admin *a, const struct group_lag *l, const cha
         &a->arena,
         "%s; if the log shows that it fails on this exact record, and you can skip the record, stop the "
         "members and run `ottla group reset %s --topic %s --to %lld --execute`",
-        look, group, format_shell_word(&a->arena, kstr_of(place(a, l))), (long long)p->committed + 1);
+        look, group, format_shell_word(&a->arena, kstr_of(place(a, l))), next_offset(l) + 1);
 }
 
 /* A shift by 0 moves only the offsets that point to deleted records. */
 static const char *accept_loss(struct admin *a, const struct group_lag *l, const char *group) {
     static const char prevent[] =
         "produce them again if they are needed, and raise the topic's retention.ms or retention.bytes";
+    const struct group_partition *p = &l->view.partitions[l->verdict.worst];
+    if (l->facts.is_share)
+        return arena_printf(
+            &a->arena,
+            "look at the consumers' logs, and at the record: `ottla consume %s --partition %d --from %lld "
+            "--count 1`; if they only need more time, raise the group's share.record.lock.duration.ms",
+            format_shell_word(&a->arena, p->topic), p->partition,
+            (long long)l->partitions[l->verdict.worst].dropped_offset);
     if (!lag_lost_ahead(&l->facts, &l->partitions[l->verdict.worst])) return prevent;
     return arena_printf(&a->arena,
                         "%s; to continue with the oldest remaining record, %srun `ottla group reset %s "
@@ -180,15 +259,22 @@ static const char *restart(struct admin *a, const struct group_lag *l, const cha
 
     /* Deleting a group loses its position, so that is not offered for one that has just been at work. */
     bool has_restarted = g->recent_rebalances > 2; /* more than one to join, and one to leave */
-    bool was_at_work = g->left_ms >= 0 && g->left_ms < DAY_MS && g->awake_ms - g->left_ms > CAUSE_PATIENCE_MS;
+    bool was_at_work = g->left_ms >= 0 && g->left_ms < DAY_MS && g->awake_ms - g->left_ms > MINUTE_MS;
     if (g->timed_out || has_restarted || was_at_work)
         return "check its consumers' logs for why they exited or stopped polling, and start them again";
     return arena_printf(&a->arena, "start its consumers; if it is no longer needed: `ottla group delete %s`",
                         group);
 }
 
+static const char *remove_obstacle(struct admin *a, const struct group_lag *l) {
+    const char *mend = event_mend(a, l->obstacle);
+    return *mend ? mend : "`ottla why client` lists what the brokers have refused";
+}
+
 const char *lag_mend(struct admin *a, const struct group_lag *l) {
     const char *group = format_shell_word(&a->arena, l->view.name), *text = NULL;
+    if (l->obstacle) return remove_obstacle(a, l);
+
     switch (l->verdict.cause) {
     case LAG_CAUSES:
     case CAUSE_NONE: break;
@@ -197,6 +283,19 @@ const char *lag_mend(struct admin *a, const struct group_lag *l) {
                             kstr_is(l->view.type, "share") ? "share" : "group", group,
                             format_shell_word(&a->arena, l->view.partitions[l->verdict.worst].topic));
         break;
+    case CAUSE_AHEAD:
+        text = arena_printf(&a->arena,
+                            "to continue with the next new record, %srun `ottla group reset %s --all-topics "
+                            "--shift 0 --execute`",
+                            l->facts.members ? "stop the members and " : "", group);
+        break;
+    case CAUSE_CIRCLING:
+        return "look at the consumer's log: it seeks back after an error, or two processes commit this "
+               "partition";
+    case CAUSE_UNASSIGNED:
+        return "restart a member, so that the group rebalances: clients notice new partitions only when they "
+               "refresh their metadata. If that does not help, check their assignor";
+    case CAUSE_HELD:
     case CAUSE_UNKNOWN: return "`ottla cluster health` says what is wrong";
     case CAUSE_BEHIND:
         text = arena_printf(&a->arena, "to see whether its offsets move: `ottla why group %s --watch 30`",
@@ -207,8 +306,8 @@ const char *lag_mend(struct admin *a, const struct group_lag *l) {
                    ? "if the lag does not shrink, add consumers, or make them faster"
                    : "if the lag does not shrink, make the consumers faster, or add partitions and consumers";
     case CAUSE_NEVER_COMMITTED:
-        return "unless it keeps its offsets elsewhere, set enable.auto.commit=true, or commit in the "
-               "application";
+        return "see in the consumers' logs whether they fail on their first record; if not, and unless they "
+               "keep their offsets elsewhere, set enable.auto.commit=true, or commit in the application";
     case CAUSE_GONE: text = restart(a, l, group); break;
     case CAUSE_STUCK:
     case CAUSE_CRASHING: text = unstick(a, l, group); break;

@@ -1,50 +1,45 @@
 /* A partition is judged by the first of these that holds:
- *   1. its leader does not answer                                          unknown
- *   2. the offset points to deleted records                                lost
- *   3. no record waits                                                     none
- *   4. the offset has stayed through several restarts of members           crashing
- *   5. the members do not subscribe to the topic                           unsubscribed
- *   6. nobody reads: no members, and no recent commit from outside         gone
- *   7. the group has no offsets, though it has had time to commit          never-committed
- *   8. the next record is younger than the patience                        none
- *   9. the group is rebalancing                                            rebalancing
- *  10. it is not known when the offset moved                               behind
- *  11. the offset has stayed for the patience, while there were members    stuck
- *  12. the group has rebalanced again and again                            rebalancing
- *  13. otherwise                                                           slow
+ *   1. its leader does not answer                                            unknown
+ *   2. the offset points to deleted records                                  lost
+ *   3. the offset is beyond the log end                                      ahead
+ *   4. the offset has kept going back for the patience                       circling
+ *   5. no record waits, but the high watermark has stayed for the patience   held
+ *   6. no record waits                                                       none
+ *   7. the offset has stayed through several restarts of members             crashing
+ *   8. the members do not subscribe to the topic                             unsubscribed
+ *   9. nobody reads: no members, and no recent commit from outside           gone
+ *  10. the group has no offsets, though it has had time to commit            never-committed
+ *  11. the next record has waited for less than the patience                 none
+ *  12. the group is rebalancing                                              rebalancing
+ *  13. it is not known when the offset moved                                 behind
+ *  14. the offset has stayed for the patience, and no member has it          unassigned
+ *  15. the offset has stayed for the patience, while there were members      stuck
+ *  16. the group has rebalanced again and again                              rebalancing
+ *  17. otherwise                                                             slow
  *
- * Consumers work off what they have fetched of one partition before they turn to the next. So 4 and 11 do not
- * hold while the partition's consumer makes progress in the backlog of another one. */
+ * Consumers work off what they have fetched of one partition before they turn to the next. So 7 and 15 do not
+ * hold while the partition's consumer makes progress in the backlog of another one. For the same reason, only
+ * the sum of all partitions tells whether a lag grows. */
 #include "kafka/wire/cause.h"
 
-#include "api/describe_causes.h"
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
 
 enum {
     MANY_REBALANCES = 3,
-    RESTART_PATIENCES = 20, /* for all restarts: Kubernetes waits up to five minutes before each */
+    GROWTH_SHARE = 20, /* a lag grows if each half of the trend adds this share of all that has arrived, */
+    DELAY_SHARE = 6,   /* and a record had waited for this share of the patience at the last commit */
 };
 
-const char *const lag_cause_names[LAG_CAUSES] = {"none",        "unsubscribed",    "unknown", "behind",
-                                                 "slow",        "never-committed", "gone",    "stuck",
-                                                 "rebalancing", "crashing",        "lost"};
+const char *const lag_cause_names[LAG_CAUSES] = {
+    "none",  "unsubscribed", "unknown", "behind",     "slow",        "never-committed", "gone", "held",
+    "ahead", "circling",     "stuck",   "unassigned", "rebalancing", "crashing",        "lost"};
 
 static int64_t add_capped(int64_t a, int64_t b) { return b > INT64_MAX - a ? INT64_MAX : a + b; }
 
 /* ---- a group ---- */
-
-struct group_facts group_facts_of(const struct describe_causes_response_progress *p) {
-    return (struct group_facts){.members = p->members,
-                                .recent_rebalances = p->recent_rebalances,
-                                .rebalancing = p->rebalancing,
-                                .awake_ms = p->awake_ms,
-                                .patience_ms = p->patience_ms,
-                                .rebalanced_ms = p->rebalanced_ms,
-                                .left_ms = p->left_ms,
-                                .timed_out = p->timed_out,
-                                .keeps_restarting = p->restarts_ms >= 0 &&
-                                                    p->restarts_ms / RESTART_PATIENCES < p->patience_ms,
-                                .restarts_ms = p->restarts_ms};
-}
 
 bool group_churns(const struct group_facts *g) {
     return g->recent_rebalances >= CHURN_REBALANCES && g->rebalanced_ms < g->patience_ms;
@@ -78,7 +73,16 @@ int64_t lag_lost_ahead(const struct group_facts *g, const struct partition_facts
 }
 
 int64_t lag_lost(const struct group_facts *g, const struct partition_facts *p) {
-    return add_capped(lag_lost_ahead(g, p), without_marker(p->passed));
+    return add_capped(lag_lost_ahead(g, p), add_capped(without_marker(p->passed), p->dropped));
+}
+
+int64_t lag_stalled_ms(const struct group_facts *g, const struct partition_facts *p) {
+    int64_t ms = p->still_ms;
+    if (!p->rewinds && !waits(p))
+        ms = p->held_ms;
+    else if (!p->rewinds && p->age_ms < ms)
+        ms = p->age_ms;
+    return g->awake_ms < ms ? g->awake_ms : ms;
 }
 
 /* Has the offset stayed for that long, although its consumer had nothing older to work on? */
@@ -94,12 +98,23 @@ static bool is_crashing(const struct group_facts *g, const struct partition_fact
     return g->keeps_restarting && !p->in_transaction && p->age_ms >= ms && has_stalled_for(p, ms);
 }
 
+/* The causes that need no record that waits. */
+static enum lag_cause offset_cause(const struct group_facts *g, const struct partition_facts *p) {
+    if (lag_is_unsubscribed(g, p)) return CAUSE_NONE;
+
+    /* A tool that copies a cluster may commit before it writes the records. */
+    if (p->ahead && (g->members || p->still_ms >= g->patience_ms)) return CAUSE_AHEAD;
+    if (p->rewinds && g->members && p->still_ms >= g->patience_ms) return CAUSE_CIRCLING;
+    if (!waits(p) && g->members && p->held_ms >= g->patience_ms) return CAUSE_HELD;
+    return CAUSE_NONE;
+}
+
 static enum lag_cause present_cause(const struct group_facts *g, const struct partition_facts *p) {
     bool had_time = g->awake_ms < 0 || g->awake_ms >= g->patience_ms;
 
     if (p->is_unreachable) return CAUSE_UNKNOWN;
     if (lag_lost_ahead(g, p)) return CAUSE_LOST;
-    if (!waits(p)) return CAUSE_NONE;
+    if (!waits(p) || offset_cause(g, p)) return offset_cause(g, p);
     if (is_crashing(g, p)) return CAUSE_CRASHING;
     if (g->members && lag_is_unsubscribed(g, p)) return CAUSE_UNSUBSCRIBED;
     if (!is_read(g, p)) return CAUSE_GONE;
@@ -107,6 +122,7 @@ static enum lag_cause present_cause(const struct group_facts *g, const struct pa
     if (p->age_ms >= 0 && p->age_ms < g->patience_ms) return CAUSE_NONE;
     if (g->rebalancing) return CAUSE_REBALANCING;
     if (p->still_ms < 0) return CAUSE_BEHIND;
+    if (had_time && p->is_unassigned && p->still_ms >= g->patience_ms) return CAUSE_UNASSIGNED;
     if (had_time && has_stalled_for(p, g->patience_ms)) return CAUSE_STUCK;
     if (p->age_ms < 0) return CAUSE_NONE;
     return g->recent_rebalances >= MANY_REBALANCES ? CAUSE_REBALANCING : CAUSE_SLOW;
@@ -117,17 +133,67 @@ enum lag_cause lag_cause_of(const struct group_facts *g, const struct partition_
     return cause <= CAUSE_SLOW && lag_lost(g, p) ? CAUSE_LOST : cause;
 }
 
+/* ---- partitions together ---- */
+
+/* In the newer kinds of groups, most members work on during a rebalance. */
+bool lag_rebalance_hangs(const struct group_facts *g, const struct partition_facts *v, int32_t n) {
+    int64_t ms = g->rebalanced_ms < 0 ? g->awake_ms : g->rebalanced_ms;
+    if (!g->rebalancing || ms < g->patience_ms) return false;
+
+    bool any_moves = false;
+    for (int32_t i = 0; i < n; i++) {
+        if (!lag_is_unsubscribed(g, &v[i]) && lag_stalled_ms(g, &v[i]) >= g->patience_ms) return true;
+        any_moves |= v[i].offset >= 0 && v[i].still_ms < g->patience_ms;
+    }
+    return !any_moves;
+}
+
+/* Members that have not skipped the old records of one partition owe those of the others, too. */
+static void count_old_records(const struct group_facts *g, struct partition_facts *v, int32_t n) {
+    bool reads_old_records = false;
+    for (int32_t i = 0; i < n; i++) reads_old_records |= v[i].began_with_old_records;
+
+    for (int32_t i = 0; reads_old_records && i < n; i++) {
+        if (!v[i].stored || v[i].still_ms < g->patience_ms) continue;
+        v[i].records = v[i].stored;
+        v[i].age_ms = v[i].stored_ms;
+    }
+}
+
+/* Tells each partition when its consumer last committed in a backlog. Partitions that are assigned to no
+ * member count as those of one consumer. */
+static void find_other_backlogs(const struct group_facts *g, struct partition_facts *v, int32_t n) {
+    int64_t *still_ms = xcalloc((size_t)g->members + 1, sizeof *still_ms); /* by member */
+    for (int32_t i = 0; i <= g->members; i++) still_ms[i] = INT64_MAX;
+
+    for (int32_t i = 0; i < n; i++) {
+        const struct partition_facts *p = &v[i];
+        ASSERT(p->member >= 0 && p->member <= g->members);
+        bool is_backlog =
+            p->age_ms - p->still_ms >= g->patience_ms / 2 || p->age_ms >= g->patience_ms || p->was_in_backlog;
+        if (is_backlog && p->offset >= 0 && p->still_ms >= 0 && p->still_ms < still_ms[p->member])
+            still_ms[p->member] = p->still_ms;
+    }
+
+    for (int32_t i = 0; i < n; i++) {
+        v[i].other_still_ms = still_ms[v[i].member];
+        v[i].has_other_backlog = v[i].other_still_ms < v[i].still_ms;
+    }
+    free(still_ms);
+}
+
+void lag_compare_partitions(const struct group_facts *g, struct partition_facts *v, int32_t n) {
+    count_old_records(g, v, n);
+    find_other_backlogs(g, v, n);
+}
+
 /* ---- the verdict ---- */
 
 /* The order of enum lag_cause, with room after `slow` for a loss that the group has moved past. */
 static int rank_of(enum lag_cause cause) { return 2 * (int)cause; }
 
-struct lag_verdict lag_verdict_begin(const struct group_facts *g) {
-    enum lag_cause cause = g->rebalancing || group_churns(g) ? CAUSE_REBALANCING : CAUSE_NONE;
-    return (struct lag_verdict){.cause = cause, .rank = rank_of(cause), .worst = -1};
-}
-
-void lag_verdict_add(struct lag_verdict *v, const struct group_facts *g, const struct partition_facts *p) {
+static void add_partition(struct lag_verdict *v, const struct group_facts *g,
+                          const struct partition_facts *p) {
     enum lag_cause cause = lag_cause_of(g, p);
     int rank = cause == present_cause(g, p) ? rank_of(cause) : rank_of(CAUSE_SLOW) + 1;
     int32_t index = v->added++;
@@ -137,8 +203,11 @@ void lag_verdict_add(struct lag_verdict *v, const struct group_facts *g, const s
     v->stalled += cause == CAUSE_STUCK || cause == CAUSE_CRASHING;
     v->lost = add_capped(v->lost, lag_lost(g, p));
     if (p->records > 0) v->records = add_capped(v->records, p->records);
-    if (waits(p) && cause != CAUSE_UNSUBSCRIBED && (!v->age_ms || p->age_ms > v->age_ms))
-        v->age_ms = p->age_ms;
+    if (waits(p) && cause != CAUSE_UNSUBSCRIBED) {
+        if (!v->age_ms || p->age_ms > v->age_ms) v->age_ms = p->age_ms;
+        if (!v->timestamp_age_ms || p->timestamp_age_ms > v->timestamp_age_ms)
+            v->timestamp_age_ms = p->timestamp_age_ms;
+    }
 
     if (rank > v->rank) {
         v->rank = rank;
@@ -151,4 +220,41 @@ void lag_verdict_add(struct lag_verdict *v, const struct group_facts *g, const s
     v->worst = index;
     v->worst_rank = rank;
     v->worst_age_ms = p->age_ms;
+}
+
+/* The lag of a consumer that commits seldom grows, too, but nothing is old when it does commit. */
+static void add_trend(struct lag_verdict *verdict, const struct group_facts *g,
+                      const struct partition_facts *v, int32_t n) {
+    struct lag_trend *sum = &verdict->trend;
+    bool commits_late = false;
+
+    for (int32_t i = 0; i < n; i++) {
+        const struct partition_facts *p = &v[i];
+        if (!waits(p) || !is_read(g, p) || lag_is_unsubscribed(g, p)) continue;
+
+        commits_late |=
+            p->still_ms < g->patience_ms && p->age_ms - p->still_ms >= g->patience_ms / DELAY_SHARE;
+        sum->earliest = add_capped(sum->earliest, p->trend.earliest);
+        sum->earlier = add_capped(sum->earlier, p->trend.earlier);
+        sum->now = add_capped(sum->now, p->trend.now);
+        sum->arrived = add_capped(sum->arrived, p->trend.arrived);
+    }
+
+    int64_t least = sum->arrived / GROWTH_SHARE + 1;
+    verdict->falls_behind =
+        commits_late && sum->earlier - sum->earliest > least && sum->now - sum->earlier > least;
+}
+
+struct lag_verdict lag_verdict_of(const struct group_facts *g, const struct partition_facts *v, int32_t n) {
+    enum lag_cause cause = g->rebalancing || group_churns(g) ? CAUSE_REBALANCING : CAUSE_NONE;
+    struct lag_verdict verdict = {.cause = cause, .rank = rank_of(cause), .worst = -1};
+    for (int32_t i = 0; i < n; i++) add_partition(&verdict, g, &v[i]);
+
+    add_trend(&verdict, g, v, n);
+    if (!verdict.falls_behind || verdict.cause > CAUSE_UNSUBSCRIBED) return verdict;
+
+    verdict.cause = CAUSE_SLOW;
+    for (int32_t i = 0; i < n; i++)
+        if (!lag_is_unsubscribed(g, &v[i]) && v[i].age_ms == verdict.age_ms) verdict.worst = i;
+    return verdict;
 }

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct describe_causes_response_progress;
+struct describe_causes_response_partition;
 
 /* A group has the last of these that any of its partitions has. A loss that it has moved past is the
  * exception: that does not hide what is wrong now. */
@@ -15,50 +15,79 @@ enum lag_cause {
     CAUSE_UNSUBSCRIBED,    /* it has offsets of a topic that its members no longer read */
     CAUSE_UNKNOWN,         /* a partition's leader does not answer */
     CAUSE_BEHIND,          /* slow or stuck: nobody knows when its offsets last moved */
-    CAUSE_SLOW,            /* its offsets move, but the records that it reads are old */
+    CAUSE_SLOW,            /* its offsets move, but records wait long, or ever longer */
     CAUSE_NEVER_COMMITTED, /* it has members, and records to read, but no offsets */
     CAUSE_GONE,            /* records wait, and it has no members */
+    CAUSE_HELD,            /* it has read all that it can, but the high watermark stands still */
+    CAUSE_AHEAD,           /* an offset is beyond the end of its partition */
+    CAUSE_CIRCLING,        /* an offset keeps going back */
     CAUSE_STUCK,           /* it has members, but an offset stays at one record */
+    CAUSE_UNASSIGNED,      /* records wait in a partition that no member has */
     CAUSE_REBALANCING,     /* now, or again and again */
     CAUSE_CRASHING,        /* its members come and go, and an offset stays at one record */
-    CAUSE_LOST,            /* records were deleted before it read them */
+    CAUSE_LOST,            /* records were deleted before it read them, or a share group dropped them */
     LAG_CAUSES
 };
 extern const char *const lag_cause_names[LAG_CAUSES]; /* "none", "unsubscribed", …, "never-committed" */
 
 enum {
-    CAUSE_PATIENCE_MS = 60000, /* the default of ottla.group.patience.ms */
-    RECENT_PATIENCES = 5,      /* rebalances are counted over so many times the patience, */
+    CAUSE_PATIENCE_MS = 45000, /* the default of ottla.group.patience.ms */
+    RECENT_PATIENCES = 7,      /* rebalances are counted over so many times the patience, */
     REBALANCES_COUNTED = 32,   /* up to this number */
     CHURN_REBALANCES = 10,     /* so many are a problem even if the group keeps up */
     CRASH_RESTARTS = 3,        /* so many at one offset are no accident */
-    LOSS_PATIENCES = 60,       /* for so long a loss is told after the group has moved past it */
+    RESTART_PATIENCES = 27,    /* for all of them: Kubernetes waits up to five minutes before each */
+    LOSS_PATIENCES = 80,       /* for so long a loss is told after the group has moved past it */
 };
 
 struct group_facts {
     int32_t members;
     int32_t recent_rebalances;
-    bool rebalancing, has_offsets;
+    bool rebalancing, has_offsets, is_share;
+    bool knows_assignment; /* the coordinator can tell which partitions no member has */
     int64_t awake_ms;      /* for how long it has had members, short gaps aside */
     int64_t patience_ms;   /* how long a record may wait, and an offset stay, before that needs a cause */
     int64_t rebalanced_ms; /* since its last rebalance began */
+    int64_t settled_ms;    /* since one last ended */
     int64_t left_ms;       /* since a member last left */
     bool timed_out;        /* that member did not say goodbye */
     bool keeps_restarting; /* members have lately come and left CRASH_RESTARTS times, */
     int64_t restarts_ms;   /* the first time so long ago */
 };
 
+/* The records that waited a patience ago, half of it ago, and now. All 0: not known. */
+struct lag_trend {
+    int64_t earliest, earlier, now;
+    int64_t arrived; /* in that time */
+};
+
 struct partition_facts {
-    int64_t records;       /* that wait; without an offset: all that the partition has. -1: not known */
-    int64_t age_ms;        /* of the next one */
-    int64_t still_ms;      /* since the committed offset last changed */
-    bool subscribed;       /* the members read the topic */
-    bool was_unsubscribed; /* they did not after their last rebalance */
-    bool from_outside;     /* a consumer that is no member, as with assign(), last moved the offset forward */
-    bool is_marker;        /* the next offset holds the end of a transaction, which consumers do not get */
-    bool is_rest_aborted;  /* and only markers and aborted records follow it */
-    bool in_transaction;   /* the next record comes after the start of a transaction that is still open */
-    bool is_unreachable;   /* it has an offset, but the leader has not told the partition's end */
+    const struct describe_causes_response_partition *told; /* by the coordinator; may be NULL */
+    int64_t offset;           /* the committed one, or a share group's start; -1: none */
+    int64_t records;          /* that wait; without an offset: all that the partition has. -1: not known */
+    int64_t age_ms;           /* how long the next one has waited, by its leader's clock if that tells it */
+    int64_t timestamp_age_ms; /* its age by its own timestamp: shown, but not judged */
+    int64_t still_ms;         /* since the committed offset last changed, or began to circle */
+    int32_t member;           /* that has the partition, from 1; 0: none */
+    int32_t rewinds;          /* of an offset that goes round in circles */
+    bool is_unassigned;       /* the coordinator knows that no member has it */
+    bool subscribed;          /* the members read the topic */
+    bool was_unsubscribed;    /* they did not after their last rebalance */
+    bool from_outside;    /* a consumer that is no member, as with assign(), last moved the offset forward */
+    bool is_marker;       /* the next offset holds the end of a transaction, which consumers do not get */
+    bool is_rest_aborted; /* and only markers and aborted records follow it */
+    bool in_transaction;  /* the next record comes after the start of a transaction that is still open */
+    bool is_unreachable;  /* the leader has not told the partition's end */
+    bool is_remote;       /* only the remote store has the next record */
+    bool is_damaged;      /* the next record waits for a repair */
+    int64_t held_ms;      /* for how long the high watermark has stayed before the log end */
+    int64_t ahead;        /* offsets between the log end and the committed one */
+    struct lag_trend trend;
+
+    /* For lag_compare_partitions: */
+    int64_t stored, stored_ms;   /* without an offset: all its records, and how long the first has waited */
+    bool began_with_old_records; /* the first commit was for records that were there before the members */
+    bool was_in_backlog;         /* the last one was for a record that had waited long */
 
     bool has_other_backlog; /* its consumer has worked on old records of another partition, */
     int64_t other_still_ms; /* and has last committed there so long ago */
@@ -66,13 +95,20 @@ struct partition_facts {
     int64_t deleted; /* offsets between the committed one and the partition's start */
     bool was_missed; /* a consumer has asked for them in vain */
     int64_t passed;  /* deleted offsets that the group has asked for in vain, and has lately moved past */
+    int64_t dropped, dropped_offset; /* records of a share group, after their last delivery; the last one */
 };
 
-/* What the coordinator tells; without `has_offsets`. */
-struct group_facts group_facts_of(const struct describe_causes_response_progress *p);
 /* It has rebalanced far more often than a healthy group does, and has not calmed down yet. */
 bool group_churns(const struct group_facts *g);
 
+/* Its rebalance has lasted for the patience, and work does not go on meanwhile. */
+bool lag_rebalance_hangs(const struct group_facts *g, const struct partition_facts *v, int32_t n);
+
+/* Adds to each of a group's partitions what follows from the others. Call it before they are judged. */
+void lag_compare_partitions(const struct group_facts *g, struct partition_facts *v, int32_t n);
+
+/* For how long the partition has not advanced, although it had records and the group had members. */
+int64_t lag_stalled_ms(const struct group_facts *g, const struct partition_facts *p);
 /* The offset is left over from a topic that the members no longer read. */
 bool lag_is_unsubscribed(const struct group_facts *g, const struct partition_facts *p);
 /* The records that were deleted before the group read them, and that its offset still points to. */
@@ -87,17 +123,19 @@ struct lag_verdict {
     enum lag_cause cause;
     int64_t records; /* of the partitions where that is known */
     int64_t age_ms;  /* of the oldest record that waits, in the topics that the group reads; 0: none waits */
-    int32_t worst;   /* the partition that shows the cause best, counted as they were added; -1: none */
-    int32_t added, unknown; /* partitions; those whose lag is not known */
-    int32_t unreachable;    /* of those, the ones whose leader does not answer */
-    int32_t stalled;        /* partitions that are stuck or crashing */
-    int64_t lost;           /* records */
+    int64_t timestamp_age_ms; /* the same by the records' timestamps */
+    int32_t worst;            /* the partition that shows the cause best, as an index; -1: none */
+    int32_t added, unknown;   /* partitions; those whose lag is not known */
+    int32_t unreachable;      /* of those, the ones whose leader does not answer */
+    int32_t stalled;          /* partitions that are stuck or crashing */
+    int64_t lost;             /* records */
+    struct lag_trend trend;
+    bool falls_behind; /* its offsets move, but its lag keeps growing */
     /* private */
     int rank, worst_rank;
     int64_t worst_age_ms;
 };
 
-struct lag_verdict lag_verdict_begin(const struct group_facts *g);
-void lag_verdict_add(struct lag_verdict *v, const struct group_facts *g, const struct partition_facts *p);
+struct lag_verdict lag_verdict_of(const struct group_facts *g, const struct partition_facts *v, int32_t n);
 
 #endif

@@ -1,6 +1,6 @@
 /* The last fetches that asked a replica for records which it had already deleted. They prove that a consumer
  * has not read these records, also after it has reset its offset and committed past them
- * (client/diagnosis/lag.c). They are only in memory. With the log's lock held. */
+ * (kafka/wire/progress.c). They are only in memory. With the log's lock held. */
 #ifndef OTTLA_NODE_REPLICA_MISSED_READS_H
 #define OTTLA_NODE_REPLICA_MISSED_READS_H
 

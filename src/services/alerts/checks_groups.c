@@ -43,14 +43,26 @@ static void judge_age(struct look *l, const struct seen_reader *r, const struct 
                  "it reads more slowly than records arrive");
 }
 
+static void found_growth(struct look *l, const struct seen_reader *r, const struct subject *s, int64_t from,
+                         int64_t ms) {
+    found_reader(l, r, s,
+                 look_text(l, "falls behind in %s: from %lld to %s in %s", r->topic, (long long)from,
+                           look_count(l, r->lag, "record"), look_duration(l, ms)),
+                 "it reads more slowly than records arrive");
+}
+
+static bool has_standard_growth(const struct look *l) {
+    const struct rule_values *standard = &alert_rules[rule_find("GroupLagGrowing")].standard;
+    return l->values->window_ms == standard->window_ms && l->values->threshold == standard->threshold;
+}
+
+/* A single look has no window. Unless the operator has chosen values, it agrees with `ottla why group`. */
 static void judge_growth(struct look *l, const struct seen_reader *r, const struct subject *s) {
     const struct trend *t = trend_follow(l, s, r->lag);
-    if (r->lag < l->values->threshold || !trend_keeps_rising(l, s, t, r->lag)) return;
-    found_reader(l, r, s,
-                 look_text(l, "falls behind in %s: from %lld to %s in %s", r->topic,
-                           (long long)t->marks[0].value, look_count(l, r->lag, "record"),
-                           look_duration(l, l->now.mono_ms - t->marks[0].at_ms)),
-                 "it reads more slowly than records arrive");
+    if (r->lag >= l->values->threshold && trend_keeps_rising(l, s, t, r->lag))
+        found_growth(l, r, s, t->marks[0].value, l->now.mono_ms - t->marks[0].at_ms);
+    else if (r->growth.now && has_standard_growth(l))
+        found_growth(l, r, s, r->growth.earliest, r->facts.patience_ms);
 }
 
 void check_behind(struct look *l) { each_reader(l, WITH_MEMBERS, judge_age); }
@@ -91,10 +103,23 @@ static const struct standstill *follow_commits(struct look *l, const struct seen
     return longest;
 }
 
+/* "offset 7 of orders:0" */
+static const char *position_words(struct look *l, const struct seen_reader *r,
+                                  const struct seen_position *at) {
+    if (at->committed < 0) return look_text(l, "the start of %s:%d", r->topic, at->partition);
+    return look_text(l, "offset %lld of %s:%d", (long long)at->committed, r->topic, at->partition);
+}
+
+static bool has_stalled(const struct seen_reader *r) {
+    return r->stalled_ms >= r->facts.patience_ms &&
+           (r->verdict == CAUSE_STUCK || r->verdict == CAUSE_UNASSIGNED || r->verdict == CAUSE_CIRCLING ||
+            r->verdict == CAUSE_HELD || r->verdict == CAUSE_NEVER_COMMITTED);
+}
+
 static void judge_commits(struct look *l, const struct seen_reader *r, const struct subject *s) {
     const struct standstill *followed = follow_commits(l, r, s);
     const struct seen_position *at = &r->stalled;
-    int64_t ms = r->verdict == CAUSE_STUCK ? r->stalled_ms : -1;
+    int64_t ms = has_stalled(r) ? r->stalled_ms : -1;
     if (r->is_suspect) {
         look_blind(l, LABEL_GROUP, r->group);
         return;
@@ -111,8 +136,7 @@ static void judge_commits(struct look *l, const struct seen_reader *r, const str
     if (ms < l->values->window_ms) return;
 
     found_reader(l, r, s,
-                 look_text(l, "has been stuck at offset %lld of %s:%d for %s", (long long)at->committed,
-                           r->topic, at->partition, look_duration(l, ms)),
+                 look_text(l, "has been stuck at %s for %s", position_words(l, r, at), look_duration(l, ms)),
                  "records arrive, but it commits nothing: a consumer hangs, or fails on that record");
 }
 
@@ -121,10 +145,8 @@ static void judge_restarts(struct look *l, const struct seen_reader *r, const st
     if (r->verdict != CAUSE_CRASHING) return;
 
     /* Where several partitions have stalled, the first one need not have the record that is to blame. */
-    const char *where = r->stalled_partitions > 1
-                            ? look_text(l, "in %s", r->topic)
-                            : look_text(l, "at offset %lld of %s:%d", (long long)r->stalled.committed,
-                                        r->topic, r->stalled.partition);
+    const char *where = r->stalled_partitions > 1 ? look_text(l, "in %s", r->topic)
+                                                  : look_text(l, "at %s", position_words(l, r, &r->stalled));
     look_found(l, s, look_text(l, "group %.200s keeps crashing %s", r->group, where), r->cause, NULL);
 }
 
@@ -174,7 +196,9 @@ void check_churn(struct look *l) {
             continue;
         }
         look_found(l, &(struct subject){.labels[LABEL_GROUP] = c->group},
-                   look_text(l, "group %.200s keeps rebalancing", c->group), c->cause, NULL);
+                   look_text(l, "group %.200s %s", c->group,
+                             c->hangs ? "does not finish rebalancing" : "keeps rebalancing"),
+                   c->cause, NULL);
     }
 }
 
@@ -192,15 +216,24 @@ static void judge_loss(struct look *l, const struct seen_reader *r, const struct
                          "skips no record that is left",
                          format_shell_word(&l->texts, kstr_of(r->group)));
 
+    const char *why = look_text(l, "retention or a purge deleted them before it read them%s",
+                                r->lost_ahead ? "" : ", and it has skipped them");
+    if (r->facts.is_share)
+        why = "they were dropped, because no consumer had accepted them by their last delivery";
     look_found(
         l, s,
         look_text(l, "group %.200s has lost %s of %s", r->group, look_count(l, r->lost, "record"), r->topic),
-        look_text(l, "retention or a purge deleted them before it read them%s",
-                  r->lost_ahead ? "" : ", and it has skipped them"),
-        mend);
+        why, mend);
+}
+
+static void judge_ahead(struct look *l, const struct seen_reader *r, const struct subject *s) {
+    if (r->verdict != CAUSE_AHEAD) return;
+    look_found(l, s, look_text(l, "group %.200s has an offset beyond the end of %s", r->group, r->topic),
+               r->cause, NULL);
 }
 
 void check_lost_records(struct look *l) { each_reader(l, EMPTY_TOO, judge_loss); }
+void check_ahead(struct look *l) { each_reader(l, EMPTY_TOO, judge_ahead); }
 
 /* The transactional id is left to `ottla why`, because it has ACLs of its own. */
 void check_open_transaction(struct look *l) {

@@ -1,6 +1,6 @@
 sources += files(
   'advice.c', 'alert.c', 'board.c', 'book.c', 'change.c', 'checks.c', 'checks_copies.c', 'judge.c', 'ledger.c', 'options.c', 'prober.c', 'receiver.c',
-  'rules.c', 'survey.c', 'survey_copies.c', 'survey_groups.c',
+  'rules.c', 'survey.c', 'survey_copies.c', 'survey_groups.c', 'survey_groups_kafka.c',
   'survey_transactions.c', 'watch.c', 'watch_cluster.c', 'watch_sender.c', 'watch_state.c',
   'watch_topic.c',
 )

@@ -180,7 +180,7 @@ struct seen_reader {
     const char *topic; /* NULL: the group's progress is unknown */
     bool empty, internal;
     int64_t lag;       /* records */
-    int64_t lag_ms;    /* the age of the oldest unread record; -1: unknown */
+    int64_t lag_ms;    /* how long the oldest unread record has waited; -1: unknown */
     const char *cause; /* a sentence; NULL: unknown */
     struct seen_position *positions;
     int32_t positions_n;
@@ -193,11 +193,13 @@ struct seen_reader {
     struct seen_position stalled; /* where it is stuck or crashing, */
     int64_t stalled_ms;           /* and for how long */
     int32_t stalled_partitions;
+    struct lag_trend growth; /* if it falls behind, and the survey is a single one; else 0 */
 };
 
-/* A group that rebalances again and again. */
+/* A group that rebalances again and again, or does not finish. */
 struct seen_churn {
     const char *group, *cause; /* cause NULL: it may, but could not be examined */
+    bool hangs;                /* in one rebalance */
 };
 
 /* The oldest open transaction of a topic. */

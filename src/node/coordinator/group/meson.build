@@ -11,3 +11,4 @@ sources += files(
 )
 sources += files('copied_commits.c')
 sources += files('progress_members.c')
+sources += files('commit_trail.c')

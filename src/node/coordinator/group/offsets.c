@@ -100,6 +100,10 @@ struct committed offsets_follow(const struct committed *before, struct committed
     next.moved_ms = stays ? before->moved_ms : next.commit_ms;
     next.has_advanced = stays ? before->has_advanced : before && next.offset > before->offset;
     if (before) follow_jumps(before, &next, patience_ms);
+
+    struct commit_point point = {next.offset, next.commit_ms};
+    next.trail = before ? before->trail : commit_trail_begin(point);
+    if (before && !stays) commit_trail_move(&next.trail, before->offset, point, patience_ms);
     return next;
 }
 

@@ -14,10 +14,11 @@
 #include "base/kstr.h"
 #include "base/uuid.h"
 #include "base/vec.h"
+#include "node/coordinator/group/commit_trail.h"
 
 /* A commit that moved an offset forward. A consumer that passes over deleted records does so either after a
  * long stay (it was down or stuck) or in one wide step (retention has overtaken it), so the recent extremes
- * of both are kept. client/diagnosis/lag.c compares them with the fetches that found records gone. */
+ * of both are kept. kafka/wire/progress.c compares them with the fetches that found records gone. */
 enum { JUMP_WIDEST, JUMP_AFTER_LONGEST_STAY, JUMPS };
 struct jump {
     int64_t from, commit_ms;
@@ -33,6 +34,7 @@ struct committed {
     int64_t moved_ms;  /* commit_ms of the commit that changed the offset; see offsets_follow */
     bool has_advanced; /* that commit moved it forward */
     struct jump jumps[JUMPS];
+    struct commit_trail trail;
 };
 
 struct topic_offsets {

@@ -2,8 +2,10 @@
  * and whom its rebalance waits for. kafka/wire/cause.h judges it. */
 #include "api/describe_causes.h"
 #include "kafka/wire/kerr.h"
+#include "node/cluster/image/image.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/progress_members.h"
+#include "node/coordinator/group/share_group.h"
 #include "node/coordinator/group/state.h"
 #include "node/coordinator/group/uncommitted.h"
 
@@ -16,6 +18,21 @@ static int64_t since(const struct group_shard *s, int64_t ms) {
 /* Of a time in a group's story; -1: it has not happened. */
 static int64_t since_event(const struct group_shard *s, int64_t ms) { return ms ? since(s, ms) : -1; }
 
+/* The sinks of Kafka Connect commit only once a minute, unless offset.flush.interval.ms is changed. */
+static int64_t patience_of(const struct group_shard *s, const struct group *g) {
+    struct kstr prefix = KSTR("connect-");
+    bool is_sink = g->id.len > prefix.len && !memcmp(g->id.s, prefix.s, (size_t)prefix.len);
+    return (int64_t)s->config->patience_ms * (is_sink ? 2 : 1);
+}
+
+/* In the order in which progress_number_members counts them. */
+static void add_reader(struct group_shard *s, const struct group_event *e,
+                       struct describe_causes_response_progress *r, struct story_member m) {
+    ASSERT(r->readers_n < r->members);
+    r->readers[r->readers_n++] = (struct describe_causes_response_reader){
+        .client = m.client.len < 0 ? KSTR("") : step_copy(s, e, m.client), .host = step_copy(s, e, m.host)};
+}
+
 static void await(struct group_shard *s, const struct group_event *e,
                   struct describe_causes_response_progress *r, struct story_member m) {
     if (r->awaited_n < AWAITED_MAX)
@@ -27,7 +44,8 @@ static void await(struct group_shard *s, const struct group_event *e,
 
 static void add_classic(struct group_shard *s, const struct group_event *e, const struct classic *c,
                         struct describe_causes_response_progress *r) {
-    r->members = c->members_n;
+    for (const struct classic_member *m = c->members; m; m = m->next) add_reader(s, e, r, STORY_MEMBER(m));
+
     r->rebalancing = c->state == CLASSIC_PREPARING || c->state == CLASSIC_COMPLETING;
     for (const struct classic_member *m = c->members; m && r->rebalancing; m = m->next)
         if (c->state == CLASSIC_PREPARING ? !m->join : m == c->leader) await(s, e, r, STORY_MEMBER(m));
@@ -37,7 +55,8 @@ static void add_classic(struct group_shard *s, const struct group_event *e, cons
 static void add_modern(struct group_shard *s, const struct group_event *e, const struct modern *g,
                        struct describe_causes_response_progress *r) {
     struct hashmap_entry *entry;
-    r->members = (int32_t)g->members.count;
+    hashmap_each (const struct modern_member, m, &g->members) add_reader(s, e, r, STORY_MEMBER(m));
+
     r->rebalancing = modern_is_rebalancing(g);
     for (size_t i = 0; r->rebalancing && (entry = hashmap_next(&g->members, &i));) {
         const struct modern_member *m = entry->value;
@@ -61,62 +80,107 @@ static bool add_jumps(const struct group_shard *s, const struct group_event *e, 
     return true;
 }
 
-static bool add_topic(struct group_shard *s, const struct group_event *e, const struct group *g,
-                      const struct topic_offsets *of, struct describe_causes_response_topic *t) {
-    struct hashmap_entry *entry;
-    t->name = step_copy(s, e, of->name);
-    t->subscribed = story_is_subscribed(g, of->name);
-    t->was_unsubscribed = of->was_unsubscribed;
-    t->partitions = arena_calloc(e->arena, of->partitions.count + 1, sizeof *t->partitions);
-    for (size_t i = 0; t->partitions && (entry = hashmap_next(&of->partitions, &i));) {
-        const struct committed *c = entry->value;
-        t->partitions[t->partitions_n++] = (struct describe_causes_response_partition){
-            .partition = c->partition,
-            .offset = c->offset,
-            .still_ms = since(s, c->moved_ms),
-            .committed_ms = since(s, c->commit_ms),
-            .from_outside = c->has_advanced && c->moved_ms > g->story.left_ms};
-        if (!add_jumps(s, e, c, &t->partitions[t->partitions_n - 1])) return false;
-    }
-    return t->partitions;
+static bool add_commit(const struct group_shard *s, const struct group_event *e, const struct group *g,
+                       const struct committed *c, struct describe_causes_response_partition *p) {
+    const struct commit_trail *trail = &c->trail;
+    struct commit_point last = {c->offset, c->moved_ms};
+    int64_t patience_ms = patience_of(s, g);
+
+    *p = (struct describe_causes_response_partition){
+        .partition = c->partition,
+        .offset = c->offset,
+        .still_ms = since(s, c->moved_ms),
+        .committed_ms = since(s, c->commit_ms),
+        .from_outside = c->has_advanced && c->moved_ms > g->story.left_ms,
+        .moved_since_earlier = commit_trail_moved_since(trail, last, s->now.wall - patience_ms / 2),
+        .moved_since_earliest = commit_trail_moved_since(trail, last, s->now.wall - patience_ms),
+        .rewinds = group_is_empty(g) ? 0 : commit_trail_circles(trail, s->now.wall, patience_ms)};
+    if (p->rewinds) p->still_ms = since(s, trail->first_rewind.ms);
+    if (trail->first.ms > g->story.awake_ms && !group_is_empty(g)) p->first_commit = trail->first.offset;
+    return add_jumps(s, e, c, p);
 }
 
-/* The topics with offsets; for a group without any, those that it subscribes to. */
+/* Should the group have an offset in every partition of the topic? */
+static bool owes_offsets(const struct group *g, const struct describe_causes_response_progress *r,
+                         const struct describe_causes_response_topic *t) {
+    if (g->type == GROUP_KIND_SHARE) return true;
+    if (r->members) return t->subscribed && (g->modern || g->classic->topics_known);
+
+    bool may_restart = r->restarts_ms >= 0 && r->left_ms < RECENT_PATIENCES * r->patience_ms;
+    return may_restart && !t->was_unsubscribed;
+}
+
+static bool add_topic(struct group_shard *s, const struct group_event *e, const struct group *g,
+                      struct kstr name, struct describe_causes_response_progress *r) {
+    const struct topic_offsets *of = offsets_topic(&g->offsets, name);
+    struct describe_causes_response_topic *t = &r->topics[r->topics_n++];
+    t->name = step_copy(s, e, name);
+    t->subscribed = story_is_subscribed(g, name);
+    t->was_unsubscribed = of && of->was_unsubscribed;
+
+    const struct topic *topic = s->image ? image_topic_by_name(s->image, name.s, (size_t)name.len) : NULL;
+    int32_t owed = topic && owes_offsets(g, r, t) ? topic->partitions_n : 0;
+    size_t n = of ? of->partitions.count : 0;
+    for (int32_t i = 0; i < owed; i++) n += !of || !topic_offsets_get(of, i);
+    t->partitions = arena_calloc(e->arena, n + 1, sizeof *t->partitions);
+    if (!t->partitions) return false;
+
+    struct hashmap_entry *entry;
+    for (size_t i = 0; of && (entry = hashmap_next(&of->partitions, &i));)
+        if (!add_commit(s, e, g, entry->value, &t->partitions[t->partitions_n++])) return false;
+    for (int32_t i = 0; (size_t)t->partitions_n < n; i++)
+        if (!of || !topic_offsets_get(of, i))
+            t->partitions[t->partitions_n++] = (struct describe_causes_response_partition){
+                .partition = i, .offset = -1, .still_ms = -1, .committed_ms = -1};
+    return true;
+}
+
+/* Those with offsets, those that the members read, and those in which a share group has a state. */
 static bool add_topics(struct group_shard *s, const struct group_event *e, const struct group *g,
                        struct describe_causes_response_progress *r) {
-    const struct hashmap *topics = &g->offsets.topics;
+    const struct hashmap *subscribed = g->modern ? &g->modern->topics : &g->classic->topics;
+    struct share_topics shared = {0};
+    if (g->type == GROUP_KIND_SHARE) shared = share_of(g->modern)->initialized;
+    size_t most = g->offsets.topics.count + subscribed->count + (size_t)shared.n;
+    r->topics = arena_calloc(e->arena, most + 1, sizeof *r->topics);
+    bool fits = r->topics;
+
     struct hashmap_entry *entry;
-    bool has_offsets = topics->count > 0;
-    if (!has_offsets && g->type != GROUP_KIND_SHARE)
-        topics = g->modern ? &g->modern->topics : &g->classic->topics;
-    r->topics = arena_calloc(e->arena, topics->count + 1, sizeof *r->topics);
-    for (size_t i = 0; r->topics && (entry = hashmap_next(topics, &i));) {
-        struct describe_causes_response_topic *t = &r->topics[r->topics_n++];
-        if (has_offsets && !add_topic(s, e, g, entry->value, t)) return false;
-        if (has_offsets) continue;
-        t->name = step_copy(s, e, (struct kstr){entry->key, (int32_t)entry->key_len});
-        t->subscribed = true;
+    for (size_t i = 0; fits && (entry = hashmap_next(&g->offsets.topics, &i));)
+        fits = add_topic(s, e, g, ((const struct topic_offsets *)entry->value)->name, r);
+    for (size_t i = 0; fits && (entry = hashmap_next(subscribed, &i));) {
+        struct kstr name = {entry->key, (int32_t)entry->key_len};
+        if (!offsets_topic(&g->offsets, name) && story_is_subscribed(g, name))
+            fits = add_topic(s, e, g, name, r);
     }
-    return r->topics;
+    for (int32_t i = 0; fits && i < shared.n; i++)
+        if (!story_is_subscribed(g, shared.topics[i].name))
+            fits = add_topic(s, e, g, shared.topics[i].name, r);
+    return fits;
 }
 
 static bool describe(struct group_shard *s, const struct group_event *e, struct group *g,
                      struct describe_causes_response_progress *r) {
-    r->patience_ms = s->config->patience_ms;
+    r->patience_ms = patience_of(s, g);
     r->awake_ms = since(s, g->story.awake_ms);
     r->left_ms = since_event(s, g->story.left_ms);
     r->timed_out = g->story.timed_out;
     r->restarts_ms = since_event(s, g->story.restarted_ms[CRASH_RESTARTS - 1]);
     r->rebalanced_ms = since_event(s, g->story.began_ms[0]);
+    r->settled_ms = since_event(s, g->story.ended_ms);
     r->rebalances = g->story.rebalances;
     for (int i = 0; i < REBALANCES_COUNTED && i < r->rebalances; i++)
         r->recent_rebalances += since(s, g->story.began_ms[i]) < RECENT_PATIENCES * r->patience_ms;
+
+    r->members = g->classic ? g->classic->members_n : (int32_t)g->modern->members.count;
+    r->readers = arena_calloc(e->arena, (size_t)r->members + 1, sizeof *r->readers);
     r->awaited = arena_calloc(e->arena, AWAITED_MAX, sizeof *r->awaited);
-    if (!r->awaited) return false;
+    if (!r->readers || !r->awaited) return false;
     if (g->classic)
         add_classic(s, e, g->classic, r);
     else
         add_modern(s, e, g->modern, r);
+
     uncommitted_turn_back(g);
     bool fits = add_topics(s, e, g, r);
     uncommitted_turn_forth(g);

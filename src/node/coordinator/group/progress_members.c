@@ -5,6 +5,7 @@
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/consumer.h"
 #include "node/coordinator/group/embedded.h"
+#include "node/coordinator/group/share_group.h"
 #include "node/coordinator/group/streams.h"
 
 enum { ASSIGNMENT_MEMORY = 16 << 20 };
@@ -41,7 +42,10 @@ static void number_classic(const struct classic *c, progress *r) {
 
     for (const struct classic_member *m = c->members; m; m = m->next, member++) {
         struct consumer_protocol_assignment assignment;
-        if (!embedded_assignment(&memory, m->assignment, &assignment)) continue;
+        if (!embedded_assignment(&memory, m->assignment, &assignment)) {
+            r->knows_assignment &= m->assignment.len <= 0;
+            continue;
+        }
 
         for (int32_t i = 0; i < assignment.assigned_partitions_n; i++) {
             const struct consumer_protocol_assignment_topic_partition *t = &assignment.assigned_partitions[i];
@@ -51,10 +55,10 @@ static void number_classic(const struct classic *c, progress *r) {
     arena_free(&memory);
 }
 
-static void number_consumer(const struct image *image, const struct consumer_member *m, int32_t member,
+static void number_assigned(const struct image *image, const struct assigned *all, int32_t member,
                             progress *r) {
-    for (int32_t i = 0; image && i < assigned_topics(m->assigned); i++) {
-        const struct assigned_topic *assigned = &m->assigned->topics[i];
+    for (int32_t i = 0; image && i < assigned_topics(all); i++) {
+        const struct assigned_topic *assigned = &all->topics[i];
         const struct topic *t = image_topic_by_id(image, &assigned->id);
         if (t) set_member(r, (struct kstr){t->name, t->name_len}, assigned->partitions, assigned->n, member);
     }
@@ -62,6 +66,7 @@ static void number_consumer(const struct image *image, const struct consumer_mem
 
 static void number_streams(const struct configured *topology, const struct streams_member *m, int32_t member,
                            progress *r) {
+    r->knows_assignment &= topology && topology->known;
     for (int32_t i = 0; topology && topology->known && i < m->assigned.of[TASK_ACTIVE].n; i++) {
         const struct task *task = &m->assigned.of[TASK_ACTIVE].list[i];
         const struct configured_subtopology *part = configured_find(topology, task->subtopology);
@@ -79,7 +84,9 @@ void progress_number_members(const struct group_shard *s, const struct group *g,
     for (topic_progress *t = r->topics; t != r->topics + r->topics_n; t++)
         if (t->partitions_n) qsort(t->partitions, (size_t)t->partitions_n, sizeof *t->partitions, by_number);
 
+    r->knows_assignment = r->members && !r->rebalancing;
     if (g->classic) {
+        r->knows_assignment &= classic_uses_consumer_protocol(g->classic);
         if (classic_uses_consumer_protocol(g->classic)) number_classic(g->classic, r);
         return;
     }
@@ -87,7 +94,10 @@ void progress_number_members(const struct group_shard *s, const struct group *g,
     const struct hashmap_entry *entry;
     int32_t member = 1;
     for (size_t i = 0; (entry = hashmap_next(&g->modern->members, &i)); member++) {
-        if (g->type == GROUP_KIND_CONSUMER) number_consumer(s->image, entry->value, member, r);
+        if (g->type == GROUP_KIND_CONSUMER)
+            number_assigned(s->image, ((const struct consumer_member *)entry->value)->assigned, member, r);
+        if (g->type == GROUP_KIND_SHARE)
+            number_assigned(s->image, ((const struct share_member *)entry->value)->assigned, member, r);
         if (g->type == GROUP_KIND_STREAMS)
             number_streams(streams_of(g->modern)->configured, entry->value, member, r);
     }

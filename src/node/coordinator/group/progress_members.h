@@ -8,7 +8,7 @@ struct group;
 struct group_shard;
 
 /* Sorts the topics and partitions of `r`, and sets `member` in those that are assigned: a number from 1 to
- * that of the members, which means nothing outside this answer. */
+ * that of the members, which means nothing outside this answer. Also sets `knows_assignment`. */
 void progress_number_members(const struct group_shard *s, const struct group *g,
                              struct describe_causes_response_progress *r);
 

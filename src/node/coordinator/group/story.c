@@ -117,6 +117,7 @@ void story_ended(struct group_shard *s, struct group *g, int32_t generation, int
     char text[TEXT];
     if (!g->story.is_rebalancing) return;
     g->story.is_rebalancing = false;
+    g->story.ended_ms = s->now.wall;
     snprintf(text, sizeof text, "%s %d has %d member%s", g->classic ? "generation" : "epoch", generation,
              members, members == 1 ? "" : "s");
     struct event e = event_of(g->id, (struct story_member){0}, "rebalanced", text);

@@ -14,6 +14,7 @@ struct story {
     int64_t awake_ms;                     /* since when it has had members, short gaps aside */
     int64_t left_ms;                      /* when a member last left */
     int64_t began_ms[REBALANCES_COUNTED]; /* its last rebalances, the newest first */
+    int64_t ended_ms;                     /* the last one that has ended */
     int64_t rebalances;
     /* The last times that a member left after one had come, the newest first. So members that stop together
      * count once. */

@@ -9,7 +9,6 @@
 
 #include "api/offset_fetch.h"
 #include "base/io/clock.h"
-#include "base/io/thread.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "node/cluster/image/image.h"
@@ -18,6 +17,7 @@
 #include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
+#include "node/server/coordination/awaited.h"
 #include "node/server/coordination/coordinators.h"
 #include "node/server/coordination/lag_times.h"
 #include "node/server/coordination/peers.h"
@@ -28,13 +28,6 @@
 enum { GROUPS_AT_ONCE = 16, ANSWERS_MAX = 256 << 20, HURRIED_MS = 2, LEADER_MS = 1000 };
 
 typedef struct list_groups_response_listed_group listed_group;
-
-/* Answers that this thread waits for. */
-struct awaited {
-    struct mutex lock;
-    struct cond all;
-    int left;
-};
 
 /* What one leader is asked. */
 struct question {
@@ -53,18 +46,6 @@ struct gathering {
     struct awaited awaited;
     VEC(struct question) questions;
 };
-
-static void arrived(struct awaited *a) { /* coordinator's thread */
-    mutex_lock(&a->lock);
-    if (--a->left == 0) cond_signal(&a->all);
-    mutex_unlock(&a->lock);
-}
-
-static void await(struct awaited *a) {
-    mutex_lock(&a->lock);
-    while (a->left) cond_wait(&a->all, &a->lock);
-    mutex_unlock(&a->lock);
-}
 
 /* ---- a replica of this node ---- */
 
@@ -115,7 +96,6 @@ static void set_lag(struct lag *lag, const struct measure_lags_response_lag *fou
     int64_t now = clock_wall_ms();
     if (found->records < 0) return;
     lag->records = found->records;
-    if (found->next_offset > lag->committed) lag->deleted = found->next_offset - lag->committed;
     if (!found->records || found->timestamp >= now)
         lag->seconds = 0;
     else if (found->timestamp >= 0)
@@ -147,7 +127,7 @@ static void on_answer(struct peer_call *c, int err, const void *response) { /* c
         q->answers = xcalloc((size_t)out->lags_n, sizeof *q->answers);
         memcpy(q->answers, out->lags, (size_t)out->lags_n * sizeof *q->answers);
     }
-    arrived(q->awaited);
+    awaited_arrive(q->awaited);
 }
 
 /* A leader does not open a closed log for a batch's time, so the time that it told before stays in use. */
@@ -178,7 +158,7 @@ static void ask_leaders(struct gathering *g) {
                                      .done = on_answer};
         peers_send(coordinators_lag_peers(g->node->coordinators), &q->call);
     }
-    await(&g->awaited);
+    awaited_wait(&g->awaited);
     vec_each (q, &g->questions) {
         if (q->answers) take_answers(g, q);
         g->lags->incomplete |= !q->answers;
@@ -191,7 +171,7 @@ static void ask_leaders(struct gathering *g) {
 
 /* ---- committed offsets ---- */
 
-static void on_done(struct coord_op *op) { arrived(op->owner); }
+static void on_done(struct coord_op *op) { awaited_arrive(op->owner); }
 
 /* Returns when all are answered. */
 static void ask_coordinator(struct gathering *g, struct coord_op *ops, int count) {
@@ -202,7 +182,7 @@ static void ask_coordinator(struct gathering *g, struct coord_op *ops, int count
         ops[i].owner = &g->awaited;
     }
     coord_submit(coordinators_get(g->node->coordinators, COORDINATOR_GROUP), ops, count);
-    await(&g->awaited);
+    awaited_wait(&g->awaited);
 }
 
 /* t: NULL if the metadata does not have the topic. */
@@ -302,8 +282,7 @@ struct group_lags *group_lags_gather(struct node *n, const struct lags_options *
     struct group_lags *l = xcalloc(1, sizeof *l);
     struct gathering g = {.node = n, .o = *o, .lags = l};
     arena_init(&l->arena, ANSWERS_MAX);
-    mutex_init(&g.awaited.lock);
-    cond_init(&g.awaited.all);
+    awaited_init(&g.awaited);
     list_groups(&g);
     for (int32_t i = 0; i < l->groups_n; i += GROUPS_AT_ONCE) {
         int count = l->groups_n - i < GROUPS_AT_ONCE ? l->groups_n - i : GROUPS_AT_ONCE;
@@ -311,8 +290,7 @@ struct group_lags *group_lags_gather(struct node *n, const struct lags_options *
         if (o->progress) ask_progress(&g, i, count);
     }
     if (g.questions.n) ask_leaders(&g);
-    cond_destroy(&g.awaited.all);
-    mutex_destroy(&g.awaited.lock);
+    awaited_destroy(&g.awaited);
     lag_times_end(o->times);
     return l;
 }
@@ -327,6 +305,7 @@ void group_lags_free(struct group_lags *l) {
     if (!l) return;
     arena_free(&l->arena);
     free(l->progress);
+    free(l->causes);
     vec_free(l);
     vec_free(&l->topics);
     free(l);

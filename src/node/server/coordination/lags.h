@@ -12,6 +12,7 @@
 #include "api/measure_lags.h"
 #include "base/arena.h"
 #include "base/vec.h"
+#include "kafka/wire/cause.h"
 
 struct image;
 struct lag_times;
@@ -22,7 +23,6 @@ enum { LAG_PATIENCE_MS = 500 }; /* for the lock of a log, which a disk that hang
 
 struct lag {
     int64_t committed, records; /* records −1: not known */
-    int64_t deleted;            /* offsets between the committed one and the partition's start */
     double seconds;             /* −1: not known */
     int32_t partition;
 };
@@ -39,6 +39,7 @@ struct group_lags {
     int32_t groups_n;
     /* Of each group: its members, and when its offsets moved. NULL: not known, or not asked for. */
     struct describe_causes_response_progress **progress;
+    enum lag_cause *causes; /* of each group; NULL until somebody has judged them */
     VEC_OF(struct lag);
     VEC(struct lag_topic) topics;
     bool incomplete; /* groups are being loaded, a disk hangs, or a leader has not answered */

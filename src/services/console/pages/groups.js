@@ -6,7 +6,7 @@ import { absolute, ask, capital, choice, count, dialog, facts, field, groupBy, h
 import { duration, eventTable, mend, notes } from "./why.js";
 
 const KINDS = { classic: "classic", consumer: "consumer (KIP-848)", share: "share", streams: "streams" };
-const SEVERITIES = { lost: "bad", crashing: "bad", stuck: "bad", gone: "warn", rebalancing: "warn", slow: "warn", behind: "warn", "never-committed": "warn" };
+const SEVERITIES = { lost: "bad", crashing: "bad", stuck: "bad", unassigned: "bad", circling: "bad", held: "bad", ahead: "warn", gone: "warn", rebalancing: "warn", slow: "warn", behind: "warn", "never-committed": "warn" };
 const AT_ONCE = 3; // groups whose lags are being asked for
 const REBALANCES = 20;
 

@@ -29,6 +29,11 @@ static void each_cause_has_its_facts(void **state) {
     EXPECT("never-committed", g.has_offsets = false);
     EXPECT("unsubscribed", p.subscribed = false, p.still_ms = LONG);
     EXPECT("rebalancing", g.rebalancing = true, p.subscribed = false); /* that is not known yet */
+    EXPECT("unassigned", p.still_ms = LONG, p.is_unassigned = true, p.has_other_backlog = true);
+    EXPECT("circling", p.still_ms = LONG, p.rewinds = 3);
+    EXPECT("ahead", p.records = 0, p.ahead = 1);
+    EXPECT("held", p.records = 0, p.held_ms = LONG);
+    EXPECT("lost", p.dropped = 1);
     EXPECT("behind", p.still_ms = -1);
     EXPECT("rebalancing", g.rebalancing = true, p.still_ms = LONG);
     EXPECT("rebalancing", g.recent_rebalances = 3);
@@ -47,11 +52,10 @@ static void healthy_groups_are_not_accused(void **state) {
 
 static void a_group_has_the_cause_of_its_worst_partition(void **state) {
     struct partition_facts v[] = {late, late, late, {.records = -1}};
-    struct lag_verdict verdict = lag_verdict_begin(&working);
     v[0].age_ms = 2 * LONG;
     v[1].still_ms = LONG;
     v[2] = (struct partition_facts){.records = 1, .age_ms = 9 * LONG};
-    for (int i = 0; i < 4; i++) lag_verdict_add(&verdict, &working, &v[i]);
+    struct lag_verdict verdict = lag_verdict_of(&working, v, 4);
     assert_int_equal(verdict.cause, CAUSE_STUCK);
     assert_int_equal(verdict.worst, 1);
     assert_int_equal(verdict.records, 11);
@@ -89,10 +93,9 @@ static void deleted_records_are_lost_unless_they_were_read(void **state) {
 
 static void a_past_loss_does_not_hide_a_stuck_partition(void **state) {
     struct partition_facts stuck = late;
-    struct lag_verdict verdict = lag_verdict_begin(&working);
     stuck.still_ms = LONG;
-    lag_verdict_add(&verdict, &working, &(struct partition_facts){.passed = 777});
-    lag_verdict_add(&verdict, &working, &stuck);
+    struct partition_facts v[] = {{.passed = 777}, stuck};
+    struct lag_verdict verdict = lag_verdict_of(&working, v, 2);
     assert_int_equal(verdict.cause, CAUSE_STUCK);
     assert_int_equal(verdict.worst, 1);
     assert_int_equal(verdict.lost, 777);

@@ -1,1 +1,1 @@
-sources += files('positions.c')
+sources += files('lag_causes.c', 'positions.c')

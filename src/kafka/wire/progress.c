@@ -1,0 +1,174 @@
+/* Each node tells durations on its own clock, so the clocks need not agree.
+ *
+ * A loss that the group has moved past needs both answers: the leader tells that a consumer has asked for
+ * deleted records, and the coordinator that this group's offset jumped over them afterwards.
+ *
+ * In a partition without a commit, nobody knows where the consumer began: auto.offset.reset=latest skips what
+ * was there. So only records that came after the partition was assigned count as waiting. */
+#include "kafka/wire/progress.h"
+
+enum {
+    ROUNDING_MS = 2,
+    START_SHARE = 20, /* a consumer has this share of the patience to find its first offset */
+};
+
+typedef struct describe_causes_response_record record;
+
+/* ---- the coordinator ---- */
+
+struct group_facts progress_group_facts(const struct describe_causes_response_progress *told, bool is_share) {
+    struct group_facts g = {.members = told->members,
+                            .recent_rebalances = told->recent_rebalances,
+                            .rebalancing = told->rebalancing,
+                            .is_share = is_share,
+                            .has_offsets = is_share, /* its members commit nothing */
+                            .knows_assignment = told->knows_assignment,
+                            .awake_ms = told->awake_ms,
+                            .patience_ms = told->patience_ms,
+                            .rebalanced_ms = told->rebalanced_ms,
+                            .settled_ms = told->settled_ms,
+                            .left_ms = told->left_ms,
+                            .timed_out = told->timed_out,
+                            .keeps_restarting = told->restarts_ms >= 0 &&
+                                                told->restarts_ms / RESTART_PATIENCES < told->patience_ms,
+                            .restarts_ms = told->restarts_ms};
+
+    for (int32_t t = 0; t < told->topics_n && !g.has_offsets; t++)
+        for (int32_t i = 0; i < told->topics[t].partitions_n; i++)
+            g.has_offsets |= told->topics[t].partitions[i].offset >= 0;
+    return g;
+}
+
+/* For how long the members have had their partitions. Those that keep restarting count as the same ones. */
+static int64_t assigned_ms(const struct group_facts *g) {
+    int64_t ms = g->settled_ms;
+    if (g->keeps_restarting && (ms < g->patience_ms || !g->members)) ms = g->restarts_ms + 2 * g->patience_ms;
+    return ms >= 0 && ms < g->awake_ms ? ms : g->awake_ms;
+}
+
+void progress_take_commit(const struct group_facts *g, struct partition_facts *p,
+                          const struct describe_causes_response_topic *topic,
+                          const struct describe_causes_response_partition *told) {
+    p->told = told;
+    p->subscribed = topic->subscribed;
+    p->was_unsubscribed = topic->was_unsubscribed;
+    p->is_unassigned = g->knows_assignment && !told->member;
+    p->still_ms = told->offset < 0 ? assigned_ms(g) : told->still_ms;
+    p->from_outside = told->from_outside;
+    p->rewinds = told->rewinds;
+    if (told->offset < 0) return;
+
+    if (told->offset != p->offset) p->deleted = 0; /* it has just committed */
+    p->offset = told->offset;
+}
+
+/* ---- the leader ---- */
+
+struct describe_causes_request_position progress_question(const struct group_facts *g,
+                                                          const struct partition_facts *p, struct kstr group,
+                                                          struct kstr topic, int32_t partition) {
+    struct describe_causes_request_position at = {.topic = topic,
+                                                  .partition = partition,
+                                                  .offset = p->offset,
+                                                  .header_after_ms = -1,
+                                                  .share_group = g->is_share ? group : KSTR("")};
+    bool had_members = g->members || g->left_ms >= 0;
+
+    if (had_members && (g->is_share || p->still_ms >= g->patience_ms)) at.header_after_ms = g->patience_ms;
+    if (had_members && p->offset < 0) at.assigned_ms = p->still_ms - g->patience_ms / START_SHARE;
+    if (g->awake_ms >= g->patience_ms) at.trend_ms = g->patience_ms;
+    if (p->told) at.first_commit = p->told->first_commit;
+    return at;
+}
+
+int64_t progress_timestamp_age(int64_t timestamp, int64_t now_ms) {
+    if (timestamp < 0) return -1;
+    return timestamp < now_ms ? now_ms - timestamp : 0;
+}
+
+/* Of any two numbers: 0 unless `from` is an offset and `to` a later one. */
+static int64_t distance(int64_t from, int64_t to) { return from >= 0 && to > from ? to - from : 0; }
+
+static void take_missed_reads(struct partition_facts *p, const record *r, int64_t later_ms) {
+    for (int32_t i = 0; i < r->missed_reads_n; i++) p->was_missed |= r->missed_reads[i].offset >= p->offset;
+
+    for (int32_t k = 0; p->told && k < p->told->jumps_n; k++) {
+        const struct describe_causes_response_jump *jump = &p->told->jumps[k];
+        int64_t most = 0;
+
+        for (int32_t i = 0; i < r->missed_reads_n; i++) {
+            const struct describe_causes_response_missed_read *m = &r->missed_reads[i];
+            bool is_passed = jump->first_offset <= m->offset && m->log_start_offset <= jump->end_offset;
+            bool came_first = jump->ago_ms + later_ms <= m->ago_ms + ROUNDING_MS;
+            if (is_passed && came_first && m->log_start_offset - m->offset > most)
+                most = m->log_start_offset - m->offset;
+        }
+        p->passed += most;
+    }
+}
+
+/* earlier, earliest: how far the group had come at those times. */
+static void take_trend(struct partition_facts *p, const record *r, int64_t earlier, int64_t earliest) {
+    if (r->end_earliest < 0) return;
+    p->trend = (struct lag_trend){.earliest = distance(earliest, r->end_earliest),
+                                  .earlier = distance(earlier, r->end_earlier),
+                                  .now = p->records,
+                                  .arrived = distance(r->end_earliest, r->end_offset)};
+}
+
+static void take_share(const struct group_facts *g, struct partition_facts *p, const record *r) {
+    const struct describe_causes_response_share *share = r->share;
+    p->offset = share->start_offset;
+    p->records = distance(share->done > r->start_offset ? share->done : r->start_offset, r->end_offset);
+    p->still_ms = share->still_ms;
+    take_trend(p, r, share->done_earlier, share->done_earliest);
+
+    if (share->dropped_ms / LOSS_PATIENCES >= g->patience_ms) return;
+    p->dropped = share->dropped;
+    p->dropped_offset = share->dropped_offset;
+}
+
+static void take_committed(const struct group_facts *g, struct partition_facts *p, const record *r) {
+    p->deleted = distance(p->offset, r->start_offset);
+    p->records = distance(p->offset + p->deleted, r->end_offset);
+    p->ahead = distance(r->unreplicated, distance(r->end_offset, p->offset));
+    p->was_in_backlog = r->last_read_ms - p->still_ms >= g->patience_ms;
+    p->began_with_old_records = g->awake_ms >= 0 && r->first_read_ms > g->awake_ms + g->patience_ms / 100;
+    if (p->told)
+        take_trend(p, r, distance(p->told->moved_since_earlier, p->offset),
+                   distance(p->told->moved_since_earliest, p->offset));
+}
+
+static void take_uncommitted(const struct group_facts *g, struct partition_facts *p, const record *r) {
+    p->stored = distance(r->start_offset, r->end_offset);
+    p->stored_ms = r->waited_ms;
+    p->age_ms = r->new_waited_ms;
+    p->records = !p->stored || !g->has_offsets || p->age_ms >= g->patience_ms ? p->stored : -1;
+}
+
+void progress_take_answer(const struct group_facts *g, struct partition_facts *p, const record *answer,
+                          int64_t leader_ms, int64_t later_ms) {
+    if (answer->error_code) return;
+    take_missed_reads(p, answer, later_ms);
+    p->age_ms = p->timestamp_age_ms = progress_timestamp_age(answer->timestamp, leader_ms);
+    p->is_marker = answer->is_marker;
+    p->is_rest_aborted = answer->is_rest_aborted;
+    p->in_transaction = answer->in_transaction;
+
+    /* An older node tells no more than that. */
+    if (answer->end_offset >= 0) {
+        p->is_unreachable = false;
+        p->age_ms = answer->waited_ms;
+        p->held_ms = answer->held_ms;
+        p->is_remote = answer->is_remote;
+        p->is_damaged = answer->is_damaged;
+
+        if (answer->share)
+            take_share(g, p, answer);
+        else if (p->offset < 0)
+            take_uncommitted(g, p, answer);
+        else if (!g->is_share)
+            take_committed(g, p, answer);
+    }
+    if (p->records <= 0) p->age_ms = p->timestamp_age_ms = p->records;
+}

@@ -1,0 +1,31 @@
+/* Turns the answers of DescribeCauses into the facts that cause.h judges. The commands and /metrics take the
+ * same three steps for each partition, so they cannot disagree: take what the group's coordinator tells, ask
+ * the partition's leader, and take its answer. Pure. */
+#ifndef OTTLA_KAFKA_WIRE_PROGRESS_H
+#define OTTLA_KAFKA_WIRE_PROGRESS_H
+
+#include "api/describe_causes.h"
+#include "kafka/wire/cause.h"
+
+struct group_facts progress_group_facts(const struct describe_causes_response_progress *told, bool is_share);
+
+/* Adds to `p`, which borrows `told`. */
+void progress_take_commit(const struct group_facts *g, struct partition_facts *p,
+                          const struct describe_causes_response_topic *topic,
+                          const struct describe_causes_response_partition *told);
+
+/* The question borrows the names. It lets the leader read its disk only if the verdict can depend on that. */
+struct describe_causes_request_position progress_question(const struct group_facts *g,
+                                                          const struct partition_facts *p, struct kstr group,
+                                                          struct kstr topic, int32_t partition);
+
+/* leader_ms: the leader's wall clock. later_ms: how long after the coordinator's answer it was asked. An
+ * answer with an error changes nothing. */
+void progress_take_answer(const struct group_facts *g, struct partition_facts *p,
+                          const struct describe_causes_response_record *answer, int64_t leader_ms,
+                          int64_t later_ms);
+
+/* Of a record with that timestamp; -1: it has none. */
+int64_t progress_timestamp_age(int64_t timestamp, int64_t now_ms);
+
+#endif

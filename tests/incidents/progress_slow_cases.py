@@ -1,0 +1,311 @@
+"""Does each partition of a group advance? With the default times: the node's clock moves, and one look must tell."""
+
+import contextlib
+import json
+import signal
+import urllib.request
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from lib import wire
+from lib.broker import free_port
+from lib.case import case, check, equal, main, wait_for
+from lib.incidents import PATIENCE, Scene, quoted_commands
+from lib.nodes import BOTH, Nodes, NodeWithClock
+from lib.why import HOUR_MS, LONG_SESSIONS, Classic, Modern, commit, coordinated, create, fill, why
+
+SHARE_SESSIONS = {f"group.share.{key}session.timeout.ms": HOUR_MS for key in ("", "max.")}
+ACCEPT, RELEASE = 1, 2
+slow_case = case(needs=(), seconds=300)
+
+
+def causes_in_metrics(address: str, group: str) -> list[str]:
+    with urllib.request.urlopen(f"http://{address}/metrics", timeout=PATIENCE) as answer:
+        lines = answer.read().decode().splitlines()
+    return [line.split('"')[3] for line in lines if line.startswith(f'ottla_group_lag_cause{{group="{group}"')]
+
+
+def findings_of_groups(scene: Scene) -> list[dict[str, Any]]:
+    findings = json.loads(scene.ottla("cluster", "health", "--json", status=None))
+    check(not any("GroupStuck" in (f.get("rules") or ()) for f in findings), f"groups were not checked: {findings}")
+    return [f for f in findings if f["cause"].startswith("Group")]
+
+
+class Clocked(Scene):
+    """One node, and no web process."""
+
+    def __init__(self, settings: dict[str, Any]) -> None:
+        self.http = f"127.0.0.1:{free_port()}"
+        self.node = NodeWithClock({**LONG_SESSIONS, **SHARE_SESSIONS, "ottla.http.listeners": f"HTTP://{self.http}", **settings})
+        super().__init__(self.node)
+
+    def wait(self, seconds: int) -> None:
+        self.node.advance(seconds * 1000)
+
+    def expect(self, group: str, cause: str, rule: str | None = None, saying: str = "") -> Any:
+        """`why` and /metrics give the cause, and health names the rule, or nothing. Returns what `why` says."""
+        said = why(self, "group", group)
+        equal([said["cause"], *causes_in_metrics(self.http, group)], [cause, cause], f"the causes of {group} ({said['why']})")
+
+        found = [f for f in findings_of_groups(self) if f["labels"]["group"] == group and not f["effect_of"]]
+        equal([f["cause"] for f in found], [rule] if rule else [], f"the findings of {group}")
+        check(all(saying in f["problem"] for f in found), found)
+        return said
+
+
+@contextlib.contextmanager
+def node_with_topic(partitions: int = 1, settings: dict[str, Any] | None = None) -> Iterator[tuple[Clocked, wire.Connection]]:
+    scene = Clocked(settings or {})
+    with scene.node, wire.Connection(scene.bootstrap) as c:
+        create(c, "t", partitions)
+        coordinated(c, "g")
+        yield scene, c
+
+
+def join_streams(scene: Scene, c: wire.Connection, group: str) -> Callable[[dict[int, int]], Any]:
+    """Returns how to commit."""
+    beat = {"groupId": group, "memberId": "m", "activeTasks": [], "standbyTasks": [], "warmupTasks": [], "processId": "p"}
+    topology = {"epoch": 0, "subtopologies": [{"subtopologyId": "0", "sourceTopics": ["t"]}]}
+    epoch = c.call("StreamsGroupHeartbeat", 0, **beat, memberEpoch=0, rebalanceTimeoutMs=600000, topology=topology)["memberEpoch"]
+
+    def is_stable() -> bool:
+        nonlocal epoch
+        epoch = c.call("StreamsGroupHeartbeat", 0, **beat, memberEpoch=epoch)["memberEpoch"]
+        return bool(epoch >= 2 and why(scene, "group", group)["state"] == "Stable")
+
+    wait_for(is_stable, "the tasks", PATIENCE)
+    return lambda offsets: commit(c, group, "t", offsets, "m", epoch)
+
+
+@slow_case
+def a_partition_without_a_commit_grows() -> None:
+    with node_with_topic(2) as (scene, c):
+        modern = Modern(scene, "modern", "t", "reader")
+        wait_for(lambda: len(modern.beat()) == 2, "the partitions")
+        groups = {
+            "classic": Classic(scene, "classic", "t", "reader", (0, 1)).join().commit,
+            "modern": lambda offsets: commit(c, "modern", "t", offsets, modern.id, modern.epoch),
+            "streams": join_streams(scene, c, "streams"),
+        }
+        Classic(scene, "nowhere", "t", "reader", (0, 1)).join()
+
+        for turn in range(1, 12):
+            scene.wait(5)
+            for partition in (0, 1):
+                fill(c, "t", 1, partition)
+            for commit_to in groups.values():
+                equal(commit_to({0: turn}), set(), "the errors of a commit")
+
+        scene.expect("nowhere", "never-committed", "GroupStuck", "the start of t:")
+        for group, commit_to in groups.items():
+            said = scene.expect(group, "stuck", "GroupStuck", "the start of t:1")
+            equal((said["lag"], [p["cause"] for p in said["partitions"]]), (11, ["none", "stuck"]), "the lag and the partitions")
+            equal(scene.shell(quoted_commands(said["mend"])[0]), "x\n", "the record")
+            commit_to({1: 11})
+            scene.expect(group, "none")
+
+
+@slow_case
+def old_records_wait_only_for_those_who_read_old_records() -> None:
+    with node_with_topic(2) as (scene, c):
+        for partition in (0, 1):
+            fill(c, "t", 5, partition)
+        scene.wait(10)
+        earliest, latest, _ = (Classic(scene, group, "t", "reader", (0, 1)).join() for group in ("earliest", "latest", "idle"))
+        scene.wait(5)
+        earliest.commit({0: 5})
+        scene.wait(50)
+        scene.expect("earliest", "stuck", "GroupStuck", "the start of t:1")
+        scene.expect("idle", "never-committed")
+
+        fill(c, "t", 1)
+        latest.commit({0: 6})
+        scene.wait(60)
+        scene.expect("latest", "none")
+
+
+@slow_case
+def timestamps_neither_raise_nor_hide_a_finding() -> None:
+    with node_with_topic() as (scene, c):
+        member = Classic(scene, "g", "t", "reader").join()
+        member.commit({0: 0})
+        scene.wait(100)
+        fill(c, "t", 5, age_ms=HOUR_MS)
+        check(scene.expect("g", "none")["lag_seconds"] >= 3600, "the age by the timestamp is not shown")
+
+        member.commit({0: 5})
+        fill(c, "t", 5, age_ms=-HOUR_MS // 2)
+        scene.wait(50)
+        check(scene.expect("g", "stuck", "GroupStuck", "offset 5 of t:0")["waited_seconds"] >= 50, "the wait is not shown")
+
+
+@slow_case
+def a_sink_of_kafka_connect_commits_once_a_minute() -> None:
+    with node_with_topic() as (scene, c):
+        Classic(scene, "connect-sink", "t", "reader").join().commit({0: 0})
+        fill(c, "t", 5)
+        scene.wait(50)
+        scene.expect("connect-sink", "none")
+        scene.wait(50)
+        scene.expect("connect-sink", "stuck", "GroupStuck")
+
+
+@slow_case
+def a_new_partition_is_assigned_to_nobody() -> None:
+    with node_with_topic() as (scene, c):
+        Classic(scene, "g", "t", "reader").join().commit({0: 0})
+        c.call("CreatePartitions", 3, topics=[{"name": "t", "count": 2, "assignments": None}], timeoutMs=20000)
+        scene.wait(50)
+        fill(c, "t", 3, 1)
+        scene.expect("g", "none")
+        scene.wait(50)
+        scene.expect("g", "unassigned", "GroupStuck", "t:1, which is assigned to no member")
+
+
+@slow_case
+def offsets_go_round_in_circles() -> None:
+    with node_with_topic() as (scene, c):
+        fill(c, "t", 100)
+        circling, replaying = (Classic(scene, group, "t", "reader").join() for group in ("circling", "replaying"))
+        replaying.commit({0: 100})
+        for turn in range(12):
+            circling.commit({0: 10 if turn % 2 else 20})
+            replaying.commit({0: turn})
+            scene.wait(5)
+
+        circling.commit({0: 9})
+        scene.expect("circling", "circling", "GroupStuck", "gone back 7 times")
+        replaying.commit({0: 20})
+        scene.expect("replaying", "slow")
+        circling.commit({0: 100})
+        scene.wait(50)
+        scene.expect("circling", "none")
+
+
+@slow_case
+def a_rebalance_does_not_end() -> None:
+    with node_with_topic() as (scene, _):
+        first = Classic(scene, "g", "t", "hung").join()
+        second = Classic(scene, "g", "t", "new").begin_join()
+        wait_for(lambda: why(scene, "group", "g")["cause"] == "rebalancing", "the second member")
+        scene.expect("g", "rebalancing")
+        scene.wait(50)
+        scene.expect("g", "rebalancing", "GroupRebalancing", "waits for hung")
+
+        first.leave()
+        second.end_join()
+        scene.expect("g", "none")
+
+
+@slow_case
+def a_group_falls_ever_further_behind() -> None:
+    with node_with_topic() as (scene, c):
+        slow, steady, seldom = (Classic(scene, group, "t", "reader").join() for group in ("slow", "steady", "seldom"))
+        for turn in range(1, 28):
+            scene.wait(2)
+            fill(c, "t", 20)
+            slow.commit({0: 10 * turn})
+            steady.commit({0: max(0, 20 * turn - 60)})
+            if turn in (5, 20):
+                seldom.commit({0: 20 * turn})
+
+        scene.expect("slow", "slow", "GroupLagGrowing", "falls further behind")
+        scene.expect("seldom", "none")
+        scene.expect("steady", "none")
+
+
+@slow_case
+def a_share_group_hangs_and_drops_records() -> None:
+    with node_with_topic(settings={"group.share.delivery.count.limit": 3}) as (scene, c):
+        fill(c, "t", 2)
+        scene.ottla("share", "reset", "g", "--topic", "t", "--to", "earliest", "--execute")
+        topic = c.call("Metadata", 12, topics=[{"name": "t"}])["topics"][0]["topicId"]
+        me, epochs = {"groupId": "g", "memberId": "m" * 22}, iter(range(100000))
+        wait_for(lambda: (c.call("ShareGroupHeartbeat", 1, **me, subscribedTopicNames=["t"])["assignment"] or {}).get("topicPartitions"), "t")
+
+        def call(api: str, batches: list[dict[str, Any]], **more: int) -> Any:
+            topics = [{"topicId": topic, "partitions": [{"partitionIndex": 0, "acknowledgementBatches": batches}]}]
+            return c.call(api, 1, **me, shareSessionEpoch=next(epochs), topics=topics, **more)["responses"]
+
+        def acquire() -> None:
+            limits = {"maxWaitMs": 100, "minBytes": 1, "maxBytes": 1 << 20, "maxRecords": 10, "batchSize": 10}
+            wait_for(lambda: any(t["partitions"][0]["acquiredRecords"] for t in call("ShareFetch", [], **limits)), "records")
+
+        acquire()
+        scene.expect("g", "none")
+        scene.wait(50)
+        scene.expect("g", "stuck", "GroupStuck", "offset 0 of t:0")
+
+        for first, types in ((0, [ACCEPT, RELEASE]), (1, [RELEASE])):
+            acquire()
+            call("ShareAcknowledge", [{"firstOffset": first, "lastOffset": 1, "acknowledgeTypes": types}])
+        said = scene.expect("g", "lost", "GroupLostRecords", "last delivery")
+        check(said["lost"] == 1 and "offset 1 of t:0" in said["why"], said)
+        equal(scene.shell(quoted_commands(said["mend"])[0]), "x\n", "the record")
+
+
+def fetch(member: Classic) -> Any:
+    topics = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": 0, "partitionMaxBytes": 1 << 20}]}]
+    return member.c.call("Fetch", 12, maxBytes=1 << 20, topics=topics)
+
+
+@slow_case
+def the_cluster_holds_a_consumer_up() -> None:
+    acls = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}
+    with node_with_topic(settings=acls) as (scene, c):
+        fill(c, "t", 1000)
+        members = {name: Classic(scene, name, "t", name).join() for name in ("throttled", "denied", "hung")}
+        for member in members.values():
+            member.commit({0: 0})
+        scene.wait(50)
+
+        quota = {"entity": [{"entityType": "client-id", "entityName": "throttled"}], "ops": [{"key": "consumer_byte_rate", "value": 10.0}]}
+        c.call("AlterClientQuotas", 1, entries=[quota])
+        wait_for(lambda: fetch(members["throttled"])["throttleTimeMs"], "the quota")
+        only_describe = {"resourceType": 2, "resourceName": "t", "resourcePatternType": 3, "principal": "User:*", "host": "*"}
+        c.call("CreateAcls", 3, creations=[{**only_describe, "operation": 8, "permissionType": 3}])
+        wait_for(lambda: wire.errors_in(fetch(members["denied"])) - {0}, "the ACL")
+
+        for group, words in (("throttled", "consumer_byte_rate"), ("denied", "do not allow")):
+            said = why(scene, "group", group)
+            check(words in said["why"] and "group reset" not in said["mend"], said)
+            check(any(f["labels"]["group"] == group and words in f["problem"] for f in findings_of_groups(scene)), "health blames the consumer")
+        check("cluster holds" not in why(scene, "group", "hung")["why"], "the obstacle of another client")
+
+
+@slow_case
+def a_high_watermark_stands_still() -> None:
+    """The coordinator has no replica of the partition, so its /metrics must ask the leader."""
+    http = [f"127.0.0.1:{free_port()}" for _ in range(3)]
+    nodes = Nodes(BOTH, "broker", "broker", ottla_group_patience_ms=500, group_initial_rebalance_delay_ms=0,
+                  ottla_http_listeners=tuple(f"HTTP://{address}" for address in http))  # fmt: skip
+    with nodes, wire.Connection(nodes[1].bootstrap) as c, wire.Connection(nodes[2].bootstrap) as leader:
+        scene = Scene(nodes)
+        for topic, brokers, partitions in (("__consumer_offsets", [1], 50), ("t", [2, 3], 1)):
+            places = [{"partitionIndex": i, "brokerIds": brokers} for i in range(partitions)]
+            create(c, topic, -1, replicationFactor=-1, assignments=places, configs=[{"name": "min.insync.replicas", "value": "2"}])
+        Classic(nodes[1], "g", "t", "reader").join().commit({0: 0})
+
+        nodes[3].signal(signal.SIGTERM)
+        nodes[3].ended()
+        fill(leader, "t", 3)
+        wait_for(lambda: why(nodes[1], "group", "g")["cause"] == "held", "the cause", PATIENCE)
+        wait_for(lambda: causes_in_metrics(http[0], "g") == ["held"], "the same in /metrics", PATIENCE)
+
+        nodes[3].start()
+        wait_for(lambda: why(scene, "group", "g")["cause"] == "stuck", "the records to be readable", PATIENCE)
+
+
+@slow_case
+def no_group_is_left_unchecked() -> None:
+    """They are more than a batch, and some in each batch have lost records."""
+    with node_with_topic() as (scene, c):
+        fill(c, "t", 10)
+        for i in range(300):
+            commit(c, f"g{i}", "t", {0: 5 if i % 10 else 0})
+        c.call("DeleteRecords", 2, topics=[{"name": "t", "partitions": [{"partitionIndex": 0, "offset": 5}]}], timeoutMs=20000)
+        equal({f["labels"]["group"] for f in findings_of_groups(scene)}, {f"g{i}" for i in range(0, 300, 10)}, "the groups")
+
+
+if __name__ == "__main__":
+    main()
