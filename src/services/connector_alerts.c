@@ -8,7 +8,7 @@ static const char *cause_of_waiting(const struct connect_status *task) {
     return task->state == CONNECT_RUNNING ? NULL : "no worker has started its task";
 }
 
-static struct seen_connector see_connector(const struct connect_stored *stored) {
+struct seen_connector connector_alerts_see(const struct connect_stored *stored) {
     bool is_started = stored->target == CONNECT_TARGET_STARTED;
     struct seen_connector seen = {.name = stored->name,
                                   .has_failed = stored->status.state == CONNECT_FAILED,
@@ -24,6 +24,10 @@ static struct seen_connector see_connector(const struct connect_stored *stored) 
         if (is_started && !seen.waits_for) seen.waits_for = cause_of_waiting(task);
         if (task->progress.skipped_at_ms > seen.skipped_at_ms)
             seen.skipped_at_ms = task->progress.skipped_at_ms;
+        if (task->state == CONNECT_RUNNING && task->progress.stalled_ms > seen.stalled_ms)
+            seen.stalled_ms = task->progress.stalled_ms;
+        if (task->state == CONNECT_RUNNING && task->progress.skipped_in_row > seen.skipped_in_row)
+            seen.skipped_in_row = task->progress.skipped_in_row;
 
         /* A source has one task. */
         seen.slot_bytes = task->progress.slot_bytes;
@@ -39,6 +43,6 @@ bool connector_alerts_list(void *service, struct arena *arena, struct seen_conne
     if (connect_service_list_once(service, arena, &all, &out->n, &error)) return false;
 
     out->at = arena_calloc(arena, (size_t)out->n + 1, sizeof *out->at);
-    for (int i = 0; out->at && i < out->n; i++) out->at[i] = see_connector(&all[i]);
+    for (int i = 0; out->at && i < out->n; i++) out->at[i] = connector_alerts_see(&all[i]);
     return out->at != NULL;
 }

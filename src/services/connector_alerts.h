@@ -4,6 +4,10 @@
 
 #include "services/alerts/watch.h"
 
+struct connect_stored;
+
+/* Needs its name, target and statuses, from which it borrows. Without a plug-in it has no slot. Pure. */
+struct seen_connector connector_alerts_see(const struct connect_stored *stored);
 /* Its context is a struct connect_service. */
 connector_lister connector_alerts_list;
 

@@ -77,6 +77,7 @@ static int open_services(struct web_process *web, const struct web_process_optio
     int err = watch_open(&o->cluster, &o->settings, web_users_log_in(web->host.users), o->supervised, console,
                          &web->services.alerts, error);
     if (err) return err;
+    watch_share_findings(web->services.alerts, o->figures, !web->host.settings.is_read_only);
 
     if (service_host_start(&web->host)) {
         strbuf_adds(error, "cannot start a thread for the HTTP server");

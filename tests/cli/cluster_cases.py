@@ -198,6 +198,8 @@ def what_does_not_work():
         # Node 2 reports the record as lost if it had saved its high watermark before the kill.
         for file in wait_for(lambda: glob.glob(f"{nodes.nodes[2].data}/.ottla-*-pair.log"), "node 2 to put the record aside"):
             os.remove(file)
+        check("[UncleanElection]" in nodes.ottla("cluster", "health", "--wait", "30"), "health does not tell of the election")
+        nodes.ottla("alert", "set", "UncleanElection", "window=1ms")
         nodes.healthy()
         nodes.ottla("cluster", "elect")
         equal([(s["leads"], s["preferred"]) for s in nodes.json("cluster", "leaders") if s["leads"] != s["preferred"]], [], "leaders")

@@ -7,6 +7,7 @@ from typing import Any
 from lib import pgwire
 from lib.broker import free_port
 from lib.case import check, main, wait_for
+from lib.family import children, frozen_family
 from lib.http_mock import HttpMock, response
 from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, incident, quoted_commands
 from lib.postgres import Postgres
@@ -77,6 +78,34 @@ def a_tolerant_sink_drops_a_record() -> None:
         scene.await_window("ConnectorSkipping")
 
 
+@incident("ConnectorRejecting")
+def a_running_sink_makes_dead_letters_of_everything() -> None:
+    settings = ("value.converter=JsonConverter", "value.converter.schemas.enable=false", "errors.tolerance=all",
+                "errors.deadletterqueue.topic.name=dead", "errors.deadletterqueue.topic.replication.factor=1")  # fmt: skip
+    with scene_with_a_sink(200, *settings) as (scene, _):
+        scene.ottla("produce", "orders", stdin=b"tea\n" * 11)
+        said = scene.follow(scene.all_name("ConnectorRejecting", saying="its last 12 records", connector="to shop"))
+        check("RUNNING" in said, said)
+
+        scene.ottla("produce", "orders", stdin=b'"tea"\n')
+        scene.all_clear()
+
+
+@incident("ConnectorStalled")
+def the_process_of_a_connector_is_frozen() -> None:
+    with scene_with_a_sink(200) as (scene, shop), contextlib.ExitStack() as frozen:
+        await_tea(shop)
+        scene.ottla("alert", "set", "ConnectorStalled", "threshold=1")
+        for worker in (*children(scene.nodes[1].process.pid), scene.web.process.pid):
+            for process in children(worker):
+                frozen.enter_context(frozen_family(process))
+
+        said = scene.follow(scene.all_name("ConnectorStalled", connector="to shop"))
+        check("RUNNING" in said, said)
+        frozen.close()
+        scene.all_clear()
+
+
 @incident("SlotUnread", "SlotGrowing", seconds=500)
 def a_replication_slot_holds_the_log() -> None:
     """First its connector is paused, and then a transaction stays open."""
@@ -117,6 +146,7 @@ def a_continuous_query_divides_by_zero() -> None:
         scene.ottla("produce", "orders", stdin=b'{"items":0}\n{"items":4}\n')
 
         said = scene.follow(scene.all_name("QueryFailing", saying="`failed`"))
+        check("failing (prices)" in scene.ottla("cluster", "health"), "health does not name the query")
         check("prices" in said and "22012" in said, said)
 
         # Deleting its group would make it lose its position.
@@ -126,6 +156,21 @@ def a_continuous_query_divides_by_zero() -> None:
 
         scene.ottla("sql", define.format("nullif(items, 0)"))
         wait_for(lambda: '"price":3' in scene.ottla("consume", "prices", "-e"), "the next result", PATIENCE, 0.5)
+        scene.all_clear()
+
+
+@incident("QueryNotRunning")
+def no_process_runs_a_continuous_query() -> None:
+    """Nobody is left who could store a failure, as when the queries' login is deleted."""
+    settings = {"ottla.sql.listeners": f"PLAINTEXT://127.0.0.1:{free_port()}", "ottla.alerts.enable": "false"}
+    with Scene(settings=settings, rules={"QueryNotRunning": {"threshold": 2}}) as scene:
+        scene.ottla("topic", "create", "orders", "copies", "-p", "1")
+        scene.ottla("produce", "orders", stdin=b'{"items":1}\n')
+        scene.ottla("sql", "CREATE CONTINUOUS QUERY copier AS INSERT INTO copies SELECT items FROM orders")
+
+        scene.restart(1, "ottla.sql.continuous.max=0")
+        scene.all_name("QueryNotRunning", saying="query copier")
+        scene.restart(1, "ottla.sql.continuous.max=1")
         scene.all_clear()
 
 

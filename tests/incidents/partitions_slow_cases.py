@@ -47,7 +47,7 @@ def the_only_replica_is_offline() -> None:
 
 @incident("PartitionOffline", "UncleanElection")
 def the_last_replica_in_sync_is_lost() -> None:
-    """Only a web process can know of the lost records, and nobody says "healthy" while its alert fires."""
+    """Only a web process can count the lost records, and nobody says "healthy" while its alert fires."""
     with brokers(3) as scene:
         scene.ottla("topic", "create", "pair", "--assignment", "2:3")
         scene.stop(3)

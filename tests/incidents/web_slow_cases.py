@@ -4,10 +4,12 @@ import os
 import signal
 
 from lib.broker import free_port
-from lib.case import main
+from lib.case import check, main, wait_for
 from lib.dead_port import DeadPort
 from lib.family import children
-from lib.incidents import Scene, incident
+from lib.http_mock import HttpMock, response
+from lib.incidents import PATIENCE, Scene, again_and_again, incident
+from lib.nodes import BOTH, Nodes
 from lib.web import NodeWeb
 
 
@@ -31,6 +33,41 @@ def its_port_is_taken() -> None:
         scene.all_name("WebCrashing", saying="with status 1", node=1)
         scene.restart(1, f"ottla.web.listeners=http://127.0.0.1:{free_port()}")
         scene.all_clear()
+
+
+@incident("ServiceFailing")
+def the_registry_cannot_write_its_topic() -> None:
+    address = f"http://127.0.0.1:{free_port()}"
+    with Scene(Nodes(BOTH, "broker")) as scene:
+        scene.restart(1, f"ottla.web.listeners={address}", "ottla.alerts.enable=false", "ottla.rest.schemas.timeout.ms=2000")
+        registry = NodeWeb(address)
+        scene.nodes.complete(PATIENCE)
+
+        def register(subject: str) -> int:
+            return int(registry.ask(f"/subjects/{subject}/versions", "POST", {"schema": '"string"'}, {"Content-Type": "application/json"})[0])
+
+        wait_for(lambda: register("first") == 200, "a registration", PATIENCE)
+        scene.ottla("config", "set", "topic", "_schemas", "min.insync.replicas=2")
+        scene.stop(2)
+        with again_and_again(lambda: register("second")):
+            scene.follow(scene.all_name("ServiceFailing", saying="the registry service", node=1))
+
+        scene.nodes[2].start()
+        scene.nodes.in_sync(scene.nodes[1], "_schemas", 2)
+        scene.await_window("ServiceFailing")
+
+
+@incident("AlertsUndelivered")
+def a_receiver_of_alerts_is_unavailable() -> None:
+    with HttpMock(lambda _: response(503)) as pager:
+        settings = {"ottla.web.listeners": f"http://127.0.0.1:{free_port()}", "ottla.alerts.webhooks": pager.url,
+                    "ottla.alerts.start.delay.ms": 0, "ottla.alerts.interval.ms": 100}  # fmt: skip
+        with Scene(settings=settings, rules={"DiskLow": {"threshold": 100}}) as scene:
+            said = scene.shell(scene.all_name("AlertsUndelivered", node=1)["mend"], status=1)
+            check("503" in said, said)
+
+            pager.answer = lambda _: response(200)
+            scene.all_clear("DiskLow")
 
 
 if __name__ == "__main__":

@@ -4,9 +4,9 @@
 
 #include "base/metrics/text.h"
 
-enum { SILENT_MS = 15000, STARTING_MS = 30000, WELL_MS = 5 * 60000 };
+enum { SILENT_MS = 15000, STARTING_MS = 30000, WELL_MS = 5 * 60000, BURST_GAP_MS = 60000 };
 
-static const char *const service_names[SERVICES] = {"console", "registry", "rest", "connect", "sql"};
+const char *const web_service_names[SERVICES] = {"console", "registry", "rest", "connect", "sql"};
 
 /* ---- its life ---- */
 
@@ -24,22 +24,31 @@ void web_figures_note_exit(struct web_figures *figures, int signal, int status, 
 
     /* Its requests and its own processes have ended with it. */
     figures->alive_ms = figures->tasks_running = figures->tasks_waiting = 0;
+    figures->rules_n = figures->failing_receivers = 0;
     for (struct service_figures *service = figures->services; service < figures->services + SERVICES;
          service++)
         service->active = service->request_bytes = service->processes = service->process_bytes = 0;
 }
 
+static void store_text(_Atomic char *to, int size, const char *text) {
+    for (int i = 0; i < size; i++) to[i] = *text ? *text++ : 0;
+}
+
+static const char *load_text(const _Atomic char *from, int size, char *text) {
+    for (int i = 0; i < size; i++) {
+        char c = from[i];
+        text[i] = !c || (c >= ' ' && c <= '~') ? c : '?';
+    }
+    text[size - 1] = 0;
+    return text;
+}
+
 void web_figures_note_failure(struct web_figures *figures, const char *text) {
-    for (int i = 0; i < WEB_FAILURE_MAX; i++) figures->failure[i] = *text ? *text++ : 0;
+    store_text(figures->failure, WEB_FAILURE_MAX, text);
 }
 
 const char *web_figures_failure(const struct web_figures *figures, char text[WEB_FAILURE_MAX]) {
-    for (int i = 0; i < WEB_FAILURE_MAX; i++) {
-        char c = figures->failure[i];
-        text[i] = !c || (c >= ' ' && c <= '~') ? c : '?';
-    }
-    text[WEB_FAILURE_MAX - 1] = 0;
-    return text;
+    return load_text(figures->failure, WEB_FAILURE_MAX, text);
 }
 
 bool web_figures_is_serving(const struct web_figures *figures, int64_t now_ms) {
@@ -56,7 +65,54 @@ int32_t web_figures_recent_exits(const struct web_figures *figures, int64_t now_
     return figures->pid && figures->started_ms < now_ms - WELL_MS ? 0 : figures->exits_in_row;
 }
 
+/* ---- errors and findings ---- */
+
+/* Threads that race here may miscount a burst by a few errors, which does no harm. */
+void service_figures_note_error(struct service_figures *service, int64_t now_ms) {
+    if (!service->burst_errors || service->burst_last_ms < now_ms - BURST_GAP_MS) {
+        service->burst_errors = 0;
+        service->burst_first_ms = now_ms;
+    }
+    service->burst_last_ms = now_ms;
+    service->burst_errors++;
+    service->server_errors++;
+}
+
+struct error_burst service_figures_burst(const struct service_figures *service, int64_t now_ms) {
+    int64_t first_ms = service->burst_first_ms, last_ms = service->burst_last_ms;
+    if (first_ms < 0 || last_ms < first_ms) return (struct error_burst){0};
+    return (struct error_burst){service->burst_errors, last_ms - first_ms, now_ms - last_ms};
+}
+
+void rule_figures_set(struct rule_figures *rule, const char *name, const char *severity,
+                      const int32_t counts[FINDING_STATES]) {
+    store_text(rule->name, WEB_WORD_MAX, name);
+    store_text(rule->severity, WEB_WORD_MAX, severity);
+    for (int i = 0; i < FINDING_STATES; i++) rule->counts[i] = counts[i];
+}
+
 /* ---- metrics ---- */
+
+/* Each rule has a sample for "firing", even if that is 0, which shows that it is being checked. */
+static void write_findings(const struct web_figures *figures, struct metric_text *to) {
+    static const char *const states[FINDING_STATES] = {"pending", "firing", "silenced", "unknown"};
+
+    for (int i = 0; i < figures->rules_n && i < WEB_RULES_MAX; i++) {
+        const struct rule_figures *rule = &figures->rules[i];
+        char name[WEB_WORD_MAX], severity[WEB_WORD_MAX];
+        struct metric_label labels[] = {
+            {"rule", kstr_of(load_text(rule->name, WEB_WORD_MAX, name))},
+            {"severity", kstr_of(load_text(rule->severity, WEB_WORD_MAX, severity))},
+            {"state"},
+            {0}};
+
+        for (int state = 0; state < FINDING_STATES; state++) {
+            int32_t count = rule->counts[state];
+            labels[2].value = kstr_of(states[state]);
+            if (count || state == FOUND_FIRING) metric_int(to, METRIC_WEB_FINDINGS, labels, count);
+        }
+    }
+}
 
 static void write_sample(struct metric_text *to, enum metric_id id, const char *service, int64_t value) {
     metric_int(to, id, (struct metric_label[]){{"service", kstr_of(service)}, {0}}, value);
@@ -67,7 +123,7 @@ static void write_family(const struct web_figures *figures, struct metric_text *
                          size_t member, enum service first) {
     metric_head(to, id);
     for (enum service service = first; service < SERVICES; service++)
-        write_sample(to, id, service_names[service],
+        write_sample(to, id, web_service_names[service],
                      *(const _Atomic int64_t *)((const char *)&figures->services[service] + member));
 }
 
@@ -80,7 +136,7 @@ static void write_requests(const struct web_figures *figures, struct metric_text
     metric_head(to, METRIC_WEB_ERRORS);
     for (enum service service = 0; service < SERVICES; service++) {
         struct metric_label labels[] = {
-            {"service", kstr_of(service_names[service])}, {"cause", KSTR("client")}, {0}};
+            {"service", kstr_of(web_service_names[service])}, {"cause", KSTR("client")}, {0}};
         metric_int(to, METRIC_WEB_ERRORS, labels, figures->services[service].client_errors);
         labels[1].value = KSTR("server");
         metric_int(to, METRIC_WEB_ERRORS, labels, figures->services[service].server_errors);
@@ -91,7 +147,8 @@ static void write_requests(const struct web_figures *figures, struct metric_text
         struct histogram_view view = {0};
         histogram_add_to(&figures->services[service].times, &view);
         metric_histogram(to, METRIC_WEB_TIME,
-                         (struct metric_label[]){{"service", kstr_of(service_names[service])}, {0}}, &view);
+                         (struct metric_label[]){{"service", kstr_of(web_service_names[service])}, {0}},
+                         &view);
     }
 }
 
@@ -115,4 +172,7 @@ void web_figures_write(const struct web_figures *figures, bool is_serving, int64
                figures->tasks_running);
     metric_int(to, METRIC_WEB_TASKS, (struct metric_label[]){{"state", KSTR("waiting")}, {0}},
                figures->tasks_waiting);
+
+    metric_head(to, METRIC_WEB_FINDINGS);
+    if (is_serving) write_findings(figures, to); /* those of a frozen process are out of date */
 }

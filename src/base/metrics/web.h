@@ -11,18 +11,33 @@
 struct metric_text;
 
 enum service { SERVICE_CONSOLE, SERVICE_REGISTRY, SERVICE_REST, SERVICE_CONNECT, SERVICE_SQL, SERVICES };
+extern const char *const web_service_names[SERVICES]; /* "console", … */
 
 struct service_figures {
     _Atomic int64_t requests, client_errors, server_errors;
-    _Atomic int64_t restarts; /* of the service's own processes */
-    struct histogram times;   /* one writer at a time */
+    _Atomic int64_t burst_errors, burst_first_ms, burst_last_ms; /* struct error_burst; monotonic */
+    _Atomic int64_t restarts;                                    /* of the service's own processes */
+    struct histogram times;                                      /* one writer at a time */
 
     _Atomic int64_t active;        /* requests */
     _Atomic int64_t request_bytes; /* that those hold in the web process */
     _Atomic int64_t processes, process_bytes, limit_bytes;
 };
 
-enum { WEB_FAILURE_MAX = 512 };
+/* A service's latest server errors, with less than a minute between one and the next. */
+struct error_burst {
+    int64_t errors, lasted_ms, ago_ms; /* ago_ms: since the last one */
+};
+
+enum { WEB_FAILURE_MAX = 512, WEB_RULES_MAX = 128, WEB_WORD_MAX = 32 };
+
+enum finding_state { FOUND_PENDING, FOUND_FIRING, FOUND_SILENCED, FOUND_UNKNOWN, FINDING_STATES };
+
+/* What one rule of the alerts has found. */
+struct rule_figures {
+    _Atomic char name[WEB_WORD_MAX], severity[WEB_WORD_MAX];
+    _Atomic int32_t counts[FINDING_STATES];
+};
 
 struct web_figures {
     struct service_figures services[SERVICES];
@@ -30,6 +45,8 @@ struct web_figures {
     _Atomic int64_t limit_bytes;                  /* for requests */
     _Atomic int64_t alive_ms; /* monotonic: when a supervised process last said that it serves; 0: not yet */
     _Atomic char failure[WEB_FAILURE_MAX];
+    struct rule_figures rules[WEB_RULES_MAX];
+    _Atomic int32_t rules_n, failing_receivers; /* of alerts */
 
     /* Whoever starts the process writes these. */
     _Atomic int32_t pid;        /* 0: it does not run */
@@ -56,6 +73,13 @@ bool web_figures_is_serving(const struct web_figures *figures, int64_t now_ms);
 bool web_figures_is_down(const struct web_figures *figures, int64_t now_ms);
 /* How often it has exited lately; 0 once it has run for some minutes. */
 int32_t web_figures_recent_exits(const struct web_figures *figures, int64_t now_ms);
+
+/* Counts a request that has failed through no fault of its client. */
+void service_figures_note_error(struct service_figures *service, int64_t now_ms);
+struct error_burst service_figures_burst(const struct service_figures *service, int64_t now_ms);
+
+void rule_figures_set(struct rule_figures *rule, const char *name, const char *severity,
+                      const int32_t counts[FINDING_STATES]);
 
 /* memory_bytes: of the web process itself. */
 void web_figures_write(const struct web_figures *figures, bool is_serving, int64_t memory_bytes,

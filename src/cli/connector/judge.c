@@ -1,20 +1,38 @@
 /* The connectors as the alerts see them, made of the API's answer. One look cannot judge a slot. */
+#include "base/vec.h"
 #include "cli/connector/connector.h"
 #include "cli/connector/status.h"
+#include "services/connect/runtime/service.h"
+#include "services/connector_alerts.h"
 
 enum { PATIENCE_MS = 5000 };
 
+static struct connect_status read_status(const struct jvalue *told) {
+    struct connect_status status = {.trace = connector_text(told, "trace"), .progress = CONNECT_NO_PROGRESS};
+    for (enum connect_state state = 0; state <= CONNECT_RESTARTING; state++)
+        if (!strcmp(connector_text(told, "state"), connect_state_name(state))) status.state = state;
+
+    const struct jvalue *progress = jvalue_get(told, "progress");
+    jvalue_integer(jvalue_get(progress, "stalled_ms"), 0, INT64_MAX, &status.progress.stalled_ms);
+    jvalue_integer(jvalue_get(progress, "skipped_in_row"), 0, INT64_MAX, &status.progress.skipped_in_row);
+    jvalue_integer(jvalue_get(progress, "skipped_at"), 0, INT64_MAX, &status.progress.skipped_at_ms);
+    return status;
+}
+
 static struct seen_connector see_connector(const struct jmember *one) {
     const struct jvalue *status = jvalue_get(&one->value, "status"), *tasks = jvalue_get(status, "tasks");
-    struct connector_summary whole = connector_summarize(status);
-    struct seen_connector seen = {.name = one->name.text, .tasks = whole.tasks, .slot_bytes = -1};
+    struct connect_stored stored = {.name = one->name.text,
+                                    .status = read_status(jvalue_get(status, "connector"))};
+    if (stored.status.state == CONNECT_PAUSED) stored.target = CONNECT_TARGET_PAUSED;
+    if (stored.status.state == CONNECT_STOPPED) stored.target = CONNECT_TARGET_STOPPED;
 
-    seen.has_failed = connector_is(&whole, "FAILED");
-    for (int i = 0; i < whole.tasks; i++)
-        seen.failed_tasks += !strcmp(connector_text(jvalue_item(tasks, (size_t)i), "state"), "FAILED");
+    VEC(struct connect_status) statuses = {0};
+    for (size_t i = 0; i < jvalue_count(tasks); i++) vec_push(&statuses, read_status(jvalue_item(tasks, i)));
+    stored.task_statuses = statuses.at;
+    stored.task_statuses_n = statuses.n;
 
-    /* A task without a worker and without a cause is only starting. */
-    if (!seen.has_failed && *whole.cause) seen.waits_for = whole.cause;
+    struct seen_connector seen = connector_alerts_see(&stored);
+    vec_free(&statuses);
     return seen;
 }
 

@@ -30,19 +30,28 @@ static void note_missing_events(struct look *l) {
 #define OF_TOPIC(t) (&(struct subject){.labels[LABEL_TOPIC] = (t)->name})
 
 void check_unclean(struct look *l) {
+    note_missing_events(l);
     for (int i = 0; i < l->survey->topics_n; i++) {
         const struct seen_topic *t = &l->survey->topics[i];
+        bool is_told = t->election.is_known && t->election.ago_ms < l->values->window_ms;
         struct loss {
-            int64_t at_ms, records;
+            int64_t at_ms, records; /* records 0: not known */
             int32_t partition, leader;
-        } *p = look_past(l, OF_TOPIC(t), sizeof *p, t->lost > 0);
+        } *p = look_past(l, OF_TOPIC(t), sizeof *p, t->lost > 0 || is_told);
         if (!p) continue;
+
         if (l->now.mono_ms - p->at_ms >= l->values->window_ms) p->records = 0;
         if (t->lost)
             *p = (struct loss){l->now.mono_ms, p->records + t->lost, t->lost_partition, t->lost_leader};
-        if (!p->records) continue;
-        look_found(l, OF_TOPIC(t),
-                   look_text(l, "%s has lost at least %s", t->name, look_count(l, p->records, "record")),
+        else if (is_told && !p->records)
+            *p = (struct loss){l->now.mono_ms - t->election.ago_ms, 0, t->election.partition,
+                               t->election.leader};
+        if (l->now.mono_ms - p->at_ms >= l->values->window_ms) continue;
+
+        const char *summary = look_text(l, "%s may have lost records in an unclean election", t->name);
+        if (p->records)
+            summary = look_text(l, "%s has lost at least %s", t->name, look_count(l, p->records, "record"));
+        look_found(l, OF_TOPIC(t), summary,
                    look_text(l, "broker %d became the leader of partition %d although it was not in sync",
                              p->leader, p->partition),
                    NULL);
@@ -107,20 +116,6 @@ void check_no_coordinator(struct look *l) {
             look_text(l, "clients find no coordinator, because %s cannot be created", t->name), t->why,
             "# start more brokers, or lower that setting in server.properties and restart the brokers");
     }
-}
-
-/* Their names and errors are left to SQL, because those need the right to read the queries' topic. */
-void check_queries(struct look *l) {
-    const struct seen_queries *q = &l->survey->queries;
-    int failing = q->failed + q->retrying;
-    l->is_blind = !q->is_known;
-    if (!failing) return;
-
-    look_found(l, &(struct subject){0},
-               look_text(l, "%d continuous %s failing", failing, failing == 1 ? "query is" : "queries are"),
-               q->failed ? "a query in the state `failed` stays stopped until it is replaced or resumed"
-                         : "a query in the state `retrying` continues by itself once the cause is gone",
-               NULL);
 }
 
 /* ---- brokers: one slow broker is one alert, however many topics it has ---- */

@@ -26,7 +26,7 @@ rule_check check_offline, check_under_min_isr, check_under_replicated, check_unr
 rule_check check_throttle_left, check_single_replica, check_no_spare;
 /* in checks.c: */
 rule_check check_unclean, check_silent, check_invalid, check_flapping, check_unbalanced;
-rule_check check_wrong_address, check_unchecked, check_no_coordinator, check_queries;
+rule_check check_wrong_address, check_unchecked, check_no_coordinator;
 rule_check check_directory_failed, check_disk_hanging, check_disk_full, check_disk_low, check_disk_filling,
     check_damaged, check_lost;
 /* in checks_groups.c: */
@@ -34,11 +34,13 @@ rule_check check_behind, check_lag_growing, check_stuck;
 rule_check check_gone, check_lost_records, check_ahead, check_crashing, check_churn, check_open_transaction;
 /* in checks_connectors.c: */
 rule_check check_connector_failed, check_connector_waiting, check_connector_skipping;
-rule_check check_slot_growing, check_slot_unread;
+rule_check check_slot_growing, check_slot_unread, check_connector_stalled, check_connector_rejecting;
 /* in checks_symptoms.c, for all rules about what clients experience: */
 rule_check check_symptoms;
 /* in checks_web.c: */
-rule_check check_web_crashing, check_web_down;
+rule_check check_web_crashing, check_web_down, check_service_failing, check_undelivered;
+/* in checks_work.c: */
+rule_check check_queries, check_query_not_running, check_moves_stalled, check_cleaner_stopped;
 /* in checks_copies.c: */
 rule_check check_link_behind, check_link_paused, check_mirror_stopped, check_tier_behind, check_backup_old;
 rule_check check_tier_forgotten, check_tier_awaited, check_tier_shared;

@@ -30,6 +30,24 @@ static void judge_waiting(struct look *l, const struct seen_connector *c, const 
         look_found(l, s, look_text(l, "connector %.200s is waiting", c->name), c->waits_for, NULL);
 }
 
+/* A task that says what it waits for is ConnectorWaiting. */
+static void judge_standstill(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    if (c->waits_for || !c->stalled_ms || c->stalled_ms < l->values->threshold * 1000) return;
+    look_found(l, s,
+               look_text(l, "connector %.200s has made no progress for %s", c->name,
+                         look_duration(l, c->stalled_ms)),
+               "a task counts as running, but its process hangs, or its target does not answer", NULL);
+}
+
+static void judge_rejections(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    if (!c->skipped_in_row || c->skipped_in_row < l->values->threshold) return;
+    look_found(
+        l, s, look_text(l, "connector %.200s rejects every record", c->name),
+        look_text(l, "a task counts as running, but has skipped its last %s, or made dead letters of them",
+                  look_count(l, c->skipped_in_row, "record")),
+        NULL);
+}
+
 /* The time is remembered, because a task that moves or is stopped no longer tells it. */
 static void judge_skipping(struct look *l, const struct seen_connector *c, const struct subject *s) {
     int64_t *last_ms = look_past(l, s, sizeof *last_ms, c->skipped_at_ms > 0);
@@ -86,6 +104,8 @@ static void judge_slot_use(struct look *l, const struct seen_connector *c, const
 
 void check_connector_failed(struct look *l) { each_connector(l, judge_failed_connector); }
 void check_connector_waiting(struct look *l) { each_connector(l, judge_waiting); }
+void check_connector_stalled(struct look *l) { each_connector(l, judge_standstill); }
+void check_connector_rejecting(struct look *l) { each_connector(l, judge_rejections); }
 void check_connector_skipping(struct look *l) { each_connector(l, judge_skipping); }
 void check_slot_growing(struct look *l) { each_connector(l, judge_slot_size); }
 void check_slot_unread(struct look *l) { each_connector(l, judge_slot_use); }

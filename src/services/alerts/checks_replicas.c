@@ -181,7 +181,7 @@ void check_unregistered(struct look *l) {
 }
 
 void check_throttle_left(struct look *l) {
-    l->is_blind = l->survey->is_headless;
+    l->is_blind = l->survey->is_headless || l->survey->moves.is_unknown;
     if (l->survey->has_idle_throttle)
         look_found(l, &(struct subject){0}, "no replicas are moving, but replication is still throttled",
                    "a broker that falls behind may catch up slowly", NULL);

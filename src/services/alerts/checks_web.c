@@ -2,6 +2,8 @@
 #include "services/alerts/checks.h"
 #include "services/alerts/judge.h"
 
+enum { BURST_LEAST_MS = 10000 }; /* a shorter one may be due to an election */
+
 static const char affected[] = "its registry, REST API, console, SQL, connectors and alerts";
 
 static void each_web_process(struct look *l, void (*check)(struct look *l, const struct seen_broker *b)) {
@@ -39,5 +41,31 @@ static void judge_crashing(struct look *l, const struct seen_broker *b) {
                        NULL);
 }
 
+static void judge_services(struct look *l, const struct seen_broker *b) {
+    const char *cause = "";
+    for (enum service service = 0; service < SERVICES; service++) {
+        const struct error_burst *burst = &b->web.bursts[service];
+        if (burst->errors < l->values->threshold || burst->lasted_ms < BURST_LEAST_MS) continue;
+        if (burst->ago_ms >= l->values->window_ms) continue;
+
+        cause = look_text(l, "%s%sthe %s service has answered %s with a server error in %s", cause,
+                          *cause ? "; " : "", web_service_names[service],
+                          look_count(l, burst->errors, "request"), look_duration(l, burst->lasted_ms));
+    }
+    if (*cause)
+        look_found_on_node(l, b->id, look_text(l, "a web service of node %d fails requests", b->id), cause,
+                           NULL);
+}
+
+static void judge_delivery(struct look *l, const struct seen_broker *b) {
+    if (b->web.failing_receivers <= 0) return;
+    look_found_on_node(l, b->id,
+                       look_text(l, "node %d cannot deliver alerts to %s", b->id,
+                                 look_count(l, b->web.failing_receivers, "receiver")),
+                       "it keeps trying, but until then nobody is notified there", NULL);
+}
+
+void check_service_failing(struct look *l) { each_web_process(l, judge_services); }
+void check_undelivered(struct look *l) { each_web_process(l, judge_delivery); }
 void check_web_down(struct look *l) { each_web_process(l, judge_down); }
 void check_web_crashing(struct look *l) { each_web_process(l, judge_crashing); }

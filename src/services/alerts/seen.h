@@ -10,6 +10,7 @@
 #include "services/alerts/node_set.h"
 #include "services/alerts/seen_symptoms.h"
 
+#include "base/metrics/web.h"
 #include "kafka/wire/cause.h"
 
 /* ---- the probe ---- */
@@ -96,6 +97,8 @@ struct seen_web {
     int32_t exits;          /* lately, in a row */
     int32_t signal, status; /* of the last one; signal 0: it has exited with that status */
     const char *failure;    /* its own reason, if it cannot start; or NULL */
+    struct error_burst bursts[SERVICES];
+    int32_t failing_receivers; /* of alerts */
 };
 
 /* The counts are partitions. */
@@ -116,6 +119,7 @@ struct seen_broker {
     int32_t most_replicas; /* that one of its partitions has */
     const char *unchecked; /* why its logs may be damaged unnoticed; NULL: they are not */
     const char *absentee;  /* a sentence about a client that was sent to it and never arrived; or NULL */
+    int32_t uncleanable;   /* compacted logs that its cleaner has given up */
     struct seen_web web;
 };
 
@@ -161,6 +165,13 @@ struct seen_topic {
     int64_t lost; /* committed records that elections have dropped since the last survey, */
     int32_t lost_partition, lost_leader; /* the last time here */
     int64_t written;                     /* the sum of its end offsets; -1: unknown */
+
+    /* The last unclean election that a broker remembers. It cannot know how many records that has cost. */
+    struct seen_election {
+        bool is_known;
+        int32_t partition, leader;
+        int64_t ago_ms;
+    } election;
 };
 
 static inline bool topic_has_single_replica(const struct seen_topic *t) { return t->fewest_replicas == 1; }
@@ -292,10 +303,26 @@ struct seen_missing_topic {
 };
 enum { MISSING_TOPICS_MAX = 3 }; /* of groups, of transactions and of share groups */
 
+/* A continuous query that no process runs, although it is neither paused nor has failed. */
+struct seen_idle_query {
+    const char *name, *group;
+    int64_t idle_ms; /* -1: its group could not be asked, so it may well run */
+};
+
 /* Continuous queries that are not paused. */
 struct seen_queries {
     bool is_known;
     int failed, retrying;
+    const char *failing; /* the name of one of those; NULL: not everybody who sees the survey may know it */
+    struct seen_idle_query *idle;
+    int idle_n;
+};
+
+/* The reassignments that have replicas to copy. A single survey does not measure them. */
+struct seen_moves {
+    bool is_unknown;
+    int32_t partitions;
+    int64_t copied_bytes;
 };
 
 struct survey {
@@ -323,6 +350,7 @@ struct survey {
     struct seen_missing_topic missing_topics[MISSING_TOPICS_MAX];
     int missing_topics_n;
     struct seen_queries queries;
+    struct seen_moves moves;
     struct node_set abstaining; /* controllers */
 };
 
@@ -339,6 +367,8 @@ struct seen_connector {
     bool has_slot;        /* it reads a replication slot of PostgreSQL */
     int64_t slot_bytes;   /* that the database keeps for it; -1: unknown */
     int64_t behind_bytes; /* of those, what it has not read */
+
+    int64_t stalled_ms, skipped_in_row; /* the most of any task, as in struct connect_progress */
 };
 
 struct seen_connectors {

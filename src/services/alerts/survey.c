@@ -1,5 +1,6 @@
-/* No request tells a client that an election was unclean, so the survey looks for its effect: a broker that
- * was not in sync leads now, and its epoch begins below a high watermark that was seen before. */
+/* An ottla broker tells that it has won an unclean election, but cannot know what that has cost. So the
+ * survey also looks for the effect, which works on Apache Kafka too: a broker that was not in sync leads now,
+ * and its epoch begins below a high watermark that was seen before. */
 #include "services/alerts/survey.h"
 
 #include <stdlib.h>
@@ -41,6 +42,7 @@ struct taking {
     struct offset_at *ends; /* in the order of meta */
     struct suspect *suspects;
     int suspects_n;
+    int64_t began_ms; /* monotonic */
 };
 
 void surveyor_init(struct surveyor *s) {
@@ -263,6 +265,16 @@ static void see_elections(struct taking *w) {
     }
 }
 
+static void see_told_election(struct taking *w, int32_t leader,
+                              const struct describe_causes_response_event *e, int64_t ago_ms) {
+    /* One that is newer than the metadata is left to the next survey, which can count the lost records. */
+    if (!w->s->is_single && ago_ms <= clock_mono_ms() - w->began_ms) return;
+
+    for (struct seen_topic *t = w->out->topics; t < w->out->topics + w->out->topics_n; t++)
+        if (kstr_is(e->resource, t->name) && (!t->election.is_known || ago_ms < t->election.ago_ms))
+            t->election = (struct seen_election){true, e->partition, leader, ago_ms > 0 ? ago_ms : 0};
+}
+
 /* ---- invalid records, and clients that find no broker or coordinator ---- */
 
 static void see_missing_topic(struct taking *w, const struct describe_causes_response_event *e) {
@@ -290,7 +302,7 @@ static void see_events(struct taking *w, struct seen_broker *b) {
     struct describe_causes_request q;
     struct describe_causes_response r;
     describe_causes_request_init(&q);
-    q.chapters = 1 << EVENTS_REFUSAL | 1 << EVENTS_ADDRESS;
+    q.chapters = 1 << EVENTS_REFUSAL | 1 << EVENTS_ADDRESS | 1 << EVENTS_REPLICA;
     b->hides_events = b->up && !survey_ask(w->s, w->a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r);
     if (!b->up || b->hides_events) return;
 
@@ -302,6 +314,7 @@ static void see_events(struct taking *w, struct seen_broker *b) {
         if (unreached && e->last_ms > r.now_ms - EVENT_RECENT_MS)
             unreached->absentee = event_sentence(w->a, &(struct node_event){*e});
         if (e->last_ms > r.now_ms - ASKS_AGAIN_MS) see_missing_topic(w, e);
+        if (kstr_is(e->cause, "unclean-leader")) see_told_election(w, b->id, e, r.now_ms - e->last_ms);
 
         bool dead_letters = kstr_is(e->cause, EVENT_DEAD_LETTERS);
         if (!dead_letters && !kstr_is(e->cause, kerr_name(KERR_INVALID_RECORD))) continue;
@@ -348,7 +361,7 @@ static void mark_fenced(struct survey *out, const struct metadata_response *meta
 
 int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *probe,
                 const struct group_choice *groups, struct survey *out) {
-    struct taking w = {.s = s, .a = a, .out = out};
+    struct taking w = {.s = s, .a = a, .out = out, .began_ms = clock_mono_ms()};
     *out =
         (struct survey){.brokers = arena_calloc(&a->arena, (size_t)probe->nodes_n + 1, sizeof *out->brokers),
                         .is_headless = probe->quorum == QUORUM_SILENT,

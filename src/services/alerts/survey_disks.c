@@ -163,6 +163,24 @@ static void see_fenced_brokers(struct admin *a, const struct probe_result *probe
     }
 }
 
+static struct seen_web see_web_process(struct admin *a, const struct node_damage *node) {
+    const struct scrub_logs_response *r = &node->answer;
+    struct seen_web web = {.is_known = node->reply != DAMAGE_SILENT,
+                           .is_down = r->web_is_down,
+                           .exits = r->web_exits,
+                           .signal = r->web_signal,
+                           .status = r->web_status,
+                           .failure = r->web_failure.len > 0 ? admin_cstr(a, r->web_failure) : NULL,
+                           .failing_receivers = r->failing_receivers};
+
+    for (int32_t i = 0; i < r->web_errors_n; i++) {
+        const struct scrub_logs_response_web_error *told = &r->web_errors[i];
+        if (told->service >= 0 && told->service < SERVICES)
+            web.bursts[told->service] = (struct error_burst){told->errors, told->lasted_ms, told->ago_ms};
+    }
+    return web;
+}
+
 void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result *probe, struct survey *out) {
     struct node_damage via = {.reply = DAMAGE_SILENT};
 
@@ -174,13 +192,8 @@ void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result
         struct node_damage node = {.id = b->id, .via = b->id};
         b->unchecked = see_damage(s, a, &node, out);
         b->has_told_damage = node.reply == DAMAGE_TOLD && !b->unchecked;
-        const struct scrub_logs_response *r = &node.answer;
-        b->web = (struct seen_web){node.reply != DAMAGE_SILENT,
-                                   r->web_is_down,
-                                   r->web_exits,
-                                   r->web_signal,
-                                   r->web_status,
-                                   r->web_failure.len > 0 ? admin_cstr(a, r->web_failure) : NULL};
+        b->uncleanable = node.answer.uncleanable_logs;
+        b->web = see_web_process(a, &node);
         if (node.reply == DAMAGE_TOLD) via = node;
     }
     if (via.reply != DAMAGE_TOLD) return;

@@ -193,12 +193,28 @@ static bool ask_throttle(struct step *w) {
     return r.results->configs_n == 1 && kstr_equal(r.results->configs->name, key);
 }
 
+static void measure_moves(struct step *w, const struct list_partition_reassignments_response *r) {
+    struct seen_moves *moves = &w->out->moves;
+    int32_t n;
+    struct move_progress *all = moves_going(w->a, r, NULL, 0, &n);
+    moves->is_unknown = !all;
+    if (!all) return;
+
+    moves_count_bytes(w->a, all, n);
+    moves->partitions = n;
+    for (int32_t i = 0; i < n; i++) moves->copied_bytes += (int64_t)all[i].have;
+}
+
 static void see_moves(struct step *w) {
     struct list_partition_reassignments_response r;
     bool is_throttled = ask_throttle(w), any_behind = false;
     for (int i = 0; i < w->out->brokers_n; i++)
         any_behind |= w->out->brokers[i].up && w->out->brokers[i].behind;
-    if (!(is_throttled || any_behind) || !moves_try(w->a, &r, PATIENCE_MS)) return;
+    if (!is_throttled && !any_behind) return;
+
+    w->out->moves.is_unknown = !moves_try(w->a, &r, PATIENCE_MS);
+    if (w->out->moves.is_unknown) return;
+    if (r.topics_n > 0 && !w->s->is_single) measure_moves(w, &r);
 
     w->out->has_idle_throttle = is_throttled && !r.topics_n;
     for (int32_t m = 0; m < r.topics_n; m++)

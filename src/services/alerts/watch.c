@@ -143,6 +143,13 @@ void watch_follow_connectors(struct watch *w, connector_lister *list, void *ctx)
     mutex_unlock(&w->lock);
 }
 
+void watch_share_findings(struct watch *w, struct web_figures *figures, bool may_create_topic) {
+    mutex_lock(&w->lock);
+    w->figures = figures;
+    w->may_create_topic = may_create_topic;
+    mutex_unlock(&w->lock);
+}
+
 /* ---- for the routes ---- */
 
 /* A static text; NULL: they are on. */
@@ -173,7 +180,7 @@ static const char *notice_of(const struct watch *w, struct admin *a) {
 
 static struct board_receiver describe_sender(const struct sender *s, const struct ledger_facts *facts,
                                              struct admin *a) {
-    const char *failure = s->failure && s->ledger.notes.count ? admin_cstr(a, kstr_of(s->failure)) : NULL;
+    const char *failure = sender_is_failing(s) ? admin_cstr(a, kstr_of(s->failure)) : NULL;
 
     return (struct board_receiver){.kind = receiver_kinds[s->receiver->kind],
                                    .name = s->receiver->name,

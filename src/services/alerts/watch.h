@@ -18,6 +18,9 @@ int watch_open(const struct web_cluster *c, const struct config_layer *all, bool
                bool supervised, const char *console, struct watch **out, struct strbuf *error);
 /* Waits for requests and deliveries that are under way. NULL is allowed. */
 void watch_close(struct watch *w);
+/* From now on the findings are counted in the figures, which outlive the watch. may_create_topic: to share
+ * alerts with commands, even without a receiver. */
+void watch_share_findings(struct watch *w, struct web_figures *figures, bool may_create_topic);
 /* ottla.alerts.cluster.name, or NULL. It lives as long as the watch. */
 const char *watch_cluster_name(const struct watch *w);
 

@@ -108,6 +108,7 @@ void *watch_run_probes(void *arg) {
         publish_probe(w, prober, seen, began.mono_ms);
         end_delay_on_failure(w, &started, seen, began.mono_ms);
         judge_probe(&w->judge, seen, began);
+        watch_update_figures(w);
 
         int64_t due = next_probe_ms(w, began.mono_ms);
         while (watch_wait_until(w, &w->probe_due, due)) {}

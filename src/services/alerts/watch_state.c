@@ -42,6 +42,38 @@ struct ledger_facts watch_facts(struct watch *w) {
 
 bool watch_has_receivers(const struct watch *w) { return w->senders[0].receiver->kind != RECEIVER_NOBODY; }
 
+void watch_update_figures(struct watch *w) {
+    _Static_assert((int)RULES <= (int)WEB_RULES_MAX, "each rule has figures");
+    if (!w->figures) return;
+
+    int32_t counts[RULES][FINDING_STATES] = {0};
+    struct judge_cursor cursor = {0};
+    for (const struct judged *found; (found = judge_next(&w->judge, &cursor));) {
+        enum finding_state state = found->firing ? FOUND_FIRING : FOUND_PENDING;
+        if (book_silences(&w->book, &found->alert, clock_wall_ms())) state = FOUND_SILENCED;
+        counts[found->alert.rule][state]++;
+    }
+
+    for (int i = 0; i < RULES; i++) {
+        const struct rule_state *rule = &w->judge.rules[i];
+        struct blind_spot spot;
+        for (size_t at = 0; judge_next_blind_spot(&w->judge, i, &at, &spot);) counts[i][FOUND_UNKNOWN]++;
+
+        bool is_out_of_sight = alert_rules[i].source != FROM_PROBE && (!w->addresses || w->survey_failure);
+        if (alert_rules[i].source == FROM_CONNECTORS) is_out_of_sight |= w->misses_connectors;
+        if (!w->judge.values[i].disabled && (is_out_of_sight || rule->is_blind || !rule->looks))
+            counts[i][FOUND_UNKNOWN] = 1;
+
+        rule_figures_set(&w->figures->rules[i], alert_rules[i].name,
+                         severity_names[w->judge.values[i].severity], counts[i]);
+    }
+    w->figures->rules_n = RULES;
+
+    int32_t failing = 0;
+    for (int i = 0; i < w->senders_n; i++) failing += sender_is_failing(&w->senders[i]);
+    w->figures->failing_receivers = failing;
+}
+
 /* ---- clients ---- */
 
 static void save_failure(struct admin *a, const char *line) {

@@ -36,6 +36,8 @@ struct sender {
     char *last_dropped; /* which, and why; NULL: none */
 };
 
+static inline bool sender_is_failing(const struct sender *s) { return s->failure && s->ledger.notes.count; }
+
 struct watch {
     struct alerts_options options;
     struct thread threads[WATCH_THREADS];
@@ -53,6 +55,9 @@ struct watch {
     connector_lister *list_connectors; /* NULL: not yet */
     void *connectors;
     bool misses_connectors; /* the last listing has failed */
+
+    struct web_figures *figures; /* NULL: not yet */
+    bool may_create_topic;       /* without a receiver */
 
     /* from the probe */
     bool has_probe;
@@ -87,6 +92,8 @@ void watch_wake_topic(struct watch *w);
 /* Valid until the lock is released. */
 struct ledger_facts watch_facts(struct watch *w);
 bool watch_has_receivers(const struct watch *w);
+/* Counts the judge's findings, and the receivers that fail, in w->figures. */
+void watch_update_figures(struct watch *w);
 
 /* A thread's client of the cluster. */
 struct watch_client {

@@ -84,10 +84,21 @@ static int16_t read_topic(struct topic_thread *t) {
     return 0;
 }
 
-/* Only a web process with receivers needs the topic. */
+/* Does an alert fire that a command, which looks only once, may not find by itself? */
+static bool has_alert_from_history(const struct watch *w) {
+    struct judge_cursor cursor = {0};
+    for (const struct judged *found; (found = judge_next(&w->judge, &cursor));) {
+        const struct rule *rule = &alert_rules[found->alert.rule];
+        if (found->firing && (rule->standard.window_ms || (rule->flags & RULE_PASSING))) return true;
+    }
+    return false;
+}
+
+/* The topic is needed to agree on deliveries, and to show such alerts to commands. */
 static int16_t create_topic_if_needed(struct topic_thread *t) {
     struct watch *w = t->watch;
-    if (!watch_has_receivers(w) || w->closing || clock_mono_ms() < w->judge.quiet_until_ms) return 0;
+    bool is_needed = watch_has_receivers(w) || (w->may_create_topic && has_alert_from_history(w));
+    if (!is_needed || w->closing || clock_mono_ms() < w->judge.quiet_until_ms) return 0;
 
     struct state_message message;
     mutex_unlock(&w->lock);

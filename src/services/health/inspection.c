@@ -197,9 +197,7 @@ static bool may_have_connectors(struct inspection *in) {
 
 static void look_at_connectors(struct inspection *in, struct judge *judge, struct moment now) {
     const char *failure = NULL;
-    if (in->survey.is_headless)
-        failure = "no active controller answers";
-    else if (in->add_connectors)
+    if (in->add_connectors)
         failure = in->add_connectors(in->ctx, in->admin, judge, now);
     else if (in->watch)
         failure = watch_why_blind_to_connectors(in->watch);
@@ -226,7 +224,7 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
     /* A look does not wait as an alert does. Unless the operator has chosen a time, it agrees with the cause
      * that `ottla why group` gives. */
     int stuck = rule_find("GroupStuck");
-    if (!in->only_alerts && judge->values[stuck].window_ms == alert_rules[stuck].standard.window_ms)
+    if (judge->values[stuck].window_ms == alert_rules[stuck].standard.window_ms)
         judge->values[stuck].window_ms = CAUSE_PATIENCE_MS;
 
     judge_probe(judge, &in->probe, now);
@@ -237,7 +235,7 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
     judge_survey(judge, &in->survey, now);
     in->board.notice = surveyor_notice(&in->surveyor);
 
-    look_at_connectors(in, judge, now);
+    if (!in->survey.is_headless) look_at_connectors(in, judge, now);
     return NULL;
 }
 
@@ -257,7 +255,8 @@ static const char *judge_cluster(struct inspection *in) {
     return failure;
 }
 
-int inspection_run(struct inspection *in) {
+/* 0 or ADMIN_FAILED, as the probe has gone. *failure: what has failed after it, or NULL. */
+static int look_once(struct inspection *in, const char **failure) {
     struct admin *a = in->admin, asker = *a;
     in->board = (struct board){a, .is_own = true};
     int status = inspection_probe(in);
@@ -274,11 +273,27 @@ int inspection_run(struct inspection *in) {
     }
 
     a->fail = admin_ignore_failure; /* those of single groups, which the survey marks as unknown */
-    const char *failure = judge_cluster(in);
+    *failure = judge_cluster(in);
     a->fail = asker.fail;
     a->client = asker.client;
     a->timeout_ms = asker.timeout_ms;
     client_destroy(brisk);
+    return 0;
+}
 
+int inspection_run(struct inspection *in) {
+    struct admin *a = in->admin;
+    const char *failure = NULL;
+    int status = look_once(in, &failure);
+
+    /* The broker that was asked may have failed since the probe, and the others can tell of that. */
+    if (failure && in->probe.nodes_n > 1) {
+        inspection_free(in);
+        in->survey = (struct survey){0};
+        client_move_on(a->client);
+        status = look_once(in, &failure);
+    }
+
+    if (status) return status;
     return failure ? admin_fail(a, "the cluster cannot be checked: %s", failure) : 0;
 }

@@ -22,6 +22,11 @@ static const struct area {
     {"LogDirectory", "disks", LABEL_NODE},
     {"Records", "damage to logs", LABEL_NODE},
     {"Web", "web services", LABEL_NODE},
+    {"ServiceFailing", "web services", LABEL_NODE},
+    {"AlertsUndelivered", "web services", LABEL_NODE},
+    {"Cleaner", "compaction", LABEL_NODE},
+    {"Reassignment", "reassignments", LABELS},
+    {"Unclean", "unclean elections", LABEL_TOPIC},
     {"Throttle", "replication throttles", LABEL_NODE},
     {"Writes", "what clients experience", LABEL_TOPIC},
     {"Reads", "what clients experience", LABEL_TOPIC},
@@ -137,7 +142,6 @@ static const char *why_blind(const struct inspection *in, const struct judge *ju
                    ? "there was no time for all groups; `ottla why group` checks them all"
                    : "a coordinator or a leader did not answer, or denied the request";
     if (in->surveyor.is_denied) return "that needs Describe on the cluster";
-    if (in->survey.is_headless) return "no active controller answers";
     return "a node did not answer, denied the request, or does not support it";
 }
 
@@ -201,10 +205,12 @@ bool unknowns_gather(struct inspection *in, const struct judge *judge) {
     in->unknowns = arena_alloc(arena, (RULES + 1) * sizeof *in->unknowns);
     in->unknowns_n = 0;
     if (!gaps || !in->unknowns) return false;
-    if (!in->probe.reached) return true; /* ClusterUnreachable says it all */
+
+    /* ClusterUnreachable or NoController is reported, and explains all that is missing. */
+    if (!in->probe.reached || in->survey.is_headless) return true;
 
     int n = find_gaps(in, judge, gaps);
-    if (in->board.trouble && !in->survey.is_headless && !has_focus(in) && !in->only_alerts)
+    if (in->board.trouble && !has_focus(in) && !in->only_alerts)
         gaps[n++] =
             (struct gap){.subjects = "",
                          .why = arena_printf(arena, ALERTS_TOPIC " cannot be read: %s", in->board.trouble),

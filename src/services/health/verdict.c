@@ -48,6 +48,8 @@ static const struct {
     {"ReadsRefused", "GroupStuck", TIE_TOPIC},
     {"ReadsRefused", "GroupBehind", TIE_TOPIC},
     {"WebCrashing", "WebDown", TIE_NODE},
+    {"WebDown", "QueryNotRunning", TIE_ALWAYS},
+    {"QueryNotRunning", "Group", TIE_GROUP},
     {"TransactionOpen", "Group", TIE_TRANSACTION},
     {"GroupCrashing", "GroupRebalancing", TIE_GROUP},
     {"GroupCrashing", "GroupStuck", TIE_GROUP},

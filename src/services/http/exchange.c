@@ -106,7 +106,7 @@ static void count_request(struct exchange *x) {
     figures->active--;
     figures->requests++;
     if (x->q.status >= 500)
-        figures->server_errors++;
+        service_figures_note_error(figures, clock_mono_ms());
     else if (x->q.status >= 400)
         figures->client_errors++;
 

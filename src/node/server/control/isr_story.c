@@ -141,6 +141,40 @@ static void tell_topic(struct node *n, const struct image_delta *d, const struct
     flush(&t);
 }
 
+/* Was a replica with all committed records away, so that the election could not compare its log? */
+static bool may_lose_records(const struct image *image, const struct partition *before,
+                             const struct partition *after) {
+    if (!is_unclean(before, after) || id_list_has(before->elr, before->elr_n, after->leader)) return false;
+
+    for (int32_t i = 0; i < before->replicas_n; i++) {
+        int32_t id = before->replicas[i];
+        const struct broker *b = image_broker(image, id);
+        bool has_all =
+            id_list_has(before->isr, before->isr_n, id) || id_list_has(before->elr, before->elr_n, id);
+        if (has_all && (!b || b->fenced || !broker_has_dir(b, &before->directories[i]))) return true;
+    }
+    return false;
+}
+
+/* Health reports these events. */
+static void tell_losses(struct node *n, const struct image_delta *d, const struct topic_change *c) {
+    struct event e = event_new(EVENTS_REPLICA, "unclean-leader");
+    for (int32_t p = 0; p < c->before->partitions_n && p < c->after->partitions_n; p++) {
+        const struct partition *before = c->before->partitions[p], *after = c->after->partitions[p];
+        if (before == after || !before || !after || after->leader != n->id) continue;
+        if (may_lose_records(d->after, before, after) && !e.amount++) e.partition = p;
+    }
+    if (!e.amount) return;
+
+    char text[TEXT];
+    snprintf(text, sizeof text, "broker %d became the leader while a replica with all records was away",
+             n->id);
+    e.resource_type = ACL_TOPIC;
+    e.resource = (struct kstr){c->after->name, c->after->name_len};
+    e.text = kstr_of(text);
+    event_log_note(n->event_log, &e);
+}
+
 static void tell_broker(struct node *n, int32_t id, enum change change) {
     struct event e = event_new(EVENTS_BROKER, changes[change].cause);
     char text[TEXT];
@@ -170,7 +204,13 @@ static void tell_brokers(struct node *n, const struct image_delta *d) {
 
 void isr_story_apply(struct node *n, const struct image_delta *d) {
     const struct broker *self = image_broker(d->before, n->id);
-    if (!self || self->fenced || self->epoch != n->broker_epoch) return;
+    if (!self || self->epoch != n->broker_epoch) return;
+
+    /* The change that unfences a broker may also elect it. */
+    for (int32_t i = 0; i < d->topics_n; i++)
+        if (d->topics[i].before && d->topics[i].after) tell_losses(n, d, &d->topics[i]);
+    if (self->fenced) return;
+
     bool is_first = is_first_broker(n, d->after);
     if (d->brokers_changed) tell_brokers(n, d);
     for (int32_t i = 0; i < d->topics_n; i++)

@@ -24,6 +24,7 @@
 #include "node/server/partitions/damage_report.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/scrubber.h"
+#include "node/storage/cleaner/cleaner.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/logdir_watch.h"
 
@@ -53,7 +54,8 @@ static void add_directories(struct scrub_logs *s, struct scrubber *scrubber) {
 
     for (int i = 0; s->out.directories && i < count; i++) {
         struct scrub_status status;
-        const struct logdir *dir = scrubber_status(scrubber, i, &status);
+        struct logdir *dir = scrubber_status(scrubber, i, &status);
+        if (!logdir_is_offline(dir) && !logdir_hangs(dir)) s->out.uncleanable_logs += logdir_uncleanable(dir);
         s->out.directories[s->out.directories_n++] =
             (struct scrub_logs_response_directory){.path = kstr_of(logdir_path(dir)),
                                                    .offline = logdir_is_offline(dir),
@@ -101,6 +103,19 @@ static void add_web_process(struct scrub_logs *s) {
 
     char failure[WEB_FAILURE_MAX];
     s->out.web_failure = copy_text(s, web_figures_failure(web, failure));
+    s->out.failing_receivers = web->failing_receivers;
+
+    s->out.web_errors = request_array(s->request, SERVICES, sizeof *s->out.web_errors);
+    s->no_memory |= !s->out.web_errors;
+    for (int i = 0; s->out.web_errors && i < SERVICES; i++) {
+        struct error_burst burst = service_figures_burst(&web->services[i], clock_mono_ms());
+        if (burst.errors > 0)
+            s->out.web_errors[s->out.web_errors_n++] =
+                (struct scrub_logs_response_web_error){.service = (int8_t)i,
+                                                       .errors = burst.errors,
+                                                       .lasted_ms = burst.lasted_ms,
+                                                       .ago_ms = burst.ago_ms};
+    }
 }
 
 /* The directories come first: if their passes are over, the ranges have all that those have found. */

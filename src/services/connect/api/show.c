@@ -103,6 +103,9 @@ static void add_progress(struct json *j, const struct connect_progress *progress
     add_if_known(j, "behind_bytes", progress->behind_bytes);
     add_if_known(j, "behind_ms", progress->behind_ms);
     add_if_known(j, "slot_bytes", progress->slot_bytes);
+    add_if_known(j, "stalled_ms", progress->stalled_ms);
+    add_if_known(j, "skipped_in_row", progress->skipped_in_row);
+    if (progress->skipped_at_ms > 0) json_int(j, "skipped_at", progress->skipped_at_ms);
     json_close(j, '}');
 }
 

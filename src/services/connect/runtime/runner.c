@@ -219,7 +219,8 @@ static bool report_task(struct runner *runner, struct running_task *task) {
                                                   run->lag,
                                                   offered->behind_bytes,
                                                   offered->behind_ms,
-                                                  offered->slot_bytes};
+                                                  offered->slot_bytes,
+                                                  clock_mono_ms() / CONNECT_BEAT_MS};
     texts.at[0] = trace ? trace : xstrdup("");
 
     int64_t now = clock_mono_ms();

@@ -46,6 +46,25 @@ static void set_state(struct connect_slot *slot, enum connect_state state, const
                                 state == CONNECT_FAILED ? trace : NULL);
 }
 
+/* Judges by the figures alone, whatever the task says of itself. slot->progress has the previous ones. */
+static void measure_standstill(struct connect_slot *slot, const struct connect_run_figures *run, int64_t now,
+                               struct connect_progress *progress) {
+    const struct connect_progress *before = &slot->progress;
+    bool has_delivered = run->records != before->records;
+    int64_t skipped =
+        run->skipped - before->skipped + (before->skipped_in_row > 0 ? before->skipped_in_row : 0);
+    if (!has_delivered && skipped > 0) progress->skipped_in_row = skipped;
+
+    /* Records that a transformation drops are not counted, but they lower the lag. */
+    bool has_advanced = has_delivered || run->skipped != before->skipped || run->lag < before->lag;
+    bool is_idle = run->lag <= 0 && run->beat != slot->beat;
+    if (has_advanced || is_idle || run->state != CONNECT_RUNNING) slot->advanced_ms = now;
+    slot->beat = run->beat;
+
+    if (now - slot->advanced_ms > (int64_t)3 * CONNECT_BEAT_MS)
+        progress->stalled_ms = now - slot->advanced_ms;
+}
+
 static void measure_progress(struct connect_slot *slot, const struct connect_run_figures *run) {
     int64_t now = clock_mono_ms(), elapsed_ms = now - slot->measured_ms, records = run->records;
     if (!run->has_ended && elapsed_ms < MEASURE_MS) return;
@@ -62,6 +81,7 @@ static void measure_progress(struct connect_slot *slot, const struct connect_run
         progress.behind_bytes = run->behind_bytes;
         progress.behind_ms = run->behind_ms;
         progress.slot_bytes = run->slot_bytes;
+        measure_standstill(slot, run, now, &progress);
     }
     slot->progress = progress;
     slot->measured_ms = now;
@@ -104,7 +124,7 @@ static void reset_progress(struct connect_slot *slot) {
     slot->progress = CONNECT_NO_PROGRESS;
     slot->progress.skipped_at_ms = skipped_at_ms;
     slot->progress.records = slot->progress.skipped = slot->progress.records_per_s = 0;
-    slot->measured_ms = clock_mono_ms();
+    slot->measured_ms = slot->advanced_ms = clock_mono_ms();
 }
 
 static void start_run(struct connect_slot *slot, const struct connect_definition *definition) {

@@ -23,7 +23,9 @@ struct connect_slot {
     char *trace;
     struct connect_progress progress;
     int64_t measured_ms;
-    uint64_t status_memo;        /* for connect_statuses_add */
+    int64_t beat,
+        advanced_ms;      /* its run's last beat; when that last moved records, or was seen to have none */
+    uint64_t status_memo; /* for connect_statuses_add */
     struct connect_names topics; /* that it has used, until they are reported */
 
     struct connect_error warnings; /* see store/warnings.h */

@@ -25,9 +25,12 @@ struct connect_progress {
     int64_t records_per_s;
     int64_t lag;                                 /* of a sink, in records */
     int64_t behind_bytes, behind_ms, slot_bytes; /* of a source (interfaces/task.h) */
+    /* Both are known only while they are worth telling. */
+    int64_t stalled_ms;     /* for how long it has hung, or has left waiting records untouched */
+    int64_t skipped_in_row; /* since the last record that got through; dead letters count */
 };
 
-#define CONNECT_NO_PROGRESS ((struct connect_progress){-1, -1, -1, -1, -1, -1, -1, -1})
+#define CONNECT_NO_PROGRESS ((struct connect_progress){-1, -1, -1, -1, -1, -1, -1, -1, -1, -1})
 
 struct connect_status {
     enum connect_state state;

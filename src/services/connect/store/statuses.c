@@ -25,6 +25,8 @@ static const struct figure {
     {"behind_bytes", offsetof(struct connect_progress, behind_bytes)},
     {"behind_ms", offsetof(struct connect_progress, behind_ms)},
     {"slot_bytes", offsetof(struct connect_progress, slot_bytes)},
+    {"stalled_ms", offsetof(struct connect_progress, stalled_ms)},
+    {"skipped_in_row", offsetof(struct connect_progress, skipped_in_row)},
 };
 enum { FIGURES = sizeof figures / sizeof *figures };
 

@@ -11,10 +11,6 @@
 _Static_assert((int)SQL_QUERY_NAME_BYTES == (int)SQL_NAME_BYTES,
                "every name that the grammar takes is stored");
 
-void sql_body_group(const struct sql_body *body, char group[SQL_GROUP_SIZE]) {
-    snprintf(group, SQL_GROUP_SIZE, SQL_TRANSACTIONAL_PREFIX "%s-%s", body->name, body->id);
-}
-
 static int fail_topic(struct sql_error *error, int16_t code, const struct state_message *message) {
     switch (code) {
     case KERR_TOPIC_AUTHORIZATION_FAILED:

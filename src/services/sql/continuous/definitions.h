@@ -6,11 +6,6 @@
 #include "services/sql/stored/queries.h"
 #include "services/sql/tables/cluster.h"
 
-enum { SQL_GROUP_SIZE = 128 };
-
-/* The group that has a query's offsets. Its transactional ids begin with the same. */
-void sql_body_group(const struct sql_body *body, char group[SQL_GROUP_SIZE]);
-
 /* Zeroed, with the cluster set, it is ready. */
 struct sql_definitions {
     struct sql_cluster *cluster;

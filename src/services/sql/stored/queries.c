@@ -34,6 +34,10 @@ static const struct {
     {"token", offsetof(struct sql_body, token)},
 };
 
+void sql_body_group(const struct sql_body *body, char group[SQL_GROUP_SIZE]) {
+    snprintf(group, SQL_GROUP_SIZE, SQL_TRANSACTIONAL_PREFIX "%s-%s", body->name, body->id);
+}
+
 void sql_body_write(const struct sql_body *body, struct strbuf *out) {
     struct json json = {*out};
     char source_id[UUID_TEXT];
@@ -148,6 +152,7 @@ static struct sql_definition *read_definition(const struct state_entry *entry,
     definition->signature = member_text(value, "signature");
     definition->is_paused = jvalue_is(jvalue_get(value, "paused"), J_TRUE);
     definition->offset = entry->offset;
+    definition->changed_ms = entry->timestamp;
 
     bool is_valid = definition->signature &&
                     jvalue_integer(jvalue_get(value, "revision"), 0, INT64_MAX, &definition->revision) &&

@@ -17,11 +17,14 @@
 #include "client/state/table.h"
 #include "services/sql/values/error.h"
 
+#define SQL_TRANSACTIONAL_PREFIX "ottla-sql-" /* of all transactional ids of SQL, and of queries' groups */
+
 enum {
     SQL_QUERIES_MAX = 1000,
     SQL_BODY_MAX = 256 << 10, /* bytes */
     SQL_QUERY_NAME_BYTES = 63,
     SQL_ID_SIZE = 17, /* hex digits, and a NUL */
+    SQL_GROUP_SIZE = 128,
     SQL_NODE_SIZE = 320,
     SQL_TOKEN_TEXT = 256, /* for a token's id, owner or signature */
 };
@@ -49,6 +52,8 @@ struct sql_body {
 void sql_body_write(const struct sql_body *body, struct strbuf *out);
 /* false: it is malformed. */
 bool sql_body_read(struct kstr text, struct arena *arena, struct sql_body *out);
+/* The group that has a query's offsets. Its transactional ids begin with the same. */
+void sql_body_group(const struct sql_body *body, char group[SQL_GROUP_SIZE]);
 
 struct sql_failure {
     int64_t time_ms; /* of its record; 0: there is none */
@@ -71,6 +76,7 @@ struct sql_definition {
     const char *body_text, *signature;
     bool is_paused;
     int64_t revision;
+    int64_t changed_ms; /* wall clock: of its record */
     struct sql_failure failure;
     /* The creator's, and the one that the query runs with now. Neither has been checked. */
     struct sql_grant first_grant, grant;

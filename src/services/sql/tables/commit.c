@@ -5,6 +5,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
+#include "services/sql/stored/queries.h"
 
 enum {
     MEMORY_MAX = 1 << 30,

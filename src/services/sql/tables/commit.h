@@ -8,8 +8,6 @@
 #include "services/sql/tables/table.h"
 #include "services/sql/tables/tables.h"
 
-#define SQL_TRANSACTIONAL_PREFIX "ottla-sql-"
-
 enum {
     SQL_TRANSACTION_TIMEOUT_MS = 60000
 }; /* as Java's producer; it begins with the commit, not with BEGIN */

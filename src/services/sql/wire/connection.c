@@ -148,7 +148,7 @@ static void refuse_statement(struct sql_connection *c, enum sql_note_kind why) {
 }
 
 static void refuse_as_busy(struct sql_connection *c) {
-    c->all->figures->server_errors++;
+    service_figures_note_error(c->all->figures, clock_mono_ms());
     enum sql_room room = sql_places_room(&c->all->admission.places, c->account, c->account->statements);
     end_statement(c);
     send_full_note(c, &(struct sql_note){SQL_NOTE_BUSY, room});
@@ -263,7 +263,7 @@ static void reap_backend(struct sql_connection *c) {
     c->all->figures->processes--;
     if (child_reap(c->pid, how)) return;
 
-    c->all->figures->server_errors++;
+    service_figures_note_error(c->all->figures, clock_mono_ms());
     if (!c->has_farewell) report_crash(c, how);
     if (c->is_committing) report_unknown_outcome(c);
     start_sweeping(c->all->settings);

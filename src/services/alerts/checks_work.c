@@ -1,0 +1,79 @@
+/* The rules about work that the cluster does by itself: continuous queries, reassignments and compaction. See
+ * checks.h. */
+#include "services/alerts/checks.h"
+#include "services/alerts/judge.h"
+
+static void note_unread_queries(struct look *l) {
+    l->is_blind = !l->survey->queries.is_known;
+    if (l->is_blind)
+        l->why_blind = "the topic __ottla_queries does not answer, or needs the right to read it";
+}
+
+/* Their errors are left to SQL, because those may quote a record. */
+void check_queries(struct look *l) {
+    const struct seen_queries *q = &l->survey->queries;
+    int failing = q->failed + q->retrying;
+    note_unread_queries(l);
+    if (!failing) return;
+
+    const char *summary =
+        look_text(l, "%d continuous %s failing", failing, failing == 1 ? "query is" : "queries are");
+    if (q->failing) summary = look_text(l, "%s (%s%s)", summary, q->failing, failing > 1 ? ", …" : "");
+    look_found(l, &(struct subject){0}, summary,
+               q->failed ? "a query in the state `failed` stays stopped until it is replaced or resumed"
+                         : "a query in the state `retrying` continues by itself once the cause is gone",
+               NULL);
+}
+
+/* The name of a query is part of its group's, so whoever may see the label may know it. */
+void check_query_not_running(struct look *l) {
+    const struct seen_queries *all = &l->survey->queries;
+    note_unread_queries(l);
+
+    for (const struct seen_idle_query *q = all->idle; q < all->idle + all->idle_n; q++) {
+        if (q->idle_ms < 0) look_blind(l, LABEL_GROUP, q->group);
+        if (q->idle_ms < l->values->threshold * 1000) continue;
+
+        look_found(
+            l, &(struct subject){.labels[LABEL_GROUP] = q->group},
+            look_text(l, "no process runs the continuous query %s", q->name),
+            "no web process with a SQL listener is running, its process hangs, or the user in "
+            "ottla.sql.continuous.username is unset, deleted or refused",
+            "# see the log of a node with ottla.sql.listeners; the query will continue where it stopped");
+    }
+}
+
+/* The moves are judged together, because under a throttle one partition may wait long for the others. */
+void check_moves_stalled(struct look *l) {
+    const struct seen_moves *moves = &l->survey->moves;
+    l->is_blind = moves->is_unknown;
+    if (l->is_blind) return;
+
+    struct standstill {
+        struct seen_moves moves;
+        int64_t since_ms;
+    } *p = look_past(l, &(struct subject){0}, sizeof *p, true);
+    if (p->moves.partitions != moves->partitions || p->moves.copied_bytes != moves->copied_bytes)
+        *p = (struct standstill){*moves, l->now.mono_ms};
+    if (!moves->partitions || l->now.mono_ms - p->since_ms < l->values->window_ms) return;
+
+    look_found(l, &(struct subject){0},
+               look_text(l, "the reassignment of %s has copied nothing for %s",
+                         look_count(l, moves->partitions, "partition"),
+                         look_duration(l, l->now.mono_ms - p->since_ms)),
+               "the throttle is too low, or a new replica's broker is down, full or cut off from the leader",
+               NULL);
+}
+
+void check_cleaner_stopped(struct look *l) {
+    for (const struct seen_broker *b = l->survey->brokers; b < l->survey->brokers + l->survey->brokers_n;
+         b++) {
+        if (b->uncleanable > 0)
+            look_found_on_node(l, b->id,
+                               look_text(l, "broker %d has stopped compacting %s", b->id,
+                                         look_count(l, b->uncleanable, "partition")),
+                               "the cleaner cannot read such a log, which grows until it is repaired", NULL);
+        else if (!b->has_told_damage)
+            look_blind_to_node(l, b->id);
+    }
+}

@@ -1,0 +1,101 @@
+"""Incidents of the work that brokers do by themselves (lib/incidents.py), and findings that rest on the past, in a cluster without
+receivers or changed rules."""
+
+import json
+import os
+import pathlib
+import struct
+
+from lib.broker import free_port, ottla_binary
+from lib.case import case, check, main, run, wait_for
+from lib.family import web_metrics
+from lib.incidents import PATIENCE, Scene, commands_in, incident
+from lib.nodes import BOTH, Nodes
+from lib.records import crc32c
+from lib.web import NodeWeb
+
+
+@incident("ReassignmentStalled")
+def a_throttle_lets_nothing_through() -> None:
+    with Scene(Nodes(BOTH, "broker"), rules={"ReassignmentStalled": {"window": "2s"}}) as scene:
+        scene.ottla("topic", "create", "t", "--assignment", "1")
+        scene.ottla("produce", "t", stdin=b"".join(os.urandom(5000).hex().encode() + b"\n" for _ in range(3000)))
+        scene.ottla("reassign", "apply", "--throttle", "1k", "t:0=1,2")
+
+        finding = scene.all_name("ReassignmentStalled")
+        scene.follow(finding)
+        scene.shell(commands_in(finding["advice"])[0])
+        scene.await_end("ReassignmentStalled")
+
+
+@incident("CleanerStopped")
+def the_cleaner_cannot_read_a_batch() -> None:
+    """The batch claims to be compressed. Its checksum is right, so nothing else complains."""
+    with Scene(settings={"log.cleaner.backoff.ms": 100}) as scene:
+        scene.ottla("topic", "create", "t", "-p", "1", "-c", "segment.ms=1")
+        for _ in range(3):
+            scene.ottla("produce", "t", "--key", "k", stdin=b"value\n")
+
+        scene.stop(1)
+        segment = pathlib.Path(scene.nodes[1].data, "t-0", f"{0:020}.log")
+        batch = bytearray(segment.read_bytes())
+        checksum_at, attributes_at, gzip = 17, 21, 1
+        struct.pack_into(">h", batch, attributes_at, gzip)
+        struct.pack_into(">I", batch, checksum_at, crc32c(bytes(batch[attributes_at:])))
+        segment.write_bytes(batch)
+        scene.nodes[1].start()
+
+        scene.ottla("config", "set", "topic", "t", "cleanup.policy=compact")
+        scene.follow(scene.all_name("CleanerStopped", saying="1 partition", node=1))
+        scene.ottla("topic", "delete", "t")
+        scene.all_clear()
+
+
+def elect_uncleanly(nodes: Nodes) -> None:
+    """Broker 3 returns, and is elected at once, although only broker 2 has the records of the topic "pair"."""
+    scene = Scene(nodes)
+    scene.ottla("topic", "create", "pair", "--assignment", "2:3", "-c", "unclean.leader.election.enable=true")
+    scene.stop(3)
+    scene.ottla("produce", "pair", stdin=b"x\n" * 100)
+    scene.stop(2)
+    nodes[3].start()
+
+
+def commands_name_the_loss(nodes: Nodes) -> bool:
+    health, listed = (json.loads(run([ottla_binary(), *words, "--json", "-b", nodes[1].bootstrap], status=None))
+                      for words in (["cluster", "health"], ["alert", "list"]))  # fmt: skip
+    found = [(f["severity"], f["labels"]) for f in health + listed["alerts"] if "UncleanElection" in (f["cause"], f.get("rule"))]
+    return found == [("error", {"topic": "pair"}), ("critical", {"topic": "pair"})]
+
+
+@case(seconds=300, needs=())
+def an_unclean_election_without_a_web_process() -> None:
+    with Nodes(BOTH, "broker", "broker") as nodes:
+        elect_uncleanly(nodes)
+        wait_for(lambda: commands_name_the_loss(nodes), "the commands to name the loss", PATIENCE, 0.4)
+
+
+@case(seconds=300, needs=())
+def what_only_a_web_process_remembers_shows_everywhere() -> None:
+    """The new leader forgets the election when it is restarted."""
+    with Nodes(BOTH, "broker", "broker") as nodes:
+        scene = Scene(nodes)
+        console, scraped = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
+        scene.restart(1, f"ottla.web.listeners={console}", f"ottla.http.listeners={scraped}",
+                      "ottla.alerts.start.delay.ms=0", "ottla.alerts.interval.ms=100")  # fmt: skip
+        NodeWeb(console)
+        nodes.complete(PATIENCE)
+
+        sample = "findings UncleanElection critical firing"
+        wait_for(lambda: web_metrics(scraped).get(sample) == 0, "the metric", PATIENCE)
+        check(not nodes[1].partitions("__ottla_alerts"), "the topic was created without a need")
+
+        elect_uncleanly(nodes)
+        wait_for(lambda: web_metrics(scraped).get(sample) == 1, "the metric to count the alert", PATIENCE)
+        scene.restart(3)
+        wait_for(lambda: commands_name_the_loss(nodes), "the commands to name the loss", PATIENCE, 0.4)
+        check(web_metrics(scraped).get("findings DiskFull critical unknown"), "the disk of broker 2 counts as checked")
+
+
+if __name__ == "__main__":
+    main()
