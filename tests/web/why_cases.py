@@ -43,7 +43,7 @@ def offsets(web, group):
 def groups_and_refusals():
     with Broker("ottla", extra=SETTINGS).start() as broker, wire.Connection(broker.bootstrap, HOSTILE) as c, Web(broker.bootstrap) as web:
         with_groups(c)
-        Classic(broker, HOSTILE, "orders", HOSTILE).join().commit({0: 3})
+        Classic(broker, HOSTILE, "orders", HOSTILE, (0, 1)).join().commit({0: 3, 1: 10})
         Modern(broker, "modern", "orders", "new")
         starts = [{"topicName": "orders", "partitions": [{"partitionIndex": p, "startOffset": 2} for p in (0, 1)]}]
         wait_for(lambda: wire.errors_in(c.call("AlterShareGroupOffsets", 0, groupId="queue", topics=starts)) <= {0}, "a share group")
