@@ -1,6 +1,7 @@
 """Does each partition of a group advance? With the default times: the node's clock moves, and one look must tell."""
 
 import contextlib
+import itertools
 import json
 import signal
 import urllib.request
@@ -12,6 +13,7 @@ from lib.broker import free_port
 from lib.case import case, check, equal, main, wait_for
 from lib.incidents import PATIENCE, Scene, quoted_commands
 from lib.nodes import BOTH, Nodes, NodeWithClock
+from lib.records import batch
 from lib.why import HOUR_MS, LONG_SESSIONS, Classic, Modern, commit, coordinated, create, fill, why
 
 SHARE_SESSIONS = {f"group.share.{key}session.timeout.ms": HOUR_MS for key in ("", "max.")}
@@ -214,31 +216,64 @@ def a_group_falls_ever_further_behind() -> None:
         scene.expect("steady", "none")
 
 
+class ShareMember:
+    """Of the group g, which reads t from its start."""
+
+    def __init__(self, scene: Scene, c: wire.Connection) -> None:
+        scene.ottla("share", "reset", "g", "--topic", "t", "--to", "earliest", "--execute")
+        self.c, self.ids, self.epochs = c, {"groupId": "g", "memberId": "m" * 22}, itertools.count()
+        self.topic = c.call("Metadata", 12, topics=[{"name": "t"}])["topics"][0]["topicId"]
+        wait_for(lambda: (c.call("ShareGroupHeartbeat", 1, **self.ids, subscribedTopicNames=["t"])["assignment"] or {}).get("topicPartitions"), "t")
+
+    def call(self, api: str, batches: list[dict[str, Any]], **more: int) -> Any:
+        topics = [{"topicId": self.topic, "partitions": [{"partitionIndex": 0, "acknowledgementBatches": batches}]}]
+        return self.c.call(api, 1, **self.ids, shareSessionEpoch=next(self.epochs), topics=topics, **more)["responses"]
+
+    def acquire(self) -> None:
+        limits = {"maxWaitMs": 100, "minBytes": 1, "maxBytes": 1 << 20, "maxRecords": 10, "batchSize": 10}
+        wait_for(lambda: any(t["partitions"][0]["acquiredRecords"] for t in self.call("ShareFetch", [], **limits)), "records")
+
+    def acknowledge(self, first: int, types: list[int]) -> None:
+        self.call("ShareAcknowledge", [{"firstOffset": first, "lastOffset": first + len(types) - 1, "acknowledgeTypes": types}])
+
+
+@slow_case
+def a_share_consumer_acknowledges_no_markers() -> None:
+    with node_with_topic(settings={"group.share.delivery.count.limit": 2}) as (scene, c):
+        wait_for(lambda: not c.call("FindCoordinator", 3, keyType=1, key="w")["errorCode"], "a coordinator")
+        made = wait_for(lambda: not (r := c.call("InitProducerId", 4, transactionalId="w", transactionTimeoutMs=600000))["errorCode"] and r, "an id")
+        me = {"producerId": made["producerId"], "producerEpoch": made["producerEpoch"]}
+        for _ in range(2):
+            data = [{"name": "t", "partitionData": [{"index": 0, "records": batch([b"a"], attributes=0x10, baseSequence=0, **me)}]}]
+            wait_for(lambda: wire.errors_in(c.call("Produce", 12, acks=-1, timeoutMs=20000, transactionalId="w", topicData=data)) <= {0}, "a record")
+            me["producerEpoch"] = c.call("EndTxn", 5, transactionalId="w", committed=True, **me)["producerEpoch"]
+
+        member = ShareMember(scene, c)
+        wait_for(lambda: why(scene, "group", "g")["lag"] == 4, "both markers")
+        member.acquire()
+        for offset in (0, 2):
+            member.acknowledge(offset, [ACCEPT])
+        scene.wait(50)
+        scene.expect("g", "none")
+
+        member.acquire()
+        member.acknowledge(1, [RELEASE])
+        scene.expect("g", "none")
+
+
 @slow_case
 def a_share_group_hangs_and_drops_records() -> None:
     with node_with_topic(settings={"group.share.delivery.count.limit": 3}) as (scene, c):
         fill(c, "t", 2)
-        scene.ottla("share", "reset", "g", "--topic", "t", "--to", "earliest", "--execute")
-        topic = c.call("Metadata", 12, topics=[{"name": "t"}])["topics"][0]["topicId"]
-        me, epochs = {"groupId": "g", "memberId": "m" * 22}, iter(range(100000))
-        wait_for(lambda: (c.call("ShareGroupHeartbeat", 1, **me, subscribedTopicNames=["t"])["assignment"] or {}).get("topicPartitions"), "t")
-
-        def call(api: str, batches: list[dict[str, Any]], **more: int) -> Any:
-            topics = [{"topicId": topic, "partitions": [{"partitionIndex": 0, "acknowledgementBatches": batches}]}]
-            return c.call(api, 1, **me, shareSessionEpoch=next(epochs), topics=topics, **more)["responses"]
-
-        def acquire() -> None:
-            limits = {"maxWaitMs": 100, "minBytes": 1, "maxBytes": 1 << 20, "maxRecords": 10, "batchSize": 10}
-            wait_for(lambda: any(t["partitions"][0]["acquiredRecords"] for t in call("ShareFetch", [], **limits)), "records")
-
-        acquire()
+        member = ShareMember(scene, c)
+        member.acquire()
         scene.expect("g", "none")
         scene.wait(50)
         scene.expect("g", "stuck", "GroupStuck", "offset 0 of t:0")
 
         for first, types in ((0, [ACCEPT, RELEASE]), (1, [RELEASE])):
-            acquire()
-            call("ShareAcknowledge", [{"firstOffset": first, "lastOffset": 1, "acknowledgeTypes": types}])
+            member.acquire()
+            member.acknowledge(first, types)
         said = scene.expect("g", "lost", "GroupLostRecords", "last delivery")
         check(said["lost"] == 1 and "offset 1 of t:0" in said["why"], said)
         equal(scene.shell(quoted_commands(said["mend"])[0]), "x\n", "the record")

@@ -35,7 +35,7 @@ static long long next_offset(const struct group_lag *l) {
 
 static const char *churn(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
-    return or_nothing(arena_printf(&a->arena, "it has rebalanced %s%d times in %s",
+    return or_nothing(arena_printf(&a->arena, "it has rebalanced %s%d times within %s",
                                    l->facts.recent_rebalances >= REBALANCES_COUNTED ? "at least " : "",
                                    l->facts.recent_rebalances,
                                    format_duration(time, RECENT_PATIENCES * l->facts.patience_ms)));

@@ -22,6 +22,28 @@ typedef struct describe_causes_response_record record;
 /* The time that is so long before `now`. The duration comes from a client. */
 static int64_t before(int64_t now, int64_t ms) { return ms > 0 ? now - ms : now; }
 
+/* Without the log's lock. */
+static bool is_marker(const struct position_reader *reader, struct replica *p, int64_t offset) {
+    struct next_record header = {0};
+    if (!log_lock_within(p->log, reader->patience_ms)) return false;
+    if (!p->deleted && log_is_open(p->log)) next_record_find(p, offset, &header);
+    log_unlock(p->log);
+
+    next_record_read(&header);
+    return header.is_marker;
+}
+
+/* A client may acquire a transaction's marker and never acknowledge it. The marker then holds back the start
+ * offset until it is dropped, although no record waits or is lost. */
+static void discount_markers(const struct position_reader *reader, struct replica *p, int32_t in_flight,
+                             struct describe_causes_response_share *share) {
+    if (share->dropped && is_marker(reader, p, share->dropped_offset)) share->dropped = 0;
+    if (share->done == share->start_offset || !is_marker(reader, p, share->start_offset)) return;
+
+    share->start_offset += in_flight;
+    share->done = share->start_offset;
+}
+
 /* Adds nothing if no member has fetched from this leader yet. Without the log's lock. */
 static void add_share(struct position_reader *reader, struct replica *p, const position *at, record *out) {
     struct uuid topic = log_topic_id(p->log);
@@ -43,8 +65,11 @@ static void add_share(struct position_reader *reader, struct replica *p, const p
             .dropped_offset = shared->dropped_offset,
             .dropped_ms = now - shared->dropped_ms};
     }
+    int32_t in_flight = share_partition_in_flight(shared->core);
     shared_unlock(shared);
     shared_unref(shared);
+
+    if (out->share) discount_markers(reader, p, in_flight, out->share);
 }
 
 /* ---- with the log's lock held ---- */
