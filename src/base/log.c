@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/utf8.h"
+#include "base/log_ring.h"
 
 enum { LINE_MAX_BYTES = 2048 };
 
@@ -48,7 +49,12 @@ static struct {
     _Atomic int least; /* as the distance from INFO */
     void (*divert)(enum log_level level, const char *area, const char *text);
     struct log_sink *_Atomic sink;
+    struct log_ring recent;
 } levels;
+
+struct log_ring *log_recent(void) {
+    return &levels.recent;
+}
 
 void log_divert(void (*to)(enum log_level level, const char *area, const char *text)) { levels.divert = to; }
 
@@ -154,6 +160,8 @@ static void write_line(enum log_level level, const char *area, int32_t left_out,
     size_t n = strftime(line, sizeof line, "%Y-%m-%dT%H:%M:%S", &tm);
     n += (size_t)snprintf(line + n, sizeof line - n, ".%03dZ %s %s: ", (int)(t.tv_nsec / 1000000),
                           level_names[level], area);
+    if (level >= LOG_INFO) log_ring_add(&levels.recent, level, line, format, args);
+
     int more = vsnprintf(line + n, sizeof line - n, format, args);
     n = more < 0 ? n : n + (size_t)more < sizeof line - 1 ? n + (size_t)more : sizeof line - 1;
     if (left_out) {

@@ -54,9 +54,9 @@ LAYERS = {
         ["node/server/coordination"],
         ["node/server/links", "node/server/share_fetch", "node/server/tiering", "node/server/validation"],
         ["node/server/observe/history", "node/server/observe/progress"],
+        ["node/server/observe/endpoints"],
         ["node/server/handlers"],
         ["node/server/lifecycle"],
-        ["node/server/observe/endpoints"],
     ],
 }
 LAYER = {folder: n for layers in LAYERS.values() for n, layer in enumerate(layers) for folder in layer}

@@ -9,6 +9,8 @@
  * range, among those that the sender may describe. It needs no right on the cluster: without that, the answer
  * has this list and CLUSTER_AUTHORIZATION_FAILED.
  *
+ * wantsReport asks for what a bug report needs instead (node/server/observe/endpoints/report.h).
+ *
  * controllerId names a node that is only a controller (node/server/control/pure_controllers.h). The work is
  * done on a worker, because it waits for the disk or for that node. */
 #include "node/server/handlers/handlers.h"
@@ -27,6 +29,7 @@
 #include "node/server/observe/history/departures.h"
 #include "node/server/observe/history/recorder.h"
 #include "node/server/observe/history/series.h"
+#include "node/server/observe/endpoints/report.h"
 
 enum { POINTS_MAX = 2000, TOP_MAX = 100, END_CURRENT = -1 };
 #define TIME_MAX (INT64_C(1) << 50)
@@ -186,6 +189,8 @@ static void work(struct job *j) { /* a worker */
     struct describe *d = (struct describe *)j;
     if (d->in->controller_id >= 0)
         ask_controller_node(d);
+    else if (d->in->wants_report)
+        d->no_memory |= !report_fill(d->request->node, &d->request->arena, &d->out);
     else
         read_history(d);
     request_resume(d->request, finish);
@@ -193,6 +198,9 @@ static void work(struct job *j) { /* a worker */
 
 static bool is_valid(const struct request *r, const struct describe_history_request *in) {
     bool passed_on = in->controller_id >= 0;
+    /* These would replace the check of the right on the cluster. */
+    if (in->wants_report && (in->topic.len >= 0 || in->group.len >= 0 || in->top)) return false;
+
     return in->end_ms >= END_CURRENT && in->end_ms <= TIME_MAX && in->span_ms > 0 &&
            in->span_ms <= TIME_MAX && in->points > 0 && in->points <= POINTS_MAX && in->top >= 0 &&
            in->top <= TOP_MAX &&

@@ -182,6 +182,7 @@ void node_stop(struct node *n) {
     stop_guard_handed_over(g);
     wait_for_redirects(n);
 
+    recorder_refuse_reports(n->recorder);
     shares_stop(n->shares);
     tiering_cancel(n->tiering);
     if (n->partitions->replicas) replicas_quiet(n->partitions->replicas);

@@ -1,5 +1,5 @@
 sources += files(
-  'health.c', 'http.c', 'scrape.c', 'scrape_causes.c', 'scrape_clients.c', 'scrape_coordinators.c', 'scrape_damage.c',
+  'health.c', 'http.c', 'report.c', 'scrape.c', 'scrape_causes.c', 'scrape_clients.c', 'scrape_coordinators.c', 'scrape_damage.c',
   'scrape_groups.c', 'scrape_events.c', 'scrape_node.c', 'scrape_replicas.c', 'scrape_traffic.c',
 )
 sources += files('scrape_tiers.c')

@@ -23,18 +23,19 @@ enum { PATIENCE_MS = 500, HURRIED_MS = 2 }; /* for a lock: at first, and once on
 
 static const struct part {
     scrape_part *write;
-    bool replicas; /* only of a broker whose replicas are open */
-    int aliases;   /* the most that one of its families has (spec/metrics): it runs again for each */
+    bool replicas;       /* only of a broker whose replicas are open */
+    int aliases;         /* the most that one of its families has (spec/metrics): it runs again for each */
+    bool is_always_kept; /* also by a node without ottla.http.listeners */
 } parts[] = {
-    {scrape_traffic, false, 1},     {scrape_waits, false, 1},   {scrape_requests, false, 1},
-    {scrape_errors, false, 1},      {scrape_threads, false, 2}, {scrape_replicas, true, 0},
-    {scrape_following, true, 1},    {scrape_logs, true, 0},     {scrape_directories, false, 0},
-    {scrape_cluster, false, 1},     {scrape_groups, true, 0},   {scrape_causes, true, 0},
-    {scrape_coordinators, true, 0}, {scrape_shares, true, 0},   {scrape_quotas, false, 0},
-    {scrape_clients, false, 0},     {scrape_events, false, 0},  {scrape_validation, true, 0},
-    {scrape_damage, false, 0},      {scrape_process, false, 0}, {scrape_connections, false, 1},
-    {scrape_tiers, true, 0},        {scrape_mirrors, true, 0},  {scrape_remote_reads, true, 0},
-    {scrape_web, false, 0},
+    {scrape_traffic, false, 1},        {scrape_waits, false, 1},         {scrape_requests, false, 1},
+    {scrape_errors, false, 1},         {scrape_threads, false, 2},       {scrape_replicas, true, 0, true},
+    {scrape_following, true, 1, true}, {scrape_logs, true, 0},           {scrape_directories, false, 0, true},
+    {scrape_cluster, false, 1, true},  {scrape_groups, true, 0},         {scrape_causes, true, 0},
+    {scrape_coordinators, true, 0},    {scrape_shares, true, 0},         {scrape_quotas, false, 0},
+    {scrape_clients, false, 0},        {scrape_events, false, 0, true},  {scrape_validation, true, 0},
+    {scrape_damage, false, 0, true},   {scrape_process, false, 0, true}, {scrape_connections, false, 1},
+    {scrape_tiers, true, 0},           {scrape_mirrors, true, 0},        {scrape_remote_reads, true, 0},
+    {scrape_web, false, 0, true},
 };
 enum { PARTS = sizeof parts / sizeof *parts };
 
@@ -122,6 +123,13 @@ void scrape_memory_free(struct scrape_memory *m) {
     free(m->recent);
 }
 
+/* A node without a listener for metrics counts no requests, and is scraped only for a report (report.h). */
+static bool is_measuring(const struct scrape *s) { return *config_http_listeners(s->node->config); }
+
+static bool has_part(const struct scrape *s, const struct part *part) {
+    return (s->open || !part->replicas) && (part->is_always_kept || is_measuring(s));
+}
+
 struct scrape *scrape_new(struct node *n, struct scrape_memory *m, struct scrape_options o) {
     struct scrape *s = xcalloc(1, sizeof *s);
     s->node = n;
@@ -133,7 +141,7 @@ struct scrape *scrape_new(struct node *n, struct scrape_memory *m, struct scrape
     s->open = n->partitions->open;
     if (s->open) s->replicas = replicas_all(n->partitions->replicas, &s->replicas_n);
     strbuf_init(&s->out.text, PIECE_MAX);
-    update_rates(s, &m->idle);
+    if (is_measuring(s)) update_rates(s, &m->idle);
     return s;
 }
 
@@ -151,7 +159,7 @@ size_t scrape_read(struct scrape *s, char *to, size_t room) {
     while (s->sent == s->out.text.len && s->part < PARTS) {
         strbuf_reset(&s->out.text);
         s->sent = 0;
-        if ((s->open || !parts[s->part].replicas) && parts[s->part].write(s)) continue;
+        if (has_part(s, &parts[s->part]) && parts[s->part].write(s)) continue;
         if (!s->options.aliases || s->out.alias++ == parts[s->part].aliases) {
             s->part++;
             s->out.alias = 0;

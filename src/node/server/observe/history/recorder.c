@@ -44,6 +44,9 @@ struct recorder {
     int64_t tried_ms; /* when that was; monotonic */
     struct rings *rings;
 
+    struct mutex report_lock; /* held during a report */
+    atomic_bool takes_reports;
+
     struct mutex sampler_lock;
     struct sampler *sampler; /* only the recorder's thread sets it */
 };
@@ -172,12 +175,14 @@ struct recorder *recorder_create(struct node *n, struct strbuf *error) {
     if (config_raw(n->config, enable)) r->wish = on ? ALWAYS : NEVER;
     mutex_init(&r->lock);
     mutex_init(&r->open_lock);
+    mutex_init(&r->report_lock);
     mutex_init(&r->sampler_lock);
     cond_init(&r->stop);
     return r;
 }
 
 void recorder_begin(struct recorder *r) {
+    r->takes_reports = true;
     if (r->wish == NEVER) return;
     if (r->wish == ALWAYS || *config_web_listeners(r->node->config) || has_file(r)) start(r);
 }
@@ -198,6 +203,21 @@ bool recorder_peek(struct recorder *r, struct row *row) {
     return has_row;
 }
 
+bool recorder_begin_report(struct recorder *r) {
+    mutex_lock(&r->report_lock);
+    if (r->takes_reports) return true;
+    mutex_unlock(&r->report_lock);
+    return false;
+}
+
+void recorder_end_report(struct recorder *r) { mutex_unlock(&r->report_lock); }
+
+void recorder_refuse_reports(struct recorder *r) {
+    r->takes_reports = false;
+    mutex_lock(&r->report_lock);
+    mutex_unlock(&r->report_lock);
+}
+
 void recorder_stop(struct recorder *r) {
     mutex_lock(&r->lock);
     r->stopping = true;
@@ -211,6 +231,7 @@ void recorder_free(struct recorder *r) {
     rings_close(r->rings);
     cond_destroy(&r->stop);
     mutex_destroy(&r->sampler_lock);
+    mutex_destroy(&r->report_lock);
     mutex_destroy(&r->open_lock);
     mutex_destroy(&r->lock);
     free(r);

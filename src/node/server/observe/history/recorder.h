@@ -39,4 +39,11 @@ int recorder_open(struct recorder *r, bool may_start, struct recording *to);
  * only just begun, or the recorder does not run. */
 bool recorder_peek(struct recorder *r, struct row *row);
 
+/* A report (node/server/observe/endpoints/report.h) reads every part of the node, so it must not overlap the
+ * start or the stop. False: the node is in one of them. Otherwise call recorder_end_report. Workers. */
+bool recorder_begin_report(struct recorder *r);
+void recorder_end_report(struct recorder *r);
+/* Before any part of the node stops. Waits for a report that has begun. */
+void recorder_refuse_reports(struct recorder *r);
+
 #endif
