@@ -1,5 +1,6 @@
 #include "cli/admin.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,8 @@
 #include "client/admin/why.h"
 #include "client/security.h"
 #include "kafka/wire/kerr.h"
+#include "cli/names.h"
+#include "cli/setting_names.h"
 
 enum { RESPONSE_MAX = 256 << 20, SENTENCE_MAX = 8 << 10 };
 
@@ -38,6 +41,9 @@ static const char *hint_for_code(int16_t code) {
                "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer in each node's "
                "server.properties, and restart the nodes";
 
+    if (code == KERR_THROTTLING_QUOTA_EXCEEDED)
+        return "; the limit is the quota controller_mutation_rate, which `ottla quota describe` shows";
+
     bool is_denied = code == KERR_TOPIC_AUTHORIZATION_FAILED || code == KERR_GROUP_AUTHORIZATION_FAILED ||
                      code == KERR_CLUSTER_AUTHORIZATION_FAILED ||
                      code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
@@ -56,9 +62,44 @@ static const char *hint_for_closed(const struct admin *a, const char *line) {
     return "";
 }
 
+/* The words before the name of a setting that a broker does not know. */
+static const struct {
+    const char *words;
+    enum setting_owner owner;
+} unknown_settings[] = {
+    {"Unknown topic config name: ", SETTING_OF_TOPIC},
+    {"Unknown group config name: ", SETTING_OF_GROUP},
+    {"Unknown client metrics configuration: ", SETTING_OF_SUBSCRIPTION},
+    {"Invalid configuration key ", SETTING_OF_QUOTA},
+    {": Logger ", SETTING_OF_LOGGERS},
+};
+
+/* line: that of admin_rejection, which begins with the name of a topic, a partition or a group. */
+static const char *offer_nearest(struct admin *a, int16_t code, const char *line) {
+    const char *name = admin_cstr(a, (struct kstr){line, (int32_t)strcspn(line, ":")});
+    if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) return cli_name_offer(a, NAME_TOPIC, name, "");
+    if (code == KERR_GROUP_ID_NOT_FOUND) return cli_name_offer(a, NAME_GROUP, name, "");
+    if (code == KERR_RESOURCE_NOT_FOUND && strstr(line, "no such user"))
+        return cli_name_offer(a, NAME_LOGIN, name, "");
+
+    char word[256];
+    if (sscanf(line, "there is no topic '%255[^']", word) == 1)
+        return cli_name_offer(a, NAME_TOPIC, word, "");
+
+    for (size_t i = 0; i < sizeof unknown_settings / sizeof *unknown_settings; i++) {
+        const char *at = strstr(line, unknown_settings[i].words);
+        if (!at || sscanf(at + strlen(unknown_settings[i].words), "%255s", word) != 1) continue;
+
+        struct suggestion nearest = setting_look_up(unknown_settings[i].owner, word);
+        return admin_cstr(a, kstr_of(suggest_offer(&nearest)));
+    }
+    return "";
+}
+
 static void print_failure(struct admin *a, const char *line) {
     struct admin_why why = admin_why();
     const char *hint = hint_for_code(why.code);
+    if (why.code && !*hint) hint = offer_nearest(a, why.code, line);
     if (why.err) hint = why.err == OE_CLOSED ? hint_for_closed(a, line) : login_hint_for_certificate(line);
 
     /* The advice to check the address would bury the more likely cause. */
@@ -84,6 +125,12 @@ int admin_begin(struct cli *c, struct admin *a) {
         return cli_wrong_usage("--bootstrap-server: %s", client_why(a->client));
     client_set_probing(a->client, true);
     return 0;
+}
+
+int admin_connect(struct cli *c, struct admin *a) {
+    const int32_t *brokers;
+    int brokers_n, status = admin_begin(c, a);
+    return status ? status : admin_done(a, client_nodes(a->client, &brokers, &brokers_n));
 }
 
 void admin_end(struct admin *a) {

@@ -14,12 +14,14 @@
 const char *admin_bootstrap(const struct cli *c);
 /* Returns 0, or an exit status after one line on stderr. Call admin_end in either case. */
 int admin_begin(struct cli *c, struct admin *a);
+/* The same, and connects. For commands that begin with questions whose failure they ignore. */
+int admin_connect(struct cli *c, struct admin *a);
 void admin_end(struct admin *a);
 /* Runs the command's `with_admin` between the two. A command that checks its arguments before it logs in
  * calls them itself. */
 int admin_run(struct cli *c);
 /* Prints one line for an error code of Kafka's about `what`; returns CLI_FAILED. message: from the broker,
- * may be null. */
+ * may be null. If `what` is a topic or a group, use admin_reject, which offers the nearest name. */
 int admin_refused(const char *what, int16_t code, struct kstr message);
 /* Parses "1,2,3" into numbers in the arena, up to INT32_MAX. Spaces around them are allowed. 0 or
  * OE_MALFORMED. */

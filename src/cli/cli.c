@@ -2,14 +2,47 @@
 #include "cli/cli.h"
 
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdio.h>
+#include <errno.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include "cli/terminal.h"
 
+static bool ends_with_error(const char *message, int number) {
+    const char *last = strrchr(message, ':');
+    return last && last[1] == ' ' && !strcmp(last + 2, strerror(number));
+}
+
+/* In a Kafka tool, "Permission denied" reads like an ACL, and "Disk quota exceeded" like a client's quota.
+ * errno keeps out the same words from a broker, which has other limits and another user. */
+static void print_system_limit(const char *message, int number) {
+    if (!ends_with_error(message, number)) return;
+
+    struct rlimit limit;
+    if (number == EACCES || number == EPERM)
+        fprintf(stderr, " (refused by this machine's operating system, for user id %u)", geteuid());
+    else if (number == EMFILE && !getrlimit(RLIMIT_NOFILE, &limit))
+        fprintf(stderr, " (the operating system's limit for this process: ulimit -n is %llu)",
+                (unsigned long long)limit.rlim_cur);
+    else if (number == ENOSPC || number == EDQUOT || number == EFBIG || number == ENFILE)
+        fputs(" (a limit of this machine's operating system)", stderr);
+}
+
 static void print_message(const char *format, va_list args) {
+    int number = errno;
+    char message[8192];
+    va_list copy;
+    va_copy(copy, args);
+    vsnprintf(message, sizeof message, format, copy);
+    va_end(copy);
+
     fflush(stdout); /* keeps the order when both go to one terminal */
     fputs("ottla: ", stderr);
     vfprint_escaped(stderr, format, args);
+    print_system_limit(message, number);
     fputc('\n', stderr);
 }
 
@@ -27,4 +60,8 @@ int cli_wrong_usage(const char *format, ...) {
     print_message(format, args);
     va_end(args);
     return CLI_USAGE;
+}
+
+void cli_note(const char *text) {
+    if (text) cli_fail("note: %s", text);
 }

@@ -29,4 +29,7 @@ int cli_unknown_verb(int argc, char **argv);
 int cli_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 int cli_wrong_usage(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
+/* Prints "ottla: note: " and the text on stderr; NULL: nothing. */
+void cli_note(const char *text);
+
 #endif

@@ -1,12 +1,15 @@
 #include "cli/suggest.h"
 
+#include <ctype.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/typo.h"
 
-enum { SAME = 0, ALMOST = 1, FAR = TYPO_LONGEST };
+enum { SAME = 0, ALMOST = 1, MISTAKES_IN_NAME = 3, FAR = TYPO_LONGEST };
 
 /* Other names for verbs, commands and options, from Kafka's tools and elsewhere, with the name used here.
  * Some of those options stand for one value of ours. */
@@ -70,7 +73,34 @@ struct suggestion suggest_for(const char *word) {
     return (struct suggestion){.word = word + strspn(word, "-"), .distance = FAR};
 }
 
+struct suggestion suggest_for_name(const char *name) {
+    return (struct suggestion){.word = name, .distance = MISTAKES_IN_NAME + 1, .is_name = true};
+}
+
+static void try_name(struct suggestion *s, const char *candidate) {
+    s->is_known |= !strcmp(s->word, candidate);
+    if (s->is_known) {
+        s->best = NULL;
+        return;
+    }
+
+    int distance = strcasecmp(s->word, candidate) ? typo_distance(s->word, candidate) : SAME;
+    if (is_part(s->word, candidate))
+        distance = smaller(distance, MISTAKES_IN_NAME);
+    else if (distance > ((int)strlen(s->word) + 1) / 3)
+        return;
+
+    if (distance >= s->distance) return;
+    s->distance = distance;
+    s->best = candidate;
+}
+
 void suggest_try(struct suggestion *s, const char *candidate) {
+    if (s->is_name) {
+        try_name(s, candidate);
+        return;
+    }
+
     int n = (int)strlen(s->word), d = typo_distance(s->word, candidate);
     const struct habit *habit = find_habit(s->word, candidate);
     if (habit)
@@ -81,4 +111,18 @@ void suggest_try(struct suggestion *s, const char *candidate) {
     s->distance = d;
     s->best = candidate;
     s->value = habit ? habit->value : NULL;
+}
+
+const char *suggest_offer(struct suggestion *s) {
+    if (!s->best) return "";
+    snprintf(s->offer, sizeof s->offer, "; did you mean '%.255s'?", s->best);
+    return s->offer;
+}
+
+bool suggest_is_typo(const struct suggestion *s) {
+    if (!s->best || s->distance > ALMOST) return false;
+
+    size_t same = 0;
+    while (s->word[same] && s->word[same] == s->best[same]) same++;
+    return !isdigit((unsigned char)s->word[same]) && !isdigit((unsigned char)s->best[same]);
 }

@@ -78,7 +78,8 @@ static void add_library(struct table *table, struct json *json, const struct lib
     json_close(json, '}');
 }
 
-static void print_libraries(bool as_json) {
+/* Initializes the table. */
+static void describe_libraries(struct table *table, struct json *json) {
     char pcre2[64] = "";
     pcre2_config(PCRE2_CONFIG_VERSION, pcre2);
     pcre2[strcspn(pcre2, " ")] = 0; /* a date follows */
@@ -103,18 +104,27 @@ static void print_libraries(bool as_json) {
     };
 
     static const char *const headings[] = {"LIBRARY", "VERSION", "FROM PACKAGE"};
+    table_init(table, headings, 3);
+
+    json_open(json, '{');
+    json_text(json, "version", OTTLA_VERSION);
+    json_open_member(json, "libraries", '[');
+    for (size_t i = 0; i < sizeof libraries / sizeof *libraries; i++) add_library(table, json, &libraries[i]);
+    json_close(json, ']');
+    json_close(json, '}');
+}
+
+void cli_version_json(struct json *json) {
+    struct table table;
+    describe_libraries(&table, json);
+    table_free(&table);
+}
+
+static void print_libraries(bool as_json) {
     struct table table;
     struct json json;
-    table_init(&table, headings, 3);
     json_init(&json);
-
-    json_open(&json, '{');
-    json_text(&json, "version", OTTLA_VERSION);
-    json_open_member(&json, "libraries", '[');
-    for (size_t i = 0; i < sizeof libraries / sizeof *libraries; i++)
-        add_library(&table, &json, &libraries[i]);
-    json_close(&json, ']');
-    json_close(&json, '}');
+    describe_libraries(&table, &json);
     output_print(as_json, &json, &table);
 }
 

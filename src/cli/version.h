@@ -11,4 +11,8 @@ extern const struct cli_command cli_version_command;
  * tools/release collects the notices. */
 int cli_print_licenses(void);
 
+struct json;
+/* Adds an object with the versions of the program and its libraries. */
+void cli_version_json(struct json *json);
+
 #endif

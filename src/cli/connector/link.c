@@ -11,6 +11,7 @@
 #include "cli/terminal.h"
 #include "client/security.h"
 #include "kafka/security/https.h"
+#include "cli/suggest.h"
 
 enum { BODY_MAX = 64 << 20, WHY_MAX = 1 << 20, NOTE_MAX = 4096, UNAUTHORIZED = 401, NOT_FOUND = 404 };
 
@@ -182,13 +183,29 @@ const char *connector_link_encode(struct connector_link *link, const char *name)
     return kept ?: "";
 }
 
+/* Adds to link->why, and keeps link->status. */
+static void offer_nearest(struct connector_link *link, const char *name) {
+    char *why = xstrdup(strbuf_str(&link->why));
+    const struct jvalue *names = connector_link_ask(link, "GET", "/connectors", NULL);
+
+    struct suggestion nearest = suggest_for_name(name);
+    for (size_t i = 0; i < jvalue_count(names); i++)
+        suggest_try(&nearest, jvalue_text(jvalue_item(names, i)) ?: "");
+
+    link->status = NOT_FOUND;
+    strbuf_reset(&link->why);
+    strbuf_addf(&link->why, "%s; `ottla connector list` shows the connectors%s", why,
+                suggest_offer(&nearest));
+    free(why);
+}
+
 const struct jvalue *connector_link_ask_about(struct connector_link *link, const char *method,
                                               const char *name, const char *rest, const struct jvalue *body) {
     char *path = xasprintf("/connectors/%s%s", connector_link_encode(link, name), rest);
     const struct jvalue *answer = connector_link_ask(link, method, path, body);
     free(path);
 
-    if (link->status == NOT_FOUND) strbuf_adds(&link->why, "; `ottla connector list` shows the connectors");
+    if (link->status == NOT_FOUND) offer_nearest(link, name);
     return answer;
 }
 

@@ -22,6 +22,7 @@
 #include "client/text/alternatives.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"
+#include "cli/names.h"
 
 struct change {
     struct cli *cli;
@@ -144,6 +145,8 @@ static int report_refusal(struct change *x) {
     bool is_turned_away = x->verb == LINK_VERB_CREATE && strstr(why, "closed the connection");
     const char *hint =
         is_turned_away ? "; if the source requires TLS or a login, see `ottla link create --help`" : "";
+    if (code == KERR_RESOURCE_NOT_FOUND)
+        hint = cli_name_offer(&x->admin, NAME_LINK, admin_cstr(&x->admin, x->request.name), "");
 
     print_warnings(x);
     return cli_fail("link %s: %s (%s)%s", x->name, why, kerr_name(code), hint);

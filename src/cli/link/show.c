@@ -11,6 +11,7 @@
 #include "kafka/link/state.h"
 #include "kafka/link/torn.h"
 #include "kafka/wire/kerr.h"
+#include "cli/names.h"
 
 typedef struct describe_links_response_link link_view;
 typedef struct describe_links_response_topic topic_view;
@@ -27,7 +28,8 @@ static int ask(struct admin *a, const char *name, bool with_partitions,
     if (status) return status;
 
     if (name && (answer->error_code == KERR_RESOURCE_NOT_FOUND || (!answer->error_code && !answer->links_n)))
-        return cli_fail("there is no link '%s' in this cluster; `ottla link list` shows its links", name);
+        return cli_fail("there is no link '%s' in this cluster; `ottla link list` shows its links%s", name,
+                        cli_name_offer(a, NAME_LINK, name, ""));
     return answer->error_code ? admin_refused("links", answer->error_code, answer->error_message) : 0;
 }
 

@@ -12,6 +12,38 @@
 #include "cli/terminal.h"
 #include "client/admin/access/enforcement.h"
 #include "kafka/wire/acl_host.h"
+#include "cli/names.h"
+
+/* ---- unknown names ---- */
+
+/* NULL: the rule is not about one user. */
+static const char *user_of(const struct acl_rule *rule) {
+    static const char type[] = "User:";
+    if (!rule->principal || strncmp(rule->principal, type, strlen(type)) != 0) return NULL;
+    return strcmp(rule->principal, "User:*") ? rule->principal + strlen(type) : NULL;
+}
+
+/* NULL: the rule is not about one resource of that type. */
+static const char *resource_of(const struct acl_rule *rule, int type) {
+    bool is_one = rule->type == type && rule->pattern != ACL_PREFIXED && strcmp(rule->resource, "*") != 0;
+    return is_one ? rule->resource : NULL;
+}
+
+static void note_unknown_resource(struct admin *a, const struct acl_rule *rule) {
+    cli_name_note(a, NAME_TOPIC, resource_of(rule, ACL_TOPIC));
+    cli_name_note(a, NAME_GROUP, resource_of(rule, ACL_GROUP));
+}
+
+void acl_note_unknown(struct admin *a, const struct acl_rule *rule) {
+    cli_name_note(a, NAME_USER, user_of(rule));
+    note_unknown_resource(a, rule);
+}
+
+static const char *offer_nearest(struct admin *a, const struct acl_rule *rule) {
+    const char *offer = cli_name_offer(a, NAME_USER, user_of(rule), NULL);
+    if (!offer) offer = cli_name_offer(a, NAME_TOPIC, resource_of(rule, ACL_TOPIC), NULL);
+    return offer ? offer : cli_name_offer(a, NAME_GROUP, resource_of(rule, ACL_GROUP), "");
+}
 
 /* ---- showing ---- */
 
@@ -85,6 +117,7 @@ static int acl_list(struct cli *c) {
     if (!status) status = acl_ask(&a, &filter, &v, &n);
     if (!status) show(c, v, n);
     if (!status) warn_of_idle_rules(&a, v, n);
+    if (!status && !n) acl_note_unknown(&a, &filter);
     admin_end(&a);
     return status;
 }
@@ -96,18 +129,28 @@ static int create(struct admin *a, const struct acl_rules *rules) {
     const char *problem = enforcement_check_host(a, kstr_of(rules->v[0].host));
     if (problem) return cli_fail("%s", problem);
 
+    int status = admin_done(a, client_reach(a->client, false));
+    if (status) return status;
+    const char *doubt = cli_name_doubt(a, NAME_USER, user_of(rules->v));
+
     struct create_acls_request_acl_creation v[ACL_RULES_MAX];
     struct create_acls_request q = {.creations = v, .creations_n = rules->n};
     struct create_acls_response r = {0};
     for (int32_t i = 0; i < rules->n; i++) v[i] = acl_creation_of(&rules->v[i]);
-    int status = admin_ask(a, API_CREATE_ACLS, &q, &r);
+    status = admin_ask(a, API_CREATE_ACLS, &q, &r);
     for (int32_t i = 0; i < r.results_n && !status; i++)
         if (r.results[i].error_code)
             status = admin_refused("acl", r.results[i].error_code, r.results[i].error_message);
 
     const char *exposure = status ? NULL : enforcement_check_rules(a, rules->v, rules->n);
     if (exposure) fprint_escaped(stderr, "warning: %s\n", exposure);
-    return status;
+    if (status) return status;
+
+    /* The rules about one resource follow each other. */
+    cli_note(doubt);
+    for (int32_t i = 0; i < rules->n; i++)
+        if (!i || rules->v[i].type != rules->v[i - 1].type) note_unknown_resource(a, &rules->v[i]);
+    return 0;
 }
 
 /* removed: has room for all that match; sets *n. */
@@ -160,7 +203,8 @@ static int change(struct cli *c, bool by_role, bool adds) {
         status = delete (&a, &rules, &removed);
     }
     if (!status && !adds && !removed)
-        status = cli_fail("%s: there is no such rule; see `ottla acl list`", c->path);
+        status = cli_fail("%s: there is no such rule; see `ottla acl list`%s", c->path,
+                          offer_nearest(&a, rules.v));
     if (!status && (adds || c->args_n > 1)) show(c, rules.v, rules.n);
     admin_end(&a);
     return status;

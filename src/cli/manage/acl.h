@@ -23,4 +23,7 @@ int acl_role(struct cli *c, struct admin *a, const char *user, const char *role,
 
 int acl_why(struct cli *c, struct admin *a);
 
+/* Notes on stderr if the user, topic or group of a rule or a filter is unknown. */
+void acl_note_unknown(struct admin *a, const struct acl_rule *rule);
+
 #endif

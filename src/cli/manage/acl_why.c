@@ -64,6 +64,7 @@ static int decide(struct cli *c, struct admin *a, const struct acl_rule *asked) 
     status = acl_answer(a, &s, asked, &w);
     if (status) return status;
     show(c, &w, s.hides);
+    if (!w.allowed) acl_note_unknown(a, asked);
     return w.allowed ? CLI_DONE : CLI_FAILED;
 }
 

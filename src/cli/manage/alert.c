@@ -16,6 +16,8 @@
 #include "client/security.h"
 #include "services/alerts/board.h"
 #include "services/alerts/change.h"
+#include "cli/names.h"
+#include "cli/suggest.h"
 
 enum { PATIENCE_MS = 3000 };
 
@@ -140,12 +142,23 @@ static int alert_show_rules(struct cli *c) {
     return end(&s, 0);
 }
 
+static struct suggestion look_up_rule(const char *name) {
+    struct suggestion nearest = suggest_for_name(name);
+    for (int i = 0; i < RULES; i++) suggest_try(&nearest, alert_rules[i].name);
+    return nearest;
+}
+
 /* The arguments after the rule are NAME=VALUE, or to unset, NAME; none: all. */
 static int change_rule(struct cli *c, bool sets) {
     struct state_record records[RULE_SETTINGS];
     struct admin a;
     int rule = rule_find(c->args[0]), n = 0;
-    if (rule < 0) return cli_wrong_usage("there is no rule %s; `ottla alert rules` lists them", c->args[0]);
+    if (rule < 0) {
+        struct suggestion nearest = look_up_rule(c->args[0]);
+        return cli_wrong_usage("there is no rule %s; `ottla alert rules` lists them%s", c->args[0],
+                               suggest_offer(&nearest));
+    }
+
     int status = admin_begin(c, &a);
     for (; !status && c->args_n == 1 && n < RULE_SETTINGS; n++)
         records[n] = setting_record(&a.arena, rule, rule_setting_names[n], NULL);
@@ -174,7 +187,26 @@ static int read_silence(struct cli *c, const char *duration, struct silence *s) 
     *s = (struct silence){0};
     for (int i = 0; i < LABELS; i++) s->subject.labels[i] = cli_get(c, label_names[i]);
     const char *wrong = silence_prepare(s, c->args[0], duration, clock_wall_ms());
-    return wrong ? cli_wrong_usage("%s", wrong) : 0;
+    if (!wrong) return 0;
+
+    struct suggestion nearest = look_up_rule(c->args[0]);
+    return cli_wrong_usage("%s%s", wrong, suggest_offer(&nearest));
+}
+
+/* A silence with a mistyped name silences nothing. */
+static void note_unknown_labels(struct admin *a, const struct silence *s) {
+    static const struct {
+        enum label label;
+        enum name_kind kind;
+    } named[] = {{LABEL_NODE, NAME_NODE},
+                 {LABEL_TOPIC, NAME_TOPIC},
+                 {LABEL_GROUP, NAME_GROUP},
+                 {LABEL_LINK, NAME_LINK}};
+
+    for (size_t i = 0; i < sizeof named / sizeof *named; i++) {
+        const char *name = s->subject.labels[named[i].label];
+        if (name && !strchr(name, '*')) cli_name_note(a, named[i].kind, name);
+    }
 }
 
 static const char *end_of(const struct silence *s, char text[DATE_TEXT]) {
@@ -198,6 +230,7 @@ static int alert_silence(struct cli *c) {
     if (!status)
         printf("%s\n",
                c->json ? r.value : arena_printf(&s.admin.arena, "silenced until %s", end_of(&wanted, date)));
+    if (!status) note_unknown_labels(&s.admin, &wanted);
     return end(&s, status);
 }
 

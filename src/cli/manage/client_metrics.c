@@ -9,6 +9,7 @@
 #include "cli/manage/config.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
+#include "cli/names.h"
 
 enum { KEYS = 3 };
 
@@ -81,6 +82,7 @@ static int client_metrics_describe(struct cli *c, struct admin *a) {
             status =
                 admin_refused("client-metrics describe", r.results[i].error_code, r.results[i].error_message);
     if (!status) show(c, &r);
+    for (int i = 0; i < c->args_n && !status; i++) cli_name_note(a, NAME_SUBSCRIPTION, c->args[i]);
     return status;
 }
 
@@ -117,13 +119,17 @@ static int change(struct cli *c, bool remove) {
 
     struct incremental_alter_configs_request q = {.resources = &resource, .resources_n = 1};
     struct incremental_alter_configs_response r = {0};
-    int status = admin_begin(c, &a);
+    int status = admin_connect(c, &a);
+    const char *doubt = NULL;
+    if (!status) doubt = (remove ? cli_name_doubt : cli_name_doubt_new)(&a, NAME_SUBSCRIPTION, c->args[0]);
+
     bool is_missing = false;
     if (!status && remove && !c->json) status = ask_if_missing(&a, c->args[0], &is_missing);
     if (!status) status = admin_ask(&a, API_INCREMENTAL_ALTER_CONFIGS, &q, &r);
     if (!status && r.responses_n && r.responses[0].error_code)
         status = admin_refused(c->args[0], r.responses[0].error_code, r.responses[0].error_message);
 
+    if (!status) cli_note(doubt);
     const char *done = remove ? "deleted" : "set";
     if (!status && !c->json) printf("subscription %s %s\n", c->args[0], is_missing ? "does not exist" : done);
     if (!status && c->json) {

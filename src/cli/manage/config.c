@@ -15,6 +15,8 @@
 #include "client/admin/sort.h"
 #include "client/text/units.h"
 #include "kafka/wire/kerr.h"
+#include "cli/names.h"
+#include "cli/setting_names.h"
 
 static const struct {
     const char *name;
@@ -169,6 +171,12 @@ static void warn_of_stored_keys(struct admin *a,
     }
 }
 
+/* Brokers take any name for a group or a subscription. Returns a text for cli_note. */
+static const char *doubt_resource(struct admin *a, enum config_type type, const char *name) {
+    if (type == CONFIG_GROUP) return cli_name_doubt(a, NAME_GROUP, name);
+    return type == CONFIG_CLIENT_METRICS ? cli_name_doubt(a, NAME_SUBSCRIPTION, name) : NULL;
+}
+
 static int config_describe(struct cli *c) {
     struct admin a;
     struct describe_configs_response r = {0};
@@ -184,10 +192,11 @@ static int config_describe(struct cli *c) {
         goto out;
     }
     if (r.results[0].error_code) {
-        status = admin_refused(c->args[1], r.results[0].error_code, r.results[0].error_message);
+        status = admin_reject(&a, c->args[1], r.results[0].error_code, r.results[0].error_message);
         goto out;
     }
     sort_by(r.results[0].configs, r.results[0].configs_n, name);
+    cli_note(doubt_resource(&a, type, c->args[1]));
     if (type == CONFIG_BROKER) warn_of_stored_keys(&a, r.results, c->args[1]);
     if (c->json) {
         struct json j;
@@ -271,7 +280,24 @@ static int report_refusal(struct admin *a, const char *name, int16_t code, struc
         return cli_fail("%.*s %s (%s)", (int)strcspn(keys, "]"), keys, key_refusals[i].advice,
                         kerr_name(code));
     }
-    return admin_refused(*name ? name : "default", code, message);
+    return admin_reject(a, *name ? name : "default", code, message);
+}
+
+/* A broker stores any key, because a plug-in might read it. And anybody's unknown key can be removed. */
+static void note_unknown_key(struct admin *a, enum config_type type, const config_change *change) {
+    bool is_checked = type != CONFIG_BROKER && change->config_operation != CONFIG_DELETE;
+    if (is_checked || type == CONFIG_LOGGER) return;
+
+    enum setting_owner owner = SETTING_OF_BROKER;
+    if (type == CONFIG_TOPIC) owner = SETTING_OF_TOPIC;
+    if (type == CONFIG_GROUP) owner = SETTING_OF_GROUP;
+    if (type == CONFIG_CLIENT_METRICS) owner = SETTING_OF_SUBSCRIPTION;
+
+    const char *key = admin_cstr(a, change->name);
+    struct suggestion nearest = setting_look_up(owner, key);
+    if (!nearest.is_known)
+        cli_note(arena_printf(&a->arena, "'%s' is not a known %s setting%s", key, type_name((int8_t)type),
+                              suggest_offer(&nearest)));
 }
 
 static int send_changes(struct cli *c, struct admin *a, enum config_type type, const char *name,
@@ -291,6 +317,8 @@ static int send_changes(struct cli *c, struct admin *a, enum config_type type, c
     if (r.responses_n != 1) return cli_fail("the broker's response does not include %s", name);
     if (r.responses[0].error_code)
         return report_refusal(a, name, r.responses[0].error_code, r.responses[0].error_message);
+
+    for (int i = 0; i < n; i++) note_unknown_key(a, type, &v[i]);
     return 0;
 }
 
@@ -321,8 +349,13 @@ static int change(struct cli *c, bool unset) {
         else
             status = parse_change(c->args[2 + i], &v[i]);
     }
+
+    if (!status) status = admin_done(&a, client_reach(a.client, false));
+    const char *doubt = status ? NULL : doubt_resource(&a, type, name);
     if (!status) status = send_changes(c, &a, type, name, v, n);
     if (status) goto out;
+
+    cli_note(doubt);
     bool dry = cli_has(c, "validate-only");
     if (c->json) {
         struct json j;

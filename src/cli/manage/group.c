@@ -11,6 +11,7 @@
 #include "cli/terminal.h"
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
+#include "cli/names.h"
 
 /* ---- list ---- */
 
@@ -183,7 +184,7 @@ static int describe_one(struct cli *c, struct admin *a, const char *name, struct
     struct group_view g;
     bool missing;
     int status = group_ask(a, name, &g, &missing);
-    if (!status && missing) status = cli_fail("there is no group '%s'; `ottla group list` shows them", name);
+    if (!status && missing) status = cli_name_fail(a, NAME_GROUP, name);
     if (!status) status = group_ask_committed(a, &g);
     if (!status) status = group_ask_ends(a, &g);
     if (status) return status;
@@ -223,8 +224,7 @@ static int delete_group(struct admin *a, const char *name) {
     int status = admin_done(a, group_try_delete(a, name, &code));
     if (status) return status;
 
-    if (code == KERR_GROUP_ID_NOT_FOUND)
-        return cli_fail("there is no group '%s'; `ottla group list` shows them", name);
+    if (code == KERR_GROUP_ID_NOT_FOUND) return cli_name_fail(a, NAME_GROUP, name);
     if (code == KERR_NON_EMPTY_GROUP) return cli_fail("%s has active members; stop them first", name);
     return code ? admin_refused(name, code, KSTR_NULL) : 0;
 }
@@ -247,7 +247,10 @@ static int forget_topics(struct cli *c, struct admin *a, const char *name) {
         for (int32_t i = 0; i < g.partitions_n; i++)
             if (kstr_is(g.partitions[i].topic, topic))
                 t->partitions[t->partitions_n++].partition_index = g.partitions[i].partition;
-        if (t->partitions_n == 0) return cli_fail("%s has no offsets for topic '%s'", name, topic);
+        if (t->partitions_n == 0)
+            return cli_fail("%s has no offsets for topic '%s'%s", name, topic,
+                            g.partitions_n ? cli_name_offer(a, NAME_TOPIC, topic, "")
+                                           : cli_name_offer(a, NAME_GROUP, name, ""));
     }
     status = admin_done(a, admin_send_coordinator(a, name, API_OFFSET_DELETE, &q, &r));
     if (!status && r.error_code) return admin_refused(name, r.error_code, KSTR_NULL);

@@ -10,6 +10,7 @@
 #include "cli/time_options.h"
 #include "client/admin/groups/reset.h"
 #include "kafka/wire/kerr.h"
+#include "cli/names.h"
 
 const struct cli_option group_reset_options[] = {
     {'t', "topic", "TOPIC[:P,P]", "the topic, or some of its partitions; may be repeated", NULL, HINT_TOPIC},
@@ -61,9 +62,9 @@ int group_reset_add_topic(struct admin *a, struct group_view *g, const char *tex
     int status = admin_metadata(a, &name, 1, &meta);
     if (status) return status;
     if (meta.topics_n != 1 || meta.topics[0].error_code)
-        return admin_refused(name,
-                             meta.topics_n == 1 ? meta.topics[0].error_code : KERR_UNKNOWN_TOPIC_OR_PARTITION,
-                             KSTR_NULL);
+        return admin_reject(a, name,
+                            meta.topics_n == 1 ? meta.topics[0].error_code : KERR_UNKNOWN_TOPIC_OR_PARTITION,
+                            KSTR_NULL);
     int32_t count = meta.topics[0].partitions_n;
     for (int32_t i = 0; i < (n < 0 ? count : n); i++) {
         int32_t partition = n < 0 ? meta.topics[0].partitions[i].partition_index : v[i];
@@ -147,8 +148,7 @@ int group_reset(struct cli *c) {
     if (status) return status;
     status = admin_begin(c, &a);
     if (!status) status = group_ask(&a, c->args[0], &g, &missing);
-    if (!status && missing && cli_has(c, "all-topics"))
-        status = cli_fail("there is no group '%s'", c->args[0]);
+    if (!status && missing && cli_has(c, "all-topics")) status = cli_name_fail(&a, NAME_GROUP, c->args[0]);
     if (!status && run && g.members_n > 0)
         status = cli_fail("%s has %d member%s; stop them first", c->args[0], g.members_n,
                           g.members_n == 1 ? "" : "s");
@@ -156,8 +156,11 @@ int group_reset(struct cli *c) {
     if (!status) status = choose(c, &a, &g);
     if (!status) status = group_ask_ends(&a, &g);
     if (!status) status = reset_plan(&a, &g, &p);
+
+    const char *doubt = !status && missing ? cli_name_doubt(&a, NAME_GROUP, c->args[0]) : NULL;
     if (!status && run && g.partitions_n) status = reset_execute(&a, &g, &p);
     if (!status) show_plan(c, &g, &p, run);
+    if (!status) cli_note(doubt);
     admin_end(&a);
     return status;
 }

@@ -7,4 +7,4 @@ sources += files(
 )
 sources += files('balance.c', 'balance_print.c')
 sources += files('compare.c', 'disks.c', 'elect_unclean.c', 'findings.c')
-sources += files('alert_web.c', 'audit.c', 'period.c')
+sources += files('alert_web.c', 'audit.c', 'bundle.c', 'period.c')

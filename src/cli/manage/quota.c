@@ -10,6 +10,8 @@
 #include "cli/output.h"
 #include "client/admin/send.h"
 #include "client/admin/sort.h"
+#include "cli/names.h"
+#include "cli/setting_names.h"
 
 enum { MATCH_EXACT, MATCH_DEFAULT, MATCH_ANY, TYPES = 3 };
 
@@ -134,6 +136,9 @@ static int quota_describe(struct cli *c) {
         print_json(v, n);
     else
         print_table(v, n);
+
+    if (!n) cli_name_note(&a, NAME_USER, cli_get(c, "user"));
+    if (!n) cli_name_note(&a, NAME_CLIENT, cli_get(c, "client-id"));
 out:
     admin_end(&a);
     return status;
@@ -175,7 +180,8 @@ static int read_set(const char *text, struct alter_client_quotas_request_op_data
 }
 
 /* If no quota is named, takes all that the entity has. */
-static int read_all(struct admin *a, const struct alter_client_quotas_request_entry_data *e,
+static int read_all(const struct cli *c, struct admin *a,
+                    const struct alter_client_quotas_request_entry_data *e,
                     struct alter_client_quotas_request_entry_data *to) {
     struct describe_client_quotas_request q;
     struct describe_client_quotas_request_component_data v[TYPES];
@@ -193,7 +199,9 @@ static int read_all(struct admin *a, const struct alter_client_quotas_request_en
     int status = admin_ask(a, API_DESCRIBE_CLIENT_QUOTAS, &q, &r);
     if (status) return status;
     if (r.error_code) return admin_refused("quota delete", r.error_code, r.error_message);
-    if (r.entries_n != 1) return cli_fail("it has no quotas");
+    if (r.entries_n != 1)
+        return cli_fail("it has no quotas%s%s", cli_name_offer(a, NAME_USER, cli_get(c, "user"), ""),
+                        cli_name_offer(a, NAME_CLIENT, cli_get(c, "client-id"), ""));
     to->ops = arena_calloc(&a->arena, (size_t)r.entries[0].values_n + 1, sizeof *to->ops);
     for (int32_t i = 0; to->ops && i < r.entries[0].values_n; i++)
         to->ops[to->ops_n++] =
@@ -203,7 +211,7 @@ static int read_all(struct admin *a, const struct alter_client_quotas_request_en
 
 static int read_ops(struct cli *c, struct admin *a, bool remove,
                     struct alter_client_quotas_request_entry_data *e) {
-    if (remove && !c->args_n) return read_all(a, e, e);
+    if (remove && !c->args_n) return read_all(c, a, e, e);
     e->ops = arena_calloc(&a->arena, (size_t)c->args_n + 1, sizeof *e->ops);
     int status = e->ops ? 0 : cli_fail("too many quotas");
     for (int i = 0; !status && i < c->args_n; i++, e->ops_n++)
@@ -230,6 +238,12 @@ static void print_done(const struct cli *c, bool remove, int n) {
     json_print(&j);
 }
 
+static void note_unknown_quota(struct admin *a, const char *name) {
+    struct suggestion nearest = setting_look_up(SETTING_OF_QUOTA, name);
+    if (!nearest.is_known)
+        cli_note(arena_printf(&a->arena, "'%s' is not a known quota%s", name, suggest_offer(&nearest)));
+}
+
 static int change(struct cli *c, bool remove) {
     struct admin a;
     struct alter_client_quotas_request q;
@@ -244,11 +258,21 @@ static int change(struct cli *c, bool remove) {
     if (status) return status;
     status = admin_begin(c, &a);
     if (!status) status = read_ops(c, &a, remove, &e);
+    if (!status) status = admin_done(&a, client_reach(a.client, false));
+
+    const char *user_doubt = status ? NULL : cli_name_doubt(&a, NAME_USER, cli_get(c, "user"));
+    const char *client_doubt = status ? NULL : cli_name_doubt(&a, NAME_CLIENT, cli_get(c, "client-id"));
     if (!status) status = admin_done(&a, admin_send_controller(&a, API_ALTER_CLIENT_QUOTAS, &q, &r));
     if (!status && r.entries_n != 1) status = cli_fail("the broker's response does not include the entity");
     if (!status && r.entries[0].error_code)
-        status = admin_refused("quota", r.entries[0].error_code, r.entries[0].error_message);
-    if (!status) print_done(c, remove, e.ops_n);
+        status = admin_reject(&a, "quota", r.entries[0].error_code, r.entries[0].error_message);
+
+    if (!status) {
+        print_done(c, remove, e.ops_n);
+        cli_note(user_doubt);
+        cli_note(client_doubt);
+        for (int i = 0; remove && i < c->args_n; i++) note_unknown_quota(&a, c->args[i]);
+    }
     admin_end(&a);
     return status;
 }

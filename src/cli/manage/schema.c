@@ -201,7 +201,7 @@ static int read_references(struct schema_link *l, struct registry_schema *draft)
             return cli_wrong_usage("--reference %s: expected NAME=SUBJECT[@VERSION]", text);
         schema_link_place(l, equal + 1, &q);
         const struct jvalue *version = schema_link_ask(l, &q);
-        if (!version) return cli_fail("--reference %s: %s", text, schema_link_why(l));
+        if (!version) return cli_fail("--reference %s: %s", text, schema_link_explain(l, &q));
 
         const char *name = arena_strndup(&l->results, text, (size_t)(equal - text));
         if (!name) return cli_fail("out of memory");
@@ -283,7 +283,10 @@ static int tell_conflicts(const char *subject, const struct jvalue *reasons) {
 /* The subject's name may be mistyped. */
 static void tell_compatible(struct schema_link *l, const char *subject) {
     schema_link_ask(l, &(struct schema_request){ASK_VERSIONS, subject});
-    if (l->answer.code == REGISTRY_NO_SUBJECT) cli_fail("'%s' has no version to compare with", subject);
+    if (l->answer.code == REGISTRY_NO_SUBJECT) {
+        struct suggestion nearest = schema_link_nearest(l, subject);
+        cli_fail("'%s' has no version to compare with%s", subject, suggest_offer(&nearest));
+    }
     puts("compatible");
 }
 
@@ -324,6 +327,13 @@ static int register_draft(struct schema_link *l) {
                                .normalize = cli_has(c, "normalize")};
     const struct jvalue *answer = schema_link_ask(l, &q);
     if (!answer) return explain_refusal(l, &q);
+
+    if (number_at(answer, "version") == 1) {
+        struct suggestion nearest = schema_link_nearest(l, q.subject);
+        if (suggest_is_typo(&nearest))
+            cli_note(arena_printf(&l->results, "this is the first version of subject '%s'%s", q.subject,
+                                  suggest_offer(&nearest)));
+    }
     if (print_json(c, answer)) return 0;
 
     printf("%s: id %d", q.subject, number_at(answer, "id"));

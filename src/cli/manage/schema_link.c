@@ -14,6 +14,7 @@
 #include "data/subjects/subject.h"
 
 enum { LEVELS_MAX = 100, REFERENCED_MAX = 10000, WHY_MAX = 2000 };
+enum { HTTP_FORBIDDEN = 403, HTTP_CONFLICT = 409, HTTP_UNPROCESSABLE = 422 };
 
 struct referenced {
     struct schema *schema;
@@ -73,16 +74,36 @@ const char *schema_link_why(struct schema_link *l) {
     add_printable(&why, l->answer.message, strnlen(l->answer.message, WHY_MAX), "");
     if (!l->url && l->answer.code == REGISTRY_STORE_FAILED && strstr(l->answer.message, "rights"))
         strbuf_adds(&why, "; with --registry URL you need no rights on " SCHEMAS_TOPIC);
+
+    int status = registry_status(l->answer.code);
+    if (status == HTTP_FORBIDDEN || status == HTTP_CONFLICT || status == HTTP_UNPROCESSABLE)
+        strbuf_addf(&why, " (schema registry error %d)", l->answer.code);
+
     const char *kept = arena_printf(&l->answer.arena, "%s", strbuf_str(&why));
     strbuf_free(&why);
     return kept ?: "the registry rejected the request";
+}
+
+struct suggestion schema_link_nearest(struct schema_link *l, const char *subject) {
+    struct suggestion nearest = suggest_for_name(subject);
+    const struct jvalue *all = schema_link_ask(l, &(struct schema_request){ASK_SUBJECTS});
+
+    for (size_t i = 0; i < jvalue_count(all); i++) {
+        const char *other = records_text(jvalue_item(all, i));
+        if (other && strcmp(other, subject) != 0) suggest_try(&nearest, other);
+    }
+    return nearest;
 }
 
 const char *schema_link_explain(struct schema_link *l, const struct schema_request *q) {
     struct arena *memory = &l->admin.arena;
     const char *why = arena_printf(memory, "%s", schema_link_why(l)) ?: "the registry rejected the request";
     if (l->answer.code != REGISTRY_NO_SUBJECT || !q->subject) return why;
+
     const char *advice = "`ottla schema list` shows the subjects.";
+    const char *nearest = schema_link_nearest(l, q->subject).best;
+    if (nearest) advice = arena_printf(memory, "%s Did you mean '%s'?", advice, nearest) ?: advice;
+
     const struct jvalue *versions = schema_link_ask(
         l, &(struct schema_request){ASK_VERSIONS, arena_printf(memory, "%s-value", q->subject) ?: ""});
     if (versions)

@@ -7,6 +7,7 @@
 #include "base/json/value.h"
 #include "cli/admin.h"
 #include "data/subjects/answer.h"
+#include "cli/suggest.h"
 
 #define SCHEMA_REGISTRY_OPTION                                                                               \
     {                                                                                                        \
@@ -62,6 +63,8 @@ bool schema_link_lacks(const struct schema_link *l);
 const char *schema_link_why(struct schema_link *l);
 /* The same after q was refused, with advice if its subject is unknown. It may make a request itself. */
 const char *schema_link_explain(struct schema_link *l, const struct schema_request *q);
+/* Asks for the subjects, and finds the nearest one besides the subject itself. It borrows l->results. */
+struct suggestion schema_link_nearest(struct schema_link *l, const char *subject);
 /* Reads SUBJECT[@VERSION] into q; the subject lies in l->admin.arena. */
 void schema_link_place(struct schema_link *l, const char *text, struct schema_request *q);
 

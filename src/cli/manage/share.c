@@ -9,6 +9,7 @@
 #include "cli/terminal.h"
 #include "client/admin/groups/shares.h"
 #include "kafka/wire/kerr.h"
+#include "cli/names.h"
 
 /* Shorter names for generated types. */
 #define DESCRIBED_GROUP                                                                                      \
@@ -30,7 +31,7 @@ static int fetch_offsets(struct admin *a, const char *name, DESCRIBED_GROUP **g)
     struct group_view view; /* without offsets, the group may not exist */
     bool missing;
     status = group_ask(a, name, &view, &missing);
-    if (!status && missing) status = cli_fail("there is no group '%s'; `ottla group list` shows them", name);
+    if (!status && missing) status = cli_name_fail(a, NAME_GROUP, name);
     return status;
 }
 
@@ -134,9 +135,11 @@ static int share_reset(struct cli *c) {
     if (!status) status = group_ask_ends(&a, &g);
     if (!status) status = reset_plan(&a, &g, &plan);
 
+    const char *doubt = status ? NULL : cli_name_doubt(&a, NAME_GROUP, c->args[0]);
     bool executes = cli_has(c, "execute");
     if (!status && executes) status = share_set_starts(&a, &g, plan.to);
     if (!status) show_plan(c, &g, plan.to, executes);
+    if (!status) cli_note(doubt);
     admin_end(&a);
     return status;
 }
@@ -155,11 +158,11 @@ static int forget(struct cli *c, struct admin *a, const char *name) {
     int status = admin_done(a, share_forget_offsets(a, name, topics, n, &r));
     if (status) return status;
     if (r.error_code == KERR_NON_EMPTY_GROUP) return cli_fail("%s has active members; stop them first", name);
-    if (r.error_code) return admin_refused(name, r.error_code, r.error_message);
+    if (r.error_code) return admin_reject(a, name, r.error_code, r.error_message);
     for (int32_t t = 0; t < r.responses_n; t++)
         if (r.responses[t].error_code)
-            return admin_refused(admin_cstr(a, r.responses[t].topic_name), r.responses[t].error_code,
-                                 r.responses[t].error_message);
+            return admin_reject(a, admin_cstr(a, r.responses[t].topic_name), r.responses[t].error_code,
+                                r.responses[t].error_message);
     return 0;
 }
 

@@ -16,6 +16,7 @@
 #include "client/admin/sort.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
+#include "cli/names.h"
 
 enum { KNOWN_MS = 5000, KNOWN_PAUSE_MS = 10 };
 
@@ -113,7 +114,7 @@ static int report_not_created(const struct cli *c, struct admin *a,
     if (!sentence ||
         sscanf(sentence, "The target replication factor of %9d cannot be reached because only %9d", &replicas,
                &brokers) != 2)
-        return admin_refused(name, t->error_code, t->error_message);
+        return admin_reject(a, name, t->error_code, t->error_message);
 
     return cli_fail(
         "%s: %d replicas%s need %d brokers, but only %d can take replicas; pass -r %d, or add brokers (%s)",
@@ -221,7 +222,7 @@ static int alter_partitions(struct cli *c, struct admin *a) {
     if (status) return status;
     if (r.results_n != 1) return cli_fail("the broker's response does not include the topic");
     if (r.results[0].error_code)
-        return admin_refused(c->args[0], r.results[0].error_code, r.results[0].error_message);
+        return admin_reject(a, c->args[0], r.results[0].error_code, r.results[0].error_message);
     if (!c->json) printf("%s %s %d partitions\n", c->args[0], q.validate_only ? "can have" : "has", t.count);
     return 0;
 }
@@ -269,11 +270,12 @@ static int show_deleted(struct cli *c, struct admin *a, const struct delete_topi
         const struct delete_topics_response_deletable_topic_result *t = &r->responses[i];
         bool missing = cli_has(c, "if-exists") && t->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
         if (t->error_code && !missing) {
-            status = admin_refused(admin_cstr(a, t->name), t->error_code, t->error_message);
+            status = admin_reject(a, admin_cstr(a, t->name), t->error_code, t->error_message);
             continue;
         }
         if (!missing) wait_until_known(a, t->name, 0);
         if (!c->json) printf("%.*s%s\n", t->name.len, t->name.s, missing ? " does not exist" : " deleted");
+        if (missing) cli_name_note(a, NAME_TOPIC, admin_cstr(a, t->name));
         json_open(&j, '{');
         json_str(&j, "name", t->name);
         json_bool(&j, "deleted", !missing);

@@ -132,7 +132,7 @@ static int select_topics(struct view *v) {
     for (int32_t i = 0; i < v->meta.topics_n; i++) {
         struct metadata_response_metadata_response_topic *t = &v->meta.topics[i];
         if (t->error_code && t->error_code != KERR_LEADER_NOT_AVAILABLE) {
-            status = admin_refused(admin_cstr(v->a, t->name), t->error_code, KSTR_NULL);
+            status = admin_reject(v->a, admin_cstr(v->a, t->name), t->error_code, KSTR_NULL);
             continue;
         }
         if (topic_is_internal(t) && v->c->args_n == 0 && !cli_has(v->c, "internal")) continue;

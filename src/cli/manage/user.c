@@ -11,6 +11,7 @@
 #include "cli/terminal.h"
 #include "client/admin/access/users.h"
 #include "kafka/wire/kerr.h"
+#include "cli/names.h"
 
 /* *m 0: --mechanism was not given. */
 static int parse_mechanism(const struct cli *c, int *m) {
@@ -52,7 +53,8 @@ static int user_list(struct cli *c, struct admin *a) {
     for (int32_t i = 0; i < r.results_n && !status; i++)
         if (r.results[i].error_code)
             status = r.results[i].error_code == KERR_RESOURCE_NOT_FOUND
-                         ? cli_fail("there is no user %s", admin_cstr(a, r.results[i].user))
+                         ? cli_fail("there is no user %s%s", admin_cstr(a, r.results[i].user),
+                                    cli_name_offer(a, NAME_LOGIN, admin_cstr(a, r.results[i].user), ""))
                          : admin_refused(admin_cstr(a, r.results[i].user), r.results[i].error_code,
                                          r.results[i].error_message);
     if (!status) show(c, &r);
@@ -96,13 +98,6 @@ static void warn_of_single_mechanism(struct admin *a, const char *user, int name
     if (other) fprintf(stderr, "ottla: the password of %s for %s is unchanged\n", user, other);
 }
 
-/* The questions before a change ignore failures, so each of them would wait for a cluster that is down. */
-static int connect_first(struct cli *c, struct admin *a) {
-    const int32_t *brokers;
-    int brokers_n, status = admin_begin(c, a);
-    return status ? status : admin_done(a, client_nodes(a->client, &brokers, &brokers_n));
-}
-
 static int user_add(struct cli *c) {
     struct admin a;
     char password[INPUT_SECRET_MAX];
@@ -114,7 +109,8 @@ static int user_add(struct cli *c) {
     if (!status) status = path ? input_secret_file(path, password) : input_secret(user, password);
     if (status) return status;
 
-    status = connect_first(c, &a);
+    status = admin_connect(c, &a);
+    const char *doubt = status ? NULL : cli_name_doubt_new(&a, NAME_LOGIN, user);
     if (!status) {
         int mechanisms = named ? named : user_mechanisms_to_set(&a, kstr_of(user));
         status = user_set_password(&a, kstr_of(user), password, mechanisms ? mechanisms : USER_SHA_256,
@@ -124,6 +120,7 @@ static int user_add(struct cli *c) {
 
     if (!status && named) warn_of_single_mechanism(&a, user, named);
     if (!status) print_changed(c, "set", named, NULL);
+    if (!status) cli_note(doubt);
     admin_end(&a);
     return status;
 }
@@ -149,7 +146,7 @@ static int user_delete(struct cli *c) {
     int status = parse_mechanism(c, &named);
     if (status) return status;
 
-    status = connect_first(c, &a);
+    status = admin_connect(c, &a);
     if (!status) status = delete_credentials(c, &a, named);
     admin_end(&a);
     return status;

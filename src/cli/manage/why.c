@@ -9,6 +9,8 @@
 #include "cli/output.h"
 #include "cli/text.h"
 #include "services/health/why.h"
+#include "cli/names.h"
+#include "cli/manage/bundle.h"
 
 enum { EVENTS_SHOWN = 20, REBALANCES_SHOWN = 5, PARTITIONS_SHOWN = 20, SECONDS_TEXT = 19 };
 
@@ -218,7 +220,8 @@ static int why_group(struct cli *c) {
         status = c->args_n ? why_of_group(&(struct inspection){&a}, c->args[0], seconds * 1000, &x)
                            : list_groups(c, &a);
     if (!status && c->args_n && x.missing)
-        status = cli_fail("there is no group '%s'; `ottla why group` lists them", c->args[0]);
+        status = cli_fail("there is no group '%s'; `ottla why group` lists them%s", c->args[0],
+                          cli_name_offer(&a, NAME_GROUP, c->args[0], ""));
     if (!status && c->args_n) print(c, &a, &x, NULL);
     admin_end(&a);
     return status;
@@ -227,8 +230,7 @@ static int why_group(struct cli *c) {
 static int why_topic(struct cli *c, struct admin *a) {
     struct explanation x;
     int status = why_of_topic(&(struct inspection){a}, c->args[0], &x);
-    if (!status && x.missing)
-        status = cli_fail("there is no topic '%s'; `ottla topic list` shows them", c->args[0]);
+    if (!status && x.missing) status = cli_name_fail(a, NAME_TOPIC, c->args[0]);
     if (!status) print(c, a, &x, "Every partition has a leader, and all replicas are in sync.");
     return status;
 }
@@ -254,6 +256,7 @@ static int why_client(struct cli *c, struct admin *a) {
     int status =
         cli_has(c, "probes") ? explain_probes(a, name, &x) : why_of_client(&(struct inspection){a}, name, &x);
     if (!status) print(c, a, &x, NULL);
+    if (!status && !x.events.n && !x.findings_n) cli_name_note(a, NAME_CALLER, name);
     return status;
 }
 
@@ -265,14 +268,21 @@ static int why_cluster(struct cli *c, struct admin *a) {
     return status;
 }
 
-static int doctor(struct cli *c, struct admin *a) {
-    struct inspection in = inspection_of_command(c, a);
-    struct explanation x;
-    int status = doctor_examine(&in, &x);
-    if (status) return status;
+static int doctor(struct cli *c) {
+    const char *bundle = cli_get(c, "bundle");
+    if (bundle && bundle_check_path(bundle)) return CLI_FAILED;
 
-    print(c, a, &x, "This machine reaches every broker, and the cluster is healthy.");
-    return findings_status(c, x.findings, x.findings_n);
+    struct admin a;
+    struct inspection in = inspection_of_command(c, &a);
+    struct explanation x;
+    int status = admin_begin(c, &a);
+    if (!status) status = doctor_examine(&in, &x);
+    if (!status) print(c, &a, &x, "This machine reaches every broker, and the cluster is healthy.");
+
+    if (bundle && status != CLI_USAGE && bundle_write(&a, status ? NULL : &x, bundle)) status = CLI_FAILED;
+    if (!status) status = findings_status(c, x.findings, x.findings_n);
+    admin_end(&a);
+    return status;
 }
 
 /* ---- tables ---- */
@@ -328,16 +338,20 @@ const struct cli_command cli_why_command = {
     "why", .summary = "explain lag, rebalances, out-of-sync replicas and refused clients",
     .commands = commands};
 
-static const struct cli_option doctor_options[] = {FINDINGS_STRICT_OPTION, {0}};
+static const struct cli_option doctor_options[] = {
+    FINDINGS_STRICT_OPTION,
+    {0, "bundle", "FILE", "also write a new file for a bug report, without secrets or records", NULL,
+     HINT_FILE},
+    {0}};
 static const struct cli_example doctor_examples[] = {
     {"ottla doctor -b kafka1:9092", "run it where a client fails, with that client's bootstrap.servers"},
+    {"ottla doctor --bundle report.json", "collect versions, settings, findings, logs and metrics"},
     {0},
 };
 const struct cli_command cli_doctor_command = {
     "doctor",
     .summary = "diagnose why clients cannot connect to or use a cluster",
-    .run = admin_run,
-    .with_admin = doctor,
+    .run = doctor,
     .options = doctor_options,
     .examples = doctor_examples,
     .details =

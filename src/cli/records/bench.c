@@ -22,6 +22,7 @@
 #include "cli/records/histogram.h"
 #include "cli/records/kafka.h"
 #include "kafka/wire/kerr.h"
+#include "cli/records/limits.h"
 
 enum {
     STAMP = 8,
@@ -45,6 +46,7 @@ struct bench {
     int64_t sent, acked, failed, received, bytes;
     int64_t started_ns, ended_ns;
     rd_kafka_resp_err_t error; /* the first error */
+    bool exceeds_own_limit;    /* librdkafka did not take a record of this size */
     struct progress progress;
 };
 
@@ -167,6 +169,7 @@ static bool send_one(struct bench *b, rd_kafka_topic_t *t, int64_t n) {
     b->failed++;
     b->sent++;
     if (!b->error) b->error = rdk()->last_error();
+    b->exceeds_own_limit |= rdk()->last_error() == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
     return true;
 }
 
@@ -222,7 +225,7 @@ static int start_consumer(struct bench *b, int64_t from) {
     b->consumer = kafka_create(RD_KAFKA_CONSUMER, conf);
     if (!b->consumer) return CLI_FAILED;
     rdk()->poll_set_consumer(b->consumer);
-    b->partitions = kafka_partitions(b->consumer, b->topic, b->timeout_ms, true);
+    b->partitions = kafka_partitions(b->c, b->consumer, b->topic, b->timeout_ms, true);
     if (b->partitions < 0) return CLI_FAILED;
     rd_kafka_topic_partition_list_t *list = rdk()->topic_partition_list_new(b->partitions);
     for (int32_t p = 0; p < b->partitions; p++)
@@ -329,7 +332,12 @@ static int results(struct bench *b, const char *what, int64_t done) {
                    (double)histogram_at(h, .95) / 1000, (double)histogram_at(h, .99) / 1000,
                    (double)histogram_at(h, .999) / 1000, (double)h->max / 1000);
     }
-    if (b->failed) return cli_fail("%lld records failed: %s", (long long)b->failed, rdk()->err2str(b->error));
+
+    struct limit_text limit = {0};
+    if (b->failed)
+        return cli_fail("%lld records failed: %s", (long long)b->failed,
+                        b->exceeds_own_limit ? limit_of_own_size(&limit, b->c)
+                                             : limit_of_delivery(&limit, b->c, b->topic, b->error));
     if (done == 0)
         return cli_fail("no records%s%s", b->error ? ": " : "", b->error ? rdk()->err2str(b->error) : "");
     return CLI_DONE;
@@ -382,7 +390,7 @@ static int bench_produce(struct cli *c) {
     struct admin a;
     int status = begin(&b, c, &a, 1000000);
     if (!status) status = start_producer(&b);
-    if (!status && kafka_partitions(b.producer, b.topic, b.timeout_ms, true) < 0) status = CLI_FAILED;
+    if (!status && kafka_partitions(c, b.producer, b.topic, b.timeout_ms, true) < 0) status = CLI_FAILED;
     if (!status) {
         produce_all(&b);
         status = results(&b, "produce", b.acked);
@@ -396,7 +404,7 @@ static int bench_consume(struct cli *c) {
     int status = begin(&b, c, &a, c->args_n ? INT64_MAX : 1000000);
     if (!status && b.own_topic) { /* produce records to read */
         status = start_producer(&b);
-        if (!status && kafka_partitions(b.producer, b.topic, b.timeout_ms, true) < 0) status = CLI_FAILED;
+        if (!status && kafka_partitions(c, b.producer, b.topic, b.timeout_ms, true) < 0) status = CLI_FAILED;
         if (!status) produce_all(&b);
         memset(&b.latency, 0, sizeof b.latency);
         b.bytes = 0;
@@ -416,7 +424,7 @@ static int bench_e2e(struct cli *c) {
     if (!b.rate) b.rate = 1000;
     if (!status) status = start_consumer(&b, RD_KAFKA_OFFSET_END);
     if (!status) status = start_producer(&b);
-    if (!status && kafka_partitions(b.producer, b.topic, b.timeout_ms, true) < 0) status = CLI_FAILED;
+    if (!status && kafka_partitions(c, b.producer, b.topic, b.timeout_ms, true) < 0) status = CLI_FAILED;
     if (!status) {
         both(&b);
         status = results(&b, "e2e", b.received);

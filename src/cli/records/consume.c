@@ -60,7 +60,7 @@ enum { SEEN_ENOUGH = -1 }; /* the reader of the output has exited, as `head` doe
 
 static int write_out(struct consumer *k) {
     size_t n = k->out.len;
-    if (!strbuf_ok(&k->out)) return cli_fail("a record is too large to print");
+    if (!strbuf_ok(&k->out)) return cli_fail("a record is too large to print: this command's limit is 1 GiB");
     if (n && (fwrite(k->out.s, 1, n, stdout) != n || fflush(stdout))) {
         if (errno == EPIPE) return SEEN_ENOUGH;
         return cli_fail("cannot write the output: %s", strerror(errno));
@@ -429,7 +429,7 @@ static int consume(struct cli *c) {
     k.stored = rdk()->topic_partition_list_new(8);
     k.started = rdk()->topic_partition_list_new(8);
     int status = parse_options(&k);
-    if (!status) status = kafka_check(c);
+    if (!status) status = kafka_check_group(c, k.group);
     if (!status) status = start(&k);
     if (status) goto out;
     kafka_catch_signals();

@@ -78,7 +78,10 @@ enum read_result csv_row_split(struct csv_row *row, struct csv_dialect dialect) 
         size_t len = row->bytes.len - start;
         add_cell(row, (struct csv_cell){start, len, !is_quoted && !len});
         if (!strbuf_ok(&row->bytes) || row->cells.n > CELLS_MAX)
-            return lines_fail(l, "line %lld: the row is too large", (long long)row->line);
+            return lines_fail(
+                l,
+                "line %lld: the row is too large for this command, whose limits are 1 GiB and 65,536 cells",
+                (long long)row->line);
         if (at == line_end(row)) return READ_OK;
     }
 }

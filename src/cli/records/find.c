@@ -188,8 +188,8 @@ static int search_topic(struct cli *c, const struct search_options *o) {
     int status = admin_begin(c, &a);
     if (!status) status = admin_metadata(&a, c->args, 1, &m);
     if (!status && (m.topics_n != 1 || m.topics[0].error_code))
-        status = admin_refused(
-            c->args[0], m.topics_n == 1 ? m.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR, KSTR_NULL);
+        status = admin_reject(
+            &a, c->args[0], m.topics_n == 1 ? m.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR, KSTR_NULL);
 
     /* Before the search, because a transaction that ends meanwhile may still have been left out. */
     const struct held_back *held = status ? NULL : held_back_ask(&a, c->args[0], o->partition);

@@ -12,7 +12,7 @@
 #include "cli/client_config.h"
 #include "cli/outside.h"
 #include "cli/records/librdkafka_security.h"
-#include "cli/suggest.h"
+#include "cli/names.h"
 #include "client/fetch/fetch.h"
 #include "client/security.h"
 #include "client/text/words.h"
@@ -70,34 +70,32 @@ static void look_for_topic(struct admin *a, const char *topic, struct kafka_topi
     int status = admin_metadata(a, &name, 1, &r);
     found->is_missing =
         !status && r.topics_n == 1 && r.topics[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (!found->is_missing) return;
-
-    status = admin_metadata(a, NULL, 0, &r);
-    struct suggestion meant = suggest_for(topic);
-    for (int32_t i = 0; !status && i < r.topics_n; i++)
-        if (!kstr_is(r.topics[i].name, topic)) suggest_try(&meant, admin_cstr(a, r.topics[i].name));
-    if (meant.best) snprintf(found->similar, sizeof found->similar, "%s", meant.best);
+    if (found->is_missing)
+        snprintf(found->offer, sizeof found->offer, "%s", cli_name_offer(a, NAME_TOPIC, topic, ""));
 }
 
-/* topic: NULL, or the one to look for. */
-static int check(struct cli *c, bool every, const char *topic, struct kafka_topic_check *found) {
+/* group, topic: NULL, or the one to look for. */
+static int check(struct cli *c, bool every, const char *group, const char *topic,
+                 struct kafka_topic_check *found) {
     struct admin a;
     struct client_config *f;
     int status = client_config_of(c, &f);
     if (status || !kafka_can_check(c)) return status;
     status = admin_begin(c, &a);
     if (!status) status = admin_done(&a, client_reach(a.client, every));
+    if (!status) cli_note(cli_name_doubt_new(&a, NAME_GROUP, group));
     if (!status && topic) look_for_topic(&a, topic, found);
     admin_end(&a);
     return status;
 }
 
-int kafka_check(struct cli *c) { return check(c, false, NULL, NULL); }
-int kafka_check_every(struct cli *c) { return check(c, true, NULL, NULL); }
+int kafka_check(struct cli *c) { return check(c, false, NULL, NULL, NULL); }
+int kafka_check_group(struct cli *c, const char *group) { return check(c, false, group, NULL, NULL); }
+int kafka_check_every(struct cli *c) { return check(c, true, NULL, NULL, NULL); }
 
 int kafka_check_topic(struct cli *c, const char *topic, struct kafka_topic_check *found) {
     *found = (struct kafka_topic_check){0};
-    return check(c, false, topic, found);
+    return check(c, false, NULL, topic, found);
 }
 
 int kafka_set(rd_kafka_conf_t *conf, const char *name, const char *value) {
@@ -276,29 +274,35 @@ static int ask_partitions(rd_kafka_t *rk, const char *topic, int timeout_ms, boo
     return n;
 }
 
-static void report_no_partitions(const char *topic, rd_kafka_resp_err_t err) {
+static void report_no_topic(struct cli *c, const char *topic) {
+    struct kafka_topic_check found;
+    kafka_check_topic(c, topic, &found);
+    cli_fail("there is no topic '%s'; `ottla topic create %s` creates it%s", topic, topic, found.offer);
+}
+
+static void report_no_partitions(struct cli *c, const char *topic, rd_kafka_resp_err_t err) {
     if (err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART || err == RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC)
-        cli_fail("there is no topic '%s'; `ottla topic create %s` creates it", topic, topic);
+        report_no_topic(c, topic);
     else if (err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED) /* to describe it, or to create it */
         cli_fail("topic '%s': authorization failed" CLI_ACL_HINT, topic);
     else
         cli_fail("topic '%s': %s", topic, rdk()->err2str(err));
 }
 
-int kafka_partitions(rd_kafka_t *rk, const char *topic, int timeout_ms, bool create) {
+int kafka_partitions(struct cli *c, rd_kafka_t *rk, const char *topic, int timeout_ms, bool create) {
     rd_kafka_resp_err_t err;
     int n = ask_partitions(rk, topic, timeout_ms, create, &err);
-    if (n < 0) report_no_partitions(topic, err);
+    if (n < 0) report_no_partitions(c, topic, err);
     return n;
 }
 
-int kafka_partitions_to_read(const struct cli *c, rd_kafka_t *rk, const char *topic, int timeout_ms) {
+int kafka_partitions_to_read(struct cli *c, rd_kafka_t *rk, const char *topic, int timeout_ms) {
     rd_kafka_resp_err_t err;
     int n = ask_partitions(rk, topic, timeout_ms, false, &err);
     if (n < 0 && err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
         kafka_denied(c, "read", topic);
     else if (n < 0)
-        report_no_partitions(topic, err);
+        report_no_partitions(c, topic, err);
     return n;
 }
 

@@ -14,10 +14,12 @@ enum { KAFKA_WHY = 600 }; /* bytes for a sentence with the name of a topic */
  * whose errors are quick and clear; but leaves it to librdkafka if only that one can log in. 0, or an exit
  * status after one line. */
 int kafka_check(struct cli *c);
+/* The same, with a note if the group looks like a typing error. group may be NULL. */
+int kafka_check_group(struct cli *c, const char *group);
 /* What the cluster knew of a topic before a producer could create it. */
 struct kafka_topic_check {
-    bool is_missing;   /* false also if that is not known */
-    char similar[256]; /* if it is missing: the topic that the user may have meant; "": none */
+    bool is_missing; /* false also if that is not known */
+    char offer[300]; /* if it is missing: the text of cli_name_offer */
 };
 /* kafka_check, which also looks for the topic without creating it. */
 int kafka_check_topic(struct cli *c, const char *topic, struct kafka_topic_check *found);
@@ -45,9 +47,9 @@ rd_kafka_t *kafka_create(rd_kafka_type_t type, rd_kafka_conf_t *conf);
 void kafka_tell_fatal(rd_kafka_t *rk, rd_kafka_resp_err_t err);
 /* The number of partitions of a topic, or -1 after one line. create: lets the cluster create a missing topic,
  * if its configuration allows that, and waits for it. */
-int kafka_partitions(rd_kafka_t *rk, const char *topic, int timeout_ms, bool create);
+int kafka_partitions(struct cli *c, rd_kafka_t *rk, const char *topic, int timeout_ms, bool create);
 /* The same for a consumer, which creates nothing. */
-int kafka_partitions_to_read(const struct cli *c, rd_kafka_t *rk, const char *topic, int timeout_ms);
+int kafka_partitions_to_read(struct cli *c, rd_kafka_t *rk, const char *topic, int timeout_ms);
 /* Prints one line: who may not "read" or "write" the topic, and how to find out why. Returns CLI_FAILED. */
 int kafka_denied(const struct cli *c, const char *operation, const char *topic);
 

@@ -257,7 +257,9 @@ static enum read_result read_text(struct lines *l) {
     d->searched -= d->line_at;
     d->line_at = 0;
     drop_front(&d->encoded, charset_convert(d->charset, d->encoded.s, d->encoded.len, &d->text));
-    return strbuf_ok(&d->text) ? READ_OK : lines_fail(l, "line %lld is too long", (long long)l->number + 1);
+    return strbuf_ok(&d->text) ? READ_OK
+                               : lines_fail(l, "line %lld is too long for this command, whose limit is 1 GiB",
+                                            (long long)l->number + 1);
 }
 
 /* ---- lines ---- */
@@ -344,7 +346,9 @@ static enum read_result make_text(struct lines *l) {
 
     strbuf_reset(&d->converted);
     charset_convert(CHARSET_CP1252, l->text, l->len, &d->converted);
-    if (!strbuf_ok(&d->converted)) return lines_fail(l, "line %lld is too long", (long long)l->number);
+    if (!strbuf_ok(&d->converted))
+        return lines_fail(l, "line %lld is too long for this command, whose limit is 1 GiB",
+                          (long long)l->number);
     l->text = d->converted.s;
     l->len = d->converted.len;
     return READ_OK;

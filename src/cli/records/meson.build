@@ -3,5 +3,5 @@ sources += files(
   'librdkafka_security.c',
   'librdkafka_headers.c', 'lines.c', 'produce.c', 'produce_csv.c', 'produce_json.c', 'produce_record.c',
   'produce_object.c', 'produce_sender.c', 'produce_sheet.c', 'record_schemas.c', 'refused_batch.c', 'share_consumer.c',
-  'sheet_columns.c', 'sheet_header.c', 'sheet_number.c',
+  'limits.c', 'sheet_columns.c', 'sheet_header.c', 'sheet_number.c',
 )

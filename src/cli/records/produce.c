@@ -213,7 +213,7 @@ static int check_partition(struct producer *p, struct produce_place place) {
     if (!p->keeps_partitions || partition < p->partitions) return 0;
 
     /* The topic may have grown while a pipe was read. */
-    p->partitions = kafka_partitions(p->sender.rk, p->sender.topic, p->timeout_ms, false);
+    p->partitions = kafka_partitions(p->c, p->sender.rk, p->sender.topic, p->timeout_ms, false);
     if (p->partitions < 0) return CLI_FAILED;
     if (partition < p->partitions) return 0;
 
@@ -385,7 +385,7 @@ static int send_whole(struct producer *p, int file) {
     uint8_t *bytes;
     size_t n;
     if ((p->has_schema ? input_read_text : input_read)(path, PRODUCE_LINE_MAX, &bytes, &n))
-        return errno == EFBIG ? cli_fail("%s is too large for a record", name)
+        return errno == EFBIG ? cli_fail("%s is too large for a record: this command's limit is 1 GiB", name)
                               : cli_fail("%s cannot be read: %s", name, strerror(errno));
 
     p->read++;
@@ -527,19 +527,14 @@ static int parse_options(struct producer *p) {
 
 /* By default a broker creates any topic that a producer names, and so also a mistyped one. */
 static void notice_new_topic(const struct producer *p) {
-    const char *topic = p->sender.topic, *similar = p->before.similar;
-    if (!p->before.is_missing) return;
-
-    if (*similar)
-        fprint_escaped(stderr, "ottla: note: topic '%s' did not exist, and was created; did you mean '%s'?\n",
-                       topic, similar);
-    else
-        fprint_escaped(stderr, "ottla: note: topic '%s' did not exist, and was created\n", topic);
+    if (p->before.is_missing)
+        fprint_escaped(stderr, "ottla: note: topic '%s' did not exist, and was created%s\n", p->sender.topic,
+                       p->before.offer);
 }
 
 static int find_topic(struct producer *p) {
     const char *topic = p->sender.topic;
-    p->partitions = kafka_partitions(p->sender.rk, topic, p->timeout_ms, true);
+    p->partitions = kafka_partitions(p->c, p->sender.rk, topic, p->timeout_ms, true);
     if (p->partitions < 0) return CLI_FAILED;
 
     notice_new_topic(p);

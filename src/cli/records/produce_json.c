@@ -64,7 +64,8 @@ static enum read_result read_value(struct json_reader *j) {
             return lines_fail(l, "line %lld: a string is not closed", (long long)l->number);
         strbuf_add(&j->joined, from, (size_t)(j->at - from));
         if (!strbuf_ok(&j->joined))
-            return lines_fail(l, "line %lld: the record is too large", (long long)j->line);
+            return lines_fail(l, "line %lld: the record is too large for this command, whose limit is 1 GiB",
+                              (long long)j->line);
         if (!depth) break;
 
         strbuf_adds(&j->joined, "\n");

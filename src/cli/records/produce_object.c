@@ -104,7 +104,8 @@ enum read_result object_finish(const struct object_target *target, const struct 
                                struct lines *lines, struct produce_record *r) {
     r->value_len = r->bytes.len;
     if (!jvalue_is_absent(key)) add_key(target, *key, &r->bytes);
-    if (!strbuf_ok(&r->bytes)) return lines_reject(lines, "the record is too large");
+    if (!strbuf_ok(&r->bytes))
+        return lines_reject(lines, "the record is too large for this command, whose limit is 1 GiB");
 
     r->value = r->bytes.s;
     r->value_schema.id = target->value_id;

@@ -77,7 +77,7 @@ static void take_report(struct sender *s, rd_kafka_event_t *report) {
         s->timed_out |= m->err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT;
         s->was_denied |= m->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
         if (m->err) {
-            sender_complain(s, place_of(m->_private), rdk()->err2str(m->err));
+            sender_complain(s, place_of(m->_private), limit_of_delivery(&s->limit, s->c, s->topic, m->err));
             continue;
         }
         s->sent++;
@@ -125,7 +125,10 @@ static void enqueue(struct sender *s, const struct record *r, rd_kafka_headers_t
     rd_kafka_error_t *e;
     while ((e = rdk()->produceva(s->rk, v, sizeof v / sizeof *v - !headers))) {
         bool can_wait = rdk()->error_code(e) == RD_KAFKA_RESP_ERR__QUEUE_FULL && !kafka_interrupted();
-        if (!can_wait) sender_complain(s, place, rdk()->error_string(e));
+        if (rdk()->error_code(e) == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
+            sender_complain(s, place, limit_of_own_size(&s->limit, s->c));
+        else if (!can_wait)
+            sender_complain(s, place, rdk()->error_string(e));
         rdk()->error_destroy(e);
         if (!can_wait) {
             if (headers) rdk()->headers_destroy(headers);

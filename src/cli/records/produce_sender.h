@@ -7,6 +7,7 @@
 #include "cli/records/librdkafka.h"
 #include "cli/records/produce.h"
 #include "client/admin/admin.h"
+#include "cli/records/limits.h"
 
 /* Where a record stands in the input. It travels with the record, in the place of a pointer. */
 struct produce_place {
@@ -28,6 +29,7 @@ struct sender {
     struct refused_batch *refused, **refused_end; /* not explained yet; the oldest first */
     struct admin admin;                           /* asks for the reasons; its client is NULL until then */
 
+    struct limit_text limit;
     struct progress progress;
     int64_t started_ms, in_flight, sent, failed, bytes; /* records; `bytes`: of keys and values */
     int64_t complaints;

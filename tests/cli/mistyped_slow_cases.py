@@ -1,0 +1,137 @@
+"""Every command that takes a name offers the nearest known one, and an error says whose limit it is."""
+import os
+import subprocess
+
+from lib.case import case, check, equal, main
+from lib.connect import ConnectNode
+from lib.nodes import Nodes
+from lib.sasl import Guarded
+
+SECURED = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
+
+
+def command(broker, line, stdin="", status=0, as_bob=False):
+    """status None: any."""
+    where = ["-b", broker.guarded, "--login", "bob"] if as_bob else ["-b", broker.bootstrap]
+    got = subprocess.run([os.environ["OTTLA"], *line.split(), *where], input=stdin, capture_output=True, text=True, timeout=120,
+                         check=False, env={**os.environ, "OTTLA_PASSWORD": "b"})
+    check(status in (None, got.returncode), f"{got}")
+    return got
+
+
+def furnish(broker):
+    for line in ("topic create orders", "group reset billing -t orders --to 0 -x", "quota set -c importer producer_byte_rate=1g",
+                 "client-metrics set latency --interval 60000"):
+        command(broker, line)
+
+
+# The name that was meant: the commands that fail, and those that succeed.
+MISTYPED = {
+    "orders": (["topic describe ordres", "topic alter ordres -p 3", "topic alter ordres -c segment.ms=1d", "topic delete ordres",
+                "consume ordres -e", "find ordres --key a", "config describe topic ordres", "config set topic ordres segment.ms=1d",
+                "group reset billing -t ordres --to 0", "group delete billing -t ordres", "share reset s -t ordres --to 0",
+                "txn producers ordres", "txn find-hanging -t ordres", "reassign propose ordres", "reassign apply ordres:0=1",
+                "cluster elect ordres:0", "why topic ordres", "acl remove alice read topic ordres", "acl why alice read topic ordres"],
+               ["topic delete ordres --if-exists", "acl list --topic ordres", "acl grant alice producer ordres",
+                "alert silence NodeDown --topic ordres", "produce ordres"]),
+    "billing": (["group describe biling", "group delete biling", "group reset biling -a --to 0", "why group biling",
+                 "share describe biling", "share delete biling -t orders"],
+                ["config describe group biling", "config set group biling consumer.session.timeout.ms=50000",
+                 "acl add alice read group biling", "share reset biling -t orders --to 0", "group reset biling -t orders --to 0 -x",
+                 "consume orders -e -g billign"]),
+    "alice": (["user list alcie", "user delete alcie", "acl remove alcie", "quota delete -u alcie"],
+              ["acl list alcie", "why client alcie", "quota describe -u alcie", "quota set -u alcie producer_byte_rate=1m",
+               "acl add Alice read topic orders", "user add alicee"]),
+    "importer": (["quota delete -c improter"], ["quota set -c improter producer_byte_rate=1m"]),
+    "latency": ([], ["client-metrics describe latnecy", "client-metrics delete latnecy", "client-metrics set latnecy --interval 60000"]),
+    "log.retention.ms": ([], ["config set broker default log.retension.ms=1", "config unset broker default log.retension.ms",
+                              "config set broker 1 retention.ms=1d"]),
+    "retention.ms": (["topic create t -c retension.ms=1", "config set topic orders retension.ms=1"],
+                     ["config unset topic orders retension.ms"]),
+    "consumer.session.timeout.ms": (["config set group billing consumer.sesion.timeout.ms=1"], []),
+    "interval.ms": (["config set client-metrics latency intervall.ms=1000"], []),
+    "kafka.server": (["config set logger 1 kafka.sever=INFO"], []),
+    "producer_byte_rate": (["quota set -u alice producer_bytes_rate=1"], []),
+    "NodeDown": (["alert set NodeDwon for=1m", "alert silence nodedwon"], []),
+    "orders-value": (["schema get ordres-value", "schema list ordres-value", "schema delete ordres-value"],
+                     ["schema check ordres-value", "schema register ordres-value"]),
+}
+
+
+@case(needs=())
+def nearest_names():
+    with Guarded(**SECURED).start() as broker:
+        furnish(broker)
+        command(broker, "schema register orders-value", '"string"')
+
+        wrong = []
+        for meant, (failing, succeeding) in MISTYPED.items():
+            for line in failing + succeeding:
+                got = command(broker, line, '"string"\n', status=None)
+                if bool(got.returncode) != (line in failing) or f"id you mean '{meant}'?" not in got.stderr or "you mean" in got.stdout:
+                    wrong.append(f"{line}: {got.returncode}, {got.stderr}")
+        check(not wrong, "\n".join(wrong))
+        check("node '7' is unknown" in command(broker, "alert silence NodeDown --node 7").stderr, "a node")
+
+        for line in ("config set broker default log.retention.ms=30d", "group reset billing -t orders --to 0 -x", "user add alice2",
+                     "acl grant bob consumer orders --group billing", "acl add * read topic ord*", "alert silence NodeDown --node 1",
+                     "quota set -u bob -c importer producer_byte_rate=1g", "config set broker 1 listener.name.guarded.max.connections=99"):
+            check("note:" not in command(broker, line, "secret\n").stderr, f"a note for {line}")
+
+
+@case(needs=())
+def nearest_connector_and_link():
+    with ConnectNode() as node, Nodes("broker,controller", cluster_id="AAAAAAAAAAAAAAAAAAAABw") as target:
+        target.complete()
+        node.create("archive", {"connector.class": "FileStreamSink", "topics": "orders", "file": node.path("out")})
+        command(target[1], f"link create archive --from {node.bootstrap} --topics orders")
+
+        for broker, verb in ((node, "connector"), (target[1], "link")):
+            for action in ("describe", "pause", "resume"):
+                said = command(broker, f"{verb} {action} arhcive", status=1).stderr
+                check("did you mean 'archive'?" in said, f"{verb} {action}: {said}")
+
+
+@case(needs=())
+def hidden_names_stay_hidden():
+    """bob may use the mistyped names, and see nothing else. No lookup for him is denied."""
+    with Guarded(**SECURED).start() as broker:
+        furnish(broker)
+        for line in ("topic create small -c max.message.bytes=100", "acl add bob describe topic ordres", "acl add bob read group biling",
+                     "acl add bob read,write topic small"):
+            command(broker, line)
+
+        for line, status, words in (("topic describe ordres", 1, "no such topic"), ("group describe biling", 1, "no group"),
+                                    ("group reset biling -t small --to 0 -x", 0, "is new"), ("why client alcie", 0, ""),
+                                    ("produce small", 1, "the topic's max.message.bytes, or else")):
+            said = command(broker, line, "x" * 200, status, as_bob=True).stderr
+            check(words in said and "you mean" not in said, f"{line}: {said}")
+
+        command(broker, "user list", status=1, as_bob=True)
+        broker.wait_for_log("request = DescribeUserScramCredentials")
+        equal(broker.log_tail(1000).count("is Denied"), 1, f"denials in {broker.log_tail()}")
+
+
+@case(needs=())
+def whose_limit():
+    with Guarded(**{"message.max.bytes": 5000}).start() as broker:
+        command(broker, "topic create small -c max.message.bytes=100")
+        command(broker, "topic create plain")
+        for line, size, words in (
+            ("produce small", 200, "the topic's max.message.bytes=100;"),
+            ("produce plain", 6000, "the broker's message.max.bytes=5000,"),
+            ("produce plain", 1100000, "this command's own limit, message.max.bytes=1000000,"),
+            ("produce plain -X message.max.bytes=2000", 3000, "this command's own limit, message.max.bytes=2000,"),
+            ("bench produce small -n 1 -s 200", 0, "the topic's max.message.bytes=100;"),
+            ("schema register plain-value", 5, "(schema registry error 42201)"),
+        ):
+            said = command(broker, line, "x" * size, status=1).stderr
+            check(words in said, f"{line}: {said}")
+
+        with open("/dev/full", "wb") as full:
+            got = subprocess.run([os.environ["OTTLA"], "version"], stdout=full, stderr=subprocess.PIPE, text=True, check=False)
+        check("a limit of this machine's operating system" in got.stderr, got.stderr)
+
+
+if __name__ == "__main__":
+    main()
