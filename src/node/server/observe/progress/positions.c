@@ -14,7 +14,11 @@
 #include "node/storage/log.h"
 #include "node/storage/repair/damage.h"
 
-enum { HURRIED_MS = 2 };
+enum {
+    HURRIED_MS = 2,
+    PRODUCERS_MAX = 8,           /* with more, it is quicker to read a header than to list them */
+    PRODUCERS_KEPT_MS = 3600000, /* well below the default of producer.id.expiration.ms */
+};
 
 typedef struct describe_causes_request_position position;
 typedef struct describe_causes_response_record record;
@@ -120,6 +124,21 @@ static bool needs_header(const struct replica *p, const position *at, int64_t ne
     return at->header_after_ms >= 0 && waited_ms >= at->header_after_ms;
 }
 
+/* A verdict needs a header only because of transactions. For recent records, the log's producers tell without
+ * the disk that there were none. The log is open. */
+static bool is_free_of_transactions(struct arena *arena, struct replica *p, int64_t next, int64_t waited_ms) {
+    const struct offset_times *times = &p->watermark_times;
+    bool is_recent = times->n && next >= times->at[0].first_offset && waited_ms < PRODUCERS_KEPT_MS;
+    struct log_producer *producers;
+    int n;
+    if (!is_recent || log_producer_count(p->log) > PRODUCERS_MAX) return false;
+    if (log_producers(p->log, arena, &producers, &n)) return false;
+
+    for (int i = 0; i < n; i++)
+        if (producers[i].coordinator_epoch >= 0 || producers[i].txn_first_offset >= 0) return false;
+    return true;
+}
+
 /* *second_ms: how long the offset after the next one has waited. */
 static int16_t describe_locked(struct position_reader *reader, struct replica *p, const position *at,
                                record *out, struct next_record *header, int64_t *second_ms) {
@@ -143,7 +162,9 @@ static int16_t describe_locked(struct position_reader *reader, struct replica *p
     }
 
     if (replica_open(p, clock_wall_ms())) return KERR_KAFKA_STORAGE_ERROR;
-    next_record_find(p, next, header);
+    bool wants_timestamp = at->header_after_ms == 0;
+    if (wants_timestamp || !is_free_of_transactions(reader->arena, p, next, out->waited_ms))
+        next_record_find(p, next, header);
     out->is_remote = remote_has(p->log, next);
     *second_ms = now - offset_times_when(&p->watermark_times, next + 1);
 
