@@ -136,6 +136,34 @@ def any_user_and_a_read_only_root() -> None:
             node.remove()
 
 
+PORT_CHECKS = ["nc -z localhost 9092", "nc -zv node 9092 2>&1 | grep -q succeeded", "nc -z -w 2 localhost 9092 || exit 1",
+               "nc localhost 9092 -vzw2", "timeout 20 nc -z localhost 9092", "nc -w 5 localhost 9092 </dev/null",
+               "bash -c '</dev/tcp/localhost/9092'", "timeout 20 bash -c 'exec 3<>/dev/tcp/localhost/9092'",
+               "echo >/dev/tcp/127.0.0.1/9092", "/usr/bin/env bash -c ': >/dev/tcp/node/9092'", "netstat -ltn | grep -q :9092"]  # fmt: skip
+TOOL_CHECKS = ["/opt/kafka/bin/kafka-broker-api-versions.sh --bootstrap-server localhost:9092 | grep -q 'id: 1'",
+               "kafka-topics.sh --bootstrap-server localhost:9092 --list &>/dev/null", "kafka-topics --bootstrap-server=node:9092 --list",
+               "kafka-cluster.sh cluster-id --bootstrap-server localhost:9092 | grep -q 'Cluster ID'",
+               "kafka-metadata-quorum.sh --bootstrap-server localhost:9092 describe --status | grep -q LeaderId"]  # fmt: skip
+
+
+@case(seconds=300, needs=())
+def health_checks_for_other_images() -> None:
+    """As CMD-SHELL runs them. The container has a network of its own, where nothing listens before the node does."""
+    with running_engine() as engine:
+        for library in "libbz2.so.1", "liblzma.so.5":
+            check(list(engine.root.glob(f"lib/*/{library}")), f"`ottla collect` needs {library}")
+
+        node = Container(engine, "node", {}, {path: engine.volume() for path in (DATA, "/tmp", "/opt/kafka/config")}, ("node",))
+        for line in PORT_CHECKS:
+            node.exec("/bin/sh", "-c", line, status=1)
+
+        node.start("/etc/kafka/docker/run")
+        wait_until_healthy(node)
+        node.exec("nc", "-z", "localhost", "9092")
+        for line in PORT_CHECKS + TOOL_CHECKS:
+            node.exec("/bin/sh", "-c", line)
+
+
 def wait_until_healthy(node: Container) -> None:
     def is_healthy() -> bool:
         node.check_running()

@@ -159,7 +159,7 @@ def the_image_lists_what_it_contains() -> None:
     check(dist("*-image-sources.tar").name in text, "it does not say where the sources are")
 
     owners = set(re.findall(rf"^([^\s:]+):\w+: (?:/usr)?/lib/{MACHINE}-linux-gnu/[^/]+$", run(["dpkg", "-S", *(f"*/{n}" for n in libraries)]), re.M))
-    equal(sorted(p["name"] for p in contained), sorted(owners | {"busybox-static", "ca-certificates", "libc-bin", "tzdata"}), "the packages")
+    equal(sorted(p["name"] for p in contained), sorted(owners | {"bash", "busybox-static", "ca-certificates", "libc-bin", "tzdata"}), "the packages")
     equal(packages_in("ottla-image.spdx.json", "STATIC_LINK"), packages_in(f"ottla-{MACHINE}.spdx.json", "STATIC_LINK"), "the program's")
 
 

@@ -12,6 +12,7 @@ UNKNOWN = "NOASSERTION"
 PUBLIC_DOMAIN = "LicenseRef-public-domain"
 # Debian's names for what SPDX calls otherwise.
 LICENCES = {
+    "0bsd": "0BSD",
     "3-bsd": "BSD-3-Clause",
     "apache-2.0": "Apache-2.0",
     "bsd-2-clause": "BSD-2-Clause",
@@ -23,9 +24,12 @@ LICENCES = {
     "expat": "MIT",
     "gpl-2": "GPL-2.0-only",
     "gpl-2+": "GPL-2.0-or-later",
+    "gpl-3+": "GPL-3.0-or-later",
     "lgpl-2.1+": "LGPL-2.1-or-later",
     "lgpl-3+": "LGPL-3.0-or-later",
+    "mit/x11": "X11",
     "openldap-2.8": "OLDAP-2.8",
+    "pd": PUBLIC_DOMAIN,
     "postgresql": "PostgreSQL",
     "public-domain": PUBLIC_DOMAIN,
     "zlib": "Zlib",
@@ -33,6 +37,7 @@ LICENCES = {
 # Source packages whose copyright file has no form for machines, or whose library has another licence than most of their files.
 BY_SOURCE = {
     "busybox": "GPL-2.0-only",
+    "bzip2": "bzip2-1.0.6",
     "ca-certificates": "MPL-2.0",
     "cross-toolchain-base": "LGPL-2.1-or-later",
     "e2fsprogs": "MIT",  # libcom_err
