@@ -72,7 +72,9 @@ services:
   console:
     <<: *image
     hostname: console
-    command: ottla web -b ottla-1:9092,ottla-2:9092,ottla-3:9092 --listen HTTP://0.0.0.0:8080 --name console --open-to-all
+    command: >-
+      ottla web -b ottla-1:9092,ottla-2:9092,ottla-3:9092 --listen HTTP://0.0.0.0:8080 --name console --open-to-all
+      -X ottla.sql.continuous.max=32
     ports: ["127.0.0.1:8080:8080", "${SECOND_LOOPBACK:-[::1]}:8080:8080"]
     healthcheck:
       test: [CMD, wget, -Y, "off", -q, -O, /dev/null, "http://127.0.0.1:8080/"]

@@ -1,10 +1,12 @@
 #include "services/web_process.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "kafka/config/sql.h"
 #include "services/alerts/watch.h"
 #include "services/connect/runtime/service.h"
 #include "services/connector_alerts.h"
@@ -19,6 +21,7 @@ struct web_process {
     struct service_host host;
     struct web_server *http;
     struct sql_server *sql;
+    struct config_pair *sql_settings; /* may be NULL */
     struct sql_supervisor *queries;
 
     struct services services;
@@ -104,10 +107,28 @@ static int open_http(struct web_process *web, const struct web_process_options *
     return err;
 }
 
+/* Watching for continuous queries is not free, so a console without a SQL listener must be told to. */
+static bool runs_queries(const struct sql_server_options *sql) {
+    for (int32_t i = 0; i < sql->settings.n; i++)
+        if (!strcmp(sql->settings.pairs[i].name, CONFIG_SQL "continuous.max")) return true;
+    return sql->listeners != NULL;
+}
+
+/* The settings tell its sessions that this process runs no queries. */
+static struct config_layer settings_without_queries(struct web_process *web, struct config_layer given) {
+    web->sql_settings = xcalloc((size_t)given.n + 1, sizeof *web->sql_settings);
+    for (int32_t i = 0; i < given.n; i++) web->sql_settings[i] = given.pairs[i];
+    web->sql_settings[given.n] = (struct config_pair){.name = CONFIG_SQL "continuous.max", .value = "0"};
+    return (struct config_layer){.pairs = web->sql_settings, .n = given.n + 1};
+}
+
 /* Under a node, a wrong setting of SQL does not take the console down. */
 static int open_sql(struct web_process *web, const struct web_process_options *o, struct strbuf *error) {
-    int err = sql_server_open(&o->sql, &web->host, &web->sql, error);
-    if (!err && o->sql.listeners)
+    struct sql_server_options options = o->sql;
+    if (!runs_queries(&o->sql)) options.settings = settings_without_queries(web, options.settings);
+
+    int err = sql_server_open(&options, &web->host, &web->sql, error);
+    if (!err && runs_queries(&o->sql))
         err = sql_supervisor_open(&o->sql, &o->cluster, web_users_log_in(web->host.users),
                                   sql_server_address(web->sql, 0), &web->queries, error);
     if (!err || !o->supervised) return err;
@@ -161,5 +182,6 @@ void web_process_close(struct web_process *web) {
     service_host_free(&web->host);
     web_registry_free(web->services.registry);
     free(web->announced_host);
+    free(web->sql_settings);
     free(web);
 }

@@ -107,5 +107,9 @@ ottla.{{ $service }}.client.sasl.username={{ include "ottla.consoleUser" $ }}
 {{- else }}
 {{- include "ottla.clientProperties" . }}
 {{- end }}
-{{- include "ottla.properties" (list "" .Values.console.config) }}
+{{- $given := include "ottla.properties" (list "" .Values.console.config) }}
+{{- if not (contains "ottla.sql.continuous.max=" $given) }}
+ottla.sql.continuous.max=32
+{{- end }}
+{{- $given }}
 {{- end }}

@@ -13,7 +13,7 @@
 #include "services/sql/continuous/rights.h"
 #include "services/sql/values/zone.h"
 
-enum { WAIT_MS = 10000, PAUSE_MS = 50, MEMORY_MAX = 64 << 20, SHARE_PERCENT = 75 };
+enum { WAIT_MS = 10000, START_MS = 3000, PAUSE_MS = 50, MEMORY_MAX = 64 << 20, SHARE_PERCENT = 75 };
 
 struct change {
     const struct sql_command *command;
@@ -363,24 +363,29 @@ static int fail_missing(const struct change *change) {
     return 0;
 }
 
-/* A process leaves the group after its last transaction. */
-static void wait_until_stopped(const struct change *change, const char *group) {
+/* Waits until the group has members, or has none. false: that was not seen in time. */
+static bool await_members(const struct change *change, const char *group, bool are_wanted, int64_t ms) {
     struct pooled_client *pooled = pooled_client_take(&change->cluster->pool);
-    int64_t until_ms = clock_mono_ms() + WAIT_MS;
-    bool has_stopped = false;
+    int64_t until_ms = clock_mono_ms() + ms;
+    bool is_seen = false;
 
-    for (struct sql_error ignored; !has_stopped && clock_mono_ms() < until_ms;) {
+    for (struct sql_error ignored; !is_seen && clock_mono_ms() < until_ms;) {
         struct group_view view;
         bool is_missing;
         arena_reset(&pooled->admin.arena);
         if (sql_check_cancelled(change->cluster->is_cancelled, &ignored) ||
             group_ask(&pooled->admin, group, &view, &is_missing))
             break;
-        has_stopped = is_missing || !view.members_n;
-        if (!has_stopped) clock_sleep_ms(PAUSE_MS);
+        is_seen = (!is_missing && view.members_n) == are_wanted;
+        if (!is_seen) clock_sleep_ms(PAUSE_MS);
     }
     pooled_client_return(pooled);
-    if (!has_stopped)
+    return is_seen;
+}
+
+/* A process leaves the group after its last transaction. */
+static void wait_until_stopped(const struct change *change, const char *group) {
+    if (!await_members(change, group, false, WAIT_MS))
         sql_fail(change->command->notice, "00000", "continuous query \"%s\" may keep running for a moment",
                  change->name);
 }
@@ -453,4 +458,26 @@ int sql_continuous_drop(const struct sql_command *command, struct sql_error *err
     struct change change;
     int err = begin_change(&change, command, error);
     return end_change(&change, err ?: drop_query(&change));
+}
+
+/* ---- does anything run it? ---- */
+
+bool sql_continuous_stays_waiting(const struct sql_command *command, struct sql_error *warning) {
+    struct change change;
+    struct sql_error ignored;
+    bool is_waiting = false;
+
+    if (!begin_change(&change, command, &ignored) && change.old && !change.old->is_paused) {
+        char group[SQL_GROUP_SIZE];
+        sql_body_group(&change.old->body, group);
+        is_waiting = !await_members(&change, group, true, START_MS);
+    }
+    if (is_waiting)
+        sql_fail(warning, "01000",
+                 "continuous query \"%s\" is not running yet: it needs a node with ottla.sql.listeners or a "
+                 "console with ottla.sql.continuous.max, and with logins ottla.sql.continuous.username",
+                 change.name);
+
+    end_change(&change, 0);
+    return is_waiting;
 }

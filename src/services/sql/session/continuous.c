@@ -70,6 +70,10 @@ static int run_command(struct sql_portal *portal, struct sql_error *error) {
         const struct sql_plan *plan = &creation->stream.first.plan;
         sql_guesses_warn_of_future(plan->guesses, plan->guesses_n);
     }
+
+    bool may_stay_waiting = !err && portal->kind != &sql_drop_query_kind && !session->options.runs_queries;
+    if (may_stay_waiting && sql_continuous_stays_waiting(&command, &notice))
+        sql_session_notify(session, "WARNING", &notice);
     return err;
 }
 

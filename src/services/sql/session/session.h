@@ -64,6 +64,7 @@ struct sql_session_options {
     struct sql_receiver *receiver;
     struct sql_sessions *sessions; /* of its server (catalog/activity.h); NULL: it has none */
     const char *continuous_user;   /* the Kafka user that keeps continuous queries running; may be NULL */
+    bool runs_queries;             /* the session belongs to a web process that runs continuous queries */
     bool is_read_only;             /* nothing can be written, whatever the client sets */
 };
 

@@ -6,6 +6,7 @@
 
 #include "base/io/child.h"
 #include "base/io/clock.h"
+#include "client/security.h"
 #include "kafka/config/rest.h"
 #include "services/sql/wire/process.h"
 #include "services/sql/wire/reply.h"
@@ -222,6 +223,8 @@ static int open_session(struct backend *backend, const struct sql_setup *setup,
                                                     .timeout_max_ms = settings->statement_ms,
                                                     .receiver = &backend->results.receiver,
                                                     .continuous_user = settings->continuous_user};
+    bool has_login = backend->process.security && backend->process.security->mechanism;
+    backend->options.runs_queries = settings->continuous_max && (!has_login || settings->continuous_user);
 
     const char *read_only = sql_setup_get(setup, CONFIG_REST_READ_ONLY);
     backend->options.is_read_only = read_only && !strcasecmp(read_only, "true");
