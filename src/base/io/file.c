@@ -19,6 +19,7 @@
 #include "base/io/ephemeral_dir.h"
 #include "base/io/file_copy.h"
 #include "base/io/file_modes.h"
+#include "base/io/file_owner.h"
 #include "base/io/full_disk.h"
 #include "base/io/mount.h"
 #include "base/io/shmem.h"
@@ -200,7 +201,7 @@ static unsigned mode_for(struct fs *fs, const char *path, bool is_folder) {
 }
 
 static int open_waiting(struct fs *fs, const char *path, int how) {
-    return open(path, how, how & O_CREAT ? mode_for(fs, path, false) : 0);
+    return file_owner_open(path, how, how & O_CREAT ? mode_for(fs, path, false) : 0);
 }
 
 /* Opens a file only if the system has its name and inode in memory. Older kernels cannot tell. */
@@ -235,7 +236,7 @@ static int real_unlink(struct fs *fs, const char *path) {
     return 0;
 }
 static int real_mkdir(struct fs *fs, const char *path) {
-    while (mkdir(path, mode_for(fs, path, true)))
+    while (file_owner_mkdir(path, mode_for(fs, path, true)))
         if (!got_room_for_name(path, true)) return fs_error("making", path);
     return 0;
 }

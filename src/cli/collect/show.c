@@ -6,6 +6,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/file.h"
+#include "base/io/file_owner.h"
 #include "base/json/value.h"
 #include "base/mem.h"
 #include "cli/cli.h"
@@ -62,6 +63,7 @@ void status_line_end(struct status_line *line) {
 static int is_agent_running(const char *folder) {
     char *path = xasprintf("%s/" STORE_LOCK_FILE, folder);
     struct file *lock = NULL;
+    file_owner_keep(folder, STORE_LOCK_FILE);
     int err = fs_lock(fs_real(), path, &lock);
 
     file_unref(lock);

@@ -28,6 +28,7 @@
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/io/file.h"
+#include "base/io/file_owner.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
@@ -192,6 +193,7 @@ static int make_folder(const char *path) {
 
 static int lock_folder(struct agent_store *s, struct strbuf *error) {
     char *path = xasprintf("%s/" STORE_LOCK_FILE, s->folder);
+    file_owner_keep(s->folder, STORE_LOCK_FILE);
     int err = make_folder(s->folder);
     if (!err) err = fs_lock(fs_real(), path, &s->lock);
 

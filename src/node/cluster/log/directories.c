@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/io/file.h"
+#include "base/io/file_owner.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
@@ -257,6 +258,8 @@ int directories_look(struct directories *d, struct fs *fs, const struct config_n
         else
             forget(own);
     }
+    for (int32_t i = 0; fs == fs_real() && i < d->n; i++) file_owner_keep(d->all[i].path, "meta.properties");
+
     err = find_metadata(d, why);
     if (err) return err;
 

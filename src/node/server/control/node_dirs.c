@@ -12,6 +12,7 @@
 #include "base/io/ephemeral_dir.h"
 #include "base/io/file.h"
 #include "base/io/file_modes.h"
+#include "base/io/file_owner.h"
 #include "base/io/process.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -212,10 +213,23 @@ static void warn_of_open_directories(const struct directories *d) {
     }
 }
 
+/* The node is not refused: with fsGroup, Kubernetes opens a volume to whichever user a pod has. */
+static void warn_of_other_owners(const struct directories *d) {
+    for (int32_t i = 0; i < d->n; i++) {
+        unsigned owner;
+        if (file_owner_is_other(d->all[i].path, "meta.properties", &owner))
+            LOG_WARN("storage",
+                     "the data in %s belongs to user %u. Start the node as that user, or give the directory "
+                     "to this one with chown -R",
+                     d->all[i].path, owner);
+    }
+}
+
 int node_dirs_open(struct node *n, struct directories *found, struct strbuf *error) {
     const struct config_node *c = config_node(n->config);
     char *why = NULL;
     int err = directories_look(found, fs_real(), c, &why);
+    if (!err) warn_of_other_owners(found);
     if (!err && c->standalone && directories_are_new(found)) err = format_first(n, found, &why);
     if (!err) err = directories_check(found, n->config, &why);
     if (!err)

@@ -1,0 +1,19 @@
+/* Keeps a folder's data with its owner when root works on it. Otherwise one command under sudo would leave
+ * files that the service's user cannot open. Any thread; nothing is logged; no effect in a simulation. */
+#ifndef OTTLA_BASE_IO_FILE_OWNER_H
+#define OTTLA_BASE_IO_FILE_OWNER_H
+
+#include <stdbool.h>
+
+/* From now on, if this process is root's, what it creates at or below this path belongs to the owner of the
+ * file `marker` in the folder. Without that file the folder's owner counts, and without the folder its
+ * parent's. Where that user cannot write, root creates files as itself. */
+void file_owner_keep(const char *folder, const char *marker);
+/* Does the marker belong to another user, and is neither of the two root? Then *user is that user's id. */
+bool file_owner_is_other(const char *folder, const char *marker, unsigned *user);
+
+/* As open(2) and mkdir(2), for the real file system. */
+int file_owner_open(const char *path, int flags, unsigned mode);
+int file_owner_mkdir(const char *path, unsigned mode);
+
+#endif
