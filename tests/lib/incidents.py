@@ -3,6 +3,7 @@ health`, `ottla why`, `ottla doctor`, the alerts and the console. Then the advic
 
 import functools
 import json
+import os
 import re
 import signal
 import threading
@@ -21,7 +22,7 @@ Finding = dict[str, Any]
 Testimony = dict[str, list[Finding]]  # by witness
 
 PATIENCE = 120  # seconds
-START = "ottla server server.properties"
+START = "ottla server "
 # Other tests share the disk.
 RULES = {"DiskLow": {"threshold": "0"}, "DiskFilling": {"enabled": "false"}}
 
@@ -147,11 +148,13 @@ class Scene:
     def follow(self, finding: Finding) -> str:
         """Runs the finding's command. A server is started on the nodes that the advice names, and on no other."""
         check(finding["command"], f"there is no command: {finding}")
-        if finding["command"] != START:
+        if not finding["command"].startswith(START):
             return self.shell(finding["mend"])
 
         named = re.search(r"nodes? ([\d,]*\d)", finding["advice"])
         assert named, f"the advice names no node: {finding}"
+        first = self.nodes[int(named[1].split(",")[0])]
+        equal(finding["command"], START + os.path.realpath(first.properties), "the command")
         for node in (self.nodes[int(number)] for number in named[1].split(",")):
             if node.alive():
                 check("end its process" in finding["advice"], f"node {node.id} is still running, so this would fail: {finding}")

@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "base/io/launch.h"
 #include "base/io/log_writer.h"
 #include "base/io/supervisor.h"
 #include "base/log.h"
@@ -100,6 +101,7 @@ static int run(struct cli *c) {
     if (cli_has(c, "nodes"))
         return cli_wrong_usage("--nodes needs --test; `make cluster` starts a cluster that keeps its data");
     if (cli_check_jvm_options(true)) return CLI_FAILED;
+    launch_detect(path);
     struct config *config = input_config(path, overrides, n);
     return config ? serve(config, path != NULL) : CLI_FAILED;
 }

@@ -8,6 +8,7 @@
 #include "client/admin/access/hidden.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
+#include "services/alerts/advice.h"
 
 enum { PATIENCE_MS = 3000, BY_NAME = 9 };
 
@@ -171,6 +172,14 @@ static void hide(struct board *b) {
         if (may_see(&r, &b->silences[i].subject, false)) b->silences[silences++] = b->silences[i];
     b->alerts_n = alerts;
     b->silences_n = silences;
+
+    /* The advice to start a node names its file, which is only for those who may describe the cluster. */
+    for (int i = 0; i < alerts && !r.cluster; i++) {
+        struct alert *a = &b->alerts[i].alert;
+        if (a->mend && strstr(a->mend, "ottla server ") == a->mend)
+            a->mend = advice_command(&b->admin->arena, a->rule, &a->subject);
+    }
+
     if (!r.cluster) b->receivers_n = 0;
     if (!r.cluster) b->trouble = NULL;
     if (notice) b->notice = notice;

@@ -14,11 +14,6 @@ static struct subject of_node(struct look *l, int32_t id) {
     return (struct subject){.labels[LABEL_NODE] = look_text(l, "%d", id)};
 }
 
-const char *advise_start(struct look *l, const struct node_set *nodes) {
-    return look_text(l, "ottla server server.properties  # to start %s (if %s hangs, end its process first)",
-                     look_nodes(l, "node", nodes), nodes->n == 1 ? "it" : "one");
-}
-
 /* For the rules that rest on the brokers' events. */
 static void note_missing_events(struct look *l) {
     for (int i = 0; i < l->survey->brokers_n; i++)
@@ -216,7 +211,7 @@ static void judge_failure(struct look *l, const struct seen_directory *d, const 
     look_found(
         l, s, look_text(l, "log directory %s of broker %d has failed", d->path, d->node),
         look_text(l, "its disk is full, broken or gone (%s), and its replicas are offline", d->failure),
-        NULL);
+        look_text(l, "%s; repair the disk before that", advise_start(l, &(struct node_set){{d->node}, 1})));
 }
 
 static void judge_room(struct look *l, const struct seen_directory *d, const struct subject *s) {

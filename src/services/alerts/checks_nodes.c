@@ -73,7 +73,7 @@ void check_no_controller(struct look *l) {
         l, &whole_cluster, "no active controller answers",
         "the controller quorum does not answer, because half or more of it is down or cut off. No leader is "
         "elected, nothing can be changed, and writes with acks=all fail where a replica is down",
-        knows_which ? advise_start(l, &away) : NULL);
+        advise_start(l, knows_which ? &away : &(struct node_set){0}));
 }
 
 void check_two_controllers(struct look *l) {
@@ -120,6 +120,26 @@ static const char *advise_lagging_voter(struct look *l, const struct seen_node *
     return node_is_away(n) && !n->runs ? advise_start(l, &(struct node_set){{n->id}, 1}) : NULL;
 }
 
+/* A replaced controller loses its old vote before it gets a new one. In between no voter lags, but the quorum
+ * survives one failure less. Beside an odd number of voters, a controller without a vote is only a spare. */
+static void find_missing_vote(struct look *l) {
+    const struct probe_result *probe = l->probe;
+    int voters = count_voters(probe);
+    if (voters % 2) return;
+
+    for (int i = 0; i < probe->candidates_n; i++) {
+        const struct seen_candidate *c = &probe->candidates[i];
+        const struct seen_node *node = probe_find_node(probe, c->id);
+        if (node && node->is_voter) continue;
+
+        look_found(l, &whole_cluster, look_text(l, "controller %d does not vote yet", c->id),
+                   look_text(l, "with only %d voters, the quorum survives fewer failures", voters),
+                   look_text(l, "%s  # unless it joins by itself; stop it if it is meant to leave",
+                             add_voter_command(l, c)));
+        return;
+    }
+}
+
 void check_voters_lagging(struct look *l) {
     const struct probe_result *probe = l->probe;
     struct node_set lagging = {0};
@@ -132,6 +152,7 @@ void check_voters_lagging(struct look *l) {
         node_set_add(&lagging, n->id);
         if (!mend) mend = advise_lagging_voter(l, n);
     }
+    if (!lagging.n && l->judge->precedes_restart) find_missing_vote(l);
     if (!lagging.n) return;
 
     int voters = count_voters(probe);
@@ -149,7 +170,9 @@ void check_abstaining(struct look *l) {
     for (int i = 0; i < nodes->n; i++)
         look_found_on_node(
             l, nodes->ids[i], look_text(l, "controller %d does not vote", nodes->ids[i]),
-            "its metadata log is damaged, incomplete or new, and it has not fetched it again yet", NULL);
+            "its metadata log is damaged, incomplete or new, and it has not fetched it again yet",
+            look_text(l, "%s; if none is down, see node %d's log", advise_start(l, &(struct node_set){0}),
+                      nodes->ids[i]));
 }
 
 /* The commands that make up to `wanted` running controllers voters; `otherwise` if there are none. */

@@ -77,6 +77,7 @@ static void clear_rule(struct judge *j, int rule) {
 
 void judge_free(struct judge *j) {
     j->changed = NULL;
+    free(j->launches);
     for (int i = 0; i < RULES; i++) {
         clear_rule(j, i);
         hashmap_free(&j->rules[i].alerts);
@@ -292,7 +293,18 @@ static void run_rules(struct judge *j, enum rule_source source, struct look comm
     }
 }
 
+static void keep_launches(struct judge *j, const struct probe_result *p) {
+    free(j->launches);
+    j->launches = xcalloc((size_t)p->nodes_n + 1, sizeof *j->launches);
+    j->launches_n = 0;
+
+    for (int i = 0; i < p->nodes_n; i++)
+        if (p->nodes[i].launch)
+            j->launches[j->launches_n++] = (struct node_launch){p->nodes[i].id, *p->nodes[i].launch};
+}
+
 void judge_probe(struct judge *j, const struct probe_result *p, struct moment now) {
+    keep_launches(j, p);
     run_rules(j, FROM_PROBE, (struct look){.probe = p, .now = now});
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/arena.h"
 #include "base/hashmap.h"
+#include "base/io/launch.h"
 #include "services/alerts/rules.h"
 #include "services/alerts/seen.h"
 
@@ -36,6 +37,11 @@ struct rule_state {
     int64_t whole_ms[2]; /* when the last two that were not blind to everything began, the newer first */
 };
 
+struct node_launch {
+    int32_t node;
+    struct launch launch;
+};
+
 struct judge {
     struct rule_values values[RULES]; /* the owner may change them between looks */
     int64_t quiet_until_ms;           /* monotonic; until then alerts stay pending */
@@ -44,6 +50,10 @@ struct judge {
     void (*changed)(void *ctx, const struct alert *a, bool fires);
     void *ctx;
     struct rule_state rules[RULES];
+
+    bool precedes_restart;        /* the owner is about to stop a node */
+    struct node_launch *launches; /* from the last probe, for the advice of all rules */
+    int launches_n;
 };
 
 /* With the rules' defaults. seed: of its hash maps. */

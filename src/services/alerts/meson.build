@@ -9,3 +9,4 @@ sources += files('checks_connectors.c', 'checks_groups.c', 'checks_work.c', 'sur
 sources += files('history.c', 'pagerduty.c', 'slack.c', 'watch_test.c')
 sources += files('bootstrap_check.c', 'checks_nodes.c', 'checks_replicas.c', 'survey_disks.c', 'survey_replicas.c')
 sources += files('checks_web.c')
+sources += files('start_advice.c')

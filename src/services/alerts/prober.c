@@ -18,6 +18,7 @@
 #include "api/metadata.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/launch.h"
 #include "base/mem.h"
 #include "base/vec.h"
 #include "client/admin/quorum.h"
@@ -47,6 +48,7 @@ struct broker {
     struct seen_node seen;
     struct client_address address;
     struct client_connection connection;
+    struct launch launch;
     char certificate_end[AUTHORITY_DATE], certificate_listener[LISTENER_TEXT];
     enum { UNASKED, TELLS, SHOWS_ONE } certificates; /* it tells those of all its listeners, or not */
     bool is_listed;                                  /* in the newest list of brokers */
@@ -328,14 +330,27 @@ static int call_broker(struct prober *p, struct broker *b, int16_t key, const vo
                                          clock_mono_ms() + p->timeout_ms);
 }
 
+/* It is kept for the time when the broker is down. */
+static void note_launch(struct broker *b, const struct describe_causes_response_layout *layout) {
+    if (layout->launch_kind <= LAUNCH_UNKNOWN || layout->launch_kind >= LAUNCH_KINDS ||
+        layout->launch_name.len <= 0)
+        return;
+
+    b->launch.kind = (enum launch_kind)layout->launch_kind;
+    snprintf(b->launch.name, sizeof b->launch.name, "%.*s", layout->launch_name.len, layout->launch_name.s);
+}
+
 /* A broker of ottla also tells those of the listeners that this client does not connect to. */
 static void ask_certificates(struct prober *p, struct broker *b) {
     struct describe_causes_request q;
     struct describe_causes_response r;
     describe_causes_request_init(&q);
     q.wants_certificates = true;
+    q.wants_layout = b->certificates == UNASKED; /* the first question on a connection */
     b->certificates = call_broker(p, b, API_DESCRIBE_CAUSES, &q, &r) || r.partial ? SHOWS_ONE : TELLS;
     if (b->certificates != TELLS) return;
+
+    note_launch(b, &r.layout);
     b->age = 0;
     b->seen.certificate_end = NULL;
     for (int32_t i = 0; i < r.certificates_n; i++) {
@@ -484,6 +499,7 @@ static void list_nodes(struct prober *p, const struct quorum_view *q) {
         struct broker *b = p->brokers.at[i];
         struct seen_node *seen = &probe->nodes[probe->nodes_n++];
         *seen = b->seen;
+        seen->launch = b->launch.kind ? &b->launch : NULL;
         seen->address = address_text(&p->arena, kstr_of(b->address.host), b->address.port);
         seen->decommissioned = id_list_has(p->layout.decommissioned, p->layout.decommissioned_n, seen->id);
         see_whether_it_runs(b, q, seen);

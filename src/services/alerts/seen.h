@@ -17,6 +17,8 @@
 
 enum node_reply { REPLY_UNKNOWN, REPLY_CAME, REPLY_MISSING };
 
+struct launch;
+
 struct seen_node {
     int32_t id;
     bool is_broker, is_voter;
@@ -35,6 +37,8 @@ struct seen_node {
     bool may_run;         /* a later probe will tell */
     bool decommissioned;  /* fenced, cordoned and empty */
     int64_t caught_up_ms; /* of a voter: when it last was, by the active controller's clock */
+
+    const struct launch *launch; /* as a broker last told it; NULL: it has not */
 };
 
 /* A running controller that has no vote, or whose vote belongs to its former disk. */

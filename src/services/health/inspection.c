@@ -227,6 +227,7 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
     if (judge->values[stuck].window_ms == alert_rules[stuck].standard.window_ms)
         judge->values[stuck].window_ms = CAUSE_PATIENCE_MS;
 
+    judge->precedes_restart = in->wait != NULL;
     judge_probe(judge, &in->probe, now);
     if (!in->probe.reached) return NULL;
 

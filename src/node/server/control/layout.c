@@ -4,6 +4,7 @@
 
 #include "api/describe_causes.h"
 #include "base/id_list.h"
+#include "base/io/launch.h"
 #include "node/cluster/image/image.h"
 #include "node/server/network/request.h"
 #include "node/server/node.h"
@@ -52,5 +53,7 @@ bool layout_describe(struct request *r, const struct image *image,
     }
 
     out->named_controllers = config_list(r->node->config, CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS).n;
+    out->launch_kind = (int8_t)launch_of_process()->kind;
+    out->launch_name = kstr_of(launch_of_process()->name);
     return true;
 }

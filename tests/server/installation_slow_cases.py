@@ -1,0 +1,92 @@
+"""Starting a node again: the advice fits how it was installed, and a start as root does no harm."""
+
+import json
+import os
+import shutil
+import subprocess
+from pathlib import Path
+from typing import Any
+
+from lib import bound
+from lib.broker import ottla_binary
+from lib.case import Skip, case, check, equal, main, run, wait_for
+from lib.nodes import BOTH, Node, Nodes
+
+PATIENCE = 120  # seconds
+SERVICE_USER = 65534
+
+
+def start_through(node: Node, *words: str) -> None:
+    """words: what runs the program."""
+    with open(node.log, "ab") as log:
+        node.process = bound.popen([*words, "server", node.properties], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+
+def advice_for_node_2(*launcher: str) -> tuple[dict[str, Any], str]:
+    """The finding, and the path of the node's settings. Node 1 is started through the launcher."""
+    nodes = Nodes(BOTH, "broker", later=1)
+    start_through(nodes[1], *launcher, ottla_binary())
+    with nodes:
+        nodes[2].process.terminate()
+        nodes[2].ended()
+
+        def node_down() -> list[dict[str, Any]]:
+            said = run([ottla_binary(), "cluster", "health", "--json", "-b", nodes[1].bootstrap], status=None)
+            return [f for f in json.loads(said or "[]") if f["cause"] == "NodeDown" and "like that of broker 1" in f["mend"]]
+
+        return wait_for(node_down, "advice for node 2", PATIENCE, 0.5)[0], os.path.realpath(nodes[2].properties)
+
+
+@case(seconds=300, needs=())
+def advice_by_hand_and_under_systemd() -> None:
+    finding, path = advice_for_node_2("env", "SYSTEMD_EXEC_PID=1")  # inherited from some service
+    equal(finding["command"], f"ottla server {path}", "by hand")
+
+    finding, _ = advice_for_node_2("sh", "-c", 'SYSTEMD_EXEC_PID=$$ exec "$@"', "sh")
+    check({"systemctl", "restart"} <= set(finding["command"].split()) and "node 2" in finding["advice"], finding)
+
+
+@case(seconds=300, needs=())
+def advice_in_containers() -> None:
+    if os.geteuid():
+        raise Skip("only root can make a node process 1")
+    container = ["unshare", "--pid", "--uts", "--mount-proc", "--kill-child", "sh", "-c", 'busybox hostname shop-1 && exec env "$@"', "sh"]
+
+    finding, _ = advice_for_node_2(*container, "-u", "KUBERNETES_SERVICE_HOST")
+    check("docker restart" in finding["advice"], finding)
+
+    finding, _ = advice_for_node_2(*container, "KUBERNETES_SERVICE_HOST=unused")
+    equal(finding["command"], "kubectl describe pod shop-2", "in Kubernetes")
+
+
+@case(seconds=300, needs=())
+def root_formats_and_runs_the_node_of_a_service() -> None:
+    if os.geteuid():
+        raise Skip("it needs root")
+    nodes = Nodes(BOTH)
+    node, data = nodes[1], Path(nodes[1].folder, "state")
+    data.mkdir(0o750)
+    os.chown(data, SERVICE_USER, SERVICE_USER)
+    node.format({"log.dirs": f"{data}/"})
+
+    with nodes:
+        run([ottla_binary(), "produce", "orders", "-b", node.bootstrap], stdin=b"by root\n")
+        node.kill()
+        equal([path for path in data.rglob("*") if path.stat().st_uid != SERVICE_USER], [], "the files of root")
+
+        os.chmod(nodes.folder, 0o755)
+        program = shutil.copy(ottla_binary(), nodes.folder)  # the build may be closed to that user
+        start_through(node, "setpriv", f"--reuid={SERVICE_USER}", f"--regid={SERVICE_USER}", "--clear-groups", "--pdeathsig=keep", program)
+        nodes.complete()
+        equal(run([ottla_binary(), "consume", "orders", "-e", "-b", node.bootstrap]), "by root\n", "the records")
+
+        # A container that has run as root for long has files of both users.
+        node.kill()
+        run(["chown", "-R", "0:0", data / "orders-0", data / ".lock"])
+        node.start()
+        nodes.complete()
+        run([ottla_binary(), "produce", "orders", "-b", node.bootstrap], stdin=b"again\n")
+
+
+if __name__ == "__main__":
+    main()
