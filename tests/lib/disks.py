@@ -173,10 +173,10 @@ def health(bootstrap: str, status: int | None) -> str:
     return run([ottla_binary(), "cluster", "health", "-b", bootstrap], status=status, seconds=PATIENCE)
 
 
-def readiness(port: int) -> tuple[int, list[str]]:
+def readiness(port: int, question: str = "ready") -> tuple[int, list[str]]:
     """The status and the causes."""
     try:
-        answer = urllib.request.urlopen(f"http://127.0.0.1:{port}/health/ready", timeout=PATIENCE)
+        answer = urllib.request.urlopen(f"http://127.0.0.1:{port}/health/{question}", timeout=PATIENCE)
     except urllib.error.HTTPError as e:
         answer = e
     with answer:

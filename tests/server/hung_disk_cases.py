@@ -156,7 +156,9 @@ def a_busy_disk_moves_nothing() -> None:
 @case(seconds=400, needs=())
 def it_holds_the_metadata_log() -> None:
     """The broker is fenced, so all its partitions move. A stop still closes the other directory."""
-    with Disk() as disk, cluster(disk, 3, metadata_on_disk=True) as nodes, connect(nodes[2]) as two:
+    port = free_port()
+    http = {"ottla.http.listeners": f"HTTP://127.0.0.1:{port}"}
+    with Disk() as disk, cluster(disk, 3, metadata_on_disk=True, **http) as nodes, connect(nodes[2]) as two:
         topics = ["a", "b", "c"]  # the third goes to the directory that holds the metadata log
         with connect(nodes[1]) as one:
             for topic in topics:
@@ -168,6 +170,8 @@ def it_holds_the_metadata_log() -> None:
             await_produce(two, topic, b"after")
         wait_for(lambda: nodes[1].brokers() is None, "broker 1 to stop giving out its stale metadata", PATIENCE)
         await_finding(nodes[2].bootstrap, f"{disk.at}/data of broker 1 hangs")
+        for doubt in "may be fenced", "cannot tell whether it is in sync":
+            wait_for(lambda doubt=doubt: doubt in str(readiness(port, "in-sync")), f"the probe to say: {doubt}", PATIENCE)
 
         nodes[1].signal(signal.SIGTERM)
         wait_for(lambda: os.path.exists(f"{nodes[1].folder}/own/{MARKER}"), "the other directory to be closed", PATIENCE)

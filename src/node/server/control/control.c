@@ -23,6 +23,7 @@
 #include "node/server/control/ask_quorum.h"
 #include "node/server/control/broker_life.h"
 #include "node/server/control/config_hooks.h"
+#include "node/server/control/freshness.h"
 #include "node/server/control/held_elections.h"
 #include "node/server/control/quorum.h"
 #include "node/server/control/registration.h"
@@ -309,7 +310,7 @@ static void on_flush_soon(void *arg) { ((struct control *)arg)->flush_soon = tru
 
 static void on_answer(void *arg, uint64_t ticket, const struct raft_response *p, uint8_t *records,
                       size_t len) {
-    (void)arg;
+    freshness_note_sent(((struct control *)arg)->freshness, p);
     ask_quorum_answer(ticket, p, records, len);
 }
 
@@ -327,6 +328,7 @@ static void on_quorum_answered(void *arg, uint64_t ticket, const struct raft_res
     struct control *c = arg;
     if (!p->top_error && p->error != KERR_UNKNOWN_TOPIC_ID) c->quorum_heard_ms = clock_mono_ms();
     kraft_response(c->kraft, ticket, p);
+    freshness_note_received(c->freshness, p);
 }
 
 /* The authorizer has all rules that it needs to decide. */
@@ -402,6 +404,7 @@ struct control *control_create(struct node *node) {
     cond_init(&c->ended);
     hashmap_init(&c->creating, node->seed);
     c->to = to_controller_create(node);
+    c->freshness = freshness_create(c);
     c->held_elections = held_elections_create(c);
     return c;
 }
@@ -521,6 +524,7 @@ void control_leave(struct control *c) {
 void control_stop(struct control *c) {
     loop_stop(c->loop);
     thread_join(&c->thread);
+    freshness_stop(c->freshness);
     if (c->suspects) suspects_stop(c->suspects);
     if (c->alone && c->life) broker_life_leave_alone(c->life);
     kraft_flush(c->kraft);
@@ -573,6 +577,7 @@ void control_destroy(struct control *c) {
     broker_life_destroy(c->life);
     quorum_destroy(c->quorum);
     to_controller_destroy(c->to);
+    freshness_destroy(c->freshness);
     if (c->controller) controller_free(c->controller);
     suspects_free(c->suspects);
     held_elections_destroy(c->held_elections);

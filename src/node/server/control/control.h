@@ -22,6 +22,7 @@
 #include "node/server/observe/audit/changes.h"
 
 struct broker_life;
+struct freshness;
 struct held_elections;
 struct node;
 struct quorum;
@@ -43,6 +44,7 @@ struct control {
     struct backlog backlog;
     int64_t stalled_ms;      /* kraft_stalled_ms, as far as the controller has been told */
     int64_t quorum_heard_ms; /* when a controller of this cluster last answered; monotonic, 0: never */
+    struct freshness *freshness;
     struct to_controller *to;
     struct registration *registration; /* as a controller */
     struct broker_life *life;          /* as a broker */

@@ -5,3 +5,4 @@ sources += files(
   'to_controller.c', 'topic_errors.c', 'topic_settings.c',
 )
 sources += files('held_elections.c', 'layout.c', 'symptom_report.c')
+sources += files('freshness.c')

@@ -6,7 +6,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "node/server/coordination/coordinators.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 #include "node/server/network/arrivals.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"

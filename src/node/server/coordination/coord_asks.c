@@ -18,7 +18,7 @@
 #include "node/coordinator/share/state.h"
 #include "node/coordinator/txn/shard.h"
 #include "node/server/coordination/coord_asked.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 #include "node/server/node.h"
 
 enum { AT_ONCE = 1000, NOBODY = -1 };

@@ -32,7 +32,7 @@
 #include "node/server/control/producer_ids.h"
 #include "node/server/coordination/coord_asks.h"
 #include "node/server/coordination/markers.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 #include "node/server/coordination/share_init.h"
 #include "node/server/coordination/verification.h"
 #include "node/server/network/network.h"

@@ -10,7 +10,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 
 enum { REQUEST_MEMORY = 256 << 20 };
 

@@ -20,7 +20,7 @@
 #include "node/server/coordination/awaited.h"
 #include "node/server/coordination/coordinators.h"
 #include "node/server/coordination/lag_times.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"

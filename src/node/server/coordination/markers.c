@@ -29,7 +29,7 @@
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/coordination/coordinators.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 #include "node/server/network/error_map.h"
 #include "node/server/node.h"
 #include "node/server/partitions/own_append.h"

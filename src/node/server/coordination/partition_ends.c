@@ -13,7 +13,7 @@
 #include "node/cluster/image/image.h"
 #include "node/replica/replica.h"
 #include "node/server/coordination/coordinators.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"

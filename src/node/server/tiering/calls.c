@@ -14,7 +14,7 @@
 #include "node/replica/replicas.h"
 #include "node/server/control/control.h"
 #include "node/server/control/to_controller.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 #include "node/server/network/error_map.h"
 #include "node/server/node.h"
 #include "node/server/partitions/own_append.h"

@@ -21,7 +21,7 @@
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/auto_create.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 #include "node/server/network/error_map.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"

@@ -18,7 +18,7 @@
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/topic_settings.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"
 #include "node/storage/repair/damage.h"

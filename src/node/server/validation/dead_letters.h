@@ -6,7 +6,7 @@
 #include "api/produce.h"
 #include "data/contracts/split.h"
 #include "kafka/config/topic_config.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 
 struct dead_letters;
 struct validator;

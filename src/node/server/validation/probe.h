@@ -7,7 +7,7 @@
 #include "api/list_offsets.h"
 #include "base/io/worker.h"
 #include "node/replica/replica.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 
 struct topic;
 struct validator;

@@ -15,7 +15,7 @@
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/record.h"
 #include "node/server/coordination/gather.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
 

@@ -8,6 +8,9 @@
  * A node can stop if every partition that counts on it has all replicas in sync, and, if it is a controller,
  * no other controller's broker is fenced.
  *
+ * Old metadata proves none of this (control/freshness.h). While only the controllers are away, a broker stays
+ * ready, or a load balancer would drop all brokers at once. But it is not in sync, and cannot stop.
+ *
  * Replicas that a reassignment is adding count for neither: they may copy for hours, and nothing relies on
  * them yet. */
 #include "node/server/observe/endpoints/health.h"
@@ -18,6 +21,7 @@
 #include "base/json/json.h"
 #include "node/cluster/image/image.h"
 #include "node/server/control/control.h"
+#include "node/server/control/freshness.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/node.h"
 #include "node/storage/directory/logdir.h"
@@ -26,6 +30,7 @@
 struct report {
     struct json checks, causes; /* an open object, an open list */
     bool ready;
+    enum metadata_freshness freshness;
 };
 
 static void add(struct report *r, const char *check, bool ok, const char *cause) {
@@ -36,12 +41,21 @@ static void add(struct report *r, const char *check, bool ok, const char *cause)
 }
 
 static void look_at_metadata(struct report *r, struct node *n) {
-    if (n->is_controller) add(r, "quorum", n->controller_id >= 0, "the metadata quorum has no leader");
+    if (n->is_controller && n->controller_id < 0)
+        add(r, "quorum", false, "the metadata quorum has no leader");
+    else if (n->is_controller)
+        add(r, "quorum", r->freshness == METADATA_CURRENT,
+            "this controller does not keep up with the quorum");
     if (!n->is_broker) return;
     struct image *image = node_image(n);
     const struct broker *self = image_broker(image, n->id);
     add(r, "metadata", self && self->epoch == n->broker_epoch, "the metadata does not know this broker yet");
-    add(r, "unfenced", self && !self->fenced, "the broker is fenced");
+    if (!self || self->fenced)
+        add(r, "unfenced", false, "the broker is fenced");
+    else
+        add(r, "unfenced", r->freshness != METADATA_STALE,
+            "the broker may be fenced: it gets no new metadata, and the other brokers do not confirm that it "
+            "is up");
     image_unref(image);
 }
 
@@ -157,6 +171,8 @@ static bool is_starting(struct node *n) {
 static void add_checks(struct report *r, struct node *n, enum health_question question, bool leaving) {
     if (question == HEALTH_CAN_STOP) {
         if (is_starting(n)) return;
+        if (r->freshness == METADATA_UNDISPUTED)
+            add(r, "quorum", false, "no controller answers, so no other broker could take over");
         if (n->is_controller) look_at_other_controllers(r, n);
         look_at_partitions(r, n, lacks_another_replica, "another replica is not in sync");
         return;
@@ -169,11 +185,14 @@ static void add_checks(struct report *r, struct node *n, enum health_question qu
     if (question == HEALTH_READY) return;
 
     if (n->is_controller) look_at_own_vote(r, n);
-    look_at_partitions(r, n, must_catch_up, "this broker's replica is not in sync");
+    if (n->is_broker && r->freshness != METADATA_CURRENT)
+        add(r, "replicas", false, "the broker gets no new metadata, so it cannot tell whether it is in sync");
+    else
+        look_at_partitions(r, n, must_catch_up, "this broker's replica is not in sync");
 }
 
 bool health_answer(struct node *n, enum health_question question, bool leaving, struct strbuf *json) {
-    struct report r = {.ready = true};
+    struct report r = {.ready = true, .freshness = freshness_now(n->control->freshness)};
     json_init(&r.checks);
     json_init(&r.causes);
     json_open(&r.checks, '{');

@@ -10,7 +10,7 @@
 #include "node/replica/replicas.h"
 #include "node/server/coordination/awaited.h"
 #include "node/server/coordination/coordinators.h"
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 #include "node/server/node.h"
 #include "node/server/observe/progress/positions.h"
 #include "node/server/partitions/partitions.h"

@@ -13,8 +13,8 @@
  * A question that has failed does not reach the broker later, even if it was still on its way. Otherwise a
  * transaction marker that was repeated at the new leader could end the producer's next transaction when the
  * old leader leads again. */
-#ifndef OTTLA_NODE_SERVER_COORDINATION_PEERS_H
-#define OTTLA_NODE_SERVER_COORDINATION_PEERS_H
+#ifndef OTTLA_NODE_SERVER_NETWORK_PEERS_H
+#define OTTLA_NODE_SERVER_NETWORK_PEERS_H
 
 #include <stdint.h>
 

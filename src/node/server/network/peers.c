@@ -3,7 +3,7 @@
  * descriptor either.
  *
  * Called by server/coordinators/gather and by handlers that ask other brokers. Calls client/channel. */
-#include "node/server/coordination/peers.h"
+#include "node/server/network/peers.h"
 
 #include <stdatomic.h>
 #include <stddef.h>
