@@ -462,16 +462,28 @@ int sql_continuous_drop(const struct sql_command *command, struct sql_error *err
 
 /* ---- does anything run it? ---- */
 
+/* Another query that should be running shows at once whether any does, so a script waits only once. */
+static bool are_queries_run(struct change *change) {
+    char group[SQL_GROUP_SIZE];
+
+    vec_each (each, &change->definitions.all) {
+        const struct sql_definition *other = *each;
+        if (other == change->old || other->is_paused || sql_failure_is_current(&other->failure)) continue;
+
+        sql_body_group(&other->body, group);
+        return await_members(change, group, true, PAUSE_MS);
+    }
+
+    sql_body_group(&change->old->body, group);
+    return await_members(change, group, true, START_MS);
+}
+
 bool sql_continuous_stays_waiting(const struct sql_command *command, struct sql_error *warning) {
     struct change change;
     struct sql_error ignored;
-    bool is_waiting = false;
+    bool is_waiting = !begin_change(&change, command, &ignored) && change.old && !change.old->is_paused &&
+                      !are_queries_run(&change);
 
-    if (!begin_change(&change, command, &ignored) && change.old && !change.old->is_paused) {
-        char group[SQL_GROUP_SIZE];
-        sql_body_group(&change.old->body, group);
-        is_waiting = !await_members(&change, group, true, START_MS);
-    }
     if (is_waiting)
         sql_fail(warning, "01000",
                  "continuous query \"%s\" is not running yet: it needs a node with ottla.sql.listeners or a "

@@ -22,7 +22,7 @@ int sql_continuous_create(const struct sql_command *command, struct sql_stream *
 int sql_continuous_alter(const struct sql_command *command, struct sql_error *error);
 int sql_continuous_drop(const struct sql_command *command, struct sql_error *error);
 
-/* After CREATE or RESUME: waits some seconds for a web process to take the query. true: none has, and
+/* After CREATE or RESUME: may wait some seconds. true: no web process was seen to run queries, and
  * *warning says what to do. */
 bool sql_continuous_stays_waiting(const struct sql_command *command, struct sql_error *warning);
 
