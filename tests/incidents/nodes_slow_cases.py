@@ -77,6 +77,7 @@ def a_voter_loses_its_metadata_while_another_is_down() -> None:
         for node in (1, 2):
             scene.nodes[node].kill()
         shutil.rmtree(f"{scene.nodes[1].data}/__cluster_metadata-0")
+        scene.all_name("NoController")  # if node 3 still led, node 1 would fetch the metadata at once
         scene.nodes[1].start()
 
         finding = scene.all_name("ControllerAbstains", node=1)
