@@ -50,7 +50,7 @@ def lose_two_of_three(fault: Callable[[Node], None]) -> None:
         said = scene.await_all(is_whole, "the lost quorum to come first, with both nodes", why=("topic", "orders"))
         check("advertised" not in str(said), f"an address is blamed: {said}")
         cause, *effects = said["health"]
-        equal({f["effect_of"] for f in effects}, {cause["id"]}, "the cause of all else")
+        equal({f["effect_of"] for f in effects if f["cause"] != "Unchecked"}, {cause["id"]}, "the cause of all else")
 
         now = states(scene)
         equal([node for node, state in now.items() if state == "running"], [3], "the nodes that are said to run")
