@@ -40,6 +40,8 @@ def the_only_replica_is_offline() -> None:
 
         scene.nodes[3].kill()
         scene.shell(last_resort(scene.all_name("PartitionOffline", saying="its only replica", topic="lonely")))
+        scene.all_name("UncleanElection", topic="lonely")
+        scene.await_window("UncleanElection")
         scene.all_clear("SingleReplica", "NodeDown", "UnderReplicated", "ControllerLagging")
         scene.ottla("produce", "lonely", stdin=b"new\n")
         equal(scene.ottla("consume", "lonely", "-e"), "new\n", "its records, after they were given up")
