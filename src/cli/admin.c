@@ -99,6 +99,8 @@ static const char *offer_nearest(struct admin *a, int16_t code, const char *line
 static void print_failure(struct admin *a, const char *line) {
     struct admin_why why = admin_why();
     const char *hint = hint_for_code(why.code);
+    if (why.code == KERR_POLICY_VIOLATION && strstr(line, "Excessively large number of partitions"))
+        hint = "; the controller has a fixed limit of 10,000 partitions for one request";
     if (why.code && !*hint) hint = offer_nearest(a, why.code, line);
     if (why.err) hint = why.err == OE_CLOSED ? hint_for_closed(a, line) : login_hint_for_certificate(line);
 

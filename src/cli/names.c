@@ -45,6 +45,10 @@ static bool may_on_cluster(struct lookup *l, int operation) {
     return l->rights & 1 << operation;
 }
 
+bool cli_name_may_read_settings(struct admin *a) {
+    return may_on_cluster(&(struct lookup){a}, ACL_DESCRIBE_CONFIGS);
+}
+
 /* ---- the lists; each returns false if it may lack names that the user can see ---- */
 
 static bool search_configured(struct lookup *l, enum config_type type) {

@@ -34,4 +34,7 @@ const char *cli_name_doubt_new(struct admin *a, enum name_kind kind, const char 
 /* Prints the text of cli_name_doubt at once. */
 void cli_name_note(struct admin *a, enum name_kind kind, const char *name);
 
+/* For lookups elsewhere: is the user known to have DescribeConfigs on the cluster? */
+bool cli_name_may_read_settings(struct admin *a);
+
 #endif

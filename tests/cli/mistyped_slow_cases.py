@@ -31,9 +31,10 @@ MISTYPED = {
                 "consume ordres -e", "find ordres --key a", "config describe topic ordres", "config set topic ordres segment.ms=1d",
                 "group reset billing -t ordres --to 0", "group delete billing -t ordres", "share reset s -t ordres --to 0",
                 "txn producers ordres", "txn find-hanging -t ordres", "reassign propose ordres", "reassign apply ordres:0=1",
+                "reassign verify ordres:0=1",
                 "cluster elect ordres:0", "why topic ordres", "acl remove alice read topic ordres", "acl why alice read topic ordres"],
                ["topic delete ordres --if-exists", "acl list --topic ordres", "acl grant alice producer ordres",
-                "alert silence NodeDown --topic ordres", "produce ordres"]),
+                "alert silence NodeDown --topic ordres", "produce ordres", "bench produce oredrs -n 1"]),
     "billing": (["group describe biling", "group delete biling", "group reset biling -a --to 0", "why group biling",
                  "share describe biling", "share delete biling -t orders"],
                 ["config describe group biling", "config set group biling consumer.session.timeout.ms=50000",
@@ -90,6 +91,8 @@ def nearest_connector_and_link():
             for action in ("describe", "pause", "resume"):
                 said = command(broker, f"{verb} {action} arhcive", status=1).stderr
                 check("did you mean 'archive'?" in said, f"{verb} {action}: {said}")
+            check("did you mean 'archive'?" in command(broker, f"alert silence all --{verb} arhcive").stderr, f"the silence of a {verb}")
+        check("did you mean 'topics'?" in command(node, "connector update archive --unset topcis", status=1).stderr, "a key")
 
 
 @case(needs=())
@@ -123,6 +126,7 @@ def whose_limit():
             ("produce plain", 1100000, "this command's own limit, message.max.bytes=1000000,"),
             ("produce plain -X message.max.bytes=2000", 3000, "this command's own limit, message.max.bytes=2000,"),
             ("bench produce small -n 1 -s 200", 0, "the topic's max.message.bytes=100;"),
+            ("topic create big -p 20000", 0, "the controller has a fixed limit"),
             ("schema register plain-value", 5, "(schema registry error 42201)"),
         ):
             said = command(broker, line, "x" * size, status=1).stderr

@@ -138,8 +138,13 @@ int connector_update(struct connector_link *link) {
             return cli_wrong_usage("--unset %s: the same command also sets this key", key);
         if (!strcmp(key, "name"))
             return cli_wrong_usage("--unset name: a connector's name cannot be removed");
-        if (!jvalue_get(stored, key))
-            return cli_fail("%s has no key %s; nothing was changed", settings.name, key);
+        if (!jvalue_get(stored, key)) {
+            struct suggestion nearest = suggest_for_name(key);
+            for (size_t i = 0; jvalue_member_at(stored, i); i++)
+                suggest_try(&nearest, jvalue_member_at(stored, i)->name.text);
+            return cli_fail("%s has no key %s; nothing was changed%s", settings.name, key,
+                            suggest_offer(&nearest));
+        }
         body = jvalue_with(body, key, (struct jvalue){J_NULL}, &link->arena);
     }
     if (!body) return cli_fail("out of memory");

@@ -11,4 +11,7 @@ extern const struct cli_command cli_connector_command;
  * asked, in the admin's arena. */
 const char *connector_judge_all(struct cli *c, struct admin *admin, struct judge *judge, struct moment now);
 
+/* Notes on stderr if no connector has the name. Says nothing if no web process lists them. */
+void connector_note_unknown(struct cli *c, struct admin *admin, const char *name);
+
 #endif

@@ -55,3 +55,14 @@ const char *connector_judge_all(struct cli *c, struct admin *admin, struct judge
     connector_link_free(&link);
     return failure;
 }
+
+void connector_note_unknown(struct cli *c, struct admin *admin, const char *name) {
+    struct connector_link link;
+    connector_link_init(&link, c, admin);
+    if (link.timeout_ms > PATIENCE_MS) link.timeout_ms = PATIENCE_MS;
+
+    struct suggestion nearest = suggest_for_name(name);
+    if (!connector_link_locate(&link) && connector_link_suggest(&link, &nearest) && !nearest.is_known)
+        cli_note(arena_printf(&link.arena, "connector '%s' is unknown%s", name, suggest_offer(&nearest)));
+    connector_link_free(&link);
+}

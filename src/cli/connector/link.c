@@ -183,14 +183,18 @@ const char *connector_link_encode(struct connector_link *link, const char *name)
     return kept ?: "";
 }
 
+bool connector_link_suggest(struct connector_link *link, struct suggestion *nearest) {
+    const struct jvalue *names = connector_link_ask(link, "GET", "/connectors", NULL);
+    for (size_t i = 0; i < jvalue_count(names); i++)
+        suggest_try(nearest, jvalue_text(jvalue_item(names, i)) ?: "");
+    return names != NULL;
+}
+
 /* Adds to link->why, and keeps link->status. */
 static void offer_nearest(struct connector_link *link, const char *name) {
     char *why = xstrdup(strbuf_str(&link->why));
-    const struct jvalue *names = connector_link_ask(link, "GET", "/connectors", NULL);
-
     struct suggestion nearest = suggest_for_name(name);
-    for (size_t i = 0; i < jvalue_count(names); i++)
-        suggest_try(&nearest, jvalue_text(jvalue_item(names, i)) ?: "");
+    connector_link_suggest(link, &nearest);
 
     link->status = NOT_FOUND;
     strbuf_reset(&link->why);

@@ -6,6 +6,7 @@
 
 #include "base/json/value.h"
 #include "cli/admin.h"
+#include "cli/suggest.h"
 
 struct connector_link {
     struct cli *c;
@@ -44,6 +45,8 @@ const struct jvalue *connector_link_ask(struct connector_link *link, const char 
 /* The same for /connectors/NAME and what follows it. */
 const struct jvalue *connector_link_ask_about(struct connector_link *link, const char *method,
                                               const char *name, const char *rest, const struct jvalue *body);
+/* Asks for the connectors, and tries each name. False: they could not be listed. */
+bool connector_link_suggest(struct connector_link *link, struct suggestion *nearest);
 /* The name as one part of a path, in the arena. */
 const char *connector_link_encode(struct connector_link *link, const char *name);
 /* Prints link->why. Returns CLI_FAILED. */

@@ -18,6 +18,7 @@
 #include "services/alerts/change.h"
 #include "cli/names.h"
 #include "cli/suggest.h"
+#include "cli/connector/connector.h"
 
 enum { PATIENCE_MS = 3000 };
 
@@ -194,7 +195,7 @@ static int read_silence(struct cli *c, const char *duration, struct silence *s) 
 }
 
 /* A silence with a mistyped name silences nothing. */
-static void note_unknown_labels(struct admin *a, const struct silence *s) {
+static void note_unknown_labels(struct cli *c, struct admin *a, const struct silence *s) {
     static const struct {
         enum label label;
         enum name_kind kind;
@@ -207,6 +208,11 @@ static void note_unknown_labels(struct admin *a, const struct silence *s) {
         const char *name = s->subject.labels[named[i].label];
         if (name && !strchr(name, '*')) cli_name_note(a, named[i].kind, name);
     }
+
+    /* Finding a web process reads the brokers' settings, which must not be logged as denied. */
+    const char *connector = s->subject.labels[LABEL_CONNECTOR];
+    if (connector && !strchr(connector, '*') && cli_name_may_read_settings(a))
+        connector_note_unknown(c, a, connector);
 }
 
 static const char *end_of(const struct silence *s, char text[DATE_TEXT]) {
@@ -230,7 +236,7 @@ static int alert_silence(struct cli *c) {
     if (!status)
         printf("%s\n",
                c->json ? r.value : arena_printf(&s.admin.arena, "silenced until %s", end_of(&wanted, date)));
-    if (!status) note_unknown_labels(&s.admin, &wanted);
+    if (!status) note_unknown_labels(c, &s.admin, &wanted);
     return end(&s, status);
 }
 

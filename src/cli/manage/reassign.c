@@ -7,6 +7,7 @@
 #include "cli/command.h"
 #include "cli/manage/moves.h"
 #include "cli/output.h"
+#include "cli/names.h"
 
 enum { LINE = 1024 };
 
@@ -174,6 +175,10 @@ static int reassign_verify(struct cli *c, struct admin *a) {
                             : reached(&now, &v[i])                        ? "done"
                                                                           : "not done";
         unreached += strcmp(state, "done") != 0;
+        bool is_first_of_topic = !i || !kstr_equal(v[i].topic, v[i - 1].topic);
+        if (is_first_of_topic && !strcmp(state, "not done"))
+            cli_name_note(a, NAME_TOPIC, admin_cstr(a, v[i].topic));
+
         const char *name = arena_printf(&a->arena, "%.*s:%d", v[i].topic.len, v[i].topic.s, v[i].partition);
         json_text(&j, name, state);
         table_add(&t, "%s", name);

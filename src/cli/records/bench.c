@@ -23,6 +23,7 @@
 #include "cli/records/kafka.h"
 #include "kafka/wire/kerr.h"
 #include "cli/records/limits.h"
+#include "cli/names.h"
 
 enum {
     STAMP = 8,
@@ -361,6 +362,8 @@ static int begin(struct bench *b, struct cli *c, struct admin *a, int64_t count)
     int n;
     status = admin_done(a, client_nodes(a->client, &nodes, &n));
     if (status) return status;
+    cli_name_note(a, NAME_TOPIC, b->topic);
+
     struct random r;
     random_seed(&r, 1);
     b->pool = xmalloc(2 * RANDOM_POOL);
