@@ -50,7 +50,10 @@ static int check_outside(struct validation *v) {
     if (v->origin == APPEND_CLIENT && batch_base_offset(b) != 0)
         return FAULT(v, FAULT_INVALID_RECORD, "the base offset of a batch for %s is %lld, not 0",
                      v->partition, (long long)batch_base_offset(b));
-    if (v->rules->max_bytes && size > v->rules->max_bytes)
+
+    /* Apache Kafka applies the limit to markers too, and their transaction then cannot end. */
+    bool is_marker = v->origin != APPEND_CLIENT && batch_is_control(b) && batch_is_transactional(b);
+    if (v->rules->max_bytes && size > v->rules->max_bytes && !is_marker)
         return FAULT(v, FAULT_TOO_LARGE, "a batch of %lld bytes for %s is larger than max.message.bytes=%d",
                      (long long)size, v->partition, v->rules->max_bytes);
     if (crc32c(0, b + BATCH_AT_ATTRIBUTES, v->len - BATCH_AT_ATTRIBUTES) != batch_crc(b))
