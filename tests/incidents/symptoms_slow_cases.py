@@ -3,12 +3,13 @@
 import json
 import signal
 import socket
+import ssl
 import uuid
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any
 
-from lib import records, sasl, wire
+from lib import certificates, records, sasl, wire
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.incidents import PATIENCE, Finding, Scene, again_and_again, incident
@@ -46,6 +47,21 @@ def send(c: wire.Connection, topic: str, acks: int) -> None:
     """Does not wait for an answer."""
     data = [{"name": topic, "partitionData": [{"index": 0, "records": records.batch([b"x"])}]}]
     c.send("Produce", 9, acks=acks, timeoutMs=HOUR_MS, topicData=data)
+
+
+def await_producer_id(c: wire.Connection, name: str) -> dict:
+    """The coordinator gives one only after the last transaction has ended."""
+
+    def ask() -> dict | None:
+        answer = c.call("InitProducerId", 4, transactionalId=name, transactionTimeoutMs=600_000)
+        return None if answer["errorCode"] else answer
+
+    return wait_for(ask, "a producer id")
+
+
+def adding_partition(name: str, ids: dict, topic: str) -> dict:
+    return {"v3AndBelowTransactionalId": name, "v3AndBelowProducerId": ids["producerId"], "v3AndBelowProducerEpoch": ids["producerEpoch"],
+            "v3AndBelowTopics": [{"name": topic, "partitions": [0]}]}  # fmt: skip
 
 
 def check_says(finding: Finding, *parts: str) -> None:
@@ -259,13 +275,8 @@ def a_transaction_that_cannot_end_is_told_from_busy_ones() -> None:
             create(c, topic, -1, replicationFactor=-1, assignments=[{"partitionIndex": 0, "brokerIds": [leader]}])
 
         def producer(name: str) -> Action:
-            def begin() -> dict | None:
-                answer = c.call("InitProducerId", 4, transactionalId=name, transactionTimeoutMs=600_000)
-                return None if answer["errorCode"] else answer
-
-            ids = wait_for(begin, "a producer id")
-            add = {"v3AndBelowTransactionalId": name, "v3AndBelowProducerId": ids["producerId"], "v3AndBelowProducerEpoch": ids["producerEpoch"],
-                   "v3AndBelowTopics": [{"name": name, "partitions": [0]}]}  # fmt: skip
+            ids = await_producer_id(c, name)
+            add = adding_partition(name, ids, name)
 
             def transact(own: wire.Connection) -> None:
                 if own.call("AddPartitionsToTxn", 3, **add)["resultsByTopicV3AndBelow"][0]["resultsByPartition"][0]["partitionErrorCode"]:
@@ -286,6 +297,95 @@ def a_transaction_that_cannot_end_is_told_from_busy_ones() -> None:
             found = await_finding(nodes[1].bootstrap, "RequestsRefused")
             check_says(found, "transactional id stuck got CONCURRENT_TRANSACTIONS")
             check("busy" not in found["problem"], found["problem"])
+
+
+@case(needs=(), seconds=300)
+def a_deleted_topic_is_an_error_only_if_it_is_in_use() -> None:
+    settings: dict[str, Any] = {"auto.create.topics.enable": "false"}
+    with Nodes(BOTH, **settings) as nodes, wire.Connection(to := nodes[1].bootstrap) as c:
+        for topic in ("busy", "idle", "wanted"):
+            create(c, topic)
+            fill(c, topic, 1)
+        c.call("DeleteTopics", 5, topicNames=["busy", "idle", "wanted"], timeoutMs=HOUR_MS)
+
+        def is_long_ago() -> bool:
+            return any(s["change"]["agoMs"] > 16000 for s in nodes[1].ask("DescribeCauses", 0, wantsSymptoms=True)["symptoms"])
+
+        with again_and_again(lambda: ask_for_leaders(c, "busy")):
+            check_says(await_finding(to, "MetadataRefused"), "busy")
+            wait_for(is_long_ago, "the deletion to be past", PATIENCE, 0.5)
+
+        with again_and_again(lambda: ask_for_leaders(c, "idle")), clients(to, **{"`reboot`\x1b": lambda c: ask_for_leaders(c, "wanted")}):
+            check_says(await_finding(to, "TopicMissing"), "idle", "the topic was deleted")
+            check_says(await_finding(to, "MetadataRefused"), "wanted", "'reboot'? at")
+
+
+@case(needs=(), seconds=300)
+def a_new_quota_that_works_as_intended_is_no_error() -> None:
+    with Nodes(BOTH) as nodes, wire.Connection(to := nodes[1].bootstrap, "bulk", PATIENCE) as c:
+        run([ottla_binary(), "quota", "set", "--client-id", "bulk", "producer_byte_rate=100000", "-b", to])
+        create(c, "t")
+        with again_and_again(lambda: produce(c, "t", [b"x" * 200_000])):
+            await_finding(to, "QuotaReached")
+            run([ottla_binary(), "cluster", "health", "-b", to])
+
+
+@case(needs=(), seconds=300)
+def a_tls_scan_is_no_error_but_a_rejected_certificate_is() -> None:
+    with certificates.Secured() as broker:
+        broker.start()
+        findings_of(broker.bootstrap)  # now it has served this address
+
+        def shake_hands(context: ssl.SSLContext) -> None:
+            with suppress(OSError), socket.create_connection(("127.0.0.1", broker.tls_port)) as s:
+                context.wrap_socket(s, server_hostname="localhost").close()
+
+        scanning, distrusting = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        scanning.maximum_version = ssl.TLSVersion.TLSv1_2
+        scanning.set_ciphers("aNULL:@SECLEVEL=0")
+        with again_and_again(lambda: shake_hands(scanning)), again_and_again(lambda: shake_hands(distrusting)):
+            check_says(await_finding(broker.bootstrap, "NewClientsRefused"), "no shared cipher")
+            check_says(await_finding(broker.bootstrap, "ConnectionsRefused"), "unknown ca")
+
+
+@case(needs=(), seconds=300)
+def the_waits_of_a_client_that_gives_up_add_up() -> None:
+    settings: dict[str, Any] = {"replica.lag.time.max.ms": HOUR_MS, "broker.session.timeout.ms": HOUR_MS, "offsets.commit.timeout.ms": HOUR_MS}
+    with Nodes(BOTH, "broker", **settings) as nodes, wire.Connection(nodes[1].bootstrap) as c:
+        for topic in ("t", "__consumer_offsets"):
+            create(c, topic, -1, replicationFactor=-1, assignments=[{"partitionIndex": 0, "brokerIds": [1, 2]}])
+        coordinated(c, "g")
+        nodes[2].freeze()
+
+        def give_up_and_look() -> bool:
+            with suppress(TimeoutError), wire.Connection(nodes[1].bootstrap, "billing", 3) as own:
+                commit(own, "g", "t", {0: 1})
+            symptoms = nodes[1].ask("DescribeCauses", 0, wantsSymptoms=True)["symptoms"]
+            return any(s["resource"] == "g" and s["firstAgoMs"] > 8000 for s in symptoms)
+
+        wait_for(give_up_and_look, "one streak of several waits", PATIENCE)
+
+
+@case(needs=(), seconds=300)
+def a_transaction_ends_although_no_marker_fits_the_topic() -> None:
+    with Nodes(BOTH) as nodes, wire.Connection(nodes[1].bootstrap) as c:
+        create(c, "__transaction_state")
+        create(c, "t", configs=[{"name": "max.message.bytes", "value": "1"}])
+
+        ids = await_producer_id(c, "tx")
+        c.call("AddPartitionsToTxn", 3, **adding_partition("tx", ids, "t"))
+        ended = c.call("EndTxn", 3, transactionalId="tx", producerId=ids["producerId"], producerEpoch=ids["producerEpoch"], committed=False)
+        equal(ended["errorCode"], 0, "the abort")
+        await_producer_id(c, "tx")
+
+
+@case(needs=(), seconds=300)
+def the_advice_restores_a_negative_value() -> None:
+    with Nodes(BOTH) as nodes, wire.Connection(to := nodes[1].bootstrap) as c:
+        create(c, "t", configs=[{"name": "retention.ms", "value": "-1"}])
+        run([ottla_binary(), "config", "set", "topic", "t", "retention.ms=99999999", "-b", to])
+        with again_and_again(lambda: fetch(c, "t", 99)):
+            equal(await_finding(to, "ReadsRefused")["command"], "ottla config set topic t retention.ms=-1", "the advice")
 
 
 if __name__ == "__main__":

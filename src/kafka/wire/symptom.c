@@ -8,6 +8,7 @@ enum {
     STEP_MS = 1000,
     OTHER_LASTS_MS = 15000, /* longer than it takes to replace a broker that has died */
     OTHER_PAUSE_MS = 6000,
+    RESTART_PAUSE_MS = 35000,
     JITTER_MS = 2000,
     RECENT_PAUSES = 10,
 };
@@ -22,19 +23,26 @@ static int64_t longest_pause(const struct streak *streak, int count) {
     return longest;
 }
 
+static bool allows_long_pauses(const struct streak *streak) {
+    return streak->kind == SYMPTOM_REFUSED || streak->kind == SYMPTOM_STALLED;
+}
+
 static bool is_long_enough(const struct streak *streak) {
     int64_t length = streak->last_ms - streak->first_ms;
-    if (streak->kind != SYMPTOM_REFUSED) return length >= OTHER_LASTS_MS;
+    if (!allows_long_pauses(streak)) return length >= OTHER_LASTS_MS;
     return length - longest_pause(streak, STREAK_TIMES) >= STREAK_LASTS_MS;
 }
 
 bool streak_is_over(const struct streak *streak, int64_t now_ms) {
     int64_t pause = now_ms - streak->last_ms;
     if (!streak->n || pause > STREAK_PAUSE_MAX_MS) return true;
-    if (streak->kind != SYMPTOM_REFUSED) return pause > OTHER_PAUSE_MS;
+    if (!allows_long_pauses(streak)) return pause > OTHER_PAUSE_MS;
 
     /* A short streak does not show yet how often its client tries. */
-    return is_long_enough(streak) && pause > 2 * longest_pause(streak, RECENT_PAUSES) + JITTER_MS;
+    if (pause <= JITTER_MS || !is_long_enough(streak)) return false;
+
+    int64_t recent = longest_pause(streak, RECENT_PAUSES);
+    return pause > 2 * recent + JITTER_MS && (recent <= OTHER_PAUSE_MS || pause > RESTART_PAUSE_MS);
 }
 
 bool streak_lasts(const struct streak *streak, int64_t now_ms) {

@@ -12,6 +12,7 @@ enum symptom_kind {
     SYMPTOM_RETRIED,   /* an error that is normal for a moment, such as NOT_LEADER_OR_FOLLOWER */
     SYMPTOM_SLOW,      /* the answer took SYMPTOM_SLOW_MS longer than the client had asked to wait */
     SYMPTOM_THROTTLED, /* by a quota */
+    SYMPTOM_STALLED,   /* long waits that keep coming back, with pauses between them */
     SYMPTOM_KINDS
 };
 
@@ -57,9 +58,11 @@ enum {
  *
  *   kind      lasts after                              is over after a pause of
  *   REFUSED   10 s, not counting its longest pause     twice its recent pauses and 2 s; at most 75 s
+ *   STALLED   the same                                 the same
  *   others    15 s                                     6 s
  *
- * So neither one burst of errors lasts, nor two. */
+ * So neither one burst of errors lasts, nor two. After a pause of more than 6 s, the next may take 35 s,
+ * because an application that crashes is not restarted at even intervals. */
 struct streak {
     enum symptom_kind kind;
     int n;

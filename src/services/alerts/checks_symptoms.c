@@ -9,6 +9,9 @@
 #include "services/alerts/symptom_words.h"
 
 enum { SYMPTOMS_TOLD = 3 }; /* in one alert */
+enum { AT_ONCE_MS = 15000 };
+enum { HARD_THROTTLE_MS = 15000 }; /* half of a client's usual timeout */
+enum { TINY_BYTE_RATE = 100000, TINY_PERCENTAGE = 1 };
 
 /* The rule, and the label by which it names its subject. */
 struct placement {
@@ -16,16 +19,31 @@ struct placement {
     enum label label;
 };
 
-/* A client that is held to its quota is what quotas are for. It is an error if the client stands still for
- * long at a time, or if the quota is new and may be a mistake. */
+/* Did it begin right after the change that explains it? Then the change has hit a client at work. */
+static bool began_with_change(const struct seen_symptom *s) {
+    return s->change && s->change->explains && s->change->ago_ms - s->length_ms < AT_ONCE_MS;
+}
+
+static bool is_new_tiny_quota(const struct seen_change *c) {
+    if (!c || !c->explains || !c->after || c->ago_ms >= EVENT_RECENT_MS) return false;
+    return strtod(c->after, NULL) < (strstr(c->key, "byte_rate") ? TINY_BYTE_RATE : TINY_PERCENTAGE);
+}
+
+/* A client that is held to its quota is what quotas are for, and a large batch takes seconds. It is an error
+ * if the client comes close to its timeouts, or if the quota looks like a mistake in the unit. */
 static struct placement place_throttle(const struct seen_symptom *s) {
     if (s->delay_ms < s->length_ms / 2) return (struct placement){0};
 
-    bool is_new = s->change && s->change->explains && s->change->ago_ms < EVENT_RECENT_MS;
-    if (!is_new && s->delay_ms / s->count < SYMPTOM_SLOW_MS)
+    if (!is_new_tiny_quota(s->change) && s->delay_ms / s->count < HARD_THROTTLE_MS)
         return (struct placement){"QuotaReached", LABEL_NODE};
     return s->topic ? (struct placement){"WritesSlow", LABEL_TOPIC}
                     : (struct placement){"ClientThrottled", LABEL_NODE};
+}
+
+/* Handshakes that were failing before a change of the TLS settings stay a stranger's. */
+static bool is_locked_out(const struct seen_symptom *s) {
+    if (s->activity == ACTIVITY_CONNECT) return true;
+    return !strcmp(s->cause, "tls-failed") && began_with_change(s) && s->change->ago_ms >= s->length_ms;
 }
 
 static struct placement place_symptom(const struct seen_symptom *s) {
@@ -34,12 +52,12 @@ static struct placement place_symptom(const struct seen_symptom *s) {
     if (s->kind == SYMPTOM_SLOW && s->group) return (struct placement){"CoordinatorSlow", LABEL_GROUP};
     if (s->kind == SYMPTOM_SLOW) return (struct placement){"RequestsSlow", LABEL_NODE};
 
-    if (s->activity == ACTIVITY_CONNECT) return (struct placement){"ConnectionsRefused", LABEL_NODE};
+    if (is_locked_out(s)) return (struct placement){"ConnectionsRefused", LABEL_NODE};
     if (s->activity == ACTIVITY_FIRST_CONNECT) return (struct placement){"NewClientsRefused", LABEL_NODE};
     if (s->group) return (struct placement){"MembersRefused", LABEL_GROUP};
 
-    bool was_deleted = s->change && s->change->kind == CHANGE_TOPIC_DELETED;
-    if (s->activity == ACTIVITY_AWAIT_TOPIC && !was_deleted)
+    /* An idle client learns that a topic was deleted only when it refreshes its metadata, minutes later. */
+    if (s->activity == ACTIVITY_AWAIT_TOPIC && !began_with_change(s))
         return (struct placement){s->topic ? "TopicMissing" : NULL, LABEL_TOPIC};
 
     if (!s->topic) return (struct placement){"RequestsRefused", LABEL_NODE};

@@ -168,7 +168,7 @@ const struct rule alert_rules[] = {
      "fetches or other requests keep taking a second longer than their clients asked for",
      "broker {node} answers slowly", "ottla why node {node}"},
     {"ClientThrottled", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL},
-     "a quota keeps throttling a client for a second or more at a time, or a new quota for most of the time",
+     "a quota keeps throttling a client for 15 s or more at a time, or a tiny new quota for most of the time",
      "broker {node} throttles a client hard", "ottla quota describe"},
     {"QuotaReached", FROM_SURVEY, check_symptoms, {SEVERITY_WARNING},
      "a quota throttles a client for most of the time, in short delays",

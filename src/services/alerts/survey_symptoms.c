@@ -121,7 +121,7 @@ static bool is_explained(const struct seen_symptom *s) { return s->change && s->
 static struct seen_symptom merge_parts(struct admin *a, const struct part *parts, int n) {
     const struct describe_causes_response_symptom *first = parts->told;
     struct seen_symptom s = {
-        .kind = (enum symptom_kind)first->kind,
+        .kind = first->kind == SYMPTOM_STALLED ? SYMPTOM_SLOW : (enum symptom_kind)first->kind,
         .activity = (enum client_activity)first->activity,
         .cause = admin_cstr(a, first->cause),
         .request = admin_cstr(a, first->request),

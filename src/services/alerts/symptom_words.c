@@ -7,6 +7,14 @@ enum { CLIENTS_NAMED = 3 };
 
 static bool is_private(const struct look *l) { return l->survey->symptoms.is_private; }
 
+/* Backticks mark a command to run, so what a client has sent must not have any. */
+static const char *without_backticks(struct look *l, const char *text) {
+    char *copy = arena_strndup(&l->texts, text, strlen(text));
+    for (char *p = copy; p && *p; p++)
+        if (*p == '`') *p = '\'';
+    return copy ?: "";
+}
+
 /* ---- the change ---- */
 
 /* As `ottla config` names it: "topic orders", "broker default". */
@@ -83,10 +91,10 @@ static const char *describe_experience(struct look *l, const struct seen_symptom
 const char *symptom_evidence(struct look *l, const struct seen_symptom *s) {
     const char *text = look_text(l, "in the last %s, %s %s", look_duration(l, s->length_ms),
                                  name_clients(l, s), describe_experience(l, s));
-    if (!s->change) return text;
-
-    return look_text(l, "%s; %s ago, %s%s", text, look_duration(l, s->change->ago_ms),
-                     describe_change(l, s->change), s->change->explains ? "" : ", which may be related");
+    if (s->change)
+        text = look_text(l, "%s; %s ago, %s%s", text, look_duration(l, s->change->ago_ms),
+                         describe_change(l, s->change), s->change->explains ? "" : ", which may be related");
+    return without_backticks(l, text);
 }
 
 /* ---- the advice ---- */
@@ -102,7 +110,11 @@ static const char *undo_command(struct look *l, const struct seen_change *c) {
     if (!c->has_values || !is_private(l)) return NULL;
 
     const char *value = look_word(l, c->key);
-    if (c->before) value = look_text(l, "%s=%s", value, look_word(l, c->before));
+    if (c->before) {
+        int dashes = (int)strspn(c->before, "-"); /* look_word would take -1 for an option */
+        value = look_text(l, "%s=%.*s%s", value, dashes, c->before, look_word(l, c->before + dashes));
+    }
+
     if (c->kind != CHANGE_QUOTA)
         return look_text(l, "ottla config %s %s %s", c->before ? "set" : "unset", name_configured(l, c),
                          value);

@@ -1,6 +1,5 @@
 /* See complaints.h. An error in a response is described by the structs around it: the innermost that names a
  * topic, a group or a partition. */
-#include "kafka/wire/probe.h"
 #include "node/server/network/complaints.h"
 
 #include <stdarg.h>
@@ -41,23 +40,27 @@ static struct event event_of(const struct request *r, enum event_chapter chapter
     return e;
 }
 
-static bool is_probe(const struct request *r) {
-    return r->has_probe_tag && api_may_probe(api_find(r->handler->key));
-}
-
 static bool is_denied_probe(const struct request *r, enum acl_operation op, struct kstr name) {
     /* The sender has asked what it may do, and is answered without an error. */
     if (r->handler->key == API_DESCRIBE_CLUSTER && op == ACL_DESCRIBE) return true;
 
     bool only_looks = op == ACL_DESCRIBE || op == ACL_DESCRIBE_CONFIGS ||
                       r->handler->key == API_DESCRIBE_PRODUCERS; /* which needs Read */
-    if (!is_probe(r) || !only_looks) return false;
+    if (!experience_is_probe(r) || !only_looks) return false;
 
     /* Whoever wants to read, write or delete a topic that is hidden from them is stopped at Metadata. */
     return r->handler->key != API_METADATA || topic_is_own(name.s, name.len);
 }
 
 /* ---- connections ---- */
+
+/* Only the address is known, which a client may share with a scanner or a health check. Those try old
+ * protocols, or bring no certificate. A client that has worked before fails because one side rejects the
+ * other's certificate. */
+static bool may_be_client(const char *cause, const char *text) {
+    if (strcmp(cause, "tls-failed") != 0) return strcmp(cause, "wrong-protocol") != 0;
+    return strstr(text, "unknown ca") || (strstr(text, "certificate") && !strstr(text, "did not return"));
+}
 
 void complain_of_peer(struct node *n, const struct socket_peer *peer, const char *cause, const char *format,
                       ...) {
@@ -72,7 +75,7 @@ void complain_of_peer(struct node *n, const struct socket_peer *peer, const char
     event_log_note(n->event_log, &e);
 
     e.user = e.client = KSTR_NULL;
-    experience_note_connection(n, e, strcmp(cause, "wrong-protocol") != 0);
+    experience_note_connection(n, e, may_be_client(cause, text));
 }
 
 /* The event log names only the address, because the user may be a mere claim. */
@@ -140,6 +143,8 @@ void complain_of_delay(const struct request *r) {
 void complain_of_waiting(const struct request *r, struct kstr topic, int32_t follower) {
     struct event e = event_of(r, EVENTS_THROTTLE, "slow");
     e.amount = experience_delay(r);
+    if (!e.amount) return;
+
     e.broker = follower;
     e.resource_type = topic.len > 0 ? ACL_TOPIC : 0;
     e.resource = topic;
@@ -207,6 +212,18 @@ void complain_of_replication_factor(const struct request *r, struct kstr topic, 
 
 /* ---- errors in responses ---- */
 
+/* The coordinator itself reports a group that keeps rebalancing. */
+static bool is_step_of_protocol(int16_t code) {
+    switch (code) {
+    case KERR_MEMBER_ID_REQUIRED:
+    case KERR_REBALANCE_IN_PROGRESS:
+    case KERR_STALE_MEMBER_EPOCH:
+    case KERR_DUPLICATE_SEQUENCE_NUMBER:
+    case KERR_OPERATION_NOT_ATTEMPTED: return true;
+    default: return false;
+    }
+}
+
 /* Clients get over most retriable errors by themselves; these they do not, or not soon. */
 static bool is_worth_telling(const struct request *r, int16_t code) {
     switch (code) {
@@ -217,11 +234,6 @@ static bool is_worth_telling(const struct request *r, int16_t code) {
     case KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
     case KERR_KAFKA_STORAGE_ERROR:
     case KERR_LISTENER_NOT_FOUND: return true;
-    case KERR_MEMBER_ID_REQUIRED:
-    case KERR_REBALANCE_IN_PROGRESS:
-    case KERR_STALE_MEMBER_EPOCH:
-    case KERR_DUPLICATE_SEQUENCE_NUMBER:
-    case KERR_OPERATION_NOT_ATTEMPTED:
     case KERR_ELECTION_NOT_NEEDED: return false;
     case KERR_GROUP_ID_NOT_FOUND:
         return r->handler->key == API_CONSUMER_GROUP_HEARTBEAT; /* tools try each kind */
@@ -292,7 +304,7 @@ static void log_error_event(struct search *s, const struct place *where, int16_t
         (topic_is_own(e.resource.s, e.resource.len) || kstr_is(e.resource, "__consumer_offsets"));
     /* While nodes are down, the alerts keep trying to write to theirs. */
     bool is_of_alerts = code == KERR_REQUEST_TIMED_OUT && kstr_is(e.resource, "__ottla_alerts");
-    if (awaits_own_topic || is_of_alerts || is_probe(r)) e.chapter = EVENTS_PROBE;
+    if (awaits_own_topic || is_of_alerts || experience_is_probe(r)) e.chapter = EVENTS_PROBE;
 
     event_log_note(r->node->event_log, &e);
     image_unref(image);
@@ -342,7 +354,7 @@ static void search(struct search *s, const struct error_plan *p, const char *x, 
     for (int i = 0; i < p->codes_n; i++) {
         int16_t code;
         memcpy(&code, x + p->codes[i], sizeof code);
-        if (!code) continue;
+        if (!code || is_step_of_protocol(code)) continue;
 
         if (s->events_left && is_worth_telling(s->request, code)) log_error_event(s, &here, code);
         if (s->symptoms_left) note_error_symptom(s, &here, code);

@@ -67,6 +67,7 @@ struct connection {
     struct throttle *throttle;                   /* owned; NULL while no quota is set */
     struct connection *older, *newer;            /* in net's list by last activity */
     int64_t active_ms;
+    int64_t served_since_ms;                   /* monotonic; once is_remembered */
     struct share_link *share;                  /* the share session that began on it; owned, may be NULL */
     struct fetch_session *fetch_session;       /* the one that it used last; a reference, may be NULL */
     struct follower_session *follower_session; /* likewise */

@@ -30,10 +30,14 @@ static enum client_activity activity_of_lookup(const struct find_coordinator_req
     return in->key_type == KEY_OF_TRANSACTION ? ACTIVITY_TRANSACTION : ACTIVITY_NONE;
 }
 
+bool experience_is_probe(const struct request *r) {
+    return r->has_probe_tag && api_may_probe(api_find(r->handler->key));
+}
+
 enum client_activity experience_activity(const struct request *r) {
     if (!r->node->symptoms || !r->in || r->handler->listener != API_BROKER || r->timing.of_follower)
         return ACTIVITY_NONE;
-    if (r->has_probe_tag && api_may_probe(api_find(r->handler->key))) return ACTIVITY_NONE;
+    if (experience_is_probe(r)) return ACTIVITY_NONE;
 
     switch (r->handler->key) {
     case API_PRODUCE: return ACTIVITY_WRITE;
@@ -69,12 +73,6 @@ bool experience_classify(const struct request *r, int16_t code, enum symptom_kin
     *kind = client_retriable(code) ? SYMPTOM_RETRIED : SYMPTOM_REFUSED;
 
     switch (code) {
-    /* Steps of the protocols. The coordinator itself reports a group that keeps rebalancing. */
-    case KERR_MEMBER_ID_REQUIRED:
-    case KERR_REBALANCE_IN_PROGRESS:
-    case KERR_STALE_MEMBER_EPOCH:
-    case KERR_DUPLICATE_SEQUENCE_NUMBER:
-    case KERR_OPERATION_NOT_ATTEMPTED: return false;
     case KERR_GROUP_ID_NOT_FOUND: return key != API_OFFSET_FETCH;
 
     /* Whoever lists topics is told of each partition without a leader, and may not need it. */
@@ -143,8 +141,12 @@ static bool is_of_services(const struct event *e) {
 }
 
 static bool awaits_topic(const struct request *r, const struct event *e) {
-    return r->handler->key == API_METADATA && strstr(e->cause, "UNKNOWN_TOPIC") &&
-           !((const struct metadata_request *)r->in)->allow_auto_topic_creation;
+    if (r->handler->key != API_METADATA || !strstr(e->cause, "UNKNOWN_TOPIC")) return false;
+    if (!((const struct metadata_request *)r->in)->allow_auto_topic_creation) return true;
+
+    /* A producer goes on asking for each topic that it has ever used, even if it has nothing to write. */
+    return r->conn &&
+           recent_changes_have_topic(r->node->recent_changes, e->resource, r->conn->served_since_ms);
 }
 
 uint64_t experience_note(const struct request *r, enum symptom_kind kind, struct event e) {
@@ -182,6 +184,7 @@ void experience_remember_client(const struct request *r) {
     if (!experience_activity(r)) return;
 
     c->is_remembered = true;
+    c->served_since_ms = r->began_ms;
     symptoms_remember_client(r->node->symptoms, kstr_of(c->peer.host), request_principal(r).name,
                              kstr_of(c->client_id ?: ""));
 }

@@ -10,9 +10,11 @@
 #include "kafka/wire/symptom.h"
 #include "node/server/network/request.h"
 
+/* Does the sender only want to find out what exists, or what it may do (kafka/wire/probe.h)? */
+bool experience_is_probe(const struct request *r);
 /* ACTIVITY_NONE: nothing that happens to this request is a symptom. */
 enum client_activity experience_activity(const struct request *r);
-/* False: healthy clients get this error all the time. */
+/* False: healthy clients get this error for this request all the time. */
 bool experience_classify(const struct request *r, int16_t code, enum symptom_kind *kind);
 /* The request's time so far, beyond the wait that its client has asked for; in ms. 0 unless that is slow. */
 int64_t experience_delay(const struct request *r);

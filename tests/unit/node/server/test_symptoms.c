@@ -73,8 +73,8 @@ static void two_bursts_do_not_last(void **state) {
 
 static void a_slow_client_is_seen_between_its_attempts(void **state) {
     refuse(0, 20, 10);
-    assert_non_null(lasting_at(29));
-    assert_null(lasting_at(43));
+    assert_non_null(lasting_at(50));
+    assert_null(lasting_at(56));
 }
 
 static void short_lived_clients_add_up(void **state) {
@@ -123,6 +123,68 @@ static void a_flood_of_strays_hides_nothing(void **state) {
     assert_string_equal(lasting_at(13)->resource, "orders");
 }
 
+static void a_flood_that_lasts_leaves_room_for_another_client(void **state) {
+    char name[16];
+    for (int second = 0; second <= 60; second++) {
+        if (second >= 40) refuse(second, second, 1);
+
+        for (int i = 0; i < 2 * SYMPTOMS_OF_ACTIVITY; i++) {
+            struct occurrence o = occurrence_at(SYMPTOM_REFUSED, second);
+            o.event.host = KSTR("10.0.0.8");
+            o.event.resource = (struct kstr){name, snprintf(name, sizeof name, "t%d", i)};
+            symptoms_note(symptoms, &o);
+        }
+    }
+
+    int32_t n;
+    int64_t count = 0;
+    const struct symptom *all = symptoms_read(symptoms, SECONDS(60), &arena, &n);
+    for (int32_t i = 0; i < n; i++)
+        if (!strcmp(all[i].resource, "orders")) count = all[i].count;
+    assert_int_equal(count, 21);
+}
+
+static void clients_that_each_learn_of_a_new_leader_do_not_last(void **state) {
+    char id[16];
+    for (int second = 0; second <= 200; second++) {
+        struct occurrence o = occurrence_at(SYMPTOM_RETRIED, second);
+        o.event.cause = "NOT_LEADER_OR_FOLLOWER";
+        o.event.client = (struct kstr){id, snprintf(id, sizeof id, "till-%d", second)};
+        symptoms_note(symptoms, &o);
+        assert_null(lasting_at(second));
+    }
+}
+
+static void a_retriable_error_every_half_minute_lasts(void **state) {
+    struct occurrence o;
+    for (int second = 0; second <= 90; second += 30) {
+        assert_null(lasting_at(second));
+        o = occurrence_at(SYMPTOM_RETRIED, second);
+        symptoms_note(symptoms, &o);
+    }
+    assert_non_null(lasting_at(119));
+    assert_null(lasting_at(160));
+
+    symptoms_end(symptoms, &o);
+    assert_null(lasting_at(119));
+}
+
+static void waits_every_half_minute_last_only_if_they_are_long(void **state) {
+    for (int second = 30; second <= 420; second += 30) {
+        assert_null(lasting_at(second - 10));
+        struct occurrence o = occurrence_at(SYMPTOM_SLOW, second);
+        o.event.amount = SECONDS(second <= 300 ? 2 : 8);
+        symptoms_note(symptoms, &o);
+    }
+    assert_non_null(lasting_at(440));
+    assert_null(lasting_at(490));
+}
+
+static void an_application_that_retries_and_crashes_is_seen_while_it_is_down(void **state) {
+    for (int start = 0; start <= 120; start += 40) refuse(start, start + 12, 1);
+    assert_non_null(lasting_at(159));
+}
+
 static void the_change_that_fits_is_blamed(void **state) {
     const struct recent_change changes[] = {
         {CHANGE_TOPIC_SETTING, SECONDS(90), "orders", "max.message.bytes"},
@@ -149,6 +211,12 @@ int main(void) {
         cmocka_unit_test_setup_teardown(moving_leaders_do_not_last_but_one_wrong_leader_does, begin, end),
         cmocka_unit_test_setup_teardown(a_throttle_lasts_only_while_its_client_waits, begin, end),
         cmocka_unit_test_setup_teardown(a_flood_of_strays_hides_nothing, begin, end),
+        cmocka_unit_test_setup_teardown(a_flood_that_lasts_leaves_room_for_another_client, begin, end),
+        cmocka_unit_test_setup_teardown(clients_that_each_learn_of_a_new_leader_do_not_last, begin, end),
+        cmocka_unit_test_setup_teardown(a_retriable_error_every_half_minute_lasts, begin, end),
+        cmocka_unit_test_setup_teardown(waits_every_half_minute_last_only_if_they_are_long, begin, end),
+        cmocka_unit_test_setup_teardown(an_application_that_retries_and_crashes_is_seen_while_it_is_down,
+                                        begin, end),
         cmocka_unit_test_setup_teardown(the_change_that_fits_is_blamed, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -263,6 +263,13 @@ static bool ring_has(struct recent_change *const *ring, struct kstr resource, in
     return false;
 }
 
+bool recent_changes_have_topic(struct recent_changes *all, struct kstr topic, int64_t since_ms) {
+    mutex_lock(&all->lock);
+    bool found = ring_has(all->rings[CHANGE_TOPIC_DELETED], topic, since_ms);
+    mutex_unlock(&all->lock);
+    return found;
+}
+
 bool recent_changes_have_user(struct recent_changes *all, struct kstr user, int64_t since_ms) {
     mutex_lock(&all->lock);
     bool found = ring_has(all->rings[CHANGE_PASSWORD], user, since_ms) ||

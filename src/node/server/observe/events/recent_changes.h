@@ -37,6 +37,8 @@ struct recent_change *recent_changes_read(struct recent_changes *all, struct are
 /* The name of a deleted topic, in `name`; empty if it is not known. */
 struct kstr recent_changes_deleted_topic(struct recent_changes *all, const struct uuid *id,
                                          char name[SYMPTOM_NAME]);
+/* Was this topic deleted since that time? */
+bool recent_changes_have_topic(struct recent_changes *all, struct kstr topic, int64_t since_ms);
 /* Was this user deleted, or given another password, since that time? */
 bool recent_changes_have_user(struct recent_changes *all, struct kstr user, int64_t since_ms);
 

@@ -10,17 +10,32 @@
 #include "base/mem.h"
 
 enum { SERVED_SLOTS = 16384, CLIENT_ID_HASHED = 64 };
+enum { KEY_BUCKETS = 4096, SENDERS = 256 };
+enum { BURSTS_LEAST = 4 }; /* a rolling restart causes up to one for each of three replicas */
+enum { STALL_MS = 5000 };  /* shorter waits now and then are no incident */
+
+struct entry {
+    struct symptom symptom;
+    uint8_t sender;  /* a hash of the first address, the user and the cause */
+    uint64_t victim; /* of the symptom's streak; see victim_of */
+
+    /* One time for each of the symptom's streaks, which may all be too short to be reported. */
+    struct streak bursts;
+    uint64_t bursts_victim;
+    int64_t bursts_count, bursts_delay_ms;
+};
 
 struct table {
     int n;
     uint64_t keys[SYMPTOMS_OF_ACTIVITY];
-    struct symptom *symptoms[SYMPTOMS_OF_ACTIVITY];
+    struct entry *entries[SYMPTOMS_OF_ACTIVITY];
 };
 
 struct symptoms {
     uint64_t seed;
     struct mutex lock;
     struct table *tables[ACTIVITIES];      /* NULL before the first symptom */
+    _Atomic uint16_t keys_in[KEY_BUCKETS]; /* counts the keys of all tables; read without the lock */
     _Atomic uint32_t served[SERVED_SLOTS]; /* hashes of clients; a newer one overwrites */
 };
 
@@ -35,7 +50,7 @@ void symptoms_free(struct symptoms *all) {
     if (!all) return;
 
     for (int a = 0; a < ACTIVITIES; a++) {
-        for (int i = 0; all->tables[a] && i < all->tables[a]->n; i++) free(all->tables[a]->symptoms[i]);
+        for (int i = 0; all->tables[a] && i < all->tables[a]->n; i++) free(all->tables[a]->entries[i]);
         free(all->tables[a]);
     }
     mutex_destroy(&all->lock);
@@ -49,22 +64,45 @@ static uint64_t hash_text(uint64_t hash, struct kstr text) {
 
 /* ---- the tables; with the lock held ---- */
 
-static struct symptom *find_symptom(const struct table *table, uint64_t key) {
+/* -1: none. */
+static int find_slot(const struct table *table, uint64_t key) {
     for (int i = 0; table && i < table->n; i++)
-        if (table->keys[i] == key) return table->symptoms[i];
-    return NULL;
+        if (table->keys[i] == key) return i;
+    return -1;
+}
+
+static void remove_entry(struct symptoms *all, struct table *table, int slot) {
+    ASSERT(slot >= 0 && slot < table->n);
+    all->keys_in[table->keys[slot] % KEY_BUCKETS]--;
+    free(table->entries[slot]);
+
+    table->n--;
+    table->keys[slot] = table->keys[table->n];
+    table->entries[slot] = table->entries[table->n];
+}
+
+static bool is_over(const struct entry *entry, int64_t now_ms) {
+    return streak_is_over(&entry->symptom.streak, now_ms) && streak_is_over(&entry->bursts, now_ms) &&
+           entry->symptom.throttled_until_ms + SYMPTOM_SLOW_MS < now_ms;
 }
 
 /* The search begins anywhere, so that among equals every symptom has the chance to occur a second time. */
-static int choose_slot(const struct table *table, uint64_t key, int64_t now_ms) {
-    int weakest = -1;
+static int weakest_slot(const struct table *table, uint64_t key, int64_t now_ms) {
+    int held[SENDERS] = {0};
+    for (int i = 0; i < table->n; i++) held[table->entries[i]->sender]++;
+
+    int weakest = -1, least = 0;
     for (int step = 0; step < table->n; step++) {
         int i = (int)((key + (uint64_t)now_ms + (uint64_t)step) % (uint64_t)table->n);
-        const struct symptom *s = table->symptoms[i];
-        if (streak_is_over(&s->streak, now_ms) && s->throttled_until_ms + SYMPTOM_SLOW_MS < now_ms) return i;
-        if (weakest < 0 || s->streak.n < table->symptoms[weakest]->streak.n) weakest = i;
+        const struct entry *entry = table->entries[i];
+        if (is_over(entry, now_ms)) return i;
+
+        int weight = (entry->symptom.streak.n + entry->bursts.n) * SYMPTOMS_OF_ACTIVITY / held[entry->sender];
+        if (weakest >= 0 && weight >= least) continue;
+        weakest = i;
+        least = weight;
     }
-    return table->n < SYMPTOMS_OF_ACTIVITY ? table->n : weakest;
+    return weakest;
 }
 
 /* Cuts between characters. */
@@ -82,20 +120,27 @@ static void copy_whole_name(char to[SYMPTOM_NAME], struct kstr name) {
     if (!kstr_is(name, to)) to[0] = 0;
 }
 
-static struct symptom *add_symptom(struct table *table, uint64_t key, const struct occurrence *o) {
-    int slot = choose_slot(table, key, o->now_ms);
-    ASSERT(slot >= 0 && slot < SYMPTOMS_OF_ACTIVITY);
-    if (slot == table->n) table->symptoms[table->n++] = xmalloc(sizeof(struct symptom));
-    table->keys[slot] = key;
+static struct entry *add_entry(struct symptoms *all, struct table *table, uint64_t key,
+                               const struct occurrence *o) {
+    if (table->n == SYMPTOMS_OF_ACTIVITY) remove_entry(all, table, weakest_slot(table, key, o->now_ms));
 
-    struct symptom *s = table->symptoms[slot];
+    struct entry *entry = xcalloc(1, sizeof *entry);
+    table->keys[table->n] = key;
+    table->entries[table->n++] = entry;
+    all->keys_in[key % KEY_BUCKETS]++;
+
+    uint64_t sender = hash_text(hash_text(all->seed, o->event.host), o->event.user);
+    entry->sender = (uint8_t)hash_text(sender, kstr_of(o->event.cause));
+    entry->bursts.kind = o->kind == SYMPTOM_SLOW ? SYMPTOM_STALLED : SYMPTOM_REFUSED;
+
+    struct symptom *s = &entry->symptom;
     *s = (struct symptom){.activity = o->activity,
                           .cause = o->event.cause,
                           .resource_type = o->event.resource_type,
                           .streak.kind = o->kind};
     copy_whole_name(s->resource, o->event.resource);
     copy_whole_name(s->user, o->event.user);
-    return s;
+    return entry;
 }
 
 static void add_client(struct symptom *s, const struct occurrence *o) {
@@ -121,12 +166,41 @@ static void count_throttled_time(struct symptom *s, int64_t now_ms) {
     if (s->streak.n && until_ms > s->streak.last_ms) streak_add(&s->streak, s->streak.last_ms, until_ms);
 }
 
-static void add_occurrence(struct symptom *s, const struct occurrence *o) {
+/* What must stay the same for a retriable error to last. Leaders move one after the other, so the partition
+ * must. And each client learns of a move by one error, whenever it next sends, so the client must too, unless
+ * the error is about the cluster. */
+static uint64_t victim_of(const struct occurrence *o) {
+    const struct event *e = &o->event;
+    if (o->kind != SYMPTOM_RETRIED) return 0;
+
+    uint64_t partition = hash_bytes(&e->partition, sizeof e->partition, 0);
+    bool is_about_cluster = strstr(e->cause, "NOT_ENOUGH") || strstr(e->cause, "NOT_AVAILABLE");
+    return is_about_cluster ? partition : hash_text(hash_text(partition, e->host), e->client);
+}
+
+/* The symptom's own streak has the occurrence already. */
+static void count_burst(struct entry *entry, const struct occurrence *o) {
+    if (o->kind == SYMPTOM_THROTTLED || (o->kind == SYMPTOM_SLOW && o->event.amount < STALL_MS)) return;
+    if (o->kind == SYMPTOM_RETRIED && o->activity == ACTIVITY_CONNECT)
+        return; /* they get in after a moment */
+    if (entry->victim != entry->bursts_victim && !streak_is_over(&entry->bursts, o->now_ms)) return;
+
+    bool is_new = !entry->bursts.n || entry->bursts.last_ms < entry->symptom.streak.first_ms;
+    if (is_new && streak_add(&entry->bursts, o->now_ms, o->now_ms)) {
+        entry->bursts_victim = entry->victim;
+        entry->bursts_count = entry->bursts_delay_ms = 0;
+    }
+    entry->bursts_count++;
+    entry->bursts_delay_ms += o->event.amount;
+}
+
+static void add_occurrence(struct entry *entry, const struct occurrence *o) {
+    struct symptom *s = &entry->symptom;
     const struct event *e = &o->event;
 
-    /* Leaders that move one after the other are no lasting failure: one partition must stay wrong. */
-    if (o->kind == SYMPTOM_RETRIED && e->partition != s->partition && !streak_is_over(&s->streak, o->now_ms))
-        return;
+    uint64_t victim = victim_of(o);
+    if (victim != entry->victim && !streak_is_over(&s->streak, o->now_ms)) return;
+    entry->victim = victim;
 
     if (o->kind == SYMPTOM_THROTTLED) {
         count_throttled_time(s, o->now_ms);
@@ -142,10 +216,21 @@ static void add_occurrence(struct symptom *s, const struct occurrence *o) {
     s->count++;
     s->delay_ms += e->amount;
     s->request = e->request;
-    s->partition = e->partition;
     if (e->broker >= 0) s->awaited_broker = e->broker;
     copy_text(s->detail, sizeof s->detail, e->detail);
     add_client(s, o);
+    count_burst(entry, o);
+}
+
+static struct symptom symptom_of(const struct entry *entry, int64_t now_ms) {
+    struct symptom s = entry->symptom;
+    bool recurs = entry->bursts.n >= BURSTS_LEAST && streak_lasts(&entry->bursts, now_ms);
+    if (!recurs || streak_lasts(&s.streak, now_ms)) return s;
+
+    s.streak = entry->bursts;
+    s.count = entry->bursts_count;
+    s.delay_ms = entry->bursts_delay_ms;
+    return s;
 }
 
 /* ---- noting and reading ---- */
@@ -167,27 +252,27 @@ uint64_t symptoms_note(struct symptoms *all, const struct occurrence *o) {
     mutex_lock(&all->lock);
     struct table **table = &all->tables[o->activity];
     if (!*table) *table = xcalloc(1, sizeof **table);
-    struct symptom *s = find_symptom(*table, key);
-    if (!s) s = add_symptom(*table, key, o);
-    add_occurrence(s, o);
+    int slot = find_slot(*table, key);
+    add_occurrence(slot < 0 ? add_entry(all, *table, key, o) : (*table)->entries[slot], o);
     mutex_unlock(&all->lock);
     return key;
 }
 
 void symptoms_end(struct symptoms *all, const struct occurrence *o) {
     uint64_t key = key_of(all, o);
+    if (!all->keys_in[key % KEY_BUCKETS]) return;
 
     mutex_lock(&all->lock);
-    struct symptom *s = find_symptom(all->tables[o->activity], key);
-    if (s) s->streak = (struct streak){.kind = o->kind};
+    int slot = find_slot(all->tables[o->activity], key);
+    if (slot >= 0) remove_entry(all, all->tables[o->activity], slot);
     mutex_unlock(&all->lock);
 }
 
 void symptoms_prolong(struct symptoms *all, uint64_t key, int64_t now_ms) {
     mutex_lock(&all->lock);
     for (int a = 0; a < ACTIVITIES; a++) {
-        struct symptom *s = find_symptom(all->tables[a], key);
-        if (s) count_throttled_time(s, now_ms);
+        int slot = find_slot(all->tables[a], key);
+        if (slot >= 0) count_throttled_time(&all->tables[a]->entries[slot]->symptom, now_ms);
     }
     mutex_unlock(&all->lock);
 }
@@ -202,8 +287,8 @@ struct symptom *symptoms_read(struct symptoms *all, int64_t now_ms, struct arena
 
     for (int a = 0; copies && a < ACTIVITIES; a++)
         for (int i = 0; all->tables[a] && i < all->tables[a]->n; i++) {
-            const struct symptom *s = all->tables[a]->symptoms[i];
-            if (!streak_is_over(&s->streak, now_ms)) copies[(*n)++] = *s;
+            struct symptom s = symptom_of(all->tables[a]->entries[i], now_ms);
+            if (!streak_is_over(&s.streak, now_ms)) copies[(*n)++] = s;
         }
     mutex_unlock(&all->lock);
     return copies;

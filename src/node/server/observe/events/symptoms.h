@@ -3,8 +3,8 @@
  * that short-lived ones add up, and it has the retriable errors and the waits too.
  *
  * Each activity has room for SYMPTOMS_OF_ACTIVITY. A new symptom replaces one that is over, or else one that
- * has occurred least, so a flood of strays hides nothing that lasts. Times are monotonic ms. Any thread; its
- * lock is the last that a thread takes. */
+ * has occurred little and whose sender has many, so a flood hides nobody else's. Times are monotonic ms. Any
+ * thread; its lock is the last that a thread takes. */
 #ifndef OTTLA_NODE_SERVER_OBSERVE_EVENTS_SYMPTOMS_H
 #define OTTLA_NODE_SERVER_OBSERVE_EVENTS_SYMPTOMS_H
 
@@ -34,7 +34,7 @@ struct symptom {
     int8_t resource_type;
     char resource[SYMPTOM_NAME], user[SYMPTOM_NAME]; /* empty if too long, because rights depend on them */
     char detail[SYMPTOM_DETAIL];
-    int32_t partition, awaited_broker; /* -1: none */
+    int32_t awaited_broker; /* -1: none */
 
     struct streak streak;
     int64_t count, delay_ms; /* the sums of this streak */
@@ -48,11 +48,12 @@ void symptoms_free(struct symptoms *all); /* NULL is allowed */
 
 /* Copies what it needs. Returns the symptom's key, or 0 if `all` is NULL. */
 uint64_t symptoms_note(struct symptoms *all, const struct occurrence *occurrence);
-/* Ends the streak that this occurrence would continue. */
+/* Ends the streak that this occurrence would continue. If there is none, it seldom takes the lock. */
 void symptoms_end(struct symptoms *all, const struct occurrence *occurrence);
 /* A client is still connected, and still waits for the end of the throttle with this key. */
 void symptoms_prolong(struct symptoms *all, uint64_t key, int64_t now_ms);
-/* Copies the symptoms that are not over. NULL: the arena is full. */
+/* Copies the symptoms that are not over. One that keeps coming back in bursts has the streak of these. NULL:
+ * the arena is full. */
 struct symptom *symptoms_read(struct symptoms *all, int64_t now_ms, struct arena *arena, int32_t *n);
 
 /* Remembers a client that this broker has served. The oldest may be forgotten. `all` may be NULL. */
