@@ -118,7 +118,10 @@ def every_kind_of_request_is_refused() -> None:
             check_says(scene.all_name("RequestsRefused", saying="INVALID_TRANSACTION_TIMEOUT"), "transactional id tx")
             equal(scene.all_name("TopicMissing", topic="later")["severity"], "warning", "a consumer that waits for its topic")
 
-            scene.follow(scene.all_name("MetadataRefused", ["topic", "ordres"], saying="typo at", topic="ordres"))
+            found = scene.all_name("MetadataRefused", ["topic", "ordres"], topic="ordres")
+            check_says(found, "typo at")
+            check("typo at" not in str(scene.web.ask("/api/alerts")), "a topic's alert shows a client, which needs Describe on the cluster")
+            scene.follow(found)
             scene.await_end("MetadataRefused")
         scene.all_clear("InvalidRecords")
 

@@ -7,6 +7,8 @@ enum { CLIENTS_NAMED = 3 };
 
 static bool is_private(const struct look *l) { return l->survey->symptoms.is_private; }
 
+static bool is_about_node(const struct look *l) { return strstr(alert_rules[l->rule].brief, "{node}"); }
+
 /* Backticks mark a command to run, so what a client has sent must not have any. */
 static const char *without_backticks(struct look *l, const char *text) {
     char *copy = arena_strndup(&l->texts, text, strlen(text));
@@ -51,6 +53,9 @@ static const char *describe_change(struct look *l, const struct seen_change *c) 
 /* ---- the evidence ---- */
 
 static const char *name_clients(struct look *l, const struct seen_symptom *s) {
+    /* Describe on a topic or group shows its alerts, but other users' clients need it on the cluster. */
+    if (!is_private(l) && !is_about_node(l)) return "a client";
+
     const char *names = s->clients_n ? "" : "a client";
     for (int i = 0; i < s->clients_n && i < CLIENTS_NAMED; i++)
         names = look_text(l, "%s%s%s", names, i ? ", " : "",
