@@ -143,8 +143,6 @@ void complain_of_delay(const struct request *r) {
 void complain_of_waiting(const struct request *r, struct kstr topic, int32_t follower) {
     struct event e = event_of(r, EVENTS_THROTTLE, "slow");
     e.amount = experience_delay(r);
-    if (!e.amount) return;
-
     e.broker = follower;
     e.resource_type = topic.len > 0 ? ACL_TOPIC : 0;
     e.resource = topic;

@@ -714,9 +714,6 @@ static void remove_from_loop(struct connection *c) {
 /* Finished requests are freed. The others are cancelled, or run on, and are freed when they finish. */
 static void orphan_requests(struct connection *c) {
     for (struct request *r = c->first, *next; r; r = next) {
-        /* Its client has given up, and it may never finish. A wait for followers has a timeout. */
-        if (!r->done && !r->awaited) complain_of_waiting(r, KSTR(""), -1);
-
         next = r->next;
         r->conn = NULL;
         r->next = NULL;
