@@ -122,14 +122,14 @@ class Nodes:
     """with Nodes(BOTH, BOTH, "broker") as nodes: …; settings as more of server.properties, with _ for a dot; a tuple has one for each
     node. release: whose features the cluster starts with; users: of SCRAM, as --add-scram has them; later: the node that the case
     starts itself; kafka: the one that is Apache Kafka; joins: the first node begins the quorum, and the others join it;
-    connect: how the listeners are reached."""
+    connect: how the listeners are reached; parent: the folder for the nodes' files."""
 
     def __init__(
         self, *roles, release=None, users=(), later=None, kafka=None, joins=False, connect=wire.Connection,
-        cluster_id=reference.CLUSTER_ID, **settings
+        cluster_id=reference.CLUSTER_ID, parent=None, **settings
     ):
         self.connect, self.users, self.kafka, self.joins = connect, users, kafka, joins
-        self.folder, self.release, self.later = tempfile.mkdtemp(prefix="ottla-nodes-"), release, later
+        self.folder, self.release, self.later = tempfile.mkdtemp(prefix="ottla-nodes-", dir=parent), release, later
         self.all = [Node(self, i, r) for i, r in enumerate(roles, 1)]
         self.voters = ",".join(f"{n.id}@{n.controller}" for n in self.all if "controller" in n.roles)
         for node in self.all:

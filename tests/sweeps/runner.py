@@ -3,7 +3,9 @@
 A sweep is a module sweeps/NAME/sweep.py with two functions:
 
     prepare(folder)             a context manager that runs once. Its value is given to every case, so pickle must take it.
-    run_case(prepared, trial)   runs in a worker process, one case after another. It reports through the Trial."""
+    run_case(prepared, trial)   runs in a worker process, one case after another. It reports through the Trial.
+
+Two cases run for each processor, which suits cases that wait for half of their time. The module may set another number as JOBS."""
 
 import collections
 import concurrent.futures
@@ -132,14 +134,15 @@ class Report:
 def sweep(name, seed, minutes, cases=None, jobs=None, fixed=None, keep=None, verbose=False, parent=None):
     """Runs the seeds from `seed` on. It begins no case after `minutes`, and at most `cases`. Returns whether all have passed.
     parent: the folder in which the cases have their files."""
-    fixed, jobs = fixed or {}, jobs or 2 * os.cpu_count()  # a case waits for about half of its time
+    module = importlib.import_module(f"sweeps.{name}.sweep")
+    fixed, jobs = fixed or {}, jobs or getattr(module, "JOBS", 2 * os.cpu_count())
     seeds = itertools.islice(itertools.count(seed), cases)
     report = Report(name, fixed, verbose)
     print(f"{name}: seeds from {seed}", flush=True)
 
     with (
         tempfile.TemporaryDirectory(prefix="sweep-ottla-", dir=parent or roomy_memory()) as folder,
-        importlib.import_module(f"sweeps.{name}.sweep").prepare(folder) as prepared,
+        module.prepare(folder) as prepared,
         concurrent.futures.ProcessPoolExecutor(jobs, multiprocessing.get_context("spawn"), end_with_parent) as pool,
     ):
         end, running = time.monotonic() + minutes * 60, set()
