@@ -1,4 +1,4 @@
-"""Every sweep, with seeds that follow from the commit. The sweeps share SWEEP_MINUTES (10). `make sweep` runs one for longer."""
+"""The sweeps, with seeds that follow from the commit. They share SWEEP_MINUTES (10). `make sweep` runs one for longer."""
 
 import os
 import sys
@@ -10,7 +10,8 @@ sys.path.insert(0, os.path.join(ROOT, "tools"))
 import revision  # noqa: E402
 
 MINUTES = float(os.environ.get("SWEEP_MINUTES") or 10)
-SHARES = {"copies": 1, "damage": 5, "logs": 1, "postgres": 1, "rights": 1, "values": 1}  # of that time
+# README.md says why health has no share.
+SHARES = {"copies": 1, "damage": 5, "health": 0, "logs": 1, "postgres": 1, "rights": 1, "values": 1}  # of that time
 
 
 def register(name):
@@ -24,7 +25,8 @@ def register(name):
 
 
 for each in runner.NAMES:
-    register(each)
+    if SHARES[each]:
+        register(each)
 
 if __name__ == "__main__":
     main()

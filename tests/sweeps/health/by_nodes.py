@@ -1,0 +1,119 @@
+"""Nodes stop, hang or restart, and their disks and files fail."""
+
+import concurrent.futures
+import pathlib
+import signal
+
+from lib.dead_port import DeadPort
+from lib.disks import Disk
+from sweeps.damage.harm import harm_file
+from sweeps.health.clients import PARTITIONS
+from sweeps.health.happening import Event, happening
+
+
+@happening(weight=3, nodes=(1, 3, 3, 3))
+def nodes_down(world):
+    others = [node for node in world.nodes.all if node is not world.victim]
+    down = [world.victim, *others[: world.dice.pick("others-down", [0, 0, 1])]]
+    halt = world.dice.pick("halt", ["stop", "kill", "freeze"])
+    for node in down:
+        if halt == "freeze":
+            node.freeze()
+        elif halt == "stop" and node is world.victim:  # a second one would wait in vain for a controller
+            world.stop(node)
+        else:
+            node.kill()
+
+    yield Event(nodes=tuple(node.id for node in down), is_outage=2 * len(down) > len(world.nodes.all))
+    for node in down:
+        if halt == "freeze":
+            node.signal(signal.SIGCONT)
+        else:
+            node.start()
+
+
+@happening(weight=2, nodes=(3,))
+def rolling_restart(world):
+    """In the background, so that health is watched meanwhile."""
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        restarts = [pool.submit(world.restart, node) for node in world.nodes.all]
+        yield Event(nodes=(1, 2, 3), is_over=restarts[-1].done)
+        for restart in restarts:
+            restart.result()
+
+
+@happening(nodes=(1, 3))
+def wrong_address(world):
+    """Only the clients' listener has it, so the operator reaches the node."""
+    node = world.victim
+
+    def advertise(address):
+        world.configure(node, f"advertised.listeners=PLAINTEXT://{node.bootstrap},APPS://{address}")
+        world.restart(node)
+        world.insist("cluster", "elect")
+
+    with DeadPort() as dead:
+        advertise(dead.address)
+        yield Event(nodes=(node.id,), is_clients_fault=True)
+        advertise(world.addresses[node])
+
+
+@happening(nodes=(1, 3), disk=lambda: Disk(128, tmpfs=True))
+def disk_full(world):
+    world.disk.fill()
+    yield Event(nodes=(world.victim.id,), is_damage=True)
+    world.disk.remove_fillers()
+
+
+@happening(nodes=(1, 3), disk=lambda: Disk(128))
+def disk_hangs(world):
+    world.wait_for(world.passed_probes, "the node to pass a probe")
+    world.disk.freeze(True)
+    yield Event(nodes=(world.victim.id,), is_damage=True, is_outage=len(world.nodes.all) == 1)
+
+    if len(world.nodes.all) > 1:
+        other = world.nodes[world.victim.id % 3 + 1]
+        world.wait_for(lambda: world.victim.id in (other.brokers() or ()) or not world.passed_probes(), "a fenced node to fail its probes")
+
+    world.disk.freeze(False)
+    if not world.victim.alive():
+        world.victim.start()
+
+
+@happening(nodes=(3,))
+def segment_damaged(world):
+    """The consumer has yet to read it. The other replicas are intact, so there is nothing to undo."""
+    world.consumer.rest()
+    world.await_records(10)
+    world.stop(world.victim)
+    harm = world.dice.pick("harm", ["flip", "zero", "shorten", "empty", "remove"])
+    for path in sorted(pathlib.Path(world.victim.data).glob("orders-*/*.log")):
+        world.trial.step(f"{path.parent.name}: {harm_file(path, harm, None, world.dice, path.parent.name, 0)}")
+
+    world.restart(world.victim)
+    world.insist("cluster", "elect")
+    world.consumer.start()
+    yield Event(nodes=(world.victim.id,), is_damage=True)
+
+
+@happening(nodes=(3,), producers=("plain", "idempotent"))
+def unclean_election(world):
+    leader, follower = world.victim, world.nodes[world.victim.id % 3 + 1]
+    partitions = [f"orders:{partition}" for partition in PARTITIONS]
+    is_automatic = world.dice.chance("automatic", 5)
+    world.ottla("config", "set", "topic", "orders", "min.insync.replicas=1", f"unclean.leader.election.enable={str(is_automatic).lower()}", "--force")
+    world.ottla("reassign", "apply", "--watch", *(f"{partition}={leader.id},{follower.id}" for partition in partitions))
+    world.stop(follower)
+    world.await_records(10)
+
+    def has_taken_over():
+        if not is_automatic:
+            world.run("cluster", "elect", "--unclean", *partitions)
+        return follower.leads("orders", PARTITIONS)
+
+    leader.kill()
+    follower.start()
+    world.wait_for(has_taken_over, "the unclean election")
+    if world.dice.chance("leader-returns", 5):
+        leader.start()
+    yield Event(is_loss=True, is_damage=True, seconds=80)

@@ -1,0 +1,191 @@
+"""Looks at the clients and at health again and again, until the judge can decide."""
+
+import json
+import re
+import threading
+import time
+
+from sweeps.health import judge
+from sweeps.health.world import PATIENCE
+
+INTERVAL = 4  # seconds between looks
+LOST_CONNECTION = re.compile(r"_TRANSPORT|_ALL_BROKERS_DOWN")
+# If the only node is down, a command's own error is the report, and there is nobody else to ask.
+NO_NODE = {"id": "no node", "cause": "no node", "severity": "error", "labels": {}}
+
+
+class Wrong(Exception):
+    """The case has failed. The arguments are those of Trial.find."""
+
+
+def shown(findings):
+    return "; ".join(f"{finding['severity']} [{finding['cause']}] {finding['problem']}" for finding in findings) or "nothing"
+
+
+class Watch:
+    """Begins before the happening. reports: the findings that have reported a client's suffering, by id."""
+
+    def __init__(self, world):
+        self.world, self.trial, self.began = world, world.trial, time.monotonic()
+        self.worst_delays = dict.fromkeys(world.clients, 0)
+        self.reports, self.seen, self.suspects = {}, set(), set()
+
+        ended = threading.Event()
+        world.stack.callback(ended.set)
+        threading.Thread(target=self.note_delays, args=(ended,), daemon=True).start()
+
+    def note_delays(self, ended):
+        """In a thread, because a command may take longer than a client's trouble lasts."""
+        while not ended.wait(1):
+            for client, worst in self.worst_delays.items():
+                self.worst_delays[client] = max(worst, client.delay())
+
+    def experience_of(self, client):
+        assert not client.process or client.process.poll() is None, f"{client.name} has ended by itself"
+        delay, errors = client.delay(), [text for when, text in client.errors if when > self.began]
+        return judge.Experience(
+            client.name, client.topic, client.group, delay,
+            worst_delay=max(delay, self.worst_delays[client]),
+            idle=time.monotonic() - max(done[-1][2] for done in client.done),
+            slow_calls=client.slow_calls,
+            has_lost_records=client.has_lost_records(),
+            has_failed=not all(map(LOST_CONNECTION.search, errors)),
+            last_error=errors[-1] if errors else "none",
+        )  # fmt: skip
+
+    def ask_health(self, event):
+        """Returns the exit status and the findings. A command may fail if a node goes down under it, but it must not keep failing."""
+        start = time.monotonic()
+        while True:
+            time.sleep(INTERVAL)
+            got = self.world.run("cluster", "health", "--json")
+            if got.stdout:
+                return got.returncode, json.loads(got.stdout)
+            if event.is_outage and len(self.world.nodes.all) == 1 and self.world.bootstrap in got.stderr:
+                return got.returncode, [{**NO_NODE, "problem": got.stderr.strip()}]
+            if got.returncode != 1 or time.monotonic() - start > PATIENCE:
+                raise Wrong("health gives no answer", f"status {got.returncode}", got.stderr)
+
+            self.trial.step(got.stderr.strip())
+            self.trial.apart.add("one look failed")
+
+    def look(self, event):
+        """Returns health's findings and the clients' experiences. Checks what must hold at every moment."""
+        status, findings = self.ask_health(event)
+        clients = [self.experience_of(client) for client in self.world.clients]
+        if status != bool(judge.errors(findings)):
+            raise Wrong("the exit status does not fit the findings", f"status {status}", shown(findings))
+
+        for finding in judge.problems(findings):
+            if (finding["id"], finding["severity"]) not in self.seen:
+                self.seen.add((finding["id"], finding["severity"]))
+                self.trial.step(f"health: {shown([finding])}")
+
+        # One look may fall into an election that is over before a client notices.
+        alarms = judge.false_alarms(findings, clients, event)
+        if repeated := [alarm for alarm in alarms if alarm["id"] in self.suspects]:
+            raise Wrong("an error although the clients are well", repeated[0]["cause"], shown(repeated))
+        self.suspects = {alarm["id"] for alarm in alarms}
+        self.trial.apart.update(f"{alarm['cause']} in one look, while the clients were well" for alarm in alarms)
+        return findings, clients
+
+    # ---- while it lasts ----
+
+    def await_verdict(self, event):
+        """Ends when all suffering is reported everywhere, or when nobody suffers after the event's time."""
+        start, suffering_since, first_named = time.monotonic(), {}, {}
+        while True:
+            findings, clients = self.look(event)
+            now = time.monotonic()
+            for client in clients:
+                if judge.reports_of(findings, client, event):
+                    first_named.setdefault(client.name, now - start)
+
+            sufferers = [client for client in clients if judge.suffers(client, event)]
+            suffering_since = {client.name: suffering_since.get(client.name, now) for client in sufferers}
+            omissions = {client.name: omission for client in sufferers if (omission := self.omission(findings, client, event))}
+            for name, omission in omissions.items():
+                if now - suffering_since[name] > PATIENCE:
+                    raise omission
+            if omissions or not event.is_over():
+                continue
+
+            # A loss must still be reported when the trouble around it has passed.
+            is_time = now - start > event.seconds
+            is_undecided = any(judge.WELL < client.delay <= judge.SUFFERING for client in clients) and now - start < 2 * event.seconds
+            if sufferers and (is_time or not event.is_loss):
+                return self.count_report(sufferers, max(first_named[client.name] for client in sufferers))
+            if is_time and not is_undecided:
+                return self.count_calm(findings, clients)
+
+    def count_calm(self, findings, clients):
+        if unwell := next((client for client in clients if not client.was_always_well), None):
+            self.trial.step(f"{unwell.name} was up to {unwell.worst_delay:.0f} s behind; its last error: {unwell.last_error}")
+            self.trial.apart.add("the grey zone")
+        else:
+            self.trial.apart.add("the clients were well")
+            self.trial.apart.update(f"the clients were well, with {finding['cause']}" for finding in judge.problems(findings))
+
+    def count_report(self, sufferers, seconds):
+        self.trial.step(f"health has reported {', '.join(client.name for client in sufferers)} after {seconds:.0f} s")
+        self.trial.apart.add(f"clients suffered, and health said so within {(seconds // 15 + 1) * 15:.0f} s")
+
+    def omission(self, findings, client, event):
+        """What is wrong with the reports of this client's suffering, as a Wrong; or None."""
+        reports = judge.reports_of(findings, client, event)
+        if not reports:
+            is_warned = any(judge.is_about(finding, client, event) for finding in judge.problems(findings))
+            symptom = "only a warning although nothing can be written" if is_warned else "a client suffers, and health does not say so"
+            state = "has lost records" if client.delay <= judge.SUFFERING else f"is {client.delay:.0f} s behind"
+            return Wrong(symptom, client.name, f"it {state}; its last error: {client.last_error}; health says: {shown(findings)}")
+
+        ids = {report["id"] for report in reports}
+        if not ids & {*self.reports, NO_NODE["id"]}:
+            for witness, said in self.other_witnesses(reports, client):
+                if not isinstance(said, list) or not ids & {finding["id"] for finding in said}:
+                    return Wrong(f"{witness} disagrees with health", client.name, f"health says: {shown(reports)}; it says: {said}")
+            self.reports.update({report["id"]: report for report in reports})
+        return None
+
+    def other_witnesses(self, reports, client):
+        """Yields the name and the findings of each."""
+        yield "alert list", (self.world.ask("alert", "list") or {}).get("alerts")
+        yield "why cluster", (self.world.ask("why", "cluster") or {}).get("findings")
+
+        kind, name = ("group", client.group) if client.group else ("topic", client.topic)
+        if any(report["labels"].get(kind) == name for report in reports):
+            yield f"why {kind}", (self.world.ask("why", kind, name) or {}).get("findings")
+
+        try:
+            yield "the console", self.world.console.ask("/api/health")[1]
+        except TimeoutError:
+            yield "the console", None
+
+    # ---- after the undo ----
+
+    def await_recovery(self, event):
+        """A client that is still behind after a while is restarted, because it may be sitting out a long throttle or backoff."""
+        start, may_restart = time.monotonic(), True
+        while behind := [client for client in self.look(event)[1] if client.delay > judge.SUFFERING]:
+            if time.monotonic() - start > 30 + PATIENCE:
+                raise Wrong("a client does not recover", behind[0].name, behind[0].last_error)
+
+            if may_restart and time.monotonic() - start > 30:
+                may_restart = False
+                for client in self.world.clients:
+                    if client.delay() > judge.SUFFERING:
+                        self.trial.step(f"{client.name} is restarted")
+                        client.restart()
+
+    def await_end(self, event):
+        """All errors must end. So must the warnings that have reported the suffering, unless their rule says that it looks back."""
+        rules = self.world.wait_for(lambda: self.world.ask("alert", "rules"), "the list of rules")
+        looking_back = {rule["rule"] for rule in rules if re.match("within the window|in the last|records were deleted", rule["when"])}
+        start = time.monotonic()
+        while True:
+            findings, _ = self.look(event)
+            left = judge.errors(findings) or [f for f in judge.problems(findings) if f["id"] in self.reports and f["cause"] not in looking_back]
+            if not left:
+                return
+            if time.monotonic() - start > PATIENCE:
+                raise Wrong("a finding outlasts the trouble", left[0]["cause"], shown(left))
