@@ -277,7 +277,8 @@ static void find_ranges(struct look *l, bool lost, const char *cause) {
         if (d->is_tail) {
             summary = look_text(l, "%s:%d has lost the records that it had from offset %lld on, on broker %d",
                                 d->topic, d->partition, (long long)d->first, d->node);
-            detail = "its log was lost or went back in time; it goes on after the records in tiered storage";
+            detail = "its log was lost or went back in time; it goes on after the records in tiered storage, "
+                     "and transactions that had not ended by that offset are aborted here";
         }
         look_found(l, &s, summary, detail, mend);
     }

@@ -110,8 +110,12 @@ class TieringStory:
             return
         start, stable, end = (self.site.offsets([log.place], *how)[log.place] for how in ((-2,), (-1, 1), (-1,)))
         seen = read_log(self.site, log.place, start, stable, end).visible()
-        now = self.history.past.now
-        wanted = {at: one.record for at, one in log.written.items() if log.starts.latest <= at < stored_end and one.is_committed(now)}
+
+        def is_committed(one):
+            """A transaction whose marker was lost with the disk must be aborted."""
+            return one.is_committed(self.history.past.now) and (not one.transaction or one.transaction.markers[log] < stored_end)
+
+        wanted = {at: one.record for at, one in log.written.items() if log.starts.latest <= at < stored_end and is_committed(one)}
         if end < stored_end or {at: record for at, record in seen.items() if at >= log.starts.latest} != wanted:
             detail = f"it has {start} to {end}; the store reaches {stored_end}"
             self.trial.find("after a lost disk, the records in the store are not served", str(log), detail)

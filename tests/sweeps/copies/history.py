@@ -300,6 +300,7 @@ class History:
             producer.epoch, producer.sequences = answer["producerEpoch"], {}
 
         for log in transaction.logs:
+            transaction.markers[log] = log.end
             log.end += 1
         ends = {log.place: log.end for log in transaction.logs}
         wait_for(lambda: self.site.offsets(ends) == ends, f"the markers of {producer.name} to end the logs at {ends}")

@@ -28,13 +28,14 @@ class Timeline:
 
 @dataclasses.dataclass(eq=False)
 class Transaction:
-    """committed: the tick. offsets: {(Topic, key of Topic.positions): value}."""
+    """committed: the tick. offsets: {(Topic, key of Topic.positions): value}. markers: {Log: offset}."""
 
     name: str
     producer_id: int
     committed: float = NEVER
     logs: list = dataclasses.field(default_factory=list)
     offsets: dict = dataclasses.field(default_factory=dict)
+    markers: dict = dataclasses.field(default_factory=dict)
 
 
 @dataclasses.dataclass
