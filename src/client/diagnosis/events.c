@@ -80,7 +80,8 @@ int events_ask(struct admin *a, int32_t chapters, const char *name, struct event
 static const struct {
     const char *cause, *advice;
 } advices[] = {
-    {"session-timeout", "its process died or paused, or it could not reach the coordinator; see its log"},
+    {"session-timeout", "its process died or paused, or its heartbeats were refused or did not reach the "
+                        "coordinator; see its log"},
     {"rebalance-timeout",
      "it takes too long between two polls: lower max.poll.records, or raise max.poll.interval.ms"},
     {"not-fetching", "check whether that broker hangs, and whether it can reach the leader"},
