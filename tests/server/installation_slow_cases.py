@@ -10,10 +10,29 @@ from typing import Any
 from lib import bound
 from lib.broker import ottla_binary
 from lib.case import Skip, case, check, equal, main, run, wait_for
+from lib.collect import Host
 from lib.nodes import BOTH, Node, Nodes
 
 PATIENCE = 120  # seconds
 SERVICE_USER = 65534
+
+
+def need_root() -> None:
+    if os.geteuid():
+        raise Skip("it needs root")
+
+
+def folder_of_service(*names: str, mode: int = 0o750) -> Path:
+    folder = Path(*names)
+    folder.mkdir()
+    folder.chmod(mode)
+    os.chown(folder, SERVICE_USER, SERVICE_USER)
+    return folder
+
+
+def link_of_service(link: Path, target: Path) -> None:
+    link.symlink_to(target)
+    os.lchown(link, SERVICE_USER, SERVICE_USER)
 
 
 def start_through(node: Node, *words: str) -> None:
@@ -61,12 +80,9 @@ def advice_in_containers() -> None:
 
 @case(seconds=300, needs=())
 def root_formats_and_runs_the_node_of_a_service() -> None:
-    if os.geteuid():
-        raise Skip("it needs root")
+    need_root()
     nodes = Nodes(BOTH)
-    node, data = nodes[1], Path(nodes[1].folder, "state")
-    data.mkdir(0o750)
-    os.chown(data, SERVICE_USER, SERVICE_USER)
+    node, data = nodes[1], folder_of_service(nodes[1].folder, "state")
     node.format({"log.dirs": f"{data}/"})
 
     with nodes:
@@ -86,6 +102,70 @@ def root_formats_and_runs_the_node_of_a_service() -> None:
         node.start()
         nodes.complete()
         run([ottla_binary(), "produce", "orders", "-b", node.bootstrap], stdin=b"again\n")
+
+
+@case(seconds=300, needs=())
+def root_deletes_through_a_link_only_what_the_owner_may() -> None:
+    """Two partitions are links to other disks, and one of those is root's."""
+    need_root()
+    nodes = Nodes(BOTH)
+    node, data = nodes[1], folder_of_service(nodes[1].folder, "state") / "new" / "data"
+    node.format({"log.dirs": str(data), "log.segment.delete.delay.ms": 0})
+    for folder in nodes.folder, node.folder:
+        os.chmod(folder, 0o755)
+
+    with nodes:
+        run([ottla_binary(), "produce", "orders", "-b", node.bootstrap], stdin=b"one\n")
+        node.kill()
+        equal({path.stat().st_uid for path in (data.parent, *data.rglob("*"))}, {SERVICE_USER}, "the owners")
+        link_of_service(data / "orders-0", (data / "orders-0").rename(Path(node.folder, "disk")))
+
+        node.start()
+        nodes.complete()
+        run([ottla_binary(), "produce", "orders", "-b", node.bootstrap], stdin=b"two\n")
+        equal(run([ottla_binary(), "consume", "orders", "-e", "-b", node.bootstrap]), "one\ntwo\n", "the records")
+        node.kill()
+
+        kept, deleted = Path(node.folder, "private", "kept"), data / f"old-0.{'0' * 32}-delete"
+        kept.parent.mkdir()
+        kept.touch()
+        link_of_service(deleted, kept.parent)
+        node.start()
+        wait_for(lambda: not deleted.is_symlink() or "Permission denied" in Path(node.log).read_text(), "the deletion", PATIENCE)
+        check(kept.exists(), "root's file is gone")
+        node.kill()
+
+
+@case(seconds=300, needs=())
+def root_collects_with_the_state_of_a_service() -> None:
+    need_root()
+    with Host() as host:
+        state = folder_of_service(host.state)
+        host.write("app.log", [b"only root reads this"])
+        os.chmod(host.path("app.log"), 0o600)
+        host.once("app.log")
+        equal([record.value for record in host.records()], [b"only root reads this"], "the records")
+        equal({path.stat().st_uid for path in state.iterdir()}, {SERVICE_USER}, "the owners")
+
+        private = Path(host.folder, "private")
+        private.write_text("root's")
+        (state / "committed").unlink()
+        link_of_service(state / "committed", private)
+        host.write("app.log", [b"more"])
+        check("Permission denied" in host.once("app.log", status=1), "the reason is missing")
+        equal(private.read_text(), "root's", "the target of the link")
+
+
+@case(seconds=300, needs=())
+def root_without_capabilities_keeps_its_files() -> None:
+    """As in a container that has dropped them, with a bind mount that is open to all."""
+    need_root()
+    with Host() as host:
+        folder_of_service(host.state, mode=0o777)
+        for line in b"one", b"two":
+            host.write("app.log", [line])
+            run(["setpriv", "--bounding-set=-all,+setuid,+setgid", "--inh-caps=-all", *host.command("--once", host.path("app.log"))])
+        equal([record.value for record in host.records()], [b"one", b"two"], "the records")
 
 
 if __name__ == "__main__":

@@ -207,8 +207,10 @@ static int open_waiting(struct fs *fs, const char *path, int how) {
 /* Opens a file only if the system has its name and inode in memory. Older kernels cannot tell. */
 static int open_cached(struct fs *fs, const char *path, int how) {
     struct open_how h = {.flags = (uint64_t)how, .resolve = RESOLVE_CACHED};
+    if (file_owner_is_kept(path)) h.resolve |= RESOLVE_NO_SYMLINKS;
+
     int fd = (int)syscall(SYS_openat2, AT_FDCWD, path, &h, sizeof h);
-    bool unable = fd < 0 && (errno == ENOSYS || errno == EINVAL || errno == EPERM);
+    bool unable = fd < 0 && (errno == ENOSYS || errno == EINVAL || errno == EPERM || errno == ELOOP);
     return unable ? open_waiting(fs, path, how) : fd;
 }
 
@@ -226,12 +228,12 @@ static int real_open(struct fs *fs, const char *path, unsigned flags, struct fil
 }
 
 static int real_rename(struct fs *fs, const char *from, const char *to) {
-    while (rename(from, to))
+    while (file_owner_rename(from, to))
         if (!got_room_for_name(to, false)) return fs_error("renaming", from);
     return 0;
 }
 static int real_unlink(struct fs *fs, const char *path) {
-    while (unlink(path)) /* a copy-on-write file system needs room even for this */
+    while (file_owner_unlink(path)) /* a copy-on-write file system needs room even for this */
         if (!got_room_for_name(path, false)) return fs_error("deleting", path);
     return 0;
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/io/file.h"
+#include "base/io/file_owner.h"
 #include "base/io/sim/sim.h"
 
 enum { ENTRIES_LOOKED_AT = 64 };
@@ -37,7 +38,7 @@ unsigned file_mode_at(const char *path, bool is_folder) {
 
 int fs_mkdir_above(struct fs *fs, const char *path) {
     /* If that fails, the usual way says why, and may find room on a full disk. */
-    return has_modes(fs) && !mkdir(path, 0755) ? 0 : fs_mkdir(fs, path);
+    return has_modes(fs) && !file_owner_mkdir(path, 0755) ? 0 : fs_mkdir(fs, path);
 }
 
 /* ---- folders that exist ---- */
