@@ -11,7 +11,7 @@ from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.connect import PATIENCE, STRINGS, ConnectNode
 from lib.messages import write
 from lib.web import AUTHORIZER, SCRAM, Web, allow
-from lib.why import Classic, create, fill, produce, why
+from lib.why import Classic, Modern, create, fill, produce, why
 
 COMMANDS = ("doctor", "cluster health", "alert list", "topic describe t", "group describe g", "find t --key x", "schema list", "why topic t")
 NAMES = {"{topic}": "t", "{group}": "g"}
@@ -222,6 +222,33 @@ def a_user_is_denied_only_the_topics_that_they_name() -> None:
         equal(denials(broker, "__ottla_last"), named, "the denials after every screen")
         told = str([why(broker, "client", "bob", *words)["events"] for words in ((), ("--probes",))]) + str(admins.ask("/api/audit?q=bob")[1])
         check("typed" in told and not re.search("secret|_schemas|__ottla_(alerts|queries)", told), f"his refusals and audit log: {told}")
+
+
+@case(needs=(), seconds=300)
+def a_denial_that_fails_the_work_is_logged() -> None:
+    """Also if the user has not named the resource."""
+    settings = {**AUTHORIZER, "super.users": "User:ANONYMOUS", "offsets.topic.num.partitions": 1}
+    with sasl.Guarded(**settings).start() as broker, Web(broker.bootstrap) as admins:
+        equal(admins.v3("acls", "POST", {**allow("User:bob", "READ", "readers"), "resource_type": "GROUP"})[0], 201, "a grant")
+        admins.create("secret")
+        wait_for(Modern(broker, "readers", "secret", "member").beat, "an assignment", PATIENCE)
+
+        with sasl.Connection(broker.guarded, "PLAIN", "bob", "b") as bob:
+            bob.call("ConsumerGroupDescribe", 0, groupIds=["readers"])
+            bob.call("InitProducerId", 1, transactionalId=None, transactionTimeoutMs=1000)
+
+        def as_bob(*words: str, status: int | None = 1) -> None:
+            run(["env", "OTTLA_PASSWORD=b", ottla_binary(), *words, "-b", broker.guarded, *SCRAM, "--login", "bob"], status=status)
+
+        as_bob("schema", "list")
+        as_bob("sql", "create view v as select 1 as a")
+        as_bob("sql", "drop continuous query q")
+        as_bob("doctor", "--bundle", f"{broker.folder}/bundle.json", status=None)
+
+        topics = {(name, "Metadata") for name in ("_schemas", "__ottla_catalog", "__ottla_queries", "the-end")}
+        equal(denials(broker, "the-end"), topics | {("secret", "ConsumerGroupDescribe")}, "the denials on topics")
+        on_cluster = set(re.findall(r"User:bob is Denied .* resource = Cluster\S+ for request = (\w+)", broker.wait_for_log("the-end")))
+        check({"InitProducerId", "DescribeHistory"} <= on_cluster, f"the denials on the cluster: {on_cluster}")
 
 
 if __name__ == "__main__":

@@ -53,9 +53,13 @@ static bool take_record(void *context, const struct record *record) {
 int16_t schema_reader_catch_up(struct schema_reader *r) {
     struct state_reader *topic = &r->topic;
     if (!topic->topic) /* what an unconfirmed leader has is better than nothing */
-        *topic =
-            (struct state_reader){&state_topics[STATE_SCHEMAS], take_record, start_over, take_batch, .ctx = r,
-                                  .trusts_leader = true};
+        *topic = (struct state_reader){&state_topics[STATE_SCHEMAS],
+                                       take_record,
+                                       start_over,
+                                       take_batch,
+                                       .ctx = r,
+                                       .trusts_leader = true,
+                                       .logs_denial = topic->logs_denial};
 
     int16_t code = state_reader_catch_up(topic, &r->client.admin, &r->client.why);
     arena_reset(&r->client.admin.arena);

@@ -93,6 +93,7 @@ struct schema_store *schema_store_create(const struct schema_store_options *o) {
     struct schema_store *s = xcalloc(1, sizeof *s);
     s->timeout_ms = o->timeout_ms;
     s->reader.trusts_leader = o->trusts_leader;
+    s->reader.topic.logs_denial = !o->is_optional;
     open_client(&s->reader.client, o);
     open_client(&s->writer, o);
     mutex_init(&s->lock);

@@ -44,7 +44,8 @@ struct state_reader {
     /* May be NULL. Is the broker known not to answer? Asking it would only use up the timeout. */
     bool (*is_silent)(void *ctx, int32_t broker);
     void *ctx;
-    bool trusts_leader;      /* an unconfirmed leader is no error */
+    bool trusts_leader; /* an unconfirmed leader is no error */
+    bool logs_denial;   /* the login is meant to read the topic, so the brokers are to log if it may not */
     int transaction_wait_ms; /* above 0: it reads to the high watermark, and waits so long for transactions */
 
     /* The results of a call that has succeeded. */

@@ -10,6 +10,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/prefix.h"
+#include "client/admin/access/hidden.h"
 #include "client/fetch/replay.h"
 #include "client/state/topic.h"
 #include "kafka/wire/kerr.h"
@@ -391,6 +392,7 @@ int16_t state_table_change(struct state_table *table, struct admin *admin, state
                            void *context, int patience_ms, struct state_message *message) {
     struct change change = {table, admin, clock_mono_ms() + patience_ms, message};
     int16_t code = state_table_lock(table, admin, patience_ms, message);
+    if (code == KERR_TOPIC_AUTHORIZATION_FAILED) hidden_log_denial(admin, table->topic.name);
     if (code) return code;
 
     for (bool is_over = false;; code = read_to_end(table, admin, message)) {

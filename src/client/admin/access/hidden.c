@@ -67,3 +67,13 @@ int32_t hidden_move_last(struct admin *admin, enum acl_resource type, struct kst
     arena_free(&check.arena);
     return kept;
 }
+
+void hidden_log_denial(struct admin *admin, const char *topic) {
+    struct check check = {admin};
+    arena_init(&check.arena, MEMORY_MAX);
+
+    struct metadata_request_metadata_request_topic named = {.name = kstr_of(topic)};
+    struct metadata_response ignored;
+    send_request(&check, API_METADATA, &(struct metadata_request){.topics = &named, .topics_n = 1}, &ignored);
+    arena_free(&check.arena);
+}

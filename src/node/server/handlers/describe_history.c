@@ -222,6 +222,10 @@ static int16_t check(struct describe *d) {
     /* The second is the right of a broker that passes the request on. */
     bool may = access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)) ||
                access_allowed_quietly(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
+    /* Pages ask for the history of their own accord, but a denied report belongs in the log. */
+    if (!may && in->wants_report)
+        may = access_allowed_needed(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
+
     if (may && in->controller_id < 0) {
         d->out.controllers = pure_controllers_list(r, d->image, &d->out.controllers_n);
         d->no_memory |= !d->out.controllers;

@@ -29,7 +29,7 @@ static int ask_of(struct request *r, bool *enabled) {
 /* ---- topics that the client may not see ---- */
 
 static bool sees(struct request *r, struct kstr topic) {
-    return access_allowed_found(r, ACL_DESCRIBE, ACL_TOPIC, topic);
+    return access_allowed_needed(r, ACL_DESCRIBE, ACL_TOPIC, topic);
 }
 
 static bool sees_assignment(struct request *r, const struct group_describe_response_assignment *a) {

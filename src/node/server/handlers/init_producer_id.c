@@ -40,8 +40,8 @@ static void call_coordinator(struct request *r) {
 static int16_t check_rights(struct request *r, const struct init_producer_id_request *in) {
     struct kstr id = in->transactional_id;
     if (id.len < 0)
-        return access_allowed_quietly(r, ACL_IDEMPOTENT_WRITE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)) ||
-                       access_any(r, ACL_WRITE, ACL_TOPIC)
+        return access_any(r, ACL_WRITE, ACL_TOPIC) ||
+                       access_allowed_needed(r, ACL_IDEMPOTENT_WRITE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME))
                    ? KERR_NONE
                    : KERR_CLUSTER_AUTHORIZATION_FAILED;
     bool allowed = access_allowed(r, ACL_WRITE, ACL_TRANSACTIONAL_ID, id) &&

@@ -234,15 +234,17 @@ static size_t write_key(uint8_t key[KEY_MAX], const struct acl_question *q) {
     return add_text(key, at, q->name);
 }
 
+static bool fails_request(enum access_why why) { return why == ACCESS_ASKED || why == ACCESS_NEEDED; }
+
 /* Nothing that a client says about itself has a part in this, so it cannot keep a denial out of the log. */
 static enum log_level level_of(enum access_why why, bool allowed) {
     if (why == ACCESS_LOOK) return LOG_TRACE;
     if (allowed || why == ACCESS_FOUND) return LOG_DEBUG;
-    return why == ACCESS_ASKED ? LOG_INFO : LOG_TRACE;
+    return fails_request(why) ? LOG_INFO : LOG_TRACE;
 }
 
 /* In the metrics, as in the log, a client is denied only what it has asked for. */
-static bool is_counted(enum access_why why, bool allowed) { return allowed || why == ACCESS_ASKED; }
+static bool is_counted(enum access_why why, bool allowed) { return allowed || fails_request(why); }
 
 static bool decide(const struct authorizer *a, struct request *r, const struct acl_question *q, int32_t uses,
                    enum access_why why) {

@@ -21,6 +21,7 @@ struct strbuf;
 /* How a decision is logged: did the client name the resource, or is a list being filtered? */
 enum access_why {
     ACCESS_ASKED,  /* a denial is logged at INFO, an allowance at DEBUG */
+    ACCESS_NEEDED, /* not named, but the request fails without it: logged likewise, but no event names it */
     ACCESS_FOUND,  /* the client did not name it: both at DEBUG, where Kafka logs a denial at INFO */
     ACCESS_FILTER, /* a list is filtered (logIfDenied=false): denials at TRACE */
     ACCESS_LOOK,   /* only to say what is allowed: both at TRACE */
@@ -35,6 +36,10 @@ bool access_check(struct request *r, enum acl_operation op, enum acl_resource ty
 static inline bool access_allowed(struct request *r, enum acl_operation op, enum acl_resource type,
                                   struct kstr name) {
     return !access_on(r->node) || access_check(r, op, type, name, 1, ACCESS_ASKED);
+}
+static inline bool access_allowed_needed(struct request *r, enum acl_operation op, enum acl_resource type,
+                                         struct kstr name) {
+    return !access_on(r->node) || access_check(r, op, type, name, 1, ACCESS_NEEDED);
 }
 static inline bool access_allowed_found(struct request *r, enum acl_operation op, enum acl_resource type,
                                         struct kstr name) {

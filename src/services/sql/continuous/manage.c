@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
+#include "client/admin/access/hidden.h"
 #include "client/admin/groups/groups.h"
 #include "client/security.h"
 #include "kafka/config/sql.h"
@@ -28,14 +29,23 @@ struct change {
     struct sql_error *error;
 };
 
+static void log_denial(struct sql_cluster *cluster) {
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
+    hidden_log_denial(&pooled->admin, SQL_QUERIES_TOPIC);
+    pooled_client_return(pooled);
+}
+
 /* Call end_change also after an error. */
 static int begin_change(struct change *change, const struct sql_command *command, struct sql_error *error) {
     struct sql_cluster *cluster = sql_tables_cluster(command->tables);
     *change = (struct change){command, node_text(command->node, "name"), cluster, {cluster}, .error = error};
     arena_init(&change->arena, MEMORY_MAX);
-    if (sql_cluster_has_authorizer(cluster, &change->has_authorizer, error) ||
-        sql_definitions_read(&change->definitions, error))
+    if (sql_cluster_has_authorizer(cluster, &change->has_authorizer, error)) return OE_INVALID;
+
+    if (sql_definitions_read(&change->definitions, error)) {
+        if (!strcmp(error->state, "42501")) log_denial(cluster);
         return OE_INVALID;
+    }
 
     change->old = sql_definitions_by_name(&change->definitions, change->name);
     return 0;

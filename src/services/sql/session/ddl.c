@@ -5,6 +5,7 @@
 
 #include "base/io/clock.h"
 #include "client/admin/access/enforcement.h"
+#include "client/admin/access/hidden.h"
 #include "client/state/catalog_rights.h"
 #include "client/text/words.h"
 #include "services/sql/continuous/rights.h"
@@ -44,6 +45,10 @@ int sql_ddl_begin(struct sql_ddl *ddl, struct sql_portal *portal, struct sql_err
         warn_of_lenient_brokers(ddl);
         return 0;
     }
+
+    struct pooled_client *pooled = pooled_client_take(&ddl->cluster->pool);
+    hidden_log_denial(&pooled->admin, SQL_CATALOG_TOPIC);
+    pooled_client_return(pooled);
 
     sql_fail(error, "42501", "permission denied for %s", portal->tag);
     return sql_add_hint(error, "It needs Read, Write and Create on the topic " SQL_CATALOG_TOPIC

@@ -293,7 +293,8 @@ static int read_registry(struct sql_snapshot *snapshot, struct sql_error *error)
     const struct client_options *options = &tables->cluster.options;
     if (!tables->store)
         tables->store = schema_store_create(
-            &(struct schema_store_options){options->bootstrap, options->security, options->timeout_ms, true});
+            &(struct schema_store_options){options->bootstrap, options->security, options->timeout_ms,
+                                           .trusts_leader = true, .is_optional = true});
 
     struct registry_answer answer;
     registry_answer_init(&answer);
