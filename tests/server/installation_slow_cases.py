@@ -2,16 +2,18 @@
 
 import json
 import os
+import shlex
 import shutil
 import subprocess
 from pathlib import Path
 from typing import Any
 
 from lib import bound
-from lib.broker import ottla_binary
+from lib.broker import free_port, ottla_binary
 from lib.case import Skip, case, check, equal, main, run, wait_for
 from lib.collect import Host
 from lib.nodes import BOTH, Node, Nodes
+from lib.web import AUTHORIZER, Web, allow
 
 PATIENCE = 120  # seconds
 SERVICE_USER = 65534
@@ -63,6 +65,35 @@ def advice_by_hand_and_under_systemd() -> None:
 
     finding, _ = advice_for_node_2("sh", "-c", 'SYSTEMD_EXEC_PID=$$ exec "$@"', "sh")
     check({"systemctl", "restart"} <= set(finding["command"].split()) and "node 2" in finding["advice"], finding)
+
+
+@case(seconds=300, needs=())
+def the_path_is_quoted_and_needs_describe() -> None:
+    guarded = [f"GUARDED://127.0.0.1:{free_port()}" for _ in range(2)]
+    nodes = Nodes(BOTH, "broker", users=["SCRAM-SHA-256=[name=bob,password=b]"], **AUTHORIZER, super_users="User:ANONYMOUS")
+    for node, listener in zip(nodes.all, guarded, strict=True):
+        node.properties = shutil.copy(node.properties, f"{node.folder}/it's  # $odd; name")
+        listeners = f"PLAINTEXT://{node.bootstrap},{listener}" + (f",CONTROLLER://{node.controller}" if node.id == 1 else "")
+        with open(node.properties, "a", encoding="utf-8") as file:
+            file.write(f"listeners={listeners}\nadvertised.listeners={listeners}\nsasl.enabled.mechanisms=SCRAM-SHA-256\n")
+            file.write("listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,GUARDED:SASL_PLAINTEXT\n")
+
+    def as_bob(*words: str) -> str:
+        login = ["--login", "bob", "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=SCRAM-SHA-256"]
+        return run(["env", "OTTLA_PASSWORD=b", ottla_binary(), *words, "--json", "-b", guarded[0].split("/")[-1], *login], status=None)
+
+    with nodes, Web(nodes[1].bootstrap) as web:
+        nodes[2].process.terminate()
+        nodes[2].ended()
+        wait_for(lambda: "$odd" in str(web.ask("/api/alerts")[1]), "the alert with the path", PATIENCE, 0.5)
+        for words in ("cluster", "health"), ("alert", "list"):
+            said = as_bob(*words)
+            check("NodeDown" in said and "$odd" not in said, said)
+
+        rule = {**allow("User:bob", "DESCRIBE", "kafka-cluster"), "resource_type": "CLUSTER"}
+        equal(web.v3("acls", "POST", rule)[0], 201, "a grant")
+        found = wait_for(lambda: [f for f in json.loads(as_bob("cluster", "health")) if "$odd" in str(f)], "the path", PATIENCE, 0.5)
+        equal(shlex.split(found[0]["command"]), ["ottla", "server", os.path.realpath(nodes[2].properties)], "the command")
 
 
 @case(seconds=300, needs=())
