@@ -250,6 +250,12 @@ def a_denial_that_fails_the_work_is_logged() -> None:
         on_cluster = set(re.findall(r"User:bob is Denied .* resource = Cluster\S+ for request = (\w+)", broker.wait_for_log("the-end")))
         check({"InitProducerId", "DescribeHistory"} <= on_cluster, f"the denials on the cluster: {on_cluster}")
 
+        own_login = ("-X", "ottla.connect.client.sasl.username=bob", "-X", "ottla.connect.client.sasl.password=b")
+        with Web(broker.guarded, *SCRAM, *own_login) as web:
+            web.login = "Basic " + base64.b64encode(b"bob:b").decode()
+            web.ask("/connectors")
+            broker.wait_for_log("resource = Topic:LITERAL:__ottla_connect")
+
 
 if __name__ == "__main__":
     main()

@@ -15,6 +15,7 @@ static void init_table(struct state_table *table, enum state_topic_id id, const 
     struct state_topic topic = state_topics[id];
     topic.name = name;
     state_table_init(table, &topic);
+    table->reader.logs_denial = true; /* only the service's own login reads it */
 }
 
 void connect_store_init(struct connect_store *store, const char *configs, const char *offsets,
