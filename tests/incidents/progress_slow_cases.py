@@ -279,9 +279,74 @@ def a_share_group_hangs_and_drops_records() -> None:
         equal(scene.shell(quoted_commands(said["mend"])[0]), "x\n", "the record")
 
 
-def fetch(member: Classic) -> Any:
-    topics = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": 0, "partitionMaxBytes": 1 << 20}]}]
+def fetch(member: Classic, offset: int = 0) -> Any:
+    topics = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": offset, "partitionMaxBytes": 1 << 20}]}]
     return member.c.call("Fetch", 12, maxBytes=1 << 20, topics=topics)
+
+
+def join_with(scene: Scene, software: str, group: str, client: str = "") -> Classic:
+    member = Classic(scene, group, "t", client or group, session_ms=HOUR_MS // 2, rebalance_ms=100_000)
+    member.c.call("ApiVersions", 3, clientSoftwareName=software, clientSoftwareVersion="2.0")
+    return member.join()
+
+
+@slow_case
+def a_java_consumer_reads_without_committing() -> None:
+    with node_with_topic() as (scene, c):
+        never, rarely, retrying, holding = (join_with(scene, "apache-kafka-java", group) for group in ("never", "rarely", "retrying", "holding"))
+        hung, twin = (join_with(scene, "apache-kafka-java", group, "same-id") for group in ("hung", "twin"))
+        for member in (rarely, retrying, hung):
+            member.commit({0: 0})
+
+        for turn in range(12):
+            scene.wait(5)
+            fill(c, "t", 1)
+            for member in (never, rarely, holding, twin):
+                fetch(member, turn)
+            fetch(retrying, turn if turn % 2 else 0)
+            holding.commit({0: 0})
+            if turn < 2:
+                fetch(hung, turn)
+
+        for group in ("never", "rarely"):
+            said = scene.expect(group, "none")
+            check(said["lag"] == 12 and "has not committed" in said["why"], said)
+        for group in ("retrying", "holding", "hung"):
+            scene.expect(group, "stuck", "GroupStuck", "offset 0 of t:0")
+
+        scene.wait(50)
+        scene.expect("never", "never-committed", "GroupStuck")
+        scene.wait(250)
+        for member in (never, rarely):
+            fetch(member, 12)
+        scene.expect("never", "none")
+        scene.expect("rarely", "none", "GroupBehind", "has not committed")
+
+
+@slow_case
+def librdkafka_fetches_while_its_application_hangs() -> None:
+    """So its fetches count only once it has stayed in the group for longer than its poll interval."""
+    with node_with_topic() as (scene, c):
+        member = join_with(scene, "librdkafka", "g")
+        member.commit({0: 0})
+        for turn in range(15):
+            scene.wait(10)
+            fill(c, "t", 1)
+            fetch(member, turn)
+            if turn == 6:
+                scene.expect("g", "stuck", "GroupStuck", "it still fetches")
+        scene.expect("g", "none")
+
+
+@slow_case
+def a_job_without_members_commits_at_checkpoints() -> None:
+    with node_with_topic() as (scene, c):
+        fill(c, "t", 5)
+        for offset in (1, 2):
+            commit(c, "g", "t", {0: offset})
+        scene.wait(600)
+        said = scene.expect("g", "gone")
+        check("from outside" in said["why"] and "group delete" not in said["mend"], said)
 
 
 @slow_case

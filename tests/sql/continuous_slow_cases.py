@@ -12,6 +12,7 @@ from lib import pgwire, sql
 from lib.broker import NO_RETENTION, Broker
 from lib.case import ROOT, case, check, equal, main, wait_for
 from lib.subjects import Registry
+from lib.why import why
 
 from front import send_query
 from queries import BROKER, WEB, now, shown, wait_for_rows, wait_until
@@ -214,6 +215,20 @@ def frequent_restarts():
             return lines(c, "select count(*) from q") == ["1"]
 
         wait_for(closes_in_a_short_run, "the window to close", seconds=300)
+
+
+@case(needs=(), seconds=180)
+def an_open_window_is_no_stuck_group():
+    with sql.alone(*WEB, **BROKER, **{"ottla.group.patience.ms": 500}) as service, service.connect() as c:
+        service.create("t")
+        write(service, "t", [event(0), event(1), event(2)])
+        start(service, c, "q", "select date_trunc('hour', at) w, count(*) from t group by 1")
+        wait_until(c, "q", "error, lag", "∅|0")
+        time.sleep(1)  # more than the patience
+
+        (group,) = (g["name"] for g in why(service, "group") if g["name"].startswith("ottla-sql-q-"))
+        said = why(service, "group", group)
+        equal((said["cause"], said["lag"]), ("none", 3), "the cause and the lag")
 
 
 @case(needs=(), seconds=360)

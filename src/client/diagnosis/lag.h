@@ -52,6 +52,8 @@ void lag_find_obstacle(struct admin *a, struct group_lag *lag, const struct desc
 
 /* The records that wait; -1: not known, or not of all partitions. */
 int64_t lag_records(const struct group_lag *lag);
+/* The offset of the record that it reads next in the verdict's worst partition, which must exist. */
+long long lag_next_offset(const struct group_lag *l);
 
 /* The verdict as a sentence, and what to do about it ("": nothing). They hold names that clients chose. */
 const char *lag_sentence(struct admin *a, const struct group_lag *lag);

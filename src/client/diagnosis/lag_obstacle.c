@@ -1,5 +1,8 @@
 /* What the cluster does to a group's consumers: a broker refuses their requests, or a quota delays them. The
  * brokers' events name a client id and an address, which are compared with those of the members. */
+#include <stdio.h>
+
+#include "base/io/socket.h"
 #include "client/diagnosis/events.h"
 #include "client/diagnosis/lag.h"
 #include "kafka/wire/acl.h"
@@ -20,11 +23,16 @@ static bool is_one_of(struct kstr name, const char *const *names) {
 static bool is_from_reader(const struct group_lag *l, const event *e) {
     int32_t reader = l->facts.is_share ? -1 : l->view.partitions[l->verdict.worst].member;
 
+    /* The coordinator writes an IPv6 address in full. */
+    char brief[48], full[48];
+    snprintf(brief, sizeof brief, "%.*s", (int)e->host.len, e->host.s);
+    const char *event_host = socket_address_java(brief, full);
+
     for (int32_t i = 0; i < l->view.members_n; i++) {
         struct kstr host = l->view.members[i].host;
         if (host.len > 0 && host.s[0] == '/') host = (struct kstr){host.s + 1, host.len - 1};
         if ((reader < 0 || reader == i) && kstr_equal(l->view.members[i].client, e->client) &&
-            kstr_equal(host, e->host))
+            kstr_is(host, event_host))
             return true;
     }
     return false;

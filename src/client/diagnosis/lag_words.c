@@ -25,9 +25,10 @@ static const char *reader(struct admin *a, const struct group_lag *l) {
     return or_nothing(arena_printf(&a->arena, ", read by %s", format_client(&a->arena, m->client, m->host)));
 }
 
-/* The offset of the record that the group reads next there. */
-static long long next_offset(const struct group_lag *l) {
+long long lag_next_offset(const struct group_lag *l) {
     const struct group_partition *p = &l->view.partitions[l->verdict.worst];
+    int64_t read_ahead = l->partitions[l->verdict.worst].read_ahead;
+    if (read_ahead) return (p->committed > p->start ? p->committed : p->start) + read_ahead;
     return p->committed < 0 ? p->start : p->committed;
 }
 
@@ -75,22 +76,26 @@ static const char *stuck(struct admin *a, const struct group_lag *l) {
             reader(a, l), format_duration(time, l->partitions[l->verdict.worst].age_ms), transaction(a, l),
             others_stalled(a, l));
 
-    return arena_printf(&a->arena, "its offset has stayed at %lld of %s for %s%s%s%s",
-                        (long long)l->view.partitions[l->verdict.worst].committed, place(a, l),
-                        format_duration(time, l->partitions[l->verdict.worst].still_ms), reader(a, l),
-                        transaction(a, l), others_stalled(a, l));
+    return arena_printf(&a->arena, "its offset has stayed at %lld of %s for %s%s%s%s", lag_next_offset(l),
+                        place(a, l), format_duration(time, l->partitions[l->verdict.worst].still_ms),
+                        reader(a, l), transaction(a, l), others_stalled(a, l));
 }
 
 static const char *crashing(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
     return arena_printf(
         &a->arena, "its consumers keep restarting, and none has got past offset %lld of %s for %s%s",
-        next_offset(l), place(a, l), format_duration(time, l->partitions[l->verdict.worst].still_ms),
+        lag_next_offset(l), place(a, l), format_duration(time, l->partitions[l->verdict.worst].still_ms),
         others_stalled(a, l));
 }
 
 static const char *gone(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
+    if (l->partitions[l->verdict.worst].from_outside)
+        return arena_printf(&a->arena,
+                            "records are waiting, and it has no members: its offset was last committed from "
+                            "outside the group %s ago",
+                            format_duration(time, l->partitions[l->verdict.worst].still_ms));
     if (l->facts.left_ms < 0) return "records are waiting, and it has no members";
     return arena_printf(&a->arena, "records are waiting, and it has no members: the last one %s %s ago",
                         l->facts.timed_out ? "timed out" : "left", format_duration(time, l->facts.left_ms));
@@ -126,7 +131,7 @@ static const char *ahead(struct admin *a, const struct group_lag *l) {
     return arena_printf(
         &a->arena,
         "it has committed offset %lld, but %s ends at %lld, so it may skip records or read them twice",
-        next_offset(l), place(a, l), (long long)l->view.partitions[l->verdict.worst].end);
+        lag_next_offset(l), place(a, l), (long long)l->view.partitions[l->verdict.worst].end);
 }
 
 static const char *circling(struct admin *a, const struct group_lag *l) {
@@ -134,6 +139,13 @@ static const char *circling(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
     return arena_printf(&a->arena, "its offset has gone back %d times in %s, to the same records of %s%s",
                         worst->rewinds, format_duration(time, worst->still_ms), place(a, l), reader(a, l));
+}
+
+static const char *prefetching(const struct group_lag *l) {
+    bool stands_still = l->verdict.cause == CAUSE_STUCK || l->verdict.cause == CAUSE_NEVER_COMMITTED;
+    if (!stands_still || l->obstacle || !l->partitions[l->verdict.worst].may_prefetch) return "";
+    return "; it still fetches, so either it hangs while its library fetches ahead, or it works without "
+           "committing";
 }
 
 /* "; the cluster holds it up: …", or nothing */
@@ -153,6 +165,8 @@ static const char *keeps_up(struct admin *a, const struct group_lag *l) {
     if (lag_records(l) < 0) return "its lag is not known";
     if (l->held_back)
         return arena_printf(&a->arena, "it keeps up, but %s", held_back_sentence(a, l->held_back));
+    if (l->facts.members && l->verdict.read_ahead)
+        return "it keeps up, but has not committed all that it has read";
     return l->facts.members || l->verdict.worst >= 0 ? "it keeps up"
                                                      : "it has no members, and nothing to read";
 }
@@ -194,7 +208,7 @@ const char *lag_sentence(struct admin *a, const struct group_lag *l) {
     case CAUSE_CRASHING: text = crashing(a, l); break;
     case CAUSE_LOST: text = lost(a, l); break;
     }
-    return or_nothing(arena_printf(&a->arena, "%s%s", or_nothing(text), obstacle(a, l)));
+    return or_nothing(arena_printf(&a->arena, "%s%s%s", or_nothing(text), obstacle(a, l), prefetching(l)));
 }
 
 /* ---- what to do ---- */
@@ -216,13 +230,15 @@ static const char *unstick(struct admin *a, const struct group_lag *l, const cha
         return arena_printf(&a->arena,
                             "see whether the store answers: `ottla consume %s --partition %d --from %lld "
                             "--count 1`; if it does, look at the consumer's log",
-                            topic, p->partition, next_offset(l));
+                            topic, p->partition, lag_next_offset(l));
 
     const char *look = arena_printf(&a->arena,
                                     "look at the consumer's log, and at the record: `ottla consume %s "
                                     "--partition %d --from %lld --count 1`",
-                                    topic, p->partition, next_offset(l));
+                                    topic, p->partition, lag_next_offset(l));
     if (!look || l->facts.is_share) return look; /* it drops a record that keeps failing by itself */
+    if (l->partitions[l->verdict.worst].read_ahead)
+        return look; /* a reset would also skip what is uncommitted */
     if (l->verdict.stalled > 1)
         return arena_printf(&a->arena, "%s; the cause may also be in another stalled partition", look);
 
@@ -230,7 +246,7 @@ static const char *unstick(struct admin *a, const struct group_lag *l, const cha
         &a->arena,
         "%s; if the log shows that it fails on this exact record, and you can skip the record, stop the "
         "members and run `ottla group reset %s --topic %s --to %lld --execute`",
-        look, group, format_shell_word(&a->arena, kstr_of(place(a, l))), next_offset(l) + 1);
+        look, group, format_shell_word(&a->arena, kstr_of(place(a, l))), lag_next_offset(l) + 1);
 }
 
 /* A shift by 0 moves only the offsets that point to deleted records. */
@@ -256,6 +272,11 @@ static const char *restart(struct admin *a, const struct group_lag *l, const cha
     const struct group_facts *g = &l->facts;
     if (!strncmp(admin_cstr(a, l->view.name), QUERY_GROUPS, strlen(QUERY_GROUPS)))
         return "it belongs to a continuous query: `ottla sql 'SELECT name, state, error FROM ottla.queries'`";
+
+    const struct partition_facts *worst = &l->partitions[l->verdict.worst];
+    if (worst->from_outside && worst->still_ms < DAY_MS)
+        return "start its consumers, unless they use assign() and commit rarely, as Flink does at "
+               "checkpoints";
 
     /* Deleting a group loses its position, so that is not offered for one that has just been at work. */
     bool has_restarted = g->recent_rebalances > 2; /* more than one to join, and one to leave */

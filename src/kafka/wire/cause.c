@@ -8,7 +8,7 @@
  *   7. the offset has stayed through several restarts of members             crashing
  *   8. the members do not subscribe to the topic                             unsubscribed
  *   9. nobody reads: no members, and no recent commit from outside           gone
- *  10. the group has no offsets, though it has had time to commit            never-committed
+ *  10. no offset is known, though the group has had time to commit           never-committed
  *  11. the next record has waited for less than the patience                 none
  *  12. the group is rebalancing                                              rebalancing
  *  13. it is not known when the offset moved                                 behind
@@ -16,6 +16,8 @@
  *  15. the offset has stayed for the patience, while there were members      stuck
  *  16. the group has rebalanced again and again                              rebalancing
  *  17. otherwise                                                             slow
+ *
+ * Where a consumer is known to have read beyond its commit, that position counts as the offset from 5 on.
  *
  * Consumers work off what they have fetched of one partition before they turn to the next. So 7 and 15 do not
  * hold while the partition's consumer makes progress in the backlog of another one. For the same reason, only
@@ -49,7 +51,7 @@ bool group_churns(const struct group_facts *g) {
 
 /* Consumers commit the offset after their last record, so the marker that follows it stays in their lag. */
 static bool waits(const struct partition_facts *p) {
-    return p->records > p->is_marker && !p->is_rest_aborted;
+    return p->records - p->read_ahead > p->is_marker && !p->is_rest_aborted;
 }
 
 /* For that reason a single deleted offset is no loss: nobody can tell any more whether it was a marker. */
@@ -118,7 +120,7 @@ static enum lag_cause present_cause(const struct group_facts *g, const struct pa
     if (is_crashing(g, p)) return CAUSE_CRASHING;
     if (g->members && lag_is_unsubscribed(g, p)) return CAUSE_UNSUBSCRIBED;
     if (!is_read(g, p)) return CAUSE_GONE;
-    if (!g->has_offsets) return had_time ? CAUSE_NEVER_COMMITTED : CAUSE_NONE;
+    if (!g->has_offsets && !p->read_ahead) return had_time ? CAUSE_NEVER_COMMITTED : CAUSE_NONE;
     if (p->age_ms >= 0 && p->age_ms < g->patience_ms) return CAUSE_NONE;
     if (g->rebalancing) return CAUSE_REBALANCING;
     if (p->still_ms < 0) return CAUSE_BEHIND;
@@ -154,7 +156,7 @@ static void count_old_records(const struct group_facts *g, struct partition_fact
     for (int32_t i = 0; i < n; i++) reads_old_records |= v[i].began_with_old_records;
 
     for (int32_t i = 0; reads_old_records && i < n; i++) {
-        if (!v[i].stored || v[i].still_ms < g->patience_ms) continue;
+        if (!v[i].stored || v[i].read_ahead || v[i].still_ms < g->patience_ms) continue;
         v[i].records = v[i].stored;
         v[i].age_ms = v[i].stored_ms;
     }
@@ -171,7 +173,8 @@ static void find_other_backlogs(const struct group_facts *g, struct partition_fa
         ASSERT(p->member >= 0 && p->member <= g->members);
         bool is_backlog =
             p->age_ms - p->still_ms >= g->patience_ms / 2 || p->age_ms >= g->patience_ms || p->was_in_backlog;
-        if (is_backlog && p->offset >= 0 && p->still_ms >= 0 && p->still_ms < still_ms[p->member])
+        if (is_backlog && (p->offset >= 0 || p->read_ahead) && p->still_ms >= 0 &&
+            p->still_ms < still_ms[p->member])
             still_ms[p->member] = p->still_ms;
     }
 
@@ -202,6 +205,8 @@ static void add_partition(struct lag_verdict *v, const struct group_facts *g,
     v->unreachable += p->is_unreachable;
     v->stalled += cause == CAUSE_STUCK || cause == CAUSE_CRASHING;
     v->lost = add_capped(v->lost, lag_lost(g, p));
+    v->read_ahead = add_capped(v->read_ahead, p->read_ahead);
+    if (p->uncommitted_ms > v->uncommitted_ms) v->uncommitted_ms = p->uncommitted_ms;
     if (p->records > 0) v->records = add_capped(v->records, p->records);
     if (waits(p) && cause != CAUSE_UNSUBSCRIBED) {
         if (!v->age_ms || p->age_ms > v->age_ms) v->age_ms = p->age_ms;

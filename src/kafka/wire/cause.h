@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 struct describe_causes_response_partition;
+struct describe_causes_response_progress;
 
 /* A group has the last of these that any of its partitions has. A loss that it has moved past is the
  * exception: that does not hide what is wrong now. */
@@ -53,6 +54,8 @@ struct group_facts {
     bool timed_out;        /* that member did not say goodbye */
     bool keeps_restarting; /* members have lately come and left CRASH_RESTARTS times, */
     int64_t restarts_ms;   /* the first time so long ago */
+
+    const struct describe_causes_response_progress *told; /* by the coordinator; may be NULL */
 };
 
 /* The records that waited a patience ago, half of it ago, and now. All 0: not known. */
@@ -83,6 +86,11 @@ struct partition_facts {
     int64_t held_ms;      /* for how long the high watermark has stayed before the log end */
     int64_t ahead;        /* offsets between the log end and the committed one */
     struct lag_trend trend;
+
+    /* Of `records`, those that are read but not committed. age_ms and still_ms then refer to the next. */
+    int64_t read_ahead;
+    int64_t uncommitted_ms; /* how long the first of them has waited for a commit that is to come */
+    bool may_prefetch;      /* its fetches advance, but would also if the application hung */
 
     /* For lag_compare_partitions: */
     int64_t stored, stored_ms;   /* without an offset: all its records, and how long the first has waited */
@@ -130,7 +138,8 @@ struct lag_verdict {
     int32_t stalled;          /* partitions that are stuck or crashing */
     int64_t lost;             /* records */
     struct lag_trend trend;
-    bool falls_behind; /* its offsets move, but its lag keeps growing */
+    int64_t read_ahead, uncommitted_ms; /* the partitions' sum, and their maximum */
+    bool falls_behind;                  /* its offsets move, but its lag keeps growing */
     /* private */
     int rank, worst_rank;
     int64_t worst_age_ms;

@@ -7,6 +7,8 @@
  * was there. So only records that came after the partition was assigned count as waiting. */
 #include "kafka/wire/progress.h"
 
+#include "base/crc32c.h"
+
 enum {
     ROUNDING_MS = 2,
     START_SHARE = 20, /* a consumer has this share of the patience to find its first offset */
@@ -14,10 +16,19 @@ enum {
 
 typedef struct describe_causes_response_record record;
 
+uint32_t progress_client_key(struct kstr client, struct kstr host) {
+    if (host.len > 0 && host.s[0] == '/') host = (struct kstr){host.s + 1, host.len - 1};
+
+    uint32_t key = host.len > 0 ? crc32c(0, host.s, (size_t)host.len) : 0;
+    if (client.len > 0) key = crc32c(key, client.s, (size_t)client.len);
+    return key ? key : 1;
+}
+
 /* ---- the coordinator ---- */
 
 struct group_facts progress_group_facts(const struct describe_causes_response_progress *told, bool is_share) {
-    struct group_facts g = {.members = told->members,
+    struct group_facts g = {.told = told,
+                            .members = told->members,
                             .recent_rebalances = told->recent_rebalances,
                             .rebalancing = told->rebalancing,
                             .is_share = is_share,
@@ -64,6 +75,22 @@ void progress_take_commit(const struct group_facts *g, struct partition_facts *p
 
 /* ---- the leader ---- */
 
+/* A member that does commit is judged by its commits, whatever it fetches: it may hand records to other
+ * threads, of which one hangs. */
+static void ask_for_fetches(const struct group_facts *g, const struct partition_facts *p,
+                            struct describe_causes_request_position *at) {
+    int32_t member = p->told->member;
+    if (g->is_share || p->rewinds || member < 1 || member > g->told->readers_n) return;
+
+    const struct describe_causes_response_reader *reader = &g->told->readers[member - 1];
+    if (reader->commits) return;
+    at->consumer =
+        (struct describe_causes_request_consumer){.key = progress_client_key(reader->client, reader->host),
+                                                  .member_ms = assigned_ms(g),
+                                                  .poll_interval_ms = reader->poll_interval_ms,
+                                                  .patience_ms = g->patience_ms};
+}
+
 struct describe_causes_request_position progress_question(const struct group_facts *g,
                                                           const struct partition_facts *p, struct kstr group,
                                                           struct kstr topic, int32_t partition) {
@@ -77,7 +104,11 @@ struct describe_causes_request_position progress_question(const struct group_fac
     if (had_members && (g->is_share || p->still_ms >= g->patience_ms)) at.header_after_ms = g->patience_ms;
     if (had_members && p->offset < 0) at.assigned_ms = p->still_ms - g->patience_ms / START_SHARE;
     if (g->awake_ms >= g->patience_ms) at.trend_ms = g->patience_ms;
-    if (p->told) at.first_commit = p->told->first_commit;
+    if (!p->told) return at;
+
+    at.first_commit = p->told->first_commit;
+    at.seen_offset = p->told->seen_offset;
+    if (!at.seen_offset) ask_for_fetches(g, p, &at);
     return at;
 }
 
@@ -146,6 +177,20 @@ static void take_uncommitted(const struct group_facts *g, struct partition_facts
     p->records = !p->stored || !g->has_offsets || p->age_ms >= g->patience_ms ? p->stored : -1;
 }
 
+static void take_read_ahead(struct partition_facts *p, const record *r) {
+    if (p->offset < 0) p->records = p->stored;
+    if (!p->told || r->read_ahead > p->records) return;
+
+    p->read_ahead = r->read_ahead;
+    p->age_ms = r->waited_ms;
+    p->trend = (struct lag_trend){0}; /* that of the commits */
+    p->was_in_backlog = false;
+    if (p->offset >= 0) p->uncommitted_ms = r->uncommitted_ms;
+
+    /* Whether deleted records are lost depends on how old the commit is. */
+    if (!p->deleted) p->still_ms = r->read_still_ms >= 0 ? r->read_still_ms : p->told->committed_ms;
+}
+
 void progress_take_answer(const struct group_facts *g, struct partition_facts *p, const record *answer,
                           int64_t leader_ms, int64_t later_ms) {
     if (answer->error_code) return;
@@ -169,6 +214,9 @@ void progress_take_answer(const struct group_facts *g, struct partition_facts *p
             take_uncommitted(g, p, answer);
         else if (!g->is_share)
             take_committed(g, p, answer);
+
+        p->may_prefetch = answer->may_prefetch;
+        if (answer->read_ahead > 0) take_read_ahead(p, answer);
     }
     if (p->records <= 0) p->age_ms = p->timestamp_age_ms = p->records;
 }

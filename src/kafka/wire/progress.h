@@ -7,6 +7,10 @@
 #include "api/describe_causes.h"
 #include "kafka/wire/cause.h"
 
+/* Matches a member with its fetches; never 0. host: as Java prints it, with or without the slash. */
+uint32_t progress_client_key(struct kstr client, struct kstr host);
+
+/* The facts borrow `told`. */
 struct group_facts progress_group_facts(const struct describe_causes_response_progress *told, bool is_share);
 
 /* Adds to `p`, which borrows `told`. */

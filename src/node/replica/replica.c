@@ -40,6 +40,7 @@ void replica_unref(struct replica *p) {
     replica_topic_unref(p->topic);
     free(p->leading);
     free(p->missed_reads);
+    free(p->fetch_positions);
     offset_times_free(&p->watermark_times);
     free(p->refusal);
     topic_unref(p->later);

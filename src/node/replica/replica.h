@@ -111,6 +111,7 @@ struct replica {
     _Atomic bool recovering;   /* a job opens the log */
     _Atomic uint8_t throttled; /* of THROTTLED_…: its topic says so */
     _Atomic bool moving;       /* to another directory; the mover tells the controller where the replica is */
+    struct fetch_positions *fetch_positions; /* owned; may be NULL */
     struct offset_times watermark_times;
     int64_t watermark_held_ms; /* on their clock: since when it stays behind the log end; 0: it does not */
     struct waiter *waiters, *end_waiters;

@@ -66,6 +66,15 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
     r->empty |= !lag.facts.members || lag_is_unsubscribed(&lag.facts, lag.partitions);
     r->lag = lag.verdict.records;
     r->lag_ms = lag.verdict.age_ms;
+
+    /* Commits that have stopped still put a group behind in the end: a restart would read it all again. */
+    if (lag.verdict.uncommitted_ms) {
+        if (lag.verdict.uncommitted_ms > r->lag_ms) r->lag_ms = lag.verdict.uncommitted_ms;
+        r->cause = lag_sentence(g->a, &lag);
+    } else {
+        r->lag -= lag.verdict.read_ahead;
+    }
+
     r->verdict = lag.verdict.cause;
     r->facts = lag.facts;
     r->lost = lag.verdict.lost;
@@ -79,6 +88,7 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
 
     const struct group_partition *at = &lag.view.partitions[lag.verdict.worst];
     r->stalled = (struct seen_position){at->partition, at->committed, at->end};
+    if (lag.partitions[lag.verdict.worst].read_ahead) r->stalled.committed = lag_next_offset(&lag);
     r->stalled_partitions = lag.verdict.stalled;
     r->stalled_ms = lag_stalled_ms(&lag.facts, &lag.partitions[lag.verdict.worst]);
 }
@@ -94,8 +104,8 @@ static void add_readers(struct group_survey *g, const char *group, const struct 
         r.positions = arena_calloc(&g->a->arena, (size_t)n, sizeof *r.positions);
         for (int32_t i = 0; r.positions && i < n; i++)
             if (p[i].committed >= 0)
-                r.positions[r.positions_n++] =
-                    (struct seen_position){p[i].partition, p[i].committed, p[i].end};
+                r.positions[r.positions_n++] = (struct seen_position){
+                    p[i].partition, p[i].committed + lag->partitions[first + i].read_ahead, p[i].end};
 
         group_survey_explain(g, *lag, first, &r);
         if (r.is_suspect) group_survey_add(g, (struct seen_reader){group}); /* some partition is unknown */

@@ -1,12 +1,15 @@
 /* What the coordinator knows of a group's progress, for DescribeCauses and /metrics: when its offsets moved,
  * and whom its rebalance waits for. kafka/wire/cause.h judges it. */
 #include "api/describe_causes.h"
+#include "base/number.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
+#include "node/coordinator/group/consumer.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/progress_members.h"
 #include "node/coordinator/group/share_group.h"
 #include "node/coordinator/group/state.h"
+#include "node/coordinator/group/streams.h"
 #include "node/coordinator/group/uncommitted.h"
 
 enum { AWAITED_MAX = 8 };
@@ -18,19 +21,37 @@ static int64_t since(const struct group_shard *s, int64_t ms) {
 /* Of a time in a group's story; -1: it has not happened. */
 static int64_t since_event(const struct group_shard *s, int64_t ms) { return ms ? since(s, ms) : -1; }
 
+static bool has_prefix(struct kstr text, struct kstr prefix) {
+    return text.len > prefix.len && !memcmp(text.s, prefix.s, (size_t)prefix.len);
+}
+
+/* A continuous query keeps its offset at the first record of its open windows. The commit's metadata begins
+ * with how far it has read (services/sql/continuous/positions.h). 0: no further than the offset. */
+static int64_t seen_offset(const struct group *g, const struct committed *c) {
+    struct kstr key = KSTR("seen=");
+    if (!has_prefix(g->id, KSTR("ottla-sql-")) || !has_prefix(c->metadata, key)) return 0;
+
+    struct kstr digits = {c->metadata.s + key.len, 0};
+    while (key.len + digits.len < c->metadata.len && digits.s[digits.len] != ' ') digits.len++;
+    int64_t seen;
+    return !number_parse(digits, 0, INT64_MAX, &seen) && seen > c->offset ? seen : 0;
+}
+
 /* The sinks of Kafka Connect commit only once a minute, unless offset.flush.interval.ms is changed. */
 static int64_t patience_of(const struct group_shard *s, const struct group *g) {
-    struct kstr prefix = KSTR("connect-");
-    bool is_sink = g->id.len > prefix.len && !memcmp(g->id.s, prefix.s, (size_t)prefix.len);
+    bool is_sink = has_prefix(g->id, KSTR("connect-"));
     return (int64_t)s->config->patience_ms * (is_sink ? 2 : 1);
 }
 
 /* In the order in which progress_number_members counts them. */
 static void add_reader(struct group_shard *s, const struct group_event *e,
-                       struct describe_causes_response_progress *r, struct story_member m) {
+                       struct describe_causes_response_progress *r, struct story_member m,
+                       int32_t poll_interval_ms) {
     ASSERT(r->readers_n < r->members);
     r->readers[r->readers_n++] = (struct describe_causes_response_reader){
-        .client = m.client.len < 0 ? KSTR("") : step_copy(s, e, m.client), .host = step_copy(s, e, m.host)};
+        .poll_interval_ms = poll_interval_ms,
+        .client = m.client.len < 0 ? KSTR("") : step_copy(s, e, m.client),
+        .host = step_copy(s, e, m.host)};
 }
 
 static void await(struct group_shard *s, const struct group_event *e,
@@ -44,18 +65,28 @@ static void await(struct group_shard *s, const struct group_event *e,
 
 static void add_classic(struct group_shard *s, const struct group_event *e, const struct classic *c,
                         struct describe_causes_response_progress *r) {
-    for (const struct classic_member *m = c->members; m; m = m->next) add_reader(s, e, r, STORY_MEMBER(m));
+    for (const struct classic_member *m = c->members; m; m = m->next)
+        add_reader(s, e, r, STORY_MEMBER(m), m->rebalance_timeout_ms);
 
     r->rebalancing = c->state == CLASSIC_PREPARING || c->state == CLASSIC_COMPLETING;
     for (const struct classic_member *m = c->members; m && r->rebalancing; m = m->next)
         if (c->state == CLASSIC_PREPARING ? !m->join : m == c->leader) await(s, e, r, STORY_MEMBER(m));
 }
 
+/* Clients send max.poll.interval.ms as their rebalance timeout. */
+static int32_t poll_interval_of(const struct group *g, const struct modern_member *m) {
+    if (g->type == GROUP_KIND_CONSUMER) return ((const struct consumer_member *)m)->rebalance_timeout_ms;
+    if (g->type == GROUP_KIND_STREAMS) return ((const struct streams_member *)m)->rebalance_timeout_ms;
+    return 0;
+}
+
 /* A member that waits for partitions of others is not the one that holds things up. */
-static void add_modern(struct group_shard *s, const struct group_event *e, const struct modern *g,
+static void add_modern(struct group_shard *s, const struct group_event *e, const struct group *group,
                        struct describe_causes_response_progress *r) {
+    const struct modern *g = group->modern;
     struct hashmap_entry *entry;
-    hashmap_each (const struct modern_member, m, &g->members) add_reader(s, e, r, STORY_MEMBER(m));
+    hashmap_each (const struct modern_member, m, &g->members)
+        add_reader(s, e, r, STORY_MEMBER(m), poll_interval_of(group, m));
 
     r->rebalancing = modern_is_rebalancing(g);
     for (size_t i = 0; r->rebalancing && (entry = hashmap_next(&g->members, &i));) {
@@ -89,6 +120,7 @@ static bool add_commit(const struct group_shard *s, const struct group_event *e,
     *p = (struct describe_causes_response_partition){
         .partition = c->partition,
         .offset = c->offset,
+        .seen_offset = seen_offset(g, c),
         .still_ms = since(s, c->moved_ms),
         .committed_ms = since(s, c->commit_ms),
         .from_outside = c->has_advanced && c->moved_ms > g->story.left_ms,
@@ -159,6 +191,16 @@ static bool add_topics(struct group_shard *s, const struct group_event *e, const
     return fits;
 }
 
+static void mark_committing_readers(struct describe_causes_response_progress *r) {
+    for (int32_t t = 0; t < r->topics_n; t++)
+        for (int32_t i = 0; i < r->topics[t].partitions_n; i++) {
+            const struct describe_causes_response_partition *p = &r->topics[t].partitions[i];
+            ASSERT(p->member <= r->readers_n);
+            if (p->member && p->offset >= 0 && p->committed_ms < r->patience_ms)
+                r->readers[p->member - 1].commits = true;
+        }
+}
+
 static bool describe(struct group_shard *s, const struct group_event *e, struct group *g,
                      struct describe_causes_response_progress *r) {
     r->patience_ms = patience_of(s, g);
@@ -179,14 +221,16 @@ static bool describe(struct group_shard *s, const struct group_event *e, struct 
     if (g->classic)
         add_classic(s, e, g->classic, r);
     else
-        add_modern(s, e, g->modern, r);
+        add_modern(s, e, g, r);
 
     uncommitted_turn_back(g);
     bool fits = add_topics(s, e, g, r);
     uncommitted_turn_forth(g);
+    if (!fits) return false;
 
-    if (fits) progress_number_members(s, g, r);
-    return fits;
+    progress_number_members(s, g, r);
+    mark_committing_readers(r);
+    return true;
 }
 
 void progress_step(struct group_shard *s, const struct group_event *e) {

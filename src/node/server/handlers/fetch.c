@@ -574,6 +574,7 @@ static void init_fetch(struct fetch *f, const struct fetch_request *in) {
         r->version >= FIRST_VERSION_OF_FOLLOWERS ? in->replica_state.replica_id : in->replica_id;
     read->replica_epoch = r->version >= FIRST_VERSION_OF_FOLLOWERS ? in->replica_state.replica_epoch : -1;
     read->for_repair = read->replica_id == FETCH_FOR_REPAIR && access_cluster(r, ACL_CLUSTER_ACTION);
+    if (read->replica_id == CONSUMER) fetch_read_identify(read);
 
     read->only_leader =
         read->replica_id >= 0 || (read->replica_id == CONSUMER && r->version < FIRST_VERSION_WITH_RACKS);

@@ -4,8 +4,10 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/file.h"
+#include "base/io/socket.h"
 #include "base/io/thread.h"
 #include "kafka/wire/kerr.h"
+#include "kafka/wire/progress.h"
 #include "node/cluster/image/image.h"
 #include "node/replica/leader.h"
 #include "node/replica/missed_reads.h"
@@ -13,6 +15,7 @@
 #include "node/replica/replica.h"
 #include "node/replica/role.h"
 #include "node/replica/serve.h"
+#include "node/server/network/connection.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
@@ -25,6 +28,25 @@ enum { HELD_MS = 5 }; /* after this, a lock's holder is assumed to wait for a di
 void fetched_failed(struct fetched *p, int16_t error) {
     p->error = error;
     p->high_watermark = p->last_stable = p->log_start = -1;
+}
+
+static enum fetch_style fetch_style_of(const struct connection *c) {
+    if (!c->software_name) return FETCH_STYLE_UNKNOWN;
+    if (!strcmp(c->software_name, "apache-kafka-java")) return FETCH_STYLE_ON_POLL;
+
+    bool is_librdkafka = strstr(c->software_name, "rdkafka") || strstr(c->software_version, "rdkafka");
+    return is_librdkafka ? FETCH_STYLE_BACKGROUND : FETCH_STYLE_UNKNOWN;
+}
+
+void fetch_read_identify(struct fetch_read *f) {
+    const struct connection *c = f->request->conn;
+    if (!c) return;
+
+    char text[48];
+    struct kstr host = kstr_of(socket_address_java(request_host(f->request), text));
+    f->client = (struct fetching_client){.key = progress_client_key(f->request->client_id, host),
+                                         .port = (uint16_t)c->peer.port,
+                                         .style = (uint8_t)fetch_style_of(c)};
 }
 
 /* KIP-320/595: the reader says in which epoch its last record was; where its log diverges from ours, it must
@@ -202,6 +224,9 @@ static void read_replica(struct fetch_read *f, struct fetched *p, uint32_t limit
     while (lock_log(f, log)) {
         p->unverified = false;
         p->error = read_locked(f, p, limit, min_one);
+        if (f->client.key && !p->error)
+            fetch_positions_note(&p->replica->fetch_positions, f->client, p->item->fetch_offset,
+                                 p->slice.len > 0, f->read_ms);
         log_unlock(log);
         if (!p->unverified || f->cold) break;
 
@@ -253,6 +278,7 @@ void fetch_read(struct fetch_read *f) {
     int64_t left = f->max_bytes;
     bool min_one = true;
 
+    f->read_ms = offset_times_now();
     f->bytes = 0;
     f->remote = (struct fetch_remote){0};
     f->at_once = false;

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/kstr.h"
+#include "node/replica/fetch_positions.h"
 #include "node/storage/log.h"
 
 struct fetch_item;
@@ -42,6 +43,8 @@ struct fetch_read {
     int32_t parts_n, max_bytes;
     int32_t replica_id; /* ≥ 0: a broker; −1: a consumer */
     int64_t replica_epoch;
+    struct fetching_client client;
+    int64_t read_ms;  /* of offset_times_now; private */
     struct kstr rack; /* of a consumer that may be sent to another replica; else empty */
     /* The request's listener, by which the client must reach the other replica. Kept with rack: the
      * connection may end meanwhile. */
@@ -66,6 +69,8 @@ struct fetch_read {
     bool failed;  /* there is an error */
 };
 
+/* Loop thread. Sets f->client, so that the replicas keep this consumer's positions. */
+void fetch_read_identify(struct fetch_read *f);
 /* Any thread, off the loop: logs are locked, and read from. If it must not wait for the disk
  * (this_thread.hurries), it ends at the first part that is not in the page cache. Each time all parts are
  * read again; fetch_read_drop comes first. */

@@ -3,6 +3,8 @@
  *
  *   seen=120 epoch=3 batch=120 in=118 out=40 late=2 late_at=17 origin=1700000000000000 kept=… open=… …
  *
+ * `seen` comes first, because the group's coordinator reads it there to judge the query's progress.
+ *
  * One thread; blocks. */
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_POSITIONS_H
 #define OTTLA_SERVICES_SQL_CONTINUOUS_POSITIONS_H

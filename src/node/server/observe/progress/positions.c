@@ -4,7 +4,9 @@
 
 #include "base/arena.h"
 #include "base/io/clock.h"
+#include "kafka/wire/cause.h"
 #include "kafka/wire/kerr.h"
+#include "node/replica/fetch_positions.h"
 #include "node/replica/missed_reads.h"
 #include "node/replica/next_record.h"
 #include "node/replica/remote/reader.h"
@@ -16,6 +18,7 @@
 
 enum {
     HURRIED_MS = 2,
+    PREFETCHED_MAX = 1000000,    /* records; ten times librdkafka's queued.min.messages */
     PRODUCERS_MAX = 8,           /* with more, it is quicker to read a header than to list them */
     PRODUCERS_KEPT_MS = 3600000, /* well below the default of producer.id.expiration.ms */
 };
@@ -106,6 +109,52 @@ static void add_waits(const struct replica *p, const position *at, int64_t next,
     if (first_new < times->end) out->new_waited_ms = now - offset_times_when(times, first_new);
 }
 
+/* Would these fetches have stopped by now if the application hung? */
+static bool fetches_prove_work(const struct fetch_position *fetched, const position *at, int64_t next,
+                               const record *out) {
+    if (fetched->client.style == FETCH_STYLE_ON_POLL) return true;
+    if (at->offset >= 0 && fetched->offset - next > PREFETCHED_MAX) return true;
+
+    int64_t waited_ms = at->offset < 0 ? out->new_waited_ms : out->waited_ms;
+    int64_t leaves_ms = at->consumer.poll_interval_ms + at->consumer.patience_ms / 2;
+    return fetched->client.style == FETCH_STYLE_BACKGROUND && waited_ms > leaves_ms &&
+           at->consumer.member_ms > leaves_ms;
+}
+
+/* Returns how far the member has read by its fetches, or `next` if they prove nothing. */
+static int64_t add_fetches(const struct replica *p, const position *at, int64_t next, int64_t now,
+                           record *out) {
+    const struct describe_causes_request_consumer *c = &at->consumer;
+    struct fetch_position fetched;
+
+    /* A connection that has been silent for longer is not that of a present member. */
+    int64_t silent_ms = c->member_ms < c->poll_interval_ms ? c->member_ms : c->poll_interval_ms;
+    if (!fetch_positions_find(p->fetch_positions, (uint32_t)c->key, at->offset, before(now, silent_ms),
+                              &fetched))
+        return next;
+
+    bool goes_on = fetched.advanced_ms && now - fetched.fetched_ms < c->patience_ms / 2;
+    bool retries = fetched.rewound_ms && (now - fetched.rewound_ms) / RECENT_PATIENCES < c->patience_ms;
+    if (!goes_on || retries || fetched.offset <= next) return next;
+
+    out->may_prefetch = !fetches_prove_work(&fetched, at, next, out);
+    if (out->may_prefetch) return next;
+
+    out->read_still_ms = now - fetched.advanced_ms;
+    out->uncommitted_ms = out->waited_ms;
+    return fetched.offset;
+}
+
+static void add_read_ahead(const struct replica *p, const position *at, int64_t next, int64_t now,
+                           record *out) {
+    int64_t read = at->consumer.key ? add_fetches(p, at, next, now, out) : at->seen_offset;
+    if (read > out->end_offset) read = out->end_offset;
+    if (read <= next) return;
+
+    out->read_ahead = read - next;
+    out->waited_ms = read < out->end_offset ? now - offset_times_when(&p->watermark_times, read) : 0;
+}
+
 /* A log that this process has not opened yet does not know its start. */
 static int open_for_offsets(const struct position_reader *reader, struct replica *p, int64_t offset) {
     if (reader->keeps_logs_closed) return 0;
@@ -155,6 +204,9 @@ static int16_t describe_locked(struct position_reader *reader, struct replica *p
 
     int64_t next = offset > out->start_offset ? offset : out->start_offset;
     add_waits(p, at, next, now, out);
+    add_read_ahead(p, at, next, now, out);
+    next += out->read_ahead;
+
     *second_ms = out->waited_ms;
     if (!needs_header(p, at, next, out) || (reader->keeps_logs_closed && !log_is_open(p->log))) {
         header->is_marker = next == out->end_offset - 1; /* in doubt, the group is not blamed */
