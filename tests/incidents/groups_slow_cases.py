@@ -335,7 +335,7 @@ def a_record_crashes_its_consumer() -> None:
 def a_group_rebalances_again_and_again() -> None:
     with scene_with_topic() as (scene, _):
         with again_and_again(lambda: come_and_go(scene)):
-            finding = scene.all_name("GroupRebalancing", GROUP, saying="times within 14 s", group="g")
+            finding = scene.all_name("GroupRebalancing", GROUP, saying="times within", group="g")
             said = scene.follow(finding)
             check("cause: rebalancing: it has rebalanced" in said and "reader at 127.0.0.1 left" in said, said)
             equal(set(quoted_commands(said)), {finding["command"]}, "the commands in the answer")

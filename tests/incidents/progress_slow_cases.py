@@ -147,9 +147,59 @@ def a_sink_of_kafka_connect_commits_once_a_minute() -> None:
         Classic(scene, "connect-sink", "t", "reader").join().commit({0: 0})
         fill(c, "t", 5)
         scene.wait(50)
-        scene.expect("connect-sink", "none")
+        check("has not advanced" in scene.expect("connect-sink", "none")["why"], "it is said to keep up")
         scene.wait(50)
         scene.expect("connect-sink", "stuck", "GroupStuck")
+
+        frequent = Classic(scene, "connect-frequent", "t", "reader").join()
+        for offset in range(4):
+            frequent.commit({0: offset})
+            scene.wait(10)
+        scene.wait(40)
+        scene.expect("connect-frequent", "stuck", "GroupStuck")
+
+
+@slow_case
+def consumers_assign_partitions_to_themselves() -> None:
+    with node_with_topic(2) as (scene, c):
+        for turn in range(1, 31):
+            scene.wait(5)
+            for partition in (0, 1):
+                fill(c, "t", 1, partition)
+            commit(c, "both", "t", {0: turn, 1: turn})
+            commit(c, "only-one", "t", {0: turn})
+            commit(c, "one-hangs", "t", {0: turn, 1: min(turn, 7)})
+            if turn < 20:
+                commit(c, "ended", "t", {0: turn, 1: turn})
+
+        scene.expect("both", "none")
+        scene.expect("only-one", "unassigned", "GroupStuck", "t:1, which its consumers leave out")
+        scene.expect("one-hangs", "stuck", "GroupStuck", "offset 7 of t:1")
+        scene.expect("ended", "gone", "GroupGone")
+
+
+@slow_case
+def members_leave_because_they_poll_too_late() -> None:
+    with node_with_topic() as (scene, c):
+        fill(c, "t", 5)
+        for _ in range(4):
+            members = [Classic(scene, group, "t", "reader", rebalance_ms=ms).join() for group, ms in (("late", 20_000), ("failing", 300_000))]
+            scene.wait(20)
+            for member in members:
+                member.commit({0: 1})
+                member.leave()
+
+        check("max.poll.records" in scene.expect("late", "crashing", "GroupCrashing", "max.poll.interval.ms (20000 ms)")["mend"], "the advice")
+        check("max.poll" not in scene.expect("failing", "crashing", "GroupCrashing", "keep restarting")["mend"], "the advice")
+
+
+@slow_case
+def rebalances_are_told_with_the_time_that_they_took() -> None:
+    with node_with_topic() as (scene, _):
+        for _turn in range(6):
+            Classic(scene, "g", "t", "reader").join().leave()
+            scene.wait(1)
+        check(scene.expect("g", "rebalancing", "GroupRebalancing", "12 times within")["why"].endswith(" s"), "minutes, on a younger node")
 
 
 @slow_case
@@ -334,7 +384,7 @@ def librdkafka_fetches_while_its_application_hangs() -> None:
             fill(c, "t", 1)
             fetch(member, turn)
             if turn == 6:
-                scene.expect("g", "stuck", "GroupStuck", "it still fetches")
+                scene.expect("g", "stuck", "GroupStuck", "has not committed beyond offset 0")
         scene.expect("g", "none")
 
 
@@ -346,7 +396,7 @@ def a_job_without_members_commits_at_checkpoints() -> None:
             commit(c, "g", "t", {0: offset})
         scene.wait(600)
         said = scene.expect("g", "gone")
-        check("from outside" in said["why"] and "group delete" not in said["mend"], said)
+        check("last moved" in said["why"] and "group delete" not in said["mend"], said)
 
 
 @slow_case

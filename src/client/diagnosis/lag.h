@@ -55,6 +55,8 @@ int64_t lag_records(const struct group_lag *lag);
 /* The offset of the record that it reads next in the verdict's worst partition, which must exist. */
 long long lag_next_offset(const struct group_lag *l);
 
+/* For CAUSE_STUCK: the sentence without the offset and the time. */
+const char *lag_stall_details(struct admin *a, const struct group_lag *lag);
 /* The verdict as a sentence, and what to do about it ("": nothing). They hold names that clients chose. */
 const char *lag_sentence(struct admin *a, const struct group_lag *lag);
 const char *lag_mend(struct admin *a, const struct group_lag *lag);

@@ -34,12 +34,25 @@ long long lag_next_offset(const struct group_lag *l) {
 
 /* ---- what is so ---- */
 
+/* "; it seems that …", or nothing */
+static const char *late_polls(struct admin *a, const struct group_lag *l) {
+    if (!l->facts.exceeded_poll_ms) return "";
+    return or_nothing(arena_printf(
+        &a->arena, "; it seems that its consumers do not poll within max.poll.interval.ms (%d ms)",
+        l->facts.exceeded_poll_ms));
+}
+
+static bool is_about_exits(const struct group_lag *l) {
+    return l->verdict.cause == CAUSE_CRASHING || l->verdict.cause == CAUSE_GONE;
+}
+
 static const char *churn(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
-    return or_nothing(arena_printf(&a->arena, "it has rebalanced %s%d times within %s",
+    int64_t ms = RECENT_PATIENCES * l->facts.patience_ms;
+    if (l->progress && l->progress->recent_ms > 0) ms = l->progress->recent_ms;
+    return or_nothing(arena_printf(&a->arena, "it has rebalanced %s%d times within %s%s",
                                    l->facts.recent_rebalances >= REBALANCES_COUNTED ? "at least " : "",
-                                   l->facts.recent_rebalances,
-                                   format_duration(time, RECENT_PATIENCES * l->facts.patience_ms)));
+                                   l->facts.recent_rebalances, format_duration(time, ms), late_polls(a, l)));
 }
 
 const char *lag_rebalance_sentence(struct admin *a, const struct group_lag *l) {
@@ -84,17 +97,16 @@ static const char *stuck(struct admin *a, const struct group_lag *l) {
 static const char *crashing(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
     return arena_printf(
-        &a->arena, "its consumers keep restarting, and none has got past offset %lld of %s for %s%s",
-        lag_next_offset(l), place(a, l), format_duration(time, l->partitions[l->verdict.worst].still_ms),
-        others_stalled(a, l));
+        &a->arena, "its consumers keep %s, and none has got past offset %lld of %s for %s%s",
+        l->facts.exceeded_poll_ms ? "leaving and rejoining" : "restarting", lag_next_offset(l), place(a, l),
+        format_duration(time, l->partitions[l->verdict.worst].still_ms), others_stalled(a, l));
 }
 
 static const char *gone(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
     if (l->partitions[l->verdict.worst].from_outside)
         return arena_printf(&a->arena,
-                            "records are waiting, and it has no members: its offset was last committed from "
-                            "outside the group %s ago",
+                            "records are waiting, and it has no members: its offset last moved %s ago",
                             format_duration(time, l->partitions[l->verdict.worst].still_ms));
     if (l->facts.left_ms < 0) return "records are waiting, and it has no members";
     return arena_printf(&a->arena, "records are waiting, and it has no members: the last one %s %s ago",
@@ -165,10 +177,23 @@ static const char *keeps_up(struct admin *a, const struct group_lag *l) {
     if (lag_records(l) < 0) return "its lag is not known";
     if (l->held_back)
         return arena_printf(&a->arena, "it keeps up, but %s", held_back_sentence(a, l->held_back));
+
+    char stalled[DURATION_TEXT], patience[DURATION_TEXT];
+    int64_t ms = l->verdict.worst < 0 ? 0 : lag_stalled_ms(&l->facts, &l->partitions[l->verdict.worst]);
+    if (ms >= l->facts.patience_ms / 2 && ms < l->facts.patience_ms)
+        return arena_printf(&a->arena, "it has not advanced in %s for %s, which counts as a problem after %s",
+                            place(a, l), format_duration(stalled, ms),
+                            format_duration(patience, l->facts.patience_ms));
+
     if (l->facts.members && l->verdict.read_ahead)
         return "it keeps up, but has not committed all that it has read";
     return l->facts.members || l->verdict.worst >= 0 ? "it keeps up"
                                                      : "it has no members, and nothing to read";
+}
+
+const char *lag_stall_details(struct admin *a, const struct group_lag *l) {
+    return arena_printf(&a->arena, "records are waiting in that partition%s%s%s%s%s", reader(a, l),
+                        transaction(a, l), others_stalled(a, l), obstacle(a, l), prefetching(l));
 }
 
 const char *lag_sentence(struct admin *a, const struct group_lag *l) {
@@ -199,8 +224,11 @@ const char *lag_sentence(struct admin *a, const struct group_lag *l) {
     case CAUSE_AHEAD: text = ahead(a, l); break;
     case CAUSE_CIRCLING: text = circling(a, l); break;
     case CAUSE_UNASSIGNED:
-        text =
-            arena_printf(&a->arena, "records are waiting in %s, which is assigned to no member", place(a, l));
+        text = arena_printf(
+            &a->arena, "records are waiting in %s, which %s", place(a, l),
+            l->facts.members
+                ? "is assigned to no member"
+                : "its consumers leave out: they use assign(), and commit only other partitions");
         break;
     case CAUSE_GONE: text = gone(a, l); break;
     case CAUSE_STUCK: text = stuck(a, l); break;
@@ -208,7 +236,9 @@ const char *lag_sentence(struct admin *a, const struct group_lag *l) {
     case CAUSE_CRASHING: text = crashing(a, l); break;
     case CAUSE_LOST: text = lost(a, l); break;
     }
-    return or_nothing(arena_printf(&a->arena, "%s%s%s", or_nothing(text), obstacle(a, l), prefetching(l)));
+    return or_nothing(arena_printf(&a->arena, "%s%s%s%s", or_nothing(text),
+                                   is_about_exits(l) ? late_polls(a, l) : "", obstacle(a, l),
+                                   prefetching(l)));
 }
 
 /* ---- what to do ---- */
@@ -281,7 +311,11 @@ static const char *restart(struct admin *a, const struct group_lag *l, const cha
     /* Deleting a group loses its position, so that is not offered for one that has just been at work. */
     bool has_restarted = g->recent_rebalances > 2; /* more than one to join, and one to leave */
     bool was_at_work = g->left_ms >= 0 && g->left_ms < DAY_MS && g->awake_ms - g->left_ms > MINUTE_MS;
-    if (g->timed_out || has_restarted || was_at_work)
+    if (g->timed_out)
+        return "check its consumers' logs, and start them again if they have exited; if they are running, "
+               "`ottla doctor` on their machine, with their bootstrap address, shows whether they reach "
+               "every broker";
+    if (has_restarted || was_at_work)
         return "check its consumers' logs for why they exited or stopped polling, and start them again";
     return arena_printf(&a->arena, "start its consumers; if it is no longer needed: `ottla group delete %s`",
                         group);
@@ -295,6 +329,9 @@ static const char *remove_obstacle(struct admin *a, const struct group_lag *l) {
 const char *lag_mend(struct admin *a, const struct group_lag *l) {
     const char *group = format_shell_word(&a->arena, l->view.name), *text = NULL;
     if (l->obstacle) return remove_obstacle(a, l);
+    if (is_about_exits(l) && l->facts.exceeded_poll_ms)
+        return "see in the consumers' logs what takes so long between two polls; take fewer records at a "
+               "time (max.poll.records), or raise max.poll.interval.ms";
 
     switch (l->verdict.cause) {
     case LAG_CAUSES:
@@ -314,6 +351,9 @@ const char *lag_mend(struct admin *a, const struct group_lag *l) {
         return "look at the consumer's log: it seeks back after an error, or two processes commit this "
                "partition";
     case CAUSE_UNASSIGNED:
+        if (!l->facts.members)
+            return "add the partition to a consumer's assign(), or use subscribe(), which follows new "
+                   "partitions; if it is left out on purpose, silence GroupStuck for the group";
         return "restart a member, so that the group rebalances: clients notice new partitions only when they "
                "refresh their metadata. If that does not help, check their assignor";
     case CAUSE_HELD:

@@ -58,7 +58,7 @@ static bool waits(const struct partition_facts *p) {
 static int64_t without_marker(int64_t offsets) { return offsets > 1 ? offsets : 0; }
 
 static bool is_read(const struct group_facts *g, const struct partition_facts *p) {
-    return g->members || (p->from_outside && p->still_ms < g->patience_ms);
+    return g->members || p->has_outside_readers || (p->from_outside && p->still_ms < g->patience_ms);
 }
 
 /* What the members subscribe to is known only once they have rebalanced. */
@@ -124,8 +124,9 @@ static enum lag_cause present_cause(const struct group_facts *g, const struct pa
     if (p->age_ms >= 0 && p->age_ms < g->patience_ms) return CAUSE_NONE;
     if (g->rebalancing) return CAUSE_REBALANCING;
     if (p->still_ms < 0) return CAUSE_BEHIND;
-    if (had_time && p->is_unassigned && p->still_ms >= g->patience_ms) return CAUSE_UNASSIGNED;
-    if (had_time && has_stalled_for(p, g->patience_ms)) return CAUSE_STUCK;
+    if (had_time && g->members && p->is_unassigned && p->still_ms >= g->patience_ms) return CAUSE_UNASSIGNED;
+    if (had_time && has_stalled_for(p, g->patience_ms))
+        return p->is_unassigned && !p->in_transaction ? CAUSE_UNASSIGNED : CAUSE_STUCK;
     if (p->age_ms < 0) return CAUSE_NONE;
     return g->recent_rebalances >= MANY_REBALANCES ? CAUSE_REBALANCING : CAUSE_SLOW;
 }

@@ -55,6 +55,7 @@ struct group_facts {
     bool keeps_restarting; /* members have lately come and left CRASH_RESTARTS times, */
     int64_t restarts_ms;   /* the first time so long ago */
 
+    int32_t exceeded_poll_ms; /* the max.poll.interval.ms that seems to have made them leave; or 0 */
     const struct describe_causes_response_progress *told; /* by the coordinator; may be NULL */
 };
 
@@ -86,6 +87,9 @@ struct partition_facts {
     int64_t held_ms;      /* for how long the high watermark has stayed before the log end */
     int64_t ahead;        /* offsets between the log end and the committed one */
     struct lag_trend trend;
+
+    int64_t outside_ran_ms;   /* for how long consumers without membership have lately read its topic; or 0 */
+    bool has_outside_readers; /* they still do */
 
     /* Of `records`, those that are read but not committed. age_ms and still_ms then refer to the next. */
     int64_t read_ahead;

@@ -40,6 +40,7 @@ struct group_facts progress_group_facts(const struct describe_causes_response_pr
                             .settled_ms = told->settled_ms,
                             .left_ms = told->left_ms,
                             .timed_out = told->timed_out,
+                            .exceeded_poll_ms = told->exceeded_poll_ms,
                             .keeps_restarting = told->restarts_ms >= 0 &&
                                                 told->restarts_ms / RESTART_PATIENCES < told->patience_ms,
                             .restarts_ms = told->restarts_ms};
@@ -57,6 +58,10 @@ static int64_t assigned_ms(const struct group_facts *g) {
     return ms >= 0 && ms < g->awake_ms ? ms : g->awake_ms;
 }
 
+bool progress_is_read_from_outside(const struct describe_causes_response_topic *topic, int64_t patience_ms) {
+    return topic->outside_ran_ms > 0 && topic->outside_still_ms < patience_ms / 2;
+}
+
 void progress_take_commit(const struct group_facts *g, struct partition_facts *p,
                           const struct describe_causes_response_topic *topic,
                           const struct describe_causes_response_partition *told) {
@@ -67,6 +72,13 @@ void progress_take_commit(const struct group_facts *g, struct partition_facts *p
     p->still_ms = told->offset < 0 ? assigned_ms(g) : told->still_ms;
     p->from_outside = told->from_outside;
     p->rewinds = told->rewinds;
+
+    p->outside_ran_ms = topic->outside_ran_ms;
+    p->has_outside_readers = progress_is_read_from_outside(topic, g->patience_ms);
+    if (p->has_outside_readers && told->offset < 0) {
+        p->is_unassigned = true;
+        p->still_ms = topic->outside_ran_ms;
+    }
     if (told->offset < 0) return;
 
     if (told->offset != p->offset) p->deleted = 0; /* it has just committed */
@@ -99,7 +111,7 @@ struct describe_causes_request_position progress_question(const struct group_fac
                                                   .offset = p->offset,
                                                   .header_after_ms = -1,
                                                   .share_group = g->is_share ? group : KSTR("")};
-    bool had_members = g->members || g->left_ms >= 0;
+    bool had_members = g->members || g->left_ms >= 0 || p->outside_ran_ms > 0;
 
     if (had_members && (g->is_share || p->still_ms >= g->patience_ms)) at.header_after_ms = g->patience_ms;
     if (had_members && p->offset < 0) at.assigned_ms = p->still_ms - g->patience_ms / START_SHARE;

@@ -135,8 +135,11 @@ static void judge_commits(struct look *l, const struct seen_reader *r, const str
     }
     if (ms < l->values->window_ms) return;
 
-    found_reader(l, r, s,
-                 look_text(l, "has been stuck at %s for %s", position_words(l, r, at), look_duration(l, ms)),
+    struct seen_reader brief = *r;
+    if (r->stall_details && at == &r->stalled) brief.cause = r->stall_details;
+    const char *verb = r->still_fetches ? "has not committed beyond" : "has been stuck at";
+    found_reader(l, &brief, s,
+                 look_text(l, "%s %s for %s", verb, position_words(l, r, at), look_duration(l, ms)),
                  "records arrive, but it commits nothing: a consumer hangs, or fails on that record");
 }
 
@@ -147,7 +150,8 @@ static void judge_restarts(struct look *l, const struct seen_reader *r, const st
     /* Where several partitions have stalled, the first one need not have the record that is to blame. */
     const char *where = r->stalled_partitions > 1 ? look_text(l, "in %s", r->topic)
                                                   : look_text(l, "at %s", position_words(l, r, &r->stalled));
-    look_found(l, s, look_text(l, "group %.200s keeps crashing %s", r->group, where), r->cause, NULL);
+    const char *verb = r->facts.exceeded_poll_ms ? "losing its members" : "crashing";
+    look_found(l, s, look_text(l, "group %.200s keeps %s %s", r->group, verb, where), r->cause, NULL);
 }
 
 void check_stuck(struct look *l) { each_reader(l, WITH_MEMBERS, judge_commits); }
@@ -172,7 +176,12 @@ static void judge_absence(struct look *l, const struct seen_reader *r, const str
     bool is_told = r->facts.left_ms >= 0;
     int64_t gone_ms = is_told ? r->facts.left_ms : l->now.mono_ms - seen->last_ms;
     int64_t ran_ms = is_told ? r->facts.awake_ms - r->facts.left_ms : seen->last_ms - seen->first_ms;
-    bool was_at_work = r->facts.timed_out || ran_ms > l->values->threshold * 1000;
+    if (r->outside_ran_ms > 0) {
+        ran_ms = r->outside_ran_ms;
+        gone_ms = r->stalled_ms;
+    }
+    bool was_at_work =
+        r->facts.timed_out || r->facts.exceeded_poll_ms || ran_ms > l->values->threshold * 1000;
 
     /* Consumers that are started on demand need time, too, however long ago they left. One that has timed out
      * had stopped reading long before it was removed. */

@@ -209,6 +209,10 @@ struct seen_reader {
     int64_t stalled_ms;           /* and for how long */
     int32_t stalled_partitions;
     struct lag_trend growth; /* if it falls behind, and the survey is a single one; else 0 */
+
+    const char *stall_details; /* `cause` without the offset and the time; may be NULL */
+    bool still_fetches;        /* in the stalled partition, so it may only commit rarely */
+    int64_t outside_ran_ms;    /* as in struct partition_facts */
 };
 
 /* A group that rebalances again and again, or does not finish. */

@@ -63,7 +63,8 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
     r->is_suspect = lag.verdict.unreachable > 0;
     if (lag.verdict.cause == CAUSE_UNKNOWN) return;
 
-    r->empty |= !lag.facts.members || lag_is_unsubscribed(&lag.facts, lag.partitions);
+    bool has_readers = lag.facts.members || lag.partitions->has_outside_readers;
+    r->empty |= !has_readers || lag_is_unsubscribed(&lag.facts, lag.partitions);
     r->lag = lag.verdict.records;
     r->lag_ms = lag.verdict.age_ms;
 
@@ -77,18 +78,22 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
 
     r->verdict = lag.verdict.cause;
     r->facts = lag.facts;
+    r->facts.told = NULL; /* it ends with the batch */
+    r->outside_ran_ms = lag.partitions->outside_ran_ms;
     r->lost = lag.verdict.lost;
     if (lag.verdict.falls_behind && g->s->is_single) r->growth = lag.verdict.trend;
     for (int32_t i = 0; i < lag.view.partitions_n; i++)
         r->lost_ahead += lag_lost_ahead(&lag.facts, &lag.partitions[i]);
 
-    if (lag_may_have_obstacle(&lag) && (lag.facts.members || lag.facts.left_ms >= 0)) find_obstacle(g, &lag);
+    if (lag_may_have_obstacle(&lag) && (has_readers || lag.facts.left_ms >= 0)) find_obstacle(g, &lag);
     if (r->verdict != CAUSE_NONE && r->verdict != CAUSE_BEHIND) r->cause = lag_sentence(g->a, &lag);
     if (lag.verdict.worst < 0) return;
 
     const struct group_partition *at = &lag.view.partitions[lag.verdict.worst];
     r->stalled = (struct seen_position){at->partition, at->committed, at->end};
     if (lag.partitions[lag.verdict.worst].read_ahead) r->stalled.committed = lag_next_offset(&lag);
+    r->still_fetches = lag.partitions[lag.verdict.worst].may_prefetch;
+    if (r->verdict == CAUSE_STUCK) r->stall_details = lag_stall_details(g->a, &lag);
     r->stalled_partitions = lag.verdict.stalled;
     r->stalled_ms = lag_stalled_ms(&lag.facts, &lag.partitions[lag.verdict.worst]);
 }

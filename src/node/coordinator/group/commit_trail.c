@@ -53,6 +53,11 @@ int64_t commit_trail_moved_since(const struct commit_trail *t, struct commit_poi
     return last.offset - newer.offset;
 }
 
+bool commit_trail_is_regular(const struct commit_trail *t, int64_t patience_ms) {
+    int64_t gap_ms = t->recent[0].ms - t->recent[1].ms;
+    return gap_ms > 0 && gap_ms < patience_ms;
+}
+
 int32_t commit_trail_circles(const struct commit_trail *t, int64_t now_ms, int64_t patience_ms) {
     if (t->rewinds < CIRCLE_REWINDS) return 0;
 

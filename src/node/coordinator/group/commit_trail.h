@@ -3,6 +3,7 @@
 #ifndef OTTLA_NODE_COORDINATOR_GROUP_COMMIT_TRAIL_H
 #define OTTLA_NODE_COORDINATOR_GROUP_COMMIT_TRAIL_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum { TRAIL_POINTS = 3 };
@@ -27,6 +28,8 @@ void commit_trail_move(struct commit_trail *t, int64_t from, struct commit_point
 
 /* An estimate of how far the offset has moved forward since that time. last: its last change. */
 int64_t commit_trail_moved_since(const struct commit_trail *t, struct commit_point last, int64_t ms);
+/* Were its last moves less than the patience apart, over at least half of that time? */
+bool commit_trail_is_regular(const struct commit_trail *t, int64_t patience_ms);
 /* How often it has gone back, if it still goes round in circles; else 0. A reset or two are no circle. */
 int32_t commit_trail_circles(const struct commit_trail *t, int64_t now_ms, int64_t patience_ms);
 

@@ -273,8 +273,8 @@ bool consumer_classic_leave(struct group_shard *s, struct consumer *c, const str
         };
         if (error || hashmap_put(&seen, m->m.id.s, (size_t)m->m.id.len, m)) continue;
         LOG_INFO("group", "%.*s: member %.*s left (LeaveGroup)", KSTR_ARG(c->m.id), KSTR_ARG(m->m.id));
-        story_left(s, c->m.id, STORY_MEMBER(&m->m), q->members[i].member_id.len ? EXIT_LEFT : EXIT_REMOVED, 0,
-                   q->members[i].reason);
+        story_left(s, c->m.id, STORY_MEMBER(&m->m), q->members[i].member_id.len ? EXIT_LEFT : EXIT_REMOVED,
+                   m->rebalance_timeout_ms, q->members[i].reason);
         ASSERT(n < q->members_n);
         gone[n++] = m;
     }

@@ -277,7 +277,8 @@ static void handle_leave(struct consumer_step *st, const struct consumer_group_h
     struct consumer_group_heartbeat_response *r = new_response(st);
     LOG_INFO("group", "%.*s: member %.*s left%s", KSTR_ARG(st->c->m.id), KSTR_ARG(m->m.id),
              for_a_while ? " for a while (static)" : "");
-    story_left(st->s, st->c->m.id, STORY_MEMBER(&m->m), for_a_while ? EXIT_PAUSED : EXIT_LEFT, 0, KSTR_NULL);
+    story_left(st->s, st->c->m.id, STORY_MEMBER(&m->m), for_a_while ? EXIT_PAUSED : EXIT_LEFT,
+               m->rebalance_timeout_ms, KSTR_NULL);
 
     if (r) {
         r->member_id = step_copy(st->s, st->e, m->m.id);

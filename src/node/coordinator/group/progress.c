@@ -3,7 +3,9 @@
 #include "api/describe_causes.h"
 #include "base/number.h"
 #include "kafka/wire/kerr.h"
+#include "kafka/wire/progress.h"
 #include "node/cluster/image/image.h"
+#include "node/cluster/image/links.h"
 #include "node/coordinator/group/consumer.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/progress_members.h"
@@ -37,10 +39,17 @@ static int64_t seen_offset(const struct group *g, const struct committed *c) {
     return !number_parse(digits, 0, INT64_MAX, &seen) && seen > c->offset ? seen : 0;
 }
 
+static bool commits_regularly(const struct group_shard *s, const struct group *g) {
+    hashmap_each (const struct topic_offsets, of, &g->offsets.topics)
+        hashmap_each (const struct committed, c, &of->partitions)
+            if (commit_trail_is_regular(&c->trail, s->config->patience_ms)) return true;
+    return false;
+}
+
 /* The sinks of Kafka Connect commit only once a minute, unless offset.flush.interval.ms is changed. */
 static int64_t patience_of(const struct group_shard *s, const struct group *g) {
     bool is_sink = has_prefix(g->id, KSTR("connect-"));
-    return (int64_t)s->config->patience_ms * (is_sink ? 2 : 1);
+    return (int64_t)s->config->patience_ms * (is_sink && !commits_regularly(s, g) ? 2 : 1);
 }
 
 /* In the order in which progress_number_members counts them. */
@@ -111,11 +120,33 @@ static bool add_jumps(const struct group_shard *s, const struct group_event *e, 
     return true;
 }
 
+static bool is_from_outside(const struct group *g, const struct committed *c) {
+    return c->has_advanced && c->moved_ms > g->story.left_ms;
+}
+
+/* Consumers that use assign() show only in their commits. A reset by a tool is not regular. */
+static void add_outside_readers(const struct group_shard *s, const struct group *g,
+                                const struct topic_offsets *of, struct describe_causes_response_topic *t) {
+    int64_t first_ms = INT64_MAX, last_ms = 0;
+    bool is_regular = false;
+    hashmap_each (const struct committed, c, &of->partitions) {
+        if (!is_from_outside(g, c)) continue;
+        is_regular |= commit_trail_is_regular(&c->trail, s->config->patience_ms) &&
+                      c->trail.recent[1].ms > g->story.left_ms;
+        if (c->trail.first.ms < first_ms) first_ms = c->trail.first.ms;
+        if (c->moved_ms > last_ms) last_ms = c->moved_ms;
+    }
+    if (!is_regular || since(s, last_ms) / LOSS_PATIENCES >= s->config->patience_ms) return;
+
+    t->outside_ran_ms = last_ms - (first_ms > g->story.left_ms ? first_ms : g->story.left_ms);
+    t->outside_still_ms = since(s, last_ms);
+}
+
 static bool add_commit(const struct group_shard *s, const struct group_event *e, const struct group *g,
-                       const struct committed *c, struct describe_causes_response_partition *p) {
+                       const struct committed *c, int64_t patience_ms,
+                       struct describe_causes_response_partition *p) {
     const struct commit_trail *trail = &c->trail;
     struct commit_point last = {c->offset, c->moved_ms};
-    int64_t patience_ms = patience_of(s, g);
 
     *p = (struct describe_causes_response_partition){
         .partition = c->partition,
@@ -123,7 +154,7 @@ static bool add_commit(const struct group_shard *s, const struct group_event *e,
         .seen_offset = seen_offset(g, c),
         .still_ms = since(s, c->moved_ms),
         .committed_ms = since(s, c->commit_ms),
-        .from_outside = c->has_advanced && c->moved_ms > g->story.left_ms,
+        .from_outside = is_from_outside(g, c),
         .moved_since_earlier = commit_trail_moved_since(trail, last, s->now.wall - patience_ms / 2),
         .moved_since_earliest = commit_trail_moved_since(trail, last, s->now.wall - patience_ms),
         .rewinds = group_is_empty(g) ? 0 : commit_trail_circles(trail, s->now.wall, patience_ms)};
@@ -137,6 +168,7 @@ static bool owes_offsets(const struct group *g, const struct describe_causes_res
                          const struct describe_causes_response_topic *t) {
     if (g->type == GROUP_KIND_SHARE) return true;
     if (r->members) return t->subscribed && (g->modern || g->classic->topics_known);
+    if (progress_is_read_from_outside(t, r->patience_ms)) return true;
 
     bool may_restart = r->restarts_ms >= 0 && r->left_ms < RECENT_PATIENCES * r->patience_ms;
     return may_restart && !t->was_unsubscribed;
@@ -151,6 +183,11 @@ static bool add_topic(struct group_shard *s, const struct group_event *e, const 
     t->was_unsubscribed = of && of->was_unsubscribed;
 
     const struct topic *topic = s->image ? image_topic_by_name(s->image, name.s, (size_t)name.len) : NULL;
+
+    /* In a mirror, it is the link that commits. */
+    if (of && topic && !r->members && !mirror_state_refuses_writes(image_mirror(s->image, topic).state))
+        add_outside_readers(s, g, of, t);
+
     int32_t owed = topic && owes_offsets(g, r, t) ? topic->partitions_n : 0;
     size_t n = of ? of->partitions.count : 0;
     for (int32_t i = 0; i < owed; i++) n += !of || !topic_offsets_get(of, i);
@@ -159,7 +196,8 @@ static bool add_topic(struct group_shard *s, const struct group_event *e, const 
 
     struct hashmap_entry *entry;
     for (size_t i = 0; of && (entry = hashmap_next(&of->partitions, &i));)
-        if (!add_commit(s, e, g, entry->value, &t->partitions[t->partitions_n++])) return false;
+        if (!add_commit(s, e, g, entry->value, r->patience_ms, &t->partitions[t->partitions_n++]))
+            return false;
     for (int32_t i = 0; (size_t)t->partitions_n < n; i++)
         if (!of || !topic_offsets_get(of, i))
             t->partitions[t->partitions_n++] = (struct describe_causes_response_partition){
@@ -207,12 +245,14 @@ static bool describe(struct group_shard *s, const struct group_event *e, struct 
     r->awake_ms = since(s, g->story.awake_ms);
     r->left_ms = since_event(s, g->story.left_ms);
     r->timed_out = g->story.timed_out;
+    r->exceeded_poll_ms = g->story.exceeded_poll_ms;
     r->restarts_ms = since_event(s, g->story.restarted_ms[CRASH_RESTARTS - 1]);
     r->rebalanced_ms = since_event(s, g->story.began_ms[0]);
     r->settled_ms = since_event(s, g->story.ended_ms);
     r->rebalances = g->story.rebalances;
     for (int i = 0; i < REBALANCES_COUNTED && i < r->rebalances; i++)
         r->recent_rebalances += since(s, g->story.began_ms[i]) < RECENT_PATIENCES * r->patience_ms;
+    if (r->recent_rebalances) r->recent_ms = since(s, g->story.began_ms[r->recent_rebalances - 1]);
 
     r->members = g->classic ? g->classic->members_n : (int32_t)g->modern->members.count;
     r->readers = arena_calloc(e->arena, (size_t)r->members + 1, sizeof *r->readers);

@@ -183,7 +183,8 @@ static void remove_member(struct group_shard *s, struct classic *c, struct class
                                         [EXIT_REMOVED] = "was removed by its instance id",
                                         [EXIT_SESSION] = "sent no heartbeat within its session timeout"};
     LOG_INFO("group", "%.*s: member %.*s %s", KSTR_ARG(c->group->id), KSTR_ARG(m->id), words[why]);
-    story_left(s, c->group->id, STORY_MEMBER(m), why, m->session_timeout_ms, reason);
+    story_left(s, c->group->id, STORY_MEMBER(m), why,
+               why == EXIT_SESSION ? m->session_timeout_ms : m->rebalance_timeout_ms, reason);
     rebalance_reply_join(s, m, KERR_UNKNOWN_MEMBER_ID, KSTR(""));
     rebalance_reply_sync(s, m, KERR_UNKNOWN_MEMBER_ID);
     classic_remove(s, c, m);

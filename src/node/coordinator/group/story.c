@@ -9,7 +9,7 @@
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/state.h"
 
-enum { TEXT = 160, FIRST_EPOCH = 1 };
+enum { TEXT = 160, FIRST_EPOCH = 1, POLL_EARLY_MS = 500, POLL_LATE_MS = 5000 };
 
 static struct event event_of(struct kstr group, struct story_member m, const char *cause, const char *text) {
     struct event e = event_new(EVENTS_GROUP, cause);
@@ -35,6 +35,7 @@ static void push_time(int64_t *times, size_t n, int64_t now) {
 
 static void count_exit(const struct group_shard *s, struct story *y, bool timed_out) {
     if (y->has_newcomer) push_time(y->restarted_ms, CRASH_RESTARTS, s->now.wall);
+    if (y->has_newcomer) y->exceeded_poll_ms = 0;
     y->has_newcomer = false;
     y->left_ms = s->now.wall;
     y->timed_out = timed_out;
@@ -58,6 +59,18 @@ void story_returned(struct group_shard *s, struct kstr group, struct story_membe
     note_event(s, event_of(group, m, "returned", "took its place as a static member again"), KSTR_NULL);
 }
 
+/* A client leaves in order when its application polls too late. Java's classic consumer says so. With others,
+ * it shows if that was their first poll, as it is when they get the same records again. */
+static bool has_polled_too_late(const struct group_shard *s, const struct story *y, enum story_exit why,
+                                int32_t timeout_ms, struct kstr reason) {
+    static const char of_java[] = "poll timeout";
+    if ((why != EXIT_LEFT && why != EXIT_PAUSED) || timeout_ms <= 0) return false;
+    if (reason.len > 0 && memmem(reason.s, (size_t)reason.len, of_java, strlen(of_java))) return true;
+
+    int64_t late_ms = s->now.wall - y->ended_ms - timeout_ms;
+    return late_ms > -POLL_EARLY_MS && late_ms < POLL_LATE_MS;
+}
+
 void story_left(struct group_shard *s, struct kstr group, struct story_member m, enum story_exit why,
                 int32_t timeout_ms, struct kstr reason) {
     static const struct {
@@ -74,6 +87,8 @@ void story_left(struct group_shard *s, struct kstr group, struct story_member m,
     struct group *g = group_find(s, group);
     char text[TEXT];
     if (g) count_exit(s, &g->story, exits[why].setting != NULL);
+    if (g && has_polled_too_late(s, &g->story, why, timeout_ms, reason))
+        g->story.exceeded_poll_ms = timeout_ms;
     if (exits[why].setting)
         snprintf(text, sizeof text, "was removed: it %s within %s (%d ms)", exits[why].text,
                  exits[why].setting, timeout_ms);

@@ -22,6 +22,7 @@ struct story {
     bool has_newcomer; /* since the last of those */
     bool timed_out;    /* the member that left last did not say goodbye */
     bool is_rebalancing;
+    int32_t exceeded_poll_ms; /* the max.poll.interval.ms that seems to have ended the last run; or 0 */
 };
 
 struct story_member {
@@ -44,7 +45,8 @@ enum story_exit {
 void story_came(struct group_shard *s, struct kstr group, struct story_member m);
 /* A static member has taken its former place. */
 void story_returned(struct group_shard *s, struct kstr group, struct story_member m);
-/* timeout_ms: the one that has passed, if any. reason: the client's own (KIP-800); may be null. */
+/* timeout_ms: the one that has passed, or else the member's rebalance timeout, or 0. reason: the client's own
+ * (KIP-800); may be null. */
 void story_left(struct group_shard *s, struct kstr group, struct story_member m, enum story_exit why,
                 int32_t timeout_ms, struct kstr reason);
 /* A member that stays starts a rebalance. */

@@ -352,7 +352,7 @@ static void leave(struct streams_step *st) {
         return;
     }
     LOG_INFO("group", "%.*s: member %.*s left", KSTR_ARG(id), KSTR_ARG(m->m.id));
-    story_left(st->s, id, STORY_MEMBER(&m->m), EXIT_LEFT, 0, KSTR_NULL);
+    story_left(st->s, id, STORY_MEMBER(&m->m), EXIT_LEFT, m->rebalance_timeout_ms, KSTR_NULL);
     fence(st->s, st->g, m->m.id);
     streams_answer_left(st, m->m.id);
 }
