@@ -200,9 +200,14 @@ static int ask_leader(struct admin *a, struct question *v, int32_t n, lag_sender
     q.positions = arena_calloc(&a->arena, (size_t)n, sizeof *q.positions);
     if (!q.positions) return OE_LIMIT;
     q.positions_n = n;
-    for (int32_t i = 0; i < n; i++)
+    for (int32_t i = 0; i < n; i++) {
         q.positions[i] = progress_question(&v[i].of->facts, v[i].facts, v[i].of->view.name, v[i].at->topic,
                                            v[i].at->partition);
+
+        /* An older node lists no readers, and takes no -1 for the partition's start. */
+        const struct describe_causes_response_progress *told = v[i].of->progress;
+        if (told && told->members > told->readers_n) q.positions[i].offset = next_offset(v[i].at);
+    }
 
     int64_t asked_ms = clock_mono_ms();
     int err = send(context, a, v->at->leader, &q, &r);

@@ -12,6 +12,7 @@ enum tie {
     TIE_BLAMED_NODE,
     TIE_TOPIC,
     TIE_GROUP,
+    TIE_SINK,
     TIE_COORDINATOR,
     TIE_TRANSACTION
 };
@@ -50,6 +51,9 @@ static const struct {
     {"WebCrashing", "WebDown", TIE_NODE},
     {"WebDown", "QueryNotRunning", TIE_ALWAYS},
     {"QueryNotRunning", "Group", TIE_GROUP},
+    {"ConnectorFailed", "Group", TIE_SINK},
+    {"ConnectorWaiting", "Group", TIE_SINK},
+    {"ConnectorStalled", "Group", TIE_SINK},
     {"TransactionOpen", "Group", TIE_TRANSACTION},
     {"GroupCrashing", "GroupRebalancing", TIE_GROUP},
     {"GroupCrashing", "GroupStuck", TIE_GROUP},
@@ -88,6 +92,12 @@ static bool have_same(const struct alert *a, const struct alert *b, enum label l
     return x && y && !strcmp(x, y);
 }
 
+/* A sink reads in the group connect-NAME. */
+static bool is_group_of_sink(const char *group, const char *connector) {
+    const char *name = group ? key_after(group, "connect-") : NULL;
+    return name && connector && !strcmp(name, connector);
+}
+
 static bool is_tied(const struct entry *cause, const struct entry *effect, enum tie tie) {
     const struct alert *from = &cause->found->alert, *to = &effect->found->alert;
     bool topics_differ = from->subject.labels[LABEL_TOPIC] && to->subject.labels[LABEL_TOPIC] &&
@@ -99,6 +109,8 @@ static bool is_tied(const struct entry *cause, const struct entry *effect, enum 
     case TIE_BLAMED_NODE: return !topics_differ && node_set_has(&to->blamed, alert_node(from));
     case TIE_TOPIC: return have_same(from, to, LABEL_TOPIC);
     case TIE_GROUP: return !topics_differ && have_same(from, to, LABEL_GROUP);
+    case TIE_SINK:
+        return is_group_of_sink(to->subject.labels[LABEL_GROUP], from->subject.labels[LABEL_CONNECTOR]);
     case TIE_COORDINATOR: return strstr(to->cause, "COORDINATOR_NOT_AVAILABLE");
     case TIE_TRANSACTION: return have_same(from, to, LABEL_TOPIC) && strstr(to->cause, LAG_IN_TRANSACTION);
     default: return true;
