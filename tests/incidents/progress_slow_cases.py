@@ -11,9 +11,11 @@ from typing import Any
 from lib import wire
 from lib.broker import free_port
 from lib.case import case, check, equal, main, wait_for
+from lib.http_mock import HttpMock, response
 from lib.incidents import PATIENCE, Scene, quoted_commands
 from lib.nodes import BOTH, Nodes, NodeWithClock
 from lib.records import batch
+from lib.web import NodeWeb
 from lib.why import HOUR_MS, LONG_SESSIONS, Classic, Modern, commit, coordinated, create, fill, why
 
 SHARE_SESSIONS = {f"group.share.{key}session.timeout.ms": HOUR_MS for key in ("", "max.")}
@@ -157,6 +159,27 @@ def a_sink_of_kafka_connect_commits_once_a_minute() -> None:
             scene.wait(10)
         scene.wait(40)
         scene.expect("connect-frequent", "stuck", "GroupStuck")
+
+
+@slow_case
+def the_group_of_a_waiting_sink_is_an_effect() -> None:
+    web = f"127.0.0.1:{free_port()}"
+    settings = {"ottla.web.listeners": f"HTTP://{web}", "ottla.alerts.enable": "false", "ottla.group.patience.ms": 500}
+    with HttpMock(lambda _: response(200)) as shop, Scene(settings=settings, rules={"GroupStuck": {"window": "1s"}}) as scene:
+        NodeWeb(f"http://{web}")
+        scene.ottla("topic", "create", "t", "-p", "1")
+        scene.ottla("connector", "create", "shop", "connector.class=HttpSink", "topics=t", f"http.api.url={shop.url}/", "value.converter=StringConverter")
+        scene.ottla("produce", "t", stdin=b"tea\n")
+        wait_for(lambda: shop.requests, "the first record", PATIENCE)
+
+        shop.answer = lambda _: response(503)
+
+        def is_an_effect() -> bool:
+            scene.ottla("produce", "t", stdin=b"milk\n")
+            found = {f["cause"]: f for f in json.loads(scene.ottla("cluster", "health", "--json", status=None))}
+            return {"GroupStuck", "ConnectorWaiting"} <= set(found) and found["GroupStuck"]["effect_of"] == found["ConnectorWaiting"]["id"]
+
+        wait_for(is_an_effect, "the group below its connector", PATIENCE, pause=1)
 
 
 @slow_case
