@@ -21,6 +21,7 @@
 #include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "client/impatience.h"
 #include "client/known_brokers.h"
 #include "client/node_access.h"
 #include "client/relay.h"
@@ -35,13 +36,18 @@ enum {
     CONNECT_MS = 10000, /* for one node, so that a dead one does not use up the whole time */
     GLANCE_MS = 1000,   /* for one of several, before any is waited for longer */
     GLANCES = 3,        /* at nodes, in one attempt */
+
+    /* See impatience.h. */
+    BRIEF_MS = 500,
+    TIMEOUTS_MAX = 4,
 };
 
 struct node {
     int32_t id;
     struct client_address address;
     struct client_connection connection;
-    bool is_met; /* it was reached at this address */
+    bool is_met;  /* it was reached at this address */
+    int timeouts; /* while the client is impatient; an answer lowers them to 1 */
 };
 
 struct client {
@@ -59,6 +65,7 @@ struct client {
     bool has_asked;  /* for the nodes; otherwise they are borrowed, if there are any */
     bool is_reached; /* a server has answered */
     bool is_probing;
+    int impatient_ms; /* 0: it is patient */
     int32_t *ids;
     int32_t controller;  /* -1: not known */
     int32_t coordinator; /* of coordinator_for; -1: not known */
@@ -180,6 +187,45 @@ static bool same_address(const struct client_address *a, const struct client_add
     return a->port == b->port && !strcmp(a->host, b->host);
 }
 
+/* ---- brokers that hang ---- */
+
+void client_set_impatient(struct client *c, int wait_ms) {
+    c->impatient_ms = wait_ms;
+    for (int i = 0; i < c->nodes_n; i++) c->nodes[i].timeouts = 0;
+}
+
+/* NULL: the connection goes to a bootstrap address that no node advertises. */
+static struct node *node_behind(const struct client *c, const struct client_connection *k) {
+    for (struct node *n = c->nodes; n < c->nodes + c->nodes_n; n++)
+        if (k == &n->connection || (k == &c->first && same_address(&n->address, &k->address))) return n;
+    return NULL;
+}
+
+/* n may be NULL. */
+static int64_t limit_wait(const struct client *c, const struct node *n, int64_t deadline) {
+    if (!c->impatient_ms) return deadline;
+    return sooner(deadline, clock_mono_ms() + (n && n->timeouts ? BRIEF_MS : c->impatient_ms));
+}
+
+static bool have_all_timed_out(const struct client *c, int times) {
+    for (int i = 0; i < c->nodes_n; i++)
+        if (c->nodes[i].timeouts < times) return false;
+    return c->nodes_n > 0;
+}
+
+static void note_timeout(struct client *c, const struct client_connection *k) {
+    struct node *silent = node_behind(c, k);
+    if (silent) silent->timeouts++;
+    if (k != &c->first && silent != node_behind(c, &c->first)) return;
+
+    c->bootstrap_at = (c->bootstrap_at + 1) % c->bootstrap_n;
+    for (const struct node *n = c->nodes; n < c->nodes + c->nodes_n; n++) {
+        if (n->timeouts) continue;
+        client_prefer_node(c, n->id);
+        return;
+    }
+}
+
 /* ---- connections ---- */
 
 static int open_connection(struct client *c, struct client_connection *k, const struct client_address *to,
@@ -192,7 +238,13 @@ static int open_connection(struct client *c, struct client_connection *k, const 
 
 /* A node's own connection. Its address is what the cluster says, not what the user has typed. */
 static int open_node(struct client *c, struct node *n, int64_t deadline) {
-    int err = open_connection(c, &n->connection, &n->address, deadline, CONNECT_MS);
+    if (n->timeouts >= TIMEOUTS_MAX) {
+        snprintf(c->why, sizeof c->why, "broker %d has not answered earlier requests in time", n->id);
+        return OE_TIMEOUT;
+    }
+
+    int err = open_connection(c, &n->connection, &n->address, limit_wait(c, n, deadline), CONNECT_MS);
+    if (err == OE_TIMEOUT && c->impatient_ms) note_timeout(c, &n->connection);
     if (!err) n->is_met = true;
     if (n->is_met || (err != OE_NOTFOUND && err != OE_CLOSED && err != OE_TIMEOUT)) return err;
 
@@ -279,7 +331,10 @@ static int open_next_node(struct client *c, int64_t deadline) {
 /* Either list may use up all the time, so the one that has failed comes second in the next attempt. */
 static int open_first(struct client *c, int64_t deadline) {
     if (c->relay.exchange) return 0;
-    if (client_connection_is_open(&c->first) || (c->prefers_nodes && !open_next_node(c, deadline))) return 0;
+    if (client_connection_is_open(&c->first)) return 0;
+    if (have_all_timed_out(c, 1)) deadline = limit_wait(c, c->nodes, deadline);
+    if (c->prefers_nodes && !open_next_node(c, deadline)) return 0;
+
     int err = open_bootstrap(c, deadline);
     c->prefers_nodes = !c->prefers_nodes && (err == OE_CLOSED || err == OE_TIMEOUT || err == OE_NOTFOUND);
     if (!c->prefers_nodes) return err;
@@ -300,6 +355,12 @@ void client_prefer_node(struct client *c, int32_t id) {
 
     c->node_at = (int)(n - c->nodes) - 1; /* open_next_node begins after it */
     client_move_on(c);
+}
+
+/* A broker whose metadata may be stale accepts connections, but closes them when it is asked for that. */
+static void leave_first(struct client *c) {
+    c->bootstrap_at = (c->bootstrap_at + 1) % c->bootstrap_n;
+    if (c->bootstrap_n == 1) client_move_on(c);
 }
 
 void client_set_origin(struct client *c, const char *address) {
@@ -333,13 +394,21 @@ static int exchange(struct client *c, struct client_connection *k, const struct 
     int version = client_version(k, call->key, call->at_most ? call->at_most : -1);
     int err = version;
     if (version >= 0) {
+        /* Nothing works without the metadata, so it always gets the longer wait. */
+        struct node *n = c->impatient_ms && call->key != API_METADATA ? node_behind(c, k) : NULL;
+        deadline = limit_wait(c, n, deadline);
+
         c->last_version = (int16_t)version;
         k->is_probing = c->is_probing;
         k->client_id = client_id_for(c, k, call->key);
         err = client_exchange(k, call->key, (int16_t)version, call->request, call->response, call->arena,
                               deadline);
         k->client_id = c->client_id;
+
         if (err == OE_CLOSED || err == OE_TIMEOUT) c->unanswered++;
+        if (err == OE_TIMEOUT && c->impatient_ms) note_timeout(c, k);
+        if (!err && n && n->timeouts) n->timeouts = 1;
+        if (err == OE_CLOSED && k == &c->first && call->key == API_METADATA) leave_first(c);
     }
     if (err == OE_UNSUPPORTED && c->options.controllers) /* KafkaAdminClient's words */
         snprintf(
@@ -372,6 +441,7 @@ static void add_node(struct client *c, struct found_nodes *f, int32_t id, struct
     if (old && same_address(&old->address, &to->address)) {
         to->connection = old->connection;
         to->is_met = old->is_met;
+        to->timeouts = old->timeouts;
         old->connection.stream = (struct stream){.fd = -1};
     } else {
         client_connection_init(&to->connection, c->client_id, c->options.max_response, c->options.security);
@@ -528,6 +598,11 @@ static int choose(struct client *c, const struct client_call *call, int64_t dead
     enum client_target target = call->target;
     if (target == CLIENT_ANY && c->options.controllers) target = CLIENT_CONTROLLER; /* the others refuse */
     *k = &c->first;
+    if (have_all_timed_out(c, TIMEOUTS_MAX)) {
+        snprintf(c->why, sizeof c->why, "no broker has answered earlier requests in time");
+        return OE_TIMEOUT;
+    }
+
     switch (target) {
     case CLIENT_ANY:
         if (c->options.known && known_brokers_are_old(c->options.known)) return refresh(c, deadline);
@@ -610,7 +685,7 @@ int client_do(struct client *c, const struct client_call *call) {
             snprintf(c->why, sizeof c->why, "%s", why_closed);
             return OE_CLOSED;
         }
-        if (is_unreachable) return err;
+        if (is_unreachable || (err == OE_TIMEOUT && c->impatient_ms)) return err;
 
         found_no_coordinator = err == OE_AGAIN && has_coordinator(call) && c->coordinator < 0;
         snprintf(why_closed, sizeof why_closed, "%s", err == OE_CLOSED ? c->why : "");
