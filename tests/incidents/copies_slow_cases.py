@@ -9,8 +9,10 @@ from collections.abc import Iterator
 
 from copies.backup_slow_cases import URL, Stall, passes
 from lib import backups, links, s3, tiering
-from lib.case import check, equal, main
-from lib.incidents import Scene, commands_in, incident
+from lib.case import case, check, equal, main, wait_for
+from lib.disks import Disk
+from lib.family import frozen_family
+from lib.incidents import PATIENCE, Scene, commands_in, incident
 
 
 @contextlib.contextmanager
@@ -41,6 +43,14 @@ def a_link_is_paused_and_then_loses_its_source() -> None:
         source[1].start()
         source.produce("orders", [b"c"])
         target.await_end("orders", 3)
+        scene.all_clear()
+
+
+@incident("LinkBehind")
+def the_source_of_a_link_hangs() -> None:
+    with linked_scene() as (scene, source, _):
+        with frozen_family(source[1].process.pid):
+            scene.all_name("LinkBehind", link="dr")
         scene.all_clear()
 
 
@@ -86,6 +96,38 @@ def the_remote_store_disappears() -> None:
         os.rename(f"{folder}/away", f"{folder}/store")
         scene.all_clear()
         equal(len(scene.ottla("consume", "t", "-e").splitlines()), 9, "its records")
+
+
+@incident("TierBehind")
+def the_disk_of_the_remote_store_hangs() -> None:
+    with Disk() as disk, Scene(settings=tiering.settings(f"file://{disk.at}/store")) as scene, disk.thawed_at_the_end():
+        partition = tiering.Partition(scene.nodes)
+        partition.write(5)
+        partition.wait_until(copyLagSegments=0, remoteSegments=2)
+
+        disk.freeze(True)
+        partition.write(4)
+        said = scene.follow(scene.all_name("TierBehind", topic="t"))
+        check("no progress" in said, said)
+
+        disk.freeze(False)
+        scene.all_clear()
+
+
+@case(seconds=300, needs=())
+def an_upload_to_s3_hangs() -> None:
+    with s3.S3Mock() as mock, contextlib.ExitStack() as stack:
+        os.environ.update(mock.env)
+        nodes = stack.enter_context(tiering.tiered(url=f"s3://{s3.BUCKET}/tier", ottla_remote_storage_s3_endpoint=mock.url))
+        partition = tiering.Partition(nodes)
+        partition.write(5)
+        partition.wait_until(copyLagSegments=0, remoteSegments=2)
+
+        stall = Stall()
+        mock.faults_of["put"] = [stall] * 100
+        partition.write(4)
+        wait_for(lambda: "[TierBehind]" in Scene(nodes).ottla("cluster", "health"), "health to tell of the upload", PATIENCE, 1)
+        stall.released.set()
 
 
 @incident("TierForgotten")

@@ -13,6 +13,10 @@ struct object_store {
     int retry_ms;
     atomic_bool is_cancelled;
     atomic_bool keeps_versions; /* a delete has only hidden its object */
+
+    /* For object_store_stalled_ms. A backend whose requests time out leaves them at 0. */
+    atomic_int puts_running;
+    _Atomic int64_t advanced_ms; /* monotonic */
 };
 
 struct object_range {

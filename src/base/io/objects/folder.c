@@ -264,6 +264,7 @@ static int write_file(struct folder_store *folder, const char *path, const struc
         err = object_store_check_cancelled(&folder->store, error);
         if (!err) err = write_step(folder, file, object, at, end, error);
         if (!err && !direct && end < object->len) file_begin_writeback(file, (int64_t)at, end - at);
+        folder->store.advanced_ms = clock_mono_ms();
     }
 
     if (!err && (err = file_datasync(file))) err = fail_write(err, folder->path, error);
@@ -300,6 +301,9 @@ static int folder_put(struct object_store *store, const struct object *object, s
     char *partial = xasprintf("%s/%s-%016" PRIx64, folder->partial_path, hash, clock_entropy());
     char *path = path_of(folder, object->name);
 
+    if (!store->puts_running) store->advanced_ms = clock_mono_ms();
+    store->puts_running++;
+
     int err = check_mounted(folder, error) ?: make_folders(folder, partial, error);
     if (err) goto out;
     if (folder->is_connectors) remove_leftovers(folder, hash, INT64_MAX);
@@ -307,6 +311,8 @@ static int folder_put(struct object_store *store, const struct object *object, s
     err = write_file(folder, partial, object, error) ?: publish_file(folder, partial, path, error);
     if (err) fs_unlink(folder->fs, partial);
 out:
+    store->advanced_ms = clock_mono_ms();
+    store->puts_running--;
     free(path);
     free(partial);
     return err;

@@ -166,6 +166,10 @@ int object_store_put(struct object_store *store, const struct object *object, st
     RETURN_REPEATED(store, object->name, error, try_put(store, object, error));
 }
 
+int64_t object_store_stalled_ms(const struct object_store *store) {
+    return store->puts_running ? clock_mono_ms() - store->advanced_ms : 0;
+}
+
 int object_store_delete(struct object_store *store, const char *name, struct strbuf *error) {
     RETURN_REPEATED(store, name, error, store->ops->delete (store, name, error));
 }

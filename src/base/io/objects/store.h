@@ -104,6 +104,9 @@ int object_store_delete(struct object_store *store, const char *name, struct str
 /* NULL, or a static sentence for the user: the deletes so far have freed no space, and what to do about
  * it. */
 const char *object_store_delete_warning(struct object_store *store);
+/* For how long puts have been under way without any of them advancing; 0 if there are none. A write to a
+ * folder can hang forever without an error. Any thread; does not block. */
+int64_t object_store_stalled_ms(const struct object_store *store);
 typedef bool object_filter(const char *name);
 /* Removes what killed writers have left, which no list shows but which takes space: unfinished uploads from
  * before that time, in ms since 1970. It may break a put that began before then and still runs. Other

@@ -4,9 +4,12 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/io/objects/store.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/tiering/internal.h"
+
+enum { STALLED_MS = 45000 };
 
 static int by_name(const void *a, const void *b) {
     const struct reported_tier *x = a, *y = b;
@@ -15,7 +18,8 @@ static int by_name(const void *a, const void *b) {
 }
 
 /* false: the arena is full. */
-static bool add_tier(struct tiering_report *report, const struct tier *tier, struct arena *arena) {
+static bool add_tier(struct tiering_report *report, const struct tier *tier, int64_t stalled_ms,
+                     struct arena *arena) {
     const struct replica_topic *topic = tier->replica->topic;
     struct reported_tier *to = &report->tiers[report->tiers_n++];
     *to = (struct reported_tier){.topic = arena_strndup(arena, topic->name, (size_t)topic->name_len),
@@ -26,7 +30,12 @@ static bool add_tier(struct tiering_report *report, const struct tier *tier, str
         const char *problem = tier->problems[kind];
         if (*problem) return to->topic && (to->problem = arena_strndup(arena, problem, strlen(problem)));
     }
-    return to->topic;
+    if (stalled_ms < STALLED_MS) return to->topic;
+
+    to->problem =
+        arena_printf(arena, "writes to the store have made no progress for %lld s; check its disk or mount",
+                     (long long)stalled_ms / 1000);
+    return to->topic && to->problem;
 }
 
 struct tier_finding finding_about(enum tier_finding_kind kind, const char *topic,
@@ -88,9 +97,10 @@ int tiering_report(struct tiering *t, struct arena *arena, struct tiering_report
                                 .topics = arena_calloc(arena, t->counters.count + 1, sizeof *report->topics)};
     memcpy(report->totals, t->totals, sizeof t->totals);
 
+    int64_t stalled_ms = object_store_stalled_ms(t->store);
     bool fits = report->tiers && report->topics && add_findings(t, arena, report);
     hashmap_each (const struct tier, tier, &t->tiers)
-        if (fits && !tier->dropped) fits = add_tier(report, tier, arena);
+        if (fits && !tier->dropped) fits = add_tier(report, tier, stalled_ms, arena);
     hashmap_each (const struct topic_counters, counters, &t->counters)
         if (fits) report->topics[report->topics_n++] = *counters;
     mutex_unlock(&t->lock);
