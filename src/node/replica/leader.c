@@ -70,7 +70,7 @@ static const char *requested_isr_text(const struct replica *p, char text[ISR_TEX
 static void reset_follower(struct follower *f, int64_t now_ms) {
     f->end = f->log_start = f->leader_end = f->cut_to = -1;
     f->broker_epoch = EPOCH_NOT_HEARD;
-    f->heard = false;
+    f->heard = f->had_no_more = false;
     f->fetched_ms = NEVER;
     f->caught_up_ms = f->in_isr ? now_ms : NEVER;
 }
@@ -172,6 +172,10 @@ static struct leading *new_leading(struct replica *p, const struct partition *no
             f->broker->tell = true;
         }
     }
+
+    /* A replica that is moved away will never show what it had. */
+    for (int32_t i = 0; old && same_epoch && i < old->n; i++)
+        if (!find_follower(l, old->followers[i].broker->id)) p->unclean_epoch = 0;
     return l;
 }
 

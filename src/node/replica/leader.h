@@ -40,6 +40,7 @@ struct follower {
     bool missing, awaited;         /* counted among its broker's */
     bool in_isr, joining, leaving; /* in the committed ISR; in the requested one */
     bool in_elr;
+    bool had_no_more; /* it has returned without records that the leader lacks (unclean.h) */
 };
 
 struct leading {

@@ -80,11 +80,12 @@ struct replica {
     /* What the metadata says; protected by the log's lock, like everything below. */
     int32_t leader; /* broker id; -1: there is none */
     int32_t leader_epoch, partition_epoch;
-    int32_t replicas_n, isr_n; /* isr_n: while it leads */
-    _Atomic uint8_t mirror;    /* enum mirror_state, see role.h */
-    uint32_t mirror_turn;      /* mirror.h */
-    int64_t last_rewind;       /* role_learn_rewind */
-    char *refusal;             /* why it is read-only; NULL: it is not */
+    int32_t replicas_n, isr_n;     /* isr_n: while it leads */
+    _Atomic uint8_t mirror;        /* enum mirror_state, see role.h */
+    uint32_t mirror_turn;          /* mirror.h */
+    _Atomic int32_t unclean_epoch; /* the leader epoch whose election unclean.h has yet to judge; 0: none */
+    int64_t last_rewind;           /* role_learn_rewind */
+    char *refusal;                 /* why it is read-only; NULL: it is not */
     struct purges purges;
     struct store_duties store;
     bool gaps_in_doubt;    /* purges.h: it must not join the ISR before it has read the leader's log again */

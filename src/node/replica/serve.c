@@ -11,6 +11,7 @@
 #include "node/replica/compare.h"
 #include "node/replica/internal.h"
 #include "node/replica/role.h"
+#include "node/replica/unclean.h"
 
 static int16_t error_of(int err) {
     switch (err) {
@@ -137,6 +138,7 @@ void serve_follower(struct replica *p, const struct serve_request *q, struct ser
     *a = (struct serve_answer){.diverging_epoch = -1, .diverging_end = -1};
     a->error = serve_partition(p, q, a);
     charge_throttle(p, q, a->slice.len);
+    if (p->unclean_epoch) unclean_judge_fetch(p, q, a);
 
     if (a->error && a->error != KERR_OFFSET_MOVED_TO_TIERED_STORAGE) {
         a->high_watermark = a->last_stable = a->log_start = a->diverging_epoch = -1;

@@ -7,6 +7,8 @@
 #include "base/id_list.h"
 #include "kafka/wire/acl.h"
 #include "node/cluster/image/delta.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
 #include "node/server/node.h"
 #include "node/server/observe/events/event_log.h"
 
@@ -156,13 +158,27 @@ static bool may_lose_records(const struct image *image, const struct partition *
     return false;
 }
 
+/* Lets the replica find out whether the election has lost records (replica/unclean.h). */
+static void mark_unclean(struct replicas *replicas, const struct topic *topic, int32_t index) {
+    if (!replicas) return;
+    struct replica *replica = replicas_get(replicas, topic->name, (size_t)topic->name_len, index);
+    if (!replica) return;
+
+    replica->unclean_epoch = topic->partitions[index]->leader_epoch;
+    replica_unref(replica);
+}
+
 /* Health reports these events. */
-static void tell_losses(struct node *n, const struct image_delta *d, const struct topic_change *c) {
+static void tell_losses(struct node *n, struct replicas *replicas, const struct image_delta *d,
+                        const struct topic_change *c) {
     struct event e = event_new(EVENTS_REPLICA, "unclean-leader");
     for (int32_t p = 0; p < c->before->partitions_n && p < c->after->partitions_n; p++) {
         const struct partition *before = c->before->partitions[p], *after = c->after->partitions[p];
         if (before == after || !before || !after || after->leader != n->id) continue;
-        if (may_lose_records(d->after, before, after) && !e.amount++) e.partition = p;
+        if (!may_lose_records(d->after, before, after)) continue;
+
+        if (!e.amount++) e.partition = p;
+        mark_unclean(replicas, c->after, p);
     }
     if (!e.amount) return;
 
@@ -202,13 +218,13 @@ static void tell_brokers(struct node *n, const struct image_delta *d) {
     }
 }
 
-void isr_story_apply(struct node *n, const struct image_delta *d) {
+void isr_story_apply(struct node *n, struct replicas *replicas, const struct image_delta *d) {
     const struct broker *self = image_broker(d->before, n->id);
     if (!self || self->epoch != n->broker_epoch) return;
 
     /* The change that unfences a broker may also elect it. */
     for (int32_t i = 0; i < d->topics_n; i++)
-        if (d->topics[i].before && d->topics[i].after) tell_losses(n, d, &d->topics[i]);
+        if (d->topics[i].before && d->topics[i].after) tell_losses(n, replicas, d, &d->topics[i]);
     if (self->fenced) return;
 
     bool is_first = is_first_broker(n, d->after);

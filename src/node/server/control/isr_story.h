@@ -6,8 +6,10 @@
 
 struct image_delta;
 struct node;
+struct replicas;
 
-/* Control thread. A node that is catching up tells nothing: what it replays is old. */
-void isr_story_apply(struct node *n, const struct image_delta *delta);
+/* Control thread. A node that is catching up tells nothing: what it replays is old.
+ * Call it before the replicas get the change. `replicas` may be NULL. */
+void isr_story_apply(struct node *n, struct replicas *replicas, const struct image_delta *delta);
 
 #endif

@@ -91,7 +91,7 @@ void node_publish(struct node *n, const struct image_delta *delta) {
     if (n->control->active) count_unclean_elections(n, delta);
     remember_changes(n, delta);
     bool new_defaults = dynamic_config_apply(n, delta);
-    isr_story_apply(n, delta);
+    isr_story_apply(n, partitions->replicas, delta);
     if (n->producer_ids) producer_ids_apply(n->producer_ids, delta);
     /* Before the replicas, because one delta may bring a restore's Denies and open its topics. */
     if (n->access && delta->acls_changed) access_follow(n->access, delta->after);

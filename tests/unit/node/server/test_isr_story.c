@@ -24,7 +24,7 @@ static void publish(void) {
         assert_int_equal(delta_replay(d, records.v[i].data, records.v[i].len, node.image->offset + 1 + i, 1),
                          0);
     delta_finish(d, 0);
-    isr_story_apply(&node, d);
+    isr_story_apply(&node, NULL, d);
     image_unref(node.image);
     node.image = image_ref(d->after);
     delta_free(d);

@@ -16,6 +16,8 @@ static struct kstr number(char text[NUMBER_TEXT], int32_t n) {
 
 static void add_entry(struct scrape *s, enum metric_id id, const struct event_log_entry *j) {
     const struct event *e = &j->event;
+    if (id == METRIC_ISR_CHANGES && e->broker < 0) return; /* an election's outcome changes no ISR */
+
     char partition[NUMBER_TEXT], broker[NUMBER_TEXT];
     const struct metric_label client = {"client", e->client}, user = {"user", e->user},
                               address = {"address", e->host};
