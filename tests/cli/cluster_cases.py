@@ -199,6 +199,8 @@ def what_does_not_work():
         for file in wait_for(lambda: glob.glob(f"{nodes.nodes[2].data}/.ottla-*-pair.log"), "node 2 to put the record aside"):
             os.remove(file)
         check("[UncleanElection]" in nodes.ottla("cluster", "health", "--wait", "30"), "health does not tell of the election")
+        nodes.ottla("alert", "silence", "UncleanElection", "--topic", "pair")
+        nodes.ottla("cluster", "health", status=0)
         nodes.ottla("alert", "set", "UncleanElection", "window=1ms")
         nodes.healthy()
         nodes.ottla("cluster", "elect")

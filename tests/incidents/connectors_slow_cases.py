@@ -1,6 +1,7 @@
 """Incidents of connectors, their replication slots, and continuous queries (lib/incidents.py)."""
 
 import contextlib
+import threading
 from collections.abc import Iterator
 from typing import Any
 
@@ -103,6 +104,25 @@ def the_process_of_a_connector_is_frozen() -> None:
         said = scene.follow(scene.all_name("ConnectorStalled", connector="to shop"))
         check("RUNNING" in said, said)
         frozen.close()
+        scene.all_clear()
+
+
+@incident("ConnectorStalled")
+def the_target_of_a_sink_never_answers() -> None:
+    with scene_with_a_sink(200, "http.request.timeout.ms=600000") as (scene, shop), contextlib.ExitStack() as hanging:
+        await_tea(shop)
+        scene.ottla("alert", "set", "ConnectorStalled", "threshold=1")
+        released = threading.Event()
+        hanging.callback(released.set)
+
+        def answer_late(_: Any) -> Any:
+            released.wait()
+            return response(200)
+
+        shop.answer = answer_late
+        scene.ottla("produce", "orders", stdin=b"coffee\n" * 100)
+        scene.all_name("ConnectorStalled", connector="to shop")
+        hanging.close()
         scene.all_clear()
 
 

@@ -6,6 +6,7 @@ import os
 import re
 import socket
 import struct
+import threading
 
 from lib import sasl, wire
 from lib.broker import Broker, ottla_binary
@@ -17,6 +18,7 @@ from lib.web import AUTHORIZER
 from lib.why import commit, coordinated, create, fill
 
 API_VERSIONS, NEWEST_OF_KAFKA_2_1, UNKNOWN_API = 18, 42, 999
+METADATA, DESCRIBE_LOG_DIRS = 3, 35
 
 
 class OldApis(Proxy):
@@ -73,6 +75,45 @@ def check_is_unknown(to: str, rule: str) -> None:
 
     findings = json.loads(ottla(to, "cluster", "health", "--strict", "--json", status=1))
     equal([(f["cause"], f["severity"], f["unknown"]) for f in findings if rule in f.get("rules", ())], [("Unchecked", "advice", True)], rule)
+
+
+@case(seconds=120, needs=())
+def a_bootstrap_server_that_closes_when_asked_for_metadata() -> None:
+    """A broker does that while the disk of its metadata hangs."""
+
+    def close(request: bytes) -> None:
+        if struct.unpack_from(">h", request, 4)[0] == METADATA:
+            raise ConnectionResetError
+
+    with Broker("ottla") as broker:
+        proxy = Proxy(broker)
+        proxy.inspect = close
+        add_reader(broker.start().bootstrap)
+        check("t" in ottla(f"{proxy.address},{broker.bootstrap}", "topic", "list").split(), "the topic is not listed")
+
+
+@case(seconds=180, needs=())
+def a_broker_that_hangs_after_the_probe() -> None:
+    hangs, released = threading.Event(), threading.Event()
+    held: list[bytes] = []
+
+    def hold(request: bytes) -> None:
+        if struct.unpack_from(">h", request, 4)[0] == DESCRIBE_LOG_DIRS:
+            hangs.set()
+        if hangs.is_set():
+            held.append(request)
+            released.wait()
+
+    with Broker("ottla") as broker:
+        proxy = Proxy(broker)
+        proxy.inspect = hold
+        add_reader(broker.start().bootstrap)
+
+        findings = json.loads(ottla(proxy.address, "cluster", "health", "--json"))
+        released.set()
+        check(len(held) <= 5, f"it has waited for {len(held)} requests")
+        unknown = {rule for f in findings for rule in f.get("rules", ())}
+        check({"DiskFull", "GroupStuck"} <= unknown, findings)
 
 
 @case(seconds=120, needs=())

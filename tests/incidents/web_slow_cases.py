@@ -10,7 +10,8 @@ from lib.family import children
 from lib.http_mock import HttpMock, response
 from lib.incidents import PATIENCE, Scene, again_and_again, incident
 from lib.nodes import BOTH, Nodes
-from lib.web import NodeWeb
+from lib.receiver import options
+from lib.web import NodeWeb, Web
 
 
 @incident("WebDown")
@@ -68,6 +69,26 @@ def a_receiver_of_alerts_is_unavailable() -> None:
 
             pager.answer = lambda _: response(200)
             scene.all_clear("DiskLow")
+
+
+@incident("ServiceFailing", "AlertsUndelivered")
+def a_separate_web_process_fails() -> None:
+    with HttpMock(lambda _: response(503)) as pager, Scene(Nodes(BOTH, "broker")) as scene, \
+            Web(scene.bootstrap, *options(webhooks=pager.url, interval_ms=100), "-X", "ottla.rest.schemas.timeout.ms=2000") as web:
+
+        def register(subject: str) -> int:
+            return int(web.ask(f"/subjects/{subject}/versions", "POST", {"schema": '"string"'}, {"Content-Type": "application/json"})[0])
+
+        wait_for(lambda: register("first") == 200, "a registration", PATIENCE)
+        scene.ottla("config", "set", "topic", "_schemas", "min.insync.replicas=2")
+        scene.stop(2)
+        with again_and_again(lambda: register("second")):
+            scene.all_name("AlertsUndelivered", saying="a separate `ottla web` cannot deliver")
+            pager.answer = lambda _: response(200)
+            scene.all_name("ServiceFailing", saying="a separate `ottla web` fails requests: the registry service")
+
+        scene.await_window("ServiceFailing")
+        scene.await_end("AlertsUndelivered")
 
 
 if __name__ == "__main__":

@@ -4,10 +4,11 @@ receivers or changed rules."""
 import json
 import os
 import pathlib
+import shutil
 import struct
 
 from lib.broker import free_port, ottla_binary
-from lib.case import case, check, main, run, wait_for
+from lib.case import case, check, equal, main, run, wait_for
 from lib.family import web_metrics
 from lib.incidents import PATIENCE, Scene, commands_in, incident
 from lib.nodes import BOTH, Nodes
@@ -73,6 +74,53 @@ def an_unclean_election_without_a_web_process() -> None:
     with Nodes(BOTH, "broker", "broker") as nodes:
         elect_uncleanly(nodes)
         wait_for(lambda: commands_name_the_loss(nodes), "the commands to name the loss", PATIENCE, 0.4)
+
+
+def elect_while_the_leader_is_away(scene: Scene, *topics: str) -> None:
+    """Broker 3 wins them all. It lacks a record only in the topic "lossy"."""
+    for topic in topics:
+        scene.ottla("topic", "create", topic, "--assignment", "2:3", "-c", "unclean.leader.election.enable=true")
+        scene.ottla("produce", topic, stdin=b"on both\n")
+    scene.stop(3)
+    if "lossy" in topics:
+        scene.ottla("produce", "lossy", stdin=b"only on broker 2\n")
+    scene.stop(2)
+    scene.nodes[3].start()
+
+
+@case(seconds=300, needs=())
+def an_unclean_election_is_found_harmless_or_accepted() -> None:
+    with Nodes(BOTH, "broker", "broker") as nodes:
+        scene = Scene(nodes)
+
+        def elections() -> dict[str, str]:
+            findings = json.loads(scene.ottla("cluster", "health", "--json", status=None))
+            return {f["labels"]["topic"]: f["severity"] for f in findings if f["cause"] == "UncleanElection"}
+
+        topics = ("harmless", "lossy", "wiped")
+        elect_while_the_leader_is_away(scene, *topics)
+        wait_for(lambda: elections() == dict.fromkeys(topics, "error"), "all elections to be in doubt", PATIENCE, 0.4)
+        for topic in topics:
+            scene.ottla("produce", topic, stdin=b"later\n")
+
+        shutil.rmtree(f"{nodes[2].data}/wiped-0")
+        nodes[2].start()
+        for topic in topics:
+            nodes.in_sync(nodes[1], topic, 2)
+        equal(elections(), {"lossy": "error", "wiped": "error"}, "after the return of broker 2")
+
+        scene.ottla("alert", "silence", "all")
+        scene.ottla("alert", "silence", "UncleanElection", "--topic", "lossy")
+        equal(elections(), {"lossy": "advice", "wiped": "error"}, "after one was accepted")
+
+
+@incident("UncleanElection")
+def the_alert_of_a_harmless_election_ends() -> None:
+    with Scene(Nodes(BOTH, "broker", "broker")) as scene:
+        elect_while_the_leader_is_away(scene, "harmless")
+        scene.all_name("UncleanElection", topic="harmless")
+        scene.nodes[2].start()
+        scene.await_end("UncleanElection")
 
 
 @case(seconds=300, needs=())

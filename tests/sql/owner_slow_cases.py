@@ -7,7 +7,7 @@ import urllib.request
 
 from lib import sasl, sql
 from lib.broker import free_port, ottla_binary
-from lib.case import case, check, equal, main, wait_for
+from lib.case import case, check, equal, main, run, wait_for
 
 from owner_cases import AS_BOB, OPTIONS, SECURED, delete_her, prepare, start_her_query
 from queries import BROKER, TOKENS, WEB, allow, log_in, wait_for_rows, wait_until
@@ -73,6 +73,22 @@ def a_definition_that_does_not_say_how_its_owner_logs_in():
             start_her_query(service, bob)
             equal(delete_her(broker), [("q", "unknown")], "her queries")
             wait_until(bob, "q", "state, left(error, 5)", "failed|28000")
+
+
+@case(needs=(), seconds=240)
+def health_tells_that_the_login_of_the_queries_is_deleted():
+    def is_told():
+        said = run([ottla_binary(), "cluster", "health", "-b", broker.bootstrap], status=None)
+        return re.search(r"query q:.*\[QueryNotRunning\]|\(q\).*\[QueryFailing\]", said)
+
+    with sasl.Guarded(**BROKER).start() as broker:
+        prepare(broker)
+        with sql.Sql(broker.guarded, *OPTIONS) as service, log_in(service, "bob", "b") as bob:
+            start_her_query(service, bob)
+            check(not is_told(), "a running query is reported")
+
+            delete_her(broker, ("runner", "--force"))
+            wait_for(is_told, "health to name the query", 150, 1)
 
 
 @case(needs=(), seconds=240)

@@ -2,6 +2,7 @@
 
 import re
 
+from incidents.limits_slow_cases import OldApis, ottla
 from lib import wire
 from lib.broker import Broker
 from lib.case import ROOT, case, equal, main, wait_for
@@ -98,6 +99,15 @@ def connectors() -> None:
 
         node.web.browse("advice", "connectors")
         node.wait_running("shop")
+
+
+@story
+def what_could_not_be_checked() -> None:
+    with Broker("ottla") as broker:
+        proxy = OldApis(broker)
+        ottla(broker.start().bootstrap, "alert", "set", "DiskLow", "threshold=0")
+        with Web(proxy.address) as web:
+            web.browse("advice", "unknown")
 
 
 @story

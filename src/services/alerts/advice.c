@@ -96,6 +96,9 @@ void advice_set_texts(struct alert *alert) {
         is_overflow(alert->rule, &alert->subject)
             ? arena_printf(&a, "%s also fires for more resources than are shown", rule->name)
             : fill_pattern(&a, rule->brief, &alert->subject);
+    if ((rule->flags & RULE_WEB) && !labels_of_subject(&alert->subject))
+        summary = arena_printf(&a, "%s fires for a separate `ottla web`", rule->name);
+
     const char *cause = arena_printf(
         &a, "the rule fires when %s; see the log of the `ottla web` that detected it", rule->what);
     alert_set_texts(alert, summary, cause, advice_command(&a, alert->rule, &alert->subject));

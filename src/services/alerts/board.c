@@ -40,6 +40,7 @@ void board_add(struct board *b, const struct alert *a, const char *state, const 
                int64_t wall_ms) {
     struct board_alert *to = &b->alerts[b->alerts_n++];
     *to = (struct board_alert){*a, state, book_silences(book, a, wall_ms)};
+    to->accepted = to->silenced && book_accepts(book, a, wall_ms);
     keep_subject(b, &to->alert.subject);
     to->alert.summary = kept(b, a->summary);
     to->alert.cause = kept(b, a->cause);

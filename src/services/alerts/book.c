@@ -26,6 +26,7 @@ const struct jvalue *json_of_record(struct arena *a, const struct state_record *
 void book_init(struct book *b, uint64_t seed) {
     for (int i = 0; i < RULES; i++) b->values[i] = alert_rules[i].standard;
     hashmap_init(&b->silences, seed);
+    b->web = (struct web_reports){0};
 }
 
 /* ---- silences ---- */
@@ -86,6 +87,16 @@ bool book_silences(const struct book *b, const struct alert *a, int64_t wall_ms)
         if (!is_covered(b, &of_node, wall_ms)) return false;
     }
     return a->blamed.n > 0 && !a->blamed.is_partial;
+}
+
+bool book_accepts(const struct book *b, const struct alert *a, int64_t wall_ms) {
+    if (a->rule != rule_find("UncleanElection")) return false;
+
+    hashmap_each (const struct silence, s, &b->silences)
+        if (s->rule == a->rule && s->subject.labels[LABEL_TOPIC] && !silence_has_ended(s, wall_ms) &&
+            covers(s, a))
+            return true;
+    return false;
 }
 
 const char *silence_prepare(struct silence *s, const char *rule, const char *duration, int64_t wall_ms) {
@@ -179,6 +190,7 @@ struct state_record setting_record(struct arena *a, int rule, const char *settin
 void book_apply(struct book *b, const struct state_record *r, int64_t wall_ms) {
     const char *id = key_after(r->key, "silence/"), *name = key_after(r->key, "rule/");
     if (id) apply_silence(b, id, r, wall_ms);
+    web_reports_apply(&b->web, r);
     for (int i = 0; name && i < RULES; i++) {
         const char *rest = key_after(name, alert_rules[i].name);
         if (rest && *rest == '/') rule_set(&alert_rules[i], &b->values[i], rest + 1, r->value);

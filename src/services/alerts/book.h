@@ -6,6 +6,7 @@
  *   sender/RECEIVER     {"term", "door"}: a lease; an empty "door" frees it (ledger.h)
  *   sent/RECEIVER/ID    an alert (alert_write) with "cluster", "ends" and "told" (ledger.h)
  *   history/ID/SINCE    an alert with "ends" and "silenced" (history.h)
+ *   web/NAME            a failure of a separate web process (web_reports.h)
  *   test                who last sent a test alert; writing it proves the right to do so
  *
  * A record that cannot be read is skipped, because a newer release may have written it. Pure. One owner. */
@@ -15,6 +16,7 @@
 #include "base/hashmap.h"
 #include "client/state/log.h"
 #include "services/alerts/rules.h"
+#include "services/alerts/web_reports.h"
 
 enum { SILENCES_MAX = 1000, RECORD_TREE_MAX = 64 << 20 /* bytes, for json_of_record */ };
 
@@ -27,18 +29,22 @@ struct silence {
     const char *by, *reason;
 };
 
-/* What operators have said. */
+/* What operators and separate web processes have said. */
 struct book {
     struct rule_values values[RULES];
     struct hashmap silences; /* id → struct silence */
+    struct web_reports web;
 };
 
 void book_init(struct book *b, uint64_t seed);
 void book_free(struct book *b);
-/* Takes a record about a rule or a silence, and skips others. */
+/* Takes a record about a rule, a silence or a web process, and skips others. */
 void book_apply(struct book *b, const struct state_record *r, int64_t wall_ms);
 /* Does a silence cover the alert, or is each node that it blames silenced? */
 bool book_silences(const struct book *b, const struct alert *a, int64_t wall_ms);
+/* Has an operator accepted the unclean election that the alert reports? Nothing can undo one, so a silence
+ * that names both its rule and a topic says that. A wider one, as for maintenance, does not. */
+bool book_accepts(const struct book *b, const struct alert *a, int64_t wall_ms);
 /* Can this silence be added? Drops those that have ended. */
 bool book_has_room(struct book *b, const struct silence *s, int64_t wall_ms);
 

@@ -41,6 +41,8 @@ void check_unclean(struct look *l) {
         else if (is_told && !p->records)
             *p = (struct loss){l->now.mono_ms - t->election.ago_ms, 0, t->election.partition,
                                t->election.leader};
+        else if (!p->records && node_set_has(&t->harmless_leaders, p->leader))
+            p->at_ms = INT64_MIN / 2; /* outside any window */
         if (l->now.mono_ms - p->at_ms >= l->values->window_ms) continue;
 
         const char *summary = look_text(l, "%s may have lost records in an unclean election", t->name);

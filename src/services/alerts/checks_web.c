@@ -1,10 +1,10 @@
-/* The rules about the web processes that nodes start. See checks.h. */
+/* The rules about web processes. See checks.h. */
 #include "services/alerts/checks.h"
 #include "services/alerts/judge.h"
-
-enum { BURST_LEAST_MS = 10000 }; /* a shorter one may be due to an election */
+#include "services/alerts/web_reports.h"
 
 static const char affected[] = "its registry, REST API, console, SQL, connectors and alerts";
+static const char undelivered[] = "it keeps trying, but until then nobody is notified there";
 
 static void each_web_process(struct look *l, void (*check)(struct look *l, const struct seen_broker *b)) {
     for (const struct seen_broker *b = l->survey->brokers; b < l->survey->brokers + l->survey->brokers_n;
@@ -41,10 +41,11 @@ static void judge_crashing(struct look *l, const struct seen_broker *b) {
                        NULL);
 }
 
-static void judge_services(struct look *l, const struct seen_broker *b) {
+/* "": no service fails. */
+static const char *describe_bursts(struct look *l, const struct seen_web *web) {
     const char *cause = "";
     for (enum service service = 0; service < SERVICES; service++) {
-        const struct error_burst *burst = &b->web.bursts[service];
+        const struct error_burst *burst = &web->bursts[service];
         if (burst->errors < l->values->threshold || burst->lasted_ms < BURST_LEAST_MS) continue;
         if (burst->ago_ms >= l->values->window_ms) continue;
 
@@ -52,6 +53,11 @@ static void judge_services(struct look *l, const struct seen_broker *b) {
                           *cause ? "; " : "", web_service_names[service],
                           look_count(l, burst->errors, "request"), look_duration(l, burst->lasted_ms));
     }
+    return cause;
+}
+
+static void judge_services(struct look *l, const struct seen_broker *b) {
+    const char *cause = describe_bursts(l, &b->web);
     if (*cause)
         look_found_on_node(l, b->id, look_text(l, "a web service of node %d fails requests", b->id), cause,
                            NULL);
@@ -62,10 +68,28 @@ static void judge_delivery(struct look *l, const struct seen_broker *b) {
     look_found_on_node(l, b->id,
                        look_text(l, "node %d cannot deliver alerts to %s", b->id,
                                  look_count(l, b->web.failing_receivers, "receiver")),
-                       "it keeps trying, but until then nobody is notified there", NULL);
+                       undelivered, NULL);
 }
 
-void check_service_failing(struct look *l) { each_web_process(l, judge_services); }
-void check_undelivered(struct look *l) { each_web_process(l, judge_delivery); }
+void check_service_failing(struct look *l) {
+    each_web_process(l, judge_services);
+
+    const char *cause = describe_bursts(l, &l->survey->separate_web);
+    if (*cause)
+        look_found(l, &(struct subject){0}, "a separate `ottla web` fails requests", cause,
+                   alert_rules[l->rule].mend);
+}
+
+void check_undelivered(struct look *l) {
+    each_web_process(l, judge_delivery);
+
+    int32_t receivers = l->survey->separate_web.failing_receivers;
+    if (receivers)
+        look_found(l, &(struct subject){0},
+                   look_text(l, "a separate `ottla web` cannot deliver alerts to %s",
+                             look_count(l, receivers, "receiver")),
+                   undelivered, "# its log and its console's page of alerts show each receiver's answer");
+}
+
 void check_web_down(struct look *l) { each_web_process(l, judge_down); }
 void check_web_crashing(struct look *l) { each_web_process(l, judge_crashing); }

@@ -71,7 +71,8 @@ const struct rule alert_rules[] = {
     {"UncleanElection", FROM_SURVEY, check_unclean, {SEVERITY_CRITICAL, 0, HOUR},
      "within the window, a replica that was not in sync became the leader",
      "{topic} may have lost records",
-     "ottla config set topic {topic} unclean.leader.election.enable=false  # and produce the records again"},
+     "ottla config set topic {topic} unclean.leader.election.enable=false  # and produce the records again; "
+     "to accept the loss: ottla alert silence UncleanElection --topic {topic}"},
     {"UnderMinIsr", FROM_SURVEY, check_under_min_isr, {SEVERITY_CRITICAL, 10 * SECOND},
      "a partition has fewer replicas in sync than min.insync.replicas",
      "{topic} refuses writes with acks=all", "ottla why topic {topic}",
@@ -230,13 +231,13 @@ const struct rule alert_rules[] = {
      "the web process of node {node} is down",
      "ottla why node {node}  # and see that node's log; it starts a process that has exited again"},
     {"ServiceFailing", FROM_SURVEY, check_service_failing, {SEVERITY_WARNING, 0, MINUTE, 3},
-     "a service of a node's web process has failed threshold requests over ten seconds or more, "
+     "a service of a web process has failed threshold requests over ten seconds or more, "
      "the last within the window",
      "a web service of node {node} fails requests",
-     "ottla why client  # shows what the brokers refuse it; its responses also say why", 0, INT32_MAX},
+     "ottla why client  # shows what the brokers refuse it; its responses also say why", RULE_WEB, INT32_MAX},
     {"AlertsUndelivered", FROM_SURVEY, check_undelivered, {SEVERITY_WARNING, 5 * MINUTE},
-     "a node's web process has alerts that it cannot deliver to a receiver",
-     "node {node} cannot deliver alerts", "ottla alert test  # shows each receiver's answer"},
+     "a web process has alerts that it cannot deliver to a receiver",
+     "node {node} cannot deliver alerts", "ottla alert test  # shows each receiver's answer", RULE_WEB},
     {"ConnectorFailed", FROM_CONNECTORS, check_connector_failed, {SEVERITY_CRITICAL},
      "a connector or one of its tasks has failed",
      "connector {connector} has failed",

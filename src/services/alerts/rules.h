@@ -26,6 +26,8 @@ enum rule_flags {
     RULE_RESTART = 8,  /* no other node should be stopped while it holds; no setting hides it from them */
     RULE_RISK = 16,    /* a warning, whatever its alert's severity: clients need not notice yet */
     RULE_PASSING = 32, /* it mostly ends by itself, so it counts only once its alert fires */
+    /* For its texts: */
+    RULE_WEB = 64, /* its alert without labels is about a separate `ottla web` */
 };
 
 struct look;

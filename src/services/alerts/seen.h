@@ -176,6 +176,7 @@ struct seen_topic {
         int32_t partition, leader;
         int64_t ago_ms;
     } election;
+    struct node_set harmless_leaders; /* they have found that their unclean elections lost nothing */
 };
 
 static inline bool topic_has_single_replica(const struct seen_topic *t) { return t->fewest_replicas == 1; }
@@ -359,7 +360,8 @@ struct survey {
     int missing_topics_n;
     struct seen_queries queries;
     struct seen_moves moves;
-    struct node_set abstaining; /* controllers */
+    struct node_set abstaining;   /* controllers */
+    struct seen_web separate_web; /* the surveyor's owner adds it (web_reports.h) */
 };
 
 /* ---- the connectors ---- */

@@ -1,4 +1,4 @@
-/* An ottla broker tells that it has won an unclean election, but cannot know what that has cost. So the
+/* An ottla broker tells that it has won an unclean election, but cannot count what it has cost. So the
  * survey also looks for the effect, which works on Apache Kafka too: a broker that was not in sync leads now,
  * and its epoch begins below a high watermark that was seen before. */
 #include "services/alerts/survey.h"
@@ -265,14 +265,39 @@ static void see_elections(struct taking *w) {
     }
 }
 
-static void see_told_election(struct taking *w, int32_t leader,
-                              const struct describe_causes_response_event *e, int64_t ago_ms) {
+/* Has the broker found all its unclean elections in this topic harmless? Both events count partitions. */
+static bool are_elections_harmless(const struct describe_causes_response *r, struct kstr name) {
+    int64_t elections = 0, first_ms = INT64_MAX;
+    const struct describe_causes_response_event *harmless = NULL;
+
+    for (const struct describe_causes_response_event *e = r->events; e < r->events + r->events_n; e++) {
+        if (!kstr_equal(e->resource, name)) continue;
+        if (kstr_is(e->cause, "unclean-harmless")) harmless = e;
+        if (!kstr_is(e->cause, "unclean-leader")) continue;
+
+        elections += e->amount;
+        if (e->first_ms < first_ms) first_ms = e->first_ms;
+    }
+
+    /* An older count includes elections whose events have been pushed out. */
+    return harmless && harmless->first_ms >= first_ms && harmless->amount == elections;
+}
+
+static void see_told_election(struct taking *w, int32_t leader, const struct describe_causes_response *r,
+                              const struct describe_causes_response_event *e) {
+    int64_t ago_ms = r->now_ms - e->last_ms;
+
     /* One that is newer than the metadata is left to the next survey, which can count the lost records. */
     if (!w->s->is_single && ago_ms <= clock_mono_ms() - w->began_ms) return;
 
-    for (struct seen_topic *t = w->out->topics; t < w->out->topics + w->out->topics_n; t++)
-        if (kstr_is(e->resource, t->name) && (!t->election.is_known || ago_ms < t->election.ago_ms))
+    for (struct seen_topic *t = w->out->topics; t < w->out->topics + w->out->topics_n; t++) {
+        if (!kstr_is(e->resource, t->name)) continue;
+
+        if (are_elections_harmless(r, e->resource))
+            node_set_add(&t->harmless_leaders, leader);
+        else if (!t->election.is_known || ago_ms < t->election.ago_ms)
             t->election = (struct seen_election){true, e->partition, leader, ago_ms > 0 ? ago_ms : 0};
+    }
 }
 
 /* ---- invalid records, and clients that find no broker or coordinator ---- */
@@ -314,7 +339,7 @@ static void see_events(struct taking *w, struct seen_broker *b) {
         if (unreached && e->last_ms > r.now_ms - EVENT_RECENT_MS)
             unreached->absentee = event_sentence(w->a, &(struct node_event){*e});
         if (e->last_ms > r.now_ms - ASKS_AGAIN_MS) see_missing_topic(w, e);
-        if (kstr_is(e->cause, "unclean-leader")) see_told_election(w, b->id, e, r.now_ms - e->last_ms);
+        if (kstr_is(e->cause, "unclean-leader")) see_told_election(w, b->id, &r, e);
 
         bool dead_letters = kstr_is(e->cause, EVENT_DEAD_LETTERS);
         if (!dead_letters && !kstr_is(e->cause, kerr_name(KERR_INVALID_RECORD))) continue;

@@ -84,6 +84,7 @@ int watch_open(const struct web_cluster *c, const struct config_layer *all, bool
     book_init(&w->book, clock_entropy());
     w->judge.changed = on_alert_changed;
     w->judge.ctx = w;
+    w->is_separate = !supervised;
     w->headless_ms = w->failing_ms = INT64_MAX;
 
     int err = alerts_options_read(&w->options, c, all, users_log_in, console, error);
@@ -151,6 +152,13 @@ void watch_share_findings(struct watch *w, struct web_figures *figures, bool may
 }
 
 /* ---- for the routes ---- */
+
+struct web_reports watch_web_reports(struct watch *w) {
+    mutex_lock(&w->lock);
+    struct web_reports reports = w->book.web;
+    mutex_unlock(&w->lock);
+    return reports;
+}
 
 /* A static text; NULL: they are on. */
 static const char *why_alerts_are_off(const struct watch *w) {

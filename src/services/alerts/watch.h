@@ -21,6 +21,8 @@ void watch_close(struct watch *w);
 /* From now on the findings are counted in the figures, which outlive the watch. may_create_topic: to share
  * alerts with commands, even without a receiver. */
 void watch_share_findings(struct watch *w, struct web_figures *figures, bool may_create_topic);
+/* As they were last read from the topic. */
+struct web_reports watch_web_reports(struct watch *w);
 /* ottla.alerts.cluster.name, or NULL. It lives as long as the watch. */
 const char *watch_cluster_name(const struct watch *w);
 

@@ -180,6 +180,7 @@ static void survey_once(struct watch *w, struct surveyor *surveyor, struct watch
     const char *notice = surveyor_notice(surveyor);
     if (replace_text(&w->survey_notice, notice) && notice) LOG_WARN("alerts", "%s", notice);
 
+    seen.separate_web = web_reports_see(&w->book.web, began.wall_ms);
     if (!status && !w->closing) judge_survey(&w->judge, &seen, began);
     arena_reset(&a->arena);
 }

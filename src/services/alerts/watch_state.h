@@ -58,6 +58,7 @@ struct watch {
 
     struct web_figures *figures; /* NULL: not yet */
     bool may_create_topic;       /* without a receiver */
+    bool is_separate;            /* no node reads its figures */
 
     /* from the probe */
     bool has_probe;

@@ -24,12 +24,13 @@ struct topic_thread {
     struct watch *watch;
     struct watch_client client;
     struct state_log log;
-    bool is_checked;     /* the topic's configuration */
-    int16_t write_error; /* of the last write, until anybody's record is read */
-    bool has_missed;     /* the last read has failed */
-    bool is_denied;      /* by the ACLs; asking often would fill the brokers' logs */
-    bool is_busy;        /* a lease is wanted */
-    bool is_last;        /* the round in which it saves what the senders have delivered last */
+    bool is_checked;       /* the topic's configuration */
+    int16_t write_error;   /* of the last write, until anybody's record is read */
+    bool has_missed;       /* the last read has failed */
+    bool is_denied;        /* by the ACLs; asking often would fill the brokers' logs */
+    bool is_busy;          /* a lease is wanted */
+    bool is_last;          /* the round in which it saves what the senders have delivered last */
+    int64_t report_due_ms; /* monotonic; see web_reports.h */
 };
 
 /* The log calls it, so the lock is not held. */
@@ -94,10 +95,22 @@ static bool has_alert_from_history(const struct watch *w) {
     return false;
 }
 
-/* The topic is needed to agree on deliveries, and to show such alerts to commands. */
+/* records: room for WEB_REPORTS. Returns how many are due. */
+static int gather_own_failures(struct topic_thread *t, struct state_record *records) {
+    struct watch *w = t->watch;
+    struct moment now = moment_now();
+    bool may_write = w->may_create_topic || watch_has_receivers(w);
+    if (!w->is_separate || !w->figures || !may_write || now.mono_ms < t->report_due_ms) return 0;
+
+    return web_reports_write(w->figures, now.mono_ms, now.wall_ms, &t->client.admin.arena, records);
+}
+
+/* The topic is needed to agree on deliveries, and to show such alerts and failures to commands. */
 static int16_t create_topic_if_needed(struct topic_thread *t) {
     struct watch *w = t->watch;
-    bool is_needed = watch_has_receivers(w) || (w->may_create_topic && has_alert_from_history(w));
+    struct state_record failures[WEB_REPORTS];
+    bool is_needed = watch_has_receivers(w) || gather_own_failures(t, failures) ||
+                     (w->may_create_topic && has_alert_from_history(w));
     if (!is_needed || w->closing || clock_mono_ms() < w->judge.quiet_until_ms) return 0;
 
     struct state_message message;
@@ -130,8 +143,10 @@ static int gather_records(struct topic_thread *t, struct state_record *records) 
     struct arena *arena = &t->client.admin.arena;
     struct ledger_facts facts = watch_facts(w);
     int64_t now = facts.now.mono_ms;
-    int n = 0;
     facts.alone = false;
+
+    int n = gather_own_failures(t, records);
+    if (n) t->report_due_ms = now + WEB_REPORT_MS;
 
     for (struct sender *s = w->senders; s < w->senders + w->senders_n; s++) {
         /* If its receiver cannot be reached, the lease runs out between attempts, so that a peer tries. */

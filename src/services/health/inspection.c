@@ -3,6 +3,7 @@
 #include "api/describe_causes.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "client/impatience.h"
 #include "services/alerts/ledger.h"
 #include "services/alerts/prober.h"
 #include "services/alerts/watch.h"
@@ -13,6 +14,7 @@ enum {
     SECOND_PROBE_MS = 1500,   /* a node that runs fetches twice in this time */
     FRESH_MS = 2 * 60 * 1000, /* notes whose lease is older were left by a web process that no longer runs */
     RECEIVERS_READ = 100,
+    WAITS_PER_TIMEOUT = 6, /* so a longer --timeout-ms still helps with a slow cluster */
 };
 
 /* What operators and web processes have said. */
@@ -92,6 +94,7 @@ static bool recall_from_watch(struct inspection *in, struct memory *m) {
     bool is_complete = !m->watched.notice;
 
     watch_rules(in->watch, m->book.values);
+    m->book.web = watch_web_reports(in->watch);
     for (const struct silence *s = m->watched.silences; s < m->watched.silences + m->watched.silences_n;
          s++) {
         struct state_record record = silence_record(&in->admin->arena, s->id, s);
@@ -233,6 +236,7 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
 
     if (survey_take(&in->surveyor, in->admin, &in->probe, &groups, &in->survey))
         return admin_cstr(in->admin, kstr_of(client_why(in->admin->client)));
+    in->survey.separate_web = web_reports_see(&book->web, now.wall_ms);
     judge_survey(judge, &in->survey, now);
     in->board.notice = surveyor_notice(&in->surveyor);
 
@@ -256,6 +260,13 @@ static const char *judge_cluster(struct inspection *in) {
     return failure;
 }
 
+/* Otherwise the client cannot turn to another broker if its bootstrap server fails. */
+static bool knows_brokers(struct client *client) {
+    const int32_t *ids;
+    int count;
+    return !client_nodes(client, &ids, &count);
+}
+
 /* 0 or ADMIN_FAILED, as the probe has gone. *failure: what has failed after it, or NULL. */
 static int look_once(struct inspection *in, const char **failure) {
     struct admin *a = in->admin, asker = *a;
@@ -263,18 +274,26 @@ static int look_once(struct inspection *in, const char **failure) {
     int status = inspection_probe(in);
     if (status) return status;
 
+    /* A broker whose disk hangs may pass the probe, and then answer only some requests. */
+    int wait_ms = a->timeout_ms / WAITS_PER_TIMEOUT;
+    if (wait_ms < PATIENCE_MS) wait_ms = PATIENCE_MS;
+    client_set_impatient(a->client, wait_ms);
+
     /* The asker's client would wait long for a broker that is away, or believe one that is cut off. */
     struct client *brisk = NULL;
-    if (in->probe.reached && !all_brokers_answer(&in->probe)) {
+    if (in->probe.reached && !(all_brokers_answer(&in->probe) && knows_brokers(a->client))) {
         struct client_options options = *client_options_of(a->client);
         options.bootstrap = prober_addresses(in->prober);
         options.timeout_ms = a->timeout_ms = 2 * patience_of(a);
         if (!client_create(&options, &brisk)) a->client = brisk;
         client_set_probing(brisk, true);
+        client_set_impatient(brisk, wait_ms);
     }
 
     a->fail = admin_ignore_failure; /* those of single groups, which the survey marks as unknown */
     *failure = judge_cluster(in);
+
+    client_set_impatient(asker.client, 0);
     a->fail = asker.fail;
     a->client = asker.client;
     a->timeout_ms = asker.timeout_ms;

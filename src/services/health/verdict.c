@@ -184,7 +184,8 @@ int verdict_of(const struct inspection *in, struct verdict *out) {
         if ((flags & RULE_PASSING) && strcmp(b->state, "firing") != 0) continue;
 
         struct entry *e = order[out->n] = &entries[out->n];
-        *e = (struct entry){b, severity_of(&b->alert), e, severity_of(&b->alert)};
+        enum health_severity severity = b->accepted ? HEALTH_ADVICE : severity_of(&b->alert);
+        *e = (struct entry){b, severity, e, severity};
         out->n++;
     }
 

@@ -69,6 +69,17 @@ tell({
     await opens(page, "Show the connector", "out");
   },
 
+  async unknown(page) {
+    await go(page, "#/", "Cluster overview");
+    const card = page.getByRole("region", { name: "Health" });
+    await card.getByRole("heading", { name: "Not everything could be checked" }).waitFor();
+    await card.getByRole("heading", { name: "Unknown", exact: true }).waitFor();
+
+    const entry = card.locator("details", { hasText: "damage to logs" });
+    await entry.locator("summary").click();
+    await entry.getByText("does not support it").waitFor();
+  },
+
   async rare(page) {
     const finding = (kind, ...words) => ({ id: kind, cause: kind, severity: "warning", summary: kind, labels: {}, action: { kind, label: kind, arguments: words } });
     await page.route("**/api/health", (route) => route.fulfill({ json: [finding("open-node", "1"), finding("open-transactions", "list")] }));
