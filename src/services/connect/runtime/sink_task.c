@@ -216,6 +216,18 @@ static void resize_slices(struct sink_state *state, int64_t took_ms) {
     state->slice_records = size < state->slice_records_max ? (int)size : state->slice_records_max;
 }
 
+/* The lag is not measured while a put hangs, and a task without a lag passes for idle. So the records that
+ * it has fetched stand in for the lag until the put returns. */
+static int put_records(struct sink_state *state, struct connect_error *error) {
+    struct connect_sink_reader *reader = &state->reader;
+    int64_t lag = state->run->lag, measured_ms = reader->measured_ms;
+    if (lag <= 0) state->run->lag = reader->inputs.n - reader->done;
+
+    int err = state->sink->put(state->instance, state->records.at, state->records.n, error);
+    if (reader->measured_ms == measured_ms) state->run->lag = lag;
+    return err;
+}
+
 static int put_slice(struct sink_state *state, struct connect_error *error) {
     struct connect_run *run = state->run;
     int err = store_dead_letters(state, error);
@@ -223,7 +235,7 @@ static int put_slice(struct sink_state *state, struct connect_error *error) {
 
     uint64_t waits = run->waits;
     int64_t began_ms = clock_mono_ms();
-    if (state->records.n) err = state->sink->put(state->instance, state->records.at, state->records.n, error);
+    if (state->records.n) err = put_records(state, error);
     if (err) return err;
 
     if (run->waits == waits) resize_slices(state, clock_mono_ms() - began_ms);
