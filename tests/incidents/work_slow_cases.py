@@ -45,6 +45,7 @@ def the_cleaner_cannot_read_a_batch() -> None:
         struct.pack_into(">I", batch, checksum_at, crc32c(bytes(batch[attributes_at:])))
         segment.write_bytes(batch)
         scene.nodes[1].start()
+        scene.nodes.complete(PATIENCE)
 
         scene.ottla("config", "set", "topic", "t", "cleanup.policy=compact")
         scene.follow(scene.all_name("CleanerStopped", saying="1 partition", node=1))
