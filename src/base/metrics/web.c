@@ -78,8 +78,31 @@ void service_figures_note_error(struct service_figures *service, int64_t now_ms)
     service->server_errors++;
 }
 
+void service_figures_note_refusals(struct service_figures *service, const struct error_burst *refusals,
+                                   int64_t now_ms) {
+    struct refusal_figures *refusal = &service->refusal;
+    store_text(refusal->client, WEB_CLIENT_MAX, refusals->client);
+    refusal->code = refusals->code;
+    refusal->last_ms = now_ms;
+    refusal->first_ms = now_ms - refusals->lasted_ms;
+    refusal->count = refusals->errors;
+}
+
+static struct error_burst burst_of_refusals(const struct refusal_figures *refusal, int64_t now_ms) {
+    int64_t first_ms = refusal->first_ms, last_ms = refusal->last_ms;
+    if (first_ms < 0 || last_ms < first_ms) return (struct error_burst){0};
+
+    struct error_burst burst = {refusal->count, last_ms - first_ms, now_ms - last_ms, refusal->code};
+    load_text(refusal->client, WEB_CLIENT_MAX, burst.client);
+    return burst;
+}
+
 struct error_burst service_figures_burst(const struct service_figures *service, int64_t now_ms) {
     int64_t first_ms = service->burst_first_ms, last_ms = service->burst_last_ms;
+    const struct refusal_figures *refusal = &service->refusal;
+    if (refusal->count && (!service->burst_errors || last_ms < refusal->last_ms - BURST_GAP_MS))
+        return burst_of_refusals(refusal, now_ms);
+
     if (first_ms < 0 || last_ms < first_ms) return (struct error_burst){0};
     return (struct error_burst){service->burst_errors, last_ms - first_ms, now_ms - last_ms};
 }

@@ -13,7 +13,18 @@ struct metric_text;
 enum service { SERVICE_CONSOLE, SERVICE_REGISTRY, SERVICE_REST, SERVICE_CONNECT, SERVICE_SQL, SERVICES };
 extern const char *const web_service_names[SERVICES]; /* "console", … */
 
+enum { WEB_CLIENT_MAX = 48 };
+
+/* The latest request that a client keeps repeating in vain (services/http/refusals.h). */
+struct refusal_figures {
+    _Atomic int64_t count, first_ms, last_ms; /* monotonic */
+    _Atomic int32_t code;
+    _Atomic char client[WEB_CLIENT_MAX];
+};
+
 struct service_figures {
+    struct refusal_figures refusal;
+
     _Atomic int64_t requests, client_errors, server_errors;
     _Atomic int64_t burst_errors, burst_first_ms, burst_last_ms; /* struct error_burst; monotonic */
     _Atomic int64_t restarts;                                    /* of the service's own processes */
@@ -24,9 +35,11 @@ struct service_figures {
     _Atomic int64_t processes, process_bytes, limit_bytes;
 };
 
-/* A service's latest server errors, with less than a minute between one and the next. */
+/* A service's latest server errors, with less than a minute between one and the next; or its refusals. */
 struct error_burst {
     int64_t errors, lasted_ms, ago_ms; /* ago_ms: since the last one */
+    int32_t code;                      /* the error_code of refusals; 0: these are server errors */
+    char client[WEB_CLIENT_MAX];       /* the address that was refused */
 };
 
 enum { WEB_FAILURE_MAX = 512, WEB_RULES_MAX = 128, WEB_WORD_MAX = 32 };
@@ -76,6 +89,9 @@ int32_t web_figures_recent_exits(const struct web_figures *figures, int64_t now_
 
 /* Counts a request that has failed through no fault of its client. */
 void service_figures_note_error(struct service_figures *service, int64_t now_ms);
+void service_figures_note_refusals(struct service_figures *service, const struct error_burst *refusals,
+                                   int64_t now_ms);
+/* The server errors, unless refusals have outlasted them by a minute. */
 struct error_burst service_figures_burst(const struct service_figures *service, int64_t now_ms);
 
 void rule_figures_set(struct rule_figures *rule, const char *name, const char *severity,

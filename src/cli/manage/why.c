@@ -182,6 +182,19 @@ static int list_groups(struct cli *c, struct admin *a) {
 
 /* ---- explanations ---- */
 
+/* Leaves out the advice to run this very command. */
+static void print_findings(struct admin *a, const struct explanation *x) {
+    const char *own = arena_printf(&a->arena, "ottla why %s%s%s", x->about, x->name ? " " : "",
+                                   x->name ? format_shell_word(&a->arena, kstr_of(x->name)) : "");
+    struct finding shown[FINDINGS_MAX];
+
+    for (int32_t i = 0; i < x->findings_n; i++) {
+        shown[i] = x->findings[i];
+        if (own && !strcmp(shown[i].mend, own)) shown[i].mend = "";
+    }
+    findings_print(shown, x->findings_n);
+}
+
 /* all_well: what to say if there is no finding; NULL: nothing. */
 static void print(const struct cli *c, struct admin *a, const struct explanation *x, const char *all_well) {
     char time[DATE_TEXT];
@@ -200,11 +213,14 @@ static void print(const struct cli *c, struct admin *a, const struct explanation
     if (is_well) puts(all_well);
 
     if (x->lag && x->findings_n) putchar('\n');
-    findings_print(x->findings, x->findings_n);
+    print_findings(a, x);
     int32_t hidden =
         x->events.n ? begin_list(c, x->lag ? "Refusals" : "Events", x->events.n, EVENTS_SHOWN) : 0;
     if (x->events.n) print_events(a, x->events.v + hidden, x->events.n - hidden, true);
-    if (x->events.offered && !x->events.n && !x->rebalances_n && strcmp(x->about, "cluster"))
+
+    bool is_told_by_findings = x->findings_n && !strcmp(x->about, "client");
+    if (x->events.offered && !x->events.n && !x->rebalances_n && !is_told_by_findings &&
+        strcmp(x->about, "cluster"))
         printf("%sThe brokers have recorded no related events since %s.\n",
                x->lag || x->findings_n ? "\n" : "", time_of(x->events.since_ms, time));
     for (int32_t i = 0; i < x->notes_n; i++) printf("%s%s\n", i ? "" : "\n", x->notes[i]);

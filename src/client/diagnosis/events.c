@@ -97,6 +97,9 @@ static const struct {
     {"too-many-connections", "look for a client that leaks connections, or raise max.connections.per.ip"},
     {"listener-full", "look for a client that leaks connections, or raise that limit"},
     {"too-large", "lower the client's max.request.size, or raise that limit and restart the broker"},
+    {"not-kafka", "if that is a health check, let it only open a TCP connection"},
+    {"CONCURRENT_TRANSACTIONS", "two producers have the same transactional.id, or its last transaction "
+                                "cannot end; `ottla txn list` shows its state"},
     {"not-authorized", "`ottla acl why` shows which rule decides, and how to allow it"},
     {"producer_byte_rate", "`ottla quota` shows and changes quotas"},
     {"consumer_byte_rate", "`ottla quota` shows and changes quotas"},
@@ -135,8 +138,21 @@ const char *event_advice(struct kstr cause) {
     return "";
 }
 
+const char *event_advice_for_text(struct kstr cause, const char *text) {
+    if (kstr_is(cause, "KAFKA_STORAGE_ERROR") && strstr(text, "remote store"))
+        return "check the remote store, and the broker's credentials for it; the broker's log has the "
+               "store's error";
+
+    /* The first is the broker's verdict on the client, and the second the client's alert. */
+    if (kstr_is(cause, "tls-failed") && strstr(text, "certificate has expired"))
+        return "renew the client's certificate, or that of its issuer";
+    if (kstr_is(cause, "tls-failed") && strstr(text, "alert certificate expired"))
+        return "renew the broker's certificate, or correct the client's clock";
+    return event_advice(cause);
+}
+
 const char *event_mend(struct admin *a, const struct node_event *e) {
-    if (e->is.chapter != EVENTS_ADDRESS) return event_advice(e->is.cause);
+    if (e->is.chapter != EVENTS_ADDRESS) return event_advice_for_text(e->is.cause, admin_cstr(a, e->is.text));
     const char *text = arena_printf(
         &a->arena,
         "give broker %d an address that this client can reach, such as `%s`, and restart it; behind a "
@@ -180,8 +196,9 @@ const char *event_sentence(struct admin *a, const struct node_event *event) {
     if (e->chapter == EVENTS_REFUSAL || e->chapter == EVENTS_PROBE)
         whole = refusal(a, e, who);
     else if (e->chapter == EVENTS_THROTTLE)
-        whole = arena_printf(&a->arena, "%s exceeded its quota %s, and was throttled for %s in total", who,
-                             admin_cstr(a, e->cause), format_duration(time, e->amount));
+        whole = arena_printf(
+            &a->arena, "%s exceeded its quota %s, and was throttled for about %s per request", who,
+            admin_cstr(a, e->cause), format_duration(time, e->amount / (e->count > 0 ? e->count : 1)));
     else if (e->chapter == EVENTS_REPLICA && e->partition >= 0)
         whole = arena_printf(&a->arena, "%s:%d: %s", admin_cstr(a, e->resource), e->partition, text);
     else if (e->chapter == EVENTS_REPLICA)

@@ -33,5 +33,7 @@ const char *event_sentence(struct admin *a, const struct node_event *e);
 const char *event_mend(struct admin *a, const struct node_event *e);
 /* What to do about a cause, whatever the event; "": nothing. */
 const char *event_advice(struct kstr cause);
+/* The same, but more exact where one cause covers several problems, which the broker's text tells apart. */
+const char *event_advice_for_text(struct kstr cause, const char *text);
 
 #endif

@@ -81,7 +81,8 @@ int explain_client(struct admin *a, const char *name, struct explanation *x) {
     int status = explain_events(a, x, EVENTS_OF_CLIENTS, name, "refusals");
     if (!status && name) explain_filter(x, is_of_client, name);
     if (!status && name && x->events.offered)
-        note(x, "A client that fails to connect or to log in is known only by its address.");
+        note(x,
+             "Events of failed connections and logins name only an address; `ottla why client` lists them.");
     if (!status) explain_find_absentees(a, x);
     return status;
 }

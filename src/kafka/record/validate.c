@@ -366,11 +366,11 @@ static int walk_compressed(struct walk *k) {
 static int record_faults(struct walk *w) {
     struct validation *v = w->v;
     if (!v->error_count) return 0;
-    if (w->bad_timestamp)
-        return FAULT(v, FAULT_INVALID_TIMESTAMP, "%d records for %s refused for their timestamps",
-                     v->error_count, v->partition);
-    return FAULT(v, FAULT_INVALID_RECORD, "%d records for %s refused, the first: %s", v->error_count,
-                 v->partition, v->errors[0].message);
+
+    bool is_one = v->error_count == 1;
+    return FAULT(v, w->bad_timestamp ? FAULT_INVALID_TIMESTAMP : FAULT_INVALID_RECORD,
+                 "%d %s for %s refused%s: %s", v->error_count, is_one ? "record" : "records", v->partition,
+                 is_one ? "" : ", the first", v->errors[0].message ?: "");
 }
 
 static int rebuild_records(struct validation *v, struct batch_builder *b, size_t limit) {

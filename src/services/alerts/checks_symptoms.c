@@ -52,6 +52,7 @@ static struct placement place_symptom(const struct seen_symptom *s) {
     if (s->kind == SYMPTOM_SLOW && s->group) return (struct placement){"CoordinatorSlow", LABEL_GROUP};
     if (s->kind == SYMPTOM_SLOW) return (struct placement){"RequestsSlow", LABEL_NODE};
 
+    if (!strcmp(s->cause, "lost-route")) return (struct placement){"WrongAddress", LABEL_NODE};
     if (is_locked_out(s)) return (struct placement){"ConnectionsRefused", LABEL_NODE};
     if (s->activity == ACTIVITY_FIRST_CONNECT) return (struct placement){"NewClientsRefused", LABEL_NODE};
     if (s->group) return (struct placement){"MembersRefused", LABEL_GROUP};
@@ -81,7 +82,7 @@ bool symptom_is_behind(const struct seen_symptom *symptom, const struct alert *a
 /* The nodes whose absence, or whose disk, would explain the symptom. */
 static struct node_set suspect_nodes(const struct survey *survey, const struct seen_symptom *s) {
     struct node_set nodes = {0};
-    bool is_storage = !strcmp(s->cause, "KAFKA_STORAGE_ERROR");
+    bool is_storage = !strcmp(s->cause, "KAFKA_STORAGE_ERROR") && !strstr(s->detail, "remote store");
     bool is_outage = s->kind == SYMPTOM_SLOW || strstr(s->cause, "TIMED_OUT") || strstr(s->cause, "LEADER") ||
                      strstr(s->cause, "REPLICA") || strstr(s->cause, "COORDINATOR");
     if (!is_storage && !is_outage) return nodes;

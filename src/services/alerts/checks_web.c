@@ -41,26 +41,55 @@ static void judge_crashing(struct look *l, const struct seen_broker *b) {
                        NULL);
 }
 
-/* "": no service fails. */
-static const char *describe_bursts(struct look *l, const struct seen_web *web) {
+/* The response's own message may name a subject or a topic, which not every reader of an alert may see. */
+static const char *explain_refusal(enum service service, int32_t code) {
+    if (code == 401 || code / 100 == 401) return " (its login is not accepted)";
+    if (code == 403 || code / 100 == 403) return " (it is not allowed to do that)";
+    if (code == 413) return " (the request is too large)";
+    if (code == 429) return " (it has too many requests in progress)";
+    if (service != SERVICE_REGISTRY) return "";
+
+    switch (code) {
+    case 409:
+    case 40901: return " (the schema is incompatible with an earlier one)";
+    case 40401:
+    case 40403: return " (the schema is not registered)";
+    case 42201: return " (the schema is invalid)";
+    case 42205: return " (the mode of the registry or the subject, such as READONLY, does not permit it)";
+    default: return "";
+    }
+}
+
+static const char *describe_burst(struct look *l, enum service service, const struct error_burst *burst) {
+    const char *name = web_service_names[service], *requests = look_count(l, burst->errors, "request");
+    const char *time = look_duration(l, burst->lasted_ms);
+
+    if (!burst->code)
+        return look_text(l, "the %s service has answered %s with a server error in %s", name, requests, time);
+    return look_text(l, "the %s service has refused %s of a client at %s in %s, with error %d%s", name,
+                     requests, burst->client, time, burst->code, explain_refusal(service, burst->code));
+}
+
+/* "": no service fails. Sets *advice if that of the rule does not fit. */
+static const char *describe_bursts(struct look *l, const struct seen_web *web, const char **advice) {
     const char *cause = "";
     for (enum service service = 0; service < SERVICES; service++) {
         const struct error_burst *burst = &web->bursts[service];
         if (burst->errors < l->values->threshold || burst->lasted_ms < BURST_LEAST_MS) continue;
         if (burst->ago_ms >= l->values->window_ms) continue;
 
-        cause = look_text(l, "%s%sthe %s service has answered %s with a server error in %s", cause,
-                          *cause ? "; " : "", web_service_names[service],
-                          look_count(l, burst->errors, "request"), look_duration(l, burst->lasted_ms));
+        cause = look_text(l, "%s%s%s", cause, *cause ? "; " : "", describe_burst(l, service, burst));
+        if (burst->code) *advice = "# see that client's log: each response says what was refused, and why";
     }
     return cause;
 }
 
 static void judge_services(struct look *l, const struct seen_broker *b) {
-    const char *cause = describe_bursts(l, &b->web);
+    const char *advice = NULL;
+    const char *cause = describe_bursts(l, &b->web, &advice);
     if (*cause)
         look_found_on_node(l, b->id, look_text(l, "a web service of node %d fails requests", b->id), cause,
-                           NULL);
+                           advice);
 }
 
 static void judge_delivery(struct look *l, const struct seen_broker *b) {
@@ -74,10 +103,11 @@ static void judge_delivery(struct look *l, const struct seen_broker *b) {
 void check_service_failing(struct look *l) {
     each_web_process(l, judge_services);
 
-    const char *cause = describe_bursts(l, &l->survey->separate_web);
+    const char *advice = NULL;
+    const char *cause = describe_bursts(l, &l->survey->separate_web, &advice);
     if (*cause)
         look_found(l, &(struct subject){0}, "a separate `ottla web` fails requests", cause,
-                   alert_rules[l->rule].mend);
+                   advice ?: alert_rules[l->rule].mend);
 }
 
 void check_undelivered(struct look *l) {

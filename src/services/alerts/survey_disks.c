@@ -8,6 +8,8 @@
 #include "services/alerts/alert.h"
 #include "services/alerts/survey.h"
 
+#include <stdio.h>
+
 enum { FENCED_PATIENCE_MS = 1500, RESPONSE_MAX = 8 << 20 };
 
 static void see_directories(struct surveyor *s, struct admin *a, struct seen_broker *b, struct survey *out) {
@@ -175,8 +177,11 @@ static struct seen_web see_web_process(struct admin *a, const struct node_damage
 
     for (int32_t i = 0; i < r->web_errors_n; i++) {
         const struct scrub_logs_response_web_error *told = &r->web_errors[i];
-        if (told->service >= 0 && told->service < SERVICES)
-            web.bursts[told->service] = (struct error_burst){told->errors, told->lasted_ms, told->ago_ms};
+        if (told->service < 0 || told->service >= SERVICES) continue;
+
+        struct error_burst *burst = &web.bursts[told->service];
+        *burst = (struct error_burst){told->errors, told->lasted_ms, told->ago_ms, told->refusal_code};
+        snprintf(burst->client, sizeof burst->client, "%s", admin_cstr(a, told->refused_client));
     }
     return web;
 }

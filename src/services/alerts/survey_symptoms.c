@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/describe_causes.h"
+#include "client/text/words.h"
 #include "kafka/wire/acl.h"
 
 enum { TOPIC_NAME_MAX = 249, GROUP_NAME_MAX = 255, CLIENT_RECENT_MS = 30000 };
@@ -30,6 +31,7 @@ static int by_identity(const void *x, const void *y) {
                                                   *b = ((const struct part *)y)->told;
     int order = a->kind - b->kind;
     if (!order) order = a->activity - b->activity;
+    if (!order) order = (a->awaited_broker > b->awaited_broker) - (a->awaited_broker < b->awaited_broker);
     if (!order) order = kstr_compare(a->resource, b->resource);
     if (!order) order = kstr_compare(a->cause, b->cause);
     return order ? order : kstr_compare(a->user, b->user);
@@ -133,6 +135,8 @@ static struct seen_symptom merge_parts(struct admin *a, const struct part *parts
 
     for (const struct part *p = parts; p < parts + n; p++) {
         node_set_add(&s.nodes, p->node);
+        if (!kstr_is(p->told->request, s.request) && !strchr(s.request, ' '))
+            s.request = arena_printf(&a->arena, "%s and other requests", s.request) ?: s.request;
         s.count += p->told->count;
         s.delay_ms += p->told->delay_ms;
         if (p->told->change && !is_explained(&s)) s.change = see_change(a, p->told->change);
@@ -153,6 +157,16 @@ static bool has_ended(const struct surveyor *surveyor, const struct survey *surv
     /* The follower that writes have waited for is out of the ISRs by now. */
     const struct seen_broker *awaited = survey_broker(survey, s->awaited_broker);
     return awaited && !awaited->up && awaited->behind;
+}
+
+/* Other brokers have noticed it, but it is about the one that the clients do not reach. */
+static void blame_unreached_broker(struct admin *a, struct survey *survey, struct seen_symptom *s) {
+    struct seen_broker *unreached = survey_broker(survey, s->awaited_broker);
+    if (!unreached || !s->clients_n) return;
+
+    const char *client = format_client(&a->arena, kstr_of(s->clients[0].id), kstr_of(s->clients[0].host));
+    unreached->absentee = arena_printf(&a->arena, "%s %s", client ?: "a client", s->detail);
+    s->nodes = (struct node_set){{unreached->id}, 1};
 }
 
 static int by_weight(const void *x, const void *y) {
@@ -181,6 +195,7 @@ static void keep_lasting(const struct surveyor *s, struct admin *a, struct part 
 
         struct seen_symptom symptom = merge_parts(a, parts + i, end - i);
         symptom.length_ms = -streak.first_ms;
+        if (!strcmp(symptom.cause, "lost-route")) blame_unreached_broker(a, out, &symptom);
         if (!has_ended(s, out, &symptom)) all->at[all->n++] = symptom;
     }
     qsort(all->at, (size_t)all->n, sizeof *all->at, by_weight);

@@ -179,6 +179,6 @@ const char *symptom_advice(struct look *l, const struct seen_symptom *s) {
         return look_text(l, "ottla topic create %s  # or correct the name in the clients, or stop them",
                          look_word(l, s->topic));
 
-    const char *advice = event_advice(kstr_of(s->cause));
+    const char *advice = event_advice_for_text(kstr_of(s->cause), s->detail);
     return *advice ? look_text(l, "# %s", advice) : NULL;
 }

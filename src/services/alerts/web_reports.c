@@ -12,6 +12,7 @@ static struct web_report own_report(const struct web_figures *own, int index, in
     if (index == RECEIVERS) return (struct web_report){.count = own->failing_receivers, .at_ms = wall_ms};
 
     struct error_burst burst = service_figures_burst(&own->services[index], mono_ms);
+    if (burst.code) burst = (struct error_burst){0}; /* a report holds only server errors */
     if (burst.lasted_ms < BURST_LEAST_MS || burst.ago_ms > RECENT_MS) return (struct web_report){0};
     return (struct web_report){burst.errors, burst.lasted_ms, wall_ms - burst.ago_ms};
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/container_of.h"
+#include "base/hashmap.h"
 #include "base/http/framing.h"
 #include "base/io/clock.h"
 #include "base/io/socket.h"
@@ -64,6 +65,8 @@ struct exchange {
     size_t sent; /* bytes of the piece */
     bool is_last_piece;
     bool is_broken; /* it cannot be completed */
+
+    uint64_t path_hash; /* for the refusals */
 };
 
 static struct exchange *exchange_of(struct web_request *q) { return container_of(q, struct exchange, q); }
@@ -113,6 +116,15 @@ static void count_request(struct exchange *x) {
     if (!x->answered_ns || x->duplex) return;
     mutex_lock(&x->all->lock);
     histogram_record(&figures->times, x->answered_ns - x->arrived_ns);
+    mutex_unlock(&x->all->lock);
+}
+
+static void count_refusal(struct exchange *x) {
+    int32_t code = refusal_code_of(&x->q);
+    if (!code) return;
+
+    mutex_lock(&x->all->lock);
+    refusals_note(&x->all->refusals, x->q.client, x->path_hash, code, figures_of(x));
     mutex_unlock(&x->all->lock);
 }
 
@@ -578,6 +590,7 @@ static enum MHD_Result send_answer(struct exchange *x) {
     const struct microhttpd *library = &x->all->library;
     struct web_request *q = &x->q;
 
+    count_refusal(x);
     struct MHD_Response *response = create_response(x);
     if (!response) return MHD_NO;
     x->state = ANSWERING;
@@ -798,6 +811,7 @@ void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c) {
     json_init(&q->json);
     q->json.out.limit = ANSWER_MAX;
 
+    x->path_hash = hash_bytes(uri, strcspn(uri, "?"), 0);
     x->has_bad_target = target_parse(&q->target, uri, &q->admin.arena) != 0;
     return x;
 }

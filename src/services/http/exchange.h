@@ -23,6 +23,7 @@
 #include "services/http/duplex.h"
 #include "services/http/guard.h"
 #include "services/http/holders.h"
+#include "services/http/refusals.h"
 #include "services/http/route.h"
 
 /* What all requests share. Begins as zeros. */
@@ -37,9 +38,11 @@ struct exchanges {
     struct holders holders;
     struct bodies bodies;
     size_t large_body_max;
-    struct mutex
-        lock; /* of `draining` and the figures' times; held while a request is given to the workers */
+
+    /* Of what follows, and the figures' times; held while a request is given to the workers. */
+    struct mutex lock;
     bool draining;
+    struct refusals refusals;
 };
 
 /* The first argument of the callbacks below: one for each listener. */

@@ -77,6 +77,11 @@ static void add_clients(const struct report *report, const struct symptom *s,
             .id = kstr_of(c->id), .host = kstr_of(c->host), .ago_ms = report->now_ms - c->last_ms};
 }
 
+static struct kstr name_requests(struct request *r, const struct symptom *s) {
+    if (!s->request || !s->has_other_requests) return kstr_of(s->request ?: "");
+    return kstr_of(arena_printf(&r->arena, "%s and other requests", s->request) ?: s->request);
+}
+
 static void add_symptom(const struct report *report, const struct symptom *s) {
     struct request *r = report->request;
     bool sees_clients =
@@ -91,7 +96,7 @@ static void add_symptom(const struct report *report, const struct symptom *s) {
         .kind = (int8_t)s->streak.kind,
         .activity = (int8_t)s->activity,
         .cause = kstr_of(s->cause),
-        .request = kstr_of(s->request ?: ""),
+        .request = name_requests(r, s),
         .resource_type = s->resource_type,
         .resource = kstr_of(sees_resource ? s->resource : ""),
         .awaited_broker = s->awaited_broker,

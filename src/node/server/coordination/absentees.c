@@ -8,6 +8,7 @@
 #include "node/server/coordination/coordinators.h"
 #include "node/server/network/peers.h"
 #include "node/server/network/arrivals.h"
+#include "node/server/network/lost_route.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
 
@@ -37,12 +38,24 @@ static void answered(struct peer_call *c, int err, const void *response) {
     free(q);
 }
 
+static void answered_on_silence(struct peer_call *c, int err, const void *response) {
+    struct question *q = (struct question *)c;
+    const struct describe_causes_response *r = response;
+    if (!err) lost_route_judge(q->node, &q->absentee, c->broker, r->visitor_silent_ms);
+
+    /* A broker that does not answer is reason enough for the client to search. */
+    if (!err && q->absentee.others.n)
+        ask_next(q);
+    else
+        free(q);
+}
+
 static void ask_next(struct question *q) {
     q->call = (struct peer_call){.broker = q->absentee.others.ids[--q->absentee.others.n],
                                  .key = API_DESCRIBE_CAUSES,
                                  .request = &q->request,
                                  .deadline_ms = clock_mono_ms() + PATIENCE_MS,
-                                 .done = answered};
+                                 .done = q->absentee.searching_ms ? answered_on_silence : answered};
     peers_send(coordinators_peers(q->node->coordinators), &q->call);
 }
 

@@ -376,8 +376,11 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     out->partial = !access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
     add_rights(r, &in->rights_on, out);
     out->principal_name = request_principal(r).name; /* the bearer of a token cannot know it otherwise */
-    if (in->visitor && access_cluster(r, ACL_CLUSTER_ACTION))
-        out->arrived = arrivals_have(r->node->network->arrivals, in->visitor->listener, in->visitor->host);
+    if (in->visitor && access_cluster(r, ACL_CLUSTER_ACTION)) {
+        struct arrivals *arrivals = r->node->network->arrivals;
+        out->arrived = arrivals_have(arrivals, in->visitor->listener, in->visitor->host);
+        out->visitor_silent_ms = arrivals_silent_ms(arrivals, in->visitor->listener, in->visitor->host);
+    }
     bool fits = add_events(r, in, out) && add_records(r, in, out);
     if (fits && in->wants_certificates && !out->partial) fits = add_certificates(r, out);
     if (fits && in->wants_open_directories && !out->partial) fits = add_open_directories(r, out);

@@ -17,6 +17,7 @@
 #include "node/server/coordination/coordinators.h"
 #include "node/server/network/access.h"
 #include "node/server/network/arrivals.h"
+#include "node/server/network/lost_route.h"
 #include "node/server/network/complaints.h"
 #include "node/server/network/net.h"
 
@@ -159,8 +160,11 @@ static void stop_waiting(struct request *r) {
 }
 
 static void watch_arrival(struct request *r, struct found f) {
-    if (!f.error && arrivals_are_watched(r))
-        arrivals_sent(r, &(struct destinations){.ids = {f.node}, .n = 1});
+    if (f.error) return;
+
+    struct destinations to = {.ids = {f.node}, .n = 1};
+    if (arrivals_are_watched(r)) arrivals_sent(r, &to);
+    lost_route_note_lookup(r, &to);
 }
 
 /* False: nothing was answered, because the topic is missing, and `waits` allows to wait for it. */

@@ -122,6 +122,7 @@ static int16_t find(struct request *r, const struct list_offsets_request *in, st
     case EARLIEST_PENDING_UPLOAD: return kerr_of_storage(find_copied(p, timestamp, at));
     default: err = search(q, at);
     }
+    r->store_failed |= err == OE_IO && !log_is_offline(log) && remote_has(log, log_start_offset(log));
     if (err > 0) return KERR_REQUEST_TIMED_OUT;
     if (err) return kerr_of_storage(err);
 

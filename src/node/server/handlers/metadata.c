@@ -15,6 +15,7 @@
 #include "node/server/control/auto_create.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/network/arrivals.h"
+#include "node/server/network/lost_route.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/rights.h"
 
@@ -234,13 +235,21 @@ static bool wants_leaders(const struct query *q) {
 }
 
 static void watch_arrival(const struct query *q) {
+    if (!q->request->conn || !wants_leaders(q)) return;
+
     struct destinations to = {0};
-    if (!arrivals_are_watched(q->request) || !wants_leaders(q)) return;
-    for (int32_t t = 0; t < q->out->topics_n; t++)
+    bool has_errors = false;
+    for (int32_t t = 0; t < q->out->topics_n; t++) {
+        has_errors |= q->out->topics[t].error_code != KERR_NONE;
         for (int32_t i = 0; i < q->out->topics[t].partitions_n; i++)
-            if (!q->out->topics[t].partitions[i].error_code)
+            if (q->out->topics[t].partitions[i].error_code)
+                has_errors = true;
+            else
                 destinations_add(&to, q->out->topics[t].partitions[i].leader_id);
-    arrivals_sent(q->request, &to);
+    }
+
+    if (arrivals_are_watched(q->request)) arrivals_sent(q->request, &to);
+    if (!has_errors) lost_route_note_lookup(q->request, &to);
 }
 
 void handle_metadata(struct request *r, const struct metadata_request *in) {

@@ -114,7 +114,9 @@ static void add_web_process(struct scrub_logs *s) {
                 (struct scrub_logs_response_web_error){.service = (int8_t)i,
                                                        .errors = burst.errors,
                                                        .lasted_ms = burst.lasted_ms,
-                                                       .ago_ms = burst.ago_ms};
+                                                       .ago_ms = burst.ago_ms,
+                                                       .refusal_code = burst.code,
+                                                       .refused_client = copy_text(s, burst.client)};
     }
 }
 

@@ -12,6 +12,7 @@
 
 #include "api/init_producer_id.h"
 #include "base/hashmap.h"
+#include "base/io/clock.h"
 #include "base/io/socket.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -29,6 +30,7 @@ enum {
     WATCHES_MAX = 256,
     ANSWERS_WATCHED = 250, /* of a connection */
     RETRIES = 2,
+    TURN_INTERVAL_MS = 500,
     SILENT_MS = 30000,      /* a client that has not asked for this long starts over */
     JAVA_FIRST_ANSWERS = 4, /* that a Java client gets on its bootstrap connection, at most */
     CLIENT_TEXT = 64,
@@ -47,11 +49,17 @@ struct watch {
     bool is_reported;
 };
 
+struct arrived_host {
+    int64_t heard_ms; /* monotonic */
+    char key[KEY_TEXT];
+};
+
 struct arrivals {
     struct node *node;
     int64_t timeout_ms;
     struct mutex lock;
-    struct hashmap hosts; /* "listener host" and "listener " → its owned copy */
+    struct hashmap hosts; /* "listener host" and "listener " → struct arrived_host, owned */
+    int64_t next_turn_ms;
     struct watch **watches;
     int watches_n;
 };
@@ -89,11 +97,11 @@ static bool has(const struct arrivals *a, struct kstr listener, struct kstr host
 }
 
 static void remember(struct arrivals *a, struct kstr listener, struct kstr host) {
-    char key[KEY_TEXT];
     if (has(a, listener, host)) return;
-    size_t n = key_of(key, listener, host);
-    char *copy = xstrdup(key);
-    hashmap_put(&a->hosts, copy, n, copy);
+
+    struct arrived_host *arrived = xmalloc(sizeof *arrived);
+    arrived->heard_ms = clock_mono_ms();
+    hashmap_put(&a->hosts, arrived->key, key_of(arrived->key, listener, host), arrived);
 }
 
 bool arrivals_have(struct arrivals *a, struct kstr listener, struct kstr host) {
@@ -102,6 +110,41 @@ bool arrivals_have(struct arrivals *a, struct kstr listener, struct kstr host) {
     bool is_here = has(a, listener, host);
     mutex_unlock(&a->lock);
     return is_here;
+}
+
+/* ---- hosts that have fallen silent ---- */
+
+void arrivals_hear(const struct connection *c) {
+    struct arrivals *a = c->net->node->network->arrivals;
+    if (!a || c->listener != API_BROKER) return;
+
+    char key[KEY_TEXT];
+    size_t len = key_of(key, kstr_of(acceptor_name(c->acceptor)), kstr_of(c->peer.host));
+    mutex_lock(&a->lock);
+    struct arrived_host *arrived = hashmap_get(&a->hosts, key, len);
+    if (arrived) arrived->heard_ms = loop_now(c->net->loop);
+    mutex_unlock(&a->lock);
+}
+
+int64_t arrivals_silent_ms(struct arrivals *a, struct kstr listener, struct kstr host) {
+    if (!a) return -1;
+
+    char key[KEY_TEXT];
+    mutex_lock(&a->lock);
+    const struct arrived_host *arrived = hashmap_get(&a->hosts, key, key_of(key, listener, host));
+    int64_t silent_ms = arrived ? clock_mono_ms() - arrived->heard_ms : -1;
+    mutex_unlock(&a->lock);
+    return silent_ms;
+}
+
+bool arrivals_take_turn(struct arrivals *a, int64_t now_ms) {
+    if (!a) return false;
+
+    mutex_lock(&a->lock);
+    bool is_due = now_ms >= a->next_turn_ms;
+    if (is_due) a->next_turn_ms = now_ms + TURN_INTERVAL_MS;
+    mutex_unlock(&a->lock);
+    return is_due;
 }
 
 /* ---- reports; with the lock ---- */

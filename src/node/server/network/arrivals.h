@@ -18,7 +18,7 @@
 
 struct arrivals;
 
-enum { ARRIVAL_BROKERS = 16, ARRIVAL_LISTENER = 64 };
+enum { ARRIVAL_BROKERS = 16, ARRIVAL_LISTENER = 64, ARRIVAL_HEARD_MS = 4096 };
 
 /* Where a client was sent. With more brokers than these, it is not watched. */
 struct destinations {
@@ -32,6 +32,10 @@ struct absentee {
     uint64_t id;
     char listener[ARRIVAL_LISTENER], host[48];
     struct destinations others; /* at least one */
+
+    /* Of a client that may have lost its route (lost_route.h); otherwise 0 and empty. */
+    int64_t searching_ms;
+    char client_id[64];
 };
 
 /* NULL: ottla.arrival.timeout.ms is 0, and nobody is watched. */
@@ -51,6 +55,12 @@ bool arrivals_have_timer(const struct connection *c);
 
 /* Has the host arrived here? Also true if there are too many hosts to tell, or `a` is NULL. */
 bool arrivals_have(struct arrivals *a, struct kstr listener, struct kstr host);
+/* Loop thread: the connection is active. Once in each period of ARRIVAL_HEARD_MS is enough. */
+void arrivals_hear(const struct connection *c);
+/* For how long a host that has arrived has been silent, up to ARRIVAL_HEARD_MS too much. -1: not known. */
+int64_t arrivals_silent_ms(struct arrivals *a, struct kstr listener, struct kstr host);
+/* Limits how often other brokers are asked about silent hosts. False: not now, or `a` is NULL. */
+bool arrivals_take_turn(struct arrivals *a, int64_t now_ms);
 /* The other brokers' answer about an absentee (node_hooks.client_is_absent). */
 enum absence { ABSENCE_REAL, ABSENCE_ARRIVED, ABSENCE_UNKNOWN };
 void arrivals_settle(struct arrivals *a, uint64_t id, enum absence answer);

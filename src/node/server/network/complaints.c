@@ -253,7 +253,22 @@ struct place {
 struct search {
     const struct request *request;
     int events_left, symptoms_left;
+
+    /* The last refusal that was noted, and the struct around it, such as a topic. */
+    int16_t refusal;
+    const char *refused_within;
 };
+
+/* Kafka has one error code for a broker's disk and for the remote store, and its text names the disk. */
+static struct kstr describe_error(const struct request *r, int16_t code) {
+    if (code == KERR_KAFKA_STORAGE_ERROR && r->store_failed)
+        return KSTR("The records are in tiered storage, and cannot be read from the remote store.");
+    return kstr_of(kerr_message(code));
+}
+
+static bool has_own_words(const struct kstr *message, int16_t code) {
+    return message && message->len > 0 && !kstr_is(*message, kerr_message(code));
+}
 
 /* The field with one of these names; NULL: it has none. */
 static const void *field_at(const struct place *p, enum field_type type, const char *name,
@@ -287,13 +302,13 @@ static void log_error_event(struct search *s, const struct place *where, int16_t
     struct image *image = node_image(r->node);
     const struct kstr *message = field_at(where, FIELD_STRING, "errorMessage", NULL);
     const int32_t *partition = field_at(where, FIELD_INT32, "partitionIndex", "index");
-    e.text = kstr_of(kerr_message(code));
+    e.text = describe_error(r, code);
     if (r->group.len > 0 && code != KERR_UNKNOWN_TOPIC_OR_PARTITION) {
         e.resource_type = ACL_GROUP;
         e.resource = r->group;
     }
     for (const struct place *p = where; p && !e.resource_type; p = p->within) name_resource(&e, p, image);
-    if (e.resource_type && message && !kstr_equal(*message, e.text)) e.detail = *message;
+    if (e.resource_type && has_own_words(message, code)) e.detail = *message;
     if (e.resource_type == ACL_TOPIC && partition) e.partition = *partition;
 
     /* ottla's services create their topics only when they need them, and until then keep asking for them. */
@@ -326,6 +341,13 @@ static void note_error_symptom(struct search *s, const struct place *where, int1
     enum symptom_kind kind;
     if (!experience_classify(r, code, &kind)) return;
 
+    /* A request counts once, however many partitions of a topic it names. */
+    if (kind == SYMPTOM_REFUSED && where->within && where->within->within) {
+        if (code == s->refusal && where->within->at == s->refused_within) return;
+        s->refusal = code;
+        s->refused_within = where->within->at;
+    }
+
     enum client_activity activity = experience_activity(r);
     bool is_one_error = activity == ACTIVITY_GROUP || activity == ACTIVITY_TRANSACTION;
     s->symptoms_left = !activity || is_one_error ? 0 : s->symptoms_left - 1;
@@ -334,7 +356,7 @@ static void note_error_symptom(struct search *s, const struct place *where, int1
     struct event e = event_of(r, EVENTS_REFUSAL, kerr_name(code));
     const struct kstr *message = field_at(where, FIELD_STRING, "errorMessage", NULL);
     const int32_t *partition = field_at(where, FIELD_INT32, "partitionIndex", "index");
-    e.detail = message && message->len > 0 ? *message : kstr_of(kerr_message(code));
+    e.detail = has_own_words(message, code) ? *message : describe_error(r, code);
     if (partition) e.partition = *partition;
 
     struct image *image = node_image(r->node);

@@ -331,11 +331,20 @@ static void interrupt_first(struct connection *c) {
     if (r && !r->done && r->interrupt) r->interrupt(r);
 }
 
+/* Are the four bytes of a frame's size text, such as "GET " or "SSH-"? */
+static bool is_printable(int32_t size) {
+    for (int shift = 0; shift < 32; shift += 8) {
+        uint8_t byte = (uint8_t)((uint32_t)size >> shift);
+        if (byte < ' ' || byte > '~') return false;
+    }
+    return true;
+}
+
 /* What cannot be a request ends its connection. */
 static void reject_frame(struct connection *c, int32_t size) {
     int32_t most = max_frame_bytes(c), all = c->net->node->network->max_request_bytes;
     enum { TLS_HANDSHAKE = 0x1603 }; /* how a client begins that speaks TLS */
-    bool is_tls = size >> 16 == TLS_HANDSHAKE;
+    bool is_tls = size >> 16 == TLS_HANDSHAKE, is_text = !c->client_id && is_printable(size);
 
     char text[COMPLAINT_TEXT];
     if (is_tls) { /* each kind has its own limit in the log, so that one does not hide the other */
@@ -344,13 +353,19 @@ static void reject_frame(struct connection *c, int32_t size) {
                  "another port",
                  acceptor_name(c->acceptor), c->login ? "SASL_" : "");
         LOG_LIMITED(LOG_WARN, "server", "%s:%d %s; closed", c->peer.host, c->peer.port, text);
+    } else if (is_text) {
+        snprintf(text, sizeof text,
+                 "sent text, such as HTTP, to listener %s, which speaks only Kafka's protocol",
+                 acceptor_name(c->acceptor));
+        LOG_LIMITED(LOG_WARN, "server", "%s:%d %s; closed", c->peer.host, c->peer.port, text);
     } else {
         snprintf(text, sizeof text, "sent a frame of %d bytes (%s=%d)", size,
                  most < all ? "sasl.server.max.receive.size" : "socket.request.max.bytes", most);
         LOG_LIMITED(LOG_WARN, "server", "%s:%d %s; closed", c->peer.host, c->peer.port, text);
     }
 
-    complain_of_frame(c, is_tls ? "wrong-protocol" : "too-large", text);
+    const char *cause = is_text ? "not-kafka" : "too-large";
+    complain_of_frame(c, is_tls ? "wrong-protocol" : cause, text);
     c->closing = true;
 }
 
@@ -415,6 +430,7 @@ static void run_requests(struct connection *c) {
 /* Moves the connection to the newest end of its loop's list, or adds it there if it is new. */
 static void mark_active(struct connection *c) {
     struct net *n = c->net;
+    if (c->active_ms / ARRIVAL_HEARD_MS != loop_now(n->loop) / ARRIVAL_HEARD_MS) arrivals_hear(c);
     c->active_ms = loop_now(n->loop);
     if (n->newest == c) return;
 

@@ -120,6 +120,7 @@ struct request {
     bool failed;   /* done, and the connection closes after it */
     /* network/complaints: a Produce or Fetch has an error; the event log has its denial */
     bool has_errors, is_denial_told;
+    bool store_failed;  /* likewise: its KAFKA_STORAGE_ERROR is due to the remote store */
     bool has_probe_tag; /* kafka/wire/probe.h */
     struct kstr group;  /* likewise: the group that it is about, or empty */
     bool watched;       /* metered, or timed */

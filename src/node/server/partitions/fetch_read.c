@@ -152,6 +152,7 @@ static int16_t read_remote(struct fetch_read *f, struct fetched *p, uint32_t lim
     p->remote = true;
     f->remote.bytes += p->slice.len;
     f->remote.failed |= result < 0;
+    f->request->store_failed |= result == OE_IO;
     f->remote.pending |= result > 0;
     f->remote.soon |= result == REMOTE_SOON;
 

@@ -112,6 +112,7 @@ static int16_t read_locked(struct share_take *t, struct share_part *p, uint32_t 
         int result = remote_read(replica, offset, limit, bound, min_one, aborted_to, &p->slice);
         p->remote = result != OE_RANGE;
         t->loading |= result > 0;
+        t->request->store_failed |= result == OE_IO;
         if (p->remote) return result < 0 ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
         offset = log_local_start_offset(log);
     }

@@ -108,6 +108,16 @@ static void a_throttle_lasts_only_while_its_client_waits(void **state) {
     assert_null(lasting_at(30));
 }
 
+static void a_throttle_lasts_between_the_connections_of_a_client_that_comes_back(void **state) {
+    for (int second = 0; second <= 15; second += 15) {
+        struct occurrence o = occurrence_at(SYMPTOM_THROTTLED, second);
+        o.event.amount = SECONDS(300);
+        symptoms_note(symptoms, &o);
+    }
+    assert_non_null(lasting_at(70));
+    assert_null(lasting_at(80));
+}
+
 static void a_flood_of_strays_hides_nothing(void **state) {
     char name[16];
     refuse(0, 12, 1);
@@ -210,6 +220,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(short_lived_clients_add_up, begin, end),
         cmocka_unit_test_setup_teardown(moving_leaders_do_not_last_but_one_wrong_leader_does, begin, end),
         cmocka_unit_test_setup_teardown(a_throttle_lasts_only_while_its_client_waits, begin, end),
+        cmocka_unit_test_setup_teardown(a_throttle_lasts_between_the_connections_of_a_client_that_comes_back,
+                                        begin, end),
         cmocka_unit_test_setup_teardown(a_flood_of_strays_hides_nothing, begin, end),
         cmocka_unit_test_setup_teardown(a_flood_that_lasts_leaves_room_for_another_client, begin, end),
         cmocka_unit_test_setup_teardown(clients_that_each_learn_of_a_new_leader_do_not_last, begin, end),

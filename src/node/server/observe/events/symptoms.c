@@ -11,13 +11,16 @@
 
 enum { SERVED_SLOTS = 16384, CLIENT_ID_HASHED = 64 };
 enum { KEY_BUCKETS = 4096, SENDERS = 256 };
-enum { BURSTS_LEAST = 4 }; /* a rolling restart causes up to one for each of three replicas */
-enum { STALL_MS = 5000 };  /* shorter waits now and then are no incident */
+enum { BURSTS_LEAST = 4 };     /* a rolling restart causes up to one for each of three replicas */
+enum { STALL_MS = 5000 };      /* shorter waits now and then are no incident */
+enum { RECONNECT_MS = 60000 }; /* a client's request timeout and its backoff */
 
 struct entry {
     struct symptom symptom;
     uint8_t sender;  /* a hash of the first address, the user and the cause */
     uint64_t victim; /* of the symptom's streak; see victim_of */
+    /* When a client last sent a request during a throttle, which takes a new connection; 0: none. */
+    int64_t came_back_ms;
 
     /* One time for each of the symptom's streaks, which may all be too short to be reported. */
     struct streak bursts;
@@ -203,6 +206,9 @@ static void add_occurrence(struct entry *entry, const struct occurrence *o) {
     entry->victim = victim;
 
     if (o->kind == SYMPTOM_THROTTLED) {
+        bool is_back = s->streak.n && o->now_ms - s->streak.first_ms >= SYMPTOM_SLOW_MS &&
+                       o->now_ms + SYMPTOM_SLOW_MS < s->throttled_until_ms;
+        entry->came_back_ms = is_back ? o->now_ms : 0;
         count_throttled_time(s, o->now_ms);
         s->throttled_until_ms = o->now_ms + e->amount;
     }
@@ -215,6 +221,7 @@ static void add_occurrence(struct entry *entry, const struct occurrence *o) {
 
     s->count++;
     s->delay_ms += e->amount;
+    s->has_other_requests = s->count > 1 && (s->has_other_requests || s->request != e->request);
     s->request = e->request;
     if (e->broker >= 0) s->awaited_broker = e->broker;
     copy_text(s->detail, sizeof s->detail, e->detail);
@@ -224,6 +231,10 @@ static void add_occurrence(struct entry *entry, const struct occurrence *o) {
 
 static struct symptom symptom_of(const struct entry *entry, int64_t now_ms) {
     struct symptom s = entry->symptom;
+
+    /* A client that times out and reconnects is held up in between too, although no connection shows it. */
+    if (entry->came_back_ms && now_ms - entry->came_back_ms < RECONNECT_MS) count_throttled_time(&s, now_ms);
+
     bool recurs = entry->bursts.n >= BURSTS_LEAST && streak_lasts(&entry->bursts, now_ms);
     if (!recurs || streak_lasts(&s.streak, now_ms)) return s;
 
@@ -237,7 +248,8 @@ static struct symptom symptom_of(const struct entry *entry, int64_t now_ms) {
 
 static uint64_t key_of(const struct symptoms *all, const struct occurrence *o) {
     const struct event *e = &o->event;
-    const int32_t numbers[] = {(int32_t)o->kind, (int32_t)o->activity, e->resource_type};
+    int32_t unreached = o->activity == ACTIVITY_CONNECT ? e->broker : -1;
+    const int32_t numbers[] = {(int32_t)o->kind, (int32_t)o->activity, e->resource_type, unreached};
     uint64_t hash = hash_bytes(numbers, sizeof numbers, all->seed);
 
     hash = hash_text(hash_text(hash_text(hash, kstr_of(e->cause)), e->resource), e->user);

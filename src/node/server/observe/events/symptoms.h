@@ -19,7 +19,7 @@ enum { SYMPTOMS_OF_ACTIVITY = 256, SYMPTOM_CLIENTS = 4, SYMPTOM_NAME = 256, SYMP
 struct occurrence {
     enum symptom_kind kind;
     enum client_activity activity;
-    struct event event; /* `amount` is the delay in ms; `broker` the follower that a write waits for */
+    struct event event; /* `amount` is the delay in ms; `broker` is the one that is waited for */
     int64_t now_ms;
 };
 
@@ -31,6 +31,7 @@ struct symptom_client {
 struct symptom {
     enum client_activity activity;
     const char *cause, *request; /* static; request may be NULL */
+    bool has_other_requests;     /* `request` is only the latest of those that are counted */
     int8_t resource_type;
     char resource[SYMPTOM_NAME], user[SYMPTOM_NAME]; /* empty if too long, because rights depend on them */
     char detail[SYMPTOM_DETAIL];
