@@ -168,7 +168,8 @@ def the_group_of_a_waiting_sink_is_an_effect() -> None:
     with HttpMock(lambda _: response(200)) as shop, Scene(settings=settings, rules={"GroupStuck": {"window": "1s"}}) as scene:
         NodeWeb(f"http://{web}")
         scene.ottla("topic", "create", "t", "-p", "1")
-        scene.ottla("connector", "create", "shop", "connector.class=HttpSink", "topics=t", f"http.api.url={shop.url}/", "value.converter=StringConverter")
+        scene.ottla("connector", "create", "shop", "connector.class=HttpSink", "topics=t", f"http.api.url={shop.url}/",
+                    "value.converter=StringConverter")
         scene.ottla("produce", "t", stdin=b"tea\n")
         wait_for(lambda: shop.requests, "the first record", PATIENCE)
 
