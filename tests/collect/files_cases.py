@@ -362,6 +362,25 @@ def logs_that_were_empty():
 
 
 @case(seconds=200, needs=())
+def upward_numbers_that_are_compressed_at_once():
+    """The agent sees no rotated file but archives, whose deleted sources it still has open."""
+    with Host() as host:
+        host.write("app.log", wanted := [b"first"])
+        host.start("app.log*")
+        for numbers in ((1,), (2,), (3, 4)):
+            host.expect({"app.log": wanted})
+            with frozen(host.agent):
+                for number in numbers:
+                    time.sleep(0.02)  # a file's times are coarse
+                    wanted += numbered(f"rotation {number}", 1, 2)
+                    host.write("app.log", wanted[-2:-1])
+                    host.rename("app.log", f"app-{number}.log")
+                    compress(host, f"app-{number}.log")
+                    host.write("app.log", wanted[-1:])
+        host.expect({"app.log": wanted})
+
+
+@case(seconds=200, needs=())
 def numbers_in_either_direction():
     """log4j2 gives the newest file the highest number by default, and moves the others down when it has enough."""
     with Host() as host:

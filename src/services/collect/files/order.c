@@ -43,7 +43,10 @@ void order_sort_members(struct plan *plan) {
 
 static bool has_vote(const struct member *member) {
     if (member->parsed.is_temporary) return false;
-    if (member->role == MEMBER_KNOWN) return !member->fate->generation->original;
+
+    /* An archive counts as a copy while its deleted source is held open, and all older files may be such. */
+    if (member->role == MEMBER_KNOWN)
+        return !member->fate->generation->original || member->parsed.compression != NAME_UNCOMPRESSED;
     return member->role == MEMBER_NEW || member->role == MEMBER_SKIPPED;
 }
 
