@@ -126,7 +126,7 @@ class Report:
         for outcome, count in self.apart.most_common():
             print(f"{count:5}  counted apart: {outcome}")
         if self.impossible:
-            print(f"{self.impossible:5}  seeds do not offer the choices of --set")
+            print(f"{self.impossible:5}  seeds cannot be played, or do not offer the choices of --set")
         print(f"{self.name}: {self.passed} cases passed, {self.failed} failed; seeds from {first_seed}", flush=True)
         return self.passed > 0 and not self.failed
 

@@ -1,5 +1,6 @@
 """An operator changes settings, a quota, an ACL, a user, offsets or a topic."""
 
+from sweeps.dice import Impossible
 from sweeps.health import lists
 from sweeps.health.clients import ADDRESS, PARTITIONS, PASSWORD
 from sweeps.health.happening import WITH_OFFSETS, Event, happening
@@ -14,6 +15,12 @@ def perhaps_deploy(world):
         world.consumer.restart()
 
 
+def require_change(accepted):
+    """A case in which every change is refused judges nothing, so it must not count as passed."""
+    if not accepted:
+        raise Impossible("every change is refused")
+
+
 def change_settings(world, kind, name, event):
     """Most keys are harmless, so one case tries several. `--set key=KEY` leaves one."""
     table, changed = lists.SETTINGS[kind], []
@@ -25,6 +32,7 @@ def change_settings(world, kind, name, event):
             world.trial.step(setting)
             changed.append(key)
 
+    require_change(changed)
     perhaps_deploy(world)
     yield event
 
@@ -81,6 +89,7 @@ def quota(world):
     setting = f"{kind}={world.dice.pick('value', values)}"
     accepted = [owner for owner in owners if world.run("quota", "set", *owner, setting).returncode == 0]
     world.trial.step(f"{len(accepted)} of {len(owners)} quotas are accepted")
+    require_change(accepted)
     perhaps_deploy(world)
     yield Event(seconds=60)
 
@@ -100,6 +109,7 @@ def acl(world):
             world.trial.step(f"{operation} is denied")
             rules.append(rule)
 
+    require_change(rules)
     perhaps_deploy(world)
     yield Event()
 
@@ -141,6 +151,7 @@ def unread_records_deleted(world):
     world.victim.ask("DeleteRecords", 2, topics=[{"name": "orders", "partitions": partitions}], timeoutMs=10000)
 
     world.consumer.start()
+    world.wait_for(world.consumer.has_lost_records, "the consumer to skip the deleted records")
     yield Event(is_loss=True)
 
 

@@ -2,7 +2,7 @@
 
 from lib.case import case, check, equal, main
 from sweeps.health.happening import Event
-from sweeps.health.judge import Experience, false_alarms, reports_of, suffers
+from sweeps.health.judge import Experience, false_alarms, leftovers, reports_of, suffers
 
 PRODUCER, CONSUMER, NEIGHBOUR = Experience("checkout", "orders"), Experience("invoicer", "orders", "billing"), Experience("tracker", "clicks")
 STALLED = {"delay": 30, "worst_delay": 30, "idle": 30}
@@ -40,6 +40,18 @@ def the_judge_finds_false_alarms():
     equal(false_alarms(said, [PRODUCER, NEIGHBOUR], Event()), [orders, clicks, node], "all are well")
     equal(false_alarms(said, [PRODUCER._replace(worst_delay=10), NEIGHBOUR], Event()), [clicks], "one is in the grey zone")
     equal(false_alarms(said, [PRODUCER, NEIGHBOUR], Event(is_damage=True)), [], "a disk is broken")
+
+
+@case(needs=())
+def the_judge_wants_findings_to_end():
+    for said, is_left in [
+        ({"severity": "error", "id": "other", "cause": "LooksBack"}, True),
+        ({"severity": "warning", "id": "report", "cause": "Present"}, True),
+        ({"severity": "warning", "id": "report", "cause": "LooksBack"}, False),
+        ({"severity": "warning", "id": "other", "cause": "Present"}, False),
+        ({"severity": "advice", "id": "other", "cause": "Unchecked", "unknown": True}, True),
+    ]:
+        equal(bool(leftovers([said], {"report"}, {"LooksBack"})), is_left, f"whether {said} is left over")
 
 
 if __name__ == "__main__":

@@ -107,7 +107,8 @@ class Client:
     def delay(self):
         """By how many seconds it is behind in its worst partition."""
         times = [since for since in map(self.waits_since, PARTITIONS) if since is not None]
-        return time.monotonic() - max(min(times), self.due_since) if times and self.due_since else 0
+        due_since = self.due_since  # another thread may clear it
+        return time.monotonic() - max(min(times), due_since) if times and due_since else 0
 
 
 class Producer(Client):

@@ -74,3 +74,10 @@ def false_alarms(findings, clients, event):
         return all(client.was_always_well for client in clients if client.topic in topics or not topics)
 
     return [finding for finding in errors(findings) if is_false(finding)]
+
+
+def leftovers(findings, reports, looking_back):
+    """What must not remain after the undo. reports: ids. looking_back: the rules whose warnings may remain.
+    A rule that cannot check finds nothing, which does not show that its finding has ended."""
+    warnings = [finding for finding in problems(findings) if finding["id"] in reports and finding["cause"] not in looking_back]
+    return errors(findings) or warnings or [finding for finding in findings if finding.get("unknown")]

@@ -22,6 +22,10 @@ def shown(findings):
     return "; ".join(f"{finding['severity']} [{finding['cause']}] {finding['problem']}" for finding in findings) or "nothing"
 
 
+def warning_ids(findings):
+    return {finding["id"] for finding in findings if finding["severity"] == "warning"}
+
+
 class Watch:
     """Begins before the happening. reports: the findings that have reported a client's suffering, by id."""
 
@@ -29,6 +33,9 @@ class Watch:
         self.world, self.trial, self.began = world, world.trial, time.monotonic()
         self.worst_delays = dict.fromkeys(world.clients, 0)
         self.reports, self.seen, self.suspects = {}, set(), set()
+
+        # A warning that was there all along, such as one about the machine's disk, does not report what happens.
+        self.old_warnings = warning_ids(world.ask("cluster", "health") or [])
 
         ended = threading.Event()
         world.stack.callback(ended.set)
@@ -87,7 +94,9 @@ class Watch:
             raise Wrong("an error although the clients are well", repeated[0]["cause"], shown(repeated))
         self.suspects = {alarm["id"] for alarm in alarms}
         self.trial.apart.update(f"{alarm['cause']} in one look, while the clients were well" for alarm in alarms)
-        return findings, clients
+
+        self.old_warnings &= warning_ids(findings)
+        return [finding for finding in findings if finding["id"] not in self.old_warnings], clients
 
     # ---- while it lasts ----
 
@@ -113,9 +122,11 @@ class Watch:
             # A loss must still be reported when the trouble around it has passed.
             is_time = now - start > event.seconds
             is_undecided = any(judge.WELL < client.delay <= judge.SUFFERING for client in clients) and now - start < 2 * event.seconds
+            if is_undecided:  # that client may be about to suffer, too
+                continue
             if sufferers and (is_time or not event.is_loss):
                 return self.count_report(sufferers, max(first_named[client.name] for client in sufferers))
-            if is_time and not is_undecided:
+            if is_time:
                 return self.count_calm(findings, clients)
 
     def count_calm(self, findings, clients):
@@ -184,7 +195,7 @@ class Watch:
         start = time.monotonic()
         while True:
             findings, _ = self.look(event)
-            left = judge.errors(findings) or [f for f in judge.problems(findings) if f["id"] in self.reports and f["cause"] not in looking_back]
+            left = judge.leftovers(findings, self.reports, looking_back)
             if not left:
                 return
             if time.monotonic() - start > PATIENCE:
