@@ -202,7 +202,8 @@ const char *lag_sentence(struct admin *a, const struct group_lag *l) {
     case LAG_CAUSES:
     case CAUSE_NONE: text = keeps_up(a, l); break;
     case CAUSE_UNSUBSCRIBED:
-        text = arena_printf(&a->arena, "it keeps up, but has offsets of %s, which its members do not read",
+        text = arena_printf(&a->arena, "it %shas offsets of %s, which its members do not read",
+                            l->obstacle ? "" : "keeps up, but ",
                             admin_cstr(a, l->view.partitions[l->verdict.worst].topic));
         break;
     case CAUSE_UNKNOWN:

@@ -159,7 +159,7 @@ void check_crashing(struct look *l) { each_reader(l, EMPTY_TOO, judge_restarts);
 
 /* ---- members ---- */
 
-/* Somebody who reads a few records and leaves in order is not missed. */
+/* Somebody who reads a few records and leaves in order is not missed, unless the cluster has refused them. */
 static void judge_absence(struct look *l, const struct seen_reader *r, const struct subject *s) {
     struct presence {
         bool has_members;
@@ -170,7 +170,8 @@ static void judge_absence(struct look *l, const struct seen_reader *r, const str
     seen->has_members = !r->empty;
 
     if (r->is_suspect) look_blind(l, LABEL_GROUP, r->group);
-    if (r->verdict != CAUSE_GONE) return;
+    bool was_shut_out = r->verdict == CAUSE_UNSUBSCRIBED && r->has_obstacle;
+    if (r->verdict != CAUSE_GONE && !was_shut_out) return;
 
     /* Apache Kafka does not tell when members left, nor does a coordinator that has taken over since. */
     bool is_told = r->facts.left_ms >= 0;
@@ -180,12 +181,13 @@ static void judge_absence(struct look *l, const struct seen_reader *r, const str
         ran_ms = r->outside_ran_ms;
         gone_ms = r->stalled_ms;
     }
-    bool was_at_work =
-        r->facts.timed_out || r->facts.exceeded_poll_ms || ran_ms > l->values->threshold * 1000;
+    bool was_at_work = r->has_obstacle || r->facts.timed_out || r->facts.exceeded_poll_ms ||
+                       ran_ms > l->values->threshold * 1000;
 
     /* Consumers that are started on demand need time, too, however long ago they left. One that has timed out
      * had stopped reading long before it was removed. */
     int64_t waited_ms = r->lag_ms >= 0 && (r->lag_ms < gone_ms || r->facts.timed_out) ? r->lag_ms : gone_ms;
+    if (r->has_obstacle) waited_ms = r->stalled_ms;
     if (!look_is_firing(l, s) && (!was_at_work || waited_ms < r->facts.patience_ms)) return;
 
     look_found(l, s,

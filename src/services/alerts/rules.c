@@ -193,7 +193,7 @@ const struct rule alert_rules[] = {
      "a group's consumers keep restarting, and none gets past a certain offset",
      "group {group} keeps crashing in {topic}", "ottla why group {group}", RULE_QUIET | RULE_GROUPS},
     {"GroupGone", FROM_SURVEY, check_gone, {SEVERITY_WARNING, 0, 0, 60},
-     "records are waiting, and a group's last member has timed out, "
+     "records are waiting, and a group's last member has timed out, was refused, "
      "or left after more than threshold seconds",
      "group {group} has stopped reading {topic}", "ottla why group {group}",
      RULE_QUIET | RULE_GROUPS, INT32_MAX},

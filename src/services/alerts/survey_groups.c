@@ -4,6 +4,7 @@
 #include "services/alerts/survey_groups.h"
 
 #include "api/describe_causes.h"
+#include "api/describe_share_group_offsets.h"
 #include "base/err.h"
 #include "kafka/wire/kerr.h"
 #include "services/alerts/alert.h"
@@ -11,6 +12,9 @@
 enum { GROUPS_A_BATCH = 64 };
 
 typedef struct list_groups_response_listed_group listed;
+typedef struct describe_share_group_offsets_response_describe_share_group_offsets_response_topic share_topic;
+typedef struct describe_share_group_offsets_response_describe_share_group_offsets_response_partition
+    share_offset;
 
 void group_survey_add(struct group_survey *g, struct seen_reader r) {
     struct survey *out = g->out;
@@ -86,6 +90,7 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
         r->lost_ahead += lag_lost_ahead(&lag.facts, &lag.partitions[i]);
 
     if (lag_may_have_obstacle(&lag) && (has_readers || lag.facts.left_ms >= 0)) find_obstacle(g, &lag);
+    r->has_obstacle = lag.obstacle != NULL;
     if (r->verdict != CAUSE_NONE && r->verdict != CAUSE_BEHIND) r->cause = lag_sentence(g->a, &lag);
     if (lag.verdict.worst < 0) return;
 
@@ -165,6 +170,54 @@ static int ask_leader(void *context, struct admin *a, int32_t node, const void *
     return OE_TIMEOUT;
 }
 
+/* A leader forgets a share group's offsets when the last consumer disconnects. */
+static bool lacks_share_offsets(const struct group_lag *lag) {
+    if (!lag->facts.is_share || (!lag->facts.members && lag->facts.left_ms < 0)) return false;
+
+    for (int32_t i = 0; i < lag->view.partitions_n; i++)
+        if (lag->partitions[i].stored) return true;
+    return false;
+}
+
+static void take_share_offsets(struct group_lag *lag, const share_topic *topic) {
+    int32_t first = 0;
+    while (first < lag->view.partitions_n &&
+           !kstr_equal(lag->view.partitions[first].topic, topic->topic_name))
+        first++;
+    int32_t n = count_topic_partitions(&lag->view, first);
+
+    /* The coordinator lists all partitions of a share group's topic, in order. */
+    for (int32_t i = 0; i < topic->partitions_n; i++) {
+        const share_offset *told = &topic->partitions[i];
+        if (told->error_code || told->start_offset < 0 || told->partition_index < 0 ||
+            told->partition_index >= n)
+            continue;
+
+        struct group_partition *at = &lag->view.partitions[first + told->partition_index];
+        struct partition_facts *p = &lag->partitions[first + told->partition_index];
+        if (at->partition != told->partition_index || !p->stored) continue;
+
+        p->offset = told->start_offset;
+        p->records = told->lag;
+        p->stored = 0;
+    }
+}
+
+/* Judges the group again, with the offsets that the share coordinator has stored. false: no answer. */
+static bool ask_share_offsets(struct admin *batch, struct leader_asker *asker, int32_t coordinator,
+                              struct group_lag *lag) {
+    struct describe_share_group_offsets_request_describe_share_group_offsets_request_group group = {
+        .group_id = lag->view.name, .topics_n = -1};
+    struct describe_share_group_offsets_request q = {.groups = &group, .groups_n = 1};
+    struct describe_share_group_offsets_response r;
+    if (!survey_ask(asker->s, batch, coordinator, API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, &q, &r) ||
+        r.groups_n != 1)
+        return false;
+
+    for (int32_t t = 0; t < r.groups->topics_n; t++) take_share_offsets(lag, &r.groups->topics[t]);
+    return !lag_ask_leaders(batch, lag, 1, ask_leader, asker);
+}
+
 /* false: the coordinator has not told their progress. */
 static bool judge_batch(struct group_survey *g, struct admin *batch, struct leader_asker *asker, int32_t node,
                         const listed *groups, int32_t n) {
@@ -182,6 +235,8 @@ static bool judge_batch(struct group_survey *g, struct admin *batch, struct lead
         set_leaders(g, &lags[i].view);
     }
     if (!lags || lag_ask_leaders(batch, lags, n, ask_leader, asker)) return false;
+    for (int32_t i = 0; i < n; i++)
+        if (lacks_share_offsets(&lags[i]) && !ask_share_offsets(batch, asker, node, &lags[i])) break;
 
     for (int32_t i = 0; i < n; i++) {
         const char *group = admin_cstr(g->a, names[i]);

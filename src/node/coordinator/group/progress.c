@@ -244,6 +244,7 @@ static bool describe(struct group_shard *s, const struct group_event *e, struct 
     r->patience_ms = patience_of(s, g);
     r->awake_ms = since(s, g->story.awake_ms);
     r->left_ms = since_event(s, g->story.left_ms);
+    r->left_key = g->story.left_key;
     r->timed_out = g->story.timed_out;
     r->exceeded_poll_ms = g->story.exceeded_poll_ms;
     r->restarts_ms = since_event(s, g->story.restarted_ms[CRASH_RESTARTS - 1]);

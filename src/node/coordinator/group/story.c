@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "kafka/wire/acl.h"
+#include "kafka/wire/progress.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/state.h"
 
@@ -87,6 +88,7 @@ void story_left(struct group_shard *s, struct kstr group, struct story_member m,
     struct group *g = group_find(s, group);
     char text[TEXT];
     if (g) count_exit(s, &g->story, exits[why].setting != NULL);
+    if (g) g->story.left_key = progress_client_key(m.client, m.host);
     if (g && has_polled_too_late(s, &g->story, why, timeout_ms, reason))
         g->story.exceeded_poll_ms = timeout_ms;
     if (exits[why].setting)

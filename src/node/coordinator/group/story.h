@@ -21,6 +21,7 @@ struct story {
     int64_t restarted_ms[CRASH_RESTARTS];
     bool has_newcomer; /* since the last of those */
     bool timed_out;    /* the member that left last did not say goodbye */
+    uint32_t left_key; /* its progress_client_key */
     bool is_rebalancing;
     int32_t exceeded_poll_ms; /* the max.poll.interval.ms that seems to have ended the last run; or 0 */
 };
