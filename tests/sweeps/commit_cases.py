@@ -10,8 +10,7 @@ sys.path.insert(0, os.path.join(ROOT, "tools"))
 import revision  # noqa: E402
 
 MINUTES = float(os.environ.get("SWEEP_MINUTES") or 10)
-# README.md says why health has no share.
-SHARES = {"copies": 1, "damage": 5, "health": 0, "logs": 1, "postgres": 1, "rights": 1, "values": 1}  # of that time
+SHARES = {"copies": 1, "damage": 5, "health": 0.2, "logs": 1, "postgres": 1, "rights": 1, "values": 1}  # of that time
 
 
 def register(name):
@@ -25,8 +24,7 @@ def register(name):
 
 
 for each in runner.NAMES:
-    if SHARES[each]:
-        register(each)
+    register(each)
 
 if __name__ == "__main__":
     main()
