@@ -102,7 +102,9 @@ const char *schema_link_explain(struct schema_link *l, const struct schema_reque
 
     const char *advice = "`ottla schema list` shows the subjects.";
     const char *nearest = schema_link_nearest(l, q->subject).best;
-    if (nearest) advice = arena_printf(memory, "%s Did you mean '%s'?", advice, nearest) ?: advice;
+    const char *with_nearest =
+        nearest ? arena_printf(memory, "%s Did you mean '%s'?", advice, nearest) : NULL;
+    if (with_nearest) advice = with_nearest;
 
     const struct jvalue *versions = schema_link_ask(
         l, &(struct schema_request){ASK_VERSIONS, arena_printf(memory, "%s-value", q->subject) ?: ""});
