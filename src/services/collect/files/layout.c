@@ -504,29 +504,40 @@ struct time_range {
     int64_t first_ns; /* the earliest time of a file that came after it */
 };
 
+static void note_uncompressed(struct time_range *range, const struct foreign_stat *stat) {
+    if (stat->mtime_ns >= range->seen_ns && stat->mtime_ns < range->first_ns)
+        range->first_ns = stat->mtime_ns;
+}
+
 static void on_file_like_proof(void *context, const char *folder, const char *name, uint64_t inode) {
     struct time_range *range = context;
     if (name_parse(name).compression != NAME_UNCOMPRESSED) return;
 
     struct foreign_stat stat;
     char *path = path_join(folder, name);
-    if (!foreign_stat(path, &stat) && stat.mtime_ns >= range->seen_ns && stat.mtime_ns < range->first_ns)
-        range->first_ns = stat.mtime_ns;
+    if (!foreign_stat(path, &stat)) note_uncompressed(range, &stat);
     free(path);
 }
 
 /* The earliest time of the proof and the files after it, in ms since 1970. A compressed proof may have a
  * later time than those that await their compression, and the trial may not have seen their folders. */
 static int64_t first_wanted_ms(struct plan *plan, const struct member *proof) {
+    if (proof->parsed.compression == NAME_UNCOMPRESSED) return proof->stat.mtime_ns / NS_PER_MS;
+
     struct time_range range = {proof->stat.mtime_ns, proof->stat.mtime_ns};
     vec_each (fate, &plan->fates) {
         const struct generation *g = fate->generation;
         if (is_live(g) && g->stat.mtime_ns < range.seen_ns) range.seen_ns = g->stat.mtime_ns;
     }
 
+    /* The new base may be rotated before the next plan, without another line. */
+    vec_each (member, &plan->members) {
+        if (!member->fate && !member->is_guess && member->parsed.compression == NAME_UNCOMPRESSED)
+            note_uncompressed(&range, &member->stat);
+    }
+
     char *template = template_of_rotation(plan->family->name, proof->path);
-    if (template && proof->parsed.compression != NAME_UNCOMPRESSED)
-        template_list(template, on_file_like_proof, &range);
+    if (template) template_list(template, on_file_like_proof, &range);
     free(template);
     return range.first_ns / NS_PER_MS;
 }
