@@ -327,9 +327,10 @@ static size_t slot_of(uint64_t hash, int which) { return (size_t)(hash >> 16 * w
 void symptoms_remember_client(struct symptoms *all, struct kstr host, struct kstr user, struct kstr id) {
     if (!all) return;
 
-    const uint64_t hashes[] = {hash_client(all, host, user, id), hash_client(all, KSTR_NULL, user, id),
-                               hash_client(all, host, KSTR_NULL, id), hash_client(all, host, user, KSTR_NULL),
-                               hash_client(all, host, KSTR_NULL, KSTR_NULL)};
+    const struct kstr any = KSTR_NULL;
+    const uint64_t hashes[] = {hash_client(all, host, user, id), hash_client(all, any, user, id),
+                               hash_client(all, host, any, id), hash_client(all, host, user, any),
+                               hash_client(all, host, any, any)};
     for (size_t i = 0; i < sizeof hashes / sizeof *hashes; i++)
         for (int which = 0; which < 2; which++)
             atomic_store_explicit(&all->served[slot_of(hashes[i], which)], fingerprint_of(hashes[i]),
