@@ -83,6 +83,36 @@ def librdkafka():
         equal(consume(cluster.bootstrap, "lenient"), [(1, order(2, "first")), (4, order(2, "last"))], "what a consumer reads")
 
 
+@case(seconds=120, needs=["python"])
+def librdkafka_passes_fetches_of_only_dead_letters():
+    """Given empty batches, it would commit none of their offsets, and report an error from the eleventh fetch on."""
+    from confluent_kafka import Consumer, TopicPartition  # pylint: disable=import-outside-toplevel
+
+    with topics() as cluster:
+        settings = {"bootstrap.servers": cluster.bootstrap, "group.id": "g", "check.crcs": True, "enable.auto.commit": False}
+        with contextlib.closing(Consumer(settings)) as c:
+            partition = TopicPartition("lenient", 0, 0)
+            c.assign([partition])
+
+            def is_at(offset):
+                message = c.poll(0.01)
+                check(message is None, "the application got a record or an error")
+                return c.position([partition])[0].offset == offset
+
+            for end in range(2, 32, 2):
+                cluster.produce("lenient", [order(9), order(9)])
+                wait_for(lambda end=end: is_at(end), "the consumer to pass the gap", 40)
+            equal(c.commit(asynchronous=False)[0].offset, 30, "the committed offset")
+
+        equal(len(cluster.fetch("lenient")["records"]), 15 * 61, "the bytes of the empty batches that other clients get")
+
+        # More than one marker stands for, and then a record in the same fetch as empty batches.
+        for _ in range(260):
+            cluster.produce("lenient", [order(9)])
+        cluster.produce("lenient", [order(2)])
+        equal(consume(cluster.bootstrap, "lenient"), [(290, order(2))], "what follows the gap")
+
+
 @case(seconds=180, needs=["python"])
 def transactions_go_on_when_the_leader_dies():
     """The same node leads the topic and its dead letters, and dies with batches on their way."""

@@ -129,13 +129,18 @@ static void answer_part(struct fetch *f, struct fetched *p, struct fetch_respons
     a->preferred_read_replica = p->preferred;
     answer_aborted(f, p, a);
 
+    p->answered_from = p->slice.file;
+    if (p->slice.file && p->gap_marker_len) { /* fetch_read_drop gives back the slice */
+        a->records = (struct krecords){.p = p->gap_marker, .len = p->gap_marker_len};
+        return;
+    }
+
     a->records = (struct krecords){0};
     if (p->slice.file)
         a->records = (struct krecords){.len = (int32_t)p->slice.len,
                                        .file = p->slice.file,
                                        .pos = p->slice.position,
                                        .old = p->slice.old};
-    p->answered_from = p->slice.file;
     p->slice.file = NULL; /* the answer has the reference now */
 }
 

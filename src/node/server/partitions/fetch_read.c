@@ -6,6 +6,7 @@
 #include "base/io/file.h"
 #include "base/io/socket.h"
 #include "base/io/thread.h"
+#include "kafka/record/control.h"
 #include "kafka/wire/kerr.h"
 #include "kafka/wire/progress.h"
 #include "node/cluster/image/image.h"
@@ -23,7 +24,8 @@
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
 
-enum { HELD_MS = 5 }; /* after this, a lock's holder is assumed to wait for a disk */
+enum { HELD_MS = 5 };       /* after this, a lock's holder is assumed to wait for a disk */
+enum { GAP_BATCHES = 256 }; /* empty ones that one marker can stand for */
 
 void fetched_failed(struct fetched *p, int16_t error) {
     p->error = error;
@@ -34,7 +36,8 @@ static enum fetch_style fetch_style_of(const struct connection *c) {
     if (!c->software_name) return FETCH_STYLE_UNKNOWN;
     if (!strcmp(c->software_name, "apache-kafka-java")) return FETCH_STYLE_ON_POLL;
 
-    bool is_librdkafka = strstr(c->software_name, "rdkafka") || strstr(c->software_version, "rdkafka");
+    bool is_librdkafka = strstr(c->software_name, "rdkafka") || strstr(c->software_version, "rdkafka") ||
+                         strstr(c->software_name, "confluent-kafka-");
     return is_librdkafka ? FETCH_STYLE_BACKGROUND : FETCH_STYLE_UNKNOWN;
 }
 
@@ -218,6 +221,35 @@ static bool lock_log(struct fetch_read *f, struct log *log) {
     return locked;
 }
 
+/* Dead letters, compaction and repairs leave empty batches. If an answer has nothing else, librdkafka assumes
+ * that a record did not fit: it doubles its fetch size for good, and after ten times reports
+ * MSG_SIZE_TOO_LARGE to the application. So it gets a commit marker of no producer instead, at the last of
+ * those offsets. It passes over that in silence, and commits the offset after it. */
+static void mark_gap(struct fetch_read *f, struct fetched *p) {
+    uint8_t batches[GAP_BATCHES * BATCH_HEADER];
+    size_t wanted = p->slice.len < sizeof batches ? p->slice.len : sizeof batches;
+    int64_t got = file_pread(p->slice.file, batches, wanted, p->slice.position);
+    if (got == OE_AGAIN) f->cold = log_dir(p->replica->log);
+
+    const uint8_t *last = NULL;
+    for (int64_t at = 0; at + BATCH_HEADER <= got; at += BATCH_HEADER) {
+        last = batches + at;
+        if (batch_magic(last) != 2 || batch_size(last) != BATCH_HEADER || batch_check(last, BATCH_HEADER))
+            return;
+    }
+    if (!last) return;
+
+    static const uint8_t value[6]; /* a version and a coordinator's epoch */
+    if (!p->gap_marker) p->gap_marker = arena_alloc(&f->request->arena, control_batch_size(sizeof value));
+    if (!p->gap_marker) return;
+
+    struct batch_options options = BATCH_OPTIONS_NONE;
+    options.base_offset = batch_last_offset(last);
+    options.leader_epoch = batch_leader_epoch(last);
+    p->gap_marker_len =
+        (int32_t)control_batch_write(p->gap_marker, &options, CONTROL_COMMIT, 0, value, sizeof value);
+}
+
 /* Reads, and if the records are not verified yet, verifies them without the lock and reads again. */
 static void read_replica(struct fetch_read *f, struct fetched *p, uint32_t limit, bool min_one) {
     struct log *log = p->replica->log;
@@ -235,6 +267,9 @@ static void read_replica(struct fetch_read *f, struct fetched *p, uint32_t limit
         if (p->error) break;
     }
 
+    bool begins_empty = p->slice.file && p->slice.first_batch_len == BATCH_HEADER;
+    if (begins_empty && f->client.style == FETCH_STYLE_BACKGROUND && !p->error && !f->cold) mark_gap(f, p);
+
     if (f->waits_for) this_thread.hurries = false; /* lock_log may have set it */
 }
 
@@ -245,6 +280,7 @@ static void read_part(struct fetch_read *f, struct fetched *p, int64_t *left, bo
     p->slice = (struct log_slice){0};
     p->diverging_epoch = p->preferred = -1;
     p->remote = false;
+    p->gap_marker_len = 0;
     if (!p->replica) {
         f->at_once |= !p->unlisted;
         return;

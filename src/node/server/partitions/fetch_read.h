@@ -25,6 +25,8 @@ struct fetched {
     struct replica *replica; /* NULL with error */
     struct log_slice slice;
     const struct file *answered_from; /* the slice's file, once the answer has its reference */
+    uint8_t *gap_marker;              /* sent instead of a slice of empty batches; in the request's arena */
+    int32_t gap_marker_len;           /* 0: the slice is sent */
     int16_t error;
     bool unlisted; /* the metadata does not know it, or its log is being recovered: it is not read, comes
                       last, and does not end a wait for the others */
