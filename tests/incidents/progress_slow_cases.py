@@ -15,6 +15,7 @@ from lib.http_mock import HttpMock, response
 from lib.incidents import PATIENCE, Scene, quoted_commands
 from lib.nodes import BOTH, Nodes, NodeWithClock
 from lib.records import batch
+from lib.validation import ORDER, Cluster, order
 from lib.web import NodeWeb
 from lib.why import HOUR_MS, LONG_SESSIONS, Classic, Modern, commit, coordinated, create, fill, why
 
@@ -468,6 +469,26 @@ def a_high_watermark_stands_still() -> None:
 
         nodes[3].start()
         wait_for(lambda: why(scene, "group", "g")["cause"] == "stuck", "the records to be readable", PATIENCE)
+
+
+@slow_case
+def dead_letters_do_not_wait_for_a_consumer() -> None:
+    with node_with_topic() as (scene, _):
+        cluster = Cluster(scene.bootstrap)
+        cluster.begin_registry()
+        cluster.create("orders", {"ottla.value.validation": "schema", "ottla.invalid.records": "dead-letter"})
+        schema = cluster.register("orders-value", ORDER)
+        cluster.produce("orders", [order(schema)])
+        Classic(scene, "g", "orders", "reader").join().commit({0: 1})
+
+        for i in range(70):
+            equal(cluster.produce("orders", [b"bad %d" % i])["errorCode"], 0, "the answer to a dead letter")
+        scene.wait(70)
+        scene.expect("g", "none")
+
+        cluster.produce("orders", [order(schema)])
+        scene.wait(70)
+        scene.expect("g", "stuck", "GroupStuck")
 
 
 @slow_case

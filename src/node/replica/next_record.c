@@ -7,7 +7,7 @@
 #include "node/replica/replica.h"
 #include "node/storage/log.h"
 
-enum { BATCHES_READ = 64, MARKER_MAX = 256 };
+enum { BATCHES_READ = 64, MARKER_MAX = 256, EMPTY_READS = 256 };
 
 void next_record_find(struct replica *p, int64_t offset, struct next_record *next) {
     struct log_slice slice = {0};
@@ -51,6 +51,24 @@ static bool is_rest_aborted(const struct next_record *next) {
     return false;
 }
 
+/* Dead letters leave batches that are only a header. Also false if the rest is very long, or goes on in
+ * another segment. */
+static bool is_rest_empty(const struct next_record *next) {
+    uint8_t batches[BATCHES_READ * BATCH_HEADER];
+
+    for (int64_t i = 0; i < EMPTY_READS; i++) {
+        int64_t got =
+            file_pread(next->file, batches, sizeof batches, next->position + i * (int64_t)sizeof batches);
+        for (int at = 0; at < (int)sizeof batches; at += BATCH_HEADER) {
+            const uint8_t *batch = batches + at;
+            if (at + BATCH_HEADER > got || batch_magic(batch) != 2 || batch_size(batch) != BATCH_HEADER)
+                return false;
+            if (batch_last_offset(batch) >= next->end - 1) return true;
+        }
+    }
+    return false;
+}
+
 void next_record_read(struct next_record *next) {
     uint8_t head[BATCH_HEADER];
     if (!next->file) return;
@@ -59,6 +77,7 @@ void next_record_read(struct next_record *next) {
         next->is_marker = batch_magic(head) == 2 && batch_is_control(head);
         next->in_transaction = next->stable_records <= next->is_marker;
         next->is_rest_aborted = next->is_marker && next->stable_records == INT64_MAX && is_rest_aborted(next);
+        next->is_rest_aborted |= batch_size(head) == BATCH_HEADER && is_rest_empty(next);
     }
     file_unref(next->file);
     next->file = NULL;

@@ -173,8 +173,8 @@ static bool needs_header(const struct replica *p, const position *at, int64_t ne
     return at->header_after_ms >= 0 && waited_ms >= at->header_after_ms;
 }
 
-/* A verdict needs a header only because of transactions. For recent records, the log's producers tell without
- * the disk that there were none. The log is open. */
+/* Dead letters aside, a verdict needs a header only because of transactions. For recent records, the log's
+ * producers tell without the disk that there were none. The log is open. */
 static bool is_free_of_transactions(struct arena *arena, struct replica *p, int64_t next, int64_t waited_ms) {
     const struct offset_times *times = &p->watermark_times;
     bool is_recent = times->n && next >= times->at[0].first_offset && waited_ms < PRODUCERS_KEPT_MS;
@@ -215,7 +215,8 @@ static int16_t describe_locked(struct position_reader *reader, struct replica *p
 
     if (replica_open(p, clock_wall_ms())) return KERR_KAFKA_STORAGE_ERROR;
     bool wants_timestamp = at->header_after_ms == 0;
-    if (wants_timestamp || !is_free_of_transactions(reader->arena, p, next, out->waited_ms))
+    bool may_be_empty = log_config(p->log)->validation.dead_letter;
+    if (wants_timestamp || may_be_empty || !is_free_of_transactions(reader->arena, p, next, out->waited_ms))
         next_record_find(p, next, header);
     out->is_remote = remote_has(p->log, next);
     *second_ms = now - offset_times_when(&p->watermark_times, next + 1);
