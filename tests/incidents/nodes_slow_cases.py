@@ -50,6 +50,7 @@ def lose_two_of_three(fault: Callable[[Node], None]) -> None:
         said = scene.await_all(is_whole, "the lost quorum to come first, with both nodes", why=("topic", "orders"))
         check("advertised" not in str(said), f"an address is blamed: {said}")
         cause, *effects = said["health"]
+        check("no answer from controllers 1" in cause["problem"], cause)
         equal({f["effect_of"] for f in effects if f["cause"] != "Unchecked"}, {cause["id"]}, "the cause of all else")
 
         now = states(scene)
@@ -68,6 +69,23 @@ def two_of_three_nodes_are_killed() -> None:
 @incident("NoController", "NodeDown", seconds=400)
 def two_of_three_nodes_freeze() -> None:
     lose_two_of_three(Node.freeze)
+
+
+@case(needs=(), seconds=200)
+def dead_controllers_that_are_no_brokers_are_named() -> None:
+    with Nodes("controller", "controller", "controller", "broker") as nodes:
+
+        def said(*words: str) -> str:
+            return run([ottla_binary(), *words, "-b", nodes[4].bootstrap], status=None)
+
+        with wire.Connection(nodes[4].bootstrap) as c:
+            wait_for(lambda: len(c.call("DescribeCauses", 0, wantsLayout=True)["layout"]["controllers"]) == 3, "three registrations", PATIENCE)
+        for node in (2, 3):
+            nodes[node].kill()
+
+        wait_for(lambda: "NoController" in said("cluster", "health"), "the lost quorum", PATIENCE)
+        for words in (("cluster", "health"), ("why", "node", "2")):
+            equal(sorted(re.findall(r"Controller (\d) at \S+ cannot be reached", said(*words))), ["2", "3"], f"those named by {words}")
 
 
 @incident("ControllerAbstains", seconds=400)

@@ -67,12 +67,18 @@ void check_no_controller(struct look *l) {
         if (node_is_away(n)) node_set_add(&away, n->id);
     }
 
-    /* A client cannot probe the controllers that are no brokers. */
+    /* A controller that is no broker may be well, and only out of a client's reach. */
     bool knows_which = away.n && probed == probe->controllers.n;
+    const char *silent =
+        away.n ? look_text(l, ". There is no answer from %s", look_nodes(l, "controller", &away)) : "";
     look_found(
         l, &whole_cluster, "no active controller answers",
-        "the controller quorum does not answer, because half or more of it is down or cut off. No leader is "
-        "elected, nothing can be changed, and writes with acks=all fail where a replica is down",
+        look_text(
+            l,
+            "the controller quorum does not answer, because half or more of it is down or cut off. No leader "
+            "is "
+            "elected, nothing can be changed, and writes with acks=all fail where a replica is down%s%s",
+            silent, probe->why ? probe->why : ""),
         advise_start(l, knows_which ? &away : &(struct node_set){0}));
 }
 

@@ -18,7 +18,9 @@
 #include "api/metadata.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/connect.h"
 #include "base/io/launch.h"
+#include "base/io/socket.h"
 #include "base/mem.h"
 #include "base/vec.h"
 #include "client/admin/quorum.h"
@@ -30,6 +32,7 @@ enum {
     LATE_MS = 2500, /* a voter fetches twice a second */
     FETCH_MS = 600, /* so one fetch may be answered this long after its sender has died */
     LAGGING_MS = 10000,
+    CONNECT_MS = 300,    /* to a controller, which a firewall may hide from clients */
     ADDRESS_PROBES = 15, /* between two checks of the bootstrap list */
     EPOCH_MS = 60 * 1000,
     HIDDEN_MS = 5 * 60 * 1000, /* each request that the ACLs refuse is a line in a broker's log */
@@ -527,6 +530,32 @@ static void list_controllers(struct prober *p, const struct quorum_view *q) {
     }
 }
 
+/* A client has no login for a controller's listener, so it can only see whether that accepts connections.
+ * Sets the probe's `why` to a sentence for each controller that does not; those that are brokers have been
+ * probed. */
+static void try_controllers(struct prober *p) {
+    int64_t end = clock_mono_ms() + p->timeout_ms;
+    p->probe.why = "";
+
+    for (int32_t i = 0; i < p->layout.controllers_n && clock_mono_ms() < end; i++) {
+        const struct describe_causes_response_controller *c = &p->layout.controllers[i];
+        if (c->host.len <= 0 || probe_find_node(&p->probe, c->id)) continue;
+
+        char host[CLIENT_HOST_MAX];
+        const char *why = "";
+        snprintf(host, sizeof host, "%.*s", c->host.len, c->host.s);
+        int fd = connect_to(host, c->port, CONNECT_MS, &why);
+        if (fd >= 0) {
+            socket_close(fd);
+            continue;
+        }
+
+        const char *all = arena_printf(&p->arena, "%s. Controller %d at %s cannot be reached from here (%s)",
+                                       p->probe.why, c->id, address_text(&p->arena, c->host, c->port), why);
+        if (all) p->probe.why = all;
+    }
+}
+
 static void list_wrong_addresses(struct prober *p) {
     struct client_options options = {p->bootstrap, client_id, p->timeout_ms, RESPONSE_MAX,
                                      .security = p->security};
@@ -568,6 +597,7 @@ const struct probe_result *prober_run(struct prober *p, int64_t expiring_days) {
     const struct quorum_view *quorum = p->probe.quorum == QUORUM_ANSWERS ? &q : NULL;
     list_nodes(p, quorum);
     list_controllers(p, quorum);
+    if (p->probe.quorum == QUORUM_SILENT) try_controllers(p);
     list_wrong_addresses(p);
     return &p->probe;
 }
