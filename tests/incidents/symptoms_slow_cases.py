@@ -15,7 +15,7 @@ from lib.case import case, check, equal, main, run, wait_for
 from lib.incidents import PATIENCE, Finding, Scene, again_and_again, incident
 from lib.nodes import BOTH, Nodes
 from lib.web import AUTHORIZER
-from lib.why import ask_for_leaders, commit, coordinated, create, fill, produce
+from lib.why import Classic, ask_for_leaders, commit, coordinated, create, fill, produce
 
 Action = Callable[[wire.Connection], Any]
 HOUR_MS = 3600_000
@@ -149,6 +149,29 @@ def a_follower_stays_in_sync_but_fetches_nothing() -> None:
             finally:
                 scene.nodes[2].signal(signal.SIGCONT)
         scene.all_clear("SingleReplica", "NoSpareReplica")
+
+
+@case(needs=(), seconds=300)
+def a_rebalance_waits_for_replication() -> None:
+    """The member that the group waits for is itself waiting for its commit."""
+    settings: dict[str, Any] = {"replica.lag.time.max.ms": HOUR_MS, "broker.session.timeout.ms": HOUR_MS, "offsets.commit.timeout.ms": HOUR_MS}
+    with Scene(Nodes(BOTH, "broker", **settings)) as scene, wire.Connection(scene.nodes[1].bootstrap) as c:
+        for topic in ("t", "__consumer_offsets"):
+            create(c, topic, -1, replicationFactor=-1, assignments=[{"partitionIndex": 0, "brokerIds": [1, 2]}])
+        first, second = Classic(scene.nodes[1], "g", "t", "first").join(), Classic(scene.nodes[1], "g", "t", "second")
+        second.begin_join()
+
+        def advice() -> str:
+            return run([ottla_binary(), "why", "group", "g", "-b", scene.nodes[1].bootstrap], status=None)
+
+        wait_for(lambda: "must poll" in advice(), "the member to be blamed", PATIENCE)
+        scene.nodes[2].freeze()
+        with clients(scene.nodes[1].bootstrap, first=lambda c: commit(c, "g", "t", {0: 0}, first.id, first.generation)):
+            try:
+                wait_for(lambda: "its coordinator is slow" in advice(), "the coordinator to be blamed", PATIENCE, 1)
+                check("must poll" not in advice(), "the member is still blamed")
+            finally:
+                scene.nodes[2].signal(signal.SIGCONT)
 
 
 @incident("ClientThrottled", "QuotaReached")

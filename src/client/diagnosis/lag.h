@@ -21,6 +21,7 @@ struct group_lag {
     const struct describe_causes_response_progress *progress;
     const struct held_back *held_back; /* lag_ask_transaction's; may be NULL */
     const struct node_event *obstacle; /* what the cluster does to its consumers; may be NULL */
+    bool waits_for_coordinator;        /* health has found that its requests are held up there */
     int64_t told_ms;                   /* monotonic: when `progress` came */
 };
 

@@ -155,9 +155,18 @@ static const char *circling(struct admin *a, const struct group_lag *l) {
 
 static const char *prefetching(const struct group_lag *l) {
     bool stands_still = l->verdict.cause == CAUSE_STUCK || l->verdict.cause == CAUSE_NEVER_COMMITTED;
-    if (!stands_still || l->obstacle || !l->partitions[l->verdict.worst].may_prefetch) return "";
+    if (!stands_still || l->obstacle || l->waits_for_coordinator ||
+        !l->partitions[l->verdict.worst].may_prefetch)
+        return "";
     return "; it still fetches, so either it hangs while its library fetches ahead, or it works without "
            "committing";
+}
+
+/* Members can neither commit nor finish a rebalance until the coordinator answers. */
+static bool is_held_by_coordinator(const struct group_lag *l) {
+    enum lag_cause cause = l->verdict.cause;
+    return l->waits_for_coordinator && (cause == CAUSE_REBALANCING || cause == CAUSE_STUCK ||
+                                        cause == CAUSE_SLOW || cause == CAUSE_NEVER_COMMITTED);
 }
 
 /* "; the cluster holds it up: …", or nothing */
@@ -165,6 +174,7 @@ static const char *obstacle(struct admin *a, const struct group_lag *l) {
     if (l->obstacle)
         return or_nothing(
             arena_printf(&a->arena, "; the cluster holds it up: %s", event_sentence(a, l->obstacle)));
+    if (is_held_by_coordinator(l)) return "; the cluster holds it up: its coordinator is slow to answer";
     if (!l->verdict.stalled) return "";
 
     const struct partition_facts *worst = &l->partitions[l->verdict.worst];
@@ -330,6 +340,8 @@ static const char *remove_obstacle(struct admin *a, const struct group_lag *l) {
 const char *lag_mend(struct admin *a, const struct group_lag *l) {
     const char *group = format_shell_word(&a->arena, l->view.name), *text = NULL;
     if (l->obstacle) return remove_obstacle(a, l);
+    if (is_held_by_coordinator(l))
+        return "commits and rebalances wait for replication: check the coordinator and its followers first";
     if (is_about_exits(l) && l->facts.exceeded_poll_ms)
         return "see in the consumers' logs what takes so long between two polls; take fewer records at a "
                "time (max.poll.records), or raise max.poll.interval.ms";

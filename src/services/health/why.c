@@ -115,6 +115,9 @@ int why_add_verdict(const struct inspection *in, struct explanation *x) {
         if (!f->effect_of) untold_cause = f;
         if (!concerns_focus(in, x, f, v.alerts[i])) continue;
 
+        if (x->lag && v.alerts[i] && has_label(v.alerts[i], LABEL_GROUP, x->name))
+            x->lag->waits_for_coordinator |= !strcmp(f->cause, "CoordinatorSlow");
+
         if (untold_cause) append_in_detail(x, untold_cause, details, details_n);
         if (f->effect_of) append_in_detail(x, f, details, details_n);
         untold_cause = NULL;
