@@ -76,9 +76,8 @@ void check_no_controller(struct look *l) {
         look_text(
             l,
             "the controller quorum does not answer, because half or more of it is down or cut off. No leader "
-            "is "
-            "elected, nothing can be changed, and writes with acks=all fail where a replica is down%s%s",
-            silent, probe->why ? probe->why : ""),
+            "is elected, nothing can be changed, and writes with acks=all fail where a replica is down%s%s",
+            silent, probe->why ?: ""),
         advise_start(l, knows_which ? &away : &(struct node_set){0}));
 }
 
