@@ -429,7 +429,7 @@ static int consume(struct cli *c) {
     k.stored = rdk()->topic_partition_list_new(8);
     k.started = rdk()->topic_partition_list_new(8);
     int status = parse_options(&k);
-    if (!status) status = kafka_check_group(c, k.group);
+    if (!status) status = kafka_check(c, k.group);
     if (!status) status = start(&k);
     if (status) goto out;
     kafka_catch_signals();

@@ -89,8 +89,7 @@ static int check(struct cli *c, bool every, const char *group, const char *topic
     return status;
 }
 
-int kafka_check(struct cli *c) { return check(c, false, NULL, NULL, NULL); }
-int kafka_check_group(struct cli *c, const char *group) { return check(c, false, group, NULL, NULL); }
+int kafka_check(struct cli *c, const char *group) { return check(c, false, group, NULL, NULL); }
 int kafka_check_every(struct cli *c) { return check(c, true, NULL, NULL, NULL); }
 
 int kafka_check_topic(struct cli *c, const char *topic, struct kafka_topic_check *found) {

@@ -12,10 +12,8 @@ enum { KAFKA_WHY = 600 }; /* bytes for a sentence with the name of a topic */
 
 /* Checks that the cluster can be reached at the addresses that it gives to clients. Uses ottla's own client,
  * whose errors are quick and clear; but leaves it to librdkafka if only that one can log in. 0, or an exit
- * status after one line. */
-int kafka_check(struct cli *c);
-/* The same, with a note if the group looks like a typing error. group may be NULL. */
-int kafka_check_group(struct cli *c, const char *group);
+ * status after one line. It notes a group that looks like a typing error; group may be NULL. */
+int kafka_check(struct cli *c, const char *group);
 /* What the cluster knew of a topic before a producer could create it. */
 struct kafka_topic_check {
     bool is_missing; /* false also if that is not known */
