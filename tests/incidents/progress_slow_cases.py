@@ -425,6 +425,17 @@ def a_job_without_members_commits_at_checkpoints() -> None:
 
 
 @slow_case
+def one_reset_is_no_consumer() -> None:
+    with node_with_topic() as (scene, c):
+        scene.ottla("alert", "set", "GroupBehind", "threshold=1")
+        fill(c, "t", 5)
+        commit(c, "g", "t", {0: 1})
+        scene.wait(30)
+        commit(c, "g", "t", {0: 2})
+        equal(findings_of_groups(scene), [], "the findings")
+
+
+@slow_case
 def the_cluster_holds_a_consumer_up() -> None:
     acls = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}
     with node_with_topic(settings=acls) as (scene, c):

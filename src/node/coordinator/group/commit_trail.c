@@ -6,7 +6,7 @@
 
 #include "kafka/wire/cause.h"
 
-enum { CIRCLE_REWINDS = 3 };
+enum { CIRCLE_REWINDS = 3, REGULAR_ADVANCES = 2 };
 
 static struct commit_point clamp(struct commit_point p) {
     return (struct commit_point){p.offset < 0 ? 0 : p.offset, p.ms < 0 ? 0 : p.ms};
@@ -21,6 +21,7 @@ struct commit_trail commit_trail_begin(struct commit_point first) {
 void commit_trail_move(struct commit_trail *t, int64_t from, struct commit_point to, int64_t patience_ms) {
     to = clamp(to);
     if (to.offset >= from) {
+        if (t->advances < REGULAR_ADVANCES) t->advances++;
         if (to.ms - t->recent[0].ms < patience_ms / 2) return;
         memmove(t->recent + 1, t->recent, (TRAIL_POINTS - 1) * sizeof *t->recent);
         t->recent[0] = to;
@@ -55,7 +56,7 @@ int64_t commit_trail_moved_since(const struct commit_trail *t, struct commit_poi
 
 bool commit_trail_is_regular(const struct commit_trail *t, int64_t patience_ms) {
     int64_t gap_ms = t->recent[0].ms - t->recent[1].ms;
-    return gap_ms > 0 && gap_ms < patience_ms;
+    return t->advances == REGULAR_ADVANCES && gap_ms > 0 && gap_ms < patience_ms;
 }
 
 int32_t commit_trail_circles(const struct commit_trail *t, int64_t now_ms, int64_t patience_ms) {
