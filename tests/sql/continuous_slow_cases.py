@@ -163,6 +163,17 @@ def a_field_that_was_null_keeps_its_first_type():
         expect_records(service, c, "q", *((None, {"n": n}) for n in range(1, 6)))
 
 
+@case(needs=(), seconds=180)
+def a_copied_avro_record_leaves_the_target_json():
+    with sql.alone(*WEB, **BROKER) as service, service.connect() as c:
+        service.create("t")
+        write(service, "t", [{"n": 1}, b"\0\0\0\0\1\2"])
+        start(service, c, "q", "select *, 'eu' as region from t")
+        wait_for_rows(c, "q", 2)
+        write(service, "t", [{"n": 2, "new": 3}])
+        wait_for_rows(c, "q", 3)
+
+
 def survive_an_outage(interrupt, resume):
     with Broker("ottla", extra={**NO_RETENTION, **BROKER}) as broker, sql.Sql(broker.start().bootstrap, *WEB) as service:
         service.create("t")

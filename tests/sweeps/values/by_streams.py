@@ -75,6 +75,10 @@ def continuous(world):
         sent = projected(sent, names)
     elif shape == "star-and-more":
         sent = [dataclasses.replace(record, fields={**record.fields, "region": "eu"}) for record in sent]
+
+        # Avro among JSON has no place for another field, and has arrived if its bytes have.
+        unchanged = {record.data for record in sent if record.is_odd and record.data.startswith(b"\0")} & set(last.values())
+        sent = [record for record in sent if record.data not in unchanged]
     else:
         unchanged = {record.data for record in sent} & set(last.values())
         sent, written = [one for one in sent if one.data not in unchanged], [one for one in written if one.value not in unchanged]

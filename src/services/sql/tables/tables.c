@@ -547,9 +547,13 @@ int sql_relation_add_fields(const struct sql_relation *relation, const struct sq
 int sql_relation_drop_fields(const struct sql_relation *relation, const struct sql_relation **out,
                              struct sql_error *error) {
     const struct sql_table *table = (const struct sql_table *)relation;
+
+    /* As for its columns, a topic of JSON without a subject stays one if a stray record names a schema. */
     mutex_lock(table->sample_lock);
-    bool has_schema =
-        table->layout->value.schema || table->layout->is_declared || sql_sample_names_schema(table->sample);
+    bool is_json =
+        table->sample->fields.n && !table->layout->registry_error && !table->sample->has_schema_header;
+    bool has_schema = table->layout->value.schema || table->layout->is_declared ||
+                      (sql_sample_names_schema(table->sample) && !is_json);
     struct sql_table *copy = arena_memdup(&table->snapshot->arena, table, sizeof *table);
     struct sql_layout *layout = arena_memdup(&table->snapshot->arena, table->layout, sizeof *layout);
     mutex_unlock(table->sample_lock);
