@@ -8,7 +8,8 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from lib.broker import Broker, free_port
 from lib.case import case, check, equal, main, wait_for
-from link_cli import as_json, call, command, create, link, new_target, running, states
+from lib.why import Classic
+from link_cli import as_json, call, comes_to_have, command, create, link, new_target, running, states
 from sweeps.copies.gate import Gate
 
 NO_SCHEMAS = "the source's schemas are not copied"
@@ -45,6 +46,38 @@ def reverse_names_the_records_that_the_old_source_has_deleted():
         lines = command(target, "link", "reverse", "dr", "--yes").stdout.splitlines()
         equal([line.split(":")[0].strip() for line in lines if "has deleted the oldest 2 record(s)" in line], ["trimmed"], f"{lines}")
         wait_for(lambda: command(source, "consume", "emptied", "-e").stdout.split() == ["a", "b"], "an empty log to be copied again", 60)
+
+
+def commits_of(broker, group):
+    answer = call(broker, "OffsetFetch", 7, groupId=group, topics=None)
+    return [partition["committedOffset"] for topic in answer["topics"] for partition in topic["partitions"]]
+
+
+def read_up_to(broker, group, offset):
+    member = Classic(broker, group, "orders", "reader").join()
+    member.commit({0: offset})
+    member.leave()
+
+
+@case(needs=(), seconds=180)
+def a_mirror_that_starts_over_drops_the_commits_of_the_deleted_topic():
+    with running(Broker("ottla"), new_target()) as (source, target):
+        link(source, target, orders=["a", "b", "c"])
+        for broker, group in (source, "gone"), (source, "back"), (target, "local"):
+            read_up_to(broker, group, 3)
+            wait_for(lambda group=group: commits_of(target, group) == [3], f"the commit of {group}", 60)
+
+        call(source, "DeleteTopics", 3, topicNames=["orders"], timeoutMs=30000)
+        wait_for(lambda: states(target) == {"orders": "stopped"}, "the mirror to stop", 60)
+        create(source, "orders", "x", "y")
+        read_up_to(source, "back", 1)
+        equal(commits_of(target, "gone"), [3], "a commit for the stopped mirror")
+
+        said = command(target, "link", "resume", "dr", "--topic", "orders", "--yes").stdout
+        check("the old topic's commits go too" in said, said)
+        comes_to_have(target, "orders", "x", "y")
+        wait_for(lambda: commits_of(target, "back") == [1], "the commit for the new topic", 60)
+        equal((commits_of(target, "gone"), commits_of(target, "local")), ([], [0]), "the commits for the old topic")
 
 
 @case(needs=(), seconds=180)

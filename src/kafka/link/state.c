@@ -211,6 +211,10 @@ const char *mirror_reason_name(enum mirror_reason reason) { return reasons[known
 
 const char *mirror_reason_text(enum mirror_reason reason) { return reasons[known_reason(reason)].text; }
 
+bool mirror_reason_is_deletion(enum mirror_reason reason) {
+    return reason == MIRROR_SOURCE_DELETED || reason == MIRROR_SOURCE_RECREATED;
+}
+
 static enum mirror_reason reason_named(struct kstr name) {
     for (int i = 0; i < COUNT_OF(reasons); i++)
         if (kstr_is(name, reasons[i].name)) return (enum mirror_reason)i;

@@ -163,6 +163,8 @@ const char *mirror_state_name(enum mirror_state state);
 const char *mirror_reason_name(enum mirror_reason reason);
 /* Words for people, such as "the topic was deleted at the source"; "" for none. */
 const char *mirror_reason_text(enum mirror_reason reason);
+/* Has the source deleted the topic that was copied? It may have created another one of that name. */
+bool mirror_reason_is_deletion(enum mirror_reason reason);
 
 /* value NULL: MIRROR_NONE. A value that cannot be parsed gives a stopped mirror, which takes no records from
  * anybody. Allocates nothing. */

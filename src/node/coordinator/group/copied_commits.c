@@ -21,7 +21,10 @@
  * A rewind brings commits back to the cut. After a reversal that is not enough: what the group made of the
  * records may have been cut from another topic, so it must read them again. A commit from before the reversal
  * goes back to the source's. A rewind deletes none: the link may never have been allowed to copy it, and
- * nobody would be told. That is left to the verb (links/stranded_positions.c). */
+ * nobody would be told. That is left to the verb (links/stranded_positions.c).
+ *
+ * If the source has created the topic again, the old topic's commits are deleted, as they were there. Only a
+ * group that has had members here keeps one, at the start of the new topic. */
 #include "node/coordinator/group/copied_commits.h"
 
 #include "kafka/wire/kerr.h"
@@ -130,6 +133,11 @@ static void limit_commit(struct group_shard *s, const struct group_copied_commit
     struct kstr name = {topic->name, topic->name_len};
     const struct committed *here = g ? offsets_get(&g->offsets, name, limit->partition_index) : NULL;
     if (!here) return;
+
+    if (limit->is_new_topic && !has_had_members(g, q->link_created_ms)) {
+        record_offset_tombstone(s, q->group_id, name, limit->partition_index);
+        return;
+    }
 
     /* One from before the link keeps its time. Otherwise it would look newer than the source's, and stay. */
     bool is_former = here->moved_ms < q->link_created_ms;

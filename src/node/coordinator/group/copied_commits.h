@@ -24,7 +24,7 @@ struct group_copied_commits {
     const struct mirror_commits_request_commit *commits;
     int32_t commits_n;
     /* The mirrors rewind, and have been cut back to these offsets. Only commits beyond them change,
-     * also in a group with members. */
+     * also in a group with members. With is_new_topic, the mirror starts over with another topic. */
     bool are_limits;
     /* With limits, if the mirrors were the source until the link was created: the group's commits in the
      * other cluster. NULL if it has none. */

@@ -6,7 +6,8 @@
  * 2. The mirror's epoch is raised before a commit with a higher one is written.
  * 3. Commits are copied only while a mirror follows. One that rewinds gets limits instead, which hold for all
  *    groups here, whoever has committed. It does not grow meanwhile, so its ends are where it was cut.
- * 4. The deletion of a topic at the source takes its commits with it. Those of the mirror are kept.
+ * 4. The deletion of a topic at the source takes its commits with it. Those of the mirror are kept
+ *    until it starts over with a new topic of that name.
  * 5. A commit that was read before a promotion has set its fence is not written: it could undo the
  *    promotion's.
  * 6. A commit that may be part of a transaction waits until the mirrors have that (holds.c). */
@@ -232,6 +233,12 @@ static bool translate(struct plan *plan, struct source_commit *from, copied_comm
     if (!own) return false;
     if (from->offset < 0) return translate_deletion(plan, from, to);
 
+    /* Rule 4. The old topic's commit would make the group skip the first records of the new one. */
+    if (!uuid_equal(&from->source_topic_id, &t->mirror.source_topic_id)) {
+        plan->complete = false;
+        return false;
+    }
+
     const partition_report *report = progress_of(plan->work, t, from->partition);
     if (report->committed_offset < 0) {
         plan->complete &= from->is_written && from->written_offset == from->offset;
@@ -404,10 +411,13 @@ bool commits_limit(struct work *w, const struct linked_topic *const *rewinding, 
     VEC(copied_commit) limits = {0};
     for (int32_t i = 0; i < n; i++)
         for (int32_t p = 0; p < rewinding[i]->topic->partitions_n; p++) {
+            const partition_report *report = progress_of(w, rewinding[i], p);
+            bool was_deleted = mirror_reason_is_deletion(rewinding[i]->mirror.reason);
             copied_commit limit = {.topic_id = rewinding[i]->topic->id,
                                    .partition_index = p,
-                                   .offset = progress_of(w, rewinding[i], p)->end_offset,
-                                   .leader_epoch = -1};
+                                   .offset = report->end_offset,
+                                   .leader_epoch = -1,
+                                   .is_new_topic = was_deleted && report->settled};
             if (limit.offset >= 0) vec_push(&limits, limit);
         }
 

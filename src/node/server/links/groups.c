@@ -187,6 +187,7 @@ static int16_t take_topic(struct group_reader *r, struct source_group *g, const 
     for (int32_t i = 0; i < topic->partitions_n; i++) {
         const struct offset_fetch_response_offset_fetch_response_partitions *p = &topic->partitions[i];
         struct source_commit commit = {.topic_id = t->topic->id,
+                                       .source_topic_id = t->mirror.source_topic_id,
                                        .partition = p->partition_index,
                                        .offset = p->committed_offset,
                                        .epoch = p->committed_leader_epoch,

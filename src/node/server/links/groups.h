@@ -6,7 +6,8 @@
 #include "node/server/links/work.h"
 
 struct source_commit {
-    struct uuid topic_id; /* the mirror's */
+    struct uuid topic_id;        /* the mirror's */
+    struct uuid source_topic_id; /* the topic that the mirror followed when this was read */
     int32_t partition;
     int32_t epoch;
     int64_t offset; /* -1: it has been deleted at the source, but not yet here */

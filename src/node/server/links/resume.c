@@ -24,7 +24,7 @@ static enum remedy remedy_for(const struct work *w, const struct linked_topic *t
     if (source->partitions_n < t->topic->partitions_n) return REMEDY_DELETE;
 
     enum mirror_reason reason = t->mirror.reason;
-    if (reason == MIRROR_SOURCE_DELETED || reason == MIRROR_SOURCE_RECREATED) return REMEDY_START_OVER;
+    if (mirror_reason_is_deletion(reason)) return REMEDY_START_OVER;
     if (!work_source_of(w, t)) return REMEDY_DELETE;
     return reason == MIRROR_MISSED_TOMBSTONES ? REMEDY_START_OVER : REMEDY_CUT;
 }
@@ -80,6 +80,9 @@ static bool preview(struct verb *v) {
         }
         effect->cut_records = count_cut(w, t, first_of[i] < 0 ? NULL : &ends.at[first_of[i]]);
         effect->note = kstr_of(mirror_reason_text(t->mirror.reason));
+        if (mirror_reason_is_deletion(t->mirror.reason))
+            effect->note =
+                kstr_of(arena_printf(&v->arena, "%s; the old topic's commits go too", effect->note.s));
     }
 
     vec_free(&ends);

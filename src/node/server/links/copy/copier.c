@@ -112,8 +112,7 @@ static struct copied_topic *add_topic(struct upstream *u, const struct topic *to
 /* Are none of its records of use, now that the user has agreed to lose some? */
 static bool must_start_over(const struct mirror_config *mirror) {
     return mirror->state == MIRROR_REWINDING &&
-           (mirror->reason == MIRROR_SOURCE_DELETED || mirror->reason == MIRROR_SOURCE_RECREATED ||
-            mirror->reason == MIRROR_MISSED_TOMBSTONES);
+           (mirror_reason_is_deletion(mirror->reason) || mirror->reason == MIRROR_MISSED_TOMBSTONES);
 }
 
 static void change_state(struct copied_topic *t, const struct mirror_config *mirror) {
