@@ -1,13 +1,17 @@
 #include "node/replica/next_record.h"
 
+#include <stdlib.h>
+
 #include "base/io/file.h"
 #include "kafka/record/batch.h"
+#include "kafka/record/compress.h"
 #include "kafka/record/control.h"
+#include "kafka/record/record.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/storage/log.h"
 
-enum { BATCHES_READ = 64, MARKER_MAX = 256, EMPTY_READS = 256 };
+enum { BATCHES_READ = 64, MARKER_MAX = 256, EMPTY_READS = 256, SEARCHED_BYTES_MAX = 16 << 20 };
 
 void next_record_find(struct replica *p, int64_t offset, struct next_record *next) {
     struct log_slice slice = {0};
@@ -20,6 +24,7 @@ void next_record_find(struct replica *p, int64_t offset, struct next_record *nex
     else if (log_read(p->log, offset, 1, end, true, NULL, &slice))
         return;
     next->file = slice.file;
+    next->offset = offset;
     next->position = slice.position;
     next->end = end;
     next->stable_records = stable < end ? stable - offset : INT64_MAX;
@@ -51,14 +56,49 @@ static bool is_rest_aborted(const struct next_record *next) {
     return false;
 }
 
-/* Dead letters leave batches that are only a header. Also false if the rest is very long, or goes on in
- * another segment. */
-static bool is_rest_empty(const struct next_record *next) {
+/* Also false if the batch cannot be read. */
+static bool are_records_below(const uint8_t *batch, size_t size, int64_t offset) {
+    struct codec *codec = codec_create();
+    struct record_iter records;
+    struct record record;
+    if (!codec) return false;
+
+    int got = record_iter_start(&records, codec, batch, size, SEARCHED_BYTES_MAX);
+    if (!got)
+        while ((got = record_iter_next(&records, &record)) > 0 && record.offset < offset) {}
+
+    record_iter_end(&records);
+    codec_destroy(codec);
+    return got == 0;
+}
+
+/* Does the batch with this header have no record from the consumer's offset on? */
+static bool is_batch_consumed(const struct next_record *next, const uint8_t *head) {
+    int64_t size = batch_size(head);
+    if (batch_magic(head) != 2 || size < BATCH_HEADER || size > SEARCHED_BYTES_MAX) return false;
+    if (size == BATCH_HEADER) return true;
+
+    /* This settles it for every batch without a gap, so those are never read. */
+    if (batch_base_offset(head) > next->offset - batch_count(head)) return false;
+
+    uint8_t *batch = malloc((size_t)size);
+    bool is_consumed = batch && file_pread(next->file, batch, (size_t)size, next->position) == size &&
+                       !batch_check(batch, (size_t)size) &&
+                       are_records_below(batch, (size_t)size, next->offset);
+    free(batch);
+    return is_consumed;
+}
+
+/* Dead letters leave a gap at the end of a batch, or batches that are only a header. Also false if the rest
+ * is very long, or goes on in another segment. */
+static bool is_rest_empty(const struct next_record *next, const uint8_t *head) {
     uint8_t batches[BATCHES_READ * BATCH_HEADER];
+    int64_t position = next->position + batch_size(head);
+    if (!is_batch_consumed(next, head)) return false;
+    if (batch_last_offset(head) >= next->end - 1) return true;
 
     for (int64_t i = 0; i < EMPTY_READS; i++) {
-        int64_t got =
-            file_pread(next->file, batches, sizeof batches, next->position + i * (int64_t)sizeof batches);
+        int64_t got = file_pread(next->file, batches, sizeof batches, position + i * (int64_t)sizeof batches);
         for (int at = 0; at < (int)sizeof batches; at += BATCH_HEADER) {
             const uint8_t *batch = batches + at;
             if (at + BATCH_HEADER > got || batch_magic(batch) != 2 || batch_size(batch) != BATCH_HEADER)
@@ -77,7 +117,7 @@ void next_record_read(struct next_record *next) {
         next->is_marker = batch_magic(head) == 2 && batch_is_control(head);
         next->in_transaction = next->stable_records <= next->is_marker;
         next->is_rest_aborted = next->is_marker && next->stable_records == INT64_MAX && is_rest_aborted(next);
-        next->is_rest_aborted |= batch_size(head) == BATCH_HEADER && is_rest_empty(next);
+        next->is_rest_aborted |= is_rest_empty(next, head);
     }
     file_unref(next->file);
     next->file = NULL;

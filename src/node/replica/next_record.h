@@ -13,10 +13,10 @@ struct next_record {
     int64_t timestamp;    /* wall clock, ms; -1: not known */
     bool is_marker;       /* the end of a transaction */
     bool in_transaction;  /* read_committed cannot get it yet */
-    bool is_rest_aborted; /* nothing to read: only markers and aborted records, or only empty batches */
+    bool is_rest_aborted; /* nothing to read: only markers and aborted records, or only a gap */
     /* private */
     struct file *file;
-    int64_t position, stable_records, end;
+    int64_t offset, position, stable_records, end;
 };
 
 /* With the log's lock held, and the log open. Call next_record_read after it. */
