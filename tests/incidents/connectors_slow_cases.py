@@ -2,12 +2,13 @@
 
 import contextlib
 import threading
+import time
 from collections.abc import Iterator
 from typing import Any
 
 from lib import pgwire
 from lib.broker import free_port
-from lib.case import check, main, wait_for
+from lib.case import case, check, main, wait_for
 from lib.family import children, frozen_family
 from lib.http_mock import HttpMock, response
 from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, incident, quoted_commands
@@ -124,6 +125,24 @@ def the_target_of_a_sink_never_answers() -> None:
         scene.all_name("ConnectorStalled", connector="to shop")
         hanging.close()
         scene.all_clear()
+
+
+@case(seconds=300, needs=())
+def a_slow_sink_works_on_a_batch_that_ends_in_dead_letters() -> None:
+    settings = ("value.converter=JsonConverter", "value.converter.schemas.enable=false", "errors.tolerance=all", "batch.max.size=1",
+                "errors.deadletterqueue.topic.name=dead", "errors.deadletterqueue.topic.replication.factor=1")  # fmt: skip
+    with scene_with_a_sink(200, *settings) as (scene, shop):
+
+        def answer_slowly(_: Any) -> Any:
+            time.sleep(0.5)
+            return response(200)
+
+        shop.answer = answer_slowly
+        scene.ottla("alert", "set", "ConnectorStalled", "threshold=1")
+        scene.ottla("produce", "orders", "-X", "linger.ms=1000", stdin=b'"tea"\n' * 400 + b"tea\n" * 20)
+        wait_for(lambda: len(shop.requests) > 50, "the put to last for a while", PATIENCE)
+        scene.none_names("ConnectorStalled")
+        scene.none_names("ConnectorRejecting")
 
 
 @incident("SlotUnread", "SlotGrowing", seconds=500)

@@ -36,7 +36,8 @@ struct connect_run_figures {
     int64_t state, has_ended;
     int64_t records, skipped, skipped_at_ms, lag;
     int64_t behind_bytes, behind_ms, slot_bytes;
-    int64_t beat; /* changes every CONNECT_BEAT_MS, which shows that its process is not frozen */
+    int64_t skipped_ahead, commits;
+    int64_t beat; /* changes every CONNECT_BEAT_MS, unless its thread or its process hangs */
 };
 
 enum { CONNECT_BEAT_MS = 5000 };

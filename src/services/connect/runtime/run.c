@@ -125,6 +125,7 @@ void connect_run_use_topic(struct connect_run *run, const char *topic) {
 
 bool connect_run_sleep(struct connect_run *run, int ms) {
     int64_t until_ns = clock_mono_ns() + ms * INT64_C(1000000);
+    run->alive_ms = clock_mono_ms();
     mutex_lock(&run->lock);
     while (!connect_run_is_stopping(run) && cond_wait_until(&run->woken, &run->lock, until_ns)) {}
     mutex_unlock(&run->lock);

@@ -36,6 +36,9 @@ struct connect_run {
     /* Any thread reads these. */
     _Atomic int64_t records, skipped, lag;
     _Atomic int64_t skipped_at_ms; /* as in struct connect_progress; 0: never */
+    _Atomic int64_t skipped_ahead; /* of `skipped`, those beside the records that a sink is putting now */
+    _Atomic int64_t commits;       /* by a sink itself, which shows that a long put advances */
+    _Atomic int64_t alive_ms;      /* monotonic: when the thread last began to poll or to pause */
     atomic_bool is_stopping;       /* the plug-ins may be told later */
     atomic_bool is_putting, has_ended;
     _Atomic uint64_t status_removals; /* as in the last pulse (channel.h) */

@@ -220,7 +220,9 @@ static bool report_task(struct runner *runner, struct running_task *task) {
                                                   offered->behind_bytes,
                                                   offered->behind_ms,
                                                   offered->slot_bytes,
-                                                  clock_mono_ms() / CONNECT_BEAT_MS};
+                                                  run->skipped_ahead,
+                                                  run->commits,
+                                                  run->alive_ms / CONNECT_BEAT_MS};
     texts.at[0] = trace ? trace : xstrdup("");
 
     int64_t now = clock_mono_ms();

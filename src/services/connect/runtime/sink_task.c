@@ -216,18 +216,6 @@ static void resize_slices(struct sink_state *state, int64_t took_ms) {
     state->slice_records = size < state->slice_records_max ? (int)size : state->slice_records_max;
 }
 
-/* The lag is not measured while a put hangs, and a task without a lag passes for idle. So the records that
- * it has fetched stand in for the lag until the put returns. */
-static int put_records(struct sink_state *state, struct connect_error *error) {
-    struct connect_sink_reader *reader = &state->reader;
-    int64_t lag = state->run->lag, measured_ms = reader->measured_ms;
-    if (lag <= 0) state->run->lag = reader->inputs.n - reader->done;
-
-    int err = state->sink->put(state->instance, state->records.at, state->records.n, error);
-    if (reader->measured_ms == measured_ms) state->run->lag = lag;
-    return err;
-}
-
 static int put_slice(struct sink_state *state, struct connect_error *error) {
     struct connect_run *run = state->run;
     int err = store_dead_letters(state, error);
@@ -235,7 +223,7 @@ static int put_slice(struct sink_state *state, struct connect_error *error) {
 
     uint64_t waits = run->waits;
     int64_t began_ms = clock_mono_ms();
-    if (state->records.n) err = put_records(state, error);
+    if (state->records.n) err = state->sink->put(state->instance, state->records.at, state->records.n, error);
     if (err) return err;
 
     if (run->waits == waits) resize_slices(state, clock_mono_ms() - began_ms);
@@ -255,8 +243,11 @@ static int put_inputs(struct sink_state *state, struct connect_error *error) {
         if (connect_run_is_stopping(state->run) || !connect_sink_reader_hold(reader)) break;
 
         struct connect_error cause = {""};
+        int64_t skipped_before = state->run->skipped;
         int stopped_by = fill_slice(state, &cause);
+        state->run->skipped_ahead = state->run->skipped - skipped_before;
         int err = put_slice(state, error);
+        state->run->skipped_ahead = 0;
         if (err) return err;
 
         /* A converter that waits for its registry needs no new attempt. */
@@ -275,7 +266,10 @@ static int put_inputs(struct sink_state *state, struct connect_error *error) {
 
 static int commit_position(struct sink_task *task, const struct sink_position *position,
                            struct connect_error *error) {
-    return connect_sink_reader_commit(&state_of(task)->reader, position, error);
+    struct sink_state *state = state_of(task);
+    int err = connect_sink_reader_commit(&state->reader, position, error);
+    if (!err) state->run->commits++;
+    return err;
 }
 
 static int64_t find_next_offset(struct sink_task *task, const char *topic, int32_t partition) {
@@ -333,6 +327,7 @@ static int pass_records(struct sink_state *state, struct connect_error *error) {
     struct connect_run *run = state->run;
     bool commits_itself = state->sink->commits_itself;
     uint64_t waits = run->waits;
+    run->alive_ms = clock_mono_ms();
     arena_reset(&run->admin.arena);
     int err = commits_itself ? follow_assignment(state, error) : 0;
     if (err) return err;

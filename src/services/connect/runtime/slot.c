@@ -51,15 +51,19 @@ static void measure_standstill(struct connect_slot *slot, const struct connect_r
                                struct connect_progress *progress) {
     const struct connect_progress *before = &slot->progress;
     bool has_delivered = run->records != before->records;
-    int64_t skipped =
-        run->skipped - before->skipped + (before->skipped_in_row > 0 ? before->skipped_in_row : 0);
-    if (!has_delivered && skipped > 0) progress->skipped_in_row = skipped;
+    if (has_delivered) slot->skipped_at_delivery = run->skipped;
+
+    /* A sink skips the bad records of a slice before it puts the good ones. */
+    int64_t skipped = run->skipped - run->skipped_ahead - slot->skipped_at_delivery;
+    if (skipped > 0) progress->skipped_in_row = skipped;
 
     /* Records that a transformation drops are not counted, but they lower the lag. */
-    bool has_advanced = has_delivered || run->skipped != before->skipped || run->lag < before->lag;
+    bool has_advanced = has_delivered || run->skipped != before->skipped || run->lag < before->lag ||
+                        run->commits > slot->commits;
     bool is_idle = run->lag <= 0 && run->beat != slot->beat;
     if (has_advanced || is_idle || run->state != CONNECT_RUNNING) slot->advanced_ms = now;
     slot->beat = run->beat;
+    slot->commits = run->commits;
 
     if (now - slot->advanced_ms > (int64_t)3 * CONNECT_BEAT_MS)
         progress->stalled_ms = now - slot->advanced_ms;
@@ -124,6 +128,7 @@ static void reset_progress(struct connect_slot *slot) {
     slot->progress = CONNECT_NO_PROGRESS;
     slot->progress.skipped_at_ms = skipped_at_ms;
     slot->progress.records = slot->progress.skipped = slot->progress.records_per_s = 0;
+    slot->skipped_at_delivery = 0;
     slot->measured_ms = slot->advanced_ms = clock_mono_ms();
 }
 

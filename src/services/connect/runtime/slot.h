@@ -23,9 +23,10 @@ struct connect_slot {
     char *trace;
     struct connect_progress progress;
     int64_t measured_ms;
-    int64_t beat,
-        advanced_ms;      /* its run's last beat; when that last moved records, or was seen to have none */
-    uint64_t status_memo; /* for connect_statuses_add */
+    int64_t beat, commits;       /* of its run, as last measured */
+    int64_t advanced_ms;         /* when the run last moved records, or was seen to have none */
+    int64_t skipped_at_delivery; /* the run's count when a record last got through */
+    uint64_t status_memo;        /* for connect_statuses_add */
     struct connect_names topics; /* that it has used, until they are reported */
 
     struct connect_error warnings; /* see store/warnings.h */

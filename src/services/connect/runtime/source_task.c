@@ -96,6 +96,7 @@ static int pass_batches(struct connect_run *run, void *instance, struct connect_
 
     do {
         if (connect_run_is_stopping(run)) return OE_CLOSED;
+        run->alive_ms = clock_mono_ms();
         arena_reset(batch->arena);
         batch->records.n = batch->offsets.n = 0;
         batch->bytes_enough = (size_t)run->offered.task.batch_bytes / 2;
