@@ -4,12 +4,16 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/io/objects/store.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/tiering/internal.h"
 
-enum { STALLED_MS = 45000 };
+enum {
+    STALLED_MS = 45000,
+    QUOTA_WAIT_MS = 10 * 60 * 1000, /* a reasonable quota may pause for minutes after a large segment */
+};
 
 static int by_name(const void *a, const void *b) {
     const struct reported_tier *x = a, *y = b;
@@ -18,7 +22,7 @@ static int by_name(const void *a, const void *b) {
 }
 
 /* false: the arena is full. */
-static bool add_tier(struct tiering_report *report, const struct tier *tier, int64_t stalled_ms,
+static bool add_tier(struct tiering_report *report, const struct tiering *t, const struct tier *tier,
                      struct arena *arena) {
     const struct replica_topic *topic = tier->replica->topic;
     struct reported_tier *to = &report->tiers[report->tiers_n++];
@@ -30,6 +34,16 @@ static bool add_tier(struct tiering_report *report, const struct tier *tier, int
         const char *problem = tier->problems[kind];
         if (*problem) return to->topic && (to->problem = arena_strndup(arena, problem, strlen(problem)));
     }
+
+    int64_t quota_ms = pace_wait_ms(&t->copy_quota, clock_mono_ms());
+    if (quota_ms >= QUOTA_WAIT_MS && tier->status.figures[TIER_COPY_LAG_SEGMENTS] > 0) {
+        to->problem = arena_printf(
+            arena, "remote.log.manager.copy.max.bytes.per.second allows no copy for the next %lld min",
+            (long long)quota_ms / 60000);
+        return to->topic && to->problem;
+    }
+
+    int64_t stalled_ms = object_store_stalled_ms(t->store);
     if (stalled_ms < STALLED_MS) return to->topic;
 
     to->problem =
@@ -97,10 +111,9 @@ int tiering_report(struct tiering *t, struct arena *arena, struct tiering_report
                                 .topics = arena_calloc(arena, t->counters.count + 1, sizeof *report->topics)};
     memcpy(report->totals, t->totals, sizeof t->totals);
 
-    int64_t stalled_ms = object_store_stalled_ms(t->store);
     bool fits = report->tiers && report->topics && add_findings(t, arena, report);
     hashmap_each (const struct tier, tier, &t->tiers)
-        if (fits && !tier->dropped) fits = add_tier(report, tier, stalled_ms, arena);
+        if (fits && !tier->dropped) fits = add_tier(report, t, tier, arena);
     hashmap_each (const struct topic_counters, counters, &t->counters)
         if (fits) report->topics[report->topics_n++] = *counters;
     mutex_unlock(&t->lock);
