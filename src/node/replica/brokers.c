@@ -42,12 +42,14 @@ static void take_dirs(struct known_broker *k, const struct broker *now) {
     for (int32_t i = 0; i < k->dirs_n; i++) k->dirs[i] = now->dirs[i];
 }
 
-void brokers_apply(struct brokers *b, const struct image *image) {
+void brokers_apply(struct brokers *b, const struct image *image, int64_t now_ms) {
     for (int32_t i = 0; i < image_brokers_n(image); i++) brokers_get(b, image_broker_at(image, i)->id);
     for (struct known_broker *k = b->first; k; k = k->next) {
         const struct broker *now = image_broker(image, k->id);
         atomic_store(&k->leaving, now && now->in_controlled_shutdown);
-        atomic_store(&k->epoch, now && !now->fenced ? now->epoch : -1);
+        int64_t epoch = now && !now->fenced ? now->epoch : -1;
+        if (epoch != atomic_load(&k->epoch)) atomic_store(&k->advanced_ms, now_ms);
+        atomic_store(&k->epoch, epoch);
         take_dirs(k, now);
     }
 }

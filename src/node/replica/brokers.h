@@ -21,6 +21,9 @@ struct known_broker {
     _Atomic int32_t missing;
     _Atomic int32_t awaited; /* those of them that are new, and have been written */
     _Atomic int64_t expected_ms;
+    /* The number of partitions that this node leads, and whose ISR lacks the broker's replica. */
+    _Atomic int32_t out_of_sync;
+    _Atomic int64_t advanced_ms; /* when one of those last advanced, or first had the chance to; monotonic */
     /* For the control thread only: */
     bool tell;         /* that has just begun */
     struct uuid *dirs; /* its working log directories; none: it does not report them */
@@ -43,6 +46,6 @@ struct known_broker *brokers_find(const struct brokers *b, int32_t id);
 /* Control thread: does this directory of the broker work, as far as is known? */
 bool brokers_have_dir(const struct known_broker *k, const struct uuid *dir);
 /* Control thread: registrations, fences or shutdowns have changed. */
-void brokers_apply(struct brokers *b, const struct image *image);
+void brokers_apply(struct brokers *b, const struct image *image, int64_t now_ms);
 
 #endif

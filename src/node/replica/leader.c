@@ -93,6 +93,26 @@ static void set_missing(struct follower *f, bool missing) {
     f->missing = missing;
 }
 
+static void clear_out_of_sync(struct follower *f) {
+    if (!f->out_of_sync) return;
+
+    int32_t before = atomic_fetch_sub(&f->broker->out_of_sync, 1);
+    ASSERT(before > 0);
+    f->out_of_sync = false;
+}
+
+/* Also keeps the figures of catch_up.h. */
+static void set_in_isr(struct follower *f, bool in_isr, int64_t now_ms) {
+    f->in_isr = in_isr;
+    if (in_isr) {
+        clear_out_of_sync(f);
+    } else if (!f->out_of_sync) {
+        if (!atomic_load(&f->broker->out_of_sync)) atomic_store(&f->broker->advanced_ms, now_ms);
+        atomic_fetch_add(&f->broker->out_of_sync, 1);
+        f->out_of_sync = true;
+    }
+}
+
 /* The follower of a new partition is in no hurry to ask for it, until it is told that it is needed. */
 static void call_missing_follower(const struct replica *p, struct follower *f) {
     if (!f->missing || f->awaited || p->leader_epoch != 0) return;
@@ -103,7 +123,10 @@ static void call_missing_follower(const struct replica *p, struct follower *f) {
 }
 
 static void free_leading(struct leading *l) {
-    for (int32_t i = 0; i < l->n; i++) set_missing(&l->followers[i], false);
+    for (int32_t i = 0; i < l->n; i++) {
+        set_missing(&l->followers[i], false);
+        clear_out_of_sync(&l->followers[i]);
+    }
     free(l);
 }
 
@@ -154,11 +177,12 @@ static struct leading *new_leading(struct replica *p, const struct partition *no
         const struct follower *before = find_follower(old, id);
         if (before) *f = *before;
         f->broker = brokers_get(&p->all->brokers, id);
-        f->missing = f->awaited = false; /* the old entry takes its own counts back when it is freed */
+        /* The old entry takes its own counts back when it is freed. */
+        f->missing = f->awaited = f->out_of_sync = false;
         f->lost_epoch =
             brokers_have_dir(f->broker, &now->directories[i]) ? -1 : atomic_load(&f->broker->epoch);
 
-        f->in_isr = id_list_has(now->isr, now->isr_n, id);
+        set_in_isr(f, id_list_has(now->isr, now->isr_n, id), now_ms);
         f->in_elr = id_list_has(now->elr, now->elr_n, id);
         if (f->leaving && !f->in_isr) report_isr_exit(p, f, l->end, now_ms);
         f->joining = f->leaving = false;
@@ -487,7 +511,7 @@ static void adopt_isr(struct replica *p, const struct isr_answer *a) {
     p->isr_n = 1;
     for (int32_t i = 0; i < l->n; i++) {
         struct follower *f = &l->followers[i];
-        f->in_isr = id_list_has(a->isr, a->isr_n, f->broker->id);
+        set_in_isr(f, id_list_has(a->isr, a->isr_n, f->broker->id), replicas_now(p->all));
         p->isr_n += f->in_isr;
     }
     leading_check(p);
@@ -544,6 +568,7 @@ static void record_fetch(struct follower *f, const struct follower_fetch *fetch,
         if (f->fetched_ms > f->caught_up_ms) f->caught_up_ms = f->fetched_ms;
     }
 
+    if (f->out_of_sync && fetch->offset > f->end) atomic_store(&f->broker->advanced_ms, fetch->now_ms);
     f->end = fetch->offset;
     f->log_start = fetch->log_start;
     if (log_end > f->leader_end) f->leader_end = log_end;

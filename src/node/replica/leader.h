@@ -34,11 +34,11 @@ struct follower {
     /* the broker epoch in which it was found to be in sync; after a later registration it may have fewer
      * records */
     int64_t joining_epoch;
-    int64_t cut_to;                /* it has yet to follow a cut of the mirror to this offset; or -1 */
-    bool heard;                    /* it has fetched in this epoch */
-    bool lags;                     /* it was found to lag, and has not fetched since */
-    bool missing, awaited;         /* counted among its broker's */
-    bool in_isr, joining, leaving; /* in the committed ISR; in the requested one */
+    int64_t cut_to;                     /* it has yet to follow a cut of the mirror to this offset; or -1 */
+    bool heard;                         /* it has fetched in this epoch */
+    bool lags;                          /* it was found to lag, and has not fetched since */
+    bool missing, awaited, out_of_sync; /* counted among its broker's */
+    bool in_isr, joining, leaving;      /* in the committed ISR; in the requested one */
     bool in_elr;
     bool had_no_more; /* it has returned without records that the leader lacks (unclean.h) */
 };

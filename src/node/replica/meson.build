@@ -1,5 +1,5 @@
 sources += files(
-  'brokers.c', 'deletion.c', 'fetcher.c', 'follow.c', 'isr.c', 'laggards.c', 'leader.c', 'link.c', 'next_record.c',
+  'brokers.c', 'catch_up.c', 'deletion.c', 'fetcher.c', 'follow.c', 'isr.c', 'laggards.c', 'leader.c', 'link.c', 'next_record.c',
   'replica.c', 'replicas.c', 'serve.c', 'unclean.c',
 )
 sources += files('compare.c', 'fetch_positions.c', 'mirror.c', 'missed_reads.c', 'offset_times.c', 'purges.c', 'role.c', 'tiered.c')

@@ -409,7 +409,7 @@ static bool is_new_topic(const struct image_delta *delta, const struct topic *to
 void replicas_apply(struct replicas *rs, const struct image_delta *delta) {
     rs->deletions.keeps_logs = delta->skips_records;
     if (delta->brokers_changed) {
-        brokers_apply(&rs->brokers, delta->after);
+        brokers_apply(&rs->brokers, delta->after, replicas_now(rs));
         fetchers_brokers(rs->fetchers, delta->after);
     }
     for (int32_t i = 0; i < delta->topics_n;
@@ -484,7 +484,7 @@ void replicas_load(struct replicas *rs, const struct image *image) {
     struct arena a;
     size_t n = 0;
     arena_init(&a, SIZE_MAX / 2);
-    brokers_apply(&rs->brokers, image);
+    brokers_apply(&rs->brokers, image, replicas_now(rs));
     fetchers_brokers(rs->fetchers, image);
     const struct topic **topics = image_topics_sorted(image, &a, &n);
     ASSERT(topics || !n);

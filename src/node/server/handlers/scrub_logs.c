@@ -6,8 +6,8 @@
  * before the pass, and that pass is over when endedMs has reached its nowMs.
  *
  * The answer also tells what no request of Kafka's does: whether the directory of the metadata log hangs or
- * is full, whether this controller abstains, and how the node's web process fares (base/metrics/web.h). So it
- * must not need the control thread.
+ * is full, whether this controller abstains, whether repairs and followers advance, and how the node's web
+ * process fares (base/metrics/web.h). So it must not need the control thread.
  *
  * controllerId names a controller that the client cannot reach (node/server/control/pure_controllers.h). The
  * work is done on a worker, because it waits for that node, or for locks and disks. */
@@ -18,11 +18,13 @@
 #include "base/io/worker.h"
 #include "base/metrics/web.h"
 #include "node/cluster/log/node.h"
+#include "node/replica/catch_up.h"
 #include "node/server/control/control.h"
 #include "node/server/control/pure_controllers.h"
 #include "node/server/network/access.h"
 #include "node/server/partitions/damage_report.h"
 #include "node/server/partitions/partitions.h"
+#include "node/server/partitions/repairer.h"
 #include "node/server/partitions/scrubber.h"
 #include "node/storage/cleaner/cleaner.h"
 #include "node/storage/directory/logdir.h"
@@ -92,11 +94,29 @@ static void add_ranges(struct scrub_logs *s) {
     damage_report_free(&report);
 }
 
+static void add_stalls(struct scrub_logs *s) {
+    const struct partitions *partitions = s->request->node->partitions;
+    if (!partitions->open || !s->request->node->is_broker) return;
+    s->out.repair_stalled_ms = repairer_stalled_ms(partitions->repairer);
+
+    int32_t count = image_brokers_n(s->image);
+    s->out.catch_ups = request_array(s->request, (size_t)count + 1, sizeof *s->out.catch_ups);
+    s->no_memory |= !s->out.catch_ups;
+    for (int32_t i = 0; s->out.catch_ups && i < count; i++) {
+        int32_t id = image_broker_at(s->image, i)->id;
+        int64_t stalled_ms = catch_up_stalled_ms(partitions->replicas, id);
+        if (stalled_ms >= 0)
+            s->out.catch_ups[s->out.catch_ups_n++] =
+                (struct scrub_logs_response_catch_up){.broker = id, .stalled_ms = stalled_ms};
+    }
+}
+
 static void add_web_process(struct scrub_logs *s) {
     const struct web_figures *web = s->request->node->web;
     if (!web) return;
 
     s->out.web_is_down = web_figures_is_down(web, clock_mono_ms());
+    s->out.web_watches = web->rules_n > 0 && !s->out.web_is_down;
     s->out.web_exits = web_figures_recent_exits(web, clock_mono_ms());
     s->out.web_signal = web->last_signal;
     s->out.web_status = web->last_status;
@@ -126,6 +146,7 @@ static void answer_for_this_node(struct scrub_logs *s) {
     s->out.now_ms = clock_wall_ms();
     add_directories(s, scrubber);
     add_ranges(s);
+    add_stalls(s);
     s->out.controllers = pure_controllers_list(s->request, s->image, &s->out.controllers_n);
     s->no_memory |= !s->out.controllers;
 

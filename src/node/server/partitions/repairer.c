@@ -49,6 +49,11 @@ struct repairer {
     _Atomic bool wake_posted, stopping;
     struct timer timer;
     struct repaired_dir *dirs; /* one for each log directory; NULL until the first damage */
+
+    /* As of the last check: */
+    int damaged_logs;
+    int64_t bytes_repaired;
+    _Atomic int64_t advanced_ms; /* monotonic; 0: no log is damaged */
 };
 
 /* ---- who leads; on the control loop ---- */
@@ -195,6 +200,23 @@ static bool takes_long(const struct repairer *r, const struct replica *p) {
     return false;
 }
 
+static void note_progress(struct repairer *r, int damaged_logs) {
+    int64_t bytes = 0;
+    for (int i = 0; i < r->node->dirs->logdirs_n; i++) bytes += logdir_bytes_repaired(r->dirs[i].dir);
+
+    if (!damaged_logs)
+        r->advanced_ms = 0;
+    else if (!r->damaged_logs || damaged_logs < r->damaged_logs || bytes != r->bytes_repaired)
+        r->advanced_ms = clock_mono_ms();
+    r->damaged_logs = damaged_logs;
+    r->bytes_repaired = bytes;
+}
+
+int64_t repairer_stalled_ms(const struct repairer *r) {
+    int64_t advanced_ms = r->advanced_ms;
+    return advanced_ms ? clock_mono_ms() - advanced_ms : 0;
+}
+
 /* news: a log has reported something. */
 static void check_replicas(struct repairer *r, bool news) {
     struct node *n = r->node;
@@ -209,15 +231,18 @@ static void check_replicas(struct repairer *r, bool news) {
     }
 
     bool remains = false;
+    int damaged_logs = 0;
     for (size_t i = 0; i < count; i++) {
         struct replica *p = all[i];
         bool troubled = p->steps_aside || (needs_round(p->log) && !log_is_offline(p->log));
         if (troubled) decide_leadership(n, p, takes_long(r, p));
         if (troubled) start_rebuild(n, p);
         remains |= troubled;
+        damaged_logs += troubled && log_needs_repair(p->log) && !log_lacks_files(p->log);
         replica_unref(p);
     }
     free(all);
+    note_progress(r, damaged_logs);
     if (remains) loop_timer_set(n->control->loop, &r->timer, clock_mono_ms() + AGAIN_MS);
 }
 

@@ -3,6 +3,8 @@
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_REPAIRER_H
 #define OTTLA_NODE_SERVER_PARTITIONS_REPAIRER_H
 
+#include <stdint.h>
+
 struct node;
 struct repairer;
 
@@ -10,6 +12,9 @@ struct repairer;
 struct repairer *repairer_create(struct node *n);
 /* Any thread: a log needs a repair, or the replicas have just been loaded. Only posts a message. */
 void repairer_wake(struct repairer *r);
+/* Any thread: for how long damage has waited while none was repaired; 0: there is none. A log that lacks
+ * files does not count, because it catches up as a follower (node/replica/catch_up.h). */
+int64_t repairer_stalled_ms(const struct repairer *r);
 /* After the control thread has ended; the second after the workers have, too. */
 void repairer_stop(struct repairer *r);
 void repairer_destroy(struct repairer *r);

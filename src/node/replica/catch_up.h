@@ -1,0 +1,14 @@
+/* Whether followers that are not in sync advance, as their leader sees it. Any thread. */
+#ifndef OTTLA_NODE_REPLICA_CATCH_UP_H
+#define OTTLA_NODE_REPLICA_CATCH_UP_H
+
+#include <stdint.h>
+
+struct replicas;
+
+/* For how long the broker has copied nothing of the partitions that this node leads, and in which it is not
+ * in sync. They count together, because under a throttle one may wait long for the others. -1: there are
+ * none, or the broker is fenced. */
+int64_t catch_up_stalled_ms(const struct replicas *rs, int32_t broker);
+
+#endif
