@@ -6,27 +6,107 @@ import os
 import pathlib
 import shutil
 import struct
+import subprocess
 
+from cli.scrub_cases import flip_bit, write_batches
+from incidents.progress_slow_cases import node_with_topic
 from lib.broker import free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.family import web_metrics
 from lib.incidents import PATIENCE, Scene, commands_in, incident
 from lib.nodes import BOTH, Nodes
 from lib.records import crc32c
+from lib.validation import ORDER, Cluster, order
 from lib.web import NodeWeb
+from lib.why import Classic
+
+
+def write_much(scene: Scene) -> None:
+    """More than a throttle lets through at once."""
+    scene.ottla("produce", "t", stdin=b"".join(os.urandom(5000).hex().encode() + b"\n" for _ in range(3000)))
 
 
 @incident("ReassignmentStalled")
 def a_throttle_lets_nothing_through() -> None:
     with Scene(Nodes(BOTH, "broker"), rules={"ReassignmentStalled": {"window": "2s"}}) as scene:
         scene.ottla("topic", "create", "t", "--assignment", "1")
-        scene.ottla("produce", "t", stdin=b"".join(os.urandom(5000).hex().encode() + b"\n" for _ in range(3000)))
+        write_much(scene)
         scene.ottla("reassign", "apply", "--throttle", "1k", "t:0=1,2")
 
         finding = scene.all_name("ReassignmentStalled")
         scene.follow(finding)
         scene.shell(commands_in(finding["advice"])[0])
         scene.await_end("ReassignmentStalled")
+
+
+@case(seconds=300, needs=())
+def a_stalled_reassignment_without_a_web_process() -> None:
+    with Nodes(BOTH, "broker") as nodes:
+        scene = Scene(nodes)
+        scene.ottla("alert", "set", "ReassignmentStalled", "window=2s")
+        scene.ottla("topic", "create", "t", "--assignment", "1")
+        write_much(scene)
+        scene.ottla("reassign", "apply", "--throttle", "1k", "t:0=1,2")
+        wait_for(lambda: "[ReassignmentStalled]" in scene.ottla("cluster", "health"), "health to tell of the stall", PATIENCE, 1)
+
+
+@incident("CatchUpStalled")
+def a_forgotten_throttle_keeps_a_follower_behind() -> None:
+    with Scene(Nodes(BOTH, "broker"), rules={"CatchUpStalled": {"threshold": 2}}) as scene:
+        scene.ottla("topic", "create", "t", "--assignment", "1:2", "-c", "leader.replication.throttled.replicas=*")
+        scene.ottla("config", "set", "broker", "default", "leader.replication.throttled.rate=1000")
+        scene.stop(2)
+        write_much(scene)
+        scene.nodes[2].start()
+
+        scene.follow(scene.all_name("CatchUpStalled", saying="is throttled", node=2))
+        scene.await_end("CatchUpStalled")
+
+
+@incident("RepairStalled")
+def a_repair_waits_for_the_other_replica() -> None:
+    with Scene(Nodes(BOTH, "broker"), rules={"RepairStalled": {"threshold": 2}}) as scene:
+        scene.ottla("topic", "create", "t", "--assignment", "1:2")
+        scene.nodes.in_sync(scene.nodes[1], "t", 2)
+        write_batches(scene.nodes[1].bootstrap, 3)
+        scene.stop(2)
+        flip_bit(scene.nodes[1].data, b"<15>")
+        scene.ottla("log", "scrub", "--no-wait", status=None)
+
+        scene.all_name("RepairStalled", node=1)
+        scene.nodes[2].start()
+        scene.await_end("RepairStalled")
+
+
+@case(seconds=300, needs=())
+def commands_say_that_nobody_follows_trends() -> None:
+    with Nodes(BOTH) as nodes:
+
+        def ask(*words: str) -> tuple[int, bool]:
+            got = subprocess.run([ottla_binary(), *words, "--strict", "-b", nodes[1].bootstrap], capture_output=True, text=True, check=False)
+            return got.returncode, "trends" in got.stderr
+
+        scene = Scene(nodes)
+        scene.ottla("alert", "set", "DiskLow", "threshold=0")
+        equal([ask("cluster", "health"), ask("doctor")], [(0, True)] * 2, "the status, and whether there is a note")
+
+        scene.restart(1, f"ottla.web.listeners=http://127.0.0.1:{free_port()}")
+        wait_for(lambda: ask("cluster", "health") == (0, False), "the note to end", PATIENCE, 1)
+
+
+@case(seconds=300, needs=())
+def a_batch_ends_in_dead_letters() -> None:
+    with node_with_topic() as (scene, _):
+        cluster = Cluster(scene.bootstrap)
+        cluster.begin_registry()
+        cluster.create("orders", {"ottla.value.validation": "schema", "ottla.invalid.records": "dead-letter"})
+        valid = order(cluster.register("orders-value", ORDER))
+        cluster.produce("orders", [b"bad", b"bad", valid, valid, b"bad", b"bad"])
+        Classic(scene, "done", "orders", "reader").join().commit({0: 4})
+        Classic(scene, "short", "orders", "reader").join().commit({0: 3})
+        scene.wait(70)
+        scene.expect("done", "none")
+        scene.expect("short", "stuck", "GroupStuck")
 
 
 @incident("CleanerStopped")

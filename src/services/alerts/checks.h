@@ -41,6 +41,7 @@ rule_check check_symptoms;
 rule_check check_web_crashing, check_web_down, check_service_failing, check_undelivered;
 /* in checks_work.c: */
 rule_check check_queries, check_query_not_running, check_moves_stalled, check_cleaner_stopped;
+rule_check check_catch_up_stalled, check_repair_stalled;
 /* in checks_copies.c: */
 rule_check check_link_behind, check_link_paused, check_mirror_stopped, check_tier_behind, check_backup_old;
 rule_check check_tier_forgotten, check_tier_awaited, check_tier_shared;

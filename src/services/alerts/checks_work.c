@@ -1,5 +1,5 @@
-/* The rules about work that the cluster does by itself: continuous queries, reassignments and compaction. See
- * checks.h. */
+/* The rules about work that the cluster does by itself: continuous queries, reassignments, catching up,
+ * repairs and compaction. See checks.h. */
 #include "services/alerts/checks.h"
 #include "services/alerts/judge.h"
 
@@ -55,14 +55,52 @@ void check_moves_stalled(struct look *l) {
     } *p = look_past(l, &(struct subject){0}, sizeof *p, true);
     if (p->moves.partitions != moves->partitions || p->moves.copied_bytes != moves->copied_bytes)
         *p = (struct standstill){*moves, l->now.mono_ms};
-    if (!moves->partitions || l->now.mono_ms - p->since_ms < l->values->window_ms) return;
+
+    int64_t stalled_ms = l->now.mono_ms - p->since_ms;
+    if (stalled_ms < moves->stalled_ms) stalled_ms = moves->stalled_ms;
+    if (!moves->partitions || stalled_ms < l->values->window_ms) return;
 
     look_found(l, &(struct subject){0},
                look_text(l, "the reassignment of %s has copied nothing for %s",
-                         look_count(l, moves->partitions, "partition"),
-                         look_duration(l, l->now.mono_ms - p->since_ms)),
+                         look_count(l, moves->partitions, "partition"), look_duration(l, stalled_ms)),
                "the throttle is too low, or a new replica's broker is down, full or cut off from the leader",
                NULL);
+}
+
+static bool is_long_stall(const struct look *l, int64_t stalled_ms) {
+    return stalled_ms > 0 && stalled_ms >= l->values->threshold * 1000;
+}
+
+void check_catch_up_stalled(struct look *l) {
+    for (int i = 0; i < l->survey->brokers_n; i++) {
+        const struct seen_broker *b = &l->survey->brokers[i];
+        if (!b->up || !b->behind || b->is_receiving || !is_long_stall(l, b->catch_up_stalled_ms)) continue;
+
+        look_blame(l, &(struct node_set){{b->id}, 1});
+        look_found_on_node(l, b->id,
+                           look_text(l, "broker %d is behind in %s, and has copied nothing there for %s",
+                                     b->id, look_count(l, b->behind, "partition"),
+                                     look_duration(l, b->catch_up_stalled_ms)),
+                           l->survey->has_idle_throttle
+                               ? "replication is throttled, although no replicas are moving"
+                               : "it cannot reach the leaders or write to its disk, or a throttle is too low",
+                           l->survey->has_idle_throttle ? "ottla reassign throttle off" : NULL);
+    }
+}
+
+void check_repair_stalled(struct look *l) {
+    for (int i = 0; i < l->survey->brokers_n; i++) {
+        const struct seen_broker *b = &l->survey->brokers[i];
+        if (is_long_stall(l, b->repair_stalled_ms))
+            look_found_on_node(l, b->id,
+                               look_text(l, "broker %d has repaired none of its damaged logs for %s", b->id,
+                                         look_duration(l, b->repair_stalled_ms)),
+                               "no other replica serves an intact copy, its disk is full or hangs, or "
+                               "ottla.repair.enable is false",
+                               NULL);
+        else if (!b->has_told_damage)
+            look_blind_to_node(l, b->id);
+    }
 }
 
 void check_cleaner_stopped(struct look *l) {

@@ -98,6 +98,7 @@ static inline bool node_is_away(const struct seen_node *n) {
 /* The web process that a broker has started. A broker without one tells of nothing amiss. */
 struct seen_web {
     bool is_known, is_down;
+    bool watches;           /* it applies these rules, and so follows trends */
     int32_t exits;          /* lately, in a row */
     int32_t signal, status; /* of the last one; signal 0: it has exited with that status */
     const char *failure;    /* its own reason, if it cannot start; or NULL */
@@ -125,6 +126,11 @@ struct seen_broker {
     const char *absentee;  /* a sentence about a client that was sent to it and never arrived; or NULL */
     int32_t uncleanable;   /* compacted logs that its cleaner has given up */
     struct seen_web web;
+
+    int64_t repair_stalled_ms; /* for how long its damaged logs have waited while none was repaired */
+    bool is_catching_up;       /* a leader says so, */
+    int64_t
+        catch_up_stalled_ms; /* and this long ago it last copied anything that it lacks, from any leader */
 };
 
 #define DIRECTORY_HANGS "REQUEST_TIMED_OUT" /* as its failure */
@@ -328,11 +334,12 @@ struct seen_queries {
     int idle_n;
 };
 
-/* The reassignments that have replicas to copy. A single survey does not measure them. */
+/* The reassignments that have replicas to copy. */
 struct seen_moves {
     bool is_unknown;
     int32_t partitions;
-    int64_t copied_bytes;
+    int64_t stalled_ms;   /* the longest catch_up_stalled_ms of the brokers that receive them */
+    int64_t copied_bytes; /* for Apache Kafka, which does not tell that; not in a single survey */
 };
 
 struct survey {

@@ -169,6 +169,7 @@ static struct seen_web see_web_process(struct admin *a, const struct node_damage
     const struct scrub_logs_response *r = &node->answer;
     struct seen_web web = {.is_known = node->reply != DAMAGE_SILENT,
                            .is_down = r->web_is_down,
+                           .watches = r->web_watches,
                            .exits = r->web_exits,
                            .signal = r->web_signal,
                            .status = r->web_status,
@@ -186,6 +187,17 @@ static struct seen_web see_web_process(struct admin *a, const struct node_damage
     return web;
 }
 
+static void see_catch_ups(const struct scrub_logs_response *r, struct survey *out) {
+    for (int32_t i = 0; i < r->catch_ups_n; i++) {
+        struct seen_broker *follower = survey_broker(out, r->catch_ups[i].broker);
+        int64_t stalled_ms = r->catch_ups[i].stalled_ms;
+        if (!follower || (follower->is_catching_up && follower->catch_up_stalled_ms < stalled_ms)) continue;
+
+        follower->is_catching_up = true;
+        follower->catch_up_stalled_ms = stalled_ms;
+    }
+}
+
 void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result *probe, struct survey *out) {
     struct node_damage via = {.reply = DAMAGE_SILENT};
 
@@ -198,6 +210,8 @@ void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result
         b->unchecked = see_damage(s, a, &node, out);
         b->has_told_damage = node.reply == DAMAGE_TOLD && !b->unchecked;
         b->uncleanable = node.answer.uncleanable_logs;
+        b->repair_stalled_ms = node.answer.repair_stalled_ms;
+        see_catch_ups(&node.answer, out);
         b->web = see_web_process(a, &node);
         if (node.reply == DAMAGE_TOLD) via = node;
     }

@@ -200,9 +200,15 @@ static void measure_moves(struct step *w, const struct list_partition_reassignme
     moves->is_unknown = !all;
     if (!all) return;
 
-    moves_count_bytes(w->a, all, n);
+    if (!w->s->is_single) moves_count_bytes(w->a, all, n);
     moves->partitions = n;
-    for (int32_t i = 0; i < n; i++) moves->copied_bytes += (int64_t)all[i].have;
+    for (int32_t i = 0; i < n; i++) {
+        moves->copied_bytes += (int64_t)all[i].have;
+        for (int32_t k = 0; k < all[i].at.replicas_n; k++) {
+            const struct seen_broker *b = survey_broker(w->out, all[i].at.replicas[k]);
+            if (b && b->catch_up_stalled_ms > moves->stalled_ms) moves->stalled_ms = b->catch_up_stalled_ms;
+        }
+    }
 }
 
 static void see_moves(struct step *w) {
@@ -214,7 +220,7 @@ static void see_moves(struct step *w) {
 
     w->out->moves.is_unknown = !moves_try(w->a, &r, PATIENCE_MS);
     if (w->out->moves.is_unknown) return;
-    if (r.topics_n > 0 && !w->s->is_single) measure_moves(w, &r);
+    if (r.topics_n > 0) measure_moves(w, &r);
 
     w->out->has_idle_throttle = is_throttled && !r.topics_n;
     for (int32_t m = 0; m < r.topics_n; m++)

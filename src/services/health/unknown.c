@@ -21,6 +21,7 @@ static const struct area {
     {"Disk", "disks", LABEL_NODE},
     {"LogDirectory", "disks", LABEL_NODE},
     {"Records", "damage to logs", LABEL_NODE},
+    {"Repair", "damage to logs", LABEL_NODE},
     {"Web", "web services", LABEL_NODE},
     {"ServiceFailing", "web services", LABEL_NODE},
     {"AlertsUndelivered", "web services", LABEL_NODE},
