@@ -188,6 +188,63 @@ def root_collects_with_the_state_of_a_service() -> None:
 
 
 @case(seconds=300, needs=())
+def root_lends_the_owner_no_right() -> None:
+    """In each round, a file of the state leads to one that only root and its groups may write."""
+    need_root()
+    roots_group = 4321
+    rounds = [("a hard link", Path.hardlink_to, 0, SERVICE_USER),
+              ("a supplementary group", link_of_service, roots_group, SERVICE_USER),
+              ("the group of the lock", link_of_service, 0, SERVICE_USER),
+              ("a renamed link of root's", Path.symlink_to, 0, SERVICE_USER),
+              ("a lock of root's", link_of_service, 0, 0)]  # fmt: skip
+
+    with Host() as host:
+        os.chmod(host.folder, 0o755)
+        state, private = folder_of_service(host.state), Path(host.folder, "private")
+        host.write("app.log", [b"first"])
+        host.once("app.log")
+        content = (state / "committed").read_bytes()
+        private.write_bytes(content)
+        private.chmod(0o660)
+
+        for what, make_link, group, owner_of_lock in rounds:
+            os.chown(private, 0, group)
+            os.chown(state / "lock", owner_of_lock, 0)
+            (state / "committed").unlink()
+            make_link(state / "committed", private)
+            host.write("app.log", [what.encode()])
+
+            command = host.command("--once", host.path("app.log"))
+            said = subprocess.run(command, extra_groups=[roots_group], capture_output=True, text=True, timeout=PATIENCE, check=False).stderr
+            check("only with that user's rights" in said, f"{what}: {said}")
+            equal(private.read_bytes(), content, f"the target of {what}")
+
+        # The owner's own hard links work, as after `cp -al`.
+        os.chown(private, SERVICE_USER, SERVICE_USER)
+        (state / "committed").unlink()
+        (state / "committed").hardlink_to(private)
+        host.once("app.log")
+        equal(len(host.records()), 1 + len(rounds), "the records")
+
+
+@case(seconds=300, needs=())
+def the_folder_itself_is_a_link_of_the_owner() -> None:
+    need_root()
+    with Host() as host:
+        os.chmod(host.folder, 0o755)
+        private = Path(host.folder, "private")
+        private.mkdir()
+        private.chmod(0o755)
+        link_of_service(Path(host.state), private)
+        host.write("app.log", [b"first"])
+        check("Permission denied" in host.once("app.log", status=1), "the reason is missing")
+        equal((list(private.iterdir()), private.stat().st_mode & 0o777), ([], 0o755), "root's folder")
+
+        os.chown(private, SERVICE_USER, SERVICE_USER)
+        host.once("app.log")
+
+
+@case(seconds=300, needs=())
 def root_without_capabilities_keeps_its_files() -> None:
     """As in a container that has dropped them, with a bind mount that is open to all."""
     need_root()

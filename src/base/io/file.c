@@ -48,7 +48,13 @@ static int fs_error(const char *what, const char *path) {
     if (e == ENOENT) return OE_NOTFOUND;
     if (e == EEXIST || e == ENOTEMPTY) return OE_EXISTS;
     if (descriptors_are_out(e)) return OE_DESCRIPTORS;
-    LOG_LIMITED(LOG_ERROR, "storage", "%s %s: %s", what, path, strerror(e));
+
+    const char *reason = "";
+    if (e == EACCES && file_owner_is_kept(path))
+        reason =
+            ". In another user's folder, root uses symbolic and hard links only with that user's rights. "
+            "Remove the link, or give its target to that user";
+    LOG_LIMITED(LOG_ERROR, "storage", "%s %s: %s%s", what, path, strerror(e), reason);
     return e == ENOSPC || e == EDQUOT ? OE_NOSPC : OE_IO;
 }
 
@@ -206,12 +212,17 @@ static int open_waiting(struct fs *fs, const char *path, int how) {
 
 /* Opens a file only if the system has its name and inode in memory. Older kernels cannot tell. */
 static int open_cached(struct fs *fs, const char *path, int how) {
-    struct open_how h = {.flags = (uint64_t)how, .resolve = RESOLVE_CACHED};
-    if (file_owner_is_kept(path)) h.resolve |= RESOLVE_NO_SYMLINKS;
+    /* In another user's folder this only probes the cache, because the path must be checked. */
+    bool only_probes = file_owner_is_kept(path) && !(how & (O_CREAT | O_TRUNC));
+    struct open_how h = {.flags = (uint64_t)(only_probes ? O_PATH | O_CLOEXEC : how),
+                         .resolve = RESOLVE_CACHED};
 
-    int fd = (int)syscall(SYS_openat2, AT_FDCWD, path, &h, sizeof h);
-    bool unable = fd < 0 && (errno == ENOSYS || errno == EINVAL || errno == EPERM || errno == ELOOP);
-    return unable ? open_waiting(fs, path, how) : fd;
+    int fd = (int)syscall(SYS_openat2, AT_FDCWD, path, &h, sizeof h); /* it never creates or truncates */
+    bool unable = fd < 0 && (errno == ENOSYS || errno == EINVAL || errno == EPERM);
+    if (!unable && (fd < 0 || !only_probes)) return fd;
+
+    if (fd >= 0) close(fd);
+    return open_waiting(fs, path, how);
 }
 
 static int real_open(struct fs *fs, const char *path, unsigned flags, struct file **f) {
@@ -228,7 +239,7 @@ static int real_open(struct fs *fs, const char *path, unsigned flags, struct fil
 }
 
 static int real_rename(struct fs *fs, const char *from, const char *to) {
-    while (file_owner_rename(from, to))
+    while (file_owner_rename(from, to, 0))
         if (!got_room_for_name(to, false)) return fs_error("renaming", from);
     return 0;
 }
@@ -245,14 +256,14 @@ static int real_mkdir(struct fs *fs, const char *path) {
 /* Of a link to a directory, removes only the link. */
 static int real_rmdir(struct fs *fs, const char *path) {
     struct stat st;
-    if (!rmdir(path)) return 0;
+    if (!file_owner_rmdir(path)) return 0;
     if (errno == ENOTDIR && !lstat(path, &st) && S_ISLNK(st.st_mode)) return real_unlink(fs, path);
     return fs_error("deleting", path);
 }
 
 static int with_dir(const char *path, int (*sync)(int fd)) {
     if (files_are_ephemeral) return 0;
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = file_owner_open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0);
     if (fd < 0) return fs_error("opening", path);
     int e = sync(fd) ? fs_error("syncing", path) : 0;
     close(fd);
@@ -263,7 +274,7 @@ static int real_sync_dir(struct fs *fs, const char *path) { return with_dir(path
 /* Partitions may be links to other disks, so each of those is synced, too. */
 static int real_sync_all(struct fs *fs, const char *path) {
     int err = with_dir(path, syncfs);
-    DIR *d = err ? NULL : opendir(path);
+    DIR *d = err ? NULL : file_owner_opendir(path);
     if (!err && !d) return fs_error("listing", path);
     for (struct dirent *e; !err && (e = readdir(d));) {
         if (e->d_type != DT_LNK) continue;
@@ -278,7 +289,7 @@ static int real_sync_all(struct fs *fs, const char *path) {
 
 static int real_list(struct fs *fs, const char *path, void (*each)(void *to, const struct fs_entry *e),
                      void *to) {
-    DIR *d = opendir(path);
+    DIR *d = file_owner_opendir(path);
     if (!d) return fs_error("listing", path);
     for (struct dirent *e; (errno = 0, e = readdir(d));) {
         if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, "..")) continue;
@@ -323,7 +334,7 @@ static int real_lock(struct fs *fs, const char *path, struct file **lock) {
 static int real_set_mtime(struct fs *fs, const char *path, int64_t ms) {
     struct timespec t = {ms / 1000, ms % 1000 * 1000000};
     if (t.tv_nsec < 0) t.tv_nsec += 1000000000, t.tv_sec--;
-    return utimensat(AT_FDCWD, path, (struct timespec[]){{.tv_nsec = UTIME_OMIT}, t}, 0)
+    return file_owner_set_times(path, (struct timespec[]){{.tv_nsec = UTIME_OMIT}, t})
                ? fs_error("changing the time of", path)
                : 0;
 }
@@ -374,10 +385,12 @@ void file_begin_writeback(struct file *f, int64_t at, size_t n) {
 
 int fs_rename_new(struct fs *fs, const char *from, const char *to) {
     if (fs->ops == &real_fs_ops) {
-        if (!renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE)) return 0;
+        if (!file_owner_rename(from, to, RENAME_NOREPLACE)) return 0;
         if (errno != EINVAL && errno != ENOSYS) return fs_error("renaming", from);
+    }
 
-        /* NFS does not know that flag, but has links. */
+    /* NFS does not know that flag, but has links. */
+    if (fs->ops == &real_fs_ops && !file_owner_is_kept(to)) {
         if (!link(from, to)) {
             unlink(from);
             return 0;
@@ -394,7 +407,7 @@ int fs_rename_new(struct fs *fs, const char *from, const char *to) {
 
 int fs_remove_empty_dir(struct fs *fs, const char *path) {
     if (fs->ops != &real_fs_ops) return fs_rmdir(fs, path);
-    if (!rmdir(path)) return 0;
+    if (!file_owner_rmdir(path)) return 0;
     return errno == ENOENT ? OE_NOTFOUND : OE_EXISTS;
 }
 

@@ -58,7 +58,7 @@ static const char *next_entry(DIR *folder) {
 }
 
 void fs_close_empty_folder(struct fs *fs, const char *path) {
-    DIR *folder = has_modes(fs) ? opendir(path) : NULL;
+    DIR *folder = has_modes(fs) ? file_owner_opendir(path) : NULL;
     if (!folder) return;
 
     struct stat status;
@@ -66,7 +66,7 @@ void fs_close_empty_folder(struct fs *fs, const char *path) {
         !next_entry(folder)) {
         /* 0755 is only what mkdir gives. Anything more was granted to the group on purpose. */
         mode_t kept = status.st_mode & (S_ISGID | S_IWGRP) ? S_ISGID | S_IRWXU | S_IRWXG : S_IRWXU;
-        fchmod(dirfd(folder), status.st_mode & kept);
+        file_owner_chmod(path, status.st_mode & kept);
     }
     closedir(folder);
 }

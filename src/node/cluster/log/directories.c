@@ -126,6 +126,7 @@ static bool has_held_logs(struct fs *fs, const struct directory *x) {
 
 static void look_at(struct fs *fs, struct directory *x, const char *configured) {
     x->path = find_name(fs, configured);
+    if (fs == fs_real()) file_owner_keep(x->path, "meta.properties");
     locate(fs, x);
     x->err = meta_properties_read(fs, x->path, &x->identity);
     x->has_metadata_log = has(fs, x, METADATA_LOG);
@@ -258,7 +259,6 @@ int directories_look(struct directories *d, struct fs *fs, const struct config_n
         else
             forget(own);
     }
-    for (int32_t i = 0; fs == fs_real() && i < d->n; i++) file_owner_keep(d->all[i].path, "meta.properties");
 
     err = find_metadata(d, why);
     if (err) return err;
