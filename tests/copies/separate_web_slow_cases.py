@@ -1,17 +1,21 @@
 #!/usr/bin/env python3
 """Copies of connectors whose topics have been renamed, mostly by a separate `ottla web`."""
 
+import json
 import os
 import pathlib
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from lib import sasl
 from lib.backups import folder_backup
 from lib.broker import ottla_binary
 from lib.case import case, case_folder, check, equal, main, run, wait_for
 from lib.connect import PATIENCE, ConnectWeb
+from lib.grants import SMALL, basic_of, grant, ottla
+from lib.web import AUTHORIZER, SCRAM
 from link_cli import call, command, comes_to_have, create, link, states, write
-from sites import RENAMED, SECRET, sites
+from sites import RENAMED, SECRET, Hook, sites
 
 STORE = "__ottla_services"
 
@@ -132,6 +136,32 @@ def without_the_note_their_marks_keep_the_topics_out_of_copies():
         for said in saved, linked, previewed, promoted:
             check(all(f"'{topic}'" in said for topic in RENAMED.values()), f"not all topics are named: {said}")
         equal((has_secret(store), "connect-" in command(standby, "topic", "list").stdout), (False, False), "the token and the mirrors")
+
+
+@case(needs=(), seconds=300)
+def a_topic_that_the_workers_cannot_mark_gets_no_new_secret():
+    login = {f"ottla.connect.client.sasl.{key}": "tasks" for key in ("username", "password")}
+    with sasl.Guarded(**{**AUTHORIZER, **SMALL, "super.users": "User:ANONYMOUS;User:alice"}) as broker, Hook() as hook:
+        ottla(broker.start(), "topic", "create", *RENAMED.values(), "-c", "cleanup.policy=compact")
+        ottla(broker, "produce", "orders", stdin="first\n")
+        grant(broker, "tasks", "read,write topic connect-*", "all group connect-*", "read topic orders")
+        old = {"name": "old", **hook.sink(**{"auth.type": "BEARER", "bearer.token": "stored by an earlier release"})}
+        ottla(broker, "produce", "connect-config", "--key", "connector-old", stdin=json.dumps({"properties": old}))
+
+        with ConnectWeb(broker.guarded, {**RENAMED, **login, "ottla.connect.group.id": "connect-cluster"}, SCRAM) as web:
+            web.web.login = basic_of("alice")
+            hook.comes_to_get("first")
+            web.change("old", {"tasks.max": "2"})
+            web.create("open", hook.sink())
+
+            said = web.expect(400, "PATCH", "/connectors/old/config", {"bearer.token": SECRET})["message"]
+            check("bearer.token" in said and "DescribeConfigs" in said, said)
+            grant(broker, "tasks", "describe-configs topic connect-config")
+            said = web.expect(400, "PUT", "/connectors/new/config", {**old, "name": "new", "bearer.token": SECRET})["message"]
+            check(SECRET not in said + ottla(broker, "consume", "connect-config", "-e"), "the token is stored or shown")
+
+            ottla(broker, *said.split("run: ottla ")[1].split())
+            wait_for(lambda: web.ask("PATCH", "/connectors/old/config", {"bearer.token": SECRET})[0] == 200, "the change", PATIENCE)
 
 
 @case(needs=(), seconds=300)

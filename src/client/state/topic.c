@@ -243,17 +243,19 @@ int16_t state_topic_mark(const struct state_topic *topic, struct admin *admin,
     int16_t code = gather_facts(topic, admin, &facts);
     if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) return 0;
     if (code) return state_fail(message, admin, code, "check", topic->name);
-    if (!facts.configs || kstr_is(config_value(&facts, STATE_MARK_KEY, NULL), STATE_MARK_VALUE)) return 0;
+    if (kstr_is(config_value(&facts, STATE_MARK_KEY, NULL), STATE_MARK_VALUE)) return 0;
 
     if (facts.may_alter && try_mend(topic, admin, &(struct weakness){STATE_MARK_KEY, STATE_MARK_VALUE}))
         return state_say(message, 0,
                          "the topic %s has been given " STATE_MARK_KEY "=" STATE_MARK_VALUE
                          ", which tells backups and links that it holds the state of connectors",
                          topic->name);
-    return state_say(message, 0,
+    return state_say(message, KERR_INVALID_CONFIG,
                      "backups and links may take %s for an ordinary topic, and copy any passwords in it. "
-                     "To mark it, run: ottla config set topic %s " STATE_MARK_KEY "=" STATE_MARK_VALUE,
-                     topic->name, topic->name);
+                     "To mark it, %srun: ottla config set topic %s " STATE_MARK_KEY "=" STATE_MARK_VALUE,
+                     topic->name,
+                     facts.configs ? "" : "grant the connectors' login DescribeConfigs on it, and ",
+                     topic->name);
 }
 
 int16_t state_topic_inspect(const struct state_topic *topic, struct admin *admin,

@@ -43,8 +43,9 @@ int16_t state_topic_create(const struct state_topic *topic, struct admin *admin,
  * KERR_INVALID_CONFIG: rule 1 is broken. KERR_INVALID_PARTITIONS: the topic has too many. */
 int16_t state_topic_prepare(const struct state_topic *topic, struct admin *admin,
                             struct state_message *message);
-/* Marks a renamed topic that somebody else has created. After 0, the message says that it has, or how an
- * operator can; it is empty if there is nothing to do. */
+/* Marks a renamed topic that somebody else has created. After 0, the message says that it has, or is empty if
+ * there is nothing to do. KERR_INVALID_CONFIG: the login sees no mark and cannot set it; the message says how
+ * an operator can. */
 int16_t state_topic_mark(const struct state_topic *topic, struct admin *admin, struct state_message *message);
 /* Only looks. KERR_INVALID_CONFIG: rule 1 is broken, also if the topic survives that.
  * KERR_UNKNOWN_TOPIC_OR_PARTITION: it is missing. Otherwise like state_topic_prepare. */

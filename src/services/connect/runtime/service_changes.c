@@ -2,7 +2,10 @@
  * taken several times. Its records are in the order in which Kafka Connect writes them. */
 #include "base/log.h"
 #include "client/admin/groups/groups.h"
+#include "client/services/secrets.h"
+#include "client/state/topic.h"
 #include "client/text/words.h"
+#include "kafka/wire/kerr.h"
 #include "services/connect/runtime/claims.h"
 #include "services/connect/runtime/pin.h"
 #include "services/connect/runtime/sink_reader.h"
@@ -98,6 +101,37 @@ static int inspect_connector(struct change *change) {
     return 0;
 }
 
+/* The name of a setting whose secret the stored connector does not have; or NULL. */
+static const char *find_new_secret(const struct connect_change *put,
+                                   const struct connect_definition *stored) {
+    for (int i = 0; i < put->settings_n; i++) {
+        const struct connect_setting *setting = &put->settings[i];
+        if (!setting->value || !setting_is_secret(setting->name, setting->value)) continue;
+
+        const char *old = connect_definition_get(stored, setting->name);
+        if (!old || strcmp(old, setting->value) != 0) return setting->name;
+    }
+    return NULL;
+}
+
+/* A topic that copies may not recognize gets no new secret. A missing topic will be created with its mark. */
+static int check_secrets_stay_here(struct change *change) {
+    struct connect_call *call = &change->call;
+    struct state_message message;
+    int16_t code = state_topic_mark(&call->worker->store.configs.topic, &call->admin, &message);
+    if (!code) return 0;
+
+    struct connect_definition stored = {0};
+    int err = connect_call_find(call, change->name, change->arena, &stored);
+    if (err && err != OE_NOTFOUND) return err;
+
+    const char *secret = find_new_secret(change->put, &stored);
+    if (!secret) return 0;
+    if (code != KERR_INVALID_CONFIG) return connect_store_fail(call->error, &message);
+    return connect_fail(call->error, OE_INVALID, "Cannot store the secret in %.100s, because %s", secret,
+                        message.text);
+}
+
 /* Until a sink has claimed its group, whoever has a wildcard can use that. The operator may also have set the
  * offsets on purpose, so this is no error. Returns a sentence, or NULL. */
 static const char *explain_used_group(struct change *change) {
@@ -128,6 +162,7 @@ int connect_service_put(struct connect_service *service, const char *visitor, st
     if (!err) err = connect_call_check_alone(call);
     if (!err) put->warning = connect_claims_add(call->worker, &call->admin, put->creator, NULL);
     if (!err) connect_worker_announce(call->worker, &call->admin);
+    if (!err) err = check_secrets_stay_here(&change);
     if (!err) err = connect_store_prepare(&call->worker->store, &call->admin, error);
 
     /* Before its own tasks can join. */

@@ -13,6 +13,7 @@
 #include "client/security.h"
 #include "client/services/renamed.h"
 #include "client/state/topic.h"
+#include "kafka/wire/kerr.h"
 #include "services/connect/plugins/find.h"
 
 enum { SENTENCE_MAX = 2000, KEY_MAX = 200, MEMORY_LEAST = 64 << 20 };
@@ -135,7 +136,8 @@ static bool mark_topics(const struct connect_store *store, struct admin *own) {
         struct state_message message;
         if (tables[i]->is_mirror) continue; /* it has its source's settings */
 
-        if (state_topic_mark(&tables[i]->topic, own, &message))
+        int16_t code = state_topic_mark(&tables[i]->topic, own, &message);
+        if (code && code != KERR_INVALID_CONFIG)
             are_checked = false;
         else if (*message.text)
             LOG_WARN("connect", "%s", message.text);
