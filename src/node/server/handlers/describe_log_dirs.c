@@ -162,6 +162,8 @@ static void work(struct job *j) { /* a worker */
         disk_space(path, &o->total_bytes, &o->usable_bytes);
         if (logdir_is_full(n->dirs->logdirs[i])) o->usable_bytes = 0;
         o->is_cordoned = d->metadata_version >= MV_4_3_IV0 && log_dir_is_cordoned(n, n->dirs->logdirs[i]);
+        if (!d->n) continue; /* it asks only for the space, which needs no walk through all logs */
+
         hashmap_init(&d->futures, n->seed);
         logdir_each(n->dirs->logdirs[i], see_future, d);
         fill_partitions(d, n->dirs->logdirs[i], o);
