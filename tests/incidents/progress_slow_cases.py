@@ -409,7 +409,7 @@ def librdkafka_fetches_while_its_application_hangs() -> None:
             fill(c, "t", 1)
             fetch(member, turn)
             if turn == 6:
-                scene.expect("g", "stuck", "GroupStuck", "has not committed beyond offset 0")
+                scene.expect("g", "uncommitted", "GroupStuck", "has not committed beyond offset 0")
         scene.expect("g", "none")
 
 

@@ -89,11 +89,11 @@ class Classic:
 class Modern:
     """A member of a consumer group (KIP-848)."""
 
-    def __init__(self, broker, group, topic, client, rebalance_ms=300_000):
+    def __init__(self, broker, group, topic, client, rebalance_ms=300_000, **fields):
         self.c = wire.Connection(broker.bootstrap, client_id=client, seconds=60)
         self.group, self.id, self.epoch, self.owned = group, f"{client}-id", 0, []
         coordinated(self.c, group)
-        self.beat(rebalanceTimeoutMs=rebalance_ms, subscribedTopicNames=[topic])
+        self.beat(rebalanceTimeoutMs=rebalance_ms, subscribedTopicNames=[topic], **fields)
 
     def beat(self, **fields):
         """Reports the partitions that it was last told to have, and returns those that it is told now."""

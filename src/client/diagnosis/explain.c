@@ -103,9 +103,13 @@ int explain_addresses(struct admin *a, struct explanation *x) {
 
 /* ---- groups ---- */
 
-/* A static member comes and goes without a rebalance. */
+/* A static member comes and goes without a rebalance, and offsets are removed without one. */
 static bool stands_alone(const struct node_event *e) {
-    return kstr_is(e->is.cause, "paused") || kstr_is(e->is.cause, "returned");
+    static const char *const causes[] = {"paused", "returned", EVENT_EXPIRED, EVENT_DELETED,
+                                         EVENT_TOPIC_DELETED};
+    for (size_t i = 0; i < sizeof causes / sizeof *causes; i++)
+        if (kstr_is(e->is.cause, causes[i])) return true;
+    return false;
 }
 
 static int find_rebalances(struct admin *a, struct explanation *x) {

@@ -129,6 +129,7 @@ static bool is_obstacle(const struct group_lag *l, const event *e, int64_t ago_m
 bool lag_may_have_obstacle(const struct group_lag *l) {
     switch (l->verdict.cause) {
     case CAUSE_UNSUBSCRIBED:
+    case CAUSE_UNCOMMITTED:
     case CAUSE_SLOW:
     case CAUSE_NEVER_COMMITTED:
     case CAUSE_STUCK:

@@ -8,6 +8,7 @@
 #define QUERY_GROUPS "ottla-sql-" /* the prefix of their names */
 
 enum { MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS };
+enum { SILENT_MS = 20000 }; /* members send a heartbeat every few seconds */
 
 static const char *or_nothing(const char *text) { return text ? text : ""; }
 
@@ -42,12 +43,41 @@ static const char *late_polls(struct admin *a, const struct group_lag *l) {
         l->facts.exceeded_poll_ms));
 }
 
+/* The member that has the stalled partition, if it sends no heartbeats; else NULL. */
+static const struct describe_causes_response_reader *silent_reader(const struct group_lag *l) {
+    if (l->verdict.cause != CAUSE_STUCK && l->verdict.cause != CAUSE_NEVER_COMMITTED) return NULL;
+    const struct describe_causes_response_partition *told = l->partitions[l->verdict.worst].told;
+    if (l->waits_for_coordinator || l->obstacle || l->facts.is_share) return NULL;
+    if (!told || told->member < 1 || told->member > l->progress->readers_n) return NULL;
+
+    const struct describe_causes_response_reader *member = &l->progress->readers[told->member - 1];
+    return member->silent_ms >= SILENT_MS ? member : NULL;
+}
+
+/* "; the partition's member has sent no heartbeat …", or nothing */
+static const char *silence(struct admin *a, const struct group_lag *l) {
+    const struct describe_causes_response_reader *member = silent_reader(l);
+    char silent[DURATION_TEXT], session[DURATION_TEXT];
+    if (!member) return "";
+    return or_nothing(arena_printf(&a->arena,
+                                   "; the partition's %smember has sent no heartbeat for %s, but keeps its "
+                                   "partitions until its session timeout of %s has passed",
+                                   member->is_static ? "static " : "",
+                                   format_duration(silent, member->silent_ms),
+                                   format_duration(session, member->session_ms)));
+}
+
 static bool is_about_exits(const struct group_lag *l) {
     return l->verdict.cause == CAUSE_CRASHING || l->verdict.cause == CAUSE_GONE;
 }
 
 static const char *churn(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
+    if (group_keeps_expelling(&l->facts))
+        return or_nothing(arena_printf(
+            &a->arena, "members have %s %d times in a row, so what they had not committed is read again%s",
+            l->facts.exceeded_poll_ms ? "dropped out" : "timed out", l->facts.expulsions, late_polls(a, l)));
+
     int64_t ms = RECENT_PATIENCES * l->facts.patience_ms;
     if (l->progress && l->progress->recent_ms > 0) ms = l->progress->recent_ms;
     return or_nothing(arena_printf(&a->arena, "it has rebalanced %s%d times within %s%s",
@@ -55,16 +85,39 @@ static const char *churn(struct admin *a, const struct group_lag *l) {
                                    l->facts.recent_rebalances, format_duration(time, ms), late_polls(a, l)));
 }
 
+/* ", and waits for billing-1 at 10.0.0.7", or nothing. Names the member that has been silent longest. */
+static const char *awaited(struct admin *a, const struct group_lag *l) {
+    if (!l->progress || l->progress->awaited_n < 1) return "";
+    const struct describe_causes_response_member *all = l->progress->awaited, *m = all;
+    for (int32_t i = 1; i < l->progress->awaited_n; i++)
+        if (all[i].silent_ms > m->silent_ms) m = &all[i];
+
+    char time[DURATION_TEXT];
+    const char *silent = NULL;
+    if (m->silent_ms >= SILENT_MS)
+        silent = arena_printf(&a->arena, " (no heartbeat for %s)", format_duration(time, m->silent_ms));
+    return or_nothing(arena_printf(&a->arena, ", and waits for %s%s%s",
+                                   format_client(&a->arena, m->client, m->host), or_nothing(silent),
+                                   l->progress->awaited_n > 1 ? " and others" : ""));
+}
+
+/* "; rebalances have taken 50 s of the last 90 s", or nothing */
+static const char *time_in_rebalances(struct admin *a, const struct group_lag *l) {
+    const struct group_facts *g = &l->facts;
+    char spent[DURATION_TEXT], window[DURATION_TEXT];
+    if (g->rebalancing_ms - g->rebalanced_ms < g->patience_ms / 4) return "";
+    return or_nothing(arena_printf(&a->arena, "; rebalances have taken %s of the last %s%s",
+                                   format_duration(spent, g->rebalancing_ms),
+                                   format_duration(window, REBALANCING_PATIENCES * g->patience_ms),
+                                   g->timed_out ? ", and the last member to go had timed out" : ""));
+}
+
 const char *lag_rebalance_sentence(struct admin *a, const struct group_lag *l) {
     if (group_churns(&l->facts)) return churn(a, l);
     if (!l->facts.rebalancing) return "it keeps rebalancing, and reads little in between";
     if (kstr_is(l->view.state, "NotReady"))
         return "its topology is not ready: a topic is missing, or has the wrong number of partitions";
-    if (!l->progress || l->progress->awaited_n < 1) return "it is rebalancing";
-    const struct describe_causes_response_member *m = l->progress->awaited;
-    return arena_printf(&a->arena, "it is rebalancing, and waits for %s%s",
-                        format_client(&a->arena, m->client, m->host),
-                        l->progress->awaited_n > 1 ? " and others" : "");
+    return arena_printf(&a->arena, "it is rebalancing%s%s", awaited(a, l), time_in_rebalances(a, l));
 }
 
 /* "; a transaction is still open there: …", or nothing */
@@ -116,6 +169,11 @@ static const char *gone(struct admin *a, const struct group_lag *l) {
 static const char *lost(struct admin *a, const struct group_lag *l) {
     const struct partition_facts *worst = &l->partitions[l->verdict.worst];
     char count[COUNT_TEXT];
+    if (worst->is_rejecting)
+        return arena_printf(&a->arena,
+                            "its consumers have rejected the last %s of %s, and accepted none; rejected "
+                            "records are not delivered again",
+                            format_count(count, worst->dropped, "record"), place(a, l));
     if (worst->dropped)
         return arena_printf(
             &a->arena,
@@ -154,7 +212,8 @@ static const char *circling(struct admin *a, const struct group_lag *l) {
 }
 
 static const char *prefetching(const struct group_lag *l) {
-    bool stands_still = l->verdict.cause == CAUSE_STUCK || l->verdict.cause == CAUSE_NEVER_COMMITTED;
+    bool stands_still = l->verdict.cause == CAUSE_STUCK || l->verdict.cause == CAUSE_NEVER_COMMITTED ||
+                        l->verdict.cause == CAUSE_UNCOMMITTED;
     if (!stands_still || l->obstacle || l->waits_for_coordinator ||
         !l->partitions[l->verdict.worst].may_prefetch)
         return "";
@@ -165,8 +224,9 @@ static const char *prefetching(const struct group_lag *l) {
 /* Members can neither commit nor finish a rebalance until the coordinator answers. */
 static bool is_held_by_coordinator(const struct group_lag *l) {
     enum lag_cause cause = l->verdict.cause;
-    return l->waits_for_coordinator && (cause == CAUSE_REBALANCING || cause == CAUSE_STUCK ||
-                                        cause == CAUSE_SLOW || cause == CAUSE_NEVER_COMMITTED);
+    return l->waits_for_coordinator &&
+           (cause == CAUSE_REBALANCING || cause == CAUSE_STUCK || cause == CAUSE_UNCOMMITTED ||
+            cause == CAUSE_SLOW || cause == CAUSE_NEVER_COMMITTED);
 }
 
 /* "; the cluster holds it up: …", or nothing */
@@ -202,8 +262,9 @@ static const char *keeps_up(struct admin *a, const struct group_lag *l) {
 }
 
 const char *lag_stall_details(struct admin *a, const struct group_lag *l) {
-    return arena_printf(&a->arena, "records are waiting in that partition%s%s%s%s%s", reader(a, l),
-                        transaction(a, l), others_stalled(a, l), obstacle(a, l), prefetching(l));
+    return arena_printf(&a->arena, "records are waiting in that partition%s%s%s%s%s%s", reader(a, l),
+                        transaction(a, l), others_stalled(a, l), obstacle(a, l), silence(a, l),
+                        prefetching(l));
 }
 
 const char *lag_sentence(struct admin *a, const struct group_lag *l) {
@@ -242,13 +303,14 @@ const char *lag_sentence(struct admin *a, const struct group_lag *l) {
                 : "its consumers leave out: they use assign(), and commit only other partitions");
         break;
     case CAUSE_GONE: text = gone(a, l); break;
+    case CAUSE_UNCOMMITTED:
     case CAUSE_STUCK: text = stuck(a, l); break;
     case CAUSE_REBALANCING: text = lag_rebalance_sentence(a, l); break;
     case CAUSE_CRASHING: text = crashing(a, l); break;
     case CAUSE_LOST: text = lost(a, l); break;
     }
-    return or_nothing(arena_printf(&a->arena, "%s%s%s%s", or_nothing(text),
-                                   is_about_exits(l) ? late_polls(a, l) : "", obstacle(a, l),
+    return or_nothing(arena_printf(&a->arena, "%s%s%s%s%s", or_nothing(text),
+                                   is_about_exits(l) ? late_polls(a, l) : "", obstacle(a, l), silence(a, l),
                                    prefetching(l)));
 }
 
@@ -299,9 +361,12 @@ static const char *accept_loss(struct admin *a, const struct group_lag *l, const
         return arena_printf(
             &a->arena,
             "look at the consumers' logs, and at the record: `ottla consume %s --partition %d --from %lld "
-            "--count 1`; if they only need more time, raise the group's share.record.lock.duration.ms",
+            "--count 1`%s",
             format_shell_word(&a->arena, p->topic), p->partition,
-            (long long)l->partitions[l->verdict.worst].dropped_offset);
+            (long long)l->partitions[l->verdict.worst].dropped_offset,
+            l->partitions[l->verdict.worst].is_rejecting
+                ? ""
+                : "; if they only need more time, raise the group's share.record.lock.duration.ms");
     if (!lag_lost_ahead(&l->facts, &l->partitions[l->verdict.worst])) return prevent;
     return arena_printf(&a->arena,
                         "%s; to continue with the oldest remaining record, %srun `ottla group reset %s "
@@ -342,9 +407,14 @@ const char *lag_mend(struct admin *a, const struct group_lag *l) {
     if (l->obstacle) return remove_obstacle(a, l);
     if (is_held_by_coordinator(l))
         return "commits and rebalances wait for replication: check the coordinator and its followers first";
-    if (is_about_exits(l) && l->facts.exceeded_poll_ms)
+    bool loses_members =
+        is_about_exits(l) || (l->verdict.cause == CAUSE_REBALANCING && group_churns(&l->facts));
+    if (loses_members && l->facts.exceeded_poll_ms)
         return "see in the consumers' logs what takes so long between two polls; take fewer records at a "
                "time (max.poll.records), or raise max.poll.interval.ms";
+    if (silent_reader(l) && silent_reader(l)->is_static)
+        return "start that consumer again with the same group.instance.id; with a lower session timeout, the "
+               "other members take over sooner";
 
     switch (l->verdict.cause) {
     case LAG_CAUSES:
@@ -382,6 +452,9 @@ const char *lag_mend(struct admin *a, const struct group_lag *l) {
     case CAUSE_NEVER_COMMITTED:
         return "see in the consumers' logs whether they fail on their first record; if not, and unless they "
                "keep their offsets elsewhere, set enable.auto.commit=true, or commit in the application";
+    case CAUSE_UNCOMMITTED:
+        return "see in the consumer's log whether it is at work; if it is, nothing is wrong, but after a "
+               "crash it would read these records again";
     case CAUSE_GONE: text = restart(a, l, group); break;
     case CAUSE_STUCK:
     case CAUSE_CRASHING: text = unstick(a, l, group); break;

@@ -14,6 +14,7 @@
  *  13. it is not known when the offset moved                                 behind
  *  14. the offset has stayed for the patience, and no member has it          unassigned
  *  15. the offset has stayed for the patience, while there were members      stuck
+ *      but the consumer fetches, and is not known to commit more often       uncommitted
  *  16. the group has rebalanced again and again                              rebalancing
  *  17. otherwise                                                             slow
  *
@@ -36,15 +37,22 @@ enum {
 };
 
 const char *const lag_cause_names[LAG_CAUSES] = {
-    "none",  "unsubscribed", "unknown", "behind",     "slow",        "never-committed", "gone", "held",
-    "ahead", "circling",     "stuck",   "unassigned", "rebalancing", "crashing",        "lost"};
+    "none",     "unsubscribed", "unknown", "uncommitted", "behind", "slow",       "never-committed",
+    "gone",     "held",         "ahead",   "circling",    "stuck",  "unassigned", "rebalancing",
+    "crashing", "lost"};
 
 static int64_t add_capped(int64_t a, int64_t b) { return b > INT64_MAX - a ? INT64_MAX : a + b; }
 
 /* ---- a group ---- */
 
+/* A process may well be killed twice, but a poll that is late twice will be late again. */
+bool group_keeps_expelling(const struct group_facts *g) {
+    return g->expulsions >= (g->exceeded_poll_ms ? 2 : CRASH_RESTARTS) && g->left_ms < g->patience_ms;
+}
+
 bool group_churns(const struct group_facts *g) {
-    return g->recent_rebalances >= CHURN_REBALANCES && g->rebalanced_ms < g->patience_ms;
+    if (group_keeps_expelling(g)) return true;
+    return !g->is_routine && g->recent_rebalances >= CHURN_REBALANCES && g->rebalanced_ms < g->patience_ms;
 }
 
 /* ---- a partition ---- */
@@ -93,6 +101,13 @@ static bool has_stalled_for(const struct partition_facts *p, int64_t ms) {
     return p->still_ms >= ms && !waits_its_turn;
 }
 
+bool lag_may_commit_rarely(const struct group_facts *g, const struct partition_facts *p) {
+    if (!p->may_prefetch || p->in_transaction) return false;
+
+    int64_t ms = lag_stalled_ms(g, p);
+    return g->commit_gap_ms ? ms / 2 < g->commit_gap_ms : ms / RECENT_PATIENCES < g->patience_ms;
+}
+
 static bool is_crashing(const struct group_facts *g, const struct partition_facts *p) {
     if (lag_is_unsubscribed(g, p)) return false;
 
@@ -125,8 +140,10 @@ static enum lag_cause present_cause(const struct group_facts *g, const struct pa
     if (g->rebalancing) return CAUSE_REBALANCING;
     if (p->still_ms < 0) return CAUSE_BEHIND;
     if (had_time && g->members && p->is_unassigned && p->still_ms >= g->patience_ms) return CAUSE_UNASSIGNED;
-    if (had_time && has_stalled_for(p, g->patience_ms))
+    if (had_time && has_stalled_for(p, g->patience_ms)) {
+        if (lag_may_commit_rarely(g, p)) return CAUSE_UNCOMMITTED;
         return p->is_unassigned && !p->in_transaction ? CAUSE_UNASSIGNED : CAUSE_STUCK;
+    }
     if (p->age_ms < 0) return CAUSE_NONE;
     return g->recent_rebalances >= MANY_REBALANCES ? CAUSE_REBALANCING : CAUSE_SLOW;
 }
@@ -138,17 +155,25 @@ enum lag_cause lag_cause_of(const struct group_facts *g, const struct partition_
 
 /* ---- partitions together ---- */
 
-/* In the newer kinds of groups, most members work on during a rebalance. */
+/* In the newer kinds of groups, most members work on during a rebalance.
+ *
+ * A dead member holds a rebalance up only for the rest of its session, which is less than the patience. If it
+ * is in a crash loop, the next rebalance follows at once, so their times are added up. */
 bool lag_rebalance_hangs(const struct group_facts *g, const struct partition_facts *v, int32_t n) {
     int64_t ms = g->rebalanced_ms < 0 ? g->awake_ms : g->rebalanced_ms;
-    if (!g->rebalancing || ms < g->patience_ms) return false;
+    bool adds_up = g->rebalancing_ms >= g->patience_ms - g->patience_ms / 3;
+    if (!g->rebalancing || (ms < g->patience_ms && !adds_up)) return false;
+
+    /* Between two rebalances, the members catch up. */
+    int64_t limit_ms = adds_up ? g->patience_ms / DELAY_SHARE : g->patience_ms;
+    if (adds_up && g->is_routine) limit_ms = g->patience_ms / 2;
 
     bool any_moves = false;
     for (int32_t i = 0; i < n; i++) {
-        if (!lag_is_unsubscribed(g, &v[i]) && lag_stalled_ms(g, &v[i]) >= g->patience_ms) return true;
+        if (!lag_is_unsubscribed(g, &v[i]) && lag_stalled_ms(g, &v[i]) >= limit_ms) return true;
         any_moves |= v[i].offset >= 0 && v[i].still_ms < g->patience_ms;
     }
-    return !any_moves;
+    return !any_moves && (ms >= g->patience_ms || !g->is_routine);
 }
 
 /* Members that have not skipped the old records of one partition owe those of the others, too. */

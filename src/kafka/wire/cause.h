@@ -15,6 +15,7 @@ enum lag_cause {
     CAUSE_NONE,            /* it keeps up */
     CAUSE_UNSUBSCRIBED,    /* it has offsets of a topic that its members no longer read */
     CAUSE_UNKNOWN,         /* a partition's leader does not answer */
+    CAUSE_UNCOMMITTED,     /* it fetches but does not commit: it hangs, or commits rarely */
     CAUSE_BEHIND,          /* slow or stuck: nobody knows when its offsets last moved */
     CAUSE_SLOW,            /* its offsets move, but records wait long, or ever longer */
     CAUSE_NEVER_COMMITTED, /* it has members, and records to read, but no offsets */
@@ -35,11 +36,19 @@ enum {
     CAUSE_PATIENCE_MS = 45000, /* the default of ottla.group.patience.ms */
     RECENT_PATIENCES = 7,      /* rebalances are counted over so many times the patience, */
     REBALANCES_COUNTED = 32,   /* up to this number */
+    REBALANCING_PATIENCES = 2, /* the time that they take is added up over so many */
     CHURN_REBALANCES = 10,     /* so many are a problem even if the group keeps up */
     CRASH_RESTARTS = 3,        /* so many at one offset are no accident */
     RESTART_PATIENCES = 27,    /* for all of them: Kubernetes waits up to five minutes before each */
     LOSS_PATIENCES = 80,       /* for so long a loss is told after the group has moved past it */
 };
+
+/* The causes of the events that tell how a group's offsets were changed for it. */
+#define EVENT_SKIPPED "offsets-skipped" /* the amount is 0 if it was only one offset */
+#define EVENT_REWOUND "offsets-rewound"
+#define EVENT_EXPIRED "offsets-expired"
+#define EVENT_DELETED "offsets-deleted"
+#define EVENT_TOPIC_DELETED "topic-deleted"
 
 struct group_facts {
     int32_t members;
@@ -55,6 +64,10 @@ struct group_facts {
     bool keeps_restarting; /* members have lately come and left CRASH_RESTARTS times, */
     int64_t restarts_ms;   /* the first time so long ago */
 
+    int64_t rebalancing_ms;   /* how much of REBALANCING_PATIENCES it has spent in rebalances */
+    bool is_routine;          /* its recent rebalances look like those of a deployment */
+    int32_t expulsions;       /* runs of members in a row that a timeout has ended */
+    int64_t commit_gap_ms;    /* how often it used to commit; 0: not known */
     int32_t exceeded_poll_ms; /* the max.poll.interval.ms that seems to have made them leave; or 0 */
     const struct describe_causes_response_progress *told; /* by the coordinator; may be NULL */
 };
@@ -108,12 +121,15 @@ struct partition_facts {
     bool was_missed; /* a consumer has asked for them in vain */
     int64_t passed;  /* deleted offsets that the group has asked for in vain, and has lately moved past */
     int64_t dropped, dropped_offset; /* records of a share group, after their last delivery; the last one */
+    bool is_rejecting; /* `dropped` counts records that its consumers have rejected, without accepting any */
 };
 
-/* It has rebalanced far more often than a healthy group does, and has not calmed down yet. */
+/* Its members time out, return, and time out again. */
+bool group_keeps_expelling(const struct group_facts *g);
+/* That, or it has rebalanced far more often than a deployment explains, and has not calmed down yet. */
 bool group_churns(const struct group_facts *g);
 
-/* Its rebalance has lasted for the patience, and work does not go on meanwhile. */
+/* Its rebalance has lasted long, together with those just before it, and work does not go on meanwhile. */
 bool lag_rebalance_hangs(const struct group_facts *g, const struct partition_facts *v, int32_t n);
 
 /* Adds to each of a group's partitions what follows from the others. Call it before they are judged. */
@@ -121,6 +137,8 @@ void lag_compare_partitions(const struct group_facts *g, struct partition_facts 
 
 /* For how long the partition has not advanced, although it had records and the group had members. */
 int64_t lag_stalled_ms(const struct group_facts *g, const struct partition_facts *p);
+/* The consumer still fetches, and nothing shows that a commit is overdue. */
+bool lag_may_commit_rarely(const struct group_facts *g, const struct partition_facts *p);
 /* The offset is left over from a topic that the members no longer read. */
 bool lag_is_unsubscribed(const struct group_facts *g, const struct partition_facts *p);
 /* The records that were deleted before the group read them, and that its offset still points to. */

@@ -11,7 +11,9 @@
 
 enum {
     ROUNDING_MS = 2,
-    START_SHARE = 20, /* a consumer has this share of the patience to find its first offset */
+    REJECTED_MIN = 10,   /* so many records in a row are not just some bad ones, */
+    REJECTING_SHARE = 3, /* if that goes on for this share of the patience */
+    START_SHARE = 20,    /* a consumer has this share of the patience to find its first offset */
 };
 
 typedef struct describe_causes_response_record record;
@@ -40,6 +42,10 @@ struct group_facts progress_group_facts(const struct describe_causes_response_pr
                             .settled_ms = told->settled_ms,
                             .left_ms = told->left_ms,
                             .timed_out = told->timed_out,
+                            .rebalancing_ms = told->rebalancing_ms,
+                            .is_routine = told->is_routine,
+                            .expulsions = told->expulsions,
+                            .commit_gap_ms = told->commit_gap_ms,
                             .exceeded_poll_ms = told->exceeded_poll_ms,
                             .keeps_restarting = told->restarts_ms >= 0 &&
                                                 told->restarts_ms / RESTART_PATIENCES < told->patience_ms,
@@ -166,9 +172,16 @@ static void take_share(const struct group_facts *g, struct partition_facts *p, c
     p->still_ms = share->still_ms;
     take_trend(p, r, share->done_earlier, share->done_earliest);
 
-    if (share->dropped_ms / LOSS_PATIENCES >= g->patience_ms) return;
-    p->dropped = share->dropped;
-    p->dropped_offset = share->dropped_offset;
+    p->is_rejecting =
+        share->rejected >= REJECTED_MIN && share->last_rejected_ms / RECENT_PATIENCES < g->patience_ms &&
+        distance(share->last_rejected_ms, share->first_rejected_ms) >= g->patience_ms / REJECTING_SHARE;
+    if (p->is_rejecting) {
+        p->dropped = share->rejected;
+        p->dropped_offset = share->rejected_offset;
+    } else if (share->dropped_ms / LOSS_PATIENCES < g->patience_ms) {
+        p->dropped = share->dropped;
+        p->dropped_offset = share->dropped_offset;
+    }
 }
 
 static void take_committed(const struct group_facts *g, struct partition_facts *p, const record *r) {

@@ -3,6 +3,7 @@
 #include "base/number.h"
 #include "base/strbuf.h"
 #include "client/text/words.h"
+#include "services/alerts/label.h"
 #include "services/alerts/rules.h"
 
 enum { TOPIC_MAX = 249 };
@@ -81,6 +82,8 @@ const char *advice_summary(struct arena *a, int rule, const struct subject *s) {
 
 const char *advice_command(struct arena *a, int rule, const struct subject *s) {
     static const char general[] = "ottla cluster health";
+    if (label_is_shortened(s->labels[LABEL_GROUP])) return "ottla why group";
+
     const char *command = is_overflow(rule, s) ? general : fill_pattern(a, alert_rules[rule].mend, s);
 
     /* An alert would cut a longer one within its quotes. */

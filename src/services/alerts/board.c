@@ -8,6 +8,7 @@
 #include "client/admin/access/hidden.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
+#include "services/alerts/label.h"
 #include "services/alerts/advice.h"
 
 enum { PATIENCE_MS = 3000, BY_NAME = 9 };
@@ -135,6 +136,7 @@ static void ask_cluster(struct rights *r) {
 static bool may_see(const struct rights *r, const struct subject *s, bool is_public) {
     const char *topic = s->labels[LABEL_TOPIC], *group = s->labels[LABEL_GROUP];
     if (!topic && !group) return is_public || r->cluster;
+    if (label_is_shortened(group) && !r->cluster) return false;
     return (!topic || hashmap_get(&r->topics, topic, strlen(topic))) &&
            (!group || hashmap_get(&r->groups, group, strlen(group)));
 }

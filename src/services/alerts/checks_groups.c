@@ -2,11 +2,17 @@
 #include "client/text/words.h"
 #include "services/alerts/checks.h"
 #include "services/alerts/judge.h"
+#include "services/alerts/label.h"
 #include "services/alerts/trend.h"
 
 /* A group without members raises no alert about its lag, but it does not resolve one by losing its last
  * member. Other rules are about just such groups. */
 enum readers { WITH_MEMBERS, EMPTY_TOO };
+
+enum {
+    JOB_RUN_MS = 3600 * 1000,        /* consumers that have run for longer count as a service */
+    JOB_PAUSE_MS = 25 * 3600 * 1000, /* by then a daily job has run again */
+};
 
 static void each_reader(struct look *l, enum readers which,
                         void (*check)(struct look *l, const struct seen_reader *r, const struct subject *s)) {
@@ -20,6 +26,13 @@ static void each_reader(struct look *l, enum readers which,
                  (!r->internal && (which == EMPTY_TOO || !r->empty || look_is_firing(l, &s))))
             check(l, r, &s);
     }
+}
+
+/* What is found next may well be intended, and the broker cannot tell. So it is only advice, unless the
+ * operator has chosen values for the rule. */
+static void doubt_next(struct look *l) {
+    const struct rule_values *standard = &alert_rules[l->rule].standard;
+    l->is_advice = l->values->severity == standard->severity && l->values->threshold == standard->threshold;
 }
 
 /* ---- lag ---- */
@@ -113,7 +126,8 @@ static const char *position_words(struct look *l, const struct seen_reader *r,
 static bool has_stalled(const struct seen_reader *r) {
     return r->stalled_ms >= r->facts.patience_ms &&
            (r->verdict == CAUSE_STUCK || r->verdict == CAUSE_UNASSIGNED || r->verdict == CAUSE_CIRCLING ||
-            r->verdict == CAUSE_HELD || r->verdict == CAUSE_NEVER_COMMITTED);
+            r->verdict == CAUSE_HELD || r->verdict == CAUSE_UNCOMMITTED ||
+            r->verdict == CAUSE_NEVER_COMMITTED);
 }
 
 static void judge_commits(struct look *l, const struct seen_reader *r, const struct subject *s) {
@@ -138,6 +152,8 @@ static void judge_commits(struct look *l, const struct seen_reader *r, const str
     struct seen_reader brief = *r;
     if (r->stall_details && at == &r->stalled) brief.cause = r->stall_details;
     const char *verb = r->still_fetches ? "has not committed beyond" : "has been stuck at";
+    if (r->may_commit_rarely && !r->has_obstacle && ms < alert_rules[l->rule].standard.window_ms)
+        doubt_next(l);
     found_reader(l, &brief, s,
                  look_text(l, "%s %s for %s", verb, position_words(l, r, at), look_duration(l, ms)),
                  "records arrive, but it commits nothing: a consumer hangs, or fails on that record");
@@ -181,8 +197,8 @@ static void judge_absence(struct look *l, const struct seen_reader *r, const str
         ran_ms = r->outside_ran_ms;
         gone_ms = r->stalled_ms;
     }
-    bool was_at_work = r->has_obstacle || r->facts.timed_out || r->facts.exceeded_poll_ms ||
-                       ran_ms > l->values->threshold * 1000;
+    bool has_failed = r->has_obstacle || r->facts.timed_out || r->facts.exceeded_poll_ms;
+    bool was_at_work = has_failed || ran_ms > l->values->threshold * 1000;
 
     /* Consumers that are started on demand need time, too, however long ago they left. One that has timed out
      * had stopped reading long before it was removed. */
@@ -190,10 +206,21 @@ static void judge_absence(struct look *l, const struct seen_reader *r, const str
     if (r->has_obstacle) waited_ms = r->stalled_ms;
     if (!look_is_firing(l, s) && (!was_at_work || waited_ms < r->facts.patience_ms)) return;
 
+    /* A job that has ended looks the same as a service that was stopped soon after its start. */
+    const char *cause = r->cause;
+    bool worked_to_the_end = r->stalled_ms - gone_ms < r->facts.patience_ms;
+    if (is_told && !has_failed && !r->outside_ran_ms && worked_to_the_end && ran_ms < JOB_RUN_MS &&
+        waited_ms < JOB_PAUSE_MS) {
+        doubt_next(l);
+        cause = look_text(
+            l, "%s, in good order, after a run of %s; either a job has ended, or a service was stopped",
+            cause, look_duration(l, ran_ms));
+    }
+
     look_found(l, s,
                look_text(l, "group %.200s has stopped reading %s (lag: %s)", r->group, r->topic,
                          look_count(l, r->lag, "record")),
-               r->cause, NULL);
+               cause, NULL);
 }
 
 void check_gone(struct look *l) { each_reader(l, EMPTY_TOO, judge_absence); }
@@ -221,7 +248,7 @@ static void judge_loss(struct look *l, const struct seen_reader *r, const struct
 
     /* Offsets cannot be reset while there are members. */
     const char *mend = NULL;
-    if (r->lost_ahead && !r->facts.members)
+    if (r->lost_ahead && !r->facts.members && !label_is_shortened(r->group))
         mend = look_text(l,
                          "ottla group reset %s --all-topics --shift 0 --execute  # accepts the loss, and "
                          "skips no record that is left",
@@ -231,6 +258,7 @@ static void judge_loss(struct look *l, const struct seen_reader *r, const struct
                                 r->lost_ahead ? "" : ", and it has skipped them");
     if (r->facts.is_share)
         why = "they were dropped, because no consumer had accepted them by their last delivery";
+    if (r->is_rejecting) why = r->cause;
     look_found(
         l, s,
         look_text(l, "group %.200s has lost %s of %s", r->group, look_count(l, r->lost, "record"), r->topic),
@@ -245,6 +273,19 @@ static void judge_ahead(struct look *l, const struct seen_reader *r, const struc
 
 void check_lost_records(struct look *l) { each_reader(l, EMPTY_TOO, judge_loss); }
 void check_ahead(struct look *l) { each_reader(l, EMPTY_TOO, judge_ahead); }
+
+void check_offsets_changed(struct look *l) {
+    l->is_blind = !l->survey->has_all_groups;
+    for (int i = 0; i < l->survey->resets_n; i++) {
+        const struct seen_reset *r = &l->survey->resets[i];
+        if (r->ago_ms > l->values->window_ms) continue;
+
+        if (!r->may_skip) doubt_next(l);
+        look_found(l, &(struct subject){.labels[LABEL_GROUP] = r->group},
+                   look_text(l, "group %.200s has not continued where it had stopped", r->group),
+                   look_text(l, "%s, so %s", r->change, r->effect), NULL);
+    }
+}
 
 /* The transactional id is left to `ottla why`, because it has ACLs of its own. */
 void check_open_transaction(struct look *l) {

@@ -207,7 +207,9 @@ void look_found(struct look *l, const struct subject *s, const char *summary, co
     char id[ALERT_ID];
     struct judged *a = find(l, s, id);
     struct node_set blamed = l->blamed;
+    enum severity severity = l->is_advice ? SEVERITY_INFO : l->values->severity;
     l->blamed = (struct node_set){0};
+    l->is_advice = false;
 
     int last = LABELS - 1;
     while (last >= 0 && !s->labels[last]) last--;
@@ -231,7 +233,7 @@ void look_found(struct look *l, const struct subject *s, const char *summary, co
     }
 
     a->alert.blamed = blamed;
-    a->alert.severity = l->values->severity;
+    a->alert.severity = severity;
     alert_set_texts(&a->alert, summary, cause, mend ? mend : advice_command(&l->texts, l->rule, s));
     a->look = r->looks;
     a->misses = 0;

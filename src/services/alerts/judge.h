@@ -102,6 +102,7 @@ struct look {
     struct moment now;
     bool is_blind;         /* the function sets it if it cannot judge any subject that it has not found */
     const char *why_blind; /* it may set the reason for that, or for look_blind */
+    bool is_advice;        /* it sets this if what it finds next has only the severity `info` */
     /* the judge's own */
     struct judge *judge;
     int rule;

@@ -219,6 +219,8 @@ struct seen_reader {
 
     const char *stall_details; /* `cause` without the offset and the time; may be NULL */
     bool still_fetches;        /* in the stalled partition, so it may only commit rarely */
+    bool may_commit_rarely;    /* and no commit is overdue */
+    bool is_rejecting;         /* its share consumers reject every record */
     bool has_obstacle;         /* the cluster has refused or throttled its consumers */
     int64_t outside_ran_ms;    /* as in struct partition_facts */
 };
@@ -227,6 +229,13 @@ struct seen_reader {
 struct seen_churn {
     const char *group, *cause; /* cause NULL: it may, but could not be examined */
     bool hangs;                /* in one rebalance */
+};
+
+/* A group whose members work with offsets that somebody else has moved or removed. */
+struct seen_reset {
+    const char *group, *change, *effect;
+    int64_t ago_ms;
+    bool may_skip; /* records that are needed */
 };
 
 /* The oldest open transaction of a topic. */
@@ -360,6 +369,8 @@ struct survey {
     bool is_headless;       /* no controller answers, so leaders and ISRs are the last known ones */
     bool hides_fenced;      /* as in the probe */
     bool has_idle_throttle; /* replication is throttled, although nothing moves */
+    struct seen_reset *resets;
+    int resets_n;
     struct seen_churn *churns;
     struct seen_transaction *transactions;
     int churns_n, transactions_n;

@@ -7,7 +7,6 @@
 #include "api/describe_share_group_offsets.h"
 #include "base/err.h"
 #include "kafka/wire/kerr.h"
-#include "services/alerts/alert.h"
 
 enum { GROUPS_A_BATCH = 64 };
 
@@ -62,7 +61,8 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
     lag.obstacle = NULL;
 
     /* Churn has a rule of its own, and must not hide what the partitions show. */
-    if (group_churns(&lag.facts)) lag.facts.recent_rebalances = CHURN_REBALANCES - 1;
+    lag.facts.is_routine = true;
+    lag.facts.expulsions = 0;
     lag.verdict = lag_verdict_of(&lag.facts, lag.partitions, lag.view.partitions_n);
     r->is_suspect = lag.verdict.unreachable > 0;
     if (lag.verdict.cause == CAUSE_UNKNOWN) return;
@@ -98,7 +98,11 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
     r->stalled = (struct seen_position){at->partition, at->committed, at->end};
     if (lag.partitions[lag.verdict.worst].read_ahead) r->stalled.committed = lag_next_offset(&lag);
     r->still_fetches = lag.partitions[lag.verdict.worst].may_prefetch;
-    if (r->verdict == CAUSE_STUCK) r->stall_details = lag_stall_details(g->a, &lag);
+    r->may_commit_rarely = (r->verdict == CAUSE_UNCOMMITTED || r->verdict == CAUSE_NEVER_COMMITTED) &&
+                           lag_may_commit_rarely(&lag.facts, &lag.partitions[lag.verdict.worst]);
+    r->is_rejecting = r->verdict == CAUSE_LOST && lag.partitions[lag.verdict.worst].is_rejecting;
+    if (r->verdict == CAUSE_STUCK || r->verdict == CAUSE_UNCOMMITTED)
+        r->stall_details = lag_stall_details(g->a, &lag);
     r->stalled_partitions = lag.verdict.stalled;
     r->stalled_ms = lag_stalled_ms(&lag.facts, &lag.partitions[lag.verdict.worst]);
 }
@@ -239,7 +243,7 @@ static bool judge_batch(struct group_survey *g, struct admin *batch, struct lead
         if (lacks_share_offsets(&lags[i]) && !ask_share_offsets(batch, asker, node, &lags[i])) break;
 
     for (int32_t i = 0; i < n; i++) {
-        const char *group = admin_cstr(g->a, names[i]);
+        const char *group = label_of_name(&g->a->arena, names[i]);
         if (!r.progresses[i].error_code) {
             add_readers(g, group, &lags[i]);
             add_rebalancing(g, group, &lags[i]);
@@ -252,10 +256,6 @@ static bool judge_batch(struct group_survey *g, struct admin *batch, struct lead
 
 /* ---- all groups ---- */
 
-static bool fits_a_label(struct kstr name) {
-    return name.len > 0 && name.len <= LABEL_MAX && !memchr(name.s, 0, (size_t)name.len);
-}
-
 /* false: its groups are not known. */
 static bool ask_coordinator(struct group_survey *g, struct leader_asker *asker, int32_t node) {
     struct list_groups_request q;
@@ -264,7 +264,7 @@ static bool ask_coordinator(struct group_survey *g, struct leader_asker *asker, 
     list_groups_request_init(&q);
     if (!survey_ask(g->s, g->a, node, API_LIST_GROUPS, 0, &q, &r) || r.error_code) return false;
     for (int32_t i = 0; i < r.groups_n; i++)
-        if (fits_a_label(r.groups[i].group_id)) r.groups[n++] = r.groups[i];
+        if (r.groups[i].group_id.len > 0) r.groups[n++] = r.groups[i];
 
     struct seen_churn *churns = survey_extend(g->a, g->out->churns, g->out->churns_n, n, sizeof *churns);
     if (!churns) return false;
@@ -279,7 +279,7 @@ static bool ask_coordinator(struct group_survey *g, struct leader_asker *asker, 
         if (tells) judged += count;
     }
     if (judged < n) group_survey_ask_offsets(g, node, r.groups + judged, n - judged);
-    return true;
+    return !judged || group_survey_ask_resets(g, node, r.groups, n);
 }
 
 void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *choice,

@@ -64,7 +64,7 @@ static void ask_offsets(struct group_survey *g, int32_t node, const listed *v, i
         const listed *l =
             bsearch(&(listed){.group_id = r.groups[i].group_id}, v, (size_t)n, sizeof *v, by_name);
         if (!l) continue;
-        struct seen_reader reader = {admin_cstr(g->a, l->group_id),
+        struct seen_reader reader = {label_of_name(&g->a->arena, l->group_id),
                                      .empty = kstr_is(l->group_state, "Empty")};
         if (r.groups[i].error_code) group_survey_add(g, reader);
         for (int32_t t = 0; !r.groups[i].error_code && t < r.groups[i].topics_n; t++)
@@ -76,7 +76,7 @@ void group_survey_ask_offsets(struct group_survey *g, int32_t node, listed *grou
     int32_t kept = 0;
     for (int32_t i = 0; i < n; i++)
         if (kstr_is(groups[i].group_type, "share"))
-            group_survey_add(g, (struct seen_reader){admin_cstr(g->a, groups[i].group_id)});
+            group_survey_add(g, (struct seen_reader){label_of_name(&g->a->arena, groups[i].group_id)});
         else
             groups[kept++] = groups[i];
 

@@ -1,5 +1,7 @@
 #include "services/health/why.h"
 
+#include "services/alerts/label.h"
+
 /* ---- which findings concern a subject ---- */
 
 static bool has_label(const struct alert *alert, enum label label, const char *value) {
@@ -199,6 +201,6 @@ int why_of_client(struct inspection *in, const char *name, struct explanation *x
 }
 
 int why_of_group(struct inspection *in, const char *name, int watch_ms, struct explanation *x) {
-    in->focus.labels[LABEL_GROUP] = name;
+    in->focus.labels[LABEL_GROUP] = name ? label_of_name(&in->admin->arena, kstr_of(name)) : NULL;
     return judge_subject(in, explain_group(in->admin, name, watch_ms, x), x);
 }

@@ -344,6 +344,11 @@ bool modern_timer_is_set(struct group_shard *s, struct kstr group, struct kstr m
     return t && heap_has(&t->timers[which].node);
 }
 
+int64_t modern_session_end(struct group_shard *s, struct kstr group, struct kstr member) {
+    const struct member_timers *t = timers_of(s, group, member, false);
+    return t ? t->timers[MEMBER_SESSION].node.key : s->now.mono;
+}
+
 void modern_timer_cancel(struct group_shard *s, struct kstr group, struct kstr member,
                          enum member_timer which) {
     struct member_timers *t = timers_of(s, group, member, false);

@@ -213,6 +213,8 @@ void modern_timer_set_if_absent(struct group_shard *s, struct kstr group, struct
                                 enum member_timer which, int64_t ms);
 bool modern_timer_is_set(struct group_shard *s, struct kstr group, struct kstr member,
                          enum member_timer which);
+/* When the member's session ends, in monotonic ms. */
+int64_t modern_session_end(struct group_shard *s, struct kstr group, struct kstr member);
 void modern_timer_cancel(struct group_shard *s, struct kstr group, struct kstr member,
                          enum member_timer which);
 void modern_timers_cancel(struct group_shard *s, struct kstr group, struct kstr member);

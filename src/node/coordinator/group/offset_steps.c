@@ -135,6 +135,7 @@ void offset_commit_step(struct group_shard *s, const struct group_event *e) {
         return;
     }
     if (e->replaced) list_replaced_offsets(s, q, e->replaced);
+    if (!is_transactional(e)) story_committed(s, q);
     if (r) r->topics = arena_calloc(e->arena, (size_t)q->topics_n, sizeof *r->topics);
     for (int32_t i = 0; r && r->topics && i < q->topics_n; i++) {
         struct offset_commit_response_offset_commit_response_topic *t = &r->topics[i];
@@ -321,11 +322,13 @@ void offset_delete_step(struct group_shard *s, const struct group_event *e) {
         r->topics_n++;
         delete_topic(s, g, &q->topics[i], t);
     }
+    if (s->result->records_n) story_offsets_removed(s, g, OFFSETS_DELETED);
     group_count(s, GROUP_COUNT_DELETED, s->result->records_n);
     step_answer(s, r && r->topics ? r : NULL);
 }
 
 void offset_delete_all(struct group_shard *s, struct group *g) {
+    if (g->offsets.topics.count) story_offsets_removed(s, g, OFFSETS_DELETED);
     hashmap_each (struct topic_offsets, t, &g->offsets.topics)
         hashmap_each (struct committed, offset, &t->partitions)
             record_offset_tombstone(s, g->id, t->name, offset->partition);
@@ -388,6 +391,7 @@ bool offset_expire(struct group_shard *s, struct group *g, struct expiry *w) {
     /* What earlier slices left is there still. */
     w->left = g->offsets.open.count || (hashmap_next(topics, &first) && first <= w->topic);
     while (w->looks > 0 && (e = hashmap_next(topics, &w->topic))) expire_topic(s, g, e->value, w);
+    if (s->result->records_n > before) story_offsets_removed(s, g, OFFSETS_EXPIRED);
     group_count(s, GROUP_COUNT_EXPIRED, s->result->records_n - before);
     return !hashmap_next(topics, &(size_t){w->topic});
 }

@@ -99,6 +99,7 @@ struct committed offsets_follow(const struct committed *before, struct committed
     bool stays = before && before->offset == next.offset;
     next.moved_ms = stays ? before->moved_ms : next.commit_ms;
     next.has_advanced = stays ? before->has_advanced : before && next.offset > before->offset;
+    if (next.has_advanced) next.gap_ms = stays ? before->gap_ms : distance(before->moved_ms, next.commit_ms);
     if (before) follow_jumps(before, &next, patience_ms);
 
     struct commit_point point = {next.offset, next.commit_ms};

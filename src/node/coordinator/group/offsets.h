@@ -33,6 +33,7 @@ struct committed {
     struct kstr metadata;                 /* owned by the store's copy */
     int64_t moved_ms;  /* commit_ms of the commit that changed the offset; see offsets_follow */
     bool has_advanced; /* that commit moved it forward */
+    uint32_t gap_ms;   /* and came so long after the move before it; 0: not known */
     struct jump jumps[JUMPS];
     struct commit_trail trail;
 };

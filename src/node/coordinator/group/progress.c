@@ -52,34 +52,48 @@ static int64_t patience_of(const struct group_shard *s, const struct group *g) {
     return (int64_t)s->config->patience_ms * (is_sink && !commits_regularly(s, g) ? 2 : 1);
 }
 
-/* In the order in which progress_number_members counts them. */
-static void add_reader(struct group_shard *s, const struct group_event *e,
-                       struct describe_causes_response_progress *r, struct story_member m,
-                       int32_t poll_interval_ms) {
-    ASSERT(r->readers_n < r->members);
-    r->readers[r->readers_n++] = (struct describe_causes_response_reader){
-        .poll_interval_ms = poll_interval_ms,
-        .client = m.client.len < 0 ? KSTR("") : step_copy(s, e, m.client),
-        .host = step_copy(s, e, m.host)};
+/* Each heartbeat moves the end of a member's session, so that end tells when the last one came. */
+static int64_t silent_ms(const struct group_shard *s, int32_t session_ms, int64_t end_ms) {
+    int64_t renewed_ms = end_ms - session_ms;
+    return renewed_ms < s->now.mono ? s->now.mono - renewed_ms : 0;
 }
 
-static void await(struct group_shard *s, const struct group_event *e,
-                  struct describe_causes_response_progress *r, struct story_member m) {
-    if (r->awaited_n < AWAITED_MAX)
-        r->awaited[r->awaited_n++] = (struct describe_causes_response_member){
-            .id = step_copy(s, e, m.id),
-            .client = m.client.len < 0 ? KSTR("") : step_copy(s, e, m.client),
-            .host = step_copy(s, e, m.host)};
+/* In the order in which progress_number_members counts them. Adds the names to `reader`. */
+static void add_member(struct group_shard *s, const struct group_event *e,
+                       struct describe_causes_response_progress *r, struct story_member m,
+                       struct describe_causes_response_reader reader, bool is_awaited) {
+    ASSERT(r->readers_n < r->members);
+    reader.client = m.client.len < 0 ? KSTR("") : step_copy(s, e, m.client);
+    reader.host = step_copy(s, e, m.host);
+    r->readers[r->readers_n++] = reader;
+
+    if (r->rebalancing && is_awaited && r->awaited_n < AWAITED_MAX)
+        r->awaited[r->awaited_n++] = (struct describe_causes_response_member){.id = step_copy(s, e, m.id),
+                                                                              .client = reader.client,
+                                                                              .host = reader.host,
+                                                                              .silent_ms = reader.silent_ms};
 }
 
 static void add_classic(struct group_shard *s, const struct group_event *e, const struct classic *c,
                         struct describe_causes_response_progress *r) {
-    for (const struct classic_member *m = c->members; m; m = m->next)
-        add_reader(s, e, r, STORY_MEMBER(m), m->rebalance_timeout_ms);
-
     r->rebalancing = c->state == CLASSIC_PREPARING || c->state == CLASSIC_COMPLETING;
-    for (const struct classic_member *m = c->members; m && r->rebalancing; m = m->next)
-        if (c->state == CLASSIC_PREPARING ? !m->join : m == c->leader) await(s, e, r, STORY_MEMBER(m));
+
+    for (const struct classic_member *m = c->members; m; m = m->next) {
+        struct describe_causes_response_reader reader = {.poll_interval_ms = m->rebalance_timeout_ms,
+                                                         .session_ms = m->session_timeout_ms,
+                                                         .is_static = m->instance_id.len > 0};
+        if (!m->join && !m->sync) reader.silent_ms = silent_ms(s, reader.session_ms, m->session.node.key);
+        add_member(s, e, r, STORY_MEMBER(m), reader,
+                   c->state == CLASSIC_PREPARING ? !m->join : m == c->leader);
+    }
+}
+
+static int32_t session_of(const struct group_shard *s, const struct group *g, const struct modern_member *m) {
+    if (g->type == GROUP_KIND_SHARE) return share_session_ms(s, g->id);
+    if (g->type == GROUP_KIND_STREAMS) return streams_session_ms(s, g->id);
+
+    const struct consumer_member *consumer = (const struct consumer_member *)m;
+    return consumer->classic ? consumer->classic_session_ms : consumer_session_ms(s, g->id);
 }
 
 /* Clients send max.poll.interval.ms as their rebalance timeout. */
@@ -93,15 +107,15 @@ static int32_t poll_interval_of(const struct group *g, const struct modern_membe
 static void add_modern(struct group_shard *s, const struct group_event *e, const struct group *group,
                        struct describe_causes_response_progress *r) {
     const struct modern *g = group->modern;
-    struct hashmap_entry *entry;
-    hashmap_each (const struct modern_member, m, &g->members)
-        add_reader(s, e, r, STORY_MEMBER(m), poll_interval_of(group, m));
-
     r->rebalancing = modern_is_rebalancing(g);
-    for (size_t i = 0; r->rebalancing && (entry = hashmap_next(&g->members, &i));) {
-        const struct modern_member *m = entry->value;
-        if (m->state != MEMBER_UNRELEASED && !member_reconciled(m, g->assignment_epoch))
-            await(s, e, r, STORY_MEMBER(m));
+
+    hashmap_each (const struct modern_member, m, &g->members) {
+        struct describe_causes_response_reader reader = {.poll_interval_ms = poll_interval_of(group, m),
+                                                         .session_ms = session_of(s, group, m),
+                                                         .is_static = m->instance_id.len > 0};
+        reader.silent_ms = silent_ms(s, reader.session_ms, modern_session_end(s, group->id, m->id));
+        add_member(s, e, r, STORY_MEMBER(m), reader,
+                   m->state != MEMBER_UNRELEASED && !member_reconciled(m, g->assignment_epoch));
     }
 }
 
@@ -195,9 +209,11 @@ static bool add_topic(struct group_shard *s, const struct group_event *e, const 
     if (!t->partitions) return false;
 
     struct hashmap_entry *entry;
-    for (size_t i = 0; of && (entry = hashmap_next(&of->partitions, &i));)
-        if (!add_commit(s, e, g, entry->value, r->patience_ms, &t->partitions[t->partitions_n++]))
-            return false;
+    for (size_t i = 0; of && (entry = hashmap_next(&of->partitions, &i));) {
+        const struct committed *c = entry->value;
+        if (!add_commit(s, e, g, c, r->patience_ms, &t->partitions[t->partitions_n++])) return false;
+        if (c->gap_ms && (!r->commit_gap_ms || c->gap_ms < r->commit_gap_ms)) r->commit_gap_ms = c->gap_ms;
+    }
     for (int32_t i = 0; (size_t)t->partitions_n < n; i++)
         if (!of || !topic_offsets_get(of, i))
             t->partitions[t->partitions_n++] = (struct describe_causes_response_partition){
@@ -254,6 +270,10 @@ static bool describe(struct group_shard *s, const struct group_event *e, struct 
     for (int i = 0; i < REBALANCES_COUNTED && i < r->rebalances; i++)
         r->recent_rebalances += since(s, g->story.began_ms[i]) < RECENT_PATIENCES * r->patience_ms;
     if (r->recent_rebalances) r->recent_ms = since(s, g->story.began_ms[r->recent_rebalances - 1]);
+    r->rebalancing_ms = story_rebalancing_ms(&g->story, s->now.wall, REBALANCING_PATIENCES * r->patience_ms);
+    r->is_routine =
+        !g->story.troubled_ms || since(s, g->story.troubled_ms) >= RECENT_PATIENCES * r->patience_ms;
+    r->expulsions = g->story.was_expelled ? g->story.expulsions : 0;
 
     r->members = g->classic ? g->classic->members_n : (int32_t)g->modern->members.count;
     r->readers = arena_calloc(e->arena, (size_t)r->members + 1, sizeof *r->readers);

@@ -280,9 +280,13 @@ struct shard_record *step_record(struct group_shard *s) {
 /* Offsets that were committed to the topic before it was deleted, not to an older one of its name. */
 static void forget_topic(struct group_shard *s, const struct group *g, const struct topic_offsets *of,
                          const struct shard_topic *deleted) {
+    int32_t before = s->result->records_n;
     hashmap_each (const struct committed, c, &of->partitions)
         if (uuid_is_zero(&c->topic_id) || uuid_equal(&c->topic_id, &deleted->id))
             record_offset_tombstone(s, g->id, of->name, c->partition);
+
+    if (s->result->records_n > before && !of->was_unsubscribed)
+        story_offsets_removed(s, g, OFFSETS_OF_DELETED_TOPIC);
 }
 
 static void forget_topics(struct group_shard *s, struct group *g, const struct shard_topics *deleted) {

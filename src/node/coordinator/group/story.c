@@ -5,12 +5,18 @@
 
 #include <stdio.h>
 
+#include "api/offset_commit.h"
+#include "base/crc32c.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/progress.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/state.h"
 
 enum { TEXT = 160, FIRST_EPOCH = 1, POLL_EARLY_MS = 500, POLL_LATE_MS = 5000 };
+enum {
+    REBALANCES_A_CHANGE = 2, /* a cooperative assignor takes two rounds */
+    RESET_REQUESTS_MAX = 8,  /* more commits than that are the work of a consumer that uses assign() */
+};
 
 static struct event event_of(struct kstr group, struct story_member m, const char *cause, const char *text) {
     struct event e = event_new(EVENTS_GROUP, cause);
@@ -34,9 +40,104 @@ static void push_time(int64_t *times, size_t n, int64_t now) {
     times[0] = now;
 }
 
+static bool is_recent(const struct group_shard *s, int64_t ms) {
+    return ms && s->now.wall - ms < (int64_t)RECENT_PATIENCES * s->config->patience_ms;
+}
+
+/* ---- offsets that the members have not moved ---- */
+
+static void add_distance(int64_t *sum, int64_t from, int64_t to) {
+    if (from >= 0 && to > from && __builtin_add_overflow(*sum, to - from, sum)) *sum = INT64_MAX;
+}
+
+void story_committed(struct group_shard *s, const struct offset_commit_request *q) {
+    struct group *g = q->generation_id_or_member_epoch < 0 ? group_existing(s, q->group_id) : NULL;
+    if (!g || !group_is_empty(g) || group_is_simple(g)) return;
+
+    struct outside_commits *outside = &g->story.outside;
+    if (++outside->requests > RESET_REQUESTS_MAX) return;
+
+    for (int32_t t = 0; t < q->topics_n; t++)
+        for (int32_t i = 0; i < q->topics[t].partitions_n; i++) {
+            const struct offset_commit_request_offset_commit_request_partition *p =
+                &q->topics[t].partitions[i];
+            const struct committed *old = offsets_get(&g->offsets, q->topics[t].name, p->partition_index);
+            if (!old) continue;
+
+            add_distance(&outside->skipped, old->offset, p->committed_offset);
+            add_distance(&outside->rewound, p->committed_offset, old->offset);
+        }
+}
+
+/* A reset is told only when a member comes, because until then it can be taken back. */
+static void tell_reset(const struct group_shard *s, struct group *g) {
+    struct outside_commits outside = g->story.outside;
+    int64_t shift = outside.skipped - outside.rewound;
+    g->story.outside = (struct outside_commits){0};
+    if (!shift || outside.requests > RESET_REQUESTS_MAX) return;
+
+    char text[TEXT];
+    snprintf(text, sizeof text, "its offsets were moved %s by %lld in total while it had no members",
+             shift > 0 ? "forward" : "back", (long long)(shift > 0 ? shift : -shift));
+    struct event e =
+        event_of(g->id, (struct story_member){0}, shift > 0 ? EVENT_SKIPPED : EVENT_REWOUND, text);
+    e.amount = shift > 1; /* a single record is skipped on purpose */
+    note_event(s, e, KSTR_NULL);
+}
+
+void story_offsets_removed(struct group_shard *s, const struct group *g, enum story_removal why) {
+    static const struct {
+        const char *cause, *text;
+    } removals[] = {
+        [OFFSETS_EXPIRED] = {EVENT_EXPIRED, "its offsets expired (offsets.retention.minutes)"},
+        [OFFSETS_DELETED] = {EVENT_DELETED, "an administrator deleted its offsets"},
+        [OFFSETS_OF_DELETED_TOPIC] = {EVENT_TOPIC_DELETED,
+                                      "a topic was deleted, and the group's offsets with it"},
+    };
+
+    /* While there are members, only the offsets of topics that they do not read expire or can be deleted. */
+    if (why != OFFSETS_OF_DELETED_TOPIC && !group_is_empty(g)) return;
+    note_event(s, event_of(g->id, (struct story_member){0}, removals[why].cause, removals[why].text),
+               KSTR_NULL);
+}
+
+/* ---- members ---- */
+
+static uint32_t member_key(struct story_member m) {
+    return m.id.len > 0 ? crc32c(0, m.id.s, (size_t)m.id.len) : 0;
+}
+
+/* The first successors keep their places, or a large group would forget each one before it leaves. */
+static void count_arrival(const struct group_shard *s, struct story *y, struct story_member m) {
+    y->has_newcomer = true;
+    y->expected_rebalances = REBALANCES_A_CHANGE;
+    if (!is_recent(s, y->left_ms)) return;
+
+    for (struct successor *place = y->successors; place < y->successors + SUCCESSORS; place++) {
+        if (is_recent(s, place->came_ms)) continue;
+        *place = (struct successor){member_key(m), s->now.wall};
+        return;
+    }
+}
+
+/* Returns whether the member was a successor. */
+static bool remove_successor(const struct group_shard *s, struct story *y, struct story_member m) {
+    for (struct successor *place = y->successors; place < y->successors + SUCCESSORS; place++) {
+        if (place->key != member_key(m) || !is_recent(s, place->came_ms)) continue;
+        *place = (struct successor){0};
+        return true;
+    }
+    return false;
+}
+
 static void count_exit(const struct group_shard *s, struct story *y, bool timed_out) {
-    if (y->has_newcomer) push_time(y->restarted_ms, CRASH_RESTARTS, s->now.wall);
-    if (y->has_newcomer) y->exceeded_poll_ms = 0;
+    if (!is_recent(s, y->left_ms)) y->expulsions = 0;
+    if (y->has_newcomer) {
+        push_time(y->restarted_ms, CRASH_RESTARTS, s->now.wall);
+        if (!y->was_expelled) y->expulsions = 0;
+        y->was_expelled = false;
+        y->exceeded_poll_ms = 0;
+    }
     y->has_newcomer = false;
     y->left_ms = s->now.wall;
     y->timed_out = timed_out;
@@ -47,7 +148,10 @@ void story_came(struct group_shard *s, struct kstr group, struct story_member m)
     struct group *g = group_find(s, group);
     if (g && group_is_empty(g) && group_elapsed(s->now, g->story.left_ms, s->config->patience_ms))
         g->story.awake_ms = s->now.wall;
-    if (g) g->story.has_newcomer = true;
+    if (g) {
+        tell_reset(s, g);
+        count_arrival(s, &g->story, m);
+    }
     note_event(s, event_of(group, m, "joined", "joined"), KSTR_NULL);
 }
 
@@ -87,10 +191,20 @@ void story_left(struct group_shard *s, struct kstr group, struct story_member m,
     };
     struct group *g = group_find(s, group);
     char text[TEXT];
-    if (g) count_exit(s, &g->story, exits[why].setting != NULL);
-    if (g) g->story.left_key = progress_client_key(m.client, m.host);
-    if (g && has_polled_too_late(s, &g->story, why, timeout_ms, reason))
-        g->story.exceeded_poll_ms = timeout_ms;
+    if (g) {
+        struct story *y = &g->story;
+        bool polled_late = has_polled_too_late(s, y, why, timeout_ms, reason);
+        bool is_expelled = polled_late || exits[why].setting;
+
+        count_exit(s, y, exits[why].setting != NULL);
+        y->left_key = progress_client_key(m.client, m.host);
+        y->expected_rebalances = REBALANCES_A_CHANGE;
+        if (polled_late) y->exceeded_poll_ms = timeout_ms;
+        if (remove_successor(s, y, m) || is_expelled) y->troubled_ms = s->now.wall;
+        if (is_expelled && !y->was_expelled && y->expulsions < INT32_MAX) y->expulsions++;
+        y->was_expelled |= is_expelled;
+    }
+
     if (exits[why].setting)
         snprintf(text, sizeof text, "was removed: it %s within %s (%d ms)", exits[why].text,
                  exits[why].setting, timeout_ms);
@@ -106,12 +220,30 @@ void story_topics_changed(struct group_shard *s, struct kstr group) {
     story_asked(s, group, (struct story_member){0}, "its topics, or their partitions, changed", KSTR_NULL);
 }
 
+/* ---- rebalances ---- */
+
 void story_began(struct group_shard *s, struct group *g) {
     struct story *y = &g->story;
     if (y->is_rebalancing) return;
     y->is_rebalancing = true;
     y->rebalances++;
     push_time(y->began_ms, REBALANCES_COUNTED, s->now.wall);
+    memmove(y->took_ms + 1, y->took_ms, sizeof y->took_ms - sizeof *y->took_ms);
+
+    if (y->expected_rebalances)
+        y->expected_rebalances--;
+    else
+        y->troubled_ms = s->now.wall;
+}
+
+int64_t story_rebalancing_ms(const struct story *y, int64_t now_ms, int64_t window_ms) {
+    int64_t sum = 0;
+    for (int i = 0; i < REBALANCES_COUNTED && i < y->rebalances; i++) {
+        int64_t from = y->began_ms[i] > now_ms - window_ms ? y->began_ms[i] : now_ms - window_ms;
+        int64_t to = !i && y->is_rebalancing ? now_ms : y->began_ms[i] + y->took_ms[i];
+        if (to > from) sum += to - from;
+    }
+    return sum;
 }
 
 bool story_is_subscribed(const struct group *g, struct kstr topic) {
@@ -135,6 +267,9 @@ void story_ended(struct group_shard *s, struct group *g, int32_t generation, int
     if (!g->story.is_rebalancing) return;
     g->story.is_rebalancing = false;
     g->story.ended_ms = s->now.wall;
+    int64_t took_ms = s->now.wall - g->story.began_ms[0];
+    g->story.took_ms[0] = took_ms < INT32_MAX ? (int32_t)took_ms : INT32_MAX;
+
     snprintf(text, sizeof text, "%s %d has %d member%s", g->classic ? "generation" : "epoch", generation,
              members, members == 1 ? "" : "s");
     struct event e = event_of(g->id, (struct story_member){0}, "rebalanced", text);
@@ -148,10 +283,7 @@ void story_replayed(struct group_shard *s, struct group *g, int32_t epoch) {
     if (!s->is_loaded) return;
 
     /* The first member came before there was a group in which story_came could note it. */
-    if (epoch <= FIRST_EPOCH && !g->story.awake_ms) {
-        g->story.awake_ms = s->now.wall;
-        g->story.has_newcomer = true;
-    }
+    if (epoch <= FIRST_EPOCH && !g->story.rebalances) count_arrival(s, &g->story, (struct story_member){0});
 
     if (m->epoch > epoch) story_began(s, g);
     if (g->story.is_rebalancing && !modern_is_rebalancing(m))

@@ -8,12 +8,16 @@
 
 struct group;
 struct group_shard;
+struct offset_commit_request;
+
+enum { SUCCESSORS = 8 };
 
 /* Times of the wall clock; 0: never. */
 struct story {
     int64_t awake_ms;                     /* since when it has had members, short gaps aside */
     int64_t left_ms;                      /* when a member last left */
     int64_t began_ms[REBALANCES_COUNTED]; /* its last rebalances, the newest first */
+    int32_t took_ms[REBALANCES_COUNTED];  /* how long each has lasted, once it has ended */
     int64_t ended_ms;                     /* the last one that has ended */
     int64_t rebalances;
     /* The last times that a member left after one had come, the newest first. So members that stop together
@@ -24,6 +28,22 @@ struct story {
     uint32_t left_key; /* its progress_client_key */
     bool is_rebalancing;
     int32_t exceeded_poll_ms; /* the max.poll.interval.ms that seems to have ended the last run; or 0 */
+    int32_t expulsions;       /* runs in a row that a timeout has ended */
+    bool was_expelled;        /* the last run is among them */
+
+    /* A deployment replaces each member once, in good order. In a crash loop the successors leave, too. */
+    struct successor {
+        uint32_t key; /* a hash of its member id */
+        int64_t came_ms;
+    } successors[SUCCESSORS];    /* some members that came soon after another had left */
+    int32_t expected_rebalances; /* that the last arrival or exit still explains */
+    int64_t troubled_ms;         /* the last event that a deployment does not cause */
+
+    /* What others have committed since it last had members. */
+    struct outside_commits {
+        int64_t requests;
+        int64_t skipped, rewound; /* offsets */
+    } outside;
 };
 
 struct story_member {
@@ -61,6 +81,15 @@ void story_ended(struct group_shard *s, struct group *g, int32_t generation, int
 /* A record of a modern group was replayed; `epoch`: the group's before that. Begins and ends its
  * rebalances. */
 void story_replayed(struct group_shard *s, struct group *g, int32_t epoch);
+
+/* How much of the last window_ms the group has spent in rebalances. */
+int64_t story_rebalancing_ms(const struct story *y, int64_t now_ms, int64_t window_ms);
+
+/* Call before an accepted commit is replayed. */
+void story_committed(struct group_shard *s, const struct offset_commit_request *q);
+
+enum story_removal { OFFSETS_EXPIRED, OFFSETS_DELETED, OFFSETS_OF_DELETED_TOPIC };
+void story_offsets_removed(struct group_shard *s, const struct group *g, enum story_removal why);
 
 /* Whether the members read the topic. Also true if the coordinator cannot decode their subscriptions. */
 bool story_is_subscribed(const struct group *g, struct kstr topic);

@@ -52,6 +52,12 @@ static void count_dropped(const struct share_partition *p, struct share_write *w
     w->last_dropped = last;
 }
 
+static void count_rejected(const struct share_partition *p, struct share_write *w, const struct delivery *d) {
+    int64_t first;
+    delivery_range(d, &first, &w->last_rejected);
+    w->rejected += share_counted(p, first, w->last_rejected);
+}
+
 static void count_complete(struct share_partition *p, const struct delivery *d) {
     int64_t first, last;
     if (!record_state_final((enum record_state)d->state)) return;
@@ -136,6 +142,8 @@ static int16_t move_one(struct change *c, struct delivery *d, int8_t type) {
         return reject_change(c, KERR_INVALID_RECORD_STATE, "the record cannot change to that state");
     note(c->w, d);
     if (type == SHARE_RELEASE) count_dropped(c->p, c->w, d);
+    if (type == SHARE_REJECT) count_rejected(c->p, c->w, d);
+    c->w->has_accepted |= type == SHARE_ACCEPT;
     count_complete(c->p, d);
     return 0;
 }

@@ -86,8 +86,10 @@ struct share_write {
     uint32_t id; /* for share_partition_written(); 0: nothing waits for it */
     int32_t state_epoch, delivery_complete;
     int64_t start_offset;
-    struct state_batches batches;  /* n 0: nothing to write. Belongs to the caller: share_write_free() */
-    int64_t dropped, last_dropped; /* records among them that have reached the delivery limit; an offset */
+    struct state_batches batches;    /* n 0: nothing to write. Belongs to the caller: share_write_free() */
+    int64_t dropped, last_dropped;   /* records among them that have reached the delivery limit; an offset */
+    int64_t rejected, last_rejected; /* the same for those that a consumer has rejected */
+    bool has_accepted;
 };
 
 struct share_partition *share_partition_create(void);

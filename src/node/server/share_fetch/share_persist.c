@@ -227,6 +227,15 @@ static void on_loaded(struct mail *m) { /* home loop */
 static void note_progress(struct shared_partition *p, const struct share_write *w) {
     int64_t now = offset_times_now();
     offset_times_advance(&p->done_times, share_partition_done(p->core), now);
+
+    if (w->has_accepted) {
+        p->rejected.count = 0;
+    } else if (w->rejected) {
+        if (!p->rejected.count) p->rejected.first_ms = now;
+        p->rejected.count += w->rejected;
+        p->rejected.last_offset = w->last_rejected;
+        p->rejected.last_ms = now;
+    }
     if (!w->dropped) return;
 
     p->dropped += w->dropped;

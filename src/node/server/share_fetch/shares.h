@@ -74,6 +74,9 @@ struct shared_partition {
     struct offset_times done_times;      /* of share_partition_done */
     int64_t dropped; /* records that have reached the delivery limit since it was opened, */
     int64_t dropped_offset, dropped_ms; /* and the last of them */
+    struct {
+        int64_t count, last_offset, first_ms, last_ms;
+    } rejected; /* records, since one was last accepted */
     struct timer timer;
     struct mail mail;
     size_t key_len;

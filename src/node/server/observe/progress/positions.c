@@ -18,9 +18,8 @@
 
 enum {
     HURRIED_MS = 2,
-    PREFETCHED_MAX = 1000000,    /* records; ten times librdkafka's queued.min.messages */
-    PRODUCERS_MAX = 8,           /* with more, it is quicker to read a header than to list them */
-    PRODUCERS_KEPT_MS = 3600000, /* well below the default of producer.id.expiration.ms */
+    PREFETCHED_MAX = 1000000, /* records; ten times librdkafka's queued.min.messages */
+    PRODUCERS_MAX = 8,        /* with more, it is quicker to read a header than to list them */
 };
 
 typedef struct describe_causes_request_position position;
@@ -70,7 +69,11 @@ static void add_share(struct position_reader *reader, struct replica *p, const p
             .still_ms = now - offset_times_latest(done, done->end),
             .dropped = shared->dropped,
             .dropped_offset = shared->dropped_offset,
-            .dropped_ms = now - shared->dropped_ms};
+            .dropped_ms = now - shared->dropped_ms,
+            .rejected = shared->rejected.count,
+            .rejected_offset = shared->rejected.last_offset,
+            .first_rejected_ms = now - shared->rejected.first_ms,
+            .last_rejected_ms = now - shared->rejected.last_ms};
     }
     int32_t in_flight = share_partition_in_flight(shared->core);
     shared_unlock(shared);
@@ -177,7 +180,8 @@ static bool needs_header(const struct replica *p, const position *at, int64_t ne
  * producers tell without the disk that there were none. The log is open. */
 static bool is_free_of_transactions(struct arena *arena, struct replica *p, int64_t next, int64_t waited_ms) {
     const struct offset_times *times = &p->watermark_times;
-    bool is_recent = times->n && next >= times->at[0].first_offset && waited_ms < PRODUCERS_KEPT_MS;
+    int64_t kept_ms = log_config(p->log)->producer_id_expiration_ms / 2; /* the wait is an estimate */
+    bool is_recent = times->n && next >= times->at[0].first_offset && waited_ms < kept_ms;
     struct log_producer *producers;
     int n;
     if (!is_recent || log_producer_count(p->log) > PRODUCERS_MAX) return false;
