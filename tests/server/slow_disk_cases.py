@@ -229,6 +229,29 @@ def groups_on_another_disk():
             equal([committed_by(broker.bootstrap, group) for group in slow], [2] * len(slow), "offsets")
 
 
+@case(seconds=90, needs=())
+def members_leave_a_coordinator_whose_disk_hangs():
+    """A client looks for the next coordinator only after an error, or when its connection closes."""
+    with Disk() as disk:
+        broker = Broker("ottla")
+        with open(broker.properties, "a", encoding="utf-8") as settings:
+            settings.write(f"\nlog.dirs={disk.at}/data\nmetadata.log.dir={broker.data}\nbroker.session.timeout.ms=4000\n")
+        with broker.start(), disk.thawed_at_the_end():
+            create(broker.bootstrap, 1)
+            with wire.Connection(broker.bootstrap) as c:
+                c.call("FindCoordinator", 2, key="billing", keyType=0)
+            wait_for(lambda: commit(broker.bootstrap, "billing", 1) == 0, "a first commit")
+
+            disk.freeze(True)
+            with contextlib.suppress(wire.Closed, ConnectionResetError):
+                check(commit(broker.bootstrap, "billing", 2), "a commit to a frozen disk has succeeded")
+            equal(commit(broker.bootstrap, "billing", 3), 16, "the next commit (NOT_COORDINATOR)")
+
+            disk.freeze(False)
+            wait_for(lambda: commit(broker.bootstrap, "billing", 4) == 0, "a commit after the hang", 60)
+            equal(committed_by(broker.bootstrap, "billing"), 4, "the offset")
+
+
 def read_by_workers(pid):
     """How many bytes worker threads have read from files."""
     found = 0

@@ -65,6 +65,8 @@ struct coord_log_ops {
     bool (*committed)(void *arg, int32_t partition, int64_t offset);
     /* Worker: up to where the log is known to be committed. Only with `committed`. */
     int64_t (*high_watermark)(void *arg, int32_t partition);
+    /* Coordinator's thread: does the partition's disk hang? Takes no log's lock. NULL: it never does. */
+    bool (*hangs)(void *arg, int32_t partition);
 };
 
 /* The api of an operation of the runtime itself, for every kind whose log has transactions: a transaction has
@@ -91,6 +93,8 @@ struct coord_op {
     const void *request;
     /* For a read: does not wait for a write of its partition that hangs, but fails as during a load. */
     bool hurries;
+    /* Its sender looks for the coordinator again if it is refused, so it is not held for a disk that hangs. */
+    bool is_from_client;
     uint64_t guard;                    /* for what it writes within a transaction, see coord_batch */
     int16_t error;                     /* set when a COORD_MARKER is done */
     struct arena *arena;               /* for the response; only the coordinator may touch it meanwhile */

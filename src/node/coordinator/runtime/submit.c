@@ -54,6 +54,14 @@ static bool is_loading(const struct coord_partition *p) {
 /* Others see a write only if it takes long: then another thread runs the loop. */
 static bool is_busy(const struct coord_partition *p) { return is_loading(p) || (p && p->writes); }
 
+/* Another broker has probably taken over, but this partition learns that only after its write. */
+static bool should_look_elsewhere(const struct coord_partition *p, const struct coord_op *op) {
+    if (!p || !p->writes || !op->is_from_client) return false;
+
+    const struct coord_log_ops *ops = &p->coord->ops;
+    return ops->hangs && ops->hangs(ops->arg, p->index);
+}
+
 /* True: the op begins again when the partition's write is over. */
 static bool waits_for_write(struct coord_partition *p, struct coord_op *op) {
     if (op->hurries || !coord_partition_hold(p, &op->mail)) return false;
@@ -63,7 +71,9 @@ static bool waits_for_write(struct coord_partition *p, struct coord_op *op) {
 
 static void to_partition(struct coord *c, struct coord_op *op, int32_t index) {
     struct coord_partition *p = index >= 0 && index < c->cap ? c->partitions[index] : NULL;
+    if (should_look_elsewhere(p, op)) p = NULL;
     if (waits_for_write(p, op)) return;
+
     int16_t error = is_busy(p) ? KERR_COORDINATOR_LOAD_IN_PROGRESS : KERR_NOT_COORDINATOR;
     bool active = p && p->state == COORD_ACTIVE && !p->writes, marker = op->api == COORD_MARKER;
     if (active && marker)
@@ -77,8 +87,11 @@ static void to_partition(struct coord *c, struct coord_op *op, int32_t index) {
 /* Asks all partitions. If one is still loading, the answer would be incomplete, so it is an error. Such steps
  * write nothing. */
 static void ask_all(struct coord *c, struct coord_op *op) {
-    for (int32_t i = 0; i < c->cap; i++)
-        if (c->partitions[i] && c->partitions[i]->writes && waits_for_write(c->partitions[i], op)) return;
+    for (int32_t i = 0; i < c->cap; i++) {
+        struct coord_partition *p = c->partitions[i];
+        if (p && p->writes && !should_look_elsewhere(p, op) && waits_for_write(p, op)) return;
+    }
+
     void *all = c->kind->none(op);
     bool ok = all;
     for (int32_t i = 0; ok && i < c->cap; i++) {

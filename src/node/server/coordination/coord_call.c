@@ -34,11 +34,13 @@ struct coord_call *coord_call_begin(struct request *r, enum coordinator_kind kin
             .client_id = r->client_id,
             .client_host = host,
             .client = client,
+            .is_from_client = true,
             .arena = &r->arena,
             .done = on_done,
             .owner = c,
         };
     r->state = c;
+    r->asks_coordinator = true;
     return c;
 }
 

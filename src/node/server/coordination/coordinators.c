@@ -43,6 +43,7 @@
 #include "node/server/partitions/partitions.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
+#include "node/storage/directory/logdir_watch.h"
 
 enum { COORDINATOR_STACK = 2 << 20, STOP_RETRY_MS = 5, MAX_BATCH = 1 << 20, HELD_MS = 5 };
 
@@ -234,6 +235,13 @@ static const void *lane_of(void *arg, int32_t partition) {
     const void *lane = p ? log_dir(p->log) : NULL;
     if (p) replica_unref(p);
     return lane;
+}
+
+static bool disk_hangs(void *arg, int32_t partition) {
+    struct replica *p = replica_of(arg, partition);
+    bool hangs = p && logdir_hangs(log_dir(p->log));
+    if (p) replica_unref(p);
+    return hangs;
 }
 
 /* ---- what share state asks ---- */
@@ -491,7 +499,8 @@ static void begin(struct coordinators *c, struct coordinator *k, struct image *i
                                 .read = read_log,
                                 .lane = lane_of,
                                 .committed = is_committed,
-                                .high_watermark = high_watermark};
+                                .high_watermark = high_watermark,
+                                .hangs = disk_hangs};
     k->all = c;
     k->topic = kstr_of(k->config.kind->topic);
     if (*config_http_listeners(c->node->config))

@@ -8,19 +8,20 @@
 
 enum { SILENT_MS = 1000 };
 
-static bool waits_for_records(const struct connection *c) {
-    if (c->out.reading) return true;
-    if (!c->first || !c->first->handler) return false;
+static bool needs_log(const struct request *r) {
+    if (!r->handler) return false;
 
-    int16_t key = c->first->handler->key;
-    return key == API_PRODUCE || key == API_FETCH || key == API_SHARE_FETCH || key == API_LIST_OFFSETS;
+    int16_t key = r->handler->key;
+    return r->asks_coordinator || key == API_PRODUCE || key == API_FETCH || key == API_SHARE_FETCH ||
+           key == API_SHARE_ACKNOWLEDGE || key == API_LIST_OFFSETS || key == API_WRITE_TXN_MARKERS;
 }
 
 /* A connection that is entered while the loop runs has a thread that waits (base/io/relay.h). Other requests
- * may wait for a worker, but only if they came before the hang was found. */
+ * may wait for a worker or a coordinator, but only if they came before the hang was found. */
 static bool is_held_up(const struct connection *c, int64_t found_ms) {
     if (c->listener != API_BROKER || c->closing) return false;
-    return c->busy || (c->active_ms <= found_ms && waits_for_records(c));
+    if (c->busy || (c->out.reading && c->active_ms <= found_ms)) return true;
+    return c->first && c->first->began_ms <= found_ms && needs_log(c->first);
 }
 
 void net_close_held_up(struct net *n, int64_t found_ms) {

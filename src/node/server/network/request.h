@@ -116,8 +116,9 @@ struct request {
     struct identity *who;        /* network/principal; NULL: the client is not authenticated */
     const char *host;            /* of request_keep_host, or NULL */
     bool done, silent, orphan;
-    bool off_loop; /* its handler runs off the loop */
-    bool failed;   /* done, and the connection closes after it */
+    bool off_loop;         /* its handler runs off the loop */
+    bool asks_coordinator; /* coordination/coord_call */
+    bool failed;           /* done, and the connection closes after it */
     /* network/complaints: a Produce or Fetch has an error; the event log has its denial */
     bool has_errors, is_denial_told;
     bool store_failed;  /* likewise: its KAFKA_STORAGE_ERROR is due to the remote store */
