@@ -3,18 +3,20 @@
 import contextlib
 import json
 import os
+import resource
 import shutil
+import socket
 import tempfile
 from collections.abc import Iterator
 from typing import Any
 
 from lib import certificates, wire
-from lib.broker import free_port, ottla_binary
-from lib.case import check, equal, main, run, wait_for
+from lib.broker import Broker, free_port, ottla_binary
+from lib.case import case, check, equal, main, run, wait_for
 from lib.disks import Disk
 from lib.incidents import PATIENCE, Finding, Scene, again_and_again, incident
 from lib.nodes import BOTH, Nodes
-from lib.why import HOUR_MS, produce
+from lib.why import HOUR_MS, create, produce
 from server.directories_cases import disk
 
 DISK_MIB = 64
@@ -95,6 +97,30 @@ def a_disk_fills_steadily() -> None:
     with scene_on_a_small_disk(DiskFilling={"window": "3s", "threshold": "1"}) as (scene, c), again_and_again(lambda: write_clicks(c, 16)):
         lower_retention(scene, scene.all_name("DiskFilling", why=("node", "1"), node=1))
         scene.all_clear()
+
+
+@case(needs=(), seconds=300)
+def a_client_leaks_connections() -> None:
+    """The others keep their connections and their files, and the operator still gets in."""
+    with Broker("ottla").start() as broker, contextlib.ExitStack() as stack:
+        c, idle = (stack.enter_context(wire.Connection(broker.bootstrap)) for _ in range(2))
+        create(c, "clicks", 1)
+        write_clicks(c, 1)
+        resource.prlimit(broker.process.pid, resource.RLIMIT_NOFILE, (300, 300))
+
+        def leak(count: int) -> None:
+            for _ in range(count):
+                stack.enter_context(socket.create_connection(("127.0.0.1", broker.port), source_address=("127.0.0.2", 0)))
+
+        def is_reported() -> bool:
+            leak(16)
+            equal(produce(c, "clicks", [b"x"]), 0, "a write during the leak")
+            said = run([ottla_binary(), "cluster", "health", "-b", broker.bootstrap], status=None, seconds=PATIENCE)
+            return "127.0.0.2" in said and "out of file descriptors" in said
+
+        leak(260)
+        wait_for(is_reported, "health to name the client", PATIENCE, 0.5)
+        equal(idle.call("ApiVersions", 0)["errorCode"], 0, "another client's idle connection")
 
 
 def node_with_tls(keystore: str) -> Nodes:

@@ -95,6 +95,7 @@ static const struct {
     {"tls-failed", "check that the client trusts the broker's certificate, and presents its own if the "
                    "listener requires one"},
     {"too-many-connections", "look for a client that leaks connections, or raise max.connections.per.ip"},
+    {"out-of-descriptors", "look for a client that leaks connections, or raise the broker's ulimit -n"},
     {"listener-full", "look for a client that leaks connections, or raise that limit"},
     {"too-large", "lower the client's max.request.size, or raise that limit and restart the broker"},
     {"not-kafka", "if that is a health check, let it only open a TCP connection"},

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/descriptors.h"
@@ -262,34 +263,62 @@ static void admit(struct acceptor *l, int fd, const struct socket_peer *peer) {
         socket_close(fd);
 }
 
+/* ---- descriptors ---- */
+
+/* The last descriptors are not for connections. Files of segments are closed first: they can be reopened.
+ * False: *fd is still one of the last. */
+static bool move_below_reserve(int *fd) {
+    while (descriptor_is_reserved(*fd, FOR_CONNECTION)) {
+        int lower = descriptor_lower(*fd);
+        if (lower == *fd && !fs_close_some(fs_real())) return false;
+        *fd = lower;
+    }
+    return true;
+}
+
+/* Without the eviction, one client that leaks connections would lock all others out, and the operator too. */
+static void handle_shortage(struct acceptor *l, int err) {
+    LOG_LIMITED(LOG_ERROR, "server", "%s: new connections wait, and idle ones are closed", oerr_text(err));
+    experience_note_listener(l->all->node, l->name, oerr_text(err));
+    evict_for_descriptors(l->all->evictor);
+}
+
+/* ---- a connection that must wait ---- */
+
 static void on_slow(struct timer *t) {
     struct acceptor *l = container_of(t, struct acceptor, slow);
+    if (!move_below_reserve(&l->slow_fd)) {
+        handle_shortage(l, OE_DESCRIPTORS);
+        loop_timer_set(home(l->all), t, now_of(l->all) + RETRY_MS);
+        return;
+    }
+
     int fd = l->slow_fd;
     l->slow_fd = -1;
     watch_sockets(l);
     admit(l, fd, &l->slow_peer);
 }
 
-static void slow_down(struct acceptor *l, int fd, const struct socket_peer *peer, int32_t ms) {
-    LOG_LIMITED(LOG_INFO, "server",
-                "listener %s: max.connection.creation.rate is reached; new connections wait", l->name);
-    experience_note_listener(l->all->node, l->name, "max.connection.creation.rate is reached");
+static void admit_later(struct acceptor *l, int fd, const struct socket_peer *peer, int32_t ms) {
+    ASSERT(l->slow_fd < 0);
     l->slow_fd = fd;
     l->slow_peer = *peer;
     look_away(l);
     loop_timer_set(home(l->all), &l->slow, now_of(l->all) + ms);
 }
 
+static void report_rate(struct acceptor *l) {
+    LOG_LIMITED(LOG_INFO, "server",
+                "listener %s: max.connection.creation.rate is reached; new connections wait", l->name);
+    experience_note_listener(l->all->node, l->name, "max.connection.creation.rate is reached");
+}
+
 /* ---- accepting ---- */
 
-/* The last descriptors are not for connections. Files of segments are closed first: they can be reopened. */
 static int accept_next(int listener, struct socket_peer *peer) {
     int fd = socket_accept(listener, peer);
     if (fd == OE_DESCRIPTORS && fs_close_some(fs_real())) fd = socket_accept(listener, peer);
-    if (fd < 0 || !descriptor_is_reserved(fd, FOR_CONNECTION)) return fd;
-    if (fs_close_some(fs_real())) return descriptor_lower(fd);
-    socket_close(fd);
-    return OE_DESCRIPTORS;
+    return fd;
 }
 
 /* A client of `localhost` comes from either loopback address by chance. ACLs, quotas and limits that name
@@ -307,8 +336,7 @@ static void on_accept(struct loop_fd *f, uint32_t events) {
         if (fd == OE_AGAIN) return;
         if (fd == OE_LIMIT ||
             fd == OE_DESCRIPTORS) { /* stays ready until something closes: ignore it for a moment */
-            LOG_LIMITED(LOG_ERROR, "server", "%s: connections wait", oerr_text(fd));
-            experience_note_listener(l->all->node, l->name, oerr_text(fd));
+            handle_shortage(l, fd);
             look_away(l);
             watch_sockets_later(l);
             return;
@@ -317,8 +345,9 @@ static void on_accept(struct loop_fd *f, uint32_t events) {
 
         unify_loopbacks(l, &peer);
         int32_t ms = connection_rates_wait(l->all->rates, l->rate, is_protected(l));
-        if (ms) {
-            slow_down(l, fd, &peer, ms);
+        if (ms) report_rate(l);
+        if (ms || !move_below_reserve(&fd)) {
+            admit_later(l, fd, &peer, ms);
             return;
         }
         admit(l, fd, &peer);

@@ -35,7 +35,7 @@ struct acceptor {
     struct timer full; /* while it waits for room, it notes that as a symptom */
     struct listener_limit limit;
     struct connection_source *rate;
-    struct timer slow; /* a connection came too fast: it and those behind it wait */
+    struct timer slow; /* a connection came too fast, or descriptors are short: it and those behind it wait */
     struct socket_peer slow_peer;
     int slow_fd;
     enum api_listener kind;

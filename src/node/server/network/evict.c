@@ -4,20 +4,27 @@
 
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/io/loop.h"
 #include "base/mem.h"
 #include "node/server/network/acceptor.h"
+#include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/connection_limits.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
 
+enum {
+    IDLE_MS = 5000, /* longer than the pause between the heartbeats of a classic group's member */
+    CLOSED_AT_ONCE = 16,
+};
+
 struct eviction {
     struct mail mail;
     struct evictor *all;
     struct net *net;
-    atomic_bool posted;
+    atomic_bool posted, needs_descriptors;
 };
 
 struct evictor {
@@ -46,6 +53,43 @@ static bool close_quietest(struct net *n, struct connection_limits *limits) {
     return true;
 }
 
+static bool is_idle(const struct connection *c, struct connection_limits *limits) {
+    return !c->busy && !c->closing && !c->first && !c->in && !c->throttled &&
+           acceptor_yields(c->acceptor, limits);
+}
+
+/* Does one address have more than half of the loop's connections? Boyer and Moore's vote. */
+static bool find_majority(const struct net *n, struct socket_peer *leading) {
+    int lead = 0;
+    for (const struct connection *c = n->oldest; c; c = c->newer) {
+        if (!lead) *leading = c->peer;
+        lead += strcmp(leading->host, c->peer.host) ? -1 : 1;
+    }
+
+    lead = 0;
+    for (const struct connection *c = n->oldest; c; c = c->newer)
+        lead += strcmp(leading->host, c->peer.host) ? -1 : 1;
+    return lead > 0;
+}
+
+/* A client that leaks connections should lose its own, and not those of its neighbours. */
+static void close_idle(struct net *n, struct connection_limits *limits) {
+    struct socket_peer majority = {0};
+    bool has_majority = find_majority(n, &majority);
+    int64_t since_ms = loop_now(n->loop) - IDLE_MS;
+    int left = CLOSED_AT_ONCE;
+
+    for (struct connection *c = n->oldest, *next; c && c->active_ms <= since_ms && left; c = next) {
+        next = c->newer;
+        if (!is_idle(c, limits) || (has_majority && strcmp(c->peer.host, majority.host) != 0)) continue;
+
+        complain_of_connection(c, KSTR_NULL, "out-of-descriptors",
+                               "loses idle connections, because the broker is out of file descriptors");
+        connection_close(c, NULL);
+        left--;
+    }
+}
+
 static void post(struct eviction *e) {
     if (!atomic_exchange(&e->posted, true)) loop_post(e->net->loop, &e->mail);
 }
@@ -55,7 +99,15 @@ static void on_eviction(struct mail *m) {
     bool more = false;
     atomic_store(&e->posted, false);
     for (int i = 0; i < e->all->limits_n; i++) more |= close_quietest(e->net, &e->all->limits[i]);
+    if (atomic_exchange(&e->needs_descriptors, false)) close_idle(e->net, &e->all->limits[0]);
     if (more) post(e);
+}
+
+void evict_for_descriptors(struct evictor *e) {
+    for (int i = 0; i < e->loops_n; i++) {
+        atomic_store(&e->loops[i].needs_descriptors, true);
+        post(&e->loops[i]);
+    }
 }
 
 void evict_quiet(struct evictor *e) {
