@@ -9,6 +9,7 @@ from lib import sasl, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.connect import PATIENCE, STRINGS, ConnectNode
+from lib.grants import basic_of, grant
 from lib.messages import write
 from lib.web import AUTHORIZER, SCRAM, Web, allow
 from lib.why import Classic, Modern, create, fill, produce, why
@@ -222,6 +223,32 @@ def a_user_is_denied_only_the_topics_that_they_name() -> None:
         equal(denials(broker, "__ottla_last"), named, "the denials after every screen")
         told = str([why(broker, "client", "bob", *words)["events"] for words in ((), ("--probes",))]) + str(admins.ask("/api/audit?q=bob")[1])
         check("typed" in told and not re.search("secret|_schemas|__ottla_(alerts|queries)", told), f"his refusals and audit log: {told}")
+
+
+@case(needs=("browser",), seconds=400)
+def the_cluster_is_denied_only_to_a_request_that_fails() -> None:
+    settings = {**AUTHORIZER, "super.users": "User:ANONYMOUS;User:alice", "offsets.topic.num.partitions": 1}
+    own_login = ("-X", "ottla.alerts.client.sasl.username=alice", "-X", "ottla.alerts.client.sasl.password=secret")
+    refused = {"/api/quorum": "DescribeQuorum", "/api/nodes/1/logs": "DescribeLogDirs", "/api/moves": "ListPartitionReassignments",
+               "/api/users": "DescribeUserScramCredentials", "/api/quotas": "DescribeClientQuotas", "/api/audit": "DescribeAudit",
+               "/connectors": "DescribeCluster"}  # fmt: skip
+
+    def denied_on_cluster(marker: str) -> set[str]:
+        denials(broker, marker)
+        return set(re.findall(r"is Denied .* resource = Cluster\S+ for request = (\w+)", broker.wait_for_log(marker)))
+
+    with sasl.Guarded(**settings).start() as broker, Web(broker.bootstrap) as admins, Web(broker.guarded, *SCRAM, *own_login) as web:
+        furnish_for_bob(broker, admins)
+        grant(broker, "carol", "describe cluster", "describe topic *", "describe group *")
+        for user, left_out in ("carol", {"/api/quotas"}), ("bob", set(refused)):
+            web.login = basic_of(user)
+            for path in sorted(set(console_views()) - left_out):
+                web.ask(re.sub(r"/g\b", "/readers", re.sub(r"/t\b", "/orders", path)))
+        web.browse("screens", "strollOfBob")
+        equal(denied_on_cluster("after-pages"), set(), "the denials after pages that have worked")
+
+        equal({web.ask(path)[0] for path in refused}, {403}, "the statuses")
+        equal(denied_on_cluster("after-refusals"), set(refused.values()), "the denials of what he has asked for")
 
 
 @case(needs=(), seconds=300)

@@ -10,6 +10,7 @@
 #include "api/describe_acls.h"
 #include "base/id_list.h"
 #include "base/io/clock.h"
+#include "client/admin/access/hidden.h"
 #include "client/admin/offsets.h"
 #include "client/admin/read_only.h"
 #include "client/admin/send.h"
@@ -256,14 +257,16 @@ static bool may_describe_ids(struct admin *a, const struct describe_transactions
  * Returns why the lists may have a gap, or NULL. */
 static const char *doubt_rights(struct admin *a) {
     const char *hidden = "It may belong to a transactional id that you may not describe.";
+    const char *unchecked =
+        "An ACL may hide its transactional id. To check that, you need Describe on the cluster.";
     const char *unnamed = "~any-other-id";
     struct describe_acls_request filter = {
         ACL_TRANSACTIONAL_ID, KSTR_NULL, ACL_ANY, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
     struct describe_acls_response acls;
+    if (hidden_on_cluster(a, ACL_DESCRIBE)) return unchecked;
     if (admin_send_within(a, PATIENCE_MS, API_DESCRIBE_ACLS, &filter, &acls)) return hidden;
     if (acls.error_code == KERR_SECURITY_DISABLED) return NULL;
-    if (acls.error_code)
-        return "An ACL may hide its transactional id. To check that, you need Describe on the cluster.";
+    if (acls.error_code) return unchecked;
 
     struct kstr *ids = arena_calloc(&a->arena, (size_t)acls.resources_n + 1, sizeof *ids);
     if (!ids) return hidden;

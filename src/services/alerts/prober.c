@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "api/api_versions.h"
+#include "api/create_topics.h"
 #include "api/describe_causes.h"
 #include "api/describe_cluster.h"
 #include "api/metadata.h"
@@ -378,13 +379,35 @@ static void ask_all_certificates(struct prober *p) {
     }
 }
 
+/* The broker tells this without logging a denial. One that has told its certificates has checked the
+ * right. */
+static bool lacks_describe(struct prober *p, struct broker *b) {
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    return b->certificates != TELLS && !call_broker(p, b, API_DESCRIBE_CAUSES, &q, &r) && r.partial;
+}
+
+/* Only an active controller answers this empty request, and it needs no right. */
+static enum quorum_reply ping_controller(struct prober *p, struct broker *b) {
+    struct create_topics_request q = {.timeout_ms = p->timeout_ms, .validate_only = true};
+    struct create_topics_response r;
+    if (call_broker(p, b, API_CREATE_TOPICS, &q, &r)) return QUORUM_SILENT;
+
+    p->hidden_until_ms = clock_mono_ms() + HIDDEN_MS;
+    return QUORUM_HIDDEN;
+}
+
 /* An answer with an epoch that is older than one before proves that two controllers have been active. */
 static enum quorum_reply ask_quorum(struct prober *p, struct broker *b, struct quorum_view *q) {
     struct quorum_question question;
     if (clock_mono_ms() < p->hidden_until_ms) return QUORUM_HIDDEN;
     quorum_begin(&question, q);
-    int err = call_broker(p, b, API_DESCRIBE_QUORUM, &question.request, &q->answer);
     b->seen.strays = false;
+    if (lacks_describe(p, b)) return ping_controller(p, b);
+    if (!client_connection_is_open(&b->connection)) return QUORUM_SILENT;
+
+    int err = call_broker(p, b, API_DESCRIBE_QUORUM, &question.request, &q->answer);
     if (err == OE_UNSUPPORTED || (!err && q->answer.error_code == KERR_CLUSTER_AUTHORIZATION_FAILED)) {
         p->hidden_until_ms = clock_mono_ms() + HIDDEN_MS;
         return QUORUM_HIDDEN;

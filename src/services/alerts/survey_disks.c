@@ -2,6 +2,7 @@
  * processes. Apache Kafka tells of directories only. */
 #include "api/describe_log_dirs.h"
 #include "base/io/clock.h"
+#include "client/admin/access/hidden.h"
 #include "client/admin/damage.h"
 #include "client/connection.h"
 #include "kafka/wire/kerr.h"
@@ -200,9 +201,11 @@ static void see_catch_ups(const struct scrub_logs_response *r, struct survey *ou
 
 void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result *probe, struct survey *out) {
     struct node_damage via = {.reply = DAMAGE_SILENT};
+    bool is_hidden = probe->quorum != QUORUM_ANSWERS && hidden_on_cluster(a, ACL_DESCRIBE);
+    s->is_denied |= is_hidden;
 
     for (struct seen_broker *b = out->brokers; b < out->brokers + out->brokers_n; b++) {
-        if (!b->up) continue;
+        if (!b->up || is_hidden) continue;
         see_directories(s, a, b, out);
         if (!b->has_told_directories) continue;
 

@@ -3,6 +3,7 @@
 
 #include "api/describe_topic_partitions.h"
 #include "api/inspect_replica.h"
+#include "client/admin/access/hidden.h"
 #include "client/admin/configs.h"
 #include "client/admin/moves/moves.h"
 #include "client/diagnosis/stalled.h"
@@ -186,7 +187,8 @@ static bool ask_throttle(struct step *w) {
                     .configuration_keys_n = 1};
     struct describe_configs_request q = {.resources = &all, .resources_n = 1};
     struct describe_configs_response r;
-    if (w->s->is_denied || w->s->hides_throttle) return false;
+    if (w->s->is_denied || w->s->hides_throttle || hidden_on_cluster(w->a, ACL_DESCRIBE_CONFIGS))
+        return false;
     if (!survey_ask(w->s, w->a, -1, API_DESCRIBE_CONFIGS, 0, &q, &r) || r.results_n != 1) return false;
 
     w->s->hides_throttle = r.results->error_code == KERR_CLUSTER_AUTHORIZATION_FAILED;
@@ -218,7 +220,7 @@ static void see_moves(struct step *w) {
         any_behind |= w->out->brokers[i].up && w->out->brokers[i].behind;
     if (!is_throttled && !any_behind) return;
 
-    w->out->moves.is_unknown = !moves_try(w->a, &r, PATIENCE_MS);
+    w->out->moves.is_unknown = w->s->is_denied || !moves_try(w->a, &r, PATIENCE_MS);
     if (w->out->moves.is_unknown) return;
     if (r.topics_n > 0) measure_moves(w, &r);
 

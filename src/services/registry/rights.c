@@ -113,7 +113,7 @@ static bool ask_is_open(struct ask *k, bool *is_open) {
     struct describe_acls_request q = {
         ACL_TOPIC, KSTR(SCHEMAS_TOPIC), ACL_LITERAL, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
     struct describe_acls_response r = {0};
-    int32_t operations;
+    int32_t operations = 0;
     int64_t now = clock_mono_ms();
     mutex_lock(&w->lock);
     *is_open = w->authorizer == AUTHORIZER_NONE;
@@ -121,7 +121,7 @@ static bool ask_is_open(struct ask *k, bool *is_open) {
     bool is_known = w->authorizer != AUTHORIZER_UNKNOWN && now < w->authorizer_ms + lasts;
     mutex_unlock(&w->lock);
     if (is_known) return true;
-    if (!ask_cluster(k, &operations)) return false;
+    if (!hidden_on_cluster(&k->q->admin, ACL_DESCRIBE) && !ask_cluster(k, &operations)) return false;
     if (allows(operations, ACL_DESCRIBE) && !call(k, API_DESCRIBE_ACLS, &q, &r, &k->answer.arena))
         return false;
     *is_open = r.error_code == KERR_SECURITY_DISABLED;

@@ -49,6 +49,14 @@ const ALL_VIEWS = [...VIEWS, ...["history", "why"].flatMap((tab) => [[`#/topics/
 
 const SERVICE_VIEWS = ["schemas", "connectors", "sql", "links", "alerts", "alerts/rules", "alerts/history", "audit"];
 
+async function logInAsBob(page) {
+  const { button, sees, type } = hands(page);
+  await type("Name", "bob");
+  await type("Password", "b");
+  await button("Log in");
+  await sees("Log out");
+}
+
 tell({
   /** Opens every view, and those that are named, so that the case can see what that has left in the cluster. */
   async tour(page, ...named) {
@@ -60,14 +68,22 @@ tell({
 
   /** The same as bob, who also looks at the columns of his topic. */
   async tourOfBob(page) {
-    const { button, sees, type } = hands(page);
-    await type("Name", "bob");
-    await type("Password", "b");
-    await button("Log in");
-    await sees("Log out");
+    const { sees } = hands(page);
+    await logInAsBob(page);
     await this.tour(page, "schemas/orders-value", "sql/running", "sql");
     await page.getByRole("button", { name: "Columns of orders" }).click();
     await sees("_offset");
+  },
+
+  /** Bob opens the views that have something to show without a right on the cluster. */
+  async strollOfBob(page) {
+    await logInAsBob(page);
+    const ofCluster = /acls|moves|users|quotas|1\/configuration|connectors|audit/;
+    for (const hash of [...ALL_VIEWS.map(([view]) => view), ...SERVICE_VIEWS.map((view) => `#/${view}`), "#/schemas/orders-value", "#/sql/running"]) {
+      if (ofCluster.test(hash)) continue;
+      await go(page, hash, /./);
+      await loaded(page);
+    }
   },
 
   /** Every view, in both colours, on a phone and on a wall. */

@@ -33,8 +33,9 @@ static void list_topics(struct check *check) {
     }
 }
 
-static bool ask_is_hidden(struct check *check, enum acl_resource type, struct kstr name) {
-    if (check->is_pointless || hashmap_get(&check->listed, name.s, (size_t)name.len)) return false;
+static bool ask_lacks_right(struct check *check, enum acl_operation operation, enum acl_resource type,
+                            struct kstr name) {
+    if (check->is_pointless) return false;
 
     struct describe_causes_request request;
     struct describe_causes_response response;
@@ -44,7 +45,7 @@ static bool ask_is_hidden(struct check *check, enum acl_resource type, struct ks
 
     check->is_pointless = send_request(check, API_DESCRIBE_CAUSES, &request, &response) ||
                           response.authorized_operations < 0 || response.ownership == OWNERSHIP_NO_AUTHORIZER;
-    return !check->is_pointless && !(response.authorized_operations & 1 << ACL_DESCRIBE);
+    return !check->is_pointless && !(response.authorized_operations & 1 << operation);
 }
 
 int32_t hidden_move_last(struct admin *admin, enum acl_resource type, struct kstr *names, int32_t n) {
@@ -58,7 +59,8 @@ int32_t hidden_move_last(struct admin *admin, enum acl_resource type, struct kst
         if (i == 1 && type == ACL_TOPIC && n >= MANY_TOPICS && !check.is_pointless) list_topics(&check);
 
         struct kstr name = names[i];
-        if (ask_is_hidden(&check, type, name)) continue;
+        bool is_listed = hashmap_get(&check.listed, name.s, (size_t)name.len);
+        if (!is_listed && ask_lacks_right(&check, ACL_DESCRIBE, type, name)) continue;
         names[i] = names[kept];
         names[kept++] = name;
     }
@@ -66,6 +68,14 @@ int32_t hidden_move_last(struct admin *admin, enum acl_resource type, struct kst
     hashmap_free(&check.listed);
     arena_free(&check.arena);
     return kept;
+}
+
+bool hidden_on_cluster(struct admin *admin, enum acl_operation operation) {
+    struct check check = {admin};
+    arena_init(&check.arena, MEMORY_MAX);
+    bool lacks_right = ask_lacks_right(&check, operation, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
+    arena_free(&check.arena);
+    return lacks_right;
 }
 
 void hidden_log_denial(struct admin *admin, const char *topic) {

@@ -11,6 +11,9 @@
  * not known to be allowed: Apache Kafka and a broker that does not answer name none as hidden.
  * On the admin's thread; blocks. It uses neither the admin's arena nor its `fail`. */
 int32_t hidden_move_last(struct admin *admin, enum acl_resource type, struct kstr *names, int32_t n);
+/* Is the user known to lack this right on the cluster? Ask before a request that the work can do without.
+ * Thread and memory as above. */
+bool hidden_on_cluster(struct admin *admin, enum acl_operation operation);
 /* For a change that has failed because the topic is hidden. Names it to a broker, which logs the denial.
  * Thread and memory as above. */
 void hidden_log_denial(struct admin *admin, const char *topic);

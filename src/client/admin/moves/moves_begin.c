@@ -6,6 +6,7 @@
 #include "api/incremental_alter_configs.h"
 #include "base/id_list.h"
 #include "base/strbuf.h"
+#include "client/admin/access/hidden.h"
 #include "client/admin/configs.h"
 #include "client/admin/moves/moves.h"
 #include "client/admin/send.h"
@@ -258,6 +259,7 @@ int moves_restore_limits(struct admin *a, const struct saved_limits *saved) {
 
 int64_t moves_rate(struct admin *a) {
     struct describe_configs_response r;
+    if (hidden_on_cluster(a, ACL_DESCRIBE_CONFIGS)) return 0;
     if (config_try(a, CONFIG_BROKER, &KSTR(""), 1, false, &r) || !r.results_n) return 0;
     for (int32_t i = 0; i < r.results[0].configs_n; i++)
         if (kstr_is(r.results[0].configs[i].name, rates[1]))

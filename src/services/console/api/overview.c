@@ -3,6 +3,7 @@
  * own. */
 #include "api/describe_cluster.h"
 #include "base/id_list.h"
+#include "client/admin/access/hidden.h"
 #include "client/admin/brokers.h"
 #include "client/admin/quorum.h"
 #include "kafka/security/own_names.h"
@@ -20,12 +21,12 @@ struct counts {
     int32_t leads, preferred, has, behind;
 };
 
-static void add_directories(struct web_request *q, int32_t node) {
+static void add_directories(struct web_request *q, int32_t node, bool sees_disks) {
     struct describe_log_dirs_response r;
     struct json *j = &q->json;
-    int err = broker_try_logs(&q->admin, node, NULL, 0, PATIENCE_MS, &r);
+    bool is_told = sees_disks && !broker_try_logs(&q->admin, node, NULL, 0, PATIENCE_MS, &r);
     json_open_member(j, "directories", '[');
-    for (int32_t i = 0; !err && i < r.results_n; i++) {
+    for (int32_t i = 0; is_told && i < r.results_n; i++) {
         json_open(j, '{');
         json_str(j, "path", r.results[i].log_dir);
         json_bool(j, "failed", r.results[i].error_code);
@@ -53,7 +54,7 @@ static struct counts count(const struct metadata_response *m, int32_t node) {
 }
 
 static void add_broker(struct web_request *q, const broker *b, const struct metadata_response *m,
-                       const struct probe_result *probe) {
+                       const struct probe_result *probe, bool sees_disks) {
     struct json *j = &q->json;
     struct counts c = count(m, b->broker_id);
     const char *state = inspection_broker_state(probe, b->broker_id, b->is_fenced);
@@ -70,7 +71,7 @@ static void add_broker(struct web_request *q, const broker *b, const struct meta
     json_int(j, "preferred", c.preferred);
     json_int(j, "replicas", c.has);
     json_int(j, "behind", c.behind);
-    if (is_up) add_directories(q, b->broker_id);
+    if (is_up) add_directories(q, b->broker_id, sees_disks);
     json_close(j, '}');
 }
 
@@ -109,6 +110,7 @@ static void add_overview(struct web_request *q, const struct probe_result *probe
     d.include_fenced_brokers = true;
     if (!web_call_any(q, API_DESCRIBE_CLUSTER, &d, &r) || admin_metadata(&q->admin, NULL, 0, &m)) return;
 
+    bool sees_disks = probe->quorum == QUORUM_ANSWERS || !hidden_on_cluster(&q->admin, ACL_DESCRIBE);
     bool is_stale = probe->reached && probe->quorum == QUORUM_SILENT;
     int32_t controller = probe->quorum == QUORUM_ANSWERS ? probe->controller : r.controller_id;
 
@@ -118,7 +120,7 @@ static void add_overview(struct web_request *q, const struct probe_result *probe
     json_bool(j, "stale", is_stale);
     add_totals(j, &m);
     json_open_member(j, "brokers", '[');
-    for (int32_t i = 0; i < r.brokers_n; i++) add_broker(q, &r.brokers[i], &m, probe);
+    for (int32_t i = 0; i < r.brokers_n; i++) add_broker(q, &r.brokers[i], &m, probe, sees_disks);
     json_close(j, ']');
     json_close(j, '}');
 }

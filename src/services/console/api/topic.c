@@ -1,6 +1,7 @@
 /* One topic: its partitions with all that the console shows of them. */
 #include <stdio.h>
 
+#include "client/admin/access/hidden.h"
 #include "client/admin/brokers.h"
 #include "client/admin/offsets.h"
 #include "client/admin/tiers.h"
@@ -79,7 +80,8 @@ void api_partitions(struct web_request *q) {
     const struct offset_at *last = first ? ask_offsets(q, &m, OFFSET_LATEST) : NULL;
     if (!sizes || !last) return;
     for (int32_t i = 0; i < n; i++) sizes[i] = -1;
-    for (int32_t i = 0; i < m.brokers_n; i++) add_sizes(q, m.brokers[i].node_id, &m, sizes);
+    bool sees_sizes = !hidden_on_cluster(&q->admin, ACL_DESCRIBE);
+    for (int32_t i = 0; sees_sizes && i < m.brokers_n; i++) add_sizes(q, m.brokers[i].node_id, &m, sizes);
 
     struct cluster_tiers tiers;
     if (admin_done(&q->admin, tiers_ask(&q->admin, &m.topics[0].name, 1, &tiers))) return;

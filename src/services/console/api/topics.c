@@ -3,6 +3,7 @@
 #include "base/hashmap.h"
 #include "base/id_list.h"
 #include "base/io/clock.h"
+#include "client/admin/access/hidden.h"
 #include "client/admin/brokers.h"
 #include "client/admin/read_only.h"
 #include "client/admin/tiers.h"
@@ -97,7 +98,8 @@ void api_topics(struct web_request *q) {
     hashmap_init(&places, clock_entropy());
     for (int32_t i = 0; i < m.topics_n; i++)
         hashmap_put(&places, m.topics[i].name.s, (size_t)m.topics[i].name.len, &sizes[i]);
-    for (int32_t i = 0; i < m.brokers_n; i++)
+    bool sees_sizes = !hidden_on_cluster(&q->admin, ACL_DESCRIBE);
+    for (int32_t i = 0; sees_sizes && i < m.brokers_n; i++)
         if (add_sizes(q, m.brokers[i].node_id, &places)) told[told_n++] = m.brokers[i].node_id;
     hashmap_free(&places);
 

@@ -2,7 +2,7 @@
 import { configuration } from "./configuration.js";
 import { history } from "./history.js";
 import { changed, live, panel } from "./live.js";
-import { needs, needsToLook } from "./rights.js";
+import { askIfAllowed, needs, needsToLook } from "./rights.js";
 import { ask, attempt, bytes, count, dialog, facts, h, meter, note, number, redraw, refusal, Refused, search, table, tabs, url, v3 } from "./ui.js";
 import { why } from "./why.js";
 
@@ -68,7 +68,7 @@ export async function nodes(left) {
     directories.update(now.brokers);
   });
   const voters = panel(left, quorum.box, async () => {
-    const q = await ask("/api/quorum");
+    const q = await askIfAllowed("/api/quorum");
     quorum.update(q.nodes.sort((a, b) => Number(a.role === "observer") - Number(b.role === "observer") || a.id - b.id));
     redraw(epoch, `epoch ${number(q.epoch)}`);
   });
@@ -90,7 +90,7 @@ async function logs(id, left) {
   const draw = () => list.update(all.filter((l) => words.fits(`${l.topic} ${l.directory}`)));
   const words = search("Search the logs", draw);
   await live(left, async () => {
-    all = (await ask(`/api/nodes/${id}/logs`)).sort((a, b) => b.size - a.size || a.topic.localeCompare(b.topic) || a.partition - b.partition);
+    all = (await askIfAllowed(`/api/nodes/${id}/logs`)).sort((a, b) => b.size - a.size || a.topic.localeCompare(b.topic) || a.partition - b.partition);
     draw();
   });
   return [h("div", { class: "bar" }, words.input), list.box];

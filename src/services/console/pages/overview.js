@@ -6,6 +6,7 @@ import { incident } from "./incident.js";
 import { live, panel } from "./live.js";
 import { brokerTable } from "./nodes.js";
 import { meterOfRates, rate } from "./topics.js";
+import { askIfAllowed } from "./rights.js";
 import { ask, bytes, count, h, number, redraw, table, url } from "./ui.js";
 import { duration } from "./why.js";
 
@@ -110,7 +111,7 @@ export function overview(_path, _query, left) {
     nodes.hidden = false;
   });
   live(left, async () => {
-    const n = (await ask("/api/moves").catch(() => null))?.moves.length;
+    const n = (await askIfAllowed("/api/moves").catch(() => null))?.moves.length;
     redraw(moving, n > 0 && h("div", { class: "note" }, h("a", { href: "#/reassignments" }, `${count(n, "partition is", "partitions are")} being reassigned`)));
   });
 

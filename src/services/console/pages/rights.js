@@ -3,7 +3,7 @@
 // An element declares what it needs in `data-needs`. The cluster is asked when such an element appears, and until it has denied the
 // operation, the element stays enabled. It is never `disabled`, because a keyboard or a finger could then not reach the reason.
 import { session } from "./login.js";
-import { ask, h, note, url } from "./ui.js";
+import { Refused, ask, h, note, url } from "./ui.js";
 
 /**
  * @typedef {[operation: string, kind: "cluster" | "any-topic" | "topic" | "new-topic" | "subject" | "group" | "transactional-id", name?: string]} Need
@@ -38,6 +38,16 @@ function rightsOn(kind, name) {
     });
   }
   return known;
+}
+
+/**
+ * For a part of a page that needs Describe on the cluster. The user has not asked for it, so the brokers must not log a denial.
+ * @param {string} path
+ */
+export async function askIfAllowed(path) {
+  const { denied } = await ask("/api/rights/cluster").catch(() => ({ denied: [] }));
+  if (denied.includes("Describe")) throw new Refused(403, "You need the Describe permission on the cluster.");
+  return ask(path);
 }
 
 /**

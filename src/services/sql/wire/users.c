@@ -1,6 +1,7 @@
 #include "services/sql/wire/users.h"
 
 #include "api/describe_cluster.h"
+#include "client/admin/access/hidden.h"
 #include "client/admin/pool.h"
 #include "kafka/wire/acl.h"
 
@@ -25,10 +26,11 @@ void sql_user_identify(struct web_users *users, struct web_user *login, struct s
                                .timeout_ms = CALL_MS,
                                .arena = &arena};
     struct client *client = client_pool_take(web_user_pool(login, SERVICE_SQL));
-    bool has_answer = !client_do(client, &call) && !response.error_code;
+    bool is_ordinary = hidden_on_cluster(&(struct admin){client}, ACL_ALTER);
+    bool has_answer = !is_ordinary && !client_do(client, &call) && !response.error_code;
     web_user_return(users, login, SERVICE_SQL, client);
 
     out->is_administrator = has_answer && (response.cluster_authorized_operations & 1 << ACL_ALTER);
-    out->is_unconfirmed = !has_answer;
+    out->is_unconfirmed = !is_ordinary && !has_answer;
     arena_free(&arena);
 }
