@@ -103,6 +103,7 @@ static void print_failure(struct admin *a, const char *line) {
         hint = "; the controller has a fixed limit of 10,000 partitions for one request";
     if (why.code && !*hint) hint = offer_nearest(a, why.code, line);
     if (why.err) hint = why.err == OE_CLOSED ? hint_for_closed(a, line) : login_hint_for_certificate(line);
+    if (why.err && !*hint) hint = hint_for_code(client_refusal(a->client));
 
     /* The advice to check the address would bury the more likely cause. */
     cli_fail("%s%s", why.err && *hint ? client_why(a->client) : line, hint);

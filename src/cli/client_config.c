@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/strbuf.h"
+#include "cli/cli.h"
 #include "cli/command.h"
 #include "cli/input.h"
 #include "cli/login.h"
@@ -117,24 +118,56 @@ int client_config_read_file(struct client_config *f, const char *option, const c
     return status;
 }
 
-/* The commands of administration have no use for another setting, so it is a mistake. */
-static bool is_known(const struct cli *c, const char *name) {
-    if (!strcmp(c->command->name, "web") && !strncmp(name, "ottla.", strlen("ottla.")))
-        return true; /* it checks */
-    if (!strcmp(c->command->name, "sql") && own_find(name) == OWN_SQL_CONTINUOUS_USERNAME) return true;
-    return c->command->flags & CLI_LIBRDKAFKA || !strcmp(name, "security.protocol") ||
-           !strncmp(name, "ssl.", 4) || !strncmp(name, "sasl.", 5) || !strcmp(name, "bootstrap.servers");
+/* Settings of a separate `ottla web` that a command must be told, because no broker knows them. */
+static const struct {
+    const char *command;
+    enum own_id key;
+} web_keys[] = {
+    {"sql", OWN_SQL_CONTINUOUS_USERNAME},
+    {"cluster resume", OWN_SQL_CONTINUOUS_USERNAME},
+    {"cluster resume", OWN_CONNECT_CONFIG_STORAGE_TOPIC},
+    {"cluster resume", OWN_CONNECT_OFFSET_STORAGE_TOPIC},
+    {"cluster resume", OWN_CONNECT_STATUS_STORAGE_TOPIC},
+};
+
+struct suggestion client_config_look_up(const char *name) {
+    struct suggestion nearest = suggest_for_name(name);
+    const char *key;
+    for (int at = 0; (key = own_next_client_key(&at));) suggest_try(&nearest, key);
+    for (size_t i = 0; i < sizeof renamed / sizeof *renamed; i++) suggest_try(&nearest, renamed[i].theirs);
+    return nearest;
+}
+
+static int check_key(const struct cli *c, const char *name) {
+    bool is_of_web = !strcmp(c->command->name, "web") && !strncmp(name, "ottla.", strlen("ottla."));
+    bool is_of_store = !strncmp(name, "ssl.", 4) && strstr(name, "store.");
+    bool is_of_librdkafka = c->command->flags & CLI_LIBRDKAFKA && !is_of_store;
+    if (is_of_web || is_of_librdkafka) return 0; /* both check their own keys */
+
+    struct suggestion nearest = client_config_look_up(name);
+    for (size_t i = 0; i < sizeof web_keys / sizeof *web_keys; i++)
+        if (!strcmp(c->path, web_keys[i].command)) suggest_try(&nearest, own_def(web_keys[i].key)->name);
+    if (nearest.is_known) return 0;
+
+    if (strncmp(name, "ssl.", 4) != 0 && strncmp(name, "sasl.", 5) != 0)
+        return cli_wrong_usage(
+            "-X %s: this command accepts only security.protocol, ssl.* and sasl.* settings%s", name,
+            suggest_offer(&nearest));
+
+    /* Other clients have more such keys, and a script may give the same ones to all. */
+    char *note = xasprintf("-X %s is not a known setting%s", name, suggest_offer(&nearest));
+    cli_note(note);
+    free(note);
+    return 0;
 }
 
 static int read_option(const struct cli *c, struct client_config *f, const char *option) {
     size_t n = strcspn(option, "=");
+    if (!option[n]) return cli_wrong_usage("-X %s: expected NAME=VALUE", option);
+
     char *name = xstrndup(option, n);
-    int status =
-        !option[n] ? cli_wrong_usage("-X %s: expected NAME=VALUE", option)
-        : !is_known(c, name)
-            ? cli_wrong_usage("-X %s: this command accepts only security.protocol, ssl.* and sasl.* settings",
-                              name)
-            : add(f, name, option + n + 1, false);
+    int status = check_key(c, name);
+    if (!status) status = add(f, name, option + n + 1, false);
     free(name);
     return status;
 }

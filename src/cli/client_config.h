@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "base/vec.h"
+#include "client/text/suggest.h"
 
 struct cli;
 struct client_security;
@@ -29,6 +30,8 @@ void client_config_set(struct client_config *f, const char *name, const char *va
  * names the file. */
 int client_config_add(struct client_config *f, const char *name, const char *value);
 int client_config_read_file(struct client_config *f, const char *option, const char *path);
+/* Whether ottla's client knows the key, or else the nearest one. The result borrows the name. */
+struct suggestion client_config_look_up(const char *name);
 /* A value or NULL; takes a struct client_config, as client_security_read wants it. */
 const char *client_config_get(const void *f, const char *name);
 

@@ -10,7 +10,7 @@
 #include "base/time/duration.h"
 #include "cli/client_config.h"
 #include "cli/examples.h"
-#include "cli/suggest.h"
+#include "client/text/suggest.h"
 
 enum { HELP_SHOWN = CLI_DONE + 100, HELP_COLUMN = 34 };
 

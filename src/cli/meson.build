@@ -1,6 +1,6 @@
 sources += files(
   'admin.c', 'cli.c', 'client_config.c', 'command.c', 'completion.c', 'confirm.c', 'examples.c', 'hide.c', 'input.c',
-  'login.c', 'manual.c', 'output.c', 'pattern_option.c', 'outside.c', 'suggest.c', 'tables.c', 'terminal.c', 'text.c', 'time_options.c',
+  'login.c', 'manual.c', 'output.c', 'pattern_option.c', 'outside.c', 'tables.c', 'terminal.c', 'text.c', 'time_options.c',
   'names.c', 'setting_names.c', 'values.c', 'version.c',
 )
 subdir('backup')

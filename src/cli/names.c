@@ -5,8 +5,9 @@
 #include "api/describe_cluster.h"
 #include "api/describe_user_scram_credentials.h"
 #include "api/list_groups.h"
+#include "api/list_transactions.h"
 #include "cli/cli.h"
-#include "cli/suggest.h"
+#include "client/text/suggest.h"
 #include "client/admin/access/acls.h"
 #include "client/admin/configs.h"
 #include "client/admin/links.h"
@@ -102,6 +103,22 @@ static bool search_groups(struct lookup *l) {
         struct list_groups_response r;
         if (!ask_node(l, nodes[i], API_LIST_GROUPS, &q, &r) || r.error_code) return false;
         for (int32_t k = 0; k < r.groups_n; k++) consider(l, r.groups[k].group_id);
+    }
+    return true;
+}
+
+static bool search_transactional_ids(struct lookup *l) {
+    const int32_t *nodes;
+    int n;
+    if (admin_try_nodes(l->admin, &nodes, &n)) return false;
+
+    struct list_transactions_request q;
+    list_transactions_request_init(&q);
+    for (int i = 0; i < n && !l->nearest.is_known; i++) {
+        struct list_transactions_response r;
+        if (!ask_node(l, nodes[i], API_LIST_TRANSACTIONS, &q, &r) || r.error_code) return false;
+        for (int32_t k = 0; k < r.transaction_states_n; k++)
+            consider(l, r.transaction_states[k].transactional_id);
     }
     return true;
 }
@@ -224,6 +241,7 @@ static const struct {
                    "cluster describe"},
     [NAME_LINK] = {search_links, "link", "is unknown", "link list"},
     [NAME_SUBSCRIPTION] = {search_subscriptions, "subscription", "is new or unknown", "client-metrics list"},
+    [NAME_TRANSACTIONAL_ID] = {search_transactional_ids, "transactional id", "is new or unknown", "txn list"},
 };
 
 /* True if the name is surely not among those that the user can see. Sets *nearest in either case. */

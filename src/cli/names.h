@@ -18,6 +18,7 @@ enum name_kind {
     NAME_NODE,
     NAME_LINK,
     NAME_SUBSCRIPTION,
+    NAME_TRANSACTIONAL_ID,
 };
 
 /* For the end of an error: "; did you mean 'orders'?", or `otherwise` if the name exists or none is near. */

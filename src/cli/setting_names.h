@@ -3,7 +3,7 @@
 #ifndef OTTLA_CLI_SETTING_NAMES_H
 #define OTTLA_CLI_SETTING_NAMES_H
 
-#include "cli/suggest.h"
+#include "client/text/suggest.h"
 
 enum setting_owner {
     SETTING_OF_BROKER,

@@ -4,7 +4,7 @@
 #include "cli/cli.h"
 #include "cli/command.h"
 #include "cli/connector/connector.h"
-#include "cli/suggest.h"
+#include "client/text/suggest.h"
 #include "cli/version.h"
 
 const struct cli_command *const cli_tables[] = {

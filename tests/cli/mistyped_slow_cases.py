@@ -1,11 +1,13 @@
 """Every command that takes a name offers the nearest known one, and an error says whose limit it is."""
 import os
+import shlex
 import subprocess
+from pathlib import Path
 
-from lib.case import case, check, equal, main
+from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.connect import ConnectNode
 from lib.nodes import Nodes
-from lib.sasl import Guarded
+from lib.sasl import Connection, Guarded
 
 SECURED = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
 
@@ -13,7 +15,7 @@ SECURED = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.Standa
 def command(broker, line, stdin="", status=0, as_bob=False):
     """status None: any."""
     where = ["-b", broker.guarded, "--login", "bob"] if as_bob else ["-b", broker.bootstrap]
-    got = subprocess.run([os.environ["OTTLA"], *line.split(), *where], input=stdin, capture_output=True, text=True, timeout=120,
+    got = subprocess.run([os.environ["OTTLA"], *shlex.split(line), *where], input=stdin, capture_output=True, text=True, timeout=120,
                          check=False, env={**os.environ, "OTTLA_PASSWORD": "b"})
     check(status in (None, got.returncode), f"{got}")
     return got
@@ -53,6 +55,14 @@ MISTYPED = {
     "interval.ms": (["config set client-metrics latency intervall.ms=1000"], []),
     "kafka.server": (["config set logger 1 kafka.sever=INFO"], []),
     "producer_byte_rate": (["quota set -u alice producer_bytes_rate=1"], []),
+    "payments": (["txn describe paymnets", "txn terminate paymnets", "acl remove alice write transactional-id paymnets"],
+                 ["acl add alice write transactional-id paymnets"]),
+    "group.version": (["feature upgrade grup.version=1"], []),
+    "metadata.version": (["feature downgrade metadata.verison=4.0"], []),
+    "security.protocol": (["topic list -X securty.protocol=SSL"], []),
+    "sasl.username": (["consume orders -e -X sasl.usernam=a"], ["topic list -X sasl.usernam=a"]),
+    "ssl.truststore.location": ([], ["produce orders -X ssl.truststore.locaton=a"]),
+    "linger.ms": (["produce orders -X lingre.ms=1"], []),
     "NodeDown": (["alert set NodeDwon for=1m", "alert silence nodedwon"], []),
     "orders-value": (["schema get ordres-value", "schema list ordres-value", "schema delete ordres-value"],
                      ["schema check ordres-value", "schema register ordres-value"]),
@@ -64,6 +74,10 @@ def nearest_names():
     with Guarded(**SECURED).start() as broker:
         furnish(broker)
         command(broker, "schema register orders-value", '"string"')
+        with Connection(broker.guarded, "PLAIN", "bob", "b") as bob:
+            command(broker, "acl add bob write transactional-id payments")
+            wait_for(lambda: not bob.call("FindCoordinator", 2, key="payments", keyType=1)["errorCode"], "a coordinator")
+            wait_for(lambda: not bob.call("InitProducerId", 1, transactionalId="payments", transactionTimeoutMs=1000)["errorCode"], "the id")
 
         wrong = []
         for meant, (failing, succeeding) in MISTYPED.items():
@@ -75,6 +89,7 @@ def nearest_names():
         check("node '7' is unknown" in command(broker, "alert silence NodeDown --node 7").stderr, "a node")
 
         for line in ("config set broker default log.retention.ms=30d", "group reset billing -t orders --to 0 -x", "user add alice2",
+                     "cluster resume -X ottla.connect.config.storage.topic=c -X ottla.sql.continuous.username=u -X sasl.username=u",
                      "acl grant bob consumer orders --group billing", "acl add * read topic ord*", "alert silence NodeDown --node 1",
                      "quota set -u bob -c importer producer_byte_rate=1g", "config set broker 1 listener.name.guarded.max.connections=99"):
             check("note:" not in command(broker, line, "secret\n").stderr, f"a note for {line}")
@@ -93,6 +108,58 @@ def nearest_connector_and_link():
                 check("did you mean 'archive'?" in said, f"{verb} {action}: {said}")
             check("did you mean 'archive'?" in command(broker, f"alert silence all --{verb} arhcive").stderr, f"the silence of a {verb}")
         check("did you mean 'topics'?" in command(node, "connector update archive --unset topcis", status=1).stderr, "a key")
+
+        for line in "connector plugins FileStreamSnik", "connector create other connector.class=FileStreamSnik":
+            said = command(node, line, status=1).stderr
+            check("you mean" in said and "FileStreamSinkConnector" in said, said)
+        command(node, "topic create payments")
+        check("did you mean 'payments'?" in command(node, "connector update archive topics=orders,paymnets --no-wait").stderr, "a sink's topic")
+
+
+@case(needs=(), seconds=300)
+def names_and_limits_of_sql_backup_and_collect():
+    folder = case_folder()
+    Path(folder, "a.log").write_text("x" * 300 + "\n", encoding="utf-8")
+    with Guarded().start() as broker:
+        for line in ("topic create orders copies", "topic create small -c max.message.bytes=100", f"backup create {folder}/all",
+                     "sql 'create view recent as select 1 a'",
+                     "sql 'create continuous query copier as insert into copies (_value) select _value from orders'"):
+            command(broker, line)
+
+        wrong = []
+        for line, status, words in (
+            ("sql 'select * from ordres'", 1, 'meant "orders"'),
+            ("sql 'select * from ottla.queires'", 1, 'meant "queries"'),
+            ("sql 'drop view recnet'", 1, 'meant "recent"'),
+            ("sql 'drop continuous query copeir'", 1, 'meant "copier"'),
+            ("sql 'set statment_timeout = 1'", 1, 'meant "statement_timeout"'),
+            ("sql 'insert into small (_value) values (repeat(chr(65), 300))'", 1, "the topic's max.message.bytes"),
+            ("sql --memory 16m --spill 0 'select count(distinct i) from generate_series(1, 9000000) i'", 1, "--memory"),
+            (f"backup create {folder}/some --topics ordres", 1, "mean 'orders'"),
+            (f"backup create {folder}/some --topics orders|copeis", 0, "mean 'copies'"),
+            (f"backup restore {folder}/all --topics ordres", 1, "mean 'orders'"),
+            (f"backup restore {folder}/all --rename ordres=new", 1, "mean 'orders'"),
+            (f"collect {folder}/a.log -t small --once --state {folder}/1", 1, "the topic's max.message.bytes"),
+            (f"collect {folder}/a.log -t ordres --once --state {folder}/2", 0, "mean 'orders'"),
+        ):
+            said = command(broker, line, status=status).stderr
+            if words not in said:
+                wrong.append(f"{line}: {said}")
+        check(not wrong, "\n".join(wrong))
+
+
+@case(needs=())
+def whose_refusal():
+    with Guarded(**SECURED).start() as broker:
+        command(broker, "topic create orders secret")
+        command(broker, "acl add bob describe topic orders")
+        command(broker, "acl add bob describe topic secert")
+        for line, words in (("sql 'select * from orders'", "The cluster's ACLs"), ("group describe g", "lacks an ACL"),
+                            ("txn describe t", "lacks an ACL"), (f"backup create {case_folder()} --topics orders", "lacks an ACL"),
+                            ("sql 'select * from secert'", "does not exist"), (f"backup create {case_folder()} --topics secert", "no topic")):
+            said = command(broker, line, status=1, as_bob=True).stderr
+            check(words in said and "secret" not in said, f"{line}: {said}")
+        check("hunter2" not in command(broker, "produce orders -X sasl.pasword=hunter2", status=2).stderr, "the password is shown")
 
 
 @case(needs=())

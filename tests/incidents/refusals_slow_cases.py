@@ -11,6 +11,7 @@ from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.connect import PATIENCE, STRINGS, ConnectNode
 from lib.grants import basic_of, grant
 from lib.messages import write
+from lib.nodes import Nodes
 from lib.web import AUTHORIZER, SCRAM, Web, allow
 from lib.why import Classic, Modern, create, fill, produce, why
 
@@ -249,6 +250,22 @@ def the_cluster_is_denied_only_to_a_request_that_fails() -> None:
 
         equal({web.ask(path)[0] for path in refused}, {403}, "the statuses")
         equal(denied_on_cluster("after-refusals"), set(refused.values()), "the denials of what he has asked for")
+
+
+@case(needs=(), seconds=300)
+def a_user_without_rights_still_sees_that_no_controller_answers() -> None:
+    nodes = Nodes("controller", "broker", users=["SCRAM-SHA-256=[name=bob,password=b]"], **AUTHORIZER, super_users="User:ANONYMOUS")
+    guarded = f"127.0.0.1:{free_port()}"
+    listeners = f"PLAINTEXT://{nodes[2].bootstrap},GUARDED://{guarded}"
+    with open(nodes[2].properties, "a", encoding="utf-8") as file:
+        file.write(f"listeners={listeners}\nadvertised.listeners={listeners}\nsasl.enabled.mechanisms=SCRAM-SHA-256\n")
+        file.write("listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,GUARDED:SASL_PLAINTEXT\n")
+
+    with nodes, Web(guarded, *SCRAM) as web:
+        web.login = basic_of("bob")
+        wait_for(lambda: web.ask("/api/overview")[1].get("stale") is False, "a fresh overview", PATIENCE)
+        nodes[1].kill()
+        wait_for(lambda: web.ask("/api/overview")[1].get("stale"), "a stale overview", PATIENCE)
 
 
 @case(needs=(), seconds=300)

@@ -138,7 +138,10 @@ int backup_session_begin_at(struct cli *c, const char *option, const struct clie
 
 int backup_session_end(struct backup_session *session, int status) {
     progress_end(&session->progress);
-    if (session->backup.failed) status = cli_fail("%s", session->backup.error);
+    if (session->backup.failed) {
+        bool is_denied = strstr(session->backup.error, "_AUTHORIZATION_FAILED)");
+        status = cli_fail("%s%s", session->backup.error, is_denied ? CLI_ACL_HINT : "");
+    }
 
     if (session->has_begun) backup_end(&session->backup);
     object_store_close(session->backup.store);

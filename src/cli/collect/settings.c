@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "cli/client_config.h"
-#include "cli/suggest.h"
+#include "client/text/suggest.h"
 #include "cli/text.h"
 
 #define PREFIX "collect."

@@ -7,6 +7,7 @@
 #include "cli/connector/commands.h"
 #include "cli/connector/settings.h"
 #include "cli/connector/status.h"
+#include "cli/names.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 
@@ -94,6 +95,13 @@ static int report_effect(struct connector_link *link, const char *name, const ch
 
 /* ---- configurations ---- */
 
+/* A sink waits for a missing topic without a word. */
+static void note_mistyped_topics(struct connector_link *link, const struct jvalue *config) {
+    char *rest = arena_printf(&link->arena, "%s", connector_text(config, "topics"));
+    for (const char *topic; (topic = strsep(&rest, ", "));)
+        if (*topic) cli_note(cli_name_doubt_new(link->admin, NAME_TOPIC, topic));
+}
+
 int connector_create(struct connector_link *link) {
     struct connector_settings settings;
     int status = connector_settings_read(link, false, &settings);
@@ -113,6 +121,7 @@ int connector_create(struct connector_link *link) {
     const struct jvalue *created = connector_link_ask(link, "POST", "/connectors", body);
     if (!created) return connector_link_fail(link);
     connector_print_warnings(created);
+    note_mistyped_topics(link, settings.config);
     return report_effect(link, connector_text(created, "name"), "created", NULL);
 }
 
@@ -153,6 +162,7 @@ int connector_update(struct connector_link *link) {
         connector_link_ask_about(link, settings.file ? "PUT" : "PATCH", settings.name, "/config", body);
     if (!updated) return connector_link_fail(link);
     connector_print_warnings(updated);
+    note_mistyped_topics(link, settings.config);
     return report_effect(link, settings.name, "updated", NULL);
 }
 

@@ -11,7 +11,7 @@
 #include "cli/terminal.h"
 #include "client/security.h"
 #include "kafka/security/https.h"
-#include "cli/suggest.h"
+#include "client/text/suggest.h"
 
 enum { BODY_MAX = 64 << 20, WHY_MAX = 1 << 20, NOTE_MAX = 4096, UNAUTHORIZED = 401, NOT_FOUND = 404 };
 

@@ -6,7 +6,7 @@
 
 #include "base/json/value.h"
 #include "cli/admin.h"
-#include "cli/suggest.h"
+#include "client/text/suggest.h"
 
 struct connector_link {
     struct cli *c;

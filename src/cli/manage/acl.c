@@ -32,6 +32,7 @@ static const char *resource_of(const struct acl_rule *rule, int type) {
 static void note_unknown_resource(struct admin *a, const struct acl_rule *rule) {
     cli_name_note(a, NAME_TOPIC, resource_of(rule, ACL_TOPIC));
     cli_name_note(a, NAME_GROUP, resource_of(rule, ACL_GROUP));
+    cli_note(cli_name_doubt_new(a, NAME_TRANSACTIONAL_ID, resource_of(rule, ACL_TRANSACTIONAL_ID)));
 }
 
 void acl_note_unknown(struct admin *a, const struct acl_rule *rule) {
@@ -42,6 +43,8 @@ void acl_note_unknown(struct admin *a, const struct acl_rule *rule) {
 static const char *offer_nearest(struct admin *a, const struct acl_rule *rule) {
     const char *offer = cli_name_offer(a, NAME_USER, user_of(rule), NULL);
     if (!offer) offer = cli_name_offer(a, NAME_TOPIC, resource_of(rule, ACL_TOPIC), NULL);
+    if (!offer)
+        offer = cli_name_offer(a, NAME_TRANSACTIONAL_ID, resource_of(rule, ACL_TRANSACTIONAL_ID), NULL);
     return offer ? offer : cli_name_offer(a, NAME_GROUP, resource_of(rule, ACL_GROUP), "");
 }
 

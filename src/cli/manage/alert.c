@@ -17,7 +17,7 @@
 #include "services/alerts/board.h"
 #include "services/alerts/change.h"
 #include "cli/names.h"
-#include "cli/suggest.h"
+#include "client/text/suggest.h"
 #include "cli/connector/connector.h"
 
 enum { PATIENCE_MS = 3000 };

@@ -10,6 +10,7 @@
 #include "cli/manage/config.h"
 #include "cli/output.h"
 #include "client/admin/sort.h"
+#include "client/text/suggest.h"
 #include "kafka/features/version.h"
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
@@ -63,11 +64,25 @@ static int feature_describe(struct cli *c, struct admin *a) {
 
 /* ---- upgrade and downgrade ---- */
 
+/* It is no error yet, because a newer cluster may have the feature. */
+static void note_unknown_feature(struct kstr feature) {
+    char name[100], note[500];
+    snprintf(name, sizeof name, "%.*s", feature.len, feature.s);
+    struct suggestion nearest = suggest_for_name(name);
+    suggest_try(&nearest, METADATA_VERSION);
+    for (int i = 0; i < features_n; i++) suggest_try(&nearest, features[i].name);
+
+    snprintf(note, sizeof note, "feature '%s' is unknown%s", name, suggest_offer(&nearest));
+    if (nearest.best) cli_note(note);
+}
+
 /* Parses "metadata.version=30", or with a release: "metadata.version=4.3". */
 static int parse_update(const char *text, struct update_features_request_feature_update_key *u) {
     struct kstr value;
     int64_t level;
     if (config_split(text, &u->feature, &value)) return cli_wrong_usage("'%s' is not FEATURE=LEVEL", text);
+    note_unknown_feature(u->feature);
+
     if (cli_parse_number(value.s, INT16_MIN, INT16_MAX, &level)) {
         level = kstr_is(u->feature, METADATA_VERSION) ? metadata_version_parse(value.s) : 0;
         if (level == 0)

@@ -7,7 +7,7 @@
 #include "base/json/value.h"
 #include "cli/admin.h"
 #include "data/subjects/answer.h"
-#include "cli/suggest.h"
+#include "client/text/suggest.h"
 
 #define SCHEMA_REGISTRY_OPTION                                                                               \
     {                                                                                                        \

@@ -7,8 +7,10 @@
 #include "cli/cli.h"
 #include "cli/command.h"
 #include "cli/confirm.h"
+#include "cli/names.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
+#include "kafka/wire/kerr.h"
 
 enum { FILTERS_MAX = 64 };
 
@@ -84,6 +86,12 @@ static void describe_text(const struct describe_transactions_response_transactio
                       format_ints(text, sizeof text, s->topics[i].partitions, s->topics[i].partitions_n));
 }
 
+static int reject_id(struct admin *a, const char *id, int16_t code) {
+    if (code != KERR_TRANSACTIONAL_ID_NOT_FOUND) return admin_refused(id, code, KSTR_NULL);
+    return cli_fail("%s: %s (%s)%s", id, kerr_message(code), kerr_name(code),
+                    cli_name_offer(a, NAME_TRANSACTIONAL_ID, id, ""));
+}
+
 static int txn_describe(struct cli *c, struct admin *a) {
     struct describe_transactions_response_transaction_state *s = NULL;
     struct json j;
@@ -92,7 +100,7 @@ static int txn_describe(struct cli *c, struct admin *a) {
     json_open(&j, '[');
     for (int i = 0; i < c->args_n; i++) {
         status = txn_ask(a, c->args[i], &s);
-        if (!status && s->error_code) status = admin_refused(c->args[i], s->error_code, KSTR_NULL);
+        if (!status && s->error_code) status = reject_id(a, c->args[i], s->error_code);
         if (status) break;
         if (c->json)
             describe_json(&j, s);
@@ -112,7 +120,7 @@ static int txn_terminate(struct cli *c, struct admin *a) {
     const char *id = c->args[0];
     int status = txn_ask(a, id, &s);
     if (status) return status;
-    if (s->error_code) return admin_refused(id, s->error_code, KSTR_NULL);
+    if (s->error_code) return reject_id(a, id, s->error_code);
     if (!kstr_is(s->transaction_state, "Ongoing"))
         return cli_fail("%s has no open transaction: its state is %s", id,
                         admin_cstr(a, s->transaction_state));

@@ -97,9 +97,30 @@ int kafka_check_topic(struct cli *c, const char *topic, struct kafka_topic_check
     return check(c, false, NULL, topic, found);
 }
 
+/* The value is not shown, because it may be a password. librdkafka lists all its keys only as a table. */
+static int reject_unknown_key(const char *name, const char *why) {
+    char *table = NULL;
+    size_t size;
+    FILE *stream = open_memstream(&table, &size);
+    if (stream) {
+        rdk()->conf_properties_show(stream);
+        fclose(stream);
+    }
+
+    struct suggestion nearest = client_config_look_up(name);
+    for (char *rest = table, *row; (row = strsep(&rest, "\n"));)
+        if (strchr(row, '|')) suggest_try(&nearest, strsep(&row, " "));
+
+    int status = cli_wrong_usage("-X %s: %s%s", name, why, suggest_offer(&nearest));
+    free(table);
+    return status;
+}
+
 int kafka_set(rd_kafka_conf_t *conf, const char *name, const char *value) {
     char why[300];
-    if (rdk()->conf_set(conf, name, value, why, sizeof why) == RD_KAFKA_CONF_OK) return 0;
+    rd_kafka_conf_res_t result = rdk()->conf_set(conf, name, value, why, sizeof why);
+    if (result == RD_KAFKA_CONF_OK) return 0;
+    if (result == RD_KAFKA_CONF_UNKNOWN) return reject_unknown_key(name, why);
     return cli_wrong_usage("%s=%s: %s", name, value, why);
 }
 

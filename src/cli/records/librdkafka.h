@@ -21,6 +21,7 @@
     F(conf_destroy)                                                                                          \
     F(conf_get)                                                                                              \
     F(conf_new)                                                                                              \
+    F(conf_properties_show)                                                                                  \
     F(conf_set)                                                                                              \
     F(conf_set_connect_cb)                                                                                   \
     F(conf_set_dr_msg_cb)                                                                                    \

@@ -41,7 +41,12 @@ int admin_object(struct admin *a, const char *format, ...) {
     return ADMIN_FAILED;
 }
 
+/* Kafka's sentences about sizes do not say whose limit it is, so they are replaced too. */
 const char *admin_code_text(int16_t code) {
+    if (code == KERR_MESSAGE_TOO_LARGE)
+        return "a batch exceeds the topic's max.message.bytes, which defaults to the broker's "
+               "message.max.bytes";
+    if (code == KERR_RECORD_LIST_TOO_LARGE) return "a batch exceeds the topic's segment.bytes";
     if (code != KERR_KAFKA_STORAGE_ERROR) return kerr_message(code);
     return "the broker's disk or its remote storage has failed; see the broker's log";
 }

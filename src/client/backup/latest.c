@@ -99,7 +99,9 @@ const char *latest_backup_note(struct admin *admin, const char *url, int64_t tim
 const char *latest_backup_forget(struct admin *admin, const char *url) {
     struct latest_backups backups;
     int16_t code = latest_backups_read(admin, NULL, NULL, &backups);
-    if (code) return state_log_why(admin, code);
+    if (code)
+        return arena_printf(&admin->arena, "cannot read " LATEST_BACKUP_TOPIC ": %s",
+                            state_log_why(admin, code));
 
     const char *key = key_of(admin, url), *known = "none";
     for (int i = 0; i < backups.n; i++) {

@@ -4,10 +4,22 @@
 #include "client/admin/configs.h"
 #include "client/backup/naming.h"
 #include "client/text/alternatives.h"
+#include "client/text/suggest.h"
 #include "kafka/security/own_names.h"
 
+const char *omissions_offer_topic(struct backup *backup, const char *name, const struct point *point,
+                                  const struct metadata_response *cluster) {
+    struct admin *admin = &backup->main.admin;
+    struct suggestion nearest = suggest_for_name(name ?: "");
+    for (int i = 0; cluster && i < cluster->topics_n; i++)
+        suggest_try(&nearest, admin_cstr(admin, cluster->topics[i].name));
+    for (int i = 0; !cluster && i < point->topics.n; i++) suggest_try(&nearest, point->topics.at[i].name);
+    return admin_cstr(admin, kstr_of(suggest_offer(&nearest)));
+}
+
 void omissions_warn_of_unmatched(struct backup *backup, const struct backup_selection *selection,
-                                 const struct point *point, const struct point *next) {
+                                 const struct point *point, const struct point *next,
+                                 const struct metadata_response *cluster) {
     struct alternatives unmatched = alternatives_split(selection->topics_text);
     point_each (topic, &point->topics) alternatives_remove_matching(&unmatched, topic->name);
     point_each (name, &selection->offline) alternatives_remove_matching(&unmatched, *name);
@@ -18,7 +30,8 @@ void omissions_warn_of_unmatched(struct backup *backup, const struct backup_sele
     alternatives_remove_matching(&unmatched, BACKUP_SCHEMAS_TOPIC);
 
     vec_each (alternative, &unmatched)
-        backup_warn(backup, "'%s' in --topics matches no topic of this restore point", alternative->text);
+        backup_warn(backup, "'%s' in --topics matches no topic of this restore point%s", alternative->text,
+                    omissions_offer_topic(backup, alternative->text, point, cluster));
     alternatives_free(&unmatched);
 }
 

@@ -4,9 +4,14 @@
 
 #include "client/backup/verbs.h"
 
-/* Names each alternative of --topics that matches no topic of either point. `next` may be NULL. */
+/* Names each alternative of --topics that matches no topic of either point. `next` may be NULL. The nearest
+ * name comes from the cluster's topics, or from the point if `cluster` is NULL. */
 void omissions_warn_of_unmatched(struct backup *backup, const struct backup_selection *selection,
-                                 const struct point *point, const struct point *next);
+                                 const struct point *point, const struct point *next,
+                                 const struct metadata_response *cluster);
+/* "; did you mean 'orders'?" or "", from the same names. It is in the main worker's arena. */
+const char *omissions_offer_topic(struct backup *backup, const char *name, const struct point *point,
+                                  const struct metadata_response *cluster);
 /* Names the topic if it is an application's, and only the "__" of its name keeps it out of the point. */
 void omissions_warn_of_topic(struct backup *backup, const struct backup_selection *selection,
                              const char *topic);

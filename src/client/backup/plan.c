@@ -6,6 +6,7 @@
 #include "base/random.h"
 #include "base/time/date.h"
 #include "client/admin/sort.h"
+#include "client/backup/omissions.h"
 #include "client/backup/shrinkage.h"
 #include "client/state/append.h"
 #include "kafka/link/state.h"
@@ -62,13 +63,15 @@ static const char *new_name(struct plan *plan, const char *name) {
 static int check_names(struct backup *backup, const struct plan *plan) {
     char time[DATE_TEXT];
     if (plan->options->selection.topics && !plan->topics.n)
-        return backup_fail(backup,
-                           "no topic in the restore point %s matches --topics, which must match whole names",
-                           date_utc(plan->point.time_ms, time));
+        return backup_fail(
+            backup, "no topic in the restore point %s matches --topics, which must match whole names%s",
+            date_utc(plan->point.time_ms, time),
+            omissions_offer_topic(backup, plan->options->selection.topics_text, &plan->point, NULL));
 
     point_each (rename, &plan->options->renames) {
         if (!plan_find_topic(plan, rename->name))
-            return backup_fail(backup, "--rename: '%s' is not among the topics to restore", rename->name);
+            return backup_fail(backup, "--rename: '%s' is not among the topics to restore%s", rename->name,
+                               omissions_offer_topic(backup, rename->name, &plan->point, NULL));
     }
 
     const char **names;

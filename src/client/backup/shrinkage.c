@@ -307,7 +307,7 @@ static int check_earlier_points(struct backup *backup, const struct restore_opti
 int shrinkage_check_restore(struct backup *backup, const struct restore_options *options,
                             const struct point *point, const struct point *next) {
     warn_of_doubts(backup, options, point);
-    omissions_warn_of_unmatched(backup, &options->selection, point, next);
+    omissions_warn_of_unmatched(backup, &options->selection, point, next, NULL);
     omissions_warn_of_marked(backup, &options->selection, point);
     if (point->is_accepted_smaller && warn_of_accepted_loss(backup, point)) return BACKUP_FAILED;
 

@@ -129,9 +129,10 @@ static int note_topics(struct backup *backup, const struct backup_selection *sel
 
     if (selection->topics && !point->topics.n)
         return backup_fail(
-            backup, "no topic matches --topics, which must match whole names, as in 'orders|payments'");
+            backup, "no topic matches --topics, which must match whole names, as in 'orders|payments'%s",
+            omissions_offer_topic(backup, selection->topics_text, point, &response));
+    omissions_warn_of_unmatched(backup, selection, point, NULL, &response);
     warn_of_claimed_topics(backup, selection, point);
-    omissions_warn_of_unmatched(backup, selection, point, NULL);
     omissions_warn_of_group_settings(backup, selection);
     return 0;
 }

@@ -1,1 +1,1 @@
-sources += files('alternatives.c', 'units.c', 'words.c')
+sources += files('alternatives.c', 'suggest.c', 'units.c', 'words.c')

@@ -148,16 +148,23 @@ static bool is_only_for_listeners(const char *name) {
 }
 
 /* What client_security_read and tls_settings_read ask for. Kafka's brokers have most of these keys too. */
-static bool is_client_key(const char *name) {
+const char *own_next_client_key(int *at) {
     static const char *const more[] = {
         "bootstrap.servers", "security.protocol", "sasl.mechanism",   "sasl.mechanisms",
         "sasl.username",     "sasl.password",     "ssl.crl.location", "sasl.oauthbearer.header.urlencode"};
-    for (size_t i = 0; i < sizeof more / sizeof *more; i++)
-        if (!strcmp(name, more[i])) return true;
+    while (*at < CFG_COUNT) {
+        struct kstr key = kstr_of(config_def((enum cfg_id)(*at)++)->name);
+        bool is_of_security = kstr_begins_with(key, "ssl.") || kstr_begins_with(key, "sasl.");
+        if (is_of_security && !is_only_for_listeners(key.s)) return key.s;
+    }
+    return (size_t)(*at - CFG_COUNT) < sizeof more / sizeof *more ? more[(*at)++ - CFG_COUNT] : NULL;
+}
 
-    struct kstr key = kstr_of(name);
-    bool is_of_security = kstr_begins_with(key, "ssl.") || kstr_begins_with(key, "sasl.");
-    return is_of_security && config_find(name) >= 0 && !is_only_for_listeners(name);
+static bool is_client_key(const char *name) {
+    const char *key;
+    for (int at = 0; (key = own_next_client_key(&at));)
+        if (!strcmp(name, key)) return true;
+    return false;
 }
 
 /* A family that ends with "client.*" or "ssl.*" has a client's keys. The readers of the others check

@@ -30,6 +30,8 @@ int own_check(const char *name, const char *value, enum own_place place, struct 
 /* Does the key have the prefix of a client's settings, and then one that ottla's client does not read, such
  * as ottla.connect.client.linger.ms? own_check refuses it, but it does no harm. */
 bool own_is_unread_client_key(const char *name);
+/* The keys that ottla's client reads, one by one. *at begins as 0. NULL after the last one. */
+const char *own_next_client_key(int *at);
 
 /* The default as text; NULL if the key has none, or if its reader computes it. */
 const char *own_default(enum own_id id);

@@ -8,8 +8,10 @@
 #include "base/log.h"
 #include "base/number.h"
 #include "client/admin/configs.h"
+#include "client/admin/send.h"
 #include "client/consumer/positions.h"
 #include "client/producer/producer.h"
+#include "client/text/suggest.h"
 #include "kafka/wire/kerr.h"
 
 enum {
@@ -126,6 +128,22 @@ static int explain(const struct delivery *d, int16_t code, struct kstr message, 
 
 /* ---- connecting ---- */
 
+/* The cluster may be creating the topic, so a typing error would go unnoticed. */
+static void warn_if_mistyped(struct delivery *d, const char *name) {
+    struct metadata_response all;
+    if (d->has_checked_spelling ||
+        admin_send(&d->admin, API_METADATA, &(struct metadata_request){.topics_n = -1}, &all))
+        return;
+    d->has_checked_spelling = true;
+
+    struct suggestion nearest = suggest_for_name(name);
+    for (int32_t i = 0; i < all.topics_n; i++)
+        if (!kstr_is(all.topics[i].name, name))
+            suggest_try(&nearest, admin_cstr(&d->admin, all.topics[i].name));
+    if (suggest_is_typo(&nearest))
+        LOG_WARN("collect", "topic '%s' is new or unknown%s", name, suggest_offer(&nearest));
+}
+
 /* As for any producer, the cluster may create the topic. */
 static int find_topic(struct delivery *d, const char *name, struct strbuf *why) {
     struct metadata_request_metadata_request_topic topic = {.name = kstr_of(name)};
@@ -143,7 +161,10 @@ static int find_topic(struct delivery *d, const char *name, struct strbuf *why) 
 
     int16_t code = KERR_UNKNOWN_SERVER_ERROR;
     if (response.topics_n == 1) code = response.topics->error_code;
-    if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) return explain_missing_topic(name, why);
+    if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) {
+        warn_if_mistyped(d, name);
+        return explain_missing_topic(name, why);
+    }
     return code ? explain(d, code, KSTR_NULL, why) : 0;
 }
 

@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "cli/command.h"
-#include "cli/suggest.h"
+#include "client/text/suggest.h"
 
 static int ran; /* the status that run() was told to return last */
 

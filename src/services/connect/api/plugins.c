@@ -146,7 +146,12 @@ void kc_plugin_keys(struct web_request *q) {
     const struct connect_plugin *plugin = connect_plugin_find(q->args[0].s, CONNECT_ALL_KINDS);
     struct entries entries = {0};
     if (!plugin) {
-        web_refuse(q, 404, 0, "Unknown plugin %.600s.", q->args[0].s);
+        const struct connect_plugin *meant = connect_plugin_guess(q->args[0].s, CONNECT_ALL_KINDS);
+        if (meant)
+            web_refuse(q, 404, 0, "Unknown plugin %.600s. Did you mean %s?", q->args[0].s,
+                       connect_plugin_short_name(meant));
+        else
+            web_refuse(q, 404, 0, "Unknown plugin %.600s.", q->args[0].s);
         return;
     }
 

@@ -55,6 +55,17 @@ const struct connect_plugin *connect_plugin_find(const char *name, unsigned kind
     return NULL;
 }
 
+/* A class may be named without its suffix. Such names are short, so each mistake counts double. */
+static int count_mistakes(const char *name, const char *own, const char *suffix) {
+    int whole = typo_distance(name, own), stem_len = (int)strlen(own) - (int)strlen(suffix);
+    if (stem_len <= 0 || stem_len > TYPO_LONGEST || strcmp(own + stem_len, suffix) != 0) return whole;
+
+    char stem[TYPO_LONGEST + 1] = "";
+    memcpy(stem, own, (size_t)stem_len);
+    int of_stem = 2 * typo_distance(name, stem);
+    return of_stem < whole ? of_stem : whole;
+}
+
 const struct connect_plugin *connect_plugin_guess(const char *name, unsigned kinds) {
     enum { MISTAKES_MAX = 3 };
     const struct connect_plugin *best = NULL;
@@ -66,7 +77,7 @@ const struct connect_plugin *connect_plugin_guess(const char *name, unsigned kin
         const char *own = strchr(name, '.') ? (*plugin)->class_name : connect_plugin_short_name(*plugin);
         size_t len = strlen(name);
         bool lacks_part = !strncmp(own, name, len) && !strcmp(own + len, "$Value");
-        int distance = lacks_part ? 0 : typo_distance(name, own);
+        int distance = lacks_part ? 0 : count_mistakes(name, own, kinds_table[(*plugin)->kind].suffix);
         if (distance >= least) continue;
         least = distance;
         best = *plugin;

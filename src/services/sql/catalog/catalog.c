@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "client/text/suggest.h"
 #include "services/sql/catalog/internal.h"
 
 #define VIEW_HINT "If it is a view, you need the right Read on the topic " SQL_CATALOG_TOPIC "."
@@ -169,7 +170,8 @@ int catalog_table_open(struct sql_catalog *catalog, struct catalog_table *table,
 /* ---- for the compiler ---- */
 
 /* A topic's name often has capitals or dots, which mean something else in SQL unless it is quoted. */
-static int explain_missing(struct sql_catalog *catalog, const char *written, struct sql_error *error) {
+static int explain_missing(struct sql_catalog *catalog, const char *schema, const char *name,
+                           const char *written, struct sql_error *error) {
     struct sql_error ignored;
     const struct sql_objects *objects;
     if (list_tables(catalog, &ignored) || sql_snapshot_objects(catalog->snapshot, &objects, &ignored))
@@ -180,6 +182,11 @@ static int explain_missing(struct sql_catalog *catalog, const char *written, str
         if (catalog_table_takes_rows(t) && !strcasecmp(t->name, written) &&
             strpbrk(t->name, ".ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
             return sql_add_hint(error, "Perhaps you meant the topic \"%s\", with the quotes.", t->name);
+
+    struct suggestion nearest = suggest_for_name(name);
+    for (const struct catalog_table *t = catalog->listed; t < catalog->listed + catalog->listed_n; t++)
+        if (!strcmp(t->schema, schema ?: "public")) suggest_try(&nearest, t->name);
+    if (nearest.best) sql_add_hint(error, "Perhaps you meant \"%s\".", nearest.best);
     return OE_INVALID;
 }
 
@@ -225,7 +232,7 @@ int sql_catalog_find(struct sql_catalog *catalog, const char *schema, const char
     char written[WRITTEN_MAX];
     snprintf(written, sizeof written, "%s%s%s", schema ? schema : "", schema ? "." : "", name);
     sql_fail(error, "42P01", "relation \"%s\" does not exist", written);
-    return explain_missing(catalog, written, error);
+    return explain_missing(catalog, schema, name, written, error);
 }
 
 static int find_relation(const struct sql_context *context, const char *schema, const char *name,

@@ -2,6 +2,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "kafka/wire/kerr.h"
 #include "services/sql/continuous/truncation.h"
 #include "services/sql/tables/decoder.h"
 #include "services/sql/tables/latest.h"
@@ -315,7 +316,7 @@ static int read_partition(struct update *update, int32_t partition, struct sql_e
 int sql_lookup_update(struct sql_lookup *lookup, const struct sql_table *table, const bool *is_used,
                       int64_t bytes_max, const struct sql_relation **out, struct sql_error *error) {
     if (!table->topic->may_read)
-        return sql_fail(error, "42501", "permission denied for table %s", table->topic->name);
+        return sql_fail_topic(error, KERR_TOPIC_AUTHORIZATION_FAILED, table->topic->name, NULL);
     follow_columns(lookup, table, is_used);
     follow_starts(lookup, table->topic);
 

@@ -7,7 +7,9 @@
 #include "client/admin/access/hidden.h"
 #include "client/admin/groups/groups.h"
 #include "client/security.h"
+#include "client/text/suggest.h"
 #include "kafka/config/sql.h"
+#include "kafka/wire/kerr.h"
 #include "services/host/share.h"
 #include "services/sql/compiler/node.h"
 #include "services/sql/continuous/positions.h"
@@ -193,7 +195,7 @@ static int check_target(const struct change *change, const struct sql_sink *sink
 
     for (int i = 0; i < n; i++)
         if (names[i].lacks_write && !strcmp(names[i].name, sink->relation->name))
-            return sql_fail(change->error, "42501", "permission denied for table %s", names[i].name);
+            return sql_fail_topic(change->error, KERR_TOPIC_AUTHORIZATION_FAILED, names[i].name, NULL);
     return 0;
 }
 
@@ -366,8 +368,16 @@ int sql_continuous_create(const struct sql_command *command, struct sql_stream *
 /* ---- ALTER and DROP ---- */
 
 static int fail_missing(const struct change *change) {
-    if (!node_flag(change->command->node, "missing_ok"))
-        return sql_fail(change->error, "42704", "continuous query \"%s\" does not exist", change->name);
+    if (!node_flag(change->command->node, "missing_ok")) {
+        const struct sql_queries *all = &change->definitions.all;
+        struct suggestion nearest = suggest_for_name(change->name);
+        for (int i = 0; i < all->n; i++) suggest_try(&nearest, all->at[i]->body.name);
+
+        sql_fail(change->error, "42704", "continuous query \"%s\" does not exist", change->name);
+        if (nearest.best) sql_add_hint(change->error, "Perhaps you meant \"%s\".", nearest.best);
+        return OE_INVALID;
+    }
+
     sql_fail(change->command->notice, "00000", "continuous query \"%s\" does not exist, skipping",
              change->name);
     return 0;

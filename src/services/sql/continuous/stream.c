@@ -121,7 +121,8 @@ int sql_stream_open(struct sql_stream *stream, const struct sql_stream_query *qu
 
     for (int i = 0; i < plan->scans_n; i++) {
         const struct sql_topic *topic = sql_step_table(&stream->first, i)->topic;
-        if (!topic->may_read) return sql_fail(error, "42501", "permission denied for table %s", topic->name);
+        if (!topic->may_read)
+            return sql_fail_topic(error, KERR_TOPIC_AUTHORIZATION_FAILED, topic->name, NULL);
     }
 
     stream->has_windows = plan->window.function != NULL;

@@ -145,6 +145,10 @@ int failure_report(struct duck_error **failure, struct sql_error *error) {
     const struct translation *row = translations;
     while (!translation_fits(row, code, text)) row++;
     sql_fail(error, row->state, "%s", row->message);
+    if (!strcmp(row->state, "53200"))
+        sql_add_hint(error, "The limit is ottla.sql.memory.bytes (--memory for ottla sql).");
+    if (!strcmp(row->state, "53400"))
+        sql_add_hint(error, "The limit is ottla.sql.spill.bytes (--spill for ottla sql).");
 
     if (quoted_plan) *quoted_plan = '\n';
     if (getenv("OTTLA_SQL_TRACE")) sql_add_detail(error, "%d: %s", code, text);

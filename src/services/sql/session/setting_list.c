@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "client/text/suggest.h"
 #include "services/sql/values/zone.h"
 
 #define BLANKS " \t\n\r\f"
@@ -345,8 +346,14 @@ const struct sql_setting_rule *sql_setting_rule_find(const char *name) {
 
 /* Two or more plain names with dots between them. */
 static int check_own_name(const char *name, struct sql_error *error) {
-    if (!strchr(name, '.'))
-        return sql_fail(error, "42704", "unrecognized configuration parameter \"%s\"", name);
+    if (!strchr(name, '.')) {
+        struct suggestion nearest = suggest_for_name(name);
+        for (int i = 0; i < RULES_N; i++) suggest_try(&nearest, rules[i].name);
+
+        sql_fail(error, "42704", "unrecognized configuration parameter \"%s\"", name);
+        if (nearest.best) sql_add_hint(error, "Perhaps you meant \"%s\".", nearest.best);
+        return OE_INVALID;
+    }
 
     bool is_first = true;
     for (const uint8_t *c = (const uint8_t *)name;; c++) {

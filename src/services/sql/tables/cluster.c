@@ -60,6 +60,8 @@ int sql_fail_client(const struct pooled_client *pooled, struct sql_error *error)
 int sql_fail_topic(struct sql_error *error, int16_t code, const char *topic, const struct client *client) {
     if (code == KERR_TOPIC_AUTHORIZATION_FAILED) {
         int err = sql_fail(error, "42501", "permission denied for table %s", topic);
+        sql_add_detail(
+            error, "The cluster's ACLs refuse it. SELECT needs Read on the topic, and INSERT needs Write.");
         if (!own_name_find(ACL_TOPIC, kstr_of(topic), NULL)) return err;
         return sql_add_hint(error,
                             "It takes an ACL that names this topic, because ottla's services rely on it.");

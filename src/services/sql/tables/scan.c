@@ -10,6 +10,7 @@
  *                           where the time index puts the N-th newest time
  *   by time, ascending      it reads all. After the first N it decodes only those older than one of them */
 #include "base/mem.h"
+#include "kafka/wire/kerr.h"
 #include "services/sql/tables/cell.h"
 #include "services/sql/tables/decoder.h"
 #include "services/sql/tables/guesses.h"
@@ -160,7 +161,7 @@ static int open_scan(const struct sql_relation *relation, const struct sql_scan_
                      struct sql_scan **out, struct sql_error *error) {
     const struct sql_table *table = (const struct sql_table *)relation;
     if (!table->topic->may_read)
-        return sql_fail(error, "42501", "permission denied for table %s", table->topic->name);
+        return sql_fail_topic(error, KERR_TOPIC_AUTHORIZATION_FAILED, table->topic->name, NULL);
 
     struct topic_scan *scan = xcalloc(1, sizeof *scan);
     scan->table = table;

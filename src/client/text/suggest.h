@@ -1,7 +1,7 @@
 /* Guesses what the user meant by an unknown word: a typing error, the plural, or another tool's name for the
  * same thing. */
-#ifndef OTTLA_CLI_SUGGEST_H
-#define OTTLA_CLI_SUGGEST_H
+#ifndef OTTLA_CLIENT_TEXT_SUGGEST_H
+#define OTTLA_CLIENT_TEXT_SUGGEST_H
 
 #include <stdbool.h>
 
