@@ -125,6 +125,8 @@ static void ask_groups(struct rights *r) {
 }
 
 static void ask_cluster(struct rights *r) {
+    if (r->board->notice || hidden_on_cluster(r->board->admin, ACL_DESCRIBE)) return;
+
     struct describe_cluster_request q;
     struct describe_cluster_response answer;
     describe_cluster_request_init(&q);
