@@ -35,7 +35,8 @@ def every_listed_topic_is_taken_or_named():
     with cluster() as source, cluster() as target, cluster(cluster_id=TARGET_ID) as standby, folder_backup() as backup:
         fill(source)
         backup.create(source, "--topics", "(orders|none)|paymnts|pay[|m].*|_schemas")
-        equal(backup.warnings, "ottla: warning: 'paymnts' in --topics matches no topic of this restore point; did you mean 'payments'?\n", "the warnings")
+        equal(backup.warnings, "ottla: warning: 'paymnts' in --topics matches no topic of this restore point; did you mean 'payments'?\n",
+              "the warnings")
         equal(backup.create(source, *both)["topics"], 2, "the saved topics")
 
         backup.restore(target, *both, "--topics", "users")
