@@ -93,7 +93,7 @@ struct coord_op {
     const void *request;
     /* For a read: does not wait for a write of its partition that hangs, but fails as during a load. */
     bool hurries;
-    /* Its sender looks for the coordinator again if it is refused, so it is not held for a disk that hangs. */
+    /* Its sender looks for the coordinator again after an error, so a hanging disk does not hold it. */
     bool is_from_client;
     uint64_t guard;                    /* for what it writes within a transaction, see coord_batch */
     int16_t error;                     /* set when a COORD_MARKER is done */
