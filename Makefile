@@ -182,7 +182,7 @@ ifneq ($(filter all nodes,$(WORLD)),)
 	@$(B)/ottla sim --seed $(SEED) --seeds $(NODES_SEEDS) -j $$(nproc) $(if $(filter 1,$(SEEDS)),--trace,--quiet)
 endif
 
-sweep: program $(if $(filter rights copies values,$(SWEEP)),sql)
+sweep: program $(if $(filter rights copies values health,$(SWEEP)),sql)
 	@OTTLA=$(abspath $(B))/ottla tests/sweeps/run $(or $(SWEEP),damage) --minutes $(or $(MINUTES),10)
 
 soak: build

@@ -24,7 +24,16 @@ class Line:
         self.is_cut = False  # so it is with new ones
         self.largest_request = 0  # bytes; of those that were carried since a test has set this to 0
         self.damage = {}  # bytes of the server, and what arrives in their place
+        self.is_closed, self.queues = False, []
         threading.Thread(target=self.serve, daemon=True).start()
+
+    def close(self):
+        """For a process that uses many lines, after both ends are gone."""
+        self.is_closed = True
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+        for underway in self.queues:
+            underway.put((0, None))
 
     def cut(self):
         self.is_cut, self.silent_below = True, self.connections
@@ -35,7 +44,10 @@ class Line:
 
     def serve(self):
         while True:
-            client, _ = self.listener.accept()
+            try:
+                client, _ = self.listener.accept()
+            except OSError:
+                return
             number, self.connections = self.connections, self.connections + 1
             try:
                 server = socket.create_connection(("127.0.0.1", self.behind))
@@ -46,6 +58,7 @@ class Line:
             for source, sink in (client, server), (server, client):
                 sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 underway = queue.SimpleQueue()
+                self.queues.append(underway)
                 threading.Thread(target=self.read, args=(source, underway), daemon=True).start()
                 threading.Thread(target=self.write, args=(sink, underway, number, sink is server), daemon=True).start()
 
@@ -58,7 +71,7 @@ class Line:
     def write(self, sink, underway, number, to_server):
         unfinished = bytearray()
         with contextlib.suppress(OSError):
-            while True:
+            while not self.is_closed:
                 due, data = underway.get()
                 time.sleep(max(0, due - time.monotonic()))
                 if self.is_cut or number < self.silent_below:

@@ -4,9 +4,13 @@ import concurrent.futures
 import pathlib
 import signal
 
+from lib.broker import free_port
 from lib.dead_port import DeadPort
 from lib.disks import Disk
+from lib.line import Line
+from lib.nodes import Node
 from sweeps.damage.harm import harm_file
+from sweeps.health import probes
 from sweeps.health.clients import PARTITIONS
 from sweeps.health.happening import Event, happening
 
@@ -42,6 +46,30 @@ def rolling_restart(world):
             restart.result()
 
 
+@happening(nodes=(1,))
+def broker_cut_off(world):
+    """A second broker loses the line to its controller. It is fenced, and does not learn of that."""
+    first, second, line = world.victim, Node(world.nodes, 2, "broker"), Line()
+    world.stack.callback(line.close)
+    protocols = "CONTROLLER:PLAINTEXT,FAR:PLAINTEXT,PLAINTEXT:PLAINTEXT,APPS:SASL_PLAINTEXT"
+    listeners = f"PLAINTEXT://{first.bootstrap},APPS://{world.addresses[first]},CONTROLLER://{first.controller}"
+    world.configure(first, f"listener.security.protocol.map={protocols}\ncontroller.listener.names=CONTROLLER,FAR")
+    world.configure(first, f"listeners={listeners},FAR://127.0.0.1:{line.behind}\nadvertised.listeners={listeners},FAR://{line.address}")
+    world.restart(first)
+
+    world.probes[second] = f"127.0.0.1:{free_port()}"
+    second.format({"listener.security.protocol.map": protocols, "controller.listener.names": "FAR",
+                   "controller.quorum.voters": f"1@{line.address}", "ottla.http.listeners": f"HTTP://{world.probes[second]}"})  # fmt: skip
+    second.start()
+    world.stack.callback(second.kill)
+    probes.await_all_ready(world, "before the cut")
+
+    line.cut()
+    world.wait_for(lambda: first.brokers() == {first.id}, "the broker to be fenced")
+    yield Event(nodes=(first.id, second.id), seconds=15)
+    line.mend()
+
+
 @happening(nodes=(1, 3))
 def wrong_address(world):
     """Only the clients' listener has it, so the operator reaches the node."""
@@ -67,14 +95,8 @@ def disk_full(world):
 
 @happening(nodes=(1, 3), disk=lambda: Disk(128))
 def disk_hangs(world):
-    world.wait_for(world.passed_probes, "the node to pass a probe")
     world.disk.freeze(True)
     yield Event(nodes=(world.victim.id,), is_damage=True, is_outage=len(world.nodes.all) == 1)
-
-    if len(world.nodes.all) > 1:
-        other = world.nodes[world.victim.id % 3 + 1]
-        world.wait_for(lambda: world.victim.id in (other.brokers() or ()) or not world.passed_probes(), "a fenced node to fail its probes")
-
     world.disk.freeze(False)
     if not world.victim.alive():
         world.victim.start()

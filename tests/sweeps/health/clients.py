@@ -36,7 +36,7 @@ class Client:
         self.settings = {
             "bootstrap.servers": world.bootstrap_of_clients,
             "client.id": name,
-            "security.protocol": "SASL_PLAINTEXT",
+            "security.protocol": world.protocol,
             "sasl.mechanism": "SCRAM-SHA-256",
             "sasl.username": name,
             "sasl.password": PASSWORD,

@@ -22,7 +22,8 @@ class Event(typing.NamedTuple):
 
 
 class Happening(typing.NamedTuple):
-    """weight: its share of the cases. nodes, producers, consumers: what it can be played with. disk: creates the victim's Disk."""
+    """weight: its share of the cases. nodes, producers, consumers: what it can be played with. disk: creates the victim's Disk.
+    service: a class of services.py, which works beside the clients."""
 
     play: typing.Callable
     weight: int = 1
@@ -30,6 +31,7 @@ class Happening(typing.NamedTuple):
     producers: tuple = tuple(PRODUCERS)
     consumers: tuple = (*CONSUMERS, *WITH_OFFSETS)
     disk: typing.Callable | None = None
+    service: typing.Callable | None = None
 
 
 def happening(**needs):

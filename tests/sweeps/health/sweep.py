@@ -13,14 +13,15 @@ from lib import conda
 from lib.broker import release_ports
 from lib.case import Skip, Timeout, run
 from sweeps.dice import Impossible
-from sweeps.health import by_clients, by_nodes, by_operator, lists
+from sweeps.health import by_clients, by_nodes, by_operator, by_services, lists, probes
 from sweeps.health.happening import happenings_of
 from sweeps.health.watch import Watch, Wrong
 from sweeps.health.world import Refused, World
 
 JOBS = 6  # a case waits nearly all the time, but many that start at once slow each other down
 
-HAPPENINGS = happenings_of(by_operator, by_clients, by_nodes)
+HAPPENINGS = happenings_of(by_operator, by_clients, by_nodes, by_services)
+SPARING_NODES = list(happenings_of(by_clients, by_services).values())
 TURNS = [name for name, happening in HAPPENINGS.items() for _ in range(happening.weight)]
 random.Random(0).shuffle(TURNS)  # so that a short run has some of each kind
 
@@ -43,15 +44,20 @@ def play(world, happening):
     if world.dice.chance("console-runs", 2):
         world.console.ask("/api/health")
 
+    probes.await_all_ready(world, "at the start")
     watch = Watch(world)
     with contextlib.contextmanager(happening.play)(world) as event:
         world.trial.step("it has happened")
         watch.await_verdict(event)
+        probes.await_fenced_unready(world)
+        if happening in SPARING_NODES:
+            probes.await_all_ready(world, "while only a client or a service is in trouble")
 
     world.trial.step("it is undone")
     watch.await_recovery(event)
     if not event.is_loss:  # that cannot be undone
         watch.await_end(event)
+        probes.await_all_ready(world, "after the undo")
     world.trial.step("it has ended")
 
 

@@ -31,7 +31,7 @@ class Watch:
 
     def __init__(self, world):
         self.world, self.trial, self.began = world, world.trial, time.monotonic()
-        self.worst_delays = dict.fromkeys(world.clients, 0)
+        self.worst_delays = dict.fromkeys(filter(None, [*world.clients, world.service]), 0)
         self.reports, self.seen, self.suspects = {}, set(), set()
 
         # A warning that was there all along, such as one about the machine's disk, does not report what happens.
@@ -80,6 +80,8 @@ class Watch:
         """Returns health's findings and the clients' experiences. Checks what must hold at every moment."""
         status, findings = self.ask_health(event)
         clients = [self.experience_of(client) for client in self.world.clients]
+        if service := self.world.service:
+            clients.append(service.experience(self.worst_delays[service]))
         if status != bool(judge.errors(findings)):
             raise Wrong("the exit status does not fit the findings", f"status {status}", shown(findings))
 

@@ -4,7 +4,6 @@ Things happen to `checkout`, which writes to `orders`, and to `invoicer`, which 
 may work on `clicks`, and nobody uses `archive`. The clients log in on a listener of their own; the operator needs no login. All timeouts
 and rules have their defaults."""
 
-import contextlib
 import functools
 import json
 import os
@@ -12,7 +11,6 @@ import shutil
 import signal
 import subprocess
 import time
-import urllib.request
 
 from lib.broker import free_port, ottla_binary
 from lib.case import wait_for
@@ -28,10 +26,9 @@ class Refused(Exception):
     """A command has failed."""
 
 
-def settings_for(count):
+def settings_for(count, protocol):
     return {
-        **AUTHORIZER,
-        "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,APPS:SASL_PLAINTEXT",
+        "listener.security.protocol.map": f"CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,APPS:{protocol}",
         "sasl.enabled.mechanisms": "SCRAM-SHA-256",
         "max.connections.per.ip.overrides": "127.0.0.1:10000",
         "auto.create.topics.enable": "false",
@@ -52,16 +49,20 @@ def settings_for(count):
 
 
 class World:
-    """victim: the node to which things happen. disk: the victim's, if the happening needs one."""
+    """victim: the node to which things happen. disk: the victim's, if the happening needs one.
+    service: the happening's, or None. A cluster with a service has no logins and no authorizer."""
 
     def __init__(self, trial, stack, prepared, happening):
         self.trial, self.dice, self.stack, self.prepared = trial, trial.dice, stack, prepared
         count = self.dice.pick("nodes", happening.nodes)
         users = [f"SCRAM-SHA-256=[name={user},password={PASSWORD}]" for user in USERS]
-        self.nodes = Nodes(*[BOTH] * count, users=users, parent=trial.folder, **settings_for(count))
+        self.service = happening.service(self) if happening.service else None
+        self.protocol = "PLAINTEXT" if self.service else "SASL_PLAINTEXT"  # of the clients' listener
+        settings = {**settings_for(count, self.protocol), **(self.service.settings if self.service else AUTHORIZER)}
+        self.nodes = Nodes(*[BOTH] * count, users=users, parent=trial.folder, **settings)
         self.victim = self.nodes[self.dice.pick("victim", range(1, count + 1))]
         self.addresses = {node: f"127.0.0.1:{free_port()}" for node in self.nodes.all}  # of the clients' listener
-        self.probe_port = free_port()  # the victim's
+        self.probes = {node: f"127.0.0.1:{free_port()}" for node in self.nodes.all}
         self.bootstrap = ",".join(node.bootstrap for node in self.nodes.all)
         self.bootstrap_of_clients = ",".join(self.addresses.values())
 
@@ -76,17 +77,22 @@ class World:
         stack.callback(self.close)
 
     def start(self):
-        self.configure(self.victim, f"ottla.http.listeners=HTTP://127.0.0.1:{self.probe_port}")
+        if self.service and self.service.listener:
+            self.configure(self.victim, f"{self.service.listener}://127.0.0.1:{free_port()}")
         if self.disk:
             self.configure(self.victim, f"log.dirs={shutil.move(self.victim.data, self.disk.at)}")
         for node, address in self.addresses.items():
             self.configure(node, f"listeners=PLAINTEXT://{node.bootstrap},APPS://{address},CONTROLLER://{node.controller}")
+            self.configure(node, f"ottla.http.listeners=HTTP://{self.probes[node]}")
             node.start()
         self.nodes.complete(PATIENCE)
 
         self.ottla("topic", "create", "orders", "clicks", "archive")
-        for resource in ("topic", "group", "transactional-id"):
-            self.ottla("acl", "add", "*", "all", resource, "*")
+        if self.service:
+            self.service.start()
+        else:
+            for resource in ("topic", "group", "transactional-id"):
+                self.ottla("acl", "add", "*", "all", resource, "*")
         if self.consumer.kind == "share":
             self.ottla("config", "set", "group", "billing", "share.auto.offset.reset=earliest")
 
@@ -139,14 +145,6 @@ class World:
     def ask(self, *words):
         """What the command prints with --json, whatever its exit status; None if it prints nothing."""
         return json.loads(self.run(*words, "--json").stdout or "null")
-
-    def passed_probes(self):
-        """The victim's readiness probes that succeed."""
-        passed = []
-        for name in ("ready", "in-sync"):
-            with contextlib.suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{self.probe_port}/health/{name}", timeout=10):
-                passed.append(name)
-        return passed
 
     def configure(self, node, line):
         """For the node's next start."""
