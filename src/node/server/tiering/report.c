@@ -36,10 +36,11 @@ static bool add_tier(struct tiering_report *report, const struct tiering *t, con
     }
 
     int64_t quota_ms = pace_wait_ms(&t->copy_quota, clock_mono_ms());
-    if (quota_ms >= QUOTA_WAIT_MS && tier->status.figures[TIER_COPY_LAG_SEGMENTS] > 0) {
+    bool is_held = quota_ms >= STALLED_MS && tier->status.figures[TIER_COPY_LAG_SEGMENTS] > 0;
+    if (is_held && clock_wall_ms() + quota_ms - tier->status.waiting_since_ms >= QUOTA_WAIT_MS) {
         to->problem = arena_printf(
-            arena, "remote.log.manager.copy.max.bytes.per.second allows no copy for the next %lld min",
-            (long long)quota_ms / 60000);
+            arena, "remote.log.manager.copy.max.bytes.per.second allows no copy for the next %lld s",
+            (long long)quota_ms / 1000);
         return to->topic && to->problem;
     }
 
