@@ -209,6 +209,22 @@ def a_compression_that_ends_after_the_next_file():
 
 
 @case(seconds=300, needs=())
+def a_compression_that_overtakes_the_one_before():
+    with Story() as host:
+        host.start_over()
+        host.log("app.log")
+        host.collect("app.log")
+        for number in (1, 2):
+            host.log("app.log")
+            host.move("app.log", f"old/app-{number}.log")
+            host.write(f"old/app-{number}.log.gz", b"", "wb")
+        for number in (2, 1):
+            host.log("app.log")
+            host.move(f"old/app-{number}.log", f"old/app-{number}.log.gz")
+        host.collect("app.log", order=sorted)
+
+
+@case(seconds=300, needs=())
 def a_new_file_each_day():
     with Story() as host:
         for form, pattern in (("app.log.2026-01-0{}", "current"), ("app-2026-01-0{}.log", "current"), ("2026/0{}/app.log", "current"),

@@ -90,10 +90,11 @@ struct family {
 
     /* its layout (layout.h) */
     bool has_inner_stamps;
-    char *olddir;       /* absolute, without links; NULL: it has none */
-    char *template;     /* template.h; NULL: it has none */
-    int64_t history_ms; /* since 1970: such files that were last written by then are not wanted */
-    unsigned reversed;  /* a bit for each name_suffix whose numbers run the other way (order.h) */
+    char *olddir;             /* absolute, without links; NULL: it has none */
+    char *template;           /* template.h; NULL: it has none */
+    int64_t history_ms;       /* since 1970: such files that were last written by then are not wanted */
+    int64_t plain_history_ms; /* replaces history_ms for uncompressed files, and may be earlier */
+    unsigned reversed;        /* a bit for each name_suffix whose numbers run the other way (order.h) */
 
     /* not saved */
     VEC(struct match) matches;

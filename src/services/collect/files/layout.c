@@ -499,65 +499,40 @@ static bool is_in_dated_folder(const struct family *family, const struct member 
     return is_dated;
 }
 
-struct time_range {
-    int64_t seen_ns;  /* the live generation's last known write */
-    int64_t first_ns; /* the earliest time of a file that came after it */
-};
+/* Decides which files of a new layout are history. It looks at no file but the proof, because the others may
+ * be rotated at any moment. */
+static void set_history(struct follower *f, struct family *family, const struct member *proof,
+                        bool needs_template) {
+    /* Older files of that kind may have been read through their descriptors, without being known there. */
+    int64_t history_ms =
+        proof->is_in_olddir || needs_template ? proof->stat.mtime_ns / NS_PER_MS - 1 : f->since_ms;
+    int64_t plain_ms = history_ms;
 
-static void note_uncompressed(struct time_range *range, const struct foreign_stat *stat) {
-    if (stat->mtime_ns >= range->seen_ns && stat->mtime_ns < range->first_ns)
-        range->first_ns = stat->mtime_ns;
-}
+    vec_each (g, &family->generations) {
+        if (!is_live(*g)) continue;
 
-static void on_file_like_proof(void *context, const char *folder, const char *name, uint64_t inode) {
-    struct time_range *range = context;
-    if (name_parse(name).compression != NAME_UNCOMPRESSED) return;
+        /* The proof may have a later time than the files after it: that of its compression, or of a late
+         * line. But those files were all written after the live generation's last known write. */
+        int64_t seen_ms = (*g)->stat.mtime_ns / NS_PER_MS;
+        if (seen_ms <= plain_ms) plain_ms = seen_ms - 1;
 
-    struct foreign_stat stat;
-    char *path = path_join(folder, name);
-    if (!foreign_stat(path, &stat)) note_uncompressed(range, &stat);
-    free(path);
-}
-
-/* The earliest time of the proof and the files after it, in ms since 1970. A compressed proof may have a
- * later time than those that await their compression, and the trial may not have seen their folders. */
-static int64_t first_wanted_ms(struct plan *plan, const struct member *proof) {
-    if (proof->parsed.compression == NAME_UNCOMPRESSED) return proof->stat.mtime_ns / NS_PER_MS;
-
-    struct time_range range = {proof->stat.mtime_ns, proof->stat.mtime_ns};
-    vec_each (fate, &plan->fates) {
-        const struct generation *g = fate->generation;
-        if (is_live(g) && g->stat.mtime_ns < range.seen_ns) range.seen_ns = g->stat.mtime_ns;
+        /* Nothing was read after the log was left empty, and the proof may not be the first file since. */
+        if ((*g)->moved_ms || !fingerprint_is_empty(&(*g)->print)) continue;
+        if (seen_ms < history_ms) history_ms = seen_ms > f->since_ms ? seen_ms : f->since_ms;
     }
 
-    /* The new base may be rotated before the next plan, without another line. */
-    vec_each (member, &plan->members) {
-        if (!member->fate && !member->is_guess && member->parsed.compression == NAME_UNCOMPRESSED)
-            note_uncompressed(&range, &member->stat);
-    }
-
-    char *template = template_of_rotation(plan->family->name, proof->path);
-    if (template) template_list(template, on_file_like_proof, &range);
-    free(template);
-    return range.first_ns / NS_PER_MS;
+    /* What was written before the first start is history, unless a rotation was under way by then. */
+    if (plain_ms < f->since_ms && history_ms >= f->since_ms) plain_ms = f->since_ms;
+    if (plain_ms > history_ms) plain_ms = history_ms;
+    if (history_ms > family->history_ms) family->history_ms = history_ms;
+    if (plain_ms > family->plain_history_ms) family->plain_history_ms = plain_ms;
 }
 
 static void take_on_layout(struct plan *plan, const struct member *proof, bool needs_template) {
     struct follower *f = plan->follower;
     struct family *family = plan->family;
 
-    /* Older files of that kind may have been read through their descriptors, without being known there. */
-    int64_t history_ms =
-        proof->is_in_olddir || needs_template ? first_wanted_ms(plan, proof) - 1 : f->since_ms;
-
-    /* But nothing was read after the log was left empty, and the proof may not be the first file since. */
-    vec_each (g, &family->generations) {
-        int64_t empty_ms = (*g)->stat.mtime_ns / NS_PER_MS;
-        if (!is_live(*g) || (*g)->moved_ms || !fingerprint_is_empty(&(*g)->print)) continue;
-        if (empty_ms < history_ms) history_ms = empty_ms > f->since_ms ? empty_ms : f->since_ms;
-    }
-
-    if (history_ms > family->history_ms) family->history_ms = history_ms;
+    set_history(f, family, proof, needs_template);
     if (needs_template || is_in_dated_folder(family, proof))
         take_on_template(f, family, proof);
     else

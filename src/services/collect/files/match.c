@@ -525,10 +525,25 @@ static void classify_base(struct plan *plan, struct member *base) {
     if (family->has_base && take_print(plan, base, position, &base->print)) base->role = MEMBER_NEW;
 }
 
+/* Was this archive created after that of the live generation? Compressions begin in the order of their logs,
+ * but a short one may end before a long one. */
+static bool was_begun_after_live(const struct plan *plan, const struct member *member) {
+    for (int i = 0; i < plan->fates.n; i++) {
+        const struct fate *fate = &plan->fates.at[i];
+        if (has_flag(fate, IS_LIVE) && fate->member && is_compressed(fate->member))
+            return member->stat.identity.birth_ns > fate->member->stat.identity.birth_ns;
+    }
+    return false;
+}
+
 /* Was it last written before the first start, or before the family has taken on its layout? */
 static bool is_from_before(const struct plan *plan, const struct member *member) {
     int64_t written_ms = member->stat.mtime_ns / NS_PER_MS;
-    if (needs_layout(member)) return written_ms <= plan->family->history_ms;
+    if (needs_layout(member)) {
+        if (written_ms <= plan->family->plain_history_ms) return true;
+        return is_compressed(member) && written_ms <= plan->family->history_ms &&
+               !was_begun_after_live(plan, member);
+    }
 
     /* An archive gets no generation while its library is missing. */
     bool may_be_unseen = plan->family->is_new || !plan->family->has_base ||

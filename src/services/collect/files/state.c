@@ -109,6 +109,8 @@ static char *family_text(struct family *family) {
     if (family->template) json_text(&j, "template", family->template);
     if (family->is_series) json_bool(&j, "series", true);
     if (family->history_ms) json_int(&j, "history", family->history_ms);
+    if (family->plain_history_ms != family->history_ms)
+        json_int(&j, "plain_history", family->plain_history_ms);
     if (family->reversed) json_int(&j, "reversed", family->reversed);
     json_open_member(&j, "generations", '[');
     vec_each (g, &family->generations) save_generation(&j, *g);
@@ -234,6 +236,8 @@ static bool load_family(struct follower *f, const struct jvalue *object, bool ha
     family->has_inner_stamps = jvalue_is(jvalue_get(object, "inner"), J_TRUE);
     family->olddir = load_path(jvalue_get(object, "olddir"));
     jvalue_integer(jvalue_get(object, "history"), 0, OFFSET_MAX, &family->history_ms);
+    if (!jvalue_integer(jvalue_get(object, "plain_history"), 0, OFFSET_MAX, &family->plain_history_ms))
+        family->plain_history_ms = family->history_ms;
     if (family->olddir && family->olddir[0] != '/') return false;
     family_set_template(f, family, load_path(jvalue_get(object, "template")));
     if (family->template && family->template[0] != '/') return false;
