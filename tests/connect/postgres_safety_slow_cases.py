@@ -57,13 +57,16 @@ def a_renamed_excluded_column_stops_the_task():
         "renamed": ([rename, insert], "renamed.code"),
         "moved": (["alter table moved rename to away", insert.format(t="away")], "away.pin"),
         "replaced": (["alter table {t} drop note", rename, insert, "alter table {t} drop code, add other bytea"], "replaced.code"),
+        "recreated": (["alter table {t} drop note", rename, insert, "alter table {t} drop code, add code bytea"], "recreated.code"),
+        "shifted": ([rename, "alter table {t} drop note, add pin bytea", insert, "alter table {t} drop code"], "shifted.code"),
+        "dropped": ([rename, insert, "drop table {t}"], "dropped.code"),
         "swapped": ([swap, insert, swap], "swapped.note"),
         "unseen": ([create, "insert into {t} values (0)", rename, "alter table {t} add more int", insert], "unseen.code"),
     }
     with logical_postgres() as database, ConnectNode() as node:
         database.rows(";".join(create.format(t=table) for table in stories if table != "unseen"))
         excluded = ",".join(f"public.{table}.pin" for table in stories)
-        start(node, database, "one", {"column.exclude.list": excluded, "snapshot.after.migration": "false"})
+        start(node, database, "one", {"column.exclude.list": excluded, "column.safe.list": "public.dropped.id", "snapshot.after.migration": "false"})
 
         for table, (statements, exposed) in stories.items():
             stop(node, database, "one")
@@ -92,6 +95,87 @@ def excluded_columns_of_partitions_and_keys():
         node.resume("one")
         check("under the name public.cards.code" in node.wait_failed("one"), "the task's trace lacks the new name")
         equal(node.records("one.public.cards_2"), [], "the records of the new partition")
+
+
+def expect_stop(node, table, column="code"):
+    equal(node.wait_trace("one", f"under the name public.{table}.{column}.")["state"], "FAILED", f"the task at {table}")
+    equal(node.records(f"one.public.{table}"), [], f"the records of {table}")
+
+
+def first_row(node, table):
+    return values_of(node.wait_records(f"one.public.{table}", 1))[0]["after"]
+
+
+@case(seconds=600, needs=())
+def a_column_that_was_never_seen_under_its_listed_name():
+    story = ("create table {0} (id serial primary key, pin text, note text default 'n')", "alter table {0} rename pin to code",
+             "insert into {0} values (1, 'sesame')")  # fmt: skip
+    with logical_postgres() as database, ConnectNode() as node:
+        mask = "column.mask.with.3.chars"
+        for statement in story:
+            database.rows(statement.format("early"))
+        node.create("one", config_of(database, "one", {"column.exclude.list": "public.early.pin", mask: r"public\.late\.PIN"}))
+        expect_stop(node, "early")
+        node.change("one", {"column.exclude.list": "public.early.code"})
+        equal(first_row(node, "early"), {"id": 1, "note": "n"}, "the row of the snapshot")
+
+        database.rows(";".join(story).format("late"))
+        expect_stop(node, "late")
+        node.change("one", {mask: "public.late.code"})
+        equal(first_row(node, "late"), {"id": 1, "code": "***", "note": "n"}, "the row of the new table")
+
+
+@case(seconds=600, needs=())
+def a_partition_that_is_created_after_the_rename():
+    with logical_postgres() as database, ConnectNode() as node:
+        # The column has another number in the root than in the partitions, and the root is not captured.
+        database.rows("create table cards (id int primary key, gap int, pin text) partition by list (id); alter table cards drop gap;"
+                      "create table cards_0 partition of cards for values in (0)")  # fmt: skip
+        start(node, database, "one", {"table.include.list": "public.cards_.*", "column.exclude.list": ".*pin"})
+
+        # Each story is one transaction, so no poll of the catalog sees the name `code`.
+        for number, ending in ((1, "rename code to pin"), (2, "drop code")):
+            database.rows(f"alter table cards rename pin to code; create table cards_{number} partition of cards for values in ({number});"
+                          f"insert into cards values ({number}, 'sesame'); alter table cards {ending}")  # fmt: skip
+            expect_stop(node, f"cards_{number}")
+            node.change("one", {"column.exclude.list": f".*pin,public.cards_[1-{number}].code"})
+            equal(first_row(node, f"cards_{number}"), {"id": number}, "the row of the new partition")
+
+
+@case(seconds=600, needs=())
+def ordinary_migrations_beside_hidden_columns():
+    migrations = ("add c int", "rename a to d", "alter pin type varchar", "drop d", "add e int, drop b", "add pin2 text default 'sesame', add f int",
+                  "alter c type bigint", "drop e, add e text")  # fmt: skip
+    with logical_postgres() as database, ConnectNode() as node:
+        for table in ("running", "stopped"):
+            database.rows(f"create table {table} (id serial primary key, a int, pin text default 'sesame', b int default 1)")
+        database.rows("create table back (id int primary key, a text, pin text)")
+        database.rows("create table middle (id int primary key, pin text, note text); create table last (id int primary key, pin text)")
+        start(node, database, "one", {"column.exclude.list": ".*pin,public.running.pin2,public.stopped.pin2", "snapshot.after.migration": "false"})
+
+        for count, migration in enumerate(migrations, 1):
+            database.rows(f"alter table running {migration}; insert into running default values")
+            node.wait_records("one.public.running", count)
+
+        stop(node, database, "one")
+        for migration in migrations:
+            database.rows(f"alter table stopped {migration}; insert into stopped default values")
+        database.rows("alter table middle drop pin, add more int; insert into middle values (1, 'n', 2)")
+        node.resume("one")
+        for table in ("running", "stopped"):
+            check("sesame" not in str(node.wait_records(f"one.public.{table}", len(migrations))), f"the hidden value of {table} was sent")
+        equal(first_row(node, "middle"), {"id": 1, "note": "n", "more": 2}, "the row after its hidden column was dropped")
+
+        # This leaves the same traces as a rename to `more`, an insert, and a new column `more`.
+        database.rows("alter table last drop pin, add more text; insert into last values (1, 'm')")
+        expect_stop(node, "last", "more")
+        node.change("one", {"column.safe.list": "public.last.more"})
+        equal(first_row(node, "last"), {"id": 1, "more": "m"}, "the row with a column that is declared safe")
+
+        # A column that the connector has seen does not pass for one that was added later.
+        database.rows("alter table back drop a; alter table back rename pin to a; insert into back values (1, 'sesame');"
+                      "alter table back rename a to pin")  # fmt: skip
+        expect_stop(node, "back", "a")
 
 
 @case(seconds=600, needs=())

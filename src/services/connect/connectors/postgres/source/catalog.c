@@ -279,9 +279,8 @@ static int add_column(struct postgres *db, struct cdc_table *table, const struct
     if (!rc) rc = find_type(db, table, from->type, from->modifier, &column->type, error);
     if (!rc && row >= 0 && postgres_number(db, result, row, COLUMN_TYPE) == from->type)
         rc = keep_text(table, postgres_text(db, result, row, COLUMN_TYPE_NAME), &column->type_name, error);
-    column->is_number_guessed =
-        row >= 0 && strcmp(postgres_text(db, result, row, COLUMN_NAME), from->name) != 0;
-    if (row < 0 || column->is_number_guessed) table->old_name = column->name;
+    if (row < 0 || strcmp(postgres_text(db, result, row, COLUMN_NAME), from->name) != 0)
+        table->old_name = column->name;
     if (rc || row < 0) return rc;
 
     if (postgres_bool(db, result, row, COLUMN_REQUIRED)) column->is_optional = false;

@@ -18,6 +18,11 @@ enum { CDC_SQL_MAX = 64 << 20 };
 /* From this version on PostgreSQL can publish stored generated columns. */
 enum { CDC_VERSION_WITH_GENERATED = 180000 };
 
+/* As a number. */
+#define CDC_WAL_END_SQL                                                                                      \
+    "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END - "    \
+    "'0/0'"
+
 /* A condition on pg_type t: its text means the same to the column that a sink creates for it. */
 #define CDC_HAS_PORTABLE_TEXT                                                                                \
     "(t.typcategory IN ('B', 'S', 'E', 'D') OR t.oid = ANY "                                                 \

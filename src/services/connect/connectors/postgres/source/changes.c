@@ -84,7 +84,7 @@ static int describe_table(struct cdc_changes *changes, struct relation *relation
     struct cdc_table *table =
         cdc_table_create(described->id, described->schema, described->name, described->identity);
     relation->table = table;
-    relation->described_at = changes->position.commit_lsn;
+    relation->described_at = table->change_lsn = changes->position.commit_lsn;
 
     relation->message.s = arena_memdup(&table->arena, message.s, (size_t)message.len);
     relation->message.len = message.len;
@@ -93,8 +93,9 @@ static int describe_table(struct cdc_changes *changes, struct relation *relation
     int rc = wait_for_commit(changes, error);
     if (!rc) rc = cdc_describe_relation(changes->catalog, described, table, error);
     if (!rc) rc = cdc_table_shape(table, settings, error);
-    if (!rc) rc = cdc_hidden_check(&changes->events->hidden, table, settings, error);
-    if (!rc) cdc_hidden_note(&changes->events->hidden, table, settings);
+    if (!rc)
+        rc = cdc_hidden_review(&changes->events->hidden, changes->catalog, table, settings, CDC_HIDDEN_CHECK,
+                               error);
     if (!rc) rc = cdc_table_make_schemas(table, &settings->modes, &changes->events->schemas, error);
 
     for (int i = 0; i < table->columns_n; i++)

@@ -1,15 +1,24 @@
+/* PostgreSQL does not keep enough to prove everything. Two assumptions keep ordinary migrations from stopping
+ * the task. Each can err only if an earlier column is dropped and a name moves twice before we read a change.
+ *
+ * 1. A column that has a hidden attribute's name, in a place where that can be, is that attribute.
+ * 2. An attribute that we first saw after a change, and that still has its hidden name, was added after the
+ *    change if that is possible. */
 #include "services/connect/connectors/postgres/source/hidden_columns.h"
 
 #include <inttypes.h>
+#include <strings.h>
 
+#include "base/hashmap.h"
 #include "base/json/value.h"
 #include "base/json/json.h"
 #include "base/mem.h"
+#include "services/connect/connectors/postgres/source/attributes.h"
 #include "services/connect/connectors/postgres/source/events.h"
 
-#define PARTITION SOURCE_PRIVATE_PARTITION "\"hidden_column %" PRId64 ".%" PRId64 "\"}"
+#define PARTITION SOURCE_PRIVATE_PARTITION "\"hidden_column %" PRId64 ".%" PRId64 " %" PRIx64 "\"}"
 
-enum { JSON_MEMORY = 1 << 20 };
+enum { JSON_MEMORY = 1 << 20, NUMBER_MAX = 1600 /* PostgreSQL's limit */ };
 
 /* ---- storing ---- */
 
@@ -27,12 +36,20 @@ static void load_column(struct cdc_hidden_columns *hidden, struct kstr offset, s
     const char *schema = jvalue_text(jvalue_get(json, "schema"));
     const char *table = jvalue_text(jvalue_get(json, "table"));
     const char *name = jvalue_text(jvalue_get(json, "hidden_column"));
-    if (!schema || !table || !name) return;
+    int64_t number, evidence = CDC_NAME_SEEN;
+    if (!schema || !table || !name || !jvalue_integer(jvalue_get(json, "number"), 1, NUMBER_MAX, &number))
+        return;
 
-    struct cdc_hidden_column column = {
-        .schema = xstrdup(schema), .table = xstrdup(table), .name = xstrdup(name)};
+    jvalue_integer(jvalue_get(json, "evidence"), 0, CDC_NAME_MISSING, &evidence);
+    struct cdc_hidden_column column = {.number = number,
+                                       .schema = xstrdup(schema),
+                                       .table = xstrdup(table),
+                                       .name = xstrdup(name),
+                                       .evidence = (enum cdc_evidence)evidence};
     jvalue_integer(jvalue_get(json, "oid"), 0, INT64_MAX, &column.table_id);
-    jvalue_integer(jvalue_get(json, "number"), 0, INT64_MAX, &column.number);
+    jvalue_integer(jvalue_get(json, "root"), 0, INT64_MAX, &column.root_id);
+    jvalue_integer(jvalue_get(json, "root_number"), 0, NUMBER_MAX, &column.root_number);
+    jvalue_integer(jvalue_get(json, "known_lsn"), 0, INT64_MAX, &column.known_lsn);
     vec_push(&hidden->all, column);
 }
 
@@ -58,6 +75,10 @@ static const char *write_offset(const struct cdc_hidden_column *column, struct a
     json_open(&json, '{');
     json_int(&json, "oid", column->table_id);
     json_int(&json, "number", column->number);
+    json_int(&json, "root", column->root_id);
+    json_int(&json, "root_number", column->root_number);
+    json_int(&json, "evidence", column->evidence);
+    json_int(&json, "known_lsn", column->known_lsn);
     json_text(&json, "schema", column->schema);
     json_text(&json, "table", column->table);
     json_text(&json, "hidden_column", column->name);
@@ -66,6 +87,12 @@ static const char *write_offset(const struct cdc_hidden_column *column, struct a
     const char *offset = arena_strndup(arena, strbuf_str(&json.out), json.out.len);
     strbuf_free(&json.out);
     return offset;
+}
+
+static uint64_t hash_names(const struct cdc_hidden_column *column) {
+    uint64_t hash = hash_bytes(column->schema, strlen(column->schema), 0);
+    hash = hash_bytes(column->table, strlen(column->table), hash);
+    return hash_bytes(column->name, strlen(column->name), hash);
 }
 
 int cdc_hidden_store(struct cdc_hidden_columns *hidden, struct source_batch *batch,
@@ -77,7 +104,8 @@ int cdc_hidden_store(struct cdc_hidden_columns *hidden, struct source_batch *bat
         if (!column->is_unstored) continue;
         column->is_unstored = false;
 
-        const char *partition = arena_printf(batch->arena, PARTITION, column->table_id, column->number);
+        const char *partition =
+            arena_printf(batch->arena, PARTITION, column->table_id, column->number, hash_names(column));
         const char *offset = write_offset(column, batch->arena);
         if (!partition || !offset) return cdc_fail_size(NULL, error);
         vec_push(&batch->offsets, (struct source_offset){kstr_of(partition), kstr_of(offset)});
@@ -85,7 +113,7 @@ int cdc_hidden_store(struct cdc_hidden_columns *hidden, struct source_batch *bat
     return 0;
 }
 
-/* ---- comparing ---- */
+/* ---- the settings ---- */
 
 enum protection { UNPROTECTED, SHORTENED, HIDDEN };
 
@@ -105,117 +133,293 @@ static enum protection find_protection(const struct cdc_settings *settings, cons
     return protection;
 }
 
-static bool is_exposed(const struct cdc_hidden_column *known, const struct cdc_table *table, const char *name,
-                       const struct cdc_settings *settings) {
-    return find_protection(settings, table->schema, table->name, name) <
-           find_protection(settings, known->schema, known->table, known->name);
+/* ---- one table ---- */
+
+struct review {
+    struct cdc_hidden_columns *hidden;
+    const struct cdc_table *table;
+    const struct cdc_settings *settings;
+    struct cdc_attributes attributes;
+    VEC(int) own; /* the table's entries, as indexes of hidden->all */
+    bool is_change, is_first_sight;
+};
+
+static struct cdc_hidden_column *own_entry(const struct review *review, int i) {
+    return &review->hidden->all.at[review->own.at[i]];
 }
 
-static void note_column(struct cdc_hidden_columns *hidden, const struct cdc_table *table,
-                        const struct cdc_column *column, int number, const struct cdc_settings *settings) {
-    for (int i = 0; i < hidden->all.n; i++) {
-        struct cdc_hidden_column *known = &hidden->all.at[i];
-        if (known->table_id != table->id || known->number != number) continue;
+static enum protection protection_of(const struct review *review, const char *name) {
+    return find_protection(review->settings, review->table->schema, review->table->name, name);
+}
 
-        bool has_same_name = !strcmp(known->schema, table->schema) && !strcmp(known->table, table->name) &&
-                             !strcmp(known->name, column->name);
-        if (has_same_name || is_exposed(known, table, column->name, settings)) return;
-        free_names(known);
-        vec_swap_remove(&hidden->all, i);
-        break;
+/* Might the column in this place and another one have exchanged their names since the change? */
+static bool shows_swap(const struct review *review, int64_t number, int place) {
+    for (int i = 0; i < review->table->columns_n; i++) {
+        if (i == place || !cdc_attributes_may_be(&review->attributes, i, number)) continue;
+
+        int today = cdc_attributes_find(&review->attributes, review->table->columns[i].name);
+        if (today && (i < place) != (today < number) &&
+            cdc_attributes_may_be(&review->attributes, place, today))
+            return true;
     }
-
-    struct cdc_hidden_column noted = {
-        table->id,          number, xstrdup(table->schema), xstrdup(table->name), xstrdup(column->name),
-        .is_unstored = true};
-    vec_push(&hidden->all, noted);
-    hidden->has_unstored = true;
-}
-
-static bool is_name_known(struct cdc_hidden_columns *hidden, const struct cdc_table *table,
-                          const char *name) {
-    vec_each (known, &hidden->all)
-        if (known->table_id == table->id && !strcmp(known->name, name)) return true;
     return false;
 }
 
-/* A change has only its columns' names, and the numbers are those that the names have today. If they do not
- * rise, a name has passed to another column since then. */
-static bool are_numbers_in_order(const struct cdc_table *table) {
-    for (int i = 0, last = 0; i < table->columns_n; i++) {
-        int number = table->columns[i].number;
-        if (!number) continue;
-        if (number <= last) return false;
-        last = number;
+/* Has the attribute this name today? If none has: was it known by that name? */
+static bool owns_name(const struct review *review, int64_t number, const char *name) {
+    int owner = cdc_attributes_find(&review->attributes, name);
+    if (owner) return owner == number;
+
+    for (int i = 0; i < review->own.n; i++) {
+        const struct cdc_hidden_column *known = own_entry(review, i);
+        if (known->number == number && known->evidence != CDC_NAME_MISSING && !strcmp(known->name, name))
+            return true;
     }
-    return true;
+    return false;
 }
 
-/* 0: it is in doubt. A name that is still in its place has not passed to another column. */
-static int trusted_number(const struct cdc_table *table, int place, bool is_in_order) {
-    const struct cdc_column *column = &table->columns[place];
-    if (column->is_number_guessed) return 0;
-    return is_in_order || column->number == place + 1 ? column->number : 0;
+/* The one column of the change that has the attribute's own name, in a place where the attribute can be; or
+ * -1. See assumption 1. */
+static int find_by_own_name(const struct review *review, int64_t number) {
+    int found = -1;
+    for (int place = 0; place < review->table->columns_n; place++) {
+        if (!cdc_attributes_may_be(&review->attributes, place, number) ||
+            !owns_name(review, number, review->table->columns[place].name))
+            continue;
+        if (found >= 0) return -1;
+        found = place;
+    }
+    return found >= 0 && !shows_swap(review, number, found) ? found : -1;
 }
 
-void cdc_hidden_note(struct cdc_hidden_columns *hidden, const struct cdc_table *table,
-                     const struct cdc_settings *settings) {
-    bool is_in_order = are_numbers_in_order(table);
+static int count_possible_numbers(const struct review *review, int place) {
+    int count = 0;
+    for (int number = 1; number <= review->attributes.n; number++)
+        count += cdc_attributes_may_be(&review->attributes, place, number);
+    return count;
+}
 
-    for (int i = 0, number = 0; i < table->columns_n; i++) {
-        const struct cdc_column *column = &table->columns[i];
-        number = is_in_order && column->number ? column->number : number + 1;
-        if (find_protection(settings, table->schema, table->name, column->name) == UNPROTECTED) continue;
+/* ---- remembering ---- */
 
-        /* A guess is all we have for a column that was renamed before we saw it in the catalog. */
-        if (trusted_number(table, i, is_in_order) || !is_name_known(hidden, table, column->name))
-            note_column(hidden, table, column, number, settings);
+/* Does nothing unless the settings protect that name. */
+static void remember(struct review *review, int number, const char *name, enum cdc_evidence evidence,
+                     int64_t lsn) {
+    const struct cdc_table *table = review->table;
+    struct cdc_hidden_columns *hidden = review->hidden;
+    ASSERT(number > 0 && number <= review->attributes.n);
+
+    for (int i = 0; i < review->own.n; i++) {
+        struct cdc_hidden_column *known = own_entry(review, i);
+        bool is_same = known->number == number && !strcmp(known->name, name) &&
+                       !strcmp(known->table, table->name) && !strcmp(known->schema, table->schema);
+        if (!is_same) continue;
+        if (evidence < known->evidence || lsn < known->known_lsn)
+            known->is_unstored = hidden->has_unstored = true;
+        if (evidence < known->evidence) known->evidence = evidence;
+        if (lsn < known->known_lsn) known->known_lsn = lsn;
+        return;
+    }
+    if (protection_of(review, name) == UNPROTECTED) return;
+
+    struct cdc_hidden_column column = {.table_id = table->id,
+                                       .number = number,
+                                       .schema = xstrdup(table->schema),
+                                       .table = xstrdup(table->name),
+                                       .name = xstrdup(name),
+                                       .evidence = evidence,
+                                       .known_lsn = lsn,
+                                       .is_unstored = true};
+    vec_push(&review->own, hidden->all.n);
+    vec_push(&hidden->all, column);
+    hidden->has_unstored = true;
+}
+
+static void remember_from_catalog(struct review *review) {
+    for (int i = 0; i < review->attributes.n; i++)
+        if (review->attributes.at[i].name)
+            remember(review, i + 1, review->attributes.at[i].name, CDC_NAME_SEEN, review->attributes.lsn);
+}
+
+/* A new partition never had its columns' former names, but the other tables of its tree did. */
+static void remember_from_tree(struct review *review) {
+    const struct cdc_attributes *attributes = &review->attributes;
+
+    for (int i = 0, n = review->hidden->all.n; attributes->root && i < n; i++) {
+        const struct cdc_hidden_column other = review->hidden->all.at[i];
+        if (other.root_id != attributes->root || other.table_id == review->table->id) continue;
+
+        int number = attributes->n;
+        while (number && attributes->at[number - 1].root_number != other.root_number) number--;
+        if (number) remember(review, number, other.name, other.evidence, other.known_lsn);
+        if (number || !review->is_first_sight) continue;
+
+        /* The column is dropped, so no name connects it with this table's attribute. */
+        for (int at = 0; at < attributes->n; at++)
+            if (!attributes->at[at].name)
+                remember(review, at + 1, other.name, CDC_NAME_POSSIBLE, other.known_lsn);
     }
 }
 
-/* If the column's number is in doubt, the other columns narrow down which one it was. */
-static bool may_be_same(const struct cdc_hidden_column *known, const struct cdc_table *table, int place,
-                        bool is_in_order) {
-    int number = trusted_number(table, place, is_in_order);
-    if (number) return number == known->number;
-    if (place >= known->number) return false; /* columns only ever move to the left */
+static void remember_roots(struct review *review) {
+    const struct cdc_attributes *attributes = &review->attributes;
 
-    for (int i = 0; i < table->columns_n; i++) {
-        int other = trusted_number(table, i, is_in_order);
-        if (!other && i < known->number && !strcmp(table->columns[i].name, known->name)) return i == place;
-        if (other && (i < place ? other >= known->number : other <= known->number)) return false;
+    for (int i = 0; i < review->own.n; i++) {
+        struct cdc_hidden_column *known = own_entry(review, i);
+        int number = known->number <= attributes->n ? attributes->at[known->number - 1].root_number : 0;
+        if (!number || known->root_id == attributes->root) continue;
+
+        known->root_id = attributes->root;
+        known->root_number = number;
+        known->is_unstored = review->hidden->has_unstored = true;
     }
-    return true;
 }
 
-static int check_column(const struct cdc_hidden_column *known, const struct cdc_table *table,
-                        const struct cdc_column *column, const struct cdc_settings *settings,
+static void remember_column_of_change(struct review *review, int place) {
+    const char *name = review->table->columns[place].name;
+    if (protection_of(review, name) == UNPROTECTED) return;
+
+    bool is_certain = count_possible_numbers(review, place) == 1;
+    for (int i = 0; i < review->own.n && !is_certain; i++)
+        if (find_by_own_name(review, own_entry(review, i)->number) == place) return;
+
+    for (int number = 1; number <= review->attributes.n; number++)
+        if (cdc_attributes_may_be(&review->attributes, place, number))
+            remember(review, number, name, is_certain ? CDC_NAME_SEEN : CDC_NAME_POSSIBLE,
+                     review->table->change_lsn);
+}
+
+static void remember_from_change(struct review *review) {
+    int highest = 0;
+    for (int i = 0; i < review->own.n; i++)
+        if (own_entry(review, i)->number > highest) highest = (int)own_entry(review, i)->number;
+
+    cdc_attributes_match(&review->attributes, review->table, highest);
+    for (int place = 0; place < review->table->columns_n; place++) remember_column_of_change(review, place);
+}
+
+static bool is_name_known(const struct review *review, const char *name) {
+    for (int i = 0; i < review->own.n; i++)
+        if (!strcasecmp(own_entry(review, i)->name, name)) return true;
+    return false;
+}
+
+/* A listed column that the table lacks may have been renamed before we saw the table. */
+static void remember_missing_names(struct review *review) {
+    for (int i = 0; i < review->settings->hidden_names.n; i++) {
+        const char *name = cdc_column_of_name(review->settings->hidden_names.at[i], review->table->schema,
+                                              review->table->name);
+        if (!name || is_name_known(review, name)) continue;
+
+        for (int at = 0; at < review->attributes.n; at++)
+            if (!review->attributes.at[at].is_original)
+                remember(review, at + 1, name, CDC_NAME_MISSING, review->attributes.lsn);
+    }
+}
+
+/* ---- checking ---- */
+
+/* Has a change shown which column had the missing name? A column that has it today may be a new one. */
+static bool is_missing_name_found(const struct review *review, const char *name) {
+    for (int i = 0; i < review->own.n; i++) {
+        const struct cdc_hidden_column *known = own_entry(review, i);
+        if (known->evidence != CDC_NAME_MISSING && !strcasecmp(known->name, name) &&
+            cdc_attributes_find(&review->attributes, known->name) != known->number)
+            return true;
+    }
+    return false;
+}
+
+static bool would_expose(const struct review *review, const struct cdc_hidden_column *known,
+                         const char *name) {
+    const struct cdc_settings *settings = review->settings;
+    const struct cdc_table *table = review->table;
+
+    return protection_of(review, name) <
+               find_protection(settings, known->schema, known->table, known->name) &&
+           cdc_settings_has_column(settings, table->schema, table->name, name) &&
+           cdc_patterns_find(&settings->safe_columns, table->schema, table->name, name) < 0;
+}
+
+static int fail_exposed(const struct review *review, const struct cdc_hidden_column *known, int place,
                         struct connect_error *error) {
-    bool is_sent = cdc_settings_has_column(settings, table->schema, table->name, column->name);
-    if (!is_sent || !is_exposed(known, table, column->name, settings)) return 0;
+    const struct cdc_table *table = review->table;
+    const struct cdc_column *column = &table->columns[place];
+    bool needs_exclusion = column->type.kind != CDC_TEXT ||
+                           is_excluded(review->settings, known->schema, known->table, known->name);
 
-    /* Only text has masks. */
-    bool was_excluded = is_excluded(settings, known->schema, known->table, known->name);
-    if (!was_excluded && column->number != known->number && column->type.kind != CDC_TEXT) return 0;
+    const char *finding = "appears",
+               *otherwise = "To send the column's values, add it to column.safe.list instead.";
+    if (known->evidence == CDC_NAME_MISSING) {
+        finding = "was not found, and may appear";
+        otherwise = "If it is another column, add it to column.safe.list instead, or remove the first name "
+                    "if that is obsolete.";
+    } else if (known->evidence == CDC_NAME_POSSIBLE ||
+               (review->is_change && count_possible_numbers(review, place) > 1)) {
+        finding = "cannot be traced through the table's migrations, and may appear";
+        otherwise = "If the hidden column never had that name, add it to column.safe.list instead.";
+    }
 
     return connect_fail(error, OE_INVALID,
-                        "The hidden column %s.%s.%s appears under the name %s.%s.%s. Add that name to %s. To "
-                        "send the column's values, remove the first name instead.",
-                        known->schema, known->table, known->name, table->schema, table->name, column->name,
-                        was_excluded ? "column.exclude.list" : "its mask");
+                        "The hidden column %s.%s.%s %s under the name %s.%s.%s. Add that name to %s. %s",
+                        known->schema, known->table, known->name, finding, table->schema, table->name,
+                        column->name, needs_exclusion ? "column.exclude.list" : "its mask", otherwise);
 }
 
-int cdc_hidden_check(struct cdc_hidden_columns *hidden, const struct cdc_table *table,
-                     const struct cdc_settings *settings, struct connect_error *error) {
-    bool is_in_order = are_numbers_in_order(table);
+/* See assumption 2. */
+static bool was_added_after_change(const struct review *review, const struct cdc_hidden_column *known) {
+    const struct cdc_table *table = review->table;
+    if (known->known_lsn <= table->change_lsn ||
+        cdc_attributes_find(&review->attributes, known->name) != known->number)
+        return false;
 
-    vec_each (known, &hidden->all) {
-        for (int i = 0; known->table_id == table->id && i < table->columns_n; i++) {
-            if (!may_be_same(known, table, i, is_in_order)) continue;
+    for (int number = 1; table->columns_n && number < known->number; number++)
+        if (cdc_attributes_may_be(&review->attributes, table->columns_n - 1, number)) return true;
+    return false;
+}
 
-            int rc = check_column(known, table, &table->columns[i], settings, error);
-            if (rc) return rc;
-        }
+static int check_entry(const struct review *review, const struct cdc_hidden_column *known,
+                       struct connect_error *error) {
+    if (known->evidence == CDC_NAME_MISSING && is_missing_name_found(review, known->name)) return 0;
+    int named_place = review->is_change ? find_by_own_name(review, known->number) : -1;
+    if (review->is_change && named_place < 0 && was_added_after_change(review, known)) return 0;
+
+    /* The last possible place needs the fewest dropped columns, so it is the likeliest. */
+    for (int place = review->table->columns_n - 1; place >= 0; place--) {
+        const struct cdc_column *column = &review->table->columns[place];
+        bool may_be_same = review->is_change
+                               ? cdc_attributes_may_be(&review->attributes, place, known->number)
+                               : column->number == known->number;
+        if (!may_be_same || (named_place >= 0 && place != named_place)) continue;
+        if (would_expose(review, known, column->name)) return fail_exposed(review, known, place, error);
     }
     return 0;
+}
+
+int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, const struct cdc_table *table,
+                      const struct cdc_settings *settings, enum cdc_hidden_purpose purpose,
+                      struct connect_error *error) {
+    if (!settings->masks.n && !settings->columns.exclude.n) return 0;
+
+    struct review review = {hidden, table, settings, .is_change = table->change_lsn != 0,
+                            .is_first_sight = table->id > hidden->newest_table};
+    for (int i = 0; i < hidden->all.n; i++)
+        if (hidden->all.at[i].table_id == table->id) vec_push(&review.own, i);
+
+    int rc = cdc_attributes_read(db, settings->slot, table->id, &review.attributes, error);
+    if (rc) goto out;
+
+    /* A table may have been created and dropped between two looks at the catalog. */
+    review.is_first_sight |= !review.attributes.n && !review.own.n;
+    remember_from_catalog(&review);
+    remember_from_tree(&review);
+    if (review.is_change) remember_from_change(&review);
+    if (review.is_first_sight) remember_missing_names(&review);
+    remember_roots(&review);
+
+    for (int i = 0; purpose == CDC_HIDDEN_CHECK && i < review.own.n && !rc; i++)
+        rc = check_entry(&review, own_entry(&review, i), error);
+out:
+    cdc_attributes_free(&review.attributes);
+    vec_free(&review.own);
+    return rc;
 }

@@ -1,17 +1,29 @@
 /* Masks and column.exclude.list match names, so renaming a column or its table would expose its values. The
  * source therefore keeps each hidden column among its offsets, by its table's OID and its number, which no
- * rename changes.
+ * rename changes. A column is sent only if it cannot have such a number (attributes.h), if the settings hide
+ * it as well as before, or if column.safe.list has it.
  *
- * The task's thread calls all of these. Errors are OE_INVALID. */
+ * The task's thread calls all of these. Errors are OE_INVALID, or those of connection.h. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_HIDDEN_COLUMNS_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_HIDDEN_COLUMNS_H
 
 #include "services/connect/connectors/postgres/source/table.h"
 #include "services/connect/interfaces/source.h"
 
+/* Why we think that a column has had a name, the strongest reason first. Offsets have these numbers. */
+enum cdc_evidence {
+    CDC_NAME_SEEN,
+    CDC_NAME_POSSIBLE, /* one of several columns has had it */
+    CDC_NAME_MISSING, /* the table lacked this listed name when we first saw it, and the column was altered */
+};
+
+/* A column has one of these for each name under which a pattern has matched it. */
 struct cdc_hidden_column {
     int64_t table_id, number;
-    char *schema, *table, *name; /* when a pattern last matched it */
+    int64_t root_id, root_number; /* the same column in the root of its partitions, or 0 */
+    char *schema, *table, *name;
+    enum cdc_evidence evidence;
+    int64_t known_lsn; /* the column existed by then */
     bool is_unstored;
 };
 
@@ -19,6 +31,7 @@ struct cdc_hidden_column {
 struct cdc_hidden_columns {
     VEC(struct cdc_hidden_column) all;
     bool has_unstored;
+    int64_t newest_table; /* the connector sees a table with a higher OID for the first time */
 };
 
 /* It copies those that are among the offsets. */
@@ -28,11 +41,12 @@ void cdc_hidden_free(struct cdc_hidden_columns *hidden);
 int cdc_hidden_store(struct cdc_hidden_columns *hidden, struct source_batch *batch,
                      struct connect_error *error);
 
-/* Remembers the table's masked and excluded columns. */
-void cdc_hidden_note(struct cdc_hidden_columns *hidden, const struct cdc_table *table,
-                     const struct cdc_settings *settings);
-/* Fails if the settings hide a column of the table less than they would under its former name. */
-int cdc_hidden_check(struct cdc_hidden_columns *hidden, const struct cdc_table *table,
-                     const struct cdc_settings *settings, struct connect_error *error);
+enum cdc_hidden_purpose { CDC_HIDDEN_REMEMBER, CDC_HIDDEN_CHECK };
+
+/* Remembers the table's masked and excluded columns. A check then fails if the settings may hide a column
+ * less than they would under a former name. */
+int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, const struct cdc_table *table,
+                      const struct cdc_settings *settings, enum cdc_hidden_purpose purpose,
+                      struct connect_error *error);
 
 #endif

@@ -28,6 +28,9 @@ const struct connect_key cdc_keys[] = {
      "Patterns of SCHEMA.TABLE.COLUMN. Values have only these columns; keys keep theirs."},
     {"column.exclude.list", CONNECT_KEY_STRING, 0, NULL,
      "Patterns of SCHEMA.TABLE.COLUMN that are left out of values; keys keep them."},
+    {"column.safe.list", CONNECT_KEY_STRING, 0, NULL,
+     "Patterns of SCHEMA.TABLE.COLUMN that do not stop the task, even if they may be an excluded or masked "
+     "column under a new name."},
 
     {"database.sslmode", CONNECT_KEY_STRING, CONNECT_TARGET, "prefer",
      "Whether TLS is used, and how the server's certificate is checked.", POSTGRES_SSL_MODES},

@@ -120,6 +120,9 @@ void cdc_migrations_init(struct cdc_migrations *migrations, const struct cdc_che
 
     const struct fingerprint *newest = find_fingerprint(migrations, NEWEST_PARTITION);
     migrations->is_inherited = !newest || newest->is_inherited;
+
+    /* An inherited connector has been sending the tables that exist. */
+    hidden->newest_table = newest ? newest->id : INT64_MAX;
 }
 
 void cdc_migrations_free(struct cdc_migrations *migrations) {
@@ -470,9 +473,9 @@ static int note_hidden_columns(const struct cdc_migrations *migrations, const st
     struct cdc_table *table = cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
     int rc = cdc_describe_listed(check->db, settings, listed, table, error);
 
-    /* The next change may be in a new partition, which never had the column's former name. */
-    if (!rc && listed->root) rc = cdc_hidden_check(migrations->hidden, table, settings, error);
-    if (!rc) cdc_hidden_note(migrations->hidden, table, settings);
+    /* The next change may be in a new partition that has left the tree again, and cannot be traced to it. */
+    enum cdc_hidden_purpose purpose = listed->root ? CDC_HIDDEN_CHECK : CDC_HIDDEN_REMEMBER;
+    if (!rc) rc = cdc_hidden_review(migrations->hidden, check->db, table, settings, purpose, error);
     if (!rc) *count = cdc_count_hidden_columns(table, settings);
     cdc_table_destroy(table);
     return rc;
@@ -566,6 +569,7 @@ static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *li
     vec_each (table, list)
         if (table->id > newest.id) newest.id = table->id;
     keep_fingerprint(migrations, &newest);
+    migrations->hidden->newest_table = newest.id;
     return 0;
 }
 
@@ -593,10 +597,7 @@ static int review_catalog(struct cdc_migrations *migrations, struct connect_erro
 
     if (rc || !migrations->due.n) return rc;
 
-    rc = query_number(check->db,
-                      "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE "
-                      "pg_current_wal_insert_lsn() END - '0/0'",
-                      &migrations->due_lsn, error);
+    rc = query_number(check->db, "SELECT " CDC_WAL_END_SQL, &migrations->due_lsn, error);
     migrations->due_lsn -= WAL_PAGE_HEADER;
     return rc;
 }

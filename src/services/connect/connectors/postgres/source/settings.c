@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/java/regex.h"
+#include "base/mem.h"
 #include "services/connect/connectors/postgres/source/masks.h"
 
 /* PostgreSQL's names have 63 bytes, which may triple in UTF-8. */
@@ -99,6 +100,28 @@ static int read_key_columns(const struct connect_config *config, struct cdc_patt
     return 0;
 }
 
+static void read_hidden_names(const struct connect_config *config, const char *key,
+                              struct cdc_settings *settings) {
+    for (struct kstr list = kstr_of(connect_config_text(config, key)); list.len > 0;) {
+        struct kstr pattern = take_item(&list, ',');
+        char *name = xcalloc((size_t)pattern.len + 1, 1), *end = name;
+        for (int32_t i = 0; i < pattern.len; i++)
+            if (pattern.s[i] != '\\') *end++ = pattern.s[i];
+        vec_push(&settings->hidden_names, name);
+    }
+}
+
+/* What follows this part and a dot; or NULL. */
+static const char *skip_part(const char *name, const char *part) {
+    size_t len = strlen(part);
+    return name && !strncasecmp(name, part, len) && name[len] == '.' ? name + len + 1 : NULL;
+}
+
+const char *cdc_column_of_name(const char *name, const char *schema, const char *table) {
+    const char *column = skip_part(skip_part(name, schema), table);
+    return column && !strpbrk(column, ".*+?|([{") ? column : NULL;
+}
+
 static int read_masks(const struct connect_config *config, struct cdc_settings *settings,
                       struct cdc_problem *problem) {
     for (int i = 0; i < config->settings_n; i++) {
@@ -111,6 +134,7 @@ static int read_masks(const struct connect_config *config, struct cdc_settings *
         int rc = read_patterns(config, key, &mask->columns, problem);
         if (!rc) rc = cdc_mask_parse(mask, &problem->error);
         if (rc) return rc;
+        if (mask->kind != CDC_MASK_TRUNCATE) read_hidden_names(config, key, settings);
     }
     return 0;
 }
@@ -297,6 +321,8 @@ int cdc_settings_read(const struct connect_config *config, struct cdc_settings *
         rc = read_patterns(config, "snapshot.include.collection.list", &settings->snapshot_tables, problem);
     if (!rc) rc = read_key_columns(config, &settings->key_columns, problem);
     if (!rc) rc = read_masks(config, settings, problem);
+    if (!rc) read_hidden_names(config, "column.exclude.list", settings);
+    if (!rc) rc = read_patterns(config, "column.safe.list", &settings->safe_columns, problem);
     if (!rc)
         rc = read_patterns(config, "column.propagate.source.type", &settings->propagated_columns, problem);
     if (!rc)
@@ -315,10 +341,12 @@ void cdc_settings_free(struct cdc_settings *settings) {
         &settings->schemas.include,    &settings->schemas.exclude,  &settings->tables.include,
         &settings->tables.exclude,     &settings->columns.include,  &settings->columns.exclude,
         &settings->snapshot_tables,    &settings->key_columns,      &settings->full_identities,
-        &settings->propagated_columns, &settings->propagated_types,
+        &settings->propagated_columns, &settings->propagated_types, &settings->safe_columns,
     };
 
     for (size_t i = 0; i < sizeof all / sizeof(struct cdc_patterns *); i++) free_patterns(all[i]);
     vec_each (mask, &settings->masks) free_patterns(&mask->columns);
     vec_free(&settings->masks);
+    vec_each (name, &settings->hidden_names) free(*name);
+    vec_free(&settings->hidden_names);
 }

@@ -64,6 +64,8 @@ struct cdc_settings {
     struct cdc_patterns key_columns; /* of SCHEMA.TABLE.COLUMN, in the order that keys get */
 
     VEC(struct cdc_mask) masks;
+    VEC(char *) hidden_names; /* the patterns of masks and column.exclude.list, without backslashes */
+    struct cdc_patterns safe_columns;
     struct cdc_patterns propagated_columns, propagated_types;
     struct cdc_patterns full_identities; /* tables that get REPLICA IDENTITY FULL */
 
@@ -90,6 +92,8 @@ void cdc_settings_free(struct cdc_settings *settings);
  * column may be NULL. */
 int cdc_patterns_find(const struct cdc_patterns *patterns, const char *schema, const char *table,
                       const char *column);
+/* If one of hidden_names spells out a column of this table, without wildcards: its last part. Else NULL. */
+const char *cdc_column_of_name(const char *name, const char *schema, const char *table);
 bool cdc_settings_is_signal_table(const struct cdc_settings *settings, const char *schema, const char *table);
 /* As in Debezium, the signal table is read whatever the lists say. */
 bool cdc_settings_has_table(const struct cdc_settings *settings, const char *schema, const char *table);

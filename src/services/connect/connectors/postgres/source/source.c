@@ -18,7 +18,8 @@
  * The other files of the folder, from the bottom up: pgoutput (parsing), times, types and values (columns),
  * table, defaults, exact and events (records), position (offsets), catalog, checks, publication and server
  * (statements), snapshot, changes and stream (the two phases), migrations and signals (which bring a
- * snapshot back). masks, source_type, identity and heartbeat each serve one optional family of keys. */
+ * snapshot back). masks, source_type, identity and heartbeat each serve one optional family of keys.
+ * attributes and hidden_columns follow masked and excluded columns through renames. */
 #include "services/connect/interfaces/source.h"
 
 #include <inttypes.h>
@@ -289,8 +290,6 @@ static int open_source(struct source *source, const struct connect_config *confi
     snprintf(source->application, sizeof source->application, "ottla source %016" PRIx64, task->identity);
     settings->target.application = source->application;
     settings->pipeline = task->pipeline;
-    cdc_migrations_init(&source->migrations, &(struct cdc_check){&source->server.catalog, settings, task},
-                        &source->events.hidden, offsets, offsets_n);
 
     bool has_offset = false;
     source->partition = make_partition(settings->prefix);
@@ -300,8 +299,16 @@ static int open_source(struct source *source, const struct connect_config *confi
     }
 
     if (!rc) rc = cdc_events_init(&source->events, settings, task, clock_entropy(), &problem->error);
-    if (!rc) cdc_hidden_load(&source->events.hidden, offsets, offsets_n);
-    if (!rc) rc = cdc_server_open(&source->server, settings, task->guards, &task->is_stopping, problem);
+    if (rc) return rc;
+
+    cdc_hidden_load(&source->events.hidden, offsets, offsets_n);
+    cdc_migrations_init(&source->migrations, &(struct cdc_check){&source->server.catalog, settings, task},
+                        &source->events.hidden, offsets, offsets_n);
+    /* initial_only keeps no fingerprints, so each attempt sees its tables for the first time. */
+    if (!has_offset || settings->snapshot_mode == CDC_SNAPSHOT_INITIAL_ONLY)
+        source->events.hidden.newest_table = 0;
+
+    rc = cdc_server_open(&source->server, settings, task->guards, &task->is_stopping, problem);
     if (!rc) rc = prepare(source, has_offset, problem);
     if (!rc) cdc_signals_load(&source->signals, offsets, offsets_n, &source->migrations.due);
     return rc;

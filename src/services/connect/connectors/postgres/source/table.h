@@ -6,8 +6,7 @@
 
 struct cdc_column {
     const char *name;
-    int number;             /* pg_attribute.attnum; 0 if it has been dropped or renamed since the change */
-    bool is_number_guessed; /* no column has its name today, so this is the one in its place */
+    int number; /* pg_attribute.attnum; for a change only a guess, or 0 (see attributes.h) */
     struct cdc_type type;
     const char *type_name; /* "VARCHAR"; NULL if the column has been dropped or altered since the change */
     bool is_optional;
@@ -35,6 +34,7 @@ struct cdc_table {
     char identity; /* as in pgoutput.h */
     struct cdc_column *columns;
     int columns_n;
+    int64_t change_lsn;      /* the commit of the change that it describes; 0: it is from the catalog */
     int primary_n, unique_n; /* columns of those indexes; `columns` may lack some of them */
     bool is_key_deferrable;  /* the primary key, or else that unique index */
 
