@@ -66,6 +66,44 @@ def members_poll_too_late_but_make_progress() -> None:
         scene.expect("restarted", "gone")
 
 
+def join_as(scene: Scene, group: str, instance: str) -> Classic:
+    member = Classic(scene, group, "t", "reader")
+    member.c.send("JoinGroup", 5, memberId="", groupInstanceId=instance, **member.fields)
+    return member.end_join()
+
+
+@slow_case
+def consumers_keep_restarting_but_keep_up() -> None:
+    with node_with_topic() as (scene, _):
+        for _turn in range(4):
+            join_as(scene, "static", "pod-0")
+            member = Classic(scene, "dynamic", "t", "reader").join()
+            Classic(scene, "periodic", "t", "reader").join().leave()
+            scene.wait(20)
+            member.leave()
+
+        scene.expect("static", "rebalancing", "GroupRebalancing", "keeps replacing a static member")
+        scene.expect("dynamic", "rebalancing", "GroupRebalancing", "keeps restarting")
+        scene.expect("periodic", "none")
+        scene.wait(45)
+        equal(severities(scene), {}, "the findings once it has ended")
+
+
+@incident("GroupInstanceConflict")
+def two_consumers_have_one_instance_id() -> None:
+    with Scene() as scene, wire.Connection(scene.bootstrap) as c:
+        create(c, "t")
+        first = join_as(scene, "g", "pod-0")
+        join_as(scene, "g", "pod-0")
+        scene.all_clear()  # so far it looks like a restart
+
+        first.c.call("Heartbeat", 3, groupId="g", memberId=first.id, generationId=first.generation, groupInstanceId="pod-0")
+        finding = scene.all_name("GroupInstanceConflict", ("group", "g"), saying="same group.instance.id", group="g")
+        check("reader at 127.0.0.1" in scene.follow(finding), "the client is not named")
+        scene.ottla("alert", "set", "GroupInstanceConflict", "window=1s")
+        scene.all_clear()
+
+
 @slow_case
 def a_static_member_dies() -> None:
     with node_with_topic() as (scene, c):

@@ -78,6 +78,13 @@ static const char *churn(struct admin *a, const struct group_lag *l) {
             &a->arena, "members have %s %d times in a row, so what they had not committed is read again%s",
             l->facts.exceeded_poll_ms ? "dropped out" : "timed out", l->facts.expulsions, late_polls(a, l)));
 
+    if (l->facts.brief_runs && l->facts.recent_rebalances < CHURN_REBALANCES)
+        return or_nothing(
+            arena_printf(&a->arena,
+                         "%d times in a row, a member has replaced another and then stayed for less than %s; "
+                         "a consumer keeps restarting, or does not poll within max.poll.interval.ms",
+                         l->facts.brief_runs, format_duration(time, l->facts.patience_ms)));
+
     int64_t ms = RECENT_PATIENCES * l->facts.patience_ms;
     if (l->progress && l->progress->recent_ms > 0) ms = l->progress->recent_ms;
     return or_nothing(arena_printf(&a->arena, "it has rebalanced %s%d times within %s%s",

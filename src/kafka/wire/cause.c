@@ -51,7 +51,7 @@ bool group_keeps_expelling(const struct group_facts *g) {
 }
 
 bool group_churns(const struct group_facts *g) {
-    if (group_keeps_expelling(g)) return true;
+    if (group_keeps_expelling(g) || g->brief_runs) return true;
     return !g->is_routine && g->recent_rebalances >= CHURN_REBALANCES && g->rebalanced_ms < g->patience_ms;
 }
 

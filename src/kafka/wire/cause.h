@@ -67,6 +67,7 @@ struct group_facts {
     int64_t rebalancing_ms;   /* how much of REBALANCING_PATIENCES it has spent in rebalances */
     bool is_routine;          /* its recent rebalances look like those of a deployment */
     int32_t expulsions;       /* runs of members in a row that a timeout has ended */
+    int32_t brief_runs;       /* if members keep being replaced at once, and going again soon; else 0 */
     int64_t commit_gap_ms;    /* how often it used to commit; 0: not known */
     int32_t exceeded_poll_ms; /* the max.poll.interval.ms that seems to have made them leave; or 0 */
     const struct describe_causes_response_progress *told; /* by the coordinator; may be NULL */
@@ -126,7 +127,7 @@ struct partition_facts {
 
 /* Its members time out, return, and time out again. */
 bool group_keeps_expelling(const struct group_facts *g);
-/* That, or it has rebalanced far more often than a deployment explains, and has not calmed down yet. */
+/* That, or they keep restarting, or it goes on rebalancing far more often than a deployment explains. */
 bool group_churns(const struct group_facts *g);
 
 /* Its rebalance has lasted long, together with those just before it, and work does not go on meanwhile. */

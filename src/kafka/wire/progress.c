@@ -45,6 +45,7 @@ struct group_facts progress_group_facts(const struct describe_causes_response_pr
                             .rebalancing_ms = told->rebalancing_ms,
                             .is_routine = told->is_routine,
                             .expulsions = told->expulsions,
+                            .brief_runs = told->brief_runs,
                             .commit_gap_ms = told->commit_gap_ms,
                             .exceeded_poll_ms = told->exceeded_poll_ms,
                             .keeps_restarting = told->restarts_ms >= 0 &&

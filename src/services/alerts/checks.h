@@ -31,8 +31,8 @@ rule_check check_directory_failed, check_disk_hanging, check_disk_full, check_di
     check_damaged, check_lost;
 /* in checks_groups.c: */
 rule_check check_behind, check_lag_growing, check_stuck;
-rule_check check_gone, check_lost_records, check_ahead, check_offsets_changed, check_crashing, check_churn,
-    check_open_transaction;
+rule_check check_gone, check_lost_records, check_ahead, check_offsets_changed, check_instance_conflict,
+    check_crashing, check_churn, check_open_transaction;
 /* in checks_connectors.c: */
 rule_check check_connector_failed, check_connector_waiting, check_connector_skipping;
 rule_check check_slot_growing, check_slot_unread, check_connector_stalled, check_connector_rejecting;

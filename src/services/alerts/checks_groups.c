@@ -233,10 +233,30 @@ void check_churn(struct look *l) {
             look_blind(l, LABEL_GROUP, c->group);
             continue;
         }
-        look_found(l, &(struct subject){.labels[LABEL_GROUP] = c->group},
-                   look_text(l, "group %.200s %s", c->group,
-                             c->hangs ? "does not finish rebalancing" : "keeps rebalancing"),
-                   c->cause, NULL);
+
+        const char *again = c->is_static ? "keeps replacing a static member" : "keeps rebalancing";
+        look_found(
+            l, &(struct subject){.labels[LABEL_GROUP] = c->group},
+            look_text(l, "group %.200s %s", c->group, c->hangs ? "does not finish rebalancing" : again),
+            c->cause, NULL);
+    }
+}
+
+void check_instance_conflict(struct look *l) {
+    l->is_blind = !l->survey->has_all_groups;
+    for (int i = 0; i < l->survey->conflicts_n; i++) {
+        const struct seen_conflict *c = &l->survey->conflicts[i];
+        if (c->ago_ms > l->values->window_ms) continue;
+
+        const char *why =
+            c->was_fenced
+                ? "another one has joined with the same group.instance.id, so it got FENCED_INSTANCE_ID"
+                : "a member that still runs, or has died and not timed out yet, has the same "
+                  "group.instance.id, so it got UNRELEASED_INSTANCE_ID";
+        look_found(
+            l, &(struct subject){.labels[LABEL_GROUP] = c->group},
+            look_text(l, "group %.200s shut out a consumer %s ago", c->group, look_duration(l, c->ago_ms)),
+            look_text(l, "%s, which is fatal for a client", why), NULL);
     }
 }
 

@@ -7,6 +7,6 @@ sources += files(
 sources += files('checks_symptoms.c', 'survey_symptoms.c', 'symptom_words.c')
 sources += files('checks_connectors.c', 'checks_groups.c', 'checks_work.c', 'survey_queries.c', 'trend.c')
 sources += files('history.c', 'pagerduty.c', 'slack.c', 'watch_test.c')
-sources += files('bootstrap_check.c', 'checks_nodes.c', 'checks_replicas.c', 'survey_disks.c', 'survey_replicas.c', 'survey_resets.c')
+sources += files('bootstrap_check.c', 'checks_nodes.c', 'checks_replicas.c', 'survey_disks.c', 'survey_replicas.c', 'survey_group_events.c')
 sources += files('checks_web.c', 'web_reports.c')
 sources += files('start_advice.c')

@@ -229,6 +229,14 @@ struct seen_reader {
 struct seen_churn {
     const char *group, *cause; /* cause NULL: it may, but could not be examined */
     bool hangs;                /* in one rebalance */
+    bool is_static;            /* its members come and go without rebalances */
+};
+
+/* A consumer was refused because another one has its group.instance.id. */
+struct seen_conflict {
+    const char *group;
+    int64_t ago_ms;
+    bool was_fenced; /* it had been a member */
 };
 
 /* A group whose members work with offsets that somebody else has moved or removed. */
@@ -370,7 +378,8 @@ struct survey {
     bool hides_fenced;      /* as in the probe */
     bool has_idle_throttle; /* replication is throttled, although nothing moves */
     struct seen_reset *resets;
-    int resets_n;
+    struct seen_conflict *conflicts;
+    int resets_n, conflicts_n;
     struct seen_churn *churns;
     struct seen_transaction *transactions;
     int churns_n, transactions_n;

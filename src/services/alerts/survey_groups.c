@@ -62,7 +62,7 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
 
     /* Churn has a rule of its own, and must not hide what the partitions show. */
     lag.facts.is_routine = true;
-    lag.facts.expulsions = 0;
+    lag.facts.expulsions = lag.facts.brief_runs = 0;
     lag.verdict = lag_verdict_of(&lag.facts, lag.partitions, lag.view.partitions_n);
     r->is_suspect = lag.verdict.unreachable > 0;
     if (lag.verdict.cause == CAUSE_UNKNOWN) return;
@@ -134,7 +134,9 @@ static void add_rebalancing(struct group_survey *g, const char *group, const str
     struct survey *out = g->out;
     bool hangs = lag_rebalance_hangs(&lag->facts, lag->partitions, lag->view.partitions_n);
     if (hangs || group_churns(&lag->facts))
-        out->churns[out->churns_n++] = (struct seen_churn){group, lag_rebalance_sentence(g->a, lag), hangs};
+        out->churns[out->churns_n++] =
+            (struct seen_churn){group, lag_rebalance_sentence(g->a, lag), hangs,
+                                lag->facts.brief_runs > lag->facts.recent_rebalances};
 }
 
 static void add_unknown(struct group_survey *g, const char *group) {
@@ -279,7 +281,7 @@ static bool ask_coordinator(struct group_survey *g, struct leader_asker *asker, 
         if (tells) judged += count;
     }
     if (judged < n) group_survey_ask_offsets(g, node, r.groups + judged, n - judged);
-    return !judged || group_survey_ask_resets(g, node, r.groups, n);
+    return !judged || group_survey_ask_events(g, node, r.groups, n);
 }
 
 void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *choice,

@@ -1,4 +1,4 @@
-/* Shared by survey_groups.c, survey_groups_kafka.c and survey_resets.c. */
+/* Shared by survey_groups.c, survey_groups_kafka.c and survey_group_events.c. */
 #ifndef OTTLA_SERVICES_ALERTS_SURVEY_GROUPS_H
 #define OTTLA_SERVICES_ALERTS_SURVEY_GROUPS_H
 
@@ -20,8 +20,8 @@ void group_survey_add(struct group_survey *g, struct seen_reader r);
 /* Fills in `r` from the partitions of its topic, the first of which is at `first` in the lag's view. */
 void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t first, struct seen_reader *r);
 
-/* Adds those of a coordinator's groups whose offsets were changed for them. false: it has not answered. */
-bool group_survey_ask_resets(struct group_survey *g, int32_t node,
+/* Adds what only a coordinator's events tell of its groups. false: it has not answered. */
+bool group_survey_ask_events(struct group_survey *g, int32_t node,
                              const struct list_groups_response_listed_group *groups, int32_t n);
 
 /* For a coordinator that tells no progress of many groups at once. Reorders `groups`. */

@@ -141,7 +141,8 @@ static void join_static(struct consumer_step *st, struct kstr id, struct kstr in
     }
     LOG_INFO("group", "%.*s: static member %.*s is now %.*s, previously %.*s", KSTR_ARG(st->c->m.id),
              KSTR_ARG(instance_id), KSTR_ARG(id), KSTR_ARG(before->m.id));
-    story_returned(st->s, st->c->m.id, (struct story_member){id, st->e->client_id, st->e->client_host});
+    story_returned(st->s, st->c->m.id,
+                   (struct story_member){id, st->e->client_id, st->e->client_host, instance_id});
     replace(st, before, id);
 }
 

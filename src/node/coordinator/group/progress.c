@@ -273,6 +273,7 @@ static bool describe(struct group_shard *s, const struct group_event *e, struct 
     r->rebalancing_ms = story_rebalancing_ms(&g->story, s->now.wall, REBALANCING_PATIENCES * r->patience_ms);
     r->is_routine =
         !g->story.troubled_ms || since(s, g->story.troubled_ms) >= RECENT_PATIENCES * r->patience_ms;
+    r->brief_runs = story_brief_runs(&g->story, s->now.wall, r->patience_ms);
     r->expulsions = g->story.was_expelled ? g->story.expulsions : 0;
 
     r->members = g->classic ? g->classic->members_n : (int32_t)g->modern->members.count;

@@ -104,7 +104,8 @@ void story_offsets_removed(struct group_shard *s, const struct group *g, enum st
 /* ---- members ---- */
 
 static uint32_t member_key(struct story_member m) {
-    return m.id.len > 0 ? crc32c(0, m.id.s, (size_t)m.id.len) : 0;
+    struct kstr name = m.instance.len > 0 ? m.instance : m.id;
+    return name.len > 0 ? crc32c(0, name.s, (size_t)name.len) : 0;
 }
 
 /* The first successors keep their places, or a large group would forget each one before it leaves. */
@@ -115,22 +116,37 @@ static void count_arrival(const struct group_shard *s, struct story *y, struct s
 
     for (struct successor *place = y->successors; place < y->successors + SUCCESSORS; place++) {
         if (is_recent(s, place->came_ms)) continue;
-        *place = (struct successor){member_key(m), s->now.wall};
+        bool came_at_once = s->now.wall - y->left_ms < s->config->patience_ms / 3;
+        *place = (struct successor){member_key(m), came_at_once, s->now.wall};
         return;
     }
 }
 
-/* Returns whether the member was a successor. */
-static bool remove_successor(const struct group_shard *s, struct story *y, struct story_member m) {
-    for (struct successor *place = y->successors; place < y->successors + SUCCESSORS; place++) {
-        if (place->key != member_key(m) || !is_recent(s, place->came_ms)) continue;
-        *place = (struct successor){0};
-        return true;
-    }
-    return false;
+static void count_brief_run(const struct group_shard *s, struct brief_runs *runs, int64_t came_ms) {
+    if (came_ms - runs->ended_ms >= s->config->patience_ms) *runs = (struct brief_runs){.began_ms = came_ms};
+    if (runs->count < INT32_MAX) runs->count++;
+    runs->ended_ms = s->now.wall;
 }
 
-static void count_exit(const struct group_shard *s, struct story *y, bool timed_out) {
+int32_t story_brief_runs(const struct story *y, int64_t now_ms, int64_t patience_ms) {
+    const struct brief_runs *runs = &y->brief_runs;
+    bool has_lasted = runs->count >= CRASH_RESTARTS - 1 && runs->ended_ms - runs->began_ms >= patience_ms / 2;
+    return has_lasted && now_ms - runs->ended_ms < patience_ms ? runs->count : 0;
+}
+
+static void remove_successor(const struct group_shard *s, struct story *y, struct story_member m) {
+    for (struct successor *place = y->successors; place < y->successors + SUCCESSORS; place++) {
+        if (place->key != member_key(m) || !is_recent(s, place->came_ms)) continue;
+
+        bool was_brief = place->came_at_once && s->now.wall - place->came_ms < s->config->patience_ms;
+        if (was_brief && y->has_newcomer) count_brief_run(s, &y->brief_runs, place->came_ms);
+        y->troubled_ms = s->now.wall;
+        *place = (struct successor){0};
+    }
+}
+
+static void count_exit(const struct group_shard *s, struct story *y, struct story_member m, bool timed_out) {
+    remove_successor(s, y, m);
     if (!is_recent(s, y->left_ms)) y->expulsions = 0;
     if (y->has_newcomer) {
         push_time(y->restarted_ms, CRASH_RESTARTS, s->now.wall);
@@ -158,8 +174,8 @@ void story_came(struct group_shard *s, struct kstr group, struct story_member m)
 void story_returned(struct group_shard *s, struct kstr group, struct story_member m) {
     struct group *g = group_find(s, group);
     if (g) {
-        count_exit(s, &g->story, false); /* of its former process, which may have ended unnoticed */
-        g->story.has_newcomer = true;
+        count_exit(s, &g->story, m, false); /* of its former process, which may have ended unnoticed */
+        count_arrival(s, &g->story, m);
     }
     note_event(s, event_of(group, m, "returned", "took its place as a static member again"), KSTR_NULL);
 }
@@ -196,11 +212,11 @@ void story_left(struct group_shard *s, struct kstr group, struct story_member m,
         bool polled_late = has_polled_too_late(s, y, why, timeout_ms, reason);
         bool is_expelled = polled_late || exits[why].setting;
 
-        count_exit(s, y, exits[why].setting != NULL);
+        count_exit(s, y, m, exits[why].setting != NULL);
         y->left_key = progress_client_key(m.client, m.host);
         y->expected_rebalances = REBALANCES_A_CHANGE;
         if (polled_late) y->exceeded_poll_ms = timeout_ms;
-        if (remove_successor(s, y, m) || is_expelled) y->troubled_ms = s->now.wall;
+        if (is_expelled) y->troubled_ms = s->now.wall;
         if (is_expelled && !y->was_expelled && y->expulsions < INT32_MAX) y->expulsions++;
         y->was_expelled |= is_expelled;
     }

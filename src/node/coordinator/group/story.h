@@ -33,11 +33,18 @@ struct story {
 
     /* A deployment replaces each member once, in good order. In a crash loop the successors leave, too. */
     struct successor {
-        uint32_t key; /* a hash of its member id */
+        uint32_t key; /* a hash of its instance id, or else of its member id */
+        bool came_at_once;
         int64_t came_ms;
     } successors[SUCCESSORS];    /* some members that came soon after another had left */
     int32_t expected_rebalances; /* that the last arrival or exit still explains */
     int64_t troubled_ms;         /* the last event that a deployment does not cause */
+
+    /* A series of successors that came at once, and went again within the patience. */
+    struct brief_runs {
+        int32_t count;
+        int64_t began_ms, ended_ms;
+    } brief_runs;
 
     /* What others have committed since it last had members. */
     struct outside_commits {
@@ -48,9 +55,10 @@ struct story {
 
 struct story_member {
     struct kstr id, client, host;
+    struct kstr instance; /* empty or null: it is not static */
 };
 /* Of a struct classic_member or modern_member. */
-#define STORY_MEMBER(m) ((struct story_member){(m)->id, (m)->client_id, (m)->client_host})
+#define STORY_MEMBER(m) ((struct story_member){(m)->id, (m)->client_id, (m)->client_host, (m)->instance_id})
 
 enum story_exit {
     EXIT_LEFT,    /* by its own request */
@@ -82,6 +90,8 @@ void story_ended(struct group_shard *s, struct group *g, int32_t generation, int
  * rebalances. */
 void story_replayed(struct group_shard *s, struct group *g, int32_t epoch);
 
+/* How many runs the present series of brief ones has; 0: there is none, or it has not lasted yet. */
+int32_t story_brief_runs(const struct story *y, int64_t now_ms, int64_t patience_ms);
 /* How much of the last window_ms the group has spent in rebalances. */
 int64_t story_rebalancing_ms(const struct story *y, int64_t now_ms, int64_t window_ms);
 

@@ -1,6 +1,7 @@
-/* Groups whose offsets were reset, were deleted or have expired. Their lag looks normal afterwards, so only
- * their coordinator's events tell of it. It matters once members work with the changed offsets. */
+/* What happens to a group once and leaves its lag normal, so that only its coordinator's events tell of it:
+ * its offsets were changed for it, or a consumer was shut out because another has its group.instance.id. */
 #include "api/describe_causes.h"
+#include "kafka/wire/acl.h"
 #include "services/alerts/survey_groups.h"
 
 typedef struct describe_causes_response_event event;
@@ -44,12 +45,37 @@ static int64_t resumed_ms(const struct describe_causes_response *r, const event 
     return ms == INT64_MAX ? after->last_ms : ms;
 }
 
-bool group_survey_ask_resets(struct group_survey *g, int32_t node, const listed *groups, int32_t n) {
+/* A JoinGroup or SyncGroup that still waits is fenced even if its process has ended. */
+static bool is_instance_conflict(const event *e) {
+    if (e->resource_type != ACL_GROUP || e->resource.len <= 0) return false;
+    if (kstr_is(e->request, "JoinGroup") || kstr_is(e->request, "SyncGroup")) return false;
+    return kstr_is(e->cause, "FENCED_INSTANCE_ID") || kstr_is(e->cause, "UNRELEASED_INSTANCE_ID");
+}
+
+static bool add_conflicts(struct group_survey *g, const struct describe_causes_response *r) {
+    struct survey *out = g->out;
+    struct seen_conflict *all =
+        survey_extend(g->a, out->conflicts, out->conflicts_n, r->events_n, sizeof *all);
+    if (!all) return false;
+    out->conflicts = all;
+
+    for (int32_t i = 0; i < r->events_n; i++) {
+        const event *e = &r->events[i];
+        if (!is_instance_conflict(e)) continue;
+        all[out->conflicts_n++] =
+            (struct seen_conflict){.group = label_of_name(&g->a->arena, e->resource),
+                                   .ago_ms = r->now_ms - e->last_ms,
+                                   .was_fenced = kstr_is(e->cause, "FENCED_INSTANCE_ID")};
+    }
+    return true;
+}
+
+bool group_survey_ask_events(struct group_survey *g, int32_t node, const listed *groups, int32_t n) {
     struct survey *out = g->out;
     struct describe_causes_request q;
     struct describe_causes_response r;
     describe_causes_request_init(&q);
-    q.chapters = 1 << EVENTS_GROUP;
+    q.chapters = 1 << EVENTS_GROUP | 1 << EVENTS_REFUSAL;
     if (!survey_ask(g->s, g->a, node, API_DESCRIBE_CAUSES, 0, &q, &r)) return false;
 
     struct seen_reset *all = survey_extend(g->a, out->resets, out->resets_n, r.events_n, sizeof *all);
@@ -68,5 +94,5 @@ bool group_survey_ask_resets(struct group_survey *g, int32_t node, const listed 
                                 .ago_ms = r.now_ms - (change->is_removal ? resumed_ms(&r, e) : e->last_ms),
                                 .may_skip = change->is_removal || e->amount > 0};
     }
-    return true;
+    return add_conflicts(g, &r);
 }
