@@ -222,6 +222,35 @@ X509 *tls_peer(const struct tls *t) {
     return SSL_get_verify_result(t->ssl) == X509_V_OK ? SSL_get0_peer_certificate(t->ssl) : NULL;
 }
 
+bool tls_is_valid_for(const struct tls *t, const char *host) {
+    X509 *own = SSL_get_certificate(t->ssl);
+    if (!own) return true;
+    if (connect_is_numeric(host)) return X509_check_ip_asc(own, host, 0) != 0;
+    return X509_check_host(own, host, 0, 0, NULL) != 0;
+}
+
+bool tls_has_expired(const struct tls *t) {
+    const X509 *own = SSL_get_certificate(t->ssl);
+    return own && X509_cmp_current_time(X509_get0_notAfter(own)) < 0;
+}
+
+size_t tls_write_hello(const char *host, void *to, int size) {
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    SSL *ssl = context ? SSL_new(context) : NULL;
+    int len = 0;
+
+    if (ssl) {
+        SSL_set_bio(ssl, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+        if (!connect_is_numeric(host)) SSL_set_tlsext_host_name(ssl, host);
+        SSL_connect(ssl);
+        len = BIO_read(SSL_get_wbio(ssl), to, size);
+    }
+
+    SSL_free(ssl);
+    SSL_CTX_free(context);
+    return len > 0 ? (size_t)len : 0;
+}
+
 void tls_end(struct tls *t) {
     if (!t->broken && !SSL_in_init(t->ssl)) {
         ERR_clear_error();

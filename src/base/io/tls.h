@@ -38,6 +38,12 @@ const char *tls_why(const struct tls *t);
 bool tls_peer_is_plain(const struct tls *t);
 /* The certificate that the peer presented and that was verified; NULL: none. Borrowed. */
 struct x509_st *tls_peer(const struct tls *t);
+/* Would a client that checks names accept this side's certificate for that host? True if there is none. */
+bool tls_is_valid_for(const struct tls *t, const char *host);
+bool tls_has_expired(const struct tls *t); /* this side's certificate */
+/* Writes the first message of a client, to which any server of TLS answers. Returns its size; 0: no
+ * memory. */
+size_t tls_write_hello(const char *host, void *to, int size);
 
 /* As base/io/stream.h has them. */
 ssize_t tls_recv(struct tls *t, void *to, size_t n);

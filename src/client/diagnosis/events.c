@@ -94,6 +94,19 @@ static const struct {
      "check the client's user name, password and sasl.mechanism; `ottla user list` shows the users"},
     {"tls-failed", "check that the client trusts the broker's certificate, and presents its own if the "
                    "listener requires one"},
+    {"bad-certificate",
+     "give the broker a current certificate that names the host in its advertised.listeners"},
+    {"closed-by-broker", "raise that limit of the broker, or adapt the client to it"},
+    {"gave-up",
+     "raise the client's request.timeout.ms or socket.timeout.ms, and check the broker's disk and followers"},
+    {"reconnecting", "check the timeouts of load balancers and proxies, the network's speed, and the "
+                     "client's request.timeout.ms and connections.max.idle.ms"},
+    {"transaction-timeout",
+     "if the producer still runs, raise its transaction.timeout.ms or shorten its transactions"},
+    {"old-timestamps", "correct the producer's clock or timestamps (they are in ms), or set the topic's "
+                       "message.timestamp.type=LogAppendTime"},
+    {"OUT_OF_ORDER_SEQUENCE_NUMBER",
+     "an earlier batch of this producer is missing; see its log, and restart it"},
     {"too-many-connections", "look for a client that leaks connections, or raise max.connections.per.ip"},
     {"out-of-descriptors", "look for a client that leaks connections, or raise the broker's ulimit -n"},
     {"listener-full", "look for a client that leaks connections, or raise that limit"},

@@ -27,8 +27,23 @@ enum client_activity {
     ACTIVITY_TRANSACTION,   /* also to get a producer id */
     ACTIVITY_CONNECT,       /* to connect or to log in, after this broker has served it before */
     ACTIVITY_FIRST_CONNECT, /* the same without that, so it may be a stranger */
+    ACTIVITY_STAY_CONNECTED,
     ACTIVITIES
 };
+
+/* Some failures do their harm at once, and need not repeat. A symptom with an outcome is reported without a
+ * streak that lasts, for up to OUTCOME_KEPT_MS. */
+enum symptom_outcome {
+    OUTCOME_NONE,
+    OUTCOME_FATAL,          /* a producer cannot continue after this error */
+    OUTCOME_CLIENT_LEFT,    /* a producer at work disconnected right after the error */
+    OUTCOME_WRITES_STOPPED, /* the topic's steady writes ended with the error */
+    OUTCOME_TIMED_OUT,      /* the coordinator has aborted a transaction */
+    OUTCOME_EXPIRED,        /* retention has deleted new records, because of their timestamps */
+    OUTCOMES
+};
+
+enum { OUTCOME_KEPT_MS = 10 * 60 * 1000 };
 
 /* A change of the cluster's metadata that may have caused a symptom. */
 enum recent_change_kind {

@@ -37,7 +37,7 @@ rule_check check_gone, check_lost_records, check_ahead, check_offsets_changed, c
 rule_check check_connector_failed, check_connector_waiting, check_connector_skipping;
 rule_check check_slot_growing, check_slot_unread, check_connector_stalled, check_connector_rejecting;
 /* in checks_symptoms.c, for all rules about what clients experience: */
-rule_check check_symptoms;
+rule_check check_symptoms, check_listeners;
 /* in checks_web.c: */
 rule_check check_web_crashing, check_web_down, check_service_failing, check_undelivered;
 /* in checks_work.c: */

@@ -46,7 +46,22 @@ static bool is_locked_out(const struct seen_symptom *s) {
     return !strcmp(s->cause, "tls-failed") && began_with_change(s) && s->change->ago_ms >= s->length_ms;
 }
 
+/* One failure is a warning: a deployment fences the old instance, and a killed job leaves its transaction
+ * open. */
+static struct placement place_outcome(const struct seen_symptom *s) {
+    if (!s->topic)
+        return (struct placement){s->outcome == OUTCOME_FATAL ? "ProducerRejected" : NULL, LABEL_NODE};
+
+    if (s->outcome == OUTCOME_WRITES_STOPPED) return (struct placement){"WritesStopped", LABEL_TOPIC};
+    if (s->outcome == OUTCOME_EXPIRED) return (struct placement){"TimestampsTooOld", LABEL_TOPIC};
+    if (s->outcome == OUTCOME_TIMED_OUT && s->count > 1)
+        return (struct placement){"TransactionsTimingOut", LABEL_TOPIC};
+    return (struct placement){"ProducerFailed", LABEL_TOPIC};
+}
+
 static struct placement place_symptom(const struct seen_symptom *s) {
+    if (s->outcome) return place_outcome(s);
+    if (s->activity == ACTIVITY_STAY_CONNECTED) return (struct placement){"ConnectionsCut", LABEL_NODE};
     if (s->kind == SYMPTOM_THROTTLED) return place_throttle(s);
     if (s->kind == SYMPTOM_SLOW && s->topic) return (struct placement){"WritesSlow", LABEL_TOPIC};
     if (s->kind == SYMPTOM_SLOW && s->group) return (struct placement){"CoordinatorSlow", LABEL_GROUP};
@@ -98,6 +113,10 @@ static struct node_set suspect_nodes(const struct survey *survey, const struct s
     return nodes;
 }
 
+static bool is_within_window(const struct look *l, const struct seen_symptom *s) {
+    return !s->outcome || s->quiet_ms <= l->values->window_ms;
+}
+
 /* Reports the subject, unless an earlier symptom has. */
 static void report_subject(struct look *l, const struct seen_symptom *first, const struct subject *subject) {
     const struct seen_symptoms *all = &l->survey->symptoms;
@@ -105,7 +124,7 @@ static void report_subject(struct look *l, const struct seen_symptom *first, con
     int n = 0;
 
     for (const struct seen_symptom *s = all->at; s < all->at + all->n; s++) {
-        if (!is_about(s, l->rule, subject)) continue;
+        if (!is_about(s, l->rule, subject) || !is_within_window(l, s)) continue;
         if (s < first) return;
         if (n++ < SYMPTOMS_TOLD)
             evidence = look_text(l, "%s%s%s", evidence, s == first ? "" : ". Also, ", symptom_evidence(l, s));
@@ -125,10 +144,19 @@ void check_symptoms(struct look *l) {
         const struct seen_symptom *s = &all->at[i];
         struct placement place = place_symptom(s);
         if (!place.rule || strcmp(place.rule, alert_rules[l->rule].name) != 0) continue;
+        if (!is_within_window(l, s)) continue;
 
         struct subject subject = {0};
         subject.labels[place.label] = place.label == LABEL_TOPIC ? s->topic : s->group;
         if (place.label == LABEL_NODE) subject.labels[LABEL_NODE] = look_text(l, "%d", s->nodes.ids[0]);
         report_subject(l, s, &subject);
     }
+}
+
+void check_listeners(struct look *l) {
+    l->is_blind = l->survey->symptoms.is_incomplete;
+    for (const struct seen_route *r = l->survey->symptoms.bad_routes; r; r = r->next)
+        look_found_on_node(l, r->node,
+                           look_text(l, "the route to a listener of broker %d is blocked or slow", r->node),
+                           r->evidence, NULL);
 }

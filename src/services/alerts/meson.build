@@ -4,7 +4,7 @@ sources += files(
   'survey_transactions.c', 'watch.c', 'watch_cluster.c', 'watch_sender.c', 'watch_state.c',
   'watch_topic.c',
 )
-sources += files('checks_symptoms.c', 'survey_symptoms.c', 'symptom_words.c')
+sources += files('checks_symptoms.c', 'route_check.c', 'survey_symptoms.c', 'symptom_words.c')
 sources += files('checks_connectors.c', 'checks_groups.c', 'checks_work.c', 'survey_queries.c', 'trend.c')
 sources += files('history.c', 'pagerduty.c', 'slack.c', 'watch_test.c')
 sources += files('bootstrap_check.c', 'checks_nodes.c', 'checks_replicas.c', 'survey_disks.c', 'survey_replicas.c', 'survey_group_events.c')

@@ -1,4 +1,4 @@
-/* The symptoms that last (kafka/wire/symptom.h), as a survey has seen them. Plain data, like seen.h. */
+/* The symptoms that last or have an outcome (kafka/wire/symptom.h), as a survey has seen them. Plain data. */
 #ifndef OTTLA_SERVICES_ALERTS_SEEN_SYMPTOMS_H
 #define OTTLA_SERVICES_ALERTS_SEEN_SYMPTOMS_H
 
@@ -27,18 +27,28 @@ struct seen_symptom {
     enum symptom_kind kind;
     enum client_activity activity;
     const char *cause, *request, *user, *detail;  /* may be empty */
-    const char *topic, *group, *transactional_id; /* at most one is not NULL */
+    const char *topic, *group, *transactional_id; /* may be NULL */
     struct node_set nodes;                        /* that have seen it; never empty */
     int32_t awaited_broker;                       /* a follower; -1: none */
 
+    enum symptom_outcome outcome;
+    int64_t quiet_ms;                   /* since it last occurred */
     int64_t length_ms, count, delay_ms; /* the delay is the sum of all */
     struct seen_client clients[SEEN_CLIENTS_MAX];
     int clients_n;
     const struct seen_change *change; /* NULL: none is known */
 };
 
+/* An advertised address that is slow, or does not answer. */
+struct seen_route {
+    int32_t node;
+    const char *evidence;
+    const struct seen_route *next;
+};
+
 struct seen_symptoms {
-    struct seen_symptom *at; /* those that a change explains first, then the most frequent */
+    const struct seen_route *bad_routes; /* at most one for each broker */
+    struct seen_symptom *at;             /* those that a change explains first, then the most frequent */
     int n;
     bool is_incomplete; /* a running broker has not told its symptoms */
     /* Only the user who has asked will read them. An alert is shown to whoever may describe its topic, so

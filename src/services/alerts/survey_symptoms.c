@@ -5,8 +5,10 @@
 #include <stdlib.h>
 
 #include "api/describe_causes.h"
+#include "base/io/clock.h"
 #include "client/text/words.h"
 #include "kafka/wire/acl.h"
+#include "services/alerts/route_check.h"
 
 enum { TOPIC_NAME_MAX = 249, GROUP_NAME_MAX = 255, CLIENT_RECENT_MS = 30000 };
 #define AGE_MAX_MS (INT64_C(1) << 42)
@@ -15,15 +17,17 @@ enum { TOPIC_NAME_MAX = 249, GROUP_NAME_MAX = 255, CLIENT_RECENT_MS = 30000 };
 struct part {
     const struct describe_causes_response_symptom *told;
     int32_t node;
+    bool is_over; /* only its outcome is left */
 };
 
 static bool is_in_range(int64_t n) { return n >= 0 && n < AGE_MAX_MS; }
 
 /* A later release may have more kinds. */
 static bool is_understood(const struct describe_causes_response_symptom *s) {
-    return s->kind >= 0 && s->kind < SYMPTOM_KINDS && s->activity > ACTIVITY_NONE &&
-           s->activity < ACTIVITIES && s->ages_ms_n >= 2 && s->ages_ms_n <= STREAK_TIMES + 1 &&
-           is_in_range(s->first_ago_ms) && s->count > 0 && is_in_range(s->count) && is_in_range(s->delay_ms);
+    return s->kind >= 0 && s->kind < SYMPTOM_KINDS && s->outcome >= 0 && s->outcome < OUTCOMES &&
+           s->activity > ACTIVITY_NONE && s->activity < ACTIVITIES && s->ages_ms_n >= 2 &&
+           s->ages_ms_n <= STREAK_TIMES + 1 && is_in_range(s->first_ago_ms) && s->count > 0 &&
+           is_in_range(s->count) && is_in_range(s->delay_ms);
 }
 
 static int by_identity(const void *x, const void *y) {
@@ -33,6 +37,8 @@ static int by_identity(const void *x, const void *y) {
     if (!order) order = a->activity - b->activity;
     if (!order) order = (a->awaited_broker > b->awaited_broker) - (a->awaited_broker < b->awaited_broker);
     if (!order) order = kstr_compare(a->resource, b->resource);
+    if (!order) order = ((const struct part *)x)->is_over - ((const struct part *)y)->is_over;
+    if (!order) order = kstr_compare(a->transactional_id, b->transactional_id);
     if (!order) order = kstr_compare(a->cause, b->cause);
     return order ? order : kstr_compare(a->user, b->user);
 }
@@ -132,11 +138,13 @@ static struct seen_symptom merge_parts(struct admin *a, const struct part *parts
         .awaited_broker = first->awaited_broker,
     };
     name_resource(&s, first->resource_type, admin_cstr(a, first->resource));
+    if (first->transactional_id.len > 0) s.transactional_id = admin_cstr(a, first->transactional_id);
 
     for (const struct part *p = parts; p < parts + n; p++) {
         node_set_add(&s.nodes, p->node);
         if (!kstr_is(p->told->request, s.request) && !strchr(s.request, ' '))
             s.request = arena_printf(&a->arena, "%s and other requests", s.request) ?: s.request;
+        if (p->told->outcome > (int)s.outcome) s.outcome = (enum symptom_outcome)p->told->outcome;
         s.count += p->told->count;
         s.delay_ms += p->told->delay_ms;
         if (p->told->change && !is_explained(&s)) s.change = see_change(a, p->told->change);
@@ -175,6 +183,13 @@ static int by_weight(const void *x, const void *y) {
     return (a->count < b->count) - (a->count > b->count);
 }
 
+/* While an error lasts, that says more than what one client did about it. Until then, it may yet come to
+ * last. */
+static bool has_outcome(const struct seen_symptom *s, bool lasts) {
+    if (s->outcome == OUTCOME_TIMED_OUT || s->outcome == OUTCOME_EXPIRED) return true;
+    return s->outcome && !lasts && s->length_ms >= STREAK_LASTS_MS;
+}
+
 /* ---- all brokers ---- */
 
 static void keep_lasting(const struct surveyor *s, struct admin *a, struct part *parts, int n,
@@ -191,10 +206,13 @@ static void keep_lasting(const struct surveyor *s, struct admin *a, struct part 
             end++;
 
         struct streak streak = merge_streaks(parts + i, end - i);
-        if (!streak_lasts(&streak, 0)) continue;
-
+        bool lasts = streak_lasts(&streak, 0);
         struct seen_symptom symptom = merge_parts(a, parts + i, end - i);
         symptom.length_ms = -streak.first_ms;
+        symptom.quiet_ms = -streak.last_ms;
+        if (!has_outcome(&symptom, lasts)) symptom.outcome = OUTCOME_NONE;
+        if (!lasts && !symptom.outcome) continue;
+
         if (!strcmp(symptom.cause, "lost-route")) blame_unreached_broker(a, out, &symptom);
         if (!has_ended(s, out, &symptom)) all->at[all->n++] = symptom;
     }
@@ -208,18 +226,27 @@ void survey_symptoms(const struct surveyor *s, struct admin *a, struct survey *o
     out->symptoms.is_private = s->is_single;
 
     VEC(struct part) parts = {0};
+    struct route_check routes = {0};
     for (const struct seen_broker *b = out->brokers; b < out->brokers + out->brokers_n; b++) {
         struct describe_causes_response r;
         if (!b->up) continue;
+
+        int64_t asked_ms = clock_mono_ms();
         if (!survey_ask(s, a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r) || !r.tells_symptoms) {
             out->symptoms.is_incomplete = true;
             continue;
         }
 
-        for (int32_t i = 0; i < r.symptoms_n; i++)
-            if (is_understood(&r.symptoms[i])) vec_push(&parts, (struct part){&r.symptoms[i], b->id});
+        route_check_add(&routes, &r, clock_mono_ms() - asked_ms);
+        for (int32_t i = 0; i < r.symptoms_n; i++) {
+            if (!is_understood(&r.symptoms[i])) continue;
+
+            struct streak streak = streak_of(&r.symptoms[i]);
+            vec_push(&parts, (struct part){&r.symptoms[i], b->id, streak_is_over(&streak, 0)});
+        }
     }
 
     if (parts.n) keep_lasting(s, a, parts.at, parts.n, out);
     vec_free(&parts);
+    out->symptoms.bad_routes = route_check_finish(&routes, a);
 }

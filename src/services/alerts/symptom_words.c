@@ -83,7 +83,8 @@ static const char *describe_experience(struct look *l, const struct seen_symptom
         return look_text(l, "exceeded the quota %s, and was throttled for about %s per request", s->cause,
                          look_duration(l, s->delay_ms / s->count));
 
-    if (s->activity == ACTIVITY_CONNECT || s->activity == ACTIVITY_FIRST_CONNECT)
+    if (s->activity == ACTIVITY_CONNECT || s->activity == ACTIVITY_FIRST_CONNECT ||
+        s->activity == ACTIVITY_STAY_CONNECTED)
         return s->clients_n ? look_text(l, "%s (%s)", s->detail, look_count(l, s->count, "time")) : s->detail;
 
     const char *text = look_text(l, "got %s for %s %s from %s", s->cause, s->request,
@@ -93,9 +94,33 @@ static const char *describe_experience(struct look *l, const struct seen_symptom
     return look_text(l, "%s (%.*s)", text, len - (s->detail[len - 1] == '.'), s->detail);
 }
 
+static const char *describe_timeouts(struct look *l, const struct seen_symptom *s) {
+    const char *owner = is_private(l) && s->transactional_id
+                            ? look_text(l, " of transactional id %s", s->transactional_id)
+                            : "";
+    return look_text(l,
+                     "%s%s timed out (transaction.timeout.ms=%lld), so the coordinator aborted the records",
+                     look_count(l, s->count, "transaction"), owner, (long long)(s->delay_ms / s->count));
+}
+
+static const char *describe_symptom(struct look *l, const struct seen_symptom *s) {
+    if (s->outcome == OUTCOME_TIMED_OUT) return describe_timeouts(l, s);
+    if (s->outcome == OUTCOME_EXPIRED)
+        return look_text(
+            l, "retention deleted new records, because their timestamps were older than retention.ms%s%s",
+            *s->detail ? "; " : "", s->detail);
+
+    const char *text = look_text(l, "%s %s", name_clients(l, s), describe_experience(l, s));
+    if (s->outcome == OUTCOME_CLIENT_LEFT) return look_text(l, "%s, and then disconnected", text);
+    if (s->outcome == OUTCOME_WRITES_STOPPED)
+        return look_text(l, "%s; records had arrived there steadily until then, and none has for about %s",
+                         text, look_duration(l, s->quiet_ms));
+    return text;
+}
+
 const char *symptom_evidence(struct look *l, const struct seen_symptom *s) {
-    const char *text = look_text(l, "in the last %s, %s %s", look_duration(l, s->length_ms),
-                                 name_clients(l, s), describe_experience(l, s));
+    const char *text =
+        look_text(l, "in the last %s, %s", look_duration(l, s->length_ms), describe_symptom(l, s));
     if (s->change)
         text = look_text(l, "%s; %s ago, %s%s", text, look_duration(l, s->change->ago_ms),
                          describe_change(l, s->change), s->change->explains ? "" : ", which may be related");
@@ -162,6 +187,8 @@ const char *symptom_advice(struct look *l, const struct seen_symptom *s) {
     if (undo && s->kind == SYMPTOM_THROTTLED)
         return look_text(
             l, "%s  # undoes the change; a client sits out its present delay, unless you restart it", undo);
+    if (undo && s->outcome == OUTCOME_WRITES_STOPPED)
+        return look_text(l, "%s  # undoes the change; then restart the producer", undo);
     if (undo)
         return look_text(l, "%s  # undoes the change; if it was intended, adapt the clients instead", undo);
 

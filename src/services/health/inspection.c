@@ -230,6 +230,11 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
     if (judge->values[stuck].window_ms == alert_rules[stuck].standard.window_ms)
         judge->values[stuck].window_ms = CAUSE_PATIENCE_MS;
 
+    /* Readers without a group wait behind an open transaction too, and no other rule sees them. */
+    int open = rule_find("TransactionOpen");
+    if (judge->values[open].threshold == alert_rules[open].standard.threshold)
+        judge->values[open].threshold = CAUSE_PATIENCE_MS / 1000;
+
     judge->precedes_restart = in->wait != NULL;
     judge_probe(judge, &in->probe, now);
     if (!in->probe.reached) return NULL;

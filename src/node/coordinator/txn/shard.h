@@ -38,6 +38,8 @@ struct txn_env {
     int64_t (*producer_id)(void *arg);
     int16_t (*version)(void *arg);                                      /* the feature transaction.version */
     void (*send_markers)(void *arg, const struct txn_markers *markers); /* must not enter the shard */
+    /* A transaction is aborted, because it has been open for too long. May be NULL. */
+    void (*timed_out)(void *arg, struct kstr id, const struct txn_partitions *partitions, int32_t timeout_ms);
 };
 
 enum txn_api {

@@ -45,6 +45,8 @@ static void abort_one(struct txn_shard *s, struct shard_now now, struct shard_re
     struct txn_entry *e = txn_queue_take(&s->timed_out);
     if (!timed_out(e, now.wall)) return;
     int16_t error = txn_abort_fenced(s, e, now, r);
+    if (!error && s->env->timed_out)
+        s->env->timed_out(s->env->arg, e->id, &e->now.partitions, e->now.timeout_ms);
     LOG_INFO("txn",
              "%.*s: the transaction of producer %lld has been open for more than %d ms and is aborted%s%s",
              (int)e->id.len, e->id.s, (long long)e->now.producer_id, e->now.timeout_ms, error ? ": " : "",

@@ -35,6 +35,7 @@
 #include "node/server/network/peers.h"
 #include "node/server/coordination/share_init.h"
 #include "node/server/coordination/verification.h"
+#include "node/server/network/experience.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
 #include "node/server/observe/events/event_log.h"
@@ -413,7 +414,17 @@ static int16_t transaction_version(void *arg) {
 }
 
 static void send_markers(void *arg, const struct txn_markers *m) {
-    markers_send(((struct coordinators *)arg)->markers, m);
+    struct coordinators *c = arg;
+    for (int i = 0; m->commit && i < m->partitions->n; i++)
+        experience_note_commit(c->node, m->id, m->partitions->at[i].name);
+    markers_send(c->markers, m);
+}
+
+static void note_timeout(void *arg, struct kstr id, const struct txn_partitions *partitions,
+                         int32_t timeout_ms) {
+    struct coordinators *c = arg;
+    for (int i = 0; i < partitions->n; i++)
+        experience_note_timeout(c->node, id, partitions->at[i].name, timeout_ms);
 }
 
 static void set_up(struct coordinators *c, const struct config *k) {
@@ -422,7 +433,7 @@ static void set_up(struct coordinators *c, const struct config *k) {
     c->group.events = event_log_sink(c->node->event_log);
     c->group.patience_ms = config_group_patience_ms(k);
     c->txn = txn_config_load(k);
-    c->txn_env = (struct txn_env){c, take_producer_id, transaction_version, send_markers};
+    c->txn_env = (struct txn_env){c, take_producer_id, transaction_version, send_markers, note_timeout};
     c->share = share_state_config_load(k);
     c->share_env = (struct share_state_env){.arg = c, .exists = partition_exists, .prune = prune};
     c->kinds[COORDINATOR_GROUP] = (struct coordinator){

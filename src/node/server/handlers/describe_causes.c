@@ -8,7 +8,7 @@
  *   visitor          whether this host has arrived here (network/arrivals.h); needs CLUSTER_ACTION
  *   wantsCertificates  when the certificate of each listener expires; needs DESCRIBE on the cluster
  *   wantsLayout      the controllers and the decommissioned brokers (control/layout.h); likewise
- *   wantsSymptoms    what keeps happening to clients; control/symptom_report.h has the rights
+ *   wantsSymptoms    what keeps happening to clients; partitions/symptom_report.h has the rights
  *   wantsServices    how this node sets up its web process: the connectors' topics of configurations, offsets
  *                    and statuses, the user who renews the queries' tokens, and the keys that set receivers
  *                    of alerts, without their values; likewise, or for the topics DESCRIBE on the first
@@ -41,7 +41,7 @@
 #include "node/server/control/control.h"
 #include "node/server/control/layout.h"
 #include "node/server/control/node_dirs.h"
-#include "node/server/control/symptom_report.h"
+#include "node/server/partitions/symptom_report.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/coordination/lags.h"
 #include "node/server/network/acceptors.h"

@@ -51,6 +51,7 @@ struct watch {
 
 struct arrived_host {
     int64_t heard_ms; /* monotonic */
+    int local_port;
     char key[KEY_TEXT];
 };
 
@@ -96,10 +97,14 @@ static bool has(const struct arrivals *a, struct kstr listener, struct kstr host
     return a->hosts.count >= HOSTS_MAX || hashmap_get(&a->hosts, key, key_of(key, listener, host));
 }
 
-static void remember(struct arrivals *a, struct kstr listener, struct kstr host) {
+static void remember(struct arrivals *a, const struct connection *c, struct kstr listener, struct kstr host) {
     if (has(a, listener, host)) return;
 
+    struct socket_peer local;
+    socket_local(c->stream.fd, &local);
+
     struct arrived_host *arrived = xmalloc(sizeof *arrived);
+    arrived->local_port = local.port;
     arrived->heard_ms = clock_mono_ms();
     hashmap_put(&a->hosts, arrived->key, key_of(arrived->key, listener, host), arrived);
 }
@@ -114,16 +119,36 @@ bool arrivals_have(struct arrivals *a, struct kstr listener, struct kstr host) {
 
 /* ---- hosts that have fallen silent ---- */
 
+/* With the lock. */
+static void hear_host(struct arrivals *a, const struct connection *c, const char *host) {
+    char key[KEY_TEXT];
+    size_t len = key_of(key, kstr_of(acceptor_name(c->acceptor)), kstr_of(host));
+    struct arrived_host *arrived = hashmap_get(&a->hosts, key, len);
+    if (arrived) arrived->heard_ms = loop_now(c->net->loop);
+}
+
 void arrivals_hear(const struct connection *c) {
     struct arrivals *a = c->net->node->network->arrivals;
     if (!a || c->listener != API_BROKER) return;
 
-    char key[KEY_TEXT];
-    size_t len = key_of(key, kstr_of(acceptor_name(c->acceptor)), kstr_of(c->peer.host));
+    /* A health check, or a proxy that forwards nothing, only connects. */
+    if (!c->has_arrived && !c->is_remembered) return;
+
     mutex_lock(&a->lock);
-    struct arrived_host *arrived = hashmap_get(&a->hosts, key, len);
-    if (arrived) arrived->heard_ms = loop_now(c->net->loop);
+    hear_host(a, c, c->peer.host);
+    hear_host(a, c, "");
     mutex_unlock(&a->lock);
+}
+
+int arrivals_port(struct arrivals *a, struct kstr listener) {
+    if (!a) return 0;
+
+    char key[KEY_TEXT];
+    mutex_lock(&a->lock);
+    const struct arrived_host *arrived = hashmap_get(&a->hosts, key, key_of(key, listener, KSTR("")));
+    int port = arrived ? arrived->local_port : 0;
+    mutex_unlock(&a->lock);
+    return port;
 }
 
 int64_t arrivals_silent_ms(struct arrivals *a, struct kstr listener, struct kstr host) {
@@ -274,8 +299,10 @@ void arrivals_see(struct request *r, const void *body) {
     c->has_arrived = true;
     mutex_lock(&a->lock);
     bool is_new = !has(a, listener, host);
-    remember(a, listener, host);
-    remember(a, listener, KSTR(""));
+    remember(a, c, listener, host);
+    remember(a, c, listener, KSTR(""));
+    hear_host(a, c, "");
+    hear_host(a, c, c->peer.host);
     for (int i = 0; is_new && i < a->watches_n; i++) {
         struct watch *w = a->watches[i];
         if (is_sent_here(a, w) && kstr_is(listener, w->is.listener) && kstr_is(host, w->is.host))

@@ -57,8 +57,11 @@ bool arrivals_have_timer(const struct connection *c);
 bool arrivals_have(struct arrivals *a, struct kstr listener, struct kstr host);
 /* Loop thread: the connection is active. Once in each period of ARRIVAL_HEARD_MS is enough. */
 void arrivals_hear(const struct connection *c);
-/* For how long a host that has arrived has been silent, up to ARRIVAL_HEARD_MS too much. -1: not known. */
+/* For how long a host that has arrived has been silent, up to ARRIVAL_HEARD_MS too much. -1: not known.
+ * host "": all clients of the listener. */
 int64_t arrivals_silent_ms(struct arrivals *a, struct kstr listener, struct kstr host);
+/* The local port at which the first client of the listener has arrived. 0: none has. */
+int arrivals_port(struct arrivals *a, struct kstr listener);
 /* Limits how often other brokers are asked about silent hosts. False: not now, or `a` is NULL. */
 bool arrivals_take_turn(struct arrivals *a, int64_t now_ms);
 /* The other brokers' answer about an absentee (node_hooks.client_is_absent). */

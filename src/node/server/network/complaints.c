@@ -365,8 +365,13 @@ static void note_error_symptom(struct search *s, const struct place *where, int1
         name_resource(&e, p, image);
         if (!e.resource_type) name_deleted_topic(&e, r, p, name);
     }
-    experience_note(r, kind, e);
+    uint64_t key = experience_note(r, kind, e);
     image_unref(image);
+
+    if (activity == ACTIVITY_WRITE && r->conn) {
+        r->conn->refusal_symptom = key;
+        r->conn->refused_ms = loop_now(r->net->loop);
+    }
 }
 
 static void search(struct search *s, const struct error_plan *p, const char *x, const struct place *within) {

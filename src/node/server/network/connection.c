@@ -46,6 +46,7 @@
 #include "node/server/network/acceptor.h"
 #include "node/server/network/arrivals.h"
 #include "node/server/network/complaints.h"
+#include "node/server/network/disconnects.h"
 #include "node/server/network/dispatch.h"
 #include "node/server/network/fetch_wait.h"
 #include "node/server/network/handshake.h"
@@ -229,11 +230,13 @@ bool connection_is_idle(const struct connection *c) {
 }
 
 static void end_input(struct connection *c) {
+    disconnects_note(c, NULL);
     c->input_ended = true;
     fetch_wait_limit(c, loop_now(c->net->loop) + LAST_FETCH_MS);
 }
 
 static void stop_answering(struct connection *c) {
+    disconnects_note(c, NULL);
     c->unreachable = true;
     outbox_free(&c->out);
     fetch_wait_limit(c, loop_now(c->net->loop));
@@ -749,6 +752,7 @@ void connection_close(struct connection *c, const char *why) {
     if (c->busy) return; /* the thread that entered closes it */
 
     if (why) LOG_LIMITED(LOG_INFO, "server", "closing %s:%d: %s", c->peer.host, c->peer.port, why);
+    if (why) disconnects_note(c, why);
     log_dropped_requests(c);
     if (n->measures) counter_add(&n->measures->connections_closed, 1);
 

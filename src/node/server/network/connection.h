@@ -93,6 +93,11 @@ struct connection {
     /* network/experience: its client is remembered as served; the symptom of its last throttle, or 0 */
     bool is_remembered;
     uint64_t throttle_symptom;
+    /* network/disconnects */
+    bool is_end_noted;
+    int32_t first_correlation_id; /* once is_remembered */
+    uint64_t refusal_symptom;     /* of its last refused write, or 0 */
+    int64_t refused_ms;           /* monotonic */
     /* network/arrivals */
     bool has_arrived;
     uint8_t answers_watched;

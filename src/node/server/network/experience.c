@@ -149,6 +149,21 @@ static bool awaits_topic(const struct request *r, const struct event *e) {
            recent_changes_have_topic(r->node->recent_changes, e->resource, r->conn->served_since_ms);
 }
 
+static bool is_fatal(enum client_activity activity, const char *cause) {
+    static const int16_t codes[] = {KERR_PRODUCER_FENCED,
+                                    KERR_INVALID_PRODUCER_EPOCH,
+                                    KERR_INVALID_PRODUCER_ID_MAPPING,
+                                    KERR_INVALID_TXN_STATE,
+                                    KERR_INVALID_TRANSACTION_TIMEOUT,
+                                    KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+                                    KERR_CLUSTER_AUTHORIZATION_FAILED};
+    if (activity != ACTIVITY_WRITE && activity != ACTIVITY_TRANSACTION) return false;
+
+    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
+        if (!strcmp(cause, kerr_name(codes[i]))) return true;
+    return false;
+}
+
 uint64_t experience_note(const struct request *r, enum symptom_kind kind, struct event e) {
     enum client_activity activity = experience_activity(r);
     if (!activity) return 0;
@@ -164,7 +179,34 @@ uint64_t experience_note(const struct request *r, enum symptom_kind kind, struct
     }
     if (is_of_services(&e)) return 0;
 
-    return symptoms_note(r->node->symptoms, &(struct occurrence){kind, activity, e, loop_now(r->net->loop)});
+    struct occurrence o = {kind, activity, e, loop_now(r->net->loop)};
+    if (is_fatal(activity, e.cause)) o.outcome = OUTCOME_FATAL;
+    return symptoms_note(r->node->symptoms, &o);
+}
+
+/* ---- transactions ---- */
+
+static struct occurrence timeout_of(struct kstr transactional_id, struct kstr topic) {
+    struct event e = event_new(EVENTS_REFUSAL, "transaction-timeout");
+    e.resource_type = ACL_TOPIC;
+    e.resource = topic;
+    e.member = transactional_id;
+    return (struct occurrence){SYMPTOM_REFUSED, ACTIVITY_WRITE, e, .outcome = OUTCOME_TIMED_OUT};
+}
+
+void experience_note_timeout(struct node *node, struct kstr transactional_id, struct kstr topic,
+                             int32_t timeout_ms) {
+    struct occurrence o = timeout_of(transactional_id, topic);
+    if (is_of_services(&o.event) || own_name_find(ACL_TRANSACTIONAL_ID, transactional_id, NULL)) return;
+
+    o.event.amount = timeout_ms;
+    o.now_ms = clock_mono_ms();
+    symptoms_note(node->symptoms, &o);
+}
+
+void experience_note_commit(struct node *node, struct kstr transactional_id, struct kstr topic) {
+    struct occurrence o = timeout_of(transactional_id, topic);
+    if (node->symptoms) symptoms_note_recovery(node->symptoms, &o);
 }
 
 void experience_note_transaction_end(const struct request *r) {
@@ -185,6 +227,7 @@ void experience_remember_client(const struct request *r) {
 
     c->is_remembered = true;
     c->served_since_ms = r->began_ms;
+    c->first_correlation_id = r->correlation_id;
     symptoms_remember_client(r->node->symptoms, kstr_of(c->peer.host), request_principal(r).name,
                              kstr_of(c->client_id ?: ""));
 }
@@ -202,11 +245,14 @@ static bool was_served(struct node *node, const struct event *e, int64_t now_ms)
 }
 
 void experience_note_connection(struct node *node, struct event e, bool may_be_client) {
-    if (!node->symptoms || !strcmp(e.cause, "session-expired")) return; /* such a client simply reconnects */
+    if (!node->symptoms || !strcmp(e.cause, "session-expired")) return; /* see disconnects.h */
 
     struct occurrence o = {SYMPTOM_REFUSED, ACTIVITY_CONNECT, e, clock_mono_ms()};
     o.event.detail = e.text;
-    if (!may_be_client || !was_served(node, &e, o.now_ms)) {
+
+    /* A new certificate mostly comes with a restart, after which every client is a stranger. */
+    bool is_our_fault = !strcmp(e.cause, "bad-certificate");
+    if (!is_our_fault && (!may_be_client || !was_served(node, &e, o.now_ms))) {
         o.activity = ACTIVITY_FIRST_CONNECT;
         o.event.user = KSTR_NULL; /* it may be a password in the wrong field */
     }

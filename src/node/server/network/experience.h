@@ -24,6 +24,10 @@ uint64_t experience_note(const struct request *r, enum symptom_kind kind, struct
 /* An EndTxn has succeeded. A busy producer gets CONCURRENT_TRANSACTIONS at the start of every transaction, so
  * that error is a symptom only while none ends. */
 void experience_note_transaction_end(const struct request *r);
+/* Any thread: a transaction that has written to this topic is aborted after its timeout, or is committed. */
+void experience_note_timeout(struct node *node, struct kstr transactional_id, struct kstr topic,
+                             int32_t timeout_ms);
+void experience_note_commit(struct node *node, struct kstr transactional_id, struct kstr topic);
 
 /* Loop thread: one of the first requests of a connection has arrived. */
 void experience_remember_client(const struct request *r);

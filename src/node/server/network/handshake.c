@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "kafka/security/subject.h"
+#include "node/cluster/image/image.h"
 #include "node/server/network/acceptor.h"
 #include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
@@ -44,6 +45,28 @@ static void compute(struct job *j) { /* worker */
     h->err = tls_handshake(h->tls);
 }
 
+/* Returns false unless the client has rejected this broker's certificate, and the broker can see a reason. A
+ * wrong name alone is no symptom, because many clients do not check names. */
+static bool complain_of_own_certificate(const struct handshake *h) {
+    const char *why = tls_why(h->tls), *name = h->listener->name;
+    if (!strstr(why, "alert") || !strstr(why, "certificate")) return false;
+
+    struct node *node = h->connection->net->node;
+    struct image *image = node_image(node);
+    const struct broker *self = image ? image_broker(image, node->id) : NULL;
+    const struct endpoint *advertised = self ? broker_endpoint(self, name) : NULL;
+    bool lacks_name = advertised && !tls_is_valid_for(h->tls, advertised->host);
+    bool is_bad = lacks_name || tls_has_expired(h->tls);
+
+    if (is_bad)
+        complain_of_peer(node, &h->connection->peer, "bad-certificate",
+                         "failed the TLS handshake on listener %s: %s; the broker's certificate %s%s", name,
+                         why, lacks_name ? "is not valid for its advertised host name " : "has expired",
+                         lacks_name ? advertised->host : "");
+    image_unref(image);
+    return is_bad;
+}
+
 static void say_failed(const struct handshake *h) {
     const struct socket_peer *peer = &h->connection->peer;
     const char *name = h->listener->name;
@@ -65,6 +88,7 @@ static void say_failed(const struct handshake *h) {
         LOG_LIMITED(LOG_INFO, "server",
                     "Failed authentication with %s:%d on listener %s (SSL handshake failed: %s)", peer->host,
                     peer->port, name, tls_why(h->tls));
+        if (complain_of_own_certificate(h)) return;
         complain_of_peer(n, peer, "tls-failed", "failed the TLS handshake on listener %s: %s", name,
                          tls_why(h->tls));
     }

@@ -23,6 +23,7 @@
 #include "node/server/network/acceptor.h"
 #include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
+#include "node/server/network/disconnects.h"
 #include "node/server/network/deleted_users.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
@@ -356,6 +357,7 @@ static bool close_if_over(struct login *l, int16_t key) {
                     c->peer.host, c->peer.port);
         complain_of_peer(c->net->node, &c->peer, "session-expired",
                          "did not log in again within connections.max.reauth.ms");
+        disconnects_note(c, "it did not log in again within connections.max.reauth.ms");
     } else {
         if (is_deleted)
             LOG_LIMITED(

@@ -6,4 +6,4 @@ sources += files(
   'principal.c', 'quirks.c', 'refusal.c', 'request.c', 'request_memory.c', 'rights.c', 'sasl_listener.c', 'throttle.c',
   'tls_listener.c', 'token_keys.c',
 )
-sources += files('peers.c')
+sources += files('disconnects.c', 'peers.c')

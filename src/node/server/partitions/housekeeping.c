@@ -19,6 +19,7 @@
 #include "node/server/node.h"
 #include "node/server/partitions/key_indexer.h"
 #include "node/server/partitions/partitions.h"
+#include "node/server/partitions/write_outcomes.h"
 #include "node/storage/journal/journal.h"
 #include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
@@ -78,7 +79,7 @@ static void retention(const struct dir_scheduler *k, int64_t now) {
     for (size_t i = 0; i < count; i++) {
         bool is_here = log_dir(all[i]->log) == k->dir;
         if (is_here && logdir_is_full(k->dir)) roll_if_all_deleted(all[i], now);
-        if (is_here) log_retain(all[i]->log, now);
+        if (is_here) write_outcomes_retain(k->all->node, all[i], now);
         key_indexer_adopt(k->all->node->partitions->key_indexer, all[i]);
         replica_unref(all[i]);
     }

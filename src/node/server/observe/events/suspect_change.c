@@ -32,6 +32,8 @@ static const struct {
     {"listener-full", "max.connection"},
     {"tls-failed", "ssl."},
     {"login-failed", "sasl."},
+    {"old-timestamps", "message.timestamp.type"},
+    {"bad-certificate", "ssl.keystore"},
     {"slow", "flush."},
 };
 

@@ -14,6 +14,15 @@ enum { KEY_BUCKETS = 4096, SENDERS = 256 };
 enum { BURSTS_LEAST = 4 };     /* a rolling restart causes up to one for each of three replicas */
 enum { STALL_MS = 5000 };      /* shorter waits now and then are no incident */
 enum { RECONNECT_MS = 60000 }; /* a client's request timeout and its backoff */
+enum { RECOVERY_MS = 30000 };  /* so that an outcome stays while every other attempt fails */
+enum { CONNECTION_RUNS = 256, RISES_LEAST = 2, RISE_LEAST = 2 };
+
+/* One client's short connections, each after the other. */
+struct connection_run {
+    uint64_t client;
+    int64_t ended_ms;
+    int32_t first_correlation_id, rises;
+};
 
 struct entry {
     struct symptom symptom;
@@ -21,6 +30,7 @@ struct entry {
     uint64_t victim; /* of the symptom's streak; see victim_of */
     /* When a client last sent a request during a throttle, which takes a new connection; 0: none. */
     int64_t came_back_ms;
+    bool has_recovered; /* since the last occurrence */
 
     /* One time for each of the symptom's streaks, which may all be too short to be reported. */
     struct streak bursts;
@@ -37,9 +47,10 @@ struct table {
 struct symptoms {
     uint64_t seed;
     struct mutex lock;
-    struct table *tables[ACTIVITIES];      /* NULL before the first symptom */
-    _Atomic uint16_t keys_in[KEY_BUCKETS]; /* counts the keys of all tables; read without the lock */
-    _Atomic uint32_t served[SERVED_SLOTS]; /* hashes of clients; a newer one overwrites */
+    struct table *tables[ACTIVITIES];            /* NULL before the first symptom */
+    struct connection_run runs[CONNECTION_RUNS]; /* by hash; a newer one overwrites */
+    _Atomic uint16_t keys_in[KEY_BUCKETS];       /* counts the keys of all tables; read without the lock */
+    _Atomic uint32_t served[SERVED_SLOTS];       /* hashes of clients; a newer one overwrites */
 };
 
 struct symptoms *symptoms_create(uint64_t seed) {
@@ -143,6 +154,7 @@ static struct entry *add_entry(struct symptoms *all, struct table *table, uint64
                           .streak.kind = o->kind};
     copy_whole_name(s->resource, o->event.resource);
     copy_whole_name(s->user, o->event.user);
+    copy_whole_name(s->transactional_id, o->event.member);
     return entry;
 }
 
@@ -219,6 +231,8 @@ static void add_occurrence(struct entry *entry, const struct occurrence *o) {
         s->awaited_broker = -1;
     }
 
+    entry->has_recovered = false;
+    s->outcome = o->outcome;
     s->count++;
     s->delay_ms += e->amount;
     s->has_other_requests = s->count > 1 && (s->has_other_requests || s->request != e->request);
@@ -232,6 +246,10 @@ static void add_occurrence(struct entry *entry, const struct occurrence *o) {
 static struct symptom symptom_of(const struct entry *entry, int64_t now_ms) {
     struct symptom s = entry->symptom;
 
+    /* A client that has kept trying was not stopped by its error. */
+    bool is_about_client = s.outcome == OUTCOME_FATAL || s.outcome == OUTCOME_CLIENT_LEFT;
+    if (is_about_client && streak_lasts(&s.streak, s.streak.last_ms)) s.outcome = OUTCOME_NONE;
+
     /* A client that times out and reconnects is held up in between too, although no connection shows it. */
     if (entry->came_back_ms && now_ms - entry->came_back_ms < RECONNECT_MS) count_throttled_time(&s, now_ms);
 
@@ -244,6 +262,21 @@ static struct symptom symptom_of(const struct entry *entry, int64_t now_ms) {
     return s;
 }
 
+static bool is_worth_reading(const struct entry *entry, const struct symptom *s, int64_t now_ms) {
+    int64_t quiet_ms = now_ms - s->streak.last_ms;
+    if (entry->has_recovered && quiet_ms > RECOVERY_MS) return false;
+    if (!streak_is_over(&s->streak, now_ms)) return true;
+    return quiet_ms < OUTCOME_KEPT_MS && (s->outcome || symptom_may_stop_producer(s));
+}
+
+bool symptom_may_stop_producer(const struct symptom *s) {
+    /* A producer may learn from Metadata that it has lost its rights, and then send nothing. */
+    if (s->activity == ACTIVITY_METADATA) return strstr(s->cause, "AUTHORIZATION_FAILED");
+    if (s->activity != ACTIVITY_WRITE || s->outcome == OUTCOME_TIMED_OUT || s->outcome == OUTCOME_EXPIRED)
+        return false;
+    return s->streak.kind == SYMPTOM_REFUSED || !strcmp(s->cause, "OUT_OF_ORDER_SEQUENCE_NUMBER");
+}
+
 /* ---- noting and reading ---- */
 
 static uint64_t key_of(const struct symptoms *all, const struct occurrence *o) {
@@ -253,6 +286,7 @@ static uint64_t key_of(const struct symptoms *all, const struct occurrence *o) {
     uint64_t hash = hash_bytes(numbers, sizeof numbers, all->seed);
 
     hash = hash_text(hash_text(hash_text(hash, kstr_of(e->cause)), e->resource), e->user);
+    if (o->outcome == OUTCOME_TIMED_OUT) return hash_text(hash, e->member);
     return o->kind == SYMPTOM_THROTTLED ? hash_text(hash, e->client) : hash; /* each may have its own quota */
 }
 
@@ -280,6 +314,24 @@ void symptoms_end(struct symptoms *all, const struct occurrence *o) {
     mutex_unlock(&all->lock);
 }
 
+void symptoms_note_recovery(struct symptoms *all, const struct occurrence *o) {
+    uint64_t key = key_of(all, o);
+    if (!all->keys_in[key % KEY_BUCKETS]) return;
+
+    mutex_lock(&all->lock);
+    int slot = find_slot(all->tables[o->activity], key);
+    if (slot >= 0) all->tables[o->activity]->entries[slot]->has_recovered = true;
+    mutex_unlock(&all->lock);
+}
+
+void symptoms_note_departure(struct symptoms *all, uint64_t key) {
+    mutex_lock(&all->lock);
+    int slot = find_slot(all->tables[ACTIVITY_WRITE], key);
+    struct symptom *s = slot < 0 ? NULL : &all->tables[ACTIVITY_WRITE]->entries[slot]->symptom;
+    if (s && symptom_may_stop_producer(s)) s->outcome = OUTCOME_CLIENT_LEFT;
+    mutex_unlock(&all->lock);
+}
+
 void symptoms_prolong(struct symptoms *all, uint64_t key, int64_t now_ms) {
     mutex_lock(&all->lock);
     for (int a = 0; a < ACTIVITIES; a++) {
@@ -300,7 +352,7 @@ struct symptom *symptoms_read(struct symptoms *all, int64_t now_ms, struct arena
     for (int a = 0; copies && a < ACTIVITIES; a++)
         for (int i = 0; all->tables[a] && i < all->tables[a]->n; i++) {
             struct symptom s = symptom_of(all->tables[a]->entries[i], now_ms);
-            if (!streak_is_over(&s.streak, now_ms)) copies[(*n)++] = s;
+            if (is_worth_reading(all->tables[a]->entries[i], &s, now_ms)) copies[(*n)++] = s;
         }
     mutex_unlock(&all->lock);
     return copies;
@@ -341,4 +393,21 @@ bool symptoms_know_client(const struct symptoms *all, struct kstr host, struct k
     uint64_t hash = hash_client(all, host, user, id);
     return all->served[slot_of(hash, 0)] == fingerprint_of(hash) ||
            all->served[slot_of(hash, 1)] == fingerprint_of(hash);
+}
+
+bool symptoms_count_connection(struct symptoms *all, struct kstr host, struct kstr id,
+                               int32_t first_correlation_id, int64_t opened_ms, int64_t now_ms) {
+    uint64_t client = hash_text(hash_text(all->seed, host), id);
+    struct connection_run *run = &all->runs[client % CONNECTION_RUNS];
+
+    mutex_lock(&all->lock);
+    bool continues = run->client == client && opened_ms - run->ended_ms < RECONNECT_MS;
+    bool is_parallel = continues && opened_ms + SYMPTOM_SLOW_MS < run->ended_ms;
+    if (!is_parallel) {
+        bool has_risen = continues && (int64_t)first_correlation_id - run->first_correlation_id >= RISE_LEAST;
+        *run = (struct connection_run){client, now_ms, first_correlation_id, has_risen ? run->rises + 1 : 0};
+    }
+    bool reconnects = run->rises >= RISES_LEAST;
+    mutex_unlock(&all->lock);
+    return reconnects;
 }

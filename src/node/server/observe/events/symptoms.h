@@ -21,6 +21,7 @@ struct occurrence {
     enum client_activity activity;
     struct event event; /* `amount` is the delay in ms; `broker` is the one that is waited for */
     int64_t now_ms;
+    enum symptom_outcome outcome; /* with OUTCOME_TIMED_OUT, the event's `member` is the transactional id */
 };
 
 struct symptom_client {
@@ -36,6 +37,8 @@ struct symptom {
     char resource[SYMPTOM_NAME], user[SYMPTOM_NAME]; /* empty if too long, because rights depend on them */
     char detail[SYMPTOM_DETAIL];
     int32_t awaited_broker; /* -1: none */
+    enum symptom_outcome outcome;
+    char transactional_id[SYMPTOM_NAME]; /* with OUTCOME_TIMED_OUT */
 
     struct streak streak;
     int64_t count, delay_ms; /* the sums of this streak */
@@ -44,6 +47,9 @@ struct symptom {
     int clients_n;
 };
 
+/* Is it an error at which a producer may give up? */
+bool symptom_may_stop_producer(const struct symptom *s);
+
 struct symptoms *symptoms_create(uint64_t seed);
 void symptoms_free(struct symptoms *all); /* NULL is allowed */
 
@@ -51,10 +57,15 @@ void symptoms_free(struct symptoms *all); /* NULL is allowed */
 uint64_t symptoms_note(struct symptoms *all, const struct occurrence *occurrence);
 /* Ends the streak that this occurrence would continue. If there is none, it seldom takes the lock. */
 void symptoms_end(struct symptoms *all, const struct occurrence *occurrence);
+/* The client has succeeded where this occurrence had failed. The outcome then ends, unless it soon recurs. As
+ * cheap as symptoms_end. */
+void symptoms_note_recovery(struct symptoms *all, const struct occurrence *occurrence);
+/* A producer has disconnected right after the refused write with this key. */
+void symptoms_note_departure(struct symptoms *all, uint64_t key);
 /* A client is still connected, and still waits for the end of the throttle with this key. */
 void symptoms_prolong(struct symptoms *all, uint64_t key, int64_t now_ms);
-/* Copies the symptoms that are not over. One that keeps coming back in bursts has the streak of these. NULL:
- * the arena is full. */
+/* Copies the symptoms that are not over, and the recent ones that may have an outcome. One that keeps coming
+ * back in bursts has the streak of these. NULL: the arena is full. */
 struct symptom *symptoms_read(struct symptoms *all, int64_t now_ms, struct arena *arena, int32_t *n);
 
 /* Remembers a client that this broker has served. The oldest may be forgotten. `all` may be NULL. */
@@ -62,5 +73,10 @@ void symptoms_remember_client(struct symptoms *all, struct kstr host, struct kst
 /* Has it served such a client? Digits in client ids do not count. A null part matches anything; these may be
  * null: the host, the user, the id, or both user and id. */
 bool symptoms_know_client(const struct symptoms *all, struct kstr host, struct kstr user, struct kstr id);
+
+/* A short connection of this client has ended. Returns true if its correlation ids have risen over the last
+ * three: then one process keeps reconnecting, because a new process would number its requests afresh. */
+bool symptoms_count_connection(struct symptoms *all, struct kstr host, struct kstr id,
+                               int32_t first_correlation_id, int64_t opened_ms, int64_t now_ms);
 
 #endif

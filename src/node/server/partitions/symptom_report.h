@@ -5,8 +5,8 @@
  *   its resource and change    Describe on the resource
  *   its clients, and an ACL    Describe on the cluster; for the clients it is enough to be their user
  *   a setting or a quota       DescribeConfigs on the topic, the group or the cluster */
-#ifndef OTTLA_NODE_SERVER_CONTROL_SYMPTOM_REPORT_H
-#define OTTLA_NODE_SERVER_CONTROL_SYMPTOM_REPORT_H
+#ifndef OTTLA_NODE_SERVER_PARTITIONS_SYMPTOM_REPORT_H
+#define OTTLA_NODE_SERVER_PARTITIONS_SYMPTOM_REPORT_H
 
 #include <stdbool.h>
 

@@ -1,11 +1,15 @@
-#include "node/server/control/symptom_report.h"
+#include "node/server/partitions/symptom_report.h"
 
 #include "api/describe_causes.h"
 #include "base/io/clock.h"
+#include "node/cluster/image/image.h"
 #include "node/server/network/access.h"
+#include "node/server/network/arrivals.h"
+#include "node/server/network/network.h"
 #include "node/server/network/principal.h"
 #include "node/server/node.h"
 #include "node/server/observe/events/suspect_change.h"
+#include "node/server/partitions/write_outcomes.h"
 
 struct report {
     struct request *request;
@@ -91,6 +95,10 @@ static void add_symptom(const struct report *report, const struct symptom *s) {
         access_allowed_quietly(r, ACL_DESCRIBE, (enum acl_resource)s->resource_type, kstr_of(s->resource));
     if (!sees_clients && !sees_resource) return;
 
+    enum symptom_outcome outcome = s->outcome;
+    if (write_outcomes_have_stopped(r->node, request_image(r), s)) outcome = OUTCOME_WRITES_STOPPED;
+    if (!outcome && streak_is_over(&s->streak, report->now_ms)) return;
+
     struct describe_causes_response_symptom *out = &report->out->symptoms[report->out->symptoms_n++];
     *out = (struct describe_causes_response_symptom){
         .kind = (int8_t)s->streak.kind,
@@ -102,13 +110,42 @@ static void add_symptom(const struct report *report, const struct symptom *s) {
         .awaited_broker = s->awaited_broker,
         .count = s->count,
         .delay_ms = s->delay_ms,
+        .outcome = (int8_t)outcome,
     };
     add_times(report, &s->streak, out);
     if (sees_clients) add_clients(report, s, out);
+    if (*s->transactional_id &&
+        access_allowed_quietly(r, ACL_DESCRIBE, ACL_TRANSACTIONAL_ID, kstr_of(s->transactional_id)))
+        out->transactional_id = kstr_of(s->transactional_id);
 
     /* The broker's message and the change may name the resource. */
     if (sees_clients && (sees_resource || !s->resource_type)) out->detail = kstr_of(s->detail);
     if (sees_resource || !*s->resource) out->change = describe_change(report, s);
+}
+
+static void add_used_listeners(struct request *r, struct describe_causes_response *out) {
+    enum { WITH_TLS = 1 }; /* a bit of SecurityProtocol.id */
+    struct arrivals *arrivals = r->node->network->arrivals;
+    const struct broker *self = image_broker(request_image(r), r->node->id);
+    if (!self) return;
+
+    out->used_listeners = request_array(r, (size_t)self->endpoints_n, sizeof *out->used_listeners);
+    for (int32_t i = 0; out->used_listeners && i < self->endpoints_n; i++) {
+        const struct endpoint *e = &self->endpoints[i];
+        int port = arrivals_port(arrivals, kstr_of(e->listener));
+        if (!port) continue;
+
+        out->used_listeners[out->used_listeners_n++] = (struct describe_causes_response_used_listener){
+            .name = kstr_of(e->listener),
+            .host = kstr_of(e->host),
+            .port = e->port,
+            .has_tls = e->security_protocol & WITH_TLS,
+            .is_forwarded = port != e->port,
+            .silent_ms = strcmp(e->listener, request_listener(r))
+                             ? arrivals_silent_ms(arrivals, kstr_of(e->listener), KSTR(""))
+                             : 0,
+        };
+    }
 }
 
 bool symptom_report(struct request *r, struct describe_causes_response *out) {
@@ -116,6 +153,7 @@ bool symptom_report(struct request *r, struct describe_causes_response *out) {
     int32_t n;
     const struct symptom *all = symptoms_read(r->node->symptoms, clock_mono_ms(), &r->arena, &n);
     out->tells_symptoms = true;
+    if (!out->partial) add_used_listeners(r, out);
     if (!n) return all;
 
     report.changes = recent_changes_read(r->node->recent_changes, &r->arena, &report.changes_n);

@@ -1,0 +1,99 @@
+#include "node/server/partitions/write_outcomes.h"
+
+#include <stdio.h>
+
+#include "base/io/clock.h"
+#include "kafka/wire/acl.h"
+#include "node/cluster/image/image.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/node.h"
+#include "node/server/observe/events/symptoms.h"
+#include "node/server/partitions/partitions.h"
+#include "node/storage/log.h"
+
+enum { PERIOD_MS = 4000, STEADY_PERIODS = 3 }; /* steady writes have a record in each period */
+enum { SILENT_MS = 20000, LOCK_MS = 2 };
+enum { EARLY_MS = 60000 }; /* less may be due to batching, or to clocks that differ a little */
+
+/* ---- writes that stop ---- */
+
+struct write_history {
+    int64_t first_error_ms, last_error_ms; /* on the clock of offset_times */
+    unsigned busy_periods;                 /* a bit for each period before the first error */
+};
+
+/* False: records have come after the error, or that is not known. */
+static bool add_replica(struct write_history *history, struct replica *replica) {
+    if (!log_lock_within(replica->log, LOCK_MS)) return false;
+
+    const struct offset_times *times = &replica->watermark_times;
+    for (int64_t i = 0; i < STEADY_PERIODS; i++) {
+        int64_t end_ms = history->first_error_ms - i * PERIOD_MS;
+        if (offset_times_end_at(times, end_ms - PERIOD_MS) < offset_times_end_at(times, end_ms))
+            history->busy_periods |= 1U << i;
+    }
+
+    bool is_silent = (replica->in_isr || replica_leads(replica)) &&
+                     offset_times_end_at(times, history->last_error_ms + PERIOD_MS) == times->end;
+    log_unlock(replica->log);
+    return is_silent;
+}
+
+bool write_outcomes_have_stopped(struct node *node, const struct image *image, const struct symptom *s) {
+    int64_t now_ms = clock_mono_ms(), ahead_ms = offset_times_now() - now_ms;
+    if (!symptom_may_stop_producer(s) || now_ms - s->streak.last_ms < SILENT_MS) return false;
+
+    size_t len = strlen(s->resource);
+    const struct topic *topic = image_topic_by_name(image, s->resource, len);
+    struct write_history history = {s->streak.first_ms + ahead_ms, s->streak.last_ms + ahead_ms};
+
+    for (int32_t i = 0; topic && topic_partition(topic, i); i++) {
+        struct replica *replica = replicas_get(node->partitions->replicas, s->resource, len, i);
+        if (!replica) continue;
+
+        bool is_silent = replica->log && add_replica(&history, replica);
+        replica_unref(replica);
+        if (!is_silent) return false;
+    }
+    return history.busy_periods == (1U << STEADY_PERIODS) - 1;
+}
+
+/* ---- records that expire early ---- */
+
+/* With the log's lock: retention has moved the log start from old_start. */
+static void note_early_expiry(struct node *node, const struct replica *replica, int64_t old_start) {
+    const struct log_config *config = log_config(replica->log);
+    const struct offset_times *times = &replica->watermark_times;
+    int64_t start = log_start_offset(replica->log);
+    if (start <= old_start || !times->n || start <= times->at[0].first_offset) return;
+
+    /* retention.bytes leaves a log of at least that size. */
+    if (config->retention_bytes >= 0 && log_size(replica->log) >= config->retention_bytes) return;
+
+    int64_t kept_ms = offset_times_now() - offset_times_when(times, start - 1);
+    if (kept_ms > config->retention_ms / 2 || config->retention_ms < EARLY_MS) return;
+
+    char text[SYMPTOM_DETAIL];
+    snprintf(text, sizeof text, "offset %lld of partition %d was deleted about %lld s after it had arrived",
+             (long long)(start - 1), replica->index, (long long)(kept_ms / 1000));
+
+    struct event e = event_new(EVENTS_REFUSAL, "old-timestamps");
+    e.resource_type = ACL_TOPIC;
+    e.resource = (struct kstr){replica->topic->name, replica->topic->name_len};
+    e.detail = kstr_of(text);
+    symptoms_note(node->symptoms,
+                  &(struct occurrence){SYMPTOM_REFUSED, ACTIVITY_WRITE, e, clock_mono_ms(), OUTCOME_EXPIRED});
+}
+
+void write_outcomes_retain(struct node *node, struct replica *replica, int64_t wall_ms) {
+    struct log *log = replica->log;
+    log_lock(log);
+    int64_t old_start = replica->opened ? log_start_offset(log) : INT64_MAX;
+    log_unlock(log);
+    if (log_retain(log, wall_ms) <= 0) return;
+
+    log_lock(log);
+    if (replica_leads(replica)) note_early_expiry(node, replica, old_start);
+    log_unlock(log);
+}

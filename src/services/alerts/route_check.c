@@ -1,0 +1,139 @@
+#include "services/alerts/route_check.h"
+
+#include "api/describe_causes.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/connect.h"
+#include "base/io/socket.h"
+#include "base/io/tls.h"
+#include "client/text/words.h"
+#include "services/alerts/bootstrap_check.h"
+#include "services/alerts/survey.h"
+
+enum { SILENT_MS = 15000, SLOW_MS = 300, SECOND_TRY_MS = 1500, TOTAL_MS = 3000 };
+enum { UNREACHED_MAX = 3 }; /* brokers, after which a listener counts as hidden from this machine */
+enum { HELLO_MAX = 4096 };
+
+enum route_state { ROUTE_UNTRIED, ROUTE_ANSWERS, ROUTE_UNREACHED, ROUTE_CLOSES, ROUTE_MUTE };
+
+struct tried_route {
+    const struct describe_causes_response_used_listener *listener;
+    int32_t node;
+    enum route_state state;
+    int64_t answer_ms;
+    const char *why; /* it is unreached; static */
+};
+
+void route_check_add(struct route_check *check, const struct describe_causes_response *answer,
+                     int64_t took_ms) {
+    if (!check->routes.n || took_ms < check->quickest_ms) check->quickest_ms = took_ms;
+    for (int32_t i = 0; i < answer->used_listeners_n; i++)
+        vec_push(&check->routes, (struct tried_route){&answer->used_listeners[i], answer->node_id});
+}
+
+static enum route_state exchange_hello(int fd, const uint8_t *hello, size_t len, int timeout_ms) {
+    if (socket_send(fd, hello, len, false) < 0) return ROUTE_CLOSES;
+    if (connect_wait(fd, false, timeout_ms) == OE_TIMEOUT) return ROUTE_MUTE;
+
+    uint8_t answer[HELLO_MAX];
+    return socket_recv(fd, answer, sizeof answer) > 0 ? ROUTE_ANSWERS : ROUTE_CLOSES;
+}
+
+static void try_route(struct admin *a, struct tried_route *route, int timeout_ms) {
+    enum { API_VERSIONS_BYTES = 14 }; /* in version 0, with an empty client id */
+    uint8_t hello[HELLO_MAX] = {0, 0, 0, API_VERSIONS_BYTES - 4, 0, API_API_VERSIONS};
+    const char *host = admin_cstr(a, route->listener->host);
+    size_t len = route->listener->has_tls ? tls_write_hello(host, hello, sizeof hello) : API_VERSIONS_BYTES;
+    if (!len) return;
+
+    route->state = ROUTE_UNREACHED;
+    int fd = connect_to(host, route->listener->port, timeout_ms, &route->why);
+    if (fd < 0) return;
+
+    int64_t began_ms = clock_mono_ms();
+    route->state = exchange_hello(fd, hello, len, timeout_ms);
+    route->answer_ms = clock_mono_ms() - began_ms;
+    socket_close(fd);
+}
+
+/* Is the same listener of any broker within this machine's reach? */
+static bool any_broker_answers(struct route_check *check, struct admin *a, struct kstr listener) {
+    int failures = 0;
+    vec_each (route, &check->routes) {
+        if (!kstr_equal(route->listener->name, listener)) continue;
+
+        if (route->state == ROUTE_UNTRIED && failures < UNREACHED_MAX) try_route(a, route, SLOW_MS);
+        if (route->state == ROUTE_ANSWERS) return true;
+        failures++;
+    }
+    return false;
+}
+
+static bool is_hidden(struct route_check *check, struct kstr listener) {
+    int unreached = 0;
+    vec_each (route, &check->routes) {
+        if (!kstr_equal(route->listener->name, listener) || route->state == ROUTE_UNTRIED) continue;
+        if (route->state != ROUTE_UNREACHED) return false;
+        unreached++;
+    }
+    return unreached >= UNREACHED_MAX;
+}
+
+static bool is_silent(const struct tried_route *route) { return route->listener->silent_ms >= SILENT_MS; }
+
+static bool is_failing(struct route_check *check, struct admin *a, const struct tried_route *route) {
+    switch (route->state) {
+    case ROUTE_UNTRIED: return false;
+    case ROUTE_UNREACHED: return is_silent(route) && any_broker_answers(check, a, route->listener->name);
+    case ROUTE_CLOSES: return is_silent(route);
+    default: return route->answer_ms >= SLOW_MS + 2 * check->quickest_ms;
+    }
+}
+
+static const char *describe_failure(struct arena *arena, const struct tried_route *route) {
+    switch (route->state) {
+    case ROUTE_UNREACHED:
+        return arena_printf(arena, "cannot be reached (%s), unlike that of another broker", route->why);
+    case ROUTE_CLOSES: return "closes a new connection without an answer";
+    case ROUTE_MUTE:
+        return arena_printf(arena, "accepts a connection, but does not answer within %d ms", SECOND_TRY_MS);
+    default: return arena_printf(arena, "is slow: it takes %lld ms to answer", (long long)route->answer_ms);
+    }
+}
+
+/* NULL: the arena is full. */
+static const char *describe_route(struct admin *a, const struct tried_route *route) {
+    const struct describe_causes_response_used_listener *listener = route->listener;
+    const char *text =
+        arena_printf(&a->arena, "tried from here, its advertised address %s (listener %s) %s",
+                     address_text(&a->arena, listener->host, listener->port) ?: "",
+                     admin_cstr(a, listener->name), describe_failure(&a->arena, route) ?: "fails");
+    if (!text || !is_silent(route)) return text;
+
+    char time[DURATION_TEXT];
+    return arena_printf(&a->arena, "%s; the broker runs, but has heard no client there for about %s", text,
+                        format_duration(time, listener->silent_ms));
+}
+
+const struct seen_route *route_check_finish(struct route_check *check, struct admin *a) {
+    const struct seen_route *found = NULL;
+    int64_t end_ms = clock_mono_ms() + TOTAL_MS;
+
+    vec_each (route, &check->routes) {
+        if (clock_mono_ms() > end_ms) break;
+        if (!is_silent(route) && !route->listener->is_forwarded) continue;
+        if ((found && found->node == route->node) || is_hidden(check, route->listener->name)) continue;
+
+        if (route->state == ROUTE_UNTRIED) try_route(a, route, SLOW_MS);
+        if (route->state != ROUTE_MUTE && !is_failing(check, a, route)) continue;
+
+        try_route(a, route, SECOND_TRY_MS);
+        if (!is_failing(check, a, route)) continue;
+
+        struct seen_route seen = {route->node, describe_route(a, route), found};
+        if (seen.evidence) found = arena_memdup(&a->arena, &seen, sizeof seen) ?: found;
+    }
+
+    vec_free(&check->routes);
+    return found;
+}

@@ -1,0 +1,30 @@
+/* Tries the advertised addresses that clients use. A broker cannot tell a blocked listener from idle clients,
+ * and it does not see a slow proxy at all. So a listener is tried if its clients have fallen silent, or if
+ * they come through a forwarded port. That takes one ApiVersions request or TLS hello, and no login.
+ *
+ * * This machine may have no route to a listener at all. So a failure to connect counts only if the broker
+ * hears nobody there, and the same listener of another broker answers. Each failure must happen twice. */
+#ifndef OTTLA_SERVICES_ALERTS_ROUTE_CHECK_H
+#define OTTLA_SERVICES_ALERTS_ROUTE_CHECK_H
+
+#include <stdint.h>
+
+#include "base/vec.h"
+
+struct admin;
+struct describe_causes_response;
+struct seen_route;
+
+/* It begins zeroed. */
+struct route_check {
+    VEC(struct tried_route) routes;
+    int64_t quickest_ms; /* of the brokers' answers; it shows how far away this machine is */
+};
+
+/* Adds the listeners of a broker's answer, which are borrowed. */
+void route_check_add(struct route_check *check, const struct describe_causes_response *answer,
+                     int64_t took_ms);
+/* May block for some seconds. Frees the check, and returns a list in the admin's arena. */
+const struct seen_route *route_check_finish(struct route_check *check, struct admin *a);
+
+#endif
