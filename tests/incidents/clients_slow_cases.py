@@ -94,6 +94,7 @@ def the_registry_and_the_rest_api_keep_refusing_a_client() -> None:
             wait_for(lambda: "READONLY" in str(findings_of(nodes, "ServiceFailing")), "the registry's reason", PATIENCE, 1)
             found = await_finding(nodes, "ServiceFailing", "a client at 127.0.0.1", "42205")
             check("secret" not in str(found), "a subject is named")
+            wait_for(lambda: nodes[1].says("42205 for the subject secret"), "the log to name the subject", PATIENCE)
 
 
 @case(needs=(), seconds=300)

@@ -13,9 +13,10 @@ from incidents.progress_slow_cases import node_with_topic
 from lib.broker import free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.family import web_metrics
-from lib.incidents import PATIENCE, Scene, commands_in, incident
+from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, incident
+from lib.line import Line
 from lib.nodes import BOTH, Nodes
-from lib.records import crc32c
+from lib.records import batch, crc32c
 from lib.validation import ORDER, Cluster, order
 from lib.web import NodeWeb
 from lib.why import Classic
@@ -61,6 +62,31 @@ def a_forgotten_throttle_keeps_a_follower_behind() -> None:
 
         scene.follow(scene.all_name("CatchUpStalled", saying="is throttled", node=2))
         scene.await_end("CatchUpStalled")
+
+
+@case(seconds=300, needs=())
+def all_followers_reach_their_leader_slowly() -> None:
+    line = Line()
+    nodes = Nodes("controller", "broker", "broker", "broker")
+    leader = nodes[3]
+    for node in nodes.all[1:]:
+        bound = f"127.0.0.1:{line.behind if node is leader else free_port()}"
+        with open(node.properties, "a", encoding="utf-8") as settings:
+            print("listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PEERS:PLAINTEXT", file=settings)
+            print(f"inter.broker.listener.name=PEERS\nlisteners=PLAINTEXT://{node.bootstrap},PEERS://{bound}", file=settings)
+            print(f"advertised.listeners=PLAINTEXT://{node.bootstrap},PEERS://{line.address if node is leader else bound}", file=settings)
+
+    with nodes:
+        Scene(nodes).ottla("topic", "create", "t", "--assignment", "3:2:4")
+        nodes.in_sync(leader, "t", 3)
+        line.delay = 1
+        data = [{"name": "t", "partitionData": [{"index": 0, "records": batch([b"x"])}]}]
+
+        def is_blamed() -> bool:
+            return "all its followers alike" in Scene(nodes).ottla("why", "broker", "3", status=None)
+
+        with again_and_again(lambda: leader.ask("Produce", 9, acks=-1, timeoutMs=10000, topicData=data)):
+            wait_for(is_blamed, "the leader to be named", PATIENCE, 1)
 
 
 @incident("RepairStalled")

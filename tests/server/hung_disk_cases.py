@@ -80,6 +80,11 @@ def its_partitions_move_and_come_back() -> None:
         equal([state(nodes, led_elsewhere), state(nodes, followed_elsewhere)], [(1, {1, 2, 3}), (2, {1, 2, 3})], "the other disk")
         check(f"{disk.at}/data of broker 1 hangs" in health(nodes[2].bootstrap, status=1), "health does not name the disk")
 
+        def count_waits() -> int:
+            return sum(s["count"] for s in nodes[1].ask("DescribeCauses", 0, wantsSymptoms=True)["symptoms"] if s["cause"] == "slow")
+
+        wait_for(lambda: count_waits() == count_waits(), "the client whose connection was closed to count no more as waiting", PATIENCE)
+
         disk.freeze(False)
         for topic in led, followed:
             wait_for(lambda topic=topic: state(nodes, topic)[1] == {1, 2, 3}, f"broker 1 to rejoin {topic}", PATIENCE)

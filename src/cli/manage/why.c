@@ -334,6 +334,10 @@ static const struct cli_example client_examples[] = {
     {"ottla why client billing-1", "by client id, user name or address"},
     {0},
 };
+static const struct cli_example broker_examples[] = {
+    {"ottla why broker 2", "why broker 2 is down or out of sync"},
+    {0},
+};
 static const struct cli_example cluster_examples[] = {
     {"ottla why cluster", "all problems, and when brokers have stopped and started"},
     {0},
@@ -346,6 +350,8 @@ static const struct cli_command commands[] = {
     {"topic", "TOPIC", "why replicas of a topic left the ISR", admin_run, NULL, options, topic_examples,
      .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .least = 1, .most = 1, .with_admin = why_topic},
     {"node", "ID", "why a broker is down or out of sync", admin_run, NULL, options, node_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = 1, .with_admin = why_node},
+    {"broker", "ID", "the same as `why node`", admin_run, NULL, options, broker_examples,
      .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = 1, .with_admin = why_node},
     {"client", "[NAME]", "why a client was refused or throttled", admin_run, NULL, client_options,
      client_examples, .flags = CLI_CLIENT | CLI_JSON, .most = 1, .with_admin = why_client},

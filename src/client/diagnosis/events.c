@@ -88,8 +88,8 @@ static const struct {
     {"stalled", "see that broker's log: its disk may hang or be full"},
     {"too-slow", "that broker's disk or network may be too slow; more num.replica.fetchers may help"},
     {"fenced", "see that broker's log, and start it if it is not running"},
-    {"disk-failed", "if `ottla cluster health` names a failed directory, repair or replace its disk, and "
-                    "restart that broker"},
+    {"disk-failed", "`ottla cluster health` names the directory: one that hangs is used again by itself, and "
+                    "one that has failed needs a repair and a restart of that broker"},
     {"login-failed",
      "check the client's user name, password and sasl.mechanism; `ottla user list` shows the users"},
     {"tls-failed", "check that the client trusts the broker's certificate, and presents its own if the "

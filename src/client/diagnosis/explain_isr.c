@@ -28,7 +28,7 @@ static const struct {
     {"fenced", "it was fenced, because its process ended or it lost contact with the controller"},
     {"restarted", "it was restarted"},
     {"unregistered", "it was unregistered"},
-    {"disk-failed", "its log directory failed, or it stepped aside for a repair of its log"},
+    {"disk-failed", "its log directory failed or hung, or it stepped aside for a repair of its log"},
     {"damaged", "its log is damaged, and waits for a repair"},
     {"leader-damaged", "the leader's log is damaged, and nobody can fetch past that until it is repaired"},
     {"unclean-election", "an unclean election chose another replica"},

@@ -260,6 +260,7 @@ void leading_appended(struct replica *p) {
         struct follower *f = &l->followers[i];
         int64_t fetched_ms = atomic_load_explicit(&f->broker->fetched_ms, memory_order_relaxed);
         if (f->end == l->end && fetched_ms > f->caught_up_ms) f->caught_up_ms = fetched_ms;
+        if (f->end == l->end) f->passed_ms = replicas_now(p->all);
         call_missing_follower(p, f);
     }
     l->end = end;
@@ -562,6 +563,9 @@ int leading_knows(const struct replica *p, const struct follower_fetch *fetch) {
 /* Under steady writes a follower never fetches at the log end. If it has reached the log end of its previous
  * fetch, it was caught up at the time of that fetch (Replica.updateFetchStateOrThrow). */
 static void record_fetch(struct follower *f, const struct follower_fetch *fetch, int64_t log_end) {
+    if (fetch->offset > f->end)
+        f->delay_ms = fetch->now_ms - (f->passed_ms > f->caught_up_ms ? f->passed_ms : f->caught_up_ms);
+
     if (fetch->offset >= log_end) {
         if (fetch->now_ms > f->caught_up_ms) f->caught_up_ms = fetch->now_ms;
     } else if (fetch->offset >= f->leader_end) {

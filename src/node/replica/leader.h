@@ -29,6 +29,8 @@ struct follower {
     int64_t leader_end;     /* our log end at its last fetch */
     int64_t fetched_ms;     /* the time of that fetch */
     int64_t caught_up_ms;   /* when it last had everything that we had at that time */
+    int64_t passed_ms;      /* when an append last left it behind */
+    int64_t delay_ms;       /* how long it took to confirm its newest records */
     int64_t broker_epoch;   /* that its last fetch named */
     int64_t lost_epoch;     /* the broker epoch in which it lost the log's directory; or -1 */
     /* the broker epoch in which it was found to be in sync; after a later registration it may have fewer

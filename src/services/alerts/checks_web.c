@@ -79,7 +79,9 @@ static const char *describe_bursts(struct look *l, const struct seen_web *web, c
         if (burst->ago_ms >= l->values->window_ms) continue;
 
         cause = look_text(l, "%s%s%s", cause, *cause ? "; " : "", describe_burst(l, service, burst));
-        if (burst->code) *advice = "# see that client's log: each response says what was refused, and why";
+        if (burst->code)
+            *advice =
+                "# the web process logs the subject or topic (\"keeps refusing\"); each response says why";
     }
     return cause;
 }

@@ -73,6 +73,8 @@ static const char *describe_wait(struct look *l, const struct seen_symptom *s) {
         look_text(l, "waited about %s for answers to %s from %s", look_duration(l, s->delay_ms / s->count),
                   s->request, look_nodes(l, "broker", &s->nodes));
     if (s->awaited_broker < 0) return wait;
+    if (node_set_has(&s->nodes, s->awaited_broker)) /* a leader names itself if no follower stands out */
+        return look_text(l, "%s, which waits for all its followers alike", wait);
     return look_text(l, "%s, which waits for its follower, broker %d", wait, s->awaited_broker);
 }
 
@@ -173,6 +175,9 @@ static const char *advise_on_denial(struct look *l, const struct seen_symptom *s
 }
 
 static const char *advise_on_wait(struct look *l, const struct seen_symptom *s) {
+    if (node_set_has(&s->nodes, s->awaited_broker))
+        return look_text(l, "ottla why node %d  # and check the network between that broker and the others",
+                         s->awaited_broker);
     if (s->awaited_broker >= 0)
         return look_text(l, "ottla why node %d  # and check that broker's disk, network and CPU",
                          s->awaited_broker);

@@ -124,7 +124,7 @@ static void count_refusal(struct exchange *x) {
     if (!code) return;
 
     mutex_lock(&x->all->lock);
-    refusals_note(&x->all->refusals, x->q.client, x->path_hash, code, figures_of(x));
+    refusals_note(&x->all->refusals, &x->q, x->path_hash, code, figures_of(x));
     mutex_unlock(&x->all->lock);
 }
 

@@ -16,14 +16,14 @@ struct refusals {
     struct repeated_refusal {
         uint64_t key;
         int64_t count;
+        bool is_logged;
         struct streak streak;
     } kept[REFUSALS_KEPT];
 };
 
 /* The error_code of the answer in q->json, if that is a refusal which holds a client up; else 0. */
 int32_t refusal_code_of(const struct web_request *q);
-/* client: its address. */
-void refusals_note(struct refusals *all, const char *client, uint64_t path_hash, int32_t code,
+void refusals_note(struct refusals *all, const struct web_request *q, uint64_t path_hash, int32_t code,
                    struct service_figures *figures);
 
 #endif

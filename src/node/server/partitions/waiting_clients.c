@@ -38,6 +38,19 @@ static int32_t slowest_follower(const struct replica *replica, int64_t offset) {
     return id;
 }
 
+/* Are there several followers in sync, and all of them slow? Then the leader is what they have in common.
+ * With the log's lock. */
+static bool are_all_followers_slow(const struct replica *replica, int64_t offset) {
+    int slow = 0;
+    for (int32_t i = 0; replica->leading && i < replica->leading->n; i++) {
+        const struct follower *follower = &replica->leading->followers[i];
+        if (!follower->in_isr) continue;
+        if (follower->end >= offset && follower->delay_ms < SYMPTOM_SLOW_MS) return false;
+        slow++;
+    }
+    return slow > 1;
+}
+
 /* The loop must not wait for the log's lock, which a thread may hold for a disk that hangs. */
 static void note_waiting_part(const struct request *r, const struct awaited *part) {
     const struct replica *replica = part->replica;
@@ -45,6 +58,7 @@ static void note_waiting_part(const struct request *r, const struct awaited *par
 
     if (log_lock_within(replica->log, 0)) {
         follower = slowest_follower(replica, part->in_replica.offset);
+        if (are_all_followers_slow(replica, part->in_replica.offset)) follower = r->node->id;
         log_unlock(replica->log);
     }
     complain_of_waiting(r, (struct kstr){replica->topic->name, replica->topic->name_len}, follower);
@@ -64,6 +78,9 @@ static void note_connection(struct net *net, const struct connection *c) {
     /* Later requests wait for the first. */
     const struct request *r = c->first;
     if (!r || r->done || !experience_delay(r)) return;
+
+    /* A request that hangs on a disk outlasts its connection, and its client has turned to another broker. */
+    if (socket_peer_ended(c->stream.fd)) return;
 
     int left = PARTS_MAX;
     for (const struct awaited *part = r->awaited; part && left--; part = part->next)
