@@ -12,7 +12,7 @@ from lib import backups, links, s3, tiering
 from lib.case import case, check, equal, main, wait_for
 from lib.disks import Disk
 from lib.family import frozen_family
-from lib.incidents import PATIENCE, Scene, commands_in, incident
+from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, incident
 
 
 @contextlib.contextmanager
@@ -51,6 +51,17 @@ def the_source_of_a_link_hangs() -> None:
     with linked_scene() as (scene, source, _):
         with frozen_family(source[1].process.pid):
             scene.all_name("LinkBehind", link="dr")
+        scene.all_clear()
+
+
+@incident("LinkBehind")
+def a_throttle_stops_a_link() -> None:
+    with linked_scene() as (scene, source, _):
+        scene.ottla("alert", "set", "LinkBehind", "threshold=10")
+        scene.ottla("link", "alter", "dr", "--throttle", "1")
+        with again_and_again(lambda: source.produce("orders", [b"x" * 1000])):
+            scene.all_name("LinkBehind", saying="throttled", link="dr")
+        scene.ottla("link", "alter", "dr", "--throttle", "0")
         scene.all_clear()
 
 

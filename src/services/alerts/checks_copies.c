@@ -17,6 +17,11 @@ static struct subject of_link(const struct seen_link *link) {
 static const char *cause_of_lag(struct look *l, const struct seen_link *link) {
     if (link->failure) return link->failure;
     if (!link->slowest) return "new topics and commits are not being copied";
+
+    /* A link that sits out its throttle does not ask the source how far it is. */
+    if (link->throttle > 0 && (link->lacks < 0 || link->lag_ms >= 0))
+        return look_text(l, "%s is furthest behind, and the link is throttled to %s a second", link->slowest,
+                         look_bytes(l, (double)link->throttle));
     if (link->lacks < 0)
         return look_text(l, "%s is not being copied: its leader here or at the source does not answer",
                          link->slowest);

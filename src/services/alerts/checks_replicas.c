@@ -147,11 +147,16 @@ void check_under_replicated(struct look *l) {
         if (!runs && !b->has_leaderless && b->most_replicas <= takers)
             mend = look_text(l, "%s; if it is permanently gone: ottla cluster decommission %d", mend, b->id);
 
+        const char *cause = runs ? "it runs, but has not caught up" : "it is down";
+        if (runs && b->slow == b->behind)
+            cause = "it runs, but has not caught up for seconds, although it is still in the ISR; "
+                    "the cause may also be its leader, or the network between them";
+
         look_blame(l, &itself);
         look_found_on_node(
             l, b->id,
             look_text(l, "broker %d is not in sync in %s", b->id, look_count(l, b->behind, "partition")),
-            runs ? "it runs, but has not caught up" : "it is down", mend);
+            cause, mend);
     }
 }
 

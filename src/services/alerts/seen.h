@@ -113,6 +113,7 @@ struct seen_broker {
     bool has_told_directories, has_told_damage;
     bool hides_events; /* it is up, but has not told them */
     int32_t behind;    /* it is not in their ISR, and is not being added to them */
+    int32_t slow;      /* of `behind`, those in whose ISR it still is (client/diagnosis/stalled.h) */
     int32_t dropped;   /* it has left their ISR since the last survey, although it is up */
     int32_t preferred; /* it is their first replica, */
     int32_t displaced; /* and is in sync, but another one leads */
@@ -285,6 +286,7 @@ struct seen_link {
     const char *slowest; /* the mirror that is furthest behind, or whose lag is unknown; may be NULL */
     int64_t lacks;       /* records of `slowest`; -1: unknown */
     const char *failure; /* of its last attempt to read the source; NULL: none */
+    int64_t throttle;    /* bytes a second; 0: none */
     struct seen_mirror *stopped;
     int stopped_n;
 };

@@ -59,6 +59,7 @@ static bool see_links(const struct surveyor *s, struct admin *a, struct seen_cop
             .is_paused = kstr_is(told->state, link_state_name(LINK_PAUSED)),
             .lag_ms = told->synced_ago_ms,
             .failure = told->error.len > 0 ? admin_cstr(a, told->error) : NULL,
+            .throttle = told->throttle,
             .stopped = arena_calloc(&a->arena, (size_t)told->topics_n + 1, sizeof *link.stopped)};
         if (!link.stopped) return false;
 

@@ -235,7 +235,9 @@ static void see_moves(struct step *w) {
 
 static void count_stalled(void *survey, int32_t id) {
     struct seen_broker *b = survey_broker(survey, id);
-    if (b) b->behind++;
+    if (!b) return;
+    b->behind++;
+    b->slow++;
 }
 
 /* A broker that does not answer would only be waited for, and is a finding already. */
