@@ -176,6 +176,17 @@ def share_consumers_reject_everything() -> None:
 
 
 @slow_case
+def records_are_deleted_before_a_share_group_gets_them() -> None:
+    with node_with_topic() as (scene, c):
+        member = ShareMember(scene, c)
+        for count in (7, 1):
+            fill(c, "t", count)
+        c.call("DeleteRecords", 2, topics=[{"name": "t", "partitions": [{"partitionIndex": 0, "offset": 7}]}], timeoutMs=20000)
+        member.acquire()
+        check("retention.ms" in scene.expect("g", "lost", "GroupLostRecords", "7 records of t:0 were deleted")["mend"], "the advice")
+
+
+@slow_case
 def groups_have_very_long_names() -> None:
     with node_with_topic() as (scene, c):
         names = ["€" * 1000 + end for end in "ab"]

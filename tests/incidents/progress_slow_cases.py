@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import re
 import signal
 import urllib.request
 from collections.abc import Callable, Iterator
@@ -155,7 +156,7 @@ def a_sink_of_kafka_connect_commits_once_a_minute() -> None:
         scene.expect("connect-sink", "stuck", "GroupStuck")
 
         frequent = Classic(scene, "connect-frequent", "t", "reader").join()
-        for offset in range(4):
+        for offset in range(2):
             frequent.commit({0: offset})
             scene.wait(10)
         scene.wait(40)
@@ -182,6 +183,9 @@ def the_group_of_a_waiting_sink_is_an_effect() -> None:
             return {"GroupStuck", "ConnectorWaiting"} <= set(found) and found["GroupStuck"]["effect_of"] == found["ConnectorWaiting"]["id"]
 
         wait_for(is_an_effect, "the group below its connector", PATIENCE, pause=1)
+
+        scene.ottla("alert", "set", "GroupStuck", "enabled=false")
+        check("[ConnectorWaiting]" in scene.ottla("why", "group", "connect-shop"), "the group's connector is left out")
 
 
 @slow_case
@@ -231,12 +235,16 @@ def rebalances_are_told_with_the_time_that_they_took() -> None:
 def a_new_partition_is_assigned_to_nobody() -> None:
     with node_with_topic() as (scene, c):
         Classic(scene, "g", "t", "reader").join().commit({0: 0})
-        c.call("CreatePartitions", 3, topics=[{"name": "t", "count": 2, "assignments": None}], timeoutMs=20000)
+        c.call("CreatePartitions", 3, topics=[{"name": "t", "count": 3, "assignments": None}], timeoutMs=20000)
         scene.wait(50)
         fill(c, "t", 3, 1)
         scene.expect("g", "none")
         scene.wait(50)
         scene.expect("g", "unassigned", "GroupStuck", "t:1, which is assigned to no member")
+        fill(c, "t", 3, 2)
+        scene.wait(50)
+        scene.expect("g", "unassigned", "GroupStuck", "t:1, t:2, which are assigned to no member")
+        check(re.search(r" s +- +unassigned", scene.ottla("why", "group", "g")), "a time is shown for an offset that does not exist")
 
 
 @slow_case

@@ -110,7 +110,7 @@ static void print_partitions(const struct cli *c, struct admin *a, const struct 
             table_add_known(&t, p->committed);
             table_add_known(&t, l->partitions[i].records);
             add_duration(&t, l->partitions[i].age_ms);
-            add_duration(&t, l->partitions[i].still_ms);
+            add_duration(&t, l->partitions[i].offset < 0 ? -1 : l->partitions[i].still_ms);
             table_add(&t, "%s", cause ? lag_cause_names[cause] : "-");
             table_add(&t, "%s",
                       p->member < 0 ? "-" : harmless(a, admin_cstr(a, l->view.members[p->member].client)));

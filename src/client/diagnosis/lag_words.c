@@ -7,7 +7,7 @@
 
 #define QUERY_GROUPS "ottla-sql-" /* the prefix of their names */
 
-enum { MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS };
+enum { MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS, PLACES_NAMED = 4 };
 enum { SILENT_MS = 20000 }; /* members send a heartbeat every few seconds */
 
 static const char *or_nothing(const char *text) { return text ? text : ""; }
@@ -133,6 +133,33 @@ static const char *transaction(struct admin *a, const struct group_lag *l) {
     if (!l->held_back) return "; " LAG_IN_TRANSACTION;
     return or_nothing(
         arena_printf(&a->arena, "; " LAG_IN_TRANSACTION ": %s", held_back_sentence(a, l->held_back)));
+}
+
+/* "orders:3, orders:4": the first partitions that have the group's cause. */
+static const char *places(struct admin *a, const struct group_lag *l) {
+    const char *text = "";
+    int32_t found = 0;
+    for (int32_t i = 0; i < l->view.partitions_n; i++) {
+        const struct group_partition *p = &l->view.partitions[i];
+        if (lag_cause_of(&l->facts, &l->partitions[i]) != l->verdict.cause || ++found > PLACES_NAMED)
+            continue;
+        text = or_nothing(arena_printf(&a->arena, "%s%s%s:%d", text, *text ? ", " : "",
+                                       admin_cstr(a, p->topic), p->partition));
+    }
+
+    if (found <= PLACES_NAMED) return text;
+    return or_nothing(arena_printf(&a->arena, "%s and %d more", text, found - PLACES_NAMED));
+}
+
+static const char *unassigned(struct admin *a, const struct group_lag *l) {
+    const char *where = places(a, l);
+    if (!l->facts.members)
+        return arena_printf(&a->arena,
+                            "records are waiting in %s, which its consumers leave out: they use assign(), "
+                            "and commit only other partitions",
+                            where);
+    return arena_printf(&a->arena, "records are waiting in %s, which %s assigned to no member", where,
+                        strchr(where, ',') ? "are" : "is");
 }
 
 /* "; in all, 3 partitions have stalled", or nothing */
@@ -302,13 +329,7 @@ const char *lag_sentence(struct admin *a, const struct group_lag *l) {
     case CAUSE_HELD: text = held(a, l); break;
     case CAUSE_AHEAD: text = ahead(a, l); break;
     case CAUSE_CIRCLING: text = circling(a, l); break;
-    case CAUSE_UNASSIGNED:
-        text = arena_printf(
-            &a->arena, "records are waiting in %s, which %s", place(a, l),
-            l->facts.members
-                ? "is assigned to no member"
-                : "its consumers leave out: they use assign(), and commit only other partitions");
-        break;
+    case CAUSE_UNASSIGNED: text = unassigned(a, l); break;
     case CAUSE_GONE: text = gone(a, l); break;
     case CAUSE_UNCOMMITTED:
     case CAUSE_STUCK: text = stuck(a, l); break;
@@ -364,7 +385,7 @@ static const char *accept_loss(struct admin *a, const struct group_lag *l, const
     static const char prevent[] =
         "produce them again if they are needed, and raise the topic's retention.ms or retention.bytes";
     const struct group_partition *p = &l->view.partitions[l->verdict.worst];
-    if (l->facts.is_share)
+    if (l->partitions[l->verdict.worst].dropped)
         return arena_printf(
             &a->arena,
             "look at the consumers' logs, and at the record: `ottla consume %s --partition %d --from %lld "

@@ -172,6 +172,7 @@ static void take_share(const struct group_facts *g, struct partition_facts *p, c
     p->records = distance(share->done > r->start_offset ? share->done : r->start_offset, r->end_offset);
     p->still_ms = share->still_ms;
     take_trend(p, r, share->done_earlier, share->done_earliest);
+    if (share->deleted_ms / LOSS_PATIENCES < g->patience_ms) p->passed = share->deleted;
 
     p->is_rejecting =
         share->rejected >= REJECTED_MIN && share->last_rejected_ms / RECENT_PATIENCES < g->patience_ms &&

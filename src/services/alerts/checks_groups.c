@@ -277,8 +277,8 @@ static void judge_loss(struct look *l, const struct seen_reader *r, const struct
     const char *why = look_text(l, "retention or a purge deleted them before it read them%s",
                                 r->lost_ahead ? "" : ", and it has skipped them");
     if (r->facts.is_share)
-        why = "they were dropped, because no consumer had accepted them by their last delivery";
-    if (r->is_rejecting) why = r->cause;
+        why = r->verdict == CAUSE_LOST ? r->cause
+                                       : "no consumer has accepted them, and they are not delivered again";
     look_found(
         l, s,
         look_text(l, "group %.200s has lost %s of %s", r->group, look_count(l, r->lost, "record"), r->topic),

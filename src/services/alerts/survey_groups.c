@@ -100,7 +100,6 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
     r->still_fetches = lag.partitions[lag.verdict.worst].may_prefetch;
     r->may_commit_rarely = (r->verdict == CAUSE_UNCOMMITTED || r->verdict == CAUSE_NEVER_COMMITTED) &&
                            lag_may_commit_rarely(&lag.facts, &lag.partitions[lag.verdict.worst]);
-    r->is_rejecting = r->verdict == CAUSE_LOST && lag.partitions[lag.verdict.worst].is_rejecting;
     if (r->verdict == CAUSE_STUCK || r->verdict == CAUSE_UNCOMMITTED)
         r->stall_details = lag_stall_details(g->a, &lag);
     r->stalled_partitions = lag.verdict.stalled;

@@ -99,8 +99,7 @@ static bool have_same(const struct alert *a, const struct alert *b, enum label l
     return x && y && !strcmp(x, y);
 }
 
-/* A sink reads in the group connect-NAME. */
-static bool is_group_of_sink(const char *group, const char *connector) {
+bool is_group_of_sink(const char *group, const char *connector) {
     const char *name = group ? key_after(group, "connect-") : NULL;
     return name && connector && !strcmp(name, connector);
 }

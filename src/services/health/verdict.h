@@ -18,5 +18,7 @@ int verdict_of(const struct inspection *in, struct verdict *out);
 
 /* The node in the alert's labels; -1: none. */
 int32_t alert_node(const struct alert *alert);
+/* A sink reads in the group connect-NAME. Either name may be NULL. */
+bool is_group_of_sink(const char *group, const char *connector);
 
 #endif

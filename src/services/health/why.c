@@ -62,6 +62,7 @@ static bool concerns_focus(const struct inspection *in, const struct explanation
 
     for (enum label label = 0; label < LABELS; label++)
         if (has_label(alert, label, focus[label])) return true;
+    if (is_group_of_sink(focus[LABEL_GROUP], alert->subject.labels[LABEL_CONNECTOR])) return true;
 
     /* The quorum is the business of every node, and its loss that of everything. */
     bool is_of_quorum = alert_rules[alert->rule].source == FROM_PROBE && f->node < 0 && !alert->blamed.n;

@@ -39,17 +39,17 @@ static int64_t seen_offset(const struct group *g, const struct committed *c) {
     return !number_parse(digits, 0, INT64_MAX, &seen) && seen > c->offset ? seen : 0;
 }
 
-static bool commits_regularly(const struct group_shard *s, const struct group *g) {
+static bool commits_often(const struct group_shard *s, const struct group *g) {
     hashmap_each (const struct topic_offsets, of, &g->offsets.topics)
         hashmap_each (const struct committed, c, &of->partitions)
-            if (commit_trail_is_regular(&c->trail, s->config->patience_ms)) return true;
+            if (c->gap_ms && c->gap_ms < (int64_t)s->config->patience_ms) return true;
     return false;
 }
 
 /* The sinks of Kafka Connect commit only once a minute, unless offset.flush.interval.ms is changed. */
 static int64_t patience_of(const struct group_shard *s, const struct group *g) {
     bool is_sink = has_prefix(g->id, KSTR("connect-"));
-    return (int64_t)s->config->patience_ms * (is_sink && !commits_regularly(s, g) ? 2 : 1);
+    return (int64_t)s->config->patience_ms * (is_sink && !commits_often(s, g) ? 2 : 1);
 }
 
 /* Each heartbeat moves the end of a member's session, so that end tells when the last one came. */

@@ -180,6 +180,17 @@ bool share_take_is_enough(const struct share_take *t) {
 
 /* ---- acquiring ---- */
 
+/* [locked] */
+static void skip_deleted(struct shared_partition *shared, int64_t log_start) {
+    int64_t done = share_partition_done(shared->core);
+    share_partition_log_start(shared->core, log_start);
+
+    int64_t skipped = share_partition_done(shared->core) - done;
+    if (skipped <= 1) return; /* a single offset may have been a transaction's marker */
+    shared->deleted += skipped;
+    shared->deleted_ms = offset_times_now();
+}
+
 /* The log begins later than what would be read. */
 static void follow_log_start(struct share_part *p) {
     struct log *log = p->shared->replica->log;
@@ -187,7 +198,7 @@ static void follow_log_start(struct share_part *p) {
     int64_t start = log_start_offset(log);
     log_unlock(log);
     shared_lock(p->shared);
-    if (p->shared->state == SHARED_ACTIVE) share_partition_log_start(p->shared->core, start);
+    if (p->shared->state == SHARED_ACTIVE) skip_deleted(p->shared, start);
     shared_wake(p->shared);
     shared_unlock(p->shared);
     p->error = KERR_NONE;

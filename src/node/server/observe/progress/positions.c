@@ -73,7 +73,9 @@ static void add_share(struct position_reader *reader, struct replica *p, const p
             .rejected = shared->rejected.count,
             .rejected_offset = shared->rejected.last_offset,
             .first_rejected_ms = now - shared->rejected.first_ms,
-            .last_rejected_ms = now - shared->rejected.last_ms};
+            .last_rejected_ms = now - shared->rejected.last_ms,
+            .deleted = shared->deleted,
+            .deleted_ms = now - shared->deleted_ms};
     }
     int32_t in_flight = share_partition_in_flight(shared->core);
     shared_unlock(shared);
