@@ -1,8 +1,11 @@
 """The source neither exposes hidden columns in silence, nor gets in the way of the database's application."""
 
+import contextlib
+
 from lib import pgwire
 from lib.case import case, check, equal, main
 from lib.connect import ConnectNode
+from lib.grants import previous_release
 from postgres_source.tools import config_of, logical_postgres, start, stop, values_of, wait_streaming
 
 
@@ -123,6 +126,44 @@ def a_column_that_was_never_seen_under_its_listed_name():
         expect_stop(node, "late")
         node.change("one", {mask: "public.late.code"})
         equal(first_row(node, "late"), {"id": 1, "code": "***", "note": "n"}, "the row of the new table")
+
+
+@case(seconds=600, needs=())
+def an_obsolete_name_stops_only_a_new_connector():
+    create = "create table cards (id int primary key); alter table cards add code text"
+    settings = {"column.exclude.list": "public.cards.pin", "snapshot.mode": "no_data"}
+    with logical_postgres() as database, contextlib.ExitStack() as stack:
+        with previous_release():
+            node = stack.enter_context(ConnectNode())
+        database.rows(create)
+        start(node, database, "old", settings)
+        database.rows("insert into cards values (1)")
+        node.wait_records("old.public.cards", 1)
+
+        node.broker.stop()
+        database.rows("insert into cards values (2); drop table cards")
+        node.start().wait_records("old.public.cards", 2)
+        database.rows(f"{create}; insert into cards values (3)")
+        node.wait_records("old.public.cards", 3)
+
+        node.create("one", config_of(database, "one", settings))
+        expect_stop(node, "cards")
+        equal(database.rows("select slot_name from pg_replication_slots"), [["old"]], "the slots")
+
+
+@case(seconds=600, needs=())
+def migrations_after_a_hidden_column_was_dropped():
+    with logical_postgres() as database, ConnectNode() as node, pgwire.Connection(database.port) as other:
+        database.rows("create table cards (id int primary key, pin text, note text)")
+        start(node, database, "one", {"column.exclude.list": "public.cards.pin", "snapshot.after.migration": "false"})
+        other.rows("begin; select txid_current()")  # it keeps the slot's catalog_xmin from settling the drop
+        database.rows("alter table cards drop pin; insert into cards values (1)")
+        node.wait_records("one.public.cards", 1)
+
+        stop(node, database, "one")
+        database.rows("alter table cards alter note set default 'n', add more int; insert into cards values (2)")
+        node.resume("one")
+        equal(values_of(node.wait_records("one.public.cards", 2))[1]["after"], {"id": 2, "note": "n", "more": None}, "the later row")
 
 
 @case(seconds=600, needs=())

@@ -50,6 +50,7 @@ static void load_column(struct cdc_hidden_columns *hidden, struct kstr offset, s
     jvalue_integer(jvalue_get(json, "root"), 0, INT64_MAX, &column.root_id);
     jvalue_integer(jvalue_get(json, "root_number"), 0, NUMBER_MAX, &column.root_number);
     jvalue_integer(jvalue_get(json, "known_lsn"), 0, INT64_MAX, &column.known_lsn);
+    jvalue_integer(jvalue_get(json, "dropped_lsn"), 0, INT64_MAX, &column.dropped_lsn);
     vec_push(&hidden->all, column);
 }
 
@@ -79,6 +80,7 @@ static const char *write_offset(const struct cdc_hidden_column *column, struct a
     json_int(&json, "root_number", column->root_number);
     json_int(&json, "evidence", column->evidence);
     json_int(&json, "known_lsn", column->known_lsn);
+    json_int(&json, "dropped_lsn", column->dropped_lsn);
     json_text(&json, "schema", column->schema);
     json_text(&json, "table", column->table);
     json_text(&json, "hidden_column", column->name);
@@ -260,6 +262,21 @@ static void remember_from_tree(struct review *review) {
     }
 }
 
+/* DROP COLUMN waits for the table's writers, so no change that commits after we saw it has the column. */
+static void remember_drops(struct review *review) {
+    const struct cdc_attributes *attributes = &review->attributes;
+    ASSERT(!attributes->matches); /* matching may replace them by unknown ones */
+
+    for (int i = 0; i < review->own.n; i++) {
+        struct cdc_hidden_column *known = own_entry(review, i);
+        if (known->dropped_lsn || known->number > attributes->n || attributes->at[known->number - 1].name)
+            continue;
+
+        known->dropped_lsn = attributes->lsn;
+        known->is_unstored = review->hidden->has_unstored = true;
+    }
+}
+
 static void remember_roots(struct review *review) {
     const struct cdc_attributes *attributes = &review->attributes;
 
@@ -377,9 +394,17 @@ static bool was_added_after_change(const struct review *review, const struct cdc
     return false;
 }
 
+/* A database that was restored to an earlier time may have the column again. */
+static bool was_dropped_before_change(const struct review *review, const struct cdc_hidden_column *known) {
+    bool exists = known->number <= review->attributes.n && review->attributes.at[known->number - 1].name;
+    return !exists && known->dropped_lsn && known->dropped_lsn < review->table->change_lsn;
+}
+
 static int check_entry(const struct review *review, const struct cdc_hidden_column *known,
                        struct connect_error *error) {
     if (known->evidence == CDC_NAME_MISSING && is_missing_name_found(review, known->name)) return 0;
+    if (was_dropped_before_change(review, known)) return 0;
+
     int named_place = review->is_change ? find_by_own_name(review, known->number) : -1;
     if (review->is_change && named_place < 0 && was_added_after_change(review, known)) return 0;
 
@@ -412,8 +437,9 @@ int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, co
     review.is_first_sight |= !review.attributes.n && !review.own.n;
     remember_from_catalog(&review);
     remember_from_tree(&review);
+    remember_drops(&review);
     if (review.is_change) remember_from_change(&review);
-    if (review.is_first_sight) remember_missing_names(&review);
+    if (review.is_first_sight && !hidden->allows_missing_names) remember_missing_names(&review);
     remember_roots(&review);
 
     for (int i = 0; purpose == CDC_HIDDEN_CHECK && i < review.own.n && !rc; i++)

@@ -23,7 +23,8 @@ struct cdc_hidden_column {
     int64_t root_id, root_number; /* the same column in the root of its partitions, or 0 */
     char *schema, *table, *name;
     enum cdc_evidence evidence;
-    int64_t known_lsn; /* the column existed by then */
+    int64_t known_lsn;   /* the column existed by then */
+    int64_t dropped_lsn; /* it was gone by then, or 0 */
     bool is_unstored;
 };
 
@@ -31,7 +32,8 @@ struct cdc_hidden_column {
 struct cdc_hidden_columns {
     VEC(struct cdc_hidden_column) all;
     bool has_unstored;
-    int64_t newest_table; /* the connector sees a table with a higher OID for the first time */
+    int64_t newest_table;      /* the connector sees a table with a higher OID for the first time */
+    bool allows_missing_names; /* it began in a program that ignores listed names which a table lacks */
 };
 
 /* It copies those that are among the offsets. */

@@ -473,8 +473,10 @@ static int note_hidden_columns(const struct cdc_migrations *migrations, const st
     struct cdc_table *table = cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
     int rc = cdc_describe_listed(check->db, settings, listed, table, error);
 
-    /* The next change may be in a new partition that has left the tree again, and cannot be traced to it. */
-    enum cdc_hidden_purpose purpose = listed->root ? CDC_HIDDEN_CHECK : CDC_HIDDEN_REMEMBER;
+    /* The next change may be in a new partition that has left the tree again, and cannot be traced to it.
+     * A new connector fails before it has a slot, rather than hours later at the table's first row. */
+    bool checks_now = listed->root || !cdc_migrations_knows_past(migrations);
+    enum cdc_hidden_purpose purpose = checks_now ? CDC_HIDDEN_CHECK : CDC_HIDDEN_REMEMBER;
     if (!rc) rc = cdc_hidden_review(migrations->hidden, check->db, table, settings, purpose, error);
     if (!rc) *count = cdc_count_hidden_columns(table, settings);
     cdc_table_destroy(table);

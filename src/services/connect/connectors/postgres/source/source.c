@@ -307,6 +307,8 @@ static int open_source(struct source *source, const struct connect_config *confi
     /* initial_only keeps no fingerprints, so each attempt sees its tables for the first time. */
     if (!has_offset || settings->snapshot_mode == CDC_SNAPSHOT_INITIAL_ONLY)
         source->events.hidden.newest_table = 0;
+    else
+        source->events.hidden.allows_missing_names = source->migrations.is_inherited;
 
     rc = cdc_server_open(&source->server, settings, task->guards, &task->is_stopping, problem);
     if (!rc) rc = prepare(source, has_offset, problem);
