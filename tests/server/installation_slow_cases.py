@@ -245,6 +245,31 @@ def the_folder_itself_is_a_link_of_the_owner() -> None:
 
 
 @case(seconds=300, needs=())
+def a_snapshot_of_roots_files() -> None:
+    """An earlier release left files of root's in a user's volume."""
+    need_root()
+    with Host() as host:
+        state = folder_of_service(host.state)
+        host.write("app.log", [b"first"])
+        host.once("app.log")
+        for file in state.iterdir():
+            os.chown(file, 0, 0)
+        run(["cp", "-al", host.state, host.path("snapshot")])
+        is_protected = Path("/proc/sys/fs/protected_hardlinks").read_text(encoding="ascii").strip() == "1"
+        host.once("app.log", status=0 if is_protected else 1)
+
+        # The lock makes it the user's data, so root's links are refused.
+        os.chown(state / "lock", SERVICE_USER, SERVICE_USER)
+        run(["cp", "-al", host.state, host.path("another")])
+        host.write("app.log", [b"second"])
+        said = host.once("app.log", status=1)
+        check(f"` on {state}/ " in said, said)
+        run([*said.split("`")[1].split(), host.state])
+        host.once("app.log")
+        equal(len(host.records()), 2, "the records")
+
+
+@case(seconds=300, needs=())
 def root_without_capabilities_keeps_its_files() -> None:
     """As in a container that has dropped them, with a bind mount that is open to all."""
     need_root()

@@ -49,12 +49,10 @@ static int fs_error(const char *what, const char *path) {
     if (e == EEXIST || e == ENOTEMPTY) return OE_EXISTS;
     if (descriptors_are_out(e)) return OE_DESCRIPTORS;
 
-    const char *reason = "";
-    if (e == EACCES && file_owner_is_kept(path))
-        reason =
-            ". In another user's folder, root uses symbolic and hard links only with that user's rights. "
-            "Remove the link, or give its target to that user";
-    LOG_LIMITED(LOG_ERROR, "storage", "%s %s: %s%s", what, path, strerror(e), reason);
+    char *advice = e == EACCES ? file_owner_explain_refusal(path) : NULL;
+    LOG_LIMITED(LOG_ERROR, "storage", "%s %s: %s%s%s", what, path, strerror(e), advice ? ". " : "",
+                advice ?: "");
+    free(advice);
     return e == ENOSPC || e == EDQUOT ? OE_NOSPC : OE_IO;
 }
 

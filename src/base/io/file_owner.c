@@ -1,7 +1,8 @@
 /* The *owner* of a folder is the user who can change what its paths lead to. Root lends that user no right:
  *
  * 1. Beyond a symbolic link that the owner can have placed, every step is taken as the owner.
- * 2. A file that the owner can have linked into the folder is used as the owner.
+ * 2. A file that the owner can have linked into the folder is used as the owner. Data that is root's could
+ *    not be used so. There we rely on the kernel, if it lets users link only files that they may write.
  * 3. The rest is the folder's own data, which root uses as itself. An earlier start may have left files of
  *    root's, and the owner may be unable to take this path, as to a container's volume from the host.
  * 4. A new file is created with the ids of the data's user. Unlike a chown afterwards, that leaves no file of
@@ -12,6 +13,7 @@
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -27,6 +29,7 @@ struct owned_folder {
     const char *path; /* without a slash at its end */
     struct thread_user owner;
     struct thread_user creator; /* of new files. It is root if root has set the folder up */
+    bool trusts_hard_links;
     const struct owned_folder *next;
 };
 
@@ -63,6 +66,12 @@ static uid_t find_owner(const char *path, uid_t user_of_data) {
     return user_of_data ?: walk.nearest_user;
 }
 
+static bool kernel_protects_hard_links(void) {
+    int fd = open("/proc/sys/fs/protected_hardlinks", O_RDONLY | O_CLOEXEC);
+    char value;
+    return fd >= 0 && close_and_return(fd, read(fd, &value, 1) == 1 && value == '1');
+}
+
 void file_owner_keep(const char *folder, const char *marker) {
     if (simulated() || !thread_user_is_possible()) return;
 
@@ -92,6 +101,7 @@ void file_owner_keep(const char *folder, const char *marker) {
     thread_user_init(&added->owner, owner);
     thread_user_init(&added->creator, status.st_uid);
     added->creator.ids.group = status.st_gid;
+    added->trusts_hard_links = !status.st_uid && kernel_protects_hard_links();
     while (!atomic_compare_exchange_weak(&folders, &added->next, added)) continue;
 }
 
@@ -114,6 +124,18 @@ static const struct owned_folder *folder_of(const char *path) {
 }
 
 bool file_owner_is_kept(const char *path) { return folder_of(path) != NULL; }
+
+/* It never advises removing the link, because that name may be how the node finds its records. */
+char *file_owner_explain_refusal(const char *path) {
+    const struct owned_folder *kept = folder_of(path);
+    if (!kept) return NULL;
+
+    return xasprintf(
+        "In another user's folder, root uses symbolic and hard links only with that user's rights. "
+        "If you trust that user, run `chown -R %u` on %s/ and on any of its data that is linked from "
+        "elsewhere. The user must also be able to reach that data",
+        kept->owner.ids.user, kept->path);
+}
 
 /* ---- following a path ---- */
 
@@ -205,9 +227,10 @@ static int create_new(const struct owned_folder *kept, struct call call) {
     return result >= 0 || errno == EEXIST ? result : make_call(&call);
 }
 
-static bool is_own_data(const struct path_walk *at, const struct stat *file) {
+static bool is_own_data(const struct owned_folder *kept, const struct path_walk *at,
+                        const struct stat *file) {
     if (S_ISDIR(file->st_mode) || only_root_writes(&at->folder_status)) return true;
-    return S_ISREG(file->st_mode) && file->st_nlink <= 1;
+    return S_ISREG(file->st_mode) && (file->st_nlink <= 1 || kept->trusts_hard_links);
 }
 
 /* Rules 2 and 3. Root truncates a file only when it knows which one it has opened. ESTALE: it was
@@ -217,13 +240,14 @@ static int use_existing(const struct owned_folder *kept, struct call call) {
     struct stat named, opened;
     call.flags &= ~O_CREAT;
     if (fstatat(at->folder, at->name, &named, AT_SYMLINK_NOFOLLOW)) return -1;
-    if (!is_own_data(at, &named)) return thread_user_run(&kept->owner, make_call, &call);
+    if (!is_own_data(kept, at, &named)) return thread_user_run(&kept->owner, make_call, &call);
 
     int fd = openat(at->folder, at->name, (call.flags & ~O_TRUNC) | O_NOFOLLOW);
     if (fd < 0) return -1;
 
     int err = fstat(fd, &opened);
-    if (!err && (opened.st_dev != named.st_dev || opened.st_ino != named.st_ino || !is_own_data(at, &opened)))
+    if (!err &&
+        (opened.st_dev != named.st_dev || opened.st_ino != named.st_ino || !is_own_data(kept, at, &opened)))
         err = fail_with(ESTALE);
     if (!err && call.flags & O_TRUNC) err = ftruncate(fd, 0);
     return err ? close_and_return(fd, -1) : finish_on_file(&call, fd);

@@ -15,6 +15,8 @@
 void file_owner_keep(const char *folder, const char *marker);
 /* Does that apply to this path? */
 bool file_owner_is_kept(const char *path);
+/* What to do after EACCES, in sentences that the caller frees. NULL: the path is in no such folder. */
+char *file_owner_explain_refusal(const char *path);
 /* Does the marker belong to another user, and is neither of the two root? Then *user is that user's id. */
 bool file_owner_is_other(const char *folder, const char *marker, unsigned *user);
 
