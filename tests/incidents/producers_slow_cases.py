@@ -60,7 +60,7 @@ def transactions_time_out_and_a_producer_is_fenced() -> None:
         check("payments" in scene.all_name("TransactionsTimingOut", ["topic", "t"], topic="t")["problem"], "the producer is not named")
         check("payments" not in str(scene.web.ask("/api/alerts")), "an alert shows a transactional id")
 
-        scene.all_name("ProducerRejected", saying="PRODUCER_FENCED")
+        scene.all_name("ProducerRejected", saying="a transactional producer was fenced")
         scene.await_window("ProducerRejected")
         scene.ottla("alert", "set", "TransactionsTimingOut", "window=10m")
         c.call("EndTxn", 3, **begin_transaction(c, "payments", "t", 600_000))
@@ -151,7 +151,7 @@ def a_producer_times_out_before_a_write_counts_as_slow() -> None:
 
 
 class Gate:
-    """Forwards a port. Its mode is "open", "slow", "drops" or "closes"."""
+    """Forwards a port. Its mode is "open", "slow", "narrow", "drops" or "closes"."""
 
     def __init__(self) -> None:
         self.port, self.behind, self.mode = free_port(), free_port(), "open"
@@ -170,7 +170,7 @@ class Gate:
             while (data := source.recv(65536)) and self.mode != "closes":
                 if self.mode == "slow":
                     time.sleep(0.4)
-                if self.mode != "drops":
+                if self.mode != "drops" and (self.mode != "narrow" or len(data) <= 1400):
                     target.sendall(data)
         with suppress(OSError):
             target.shutdown(socket.SHUT_RDWR)
@@ -199,7 +199,7 @@ def a_proxy_fails_in_front_of_one_broker() -> None:
             with wire.Connection(f"127.0.0.1:{gate.port}") as c:
                 c.call("ListGroups", 0)
 
-        for mode, words in {"slow": "is slow: it takes", "drops": "does not answer", "closes": "closes a new connection"}.items():
+        for mode, words in {"slow": "is slow: it takes", "narrow": "MTU", "drops": "does not answer", "closes": "closes a new connection"}.items():
             gates[0].mode = mode
             scene.all_name("ListenerBlocked", ["node", "1"], saying=words, node=1)
         gates[0].mode = "open"
@@ -238,6 +238,20 @@ def a_broker_starts_with_a_certificate_for_another_host() -> None:
 
         with again_and_again(connect):
             await_finding(broker.bootstrap, "ConnectionsRefused", "not valid for its advertised host name 127.0.0.1")
+
+
+@case(needs=(), seconds=300)
+def a_rejected_certificate_is_named_and_an_http_check_is_no_client() -> None:
+    with certificates.Secured(ssl_client_auth="required").start() as broker, wire.Connection(broker.bootstrap) as c:
+        with suppress(OSError), wire.Connection(broker.secure) as probe:
+            probe.socket.sendall(b"GET /health HTTP/1.0\r\n\r\n")
+            while probe.socket.recv(100):
+                pass
+        equal(c.call("DescribeCauses", 0, wantsSymptoms=True)["symptoms"], [], "the symptoms of a health check")
+
+        with suppress(OSError, wire.Closed), broker.connect(broker.authority.sign("/CN=checkout", days=-1)) as expired:
+            expired.call("ApiVersions", 0)
+        wait_for(lambda: "CN=checkout" in str(c.call("DescribeCauses", 0, wantsSymptoms=True)["symptoms"]), "the subject")
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/err.h"
 #include "base/io/connect.h"
 #include "base/io/file.h"
@@ -47,6 +48,7 @@ struct tls {
     bool more;
     bool heard, plain; /* something has come, and it was no TLS */
     bool left;         /* it was a goodbye */
+    bool is_text;
     bool broken;
     uint8_t *out; /* encrypted, [out_at, out_n) has not left */
     size_t out_at, out_n, out_size, owed;
@@ -78,6 +80,7 @@ static int bio_read(BIO *b, char *to, size_t n, size_t *done) {
     t->most -= got == (ssize_t)n ? n : t->most;
     if (got > 0 && !t->heard) {
         t->heard = true;
+        t->is_text = to[0] >= 'A' && to[0] <= 'z';
         t->left = (uint8_t)to[0] == ALERT;
         t->plain = !t->left && (uint8_t)to[0] != HANDSHAKE;
     }
@@ -169,6 +172,16 @@ struct tls *tls_client(SSL_CTX *context, int fd, const char *host, bool checks_n
     return NULL;
 }
 
+/* A server has many clients, and often sees them all at one address. */
+static void name_rejected_client(struct tls *t) {
+    const X509 *shown = sk_X509_value(SSL_get0_verified_chain(t->ssl), 0);
+    char subject[TLS_WHY / 2];
+    if (!shown || !X509_NAME_oneline(X509_get_subject_name(shown), subject, sizeof subject)) return;
+
+    size_t len = strlen(t->why);
+    snprintf(t->why + len, sizeof t->why - len, "; its subject is %s", subject);
+}
+
 /* The peer has been told; so is whoever asks tls_why. */
 static int failed(struct tls *t) {
     unsigned long e = ERR_peek_last_error();
@@ -180,6 +193,7 @@ static int failed(struct tls *t) {
                  X509_verify_cert_error_string(verified));
     else
         snprintf(t->why, sizeof t->why, "%s", reason ? reason : "unknown error");
+    if (SSL_is_server(t->ssl) && verified != X509_V_OK) name_rejected_client(t);
     flush(t, false);
     return OE_INVALID;
 }
@@ -218,6 +232,8 @@ const char *tls_why(const struct tls *t) { return t->why; }
 
 bool tls_peer_is_plain(const struct tls *t) { return t->plain; }
 
+bool tls_peer_sent_text(const struct tls *t) { return t->is_text; }
+
 X509 *tls_peer(const struct tls *t) {
     return SSL_get_verify_result(t->ssl) == X509_V_OK ? SSL_get0_peer_certificate(t->ssl) : NULL;
 }
@@ -234,7 +250,17 @@ bool tls_has_expired(const struct tls *t) {
     return own && X509_cmp_current_time(X509_get0_notAfter(own)) < 0;
 }
 
-size_t tls_write_hello(const char *host, void *to, int size) {
+/* A server without ALPN ignores the names of these protocols. */
+static void pad_hello(SSL *ssl, int padding) {
+    enum { LETTER = 'x' }; /* also the length in front of each name */
+    uint8_t names[32 * (1 + LETTER)];
+    ASSERT(padding >= 0 && padding <= (int)sizeof names);
+
+    memset(names, LETTER, sizeof names);
+    SSL_set_alpn_protos(ssl, names, (unsigned)(padding - padding % (1 + LETTER)));
+}
+
+size_t tls_write_hello(const char *host, int padding, void *to, int size) {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     SSL *ssl = context ? SSL_new(context) : NULL;
     int len = 0;
@@ -242,6 +268,7 @@ size_t tls_write_hello(const char *host, void *to, int size) {
     if (ssl) {
         SSL_set_bio(ssl, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
         if (!connect_is_numeric(host)) SSL_set_tlsext_host_name(ssl, host);
+        pad_hello(ssl, padding);
         SSL_connect(ssl);
         len = BIO_read(SSL_get_wbio(ssl), to, size);
     }

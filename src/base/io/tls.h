@@ -36,14 +36,16 @@ bool tls_waits_to_write(const struct tls *t);
 const char *tls_why(const struct tls *t);
 /* Did the peer begin with something that is not TLS? A peer that begins with an alert has merely left. */
 bool tls_peer_is_plain(const struct tls *t);
+/* Did it begin with a letter, as HTTP and SSH do? */
+bool tls_peer_sent_text(const struct tls *t);
 /* The certificate that the peer presented and that was verified; NULL: none. Borrowed. */
 struct x509_st *tls_peer(const struct tls *t);
 /* Would a client that checks names accept this side's certificate for that host? True if there is none. */
 bool tls_is_valid_for(const struct tls *t, const char *host);
 bool tls_has_expired(const struct tls *t); /* this side's certificate */
-/* Writes the first message of a client, to which any server of TLS answers. Returns its size; 0: no
- * memory. */
-size_t tls_write_hello(const char *host, void *to, int size);
+/* Writes the first message of a client, longer by about `padding` bytes. Any server of TLS answers it.
+ * Returns its size; 0: no memory. */
+size_t tls_write_hello(const char *host, int padding, void *to, int size);
 
 /* As base/io/stream.h has them. */
 ssize_t tls_recv(struct tls *t, void *to, size_t n);

@@ -168,6 +168,10 @@ static int verify_peer(X509_STORE_CTX *shown, void *arg) {
         LOG_LIMITED(LOG_WARN, "server", "a peer's certificate is too weak: " TLS_WEAK_ADVICE);
     }
 
+    /* OpenSSL's own check also leaves a rejected chain there, and tls_why names its subject. */
+    if (result != X509_V_OK)
+        X509_STORE_CTX_set0_verified_chain(shown, X509_chain_up_ref(X509_STORE_CTX_get0_untrusted(shown)));
+
     ERR_pop_to_mark();
     sk_X509_pop_free(chain, X509_free);
     X509_STORE_CTX_set_error(shown, result);

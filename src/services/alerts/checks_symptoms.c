@@ -117,6 +117,13 @@ static bool is_within_window(const struct look *l, const struct seen_symptom *s)
     return !s->outcome || s->quiet_ms <= l->values->window_ms;
 }
 
+/* A broker that fences a producer does its duty, so the summary must not blame it. */
+static const char *summarize(struct look *l, const struct seen_symptom *s, const struct subject *subject) {
+    bool is_fenced = !strcmp(s->cause, "PRODUCER_FENCED") || !strcmp(s->cause, "INVALID_PRODUCER_EPOCH");
+    if (!is_fenced || s->activity != ACTIVITY_TRANSACTION) return advice_summary(&l->texts, l->rule, subject);
+    return s->outcome ? "a transactional producer was fenced" : "transactional producers keep being fenced";
+}
+
 /* Reports the subject, unless an earlier symptom has. */
 static void report_subject(struct look *l, const struct seen_symptom *first, const struct subject *subject) {
     const struct seen_symptoms *all = &l->survey->symptoms;
@@ -133,7 +140,7 @@ static void report_subject(struct look *l, const struct seen_symptom *first, con
 
     struct node_set suspects = suspect_nodes(l->survey, first);
     look_blame(l, &suspects);
-    look_found(l, subject, advice_summary(&l->texts, l->rule, subject), evidence, symptom_advice(l, first));
+    look_found(l, subject, summarize(l, first, subject), evidence, symptom_advice(l, first));
 }
 
 void check_symptoms(struct look *l) {

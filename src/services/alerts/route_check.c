@@ -1,6 +1,7 @@
 #include "services/alerts/route_check.h"
 
 #include "api/describe_causes.h"
+#include "base/bytes.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/connect.h"
@@ -12,9 +13,16 @@
 
 enum { SILENT_MS = 15000, SLOW_MS = 300, SECOND_TRY_MS = 1500, TOTAL_MS = 3000 };
 enum { UNREACHED_MAX = 3 }; /* brokers, after which a listener counts as hidden from this machine */
-enum { HELLO_MAX = 4096 };
+enum { HELLO_MAX = 8192, PADDING = 2000 }; /* more than one packet of Ethernet holds */
 
-enum route_state { ROUTE_UNTRIED, ROUTE_ANSWERS, ROUTE_UNREACHED, ROUTE_CLOSES, ROUTE_MUTE };
+enum route_state {
+    ROUTE_UNTRIED,
+    ROUTE_ANSWERS,
+    ROUTE_UNREACHED,
+    ROUTE_CLOSES,
+    ROUTE_MUTE,
+    ROUTE_LOSES_LARGE
+};
 
 struct tried_route {
     const struct describe_causes_response_used_listener *listener;
@@ -39,11 +47,22 @@ static enum route_state exchange_hello(int fd, const uint8_t *hello, size_t len,
     return socket_recv(fd, answer, sizeof answer) > 0 ? ROUTE_ANSWERS : ROUTE_CLOSES;
 }
 
-static void try_route(struct admin *a, struct tried_route *route, int timeout_ms) {
-    enum { API_VERSIONS_BYTES = 14 }; /* in version 0, with an empty client id */
-    uint8_t hello[HELLO_MAX] = {0, 0, 0, API_VERSIONS_BYTES - 4, 0, API_API_VERSIONS};
+/* Version 0 has only a header, which ends with the client id. */
+static size_t write_api_versions(int16_t padding, uint8_t to[HELLO_MAX]) {
+    enum { KEY_AT = 4, CLIENT_ID_AT = 12, HEADER_END = 14 };
+    memset(to, 0, HEADER_END);
+    put_i32(to, HEADER_END - KEY_AT + padding);
+    put_i16(to + KEY_AT, API_API_VERSIONS);
+    put_i16(to + CLIENT_ID_AT, padding);
+    memset(to + HEADER_END, '-', (size_t)padding);
+    return HEADER_END + (size_t)padding;
+}
+
+static void try_route(struct admin *a, struct tried_route *route, int16_t padding, int timeout_ms) {
+    uint8_t hello[HELLO_MAX];
     const char *host = admin_cstr(a, route->listener->host);
-    size_t len = route->listener->has_tls ? tls_write_hello(host, hello, sizeof hello) : API_VERSIONS_BYTES;
+    size_t len = route->listener->has_tls ? tls_write_hello(host, padding, hello, sizeof hello)
+                                          : write_api_versions(padding, hello);
     if (!len) return;
 
     route->state = ROUTE_UNREACHED;
@@ -62,7 +81,7 @@ static bool any_broker_answers(struct route_check *check, struct admin *a, struc
     vec_each (route, &check->routes) {
         if (!kstr_equal(route->listener->name, listener)) continue;
 
-        if (route->state == ROUTE_UNTRIED && failures < UNREACHED_MAX) try_route(a, route, SLOW_MS);
+        if (route->state == ROUTE_UNTRIED && failures < UNREACHED_MAX) try_route(a, route, PADDING, SLOW_MS);
         if (route->state == ROUTE_ANSWERS) return true;
         failures++;
     }
@@ -90,11 +109,17 @@ static bool is_failing(struct route_check *check, struct admin *a, const struct 
     }
 }
 
+static bool answers_small_request(struct admin *a, struct tried_route route) {
+    try_route(a, &route, 0, SLOW_MS);
+    return route.state == ROUTE_ANSWERS;
+}
+
 static const char *describe_failure(struct arena *arena, const struct tried_route *route) {
     switch (route->state) {
     case ROUTE_UNREACHED:
         return arena_printf(arena, "cannot be reached (%s), unlike that of another broker", route->why);
     case ROUTE_CLOSES: return "closes a new connection without an answer";
+    case ROUTE_LOSES_LARGE: return "answers a small request, but one of 2 kB stalls, as with a wrong MTU";
     case ROUTE_MUTE:
         return arena_printf(arena, "accepts a connection, but does not answer within %d ms", SECOND_TRY_MS);
     default: return arena_printf(arena, "is slow: it takes %lld ms to answer", (long long)route->answer_ms);
@@ -124,11 +149,12 @@ const struct seen_route *route_check_finish(struct route_check *check, struct ad
         if (!is_silent(route) && !route->listener->is_forwarded) continue;
         if ((found && found->node == route->node) || is_hidden(check, route->listener->name)) continue;
 
-        if (route->state == ROUTE_UNTRIED) try_route(a, route, SLOW_MS);
+        if (route->state == ROUTE_UNTRIED) try_route(a, route, PADDING, SLOW_MS);
         if (route->state != ROUTE_MUTE && !is_failing(check, a, route)) continue;
 
-        try_route(a, route, SECOND_TRY_MS);
+        try_route(a, route, PADDING, SECOND_TRY_MS);
         if (!is_failing(check, a, route)) continue;
+        if (route->state == ROUTE_MUTE && answers_small_request(a, *route)) route->state = ROUTE_LOSES_LARGE;
 
         struct seen_route seen = {route->node, describe_route(a, route), found};
         if (seen.evidence) found = arena_memdup(&a->arena, &seen, sizeof seen) ?: found;

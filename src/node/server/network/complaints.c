@@ -73,6 +73,7 @@ void complain_of_peer(struct node *n, const struct socket_peer *peer, const char
     e.host = kstr_of(peer->host);
     e.text = kstr_of(text);
     event_log_note(n->event_log, &e);
+    if (!strcmp(cause, "not-kafka")) return; /* a scanner or a health check */
 
     e.user = e.client = KSTR_NULL;
     experience_note_connection(n, e, may_be_client(cause, text));

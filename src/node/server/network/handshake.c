@@ -76,7 +76,13 @@ static void say_failed(const struct handshake *h) {
     if (h->err != OE_INVALID) return;
     if (m) counter_add(&m->refused[0], 1);
     acceptor_count_login(h->connection->acceptor, LOGIN_REFUSED);
-    if (tls_peer_is_plain(h->tls)) {
+    if (tls_peer_sent_text(h->tls)) {
+        LOG_LIMITED(LOG_INFO, "server",
+                    "%s:%d sent text, such as HTTP, to listener %s, which speaks TLS; closed", peer->host,
+                    peer->port, name);
+        complain_of_peer(n, peer, "not-kafka", "sent text, such as HTTP, to listener %s, which speaks TLS",
+                         name);
+    } else if (tls_peer_is_plain(h->tls)) {
         LOG_LIMITED(
             LOG_WARN, "server",
             "%s:%d does not speak TLS, and listener %s does: its client needs security.protocol=%s; closed",
