@@ -361,6 +361,7 @@ def records_behind_an_open_transaction() -> None:
         member.commit({0: 1})
 
         finding = scene.all_name("TransactionOpen", ("topic", "t"), topic="t")
+        check("the writer" in finding["problem"] and "the writer" not in str(scene.web.ask("/api/alerts")), "who is shown the id")
         equal(scene.all_name("GroupStuck", GROUP)["effect_of"], finding["id"], "the cause of the stuck group")
         answers = {
             "why topic": scene.follow(finding),

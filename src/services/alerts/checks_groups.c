@@ -307,7 +307,6 @@ void check_offsets_changed(struct look *l) {
     }
 }
 
-/* The transactional id is left to `ottla why`, because it has ACLs of its own. */
 void check_open_transaction(struct look *l) {
     l->is_blind = !l->survey->has_all_transactions;
     for (int i = 0; i < l->survey->transactions_n; i++) {
@@ -318,9 +317,11 @@ void check_open_transaction(struct look *l) {
             l, &(struct subject){.labels[LABEL_TOPIC] = t->topic},
             look_text(l, "a transaction has been open in %s for %s", t->topic, look_duration(l, t->open_ms)),
             look_text(l,
-                      "consumers with read_committed get no later record until producer %lld ends it, or it "
-                      "times out after %s",
-                      (long long)t->producer_id, look_duration(l, t->timeout_ms)),
+                      "consumers with read_committed get no later record until producer %lld%s ends it, or "
+                      "it times out after %s",
+                      (long long)t->producer_id,
+                      t->id ? look_text(l, " (transactional id %s)", look_word(l, t->id)) : "",
+                      look_duration(l, t->timeout_ms)),
             NULL);
     }
 }

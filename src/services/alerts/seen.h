@@ -250,6 +250,7 @@ struct seen_reset {
 struct seen_transaction {
     const char *topic;
     int64_t producer_id, open_ms, timeout_ms;
+    const char *id; /* NULL if others than the asking user will read it, because it has ACLs of its own */
 };
 
 /* The last time that a broker has kept a client's invalid records out of a partition. */

@@ -48,10 +48,12 @@ static bool ask_broker(const struct surveyor *s, struct admin *a, int32_t node, 
             const struct topic_past *topic =
                 hashmap_get(&s->topics, t->topics[k].topic.s, (size_t)t->topics[k].topic.len);
             if (!topic || topic->internal) continue;
-            keep_oldest(all, (struct seen_transaction){.topic = topic->name,
-                                                       .producer_id = t->producer_id,
-                                                       .open_ms = now - t->transaction_start_time_ms,
-                                                       .timeout_ms = t->transaction_timeout_ms});
+            keep_oldest(
+                all, (struct seen_transaction){.topic = topic->name,
+                                               .producer_id = t->producer_id,
+                                               .id = s->is_single ? admin_cstr(a, t->transactional_id) : NULL,
+                                               .open_ms = now - t->transaction_start_time_ms,
+                                               .timeout_ms = t->transaction_timeout_ms});
         }
     }
     return true;
