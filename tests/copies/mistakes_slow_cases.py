@@ -46,10 +46,14 @@ def every_listed_topic_is_taken_or_named():
         words = ["cluster", "compare", "-b", source.bootstrap, "--with", target.bootstrap, "--json", *both, "--topics", "usrs"]
         compared = subprocess.run([ottla_binary(), *words], capture_output=True, text=True, timeout=120, check=True)
         equal(json.loads(compared.stdout)["found_equal"]["topics"], 2, "the compared topics")
-        check("'usrs' in --topics matches no topic" in compared.stderr, compared)
+        check("'usrs' in --topics matches no topic of either cluster; did you mean 'users'?" in compared.stderr, compared)
+        for alone in (command(source, "cluster", "compare", "--with", target.bootstrap, "--topics", "ordres", status=1),
+                      command(standby, "link", "create", "typo", "--from", source.bootstrap, "--topics", "ordres")):
+            check("did you mean 'orders'?" in alone.stderr, alone)
 
         linked = command(standby, "link", "create", "dr", "--from", source.bootstrap, *both, "--topics", "usrs")
         equal([line for line in linked.stderr.splitlines() if "matches" in line], [UNMATCHED], "the link's warning")
+        check("did you mean 'users'?" in linked.stderr, linked)
         wait_for(lambda: standby.topics() == ["orders", "payments"], "both mirrors")
 
 

@@ -10,10 +10,10 @@
 const char *omissions_offer_topic(struct backup *backup, const char *name, const struct point *point,
                                   const struct metadata_response *cluster) {
     struct admin *admin = &backup->main.admin;
+    if (cluster) return alternatives_offer_topic(&admin->arena, name ?: "", cluster, 1);
+
     struct suggestion nearest = suggest_for_name(name ?: "");
-    for (int i = 0; cluster && i < cluster->topics_n; i++)
-        suggest_try(&nearest, admin_cstr(admin, cluster->topics[i].name));
-    for (int i = 0; !cluster && i < point->topics.n; i++) suggest_try(&nearest, point->topics.at[i].name);
+    for (int i = 0; i < point->topics.n; i++) suggest_try(&nearest, point->topics.at[i].name);
     return admin_cstr(admin, kstr_of(suggest_offer(&nearest)));
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/io/clock.h"
 #include "client/compare/comparison.h"
+#include "client/text/alternatives.h"
 #include "data/subjects/registry.h"
 
 enum { PAUSE_FIRST_MS = 50, PAUSE_MAX_MS = 1000 };
@@ -154,6 +155,15 @@ static bool reach_clusters(struct cluster_comparison *comparison, char error[COM
     return true;
 }
 
+static const char *offer_topic(struct cluster_comparison *comparison) {
+    struct metadata_response lists[COMPARE_SIDES];
+    for (int side = 0; side < COMPARE_SIDES; side++)
+        if (admin_metadata(&comparison_client(comparison, side)->admin, NULL, 0, &lists[side])) return "";
+
+    struct arena *arena = &comparison_client(comparison, COMPARE_A)->admin.arena;
+    return alternatives_offer_topic(arena, comparison->options->topics, lists, COMPARE_SIDES);
+}
+
 static bool run_steps(struct cluster_comparison *comparison, char error[COMPARE_ERROR_MAX]) {
     struct compare_report *report = comparison->report;
     report->parts = choose_parts(comparison);
@@ -163,7 +173,8 @@ static bool run_steps(struct cluster_comparison *comparison, char error[COMPARE_
     settle_facts(comparison, BIT(COMPARE_TOPICS));
     if (comparison->selected && !comparison->facts.by_subject.count && !report->unchecked.n &&
         !comparison_has_part(comparison, COMPARE_SCHEMAS)) {
-        snprintf(error, COMPARE_ERROR_MAX, "no topic matches --topics, which must match whole names");
+        snprintf(error, COMPARE_ERROR_MAX, "no topic matches --topics, which must match whole names%s",
+                 offer_topic(comparison));
         return false;
     }
 

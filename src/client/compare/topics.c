@@ -175,8 +175,11 @@ static void warn_of_unmatched(struct cluster_comparison *comparison, const struc
             alternatives_remove_matching(&unmatched, admin_cstr(admin, lists[side].topics[i].name));
     }
 
+    struct arena *arena = &comparison_client(comparison, COMPARE_A)->admin.arena;
     vec_each (alternative, &unmatched)
-        comparison_warn(comparison, "'%s' in --topics matches no topic of either cluster", alternative->text);
+        comparison_warn(comparison, "'%s' in --topics matches no topic of either cluster%s",
+                        alternative->text,
+                        alternatives_offer_topic(arena, alternative->text, lists, COMPARE_SIDES));
     alternatives_free(&unmatched);
 }
 

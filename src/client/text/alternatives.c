@@ -1,9 +1,15 @@
 #include "client/text/alternatives.h"
 
+#include <stdio.h>
 #include <string.h>
 
+#include "api/metadata.h"
+#include "base/arena.h"
 #include "base/java/regex.h"
 #include "base/mem.h"
+#include "client/text/suggest.h"
+
+enum { TOPIC_TEXT = 256 };
 
 static void remove_alternative(struct alternatives *alternatives, int index) {
     free(alternatives->at[index].text);
@@ -39,4 +45,20 @@ void alternatives_remove_matching(struct alternatives *alternatives, const char 
 void alternatives_free(struct alternatives *alternatives) {
     while (alternatives->n) remove_alternative(alternatives, alternatives->n - 1);
     vec_free(alternatives);
+}
+
+const char *alternatives_offer_topic(struct arena *arena, const char *text,
+                                     const struct metadata_response *lists, int n) {
+    struct suggestion nearest = suggest_for_name(text);
+    char names[2][TOPIC_TEXT]; /* the nearest one so far is borrowed, so the next goes into the other */
+
+    for (const struct metadata_response *list = lists; list < lists + n; list++)
+        for (int32_t i = 0; i < list->topics_n; i++) {
+            if (list->topics[i].name.len <= 0) continue;
+
+            char *name = names[nearest.best == names[0]];
+            snprintf(name, TOPIC_TEXT, "%.*s", list->topics[i].name.len, list->topics[i].name.s);
+            suggest_try(&nearest, name);
+        }
+    return arena_printf(arena, "%s", suggest_offer(&nearest)) ?: "";
 }

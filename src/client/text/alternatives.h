@@ -5,6 +5,8 @@
 
 #include "base/vec.h"
 
+struct arena;
+struct metadata_response;
 struct regex;
 
 struct alternative {
@@ -23,5 +25,9 @@ struct alternatives alternatives_split(const char *pattern);
 /* Removes those that match the whole name. */
 void alternatives_remove_matching(struct alternatives *alternatives, const char *name);
 void alternatives_free(struct alternatives *alternatives);
+
+/* For a text that matches nothing: "; did you mean 'orders'?" with the nearest topic of n lists, or "". */
+const char *alternatives_offer_topic(struct arena *arena, const char *text,
+                                     const struct metadata_response *lists, int n);
 
 #endif

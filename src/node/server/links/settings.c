@@ -1,6 +1,7 @@
 /* The verbs `create` and `alter`. No settings are stored before the source has answered with them. */
 #include "base/io/clock.h"
 #include "base/secret.h"
+#include "client/text/alternatives.h"
 #include "node/server/links/verb.h"
 #include "node/server/network/access.h"
 #include "node/server/node.h"
@@ -111,6 +112,22 @@ static void list_topics(struct verb *v) {
             v, "No topic at the source matches the link yet. Matching topics are copied when they appear.");
 }
 
+static void offer_nearest_topic(struct verb *v, const char *text) {
+    const char *offer = alternatives_offer_topic(&v->arena, text, v->work.metadata, 1);
+    if (*offer) verb_warn(v, "The source has no topic '%.249s'%s", text, offer);
+}
+
+/* The client can tell what matches nothing, but it does not know the source's other topics. */
+static void offer_nearest_topics(struct verb *v, const char *pattern) {
+    struct alternatives unmatched = alternatives_split(pattern);
+    if (*pattern && !unmatched.n && !v->effects.n) offer_nearest_topic(v, pattern);
+
+    for (int i = 0; i < v->effects.n && unmatched.n; i++)
+        alternatives_remove_matching(&unmatched, work_text(&v->arena, v->effects.at[i].name));
+    vec_each (alternative, &unmatched) offer_nearest_topic(v, alternative->text);
+    alternatives_free(&unmatched);
+}
+
 bool verb_create(struct verb *v) {
     struct work *w = &v->work;
     struct link_config link = {.name = w->name,
@@ -131,6 +148,7 @@ bool verb_create(struct verb *v) {
         return work_fail(w, KERR_DUPLICATE_RESOURCE, "There is already a link named '%s'.", w->name);
     if (!take_settings(v, &link) || !try_source(v, &link)) return false;
     list_topics(v);
+    offer_nearest_topics(v, link.topics);
 
     w->link = link;
     w->topics_n = 0;
