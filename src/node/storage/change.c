@@ -15,6 +15,7 @@
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/keys/key_internal.h"
 #include "node/storage/log_internal.h"
+#include "node/storage/retention.h"
 #include "node/storage/directory/logdir.h"
 
 static int rename_deleted(struct log *l, int64_t base, const char *suffix) {
@@ -214,7 +215,7 @@ static bool is_due(struct log *l, int64_t now_ms) {
     return c->cleanup_delete && now_ms >= l->retain_at;
 }
 
-int log_retention(struct log *l, int64_t now_ms) {
+static int retain_slice(struct log *l, int64_t now_ms, int64_t *last_expired) {
     int64_t used = l->last_used;
     int err = log_open(l, now_ms), total = 0;
     l->last_used = used; /* nobody does, for that */
@@ -231,8 +232,10 @@ int log_retention(struct log *l, int64_t now_ms) {
     }
     /* The batches that an incomplete log lacks may be younger than those that it has. */
     if (err >= 0 && expires && c->retention_ms >= 0 && !log_is_incomplete(l)) {
+        int64_t old_start = l->start;
         err = retain(l, TOO_OLD, now_ms);
         if (err > 0) total += err;
+        if (l->start > old_start) *last_expired = l->start - 1;
     }
     if (err < 0) return log_failed(l, err, "retention");
     if (total < RETENTION_SLICE) say_retained(l);
@@ -241,13 +244,20 @@ int log_retention(struct log *l, int64_t now_ms) {
     return total;
 }
 
-int log_retain(struct log *l, int64_t now_ms) {
+int log_retention(struct log *l, int64_t now_ms) { return retain_slice(l, now_ms, &(int64_t){0}); }
+
+int log_retain(struct log *l, int64_t now_ms) { return log_retain_and_report(l, now_ms, &(int64_t){0}); }
+
+int log_retain_and_report(struct log *l, int64_t now_ms, int64_t *last_expired) {
     int total = 0, n = 0;
+    *last_expired = -1;
+
     log_lock(l);
     int64_t used = l->last_used;
     bool was_open = l->open != NULL;
     bool due = was_open || is_due(l, now_ms);
-    while (due && !l->deleted && !logdir_is_offline(l->dir) && (n = log_retention(l, now_ms)) > 0) {
+    while (due && !l->deleted && !logdir_is_offline(l->dir) &&
+           (n = retain_slice(l, now_ms, last_expired)) > 0) {
         total += n;
         log_let_others(l);
     }

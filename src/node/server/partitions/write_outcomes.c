@@ -11,6 +11,7 @@
 #include "node/server/observe/events/symptoms.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
+#include "node/storage/retention.h"
 
 enum { PERIOD_MS = 4000, STEADY_PERIODS = 3 }; /* steady writes have a record in each period */
 enum { SILENT_MS = 20000, LOCK_MS = 2 };
@@ -19,9 +20,14 @@ enum { EARLY_MS = 60000 }; /* less may be due to batching, or to clocks that dif
 /* ---- writes that stop ---- */
 
 struct write_history {
-    int64_t first_error_ms, last_error_ms; /* on the clock of offset_times */
-    unsigned busy_periods;                 /* a bit for each period before the first error */
+    int64_t first_error_ms, last_error_ms;     /* on the clock of offset_times */
+    unsigned busy_periods;                     /* a bit for each period before the first error */
+    bool has_outlived_first, has_reached_last; /* the writes, and those errors */
 };
+
+static bool has_records_after(const struct offset_times *times, int64_t ms) {
+    return offset_times_end_at(times, ms) != times->end;
+}
 
 /* False: records have come after the error, or that is not known. */
 static bool add_replica(struct write_history *history, struct replica *replica) {
@@ -34,8 +40,11 @@ static bool add_replica(struct write_history *history, struct replica *replica) 
             history->busy_periods |= 1U << i;
     }
 
+    history->has_outlived_first |= has_records_after(times, history->first_error_ms + PERIOD_MS);
+    history->has_reached_last |= has_records_after(times, history->last_error_ms - PERIOD_MS);
+
     bool is_silent = (replica->in_isr || replica_leads(replica)) &&
-                     offset_times_end_at(times, history->last_error_ms + PERIOD_MS) == times->end;
+                     !has_records_after(times, history->last_error_ms + PERIOD_MS);
     log_unlock(replica->log);
     return is_silent;
 }
@@ -56,27 +65,26 @@ bool write_outcomes_have_stopped(struct node *node, const struct image *image, c
         replica_unref(replica);
         if (!is_silent) return false;
     }
+
+    /* A job may end at any time while somebody else's requests are refused. */
+    if (history.has_outlived_first && !history.has_reached_last) return false;
     return history.busy_periods == (1U << STEADY_PERIODS) - 1;
 }
 
 /* ---- records that expire early ---- */
 
-/* With the log's lock: retention has moved the log start from old_start. */
-static void note_early_expiry(struct node *node, const struct replica *replica, int64_t old_start) {
+/* With the log's lock: retention.ms has deleted this offset. */
+static void note_early_expiry(struct node *node, const struct replica *replica, int64_t offset) {
     const struct log_config *config = log_config(replica->log);
     const struct offset_times *times = &replica->watermark_times;
-    int64_t start = log_start_offset(replica->log);
-    if (start <= old_start || !times->n || start <= times->at[0].first_offset) return;
+    if (!times->n || offset < times->at[0].first_offset) return;
 
-    /* retention.bytes leaves a log of at least that size. */
-    if (config->retention_bytes >= 0 && log_size(replica->log) >= config->retention_bytes) return;
-
-    int64_t kept_ms = offset_times_now() - offset_times_when(times, start - 1);
+    int64_t kept_ms = offset_times_now() - offset_times_when(times, offset);
     if (kept_ms > config->retention_ms / 2 || config->retention_ms < EARLY_MS) return;
 
     char text[SYMPTOM_DETAIL];
     snprintf(text, sizeof text, "offset %lld of partition %d was deleted about %lld s after it had arrived",
-             (long long)(start - 1), replica->index, (long long)(kept_ms / 1000));
+             (long long)offset, replica->index, (long long)(kept_ms / 1000));
 
     struct event e = event_new(EVENTS_REFUSAL, "old-timestamps");
     e.resource_type = ACL_TOPIC;
@@ -88,12 +96,10 @@ static void note_early_expiry(struct node *node, const struct replica *replica, 
 
 void write_outcomes_retain(struct node *node, struct replica *replica, int64_t wall_ms) {
     struct log *log = replica->log;
-    log_lock(log);
-    int64_t old_start = replica->opened ? log_start_offset(log) : INT64_MAX;
-    log_unlock(log);
-    if (log_retain(log, wall_ms) <= 0) return;
+    int64_t last_expired;
+    if (log_retain_and_report(log, wall_ms, &last_expired) <= 0 || last_expired < 0) return;
 
     log_lock(log);
-    if (replica_leads(replica)) note_early_expiry(node, replica, old_start);
+    if (replica_leads(replica)) note_early_expiry(node, replica, last_expired);
     log_unlock(log);
 }

@@ -20,6 +20,7 @@
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/open_files.h"
+#include "node/storage/retention.h"
 
 enum { MOST_OPEN = 4 /* segments */ };
 static const int64_t start = INT64_C(1700000000000);
@@ -327,6 +328,19 @@ static void retention_leaves_closed_logs_alone(void **state) {
     assert_int_equal(log_start_offset(e->l), 5);
 }
 
+static void purged_records_do_not_count_as_expired(void **state) {
+    struct env *e = *state;
+    int64_t last_expired;
+    fill(e, 5);
+    e->config.retention_ms = 1000;
+    assert_int_equal(log_delete_records(e->l, 2), 0);
+
+    assert_int_equal(log_retain_and_report(e->l, e->now, &last_expired), 2);
+    assert_int_equal(last_expired, -1);
+    assert_int_equal(log_retain_and_report(e->l, e->now + 1001, &last_expired), 3);
+    assert_int_equal(last_expired, 4);
+}
+
 static void retention_goes_on_behind_an_empty_segment(void **state) {
     struct env *e = *state;
     struct file *f;
@@ -378,6 +392,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(retention_moves_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(a_look_for_a_time_goes_in_slices, setup, teardown),
         cmocka_unit_test_setup_teardown(retention_leaves_closed_logs_alone, setup, teardown),
+        cmocka_unit_test_setup_teardown(purged_records_do_not_count_as_expired, setup, teardown),
         cmocka_unit_test_setup_teardown(retention_goes_on_behind_an_empty_segment, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
