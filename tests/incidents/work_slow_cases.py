@@ -18,6 +18,7 @@ from lib.line import Line
 from lib.nodes import BOTH, Nodes
 from lib.records import batch, crc32c
 from lib.validation import ORDER, Cluster, order
+from lib.web import Web
 from lib.web import NodeWeb
 from lib.why import Classic
 
@@ -114,7 +115,10 @@ def commands_say_that_nobody_follows_trends() -> None:
 
         scene = Scene(nodes)
         scene.ottla("alert", "set", "DiskLow", "threshold=0")
-        equal([ask("cluster", "health"), ask("doctor")], [(0, True)] * 2, "the status, and whether there is a note")
+        equal([ask("cluster", "health"), ask("doctor"), ask("cluster", "health", "--json")], [(0, True)] * 3, "the status and the note")
+
+        with Web(scene.bootstrap):
+            wait_for(lambda: ask("cluster", "health") == (0, False), "a separate web process to end the note", PATIENCE, 1)
 
         scene.restart(1, f"ottla.web.listeners=http://127.0.0.1:{free_port()}")
         wait_for(lambda: ask("cluster", "health") == (0, False), "the note to end", PATIENCE, 1)

@@ -47,12 +47,11 @@ void findings_print(const struct finding *findings, int32_t n) {
     }
 }
 
-void findings_note_trends(const struct cli *c, const struct inspection *in) {
-    if (c->json || !in->survey.brokers_n) return;
+void findings_note_trends(const struct inspection *in) {
+    if (!in->survey.brokers_n) return;
     for (int i = 0; i < in->survey.brokers_n; i++)
         if (in->survey.brokers[i].web.watches) return;
 
-    /* No node knows of a separate `ottla web`. */
     fflush(stdout);
     cli_note(
         "trends (filling disks, flapping replicas, silent topics) are checked only while `ottla web` runs");

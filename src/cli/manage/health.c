@@ -82,7 +82,7 @@ int cluster_health(struct cli *c) {
 
     if (!status) {
         print_verdict(c, &verdict, seconds > 0);
-        if (!seconds) findings_note_trends(c, &once);
+        if (!seconds) findings_note_trends(&once);
         if (!seconds || cli_has(c, "strict")) status = findings_status(c, verdict.findings, verdict.n);
         if (seconds && !verdict.allows_restart) status = CLI_FAILED;
     }

@@ -294,7 +294,7 @@ static int doctor(struct cli *c) {
     int status = admin_begin(c, &a);
     if (!status) status = doctor_examine(&in, &x);
     if (!status) print(c, &a, &x, "This machine reaches every broker, and the cluster is healthy.");
-    if (!status) findings_note_trends(c, &in);
+    if (!status) findings_note_trends(&in);
 
     if (bundle && status != CLI_USAGE && bundle_write(&a, status ? NULL : &x, bundle)) status = CLI_FAILED;
     if (!status) status = findings_status(c, x.findings, x.findings_n);

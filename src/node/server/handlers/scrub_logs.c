@@ -22,6 +22,7 @@
 #include "node/server/control/control.h"
 #include "node/server/control/pure_controllers.h"
 #include "node/server/network/access.h"
+#include "node/server/observe/events/symptoms.h"
 #include "node/server/partitions/damage_report.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/repairer.h"
@@ -113,10 +114,11 @@ static void add_stalls(struct scrub_logs *s) {
 
 static void add_web_process(struct scrub_logs *s) {
     const struct web_figures *web = s->request->node->web;
+    s->out.web_watches = symptoms_are_watched(s->request->node->symptoms, clock_mono_ms());
     if (!web) return;
 
     s->out.web_is_down = web_figures_is_down(web, clock_mono_ms());
-    s->out.web_watches = web->rules_n > 0 && !s->out.web_is_down;
+    s->out.web_watches |= web->rules_n > 0 && !s->out.web_is_down;
     s->out.web_exits = web_figures_recent_exits(web, clock_mono_ms());
     s->out.web_signal = web->last_signal;
     s->out.web_status = web->last_status;

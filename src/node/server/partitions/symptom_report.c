@@ -154,6 +154,8 @@ bool symptom_report(struct request *r, struct describe_causes_response *out) {
     const struct symptom *all = symptoms_read(r->node->symptoms, clock_mono_ms(), &r->arena, &n);
     out->tells_symptoms = true;
     if (!out->partial) add_used_listeners(r, out);
+    if (!out->partial && kstr_is(r->client_id, "ottla-alerts"))
+        symptoms_note_watcher(r->node->symptoms, clock_mono_ms());
     if (!n) return all;
 
     report.changes = recent_changes_read(r->node->recent_changes, &r->arena, &report.changes_n);

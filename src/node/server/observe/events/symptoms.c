@@ -15,6 +15,7 @@ enum { BURSTS_LEAST = 4 };     /* a rolling restart causes up to one for each of
 enum { STALL_MS = 5000 };      /* shorter waits now and then are no incident */
 enum { RECONNECT_MS = 60000 }; /* a client's request timeout and its backoff */
 enum { RECOVERY_MS = 30000 };  /* so that an outcome stays while every other attempt fails */
+enum { WATCHED_MS = 120000 };
 enum { CONNECTION_RUNS = 256, RISES_LEAST = 2, RISE_LEAST = 2 };
 
 /* One client's short connections, each after the other. */
@@ -46,6 +47,7 @@ struct table {
 
 struct symptoms {
     uint64_t seed;
+    _Atomic int64_t watched_until_ms;
     struct mutex lock;
     struct table *tables[ACTIVITIES];            /* NULL before the first symptom */
     struct connection_run runs[CONNECTION_RUNS]; /* by hash; a newer one overwrites */
@@ -356,6 +358,14 @@ struct symptom *symptoms_read(struct symptoms *all, int64_t now_ms, struct arena
         }
     mutex_unlock(&all->lock);
     return copies;
+}
+
+void symptoms_note_watcher(struct symptoms *all, int64_t now_ms) {
+    all->watched_until_ms = now_ms + WATCHED_MS;
+}
+
+bool symptoms_are_watched(const struct symptoms *all, int64_t now_ms) {
+    return all && now_ms < all->watched_until_ms;
 }
 
 /* ---- clients that were served ---- */

@@ -68,6 +68,11 @@ void symptoms_prolong(struct symptoms *all, uint64_t key, int64_t now_ms);
  * back in bursts has the streak of these. NULL: the arena is full. */
 struct symptom *symptoms_read(struct symptoms *all, int64_t now_ms, struct arena *arena, int32_t *n);
 
+/* The alerts of some web process, also a separate one, have read the symptoms. */
+void symptoms_note_watcher(struct symptoms *all, int64_t now_ms);
+/* Have they done so in the last two minutes? `all` may be NULL. */
+bool symptoms_are_watched(const struct symptoms *all, int64_t now_ms);
+
 /* Remembers a client that this broker has served. The oldest may be forgotten. `all` may be NULL. */
 void symptoms_remember_client(struct symptoms *all, struct kstr host, struct kstr user, struct kstr id);
 /* Has it served such a client? Digits in client ids do not count. A null part matches anything; these may be
