@@ -192,7 +192,13 @@ static void tell_mirror(struct admin *a, struct explanation *x) {
 
 static void tell_held_back(struct admin *a, struct explanation *x) {
     const struct held_back *held = held_back_ask(a, x->name, -1);
-    if (held) explain_find(a, x, HEALTH_ADVICE, held_back_mend(a, held), "%s", held_back_sentence(a, held));
+    if (!held) return;
+
+    /* A producer at work nearly always has a transaction open. */
+    const char *mend =
+        "consumers with read_committed wait until it ends, which is normal for a new transaction";
+    if (held->id.len < 0 || held->open_ms >= CAUSE_PATIENCE_MS) mend = held_back_mend(a, held);
+    explain_find(a, x, HEALTH_ADVICE, mend, "%s", held_back_sentence(a, held));
 }
 
 int explain_topic(struct admin *a, const char *name, struct explanation *x) {

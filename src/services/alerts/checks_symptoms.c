@@ -117,10 +117,14 @@ static bool is_within_window(const struct look *l, const struct seen_symptom *s)
     return !s->outcome || s->quiet_ms <= l->values->window_ms;
 }
 
+bool symptom_is_fencing(const struct seen_symptom *s) {
+    return s->activity == ACTIVITY_TRANSACTION &&
+           (!strcmp(s->cause, "PRODUCER_FENCED") || !strcmp(s->cause, "INVALID_PRODUCER_EPOCH"));
+}
+
 /* A broker that fences a producer does its duty, so the summary must not blame it. */
 static const char *summarize(struct look *l, const struct seen_symptom *s, const struct subject *subject) {
-    bool is_fenced = !strcmp(s->cause, "PRODUCER_FENCED") || !strcmp(s->cause, "INVALID_PRODUCER_EPOCH");
-    if (!is_fenced || s->activity != ACTIVITY_TRANSACTION) return advice_summary(&l->texts, l->rule, subject);
+    if (!symptom_is_fencing(s)) return advice_summary(&l->texts, l->rule, subject);
     return s->outcome ? "a transactional producer was fenced" : "transactional producers keep being fenced";
 }
 

@@ -58,5 +58,7 @@ struct seen_symptoms {
 
 /* Is this symptom a reason for that alert? */
 bool symptom_is_behind(const struct seen_symptom *symptom, const struct alert *alert);
+/* Has a coordinator fenced a transactional producer? */
+bool symptom_is_fencing(const struct seen_symptom *symptom);
 
 #endif

@@ -1,6 +1,10 @@
 #include "services/health/why.h"
 
+#include "client/admin/transactions.h"
+#include "client/impatience.h"
 #include "services/alerts/label.h"
+
+enum { TRANSACTIONS_ASKED = 8, PATIENCE_MS = 2000 };
 
 /* ---- which findings concern a subject ---- */
 
@@ -40,6 +44,39 @@ static bool has_client(const struct seen_symptom *s, const char *name) {
     return found;
 }
 
+/* A coordinator's refusal names no topic, but the topic's leaders remember who has written to it. */
+static bool has_written_to(struct admin *a, const char *transactional_id, const char *topic) {
+    struct describe_transactions_response_transaction_state *state;
+    struct txn_finding producers = {.replica = -1};
+
+    /* This only adds to an answer, and must not turn it into a failure. */
+    void (*fail)(struct admin *, const char *) = a->fail;
+    a->fail = admin_ignore_failure;
+    client_set_impatient(a->client, PATIENCE_MS);
+    if (!txn_ask(a, transactional_id, &state) && !state->error_code)
+        txn_ask_producers(a, &producers, topic, -1);
+    client_set_impatient(a->client, 0);
+    a->fail = fail;
+
+    for (int32_t i = 0; i < producers.n; i++)
+        if (producers.v[i].p.producer_id == state->producer_id) return true;
+    return false;
+}
+
+/* Those about a producer of this topic that its coordinator has fenced. */
+static bool concerns_its_producers(const struct inspection *in, const char *topic,
+                                   const struct alert *alert) {
+    int asked = 0;
+    for (int i = 0; i < in->survey.symptoms.n && asked < TRANSACTIONS_ASKED; i++) {
+        const struct seen_symptom *s = &in->survey.symptoms.at[i];
+        if (!s->transactional_id || !symptom_is_fencing(s) || !symptom_is_behind(s, alert)) continue;
+
+        asked++;
+        if (has_written_to(in->admin, s->transactional_id, topic)) return true;
+    }
+    return false;
+}
+
 /* Those about what this client experiences, or what clients experience on this node. */
 static bool concerns_by_symptom(const struct inspection *in, const struct explanation *x,
                                 const struct alert *alert) {
@@ -69,7 +106,9 @@ static bool concerns_focus(const struct inspection *in, const struct explanation
     if (is_of_quorum) return focus[LABEL_NODE] || f->severity == HEALTH_ERROR;
 
     if (node_set_has(&alert->blamed, alert_node(&(struct alert){.subject = in->focus}))) return true;
-    if (focus[LABEL_TOPIC]) return concerns_topic(&in->survey, focus[LABEL_TOPIC], f, alert);
+    if (focus[LABEL_TOPIC])
+        return concerns_topic(&in->survey, focus[LABEL_TOPIC], f, alert) ||
+               concerns_its_producers(in, focus[LABEL_TOPIC], alert);
     return concerns_its_topics(x, alert);
 }
 
