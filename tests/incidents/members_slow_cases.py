@@ -1,5 +1,7 @@
 """Troubles of a group's members, each beside the harmless thing that resembles it. The node's clock moves."""
 
+import json
+
 from incidents.progress_slow_cases import ACCEPT, Clocked, ShareMember, fetch, findings_of_groups, join_with, node_with_topic
 from lib import wire
 from lib.case import case, check, equal, main, wait_for
@@ -152,6 +154,8 @@ def a_job_ends_in_good_order() -> None:
         scene.wait(50)
         scene.expect("job", "gone", "GroupGone", "either a job has ended, or a service was stopped")
         equal(severities(scene), {"job": "advice", "service": "warning", "hung": "warning"}, "the findings")
+        alerts = json.loads(scene.ottla("alert", "list", "--json", status=None))["alerts"]
+        equal([a["severity"] for a in alerts if a["rule"] == "GroupGone"], ["warning"] * 3, "the alerts")
         scene.wait(25 * 3600)
         equal(severities(scene)["job"], "warning", "the finding after a night without the job")
 

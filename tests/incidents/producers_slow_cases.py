@@ -7,7 +7,8 @@ import socket
 import ssl
 import threading
 import time
-from contextlib import ExitStack, suppress
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from typing import Any
 
 from lib import certificates, records, wire
@@ -18,6 +19,8 @@ from lib.nodes import BOTH, Nodes
 from lib.why import create, fill, produce
 
 DAY_MS = 86400_000
+LOOPBACK = "127.0.0.1"
+NAMED = "127.1"  # ottla takes it for a host name, but it leads to loopback without a name server
 
 
 def findings_of(to: str) -> list[Finding]:
@@ -51,6 +54,13 @@ def transactions_time_out_and_a_producer_is_fenced() -> None:
     with Scene(settings={"transaction.abort.timed.out.transaction.cleanup.interval.ms": 100}) as scene, wire.Connection(scene.bootstrap) as c:
         create(c, "t")
         old = begin_transaction(c, "twin", "t", 600_000)
+        create(c, "other")
+        batch = records.batch([b"x"], attributes=0x10, baseSequence=0, producerId=old["producerId"], producerEpoch=old["producerEpoch"])
+        data = [{"name": "t", "partitionData": [{"records": batch}]}]
+        wait_for(lambda: wire.errors_in(c.call("Produce", 9, acks=-1, timeoutMs=20000, transactionalId="twin", topicData=data)) <= {0}, "a record")
+        said = scene.ottla("why", "topic", "t")
+        check("transaction 'twin'" in said and "terminate" not in said, f"about a new transaction: {said}")
+
         c.call("EndTxn", 3, **begin_transaction(c, "twin", "t", 600_000))
         c.call("EndTxn", 3, **old)
 
@@ -60,7 +70,8 @@ def transactions_time_out_and_a_producer_is_fenced() -> None:
         check("payments" in scene.all_name("TransactionsTimingOut", ["topic", "t"], topic="t")["problem"], "the producer is not named")
         check("payments" not in str(scene.web.ask("/api/alerts")), "an alert shows a transactional id")
 
-        scene.all_name("ProducerRejected", saying="a transactional producer was fenced")
+        scene.all_name("ProducerRejected", ["topic", "t"], saying="a transactional producer was fenced")
+        check("fenced" not in scene.ottla("why", "topic", "other"), "another topic is said to have that producer")
         scene.await_window("ProducerRejected")
         scene.ottla("alert", "set", "TransactionsTimingOut", "window=10m")
         c.call("EndTxn", 3, **begin_transaction(c, "payments", "t", 600_000))
@@ -94,6 +105,24 @@ def producers_give_up_after_one_error() -> None:
             produce(producers["silent"], "silent", [b"x"])
             scene.await_window("ProducerFailed")
             scene.all_clear()
+
+
+@case(needs=(), seconds=300)
+def a_job_ends_between_two_stray_requests() -> None:
+    """The writes to `victim` end with the second one."""
+    with Nodes(BOTH) as nodes, wire.Connection(nodes[1].bootstrap) as c:
+        both = ("job", "victim")
+        for topic in both:
+            create(c, topic, configs=[{"name": "max.message.bytes", "value": "1000"}])
+
+        for topics, rounds, size in ((both, 65, 1), (both, 1, 2000), (both, 30, 1), (("victim",), 30, 1), (both, 1, 2000)):
+            for _ in range(rounds):
+                for topic in topics:
+                    produce(c, topic, [b"x" * size])
+                time.sleep(0.2)
+
+        await_finding(nodes[1].bootstrap, "WritesStopped", "victim")
+        equal(topics_with(Scene(nodes), "WritesStopped"), {"victim"}, "the topics")
 
 
 @incident("TimestampsTooOld")
@@ -155,6 +184,7 @@ class Gate:
 
     def __init__(self) -> None:
         self.port, self.behind, self.mode = free_port(), free_port(), "open"
+        self.connections = 0
         self.listener = socket.create_server(("127.0.0.1", self.port))
         threading.Thread(target=self.serve, daemon=True).start()
 
@@ -162,6 +192,7 @@ class Gate:
         with suppress(OSError):
             while True:
                 ends = self.listener.accept()[0], socket.create_connection(("127.0.0.1", self.behind))
+                self.connections += 1
                 for pair in (ends, ends[::-1]):
                     threading.Thread(target=self.relay, args=pair, daemon=True).start()
 
@@ -180,12 +211,12 @@ class Gate:
         self.listener.shutdown(socket.SHUT_RDWR)
 
 
-def add_gates(nodes: Nodes) -> list[Gate]:
+def add_gates(nodes: Nodes, own_host: str = LOOPBACK, gate_host: str = LOOPBACK) -> list[Gate]:
     gates = [Gate() for _ in nodes.all]
     for node, gate in zip(nodes.all, gates):
-        both = f"PLAINTEXT://{node.bootstrap},OUTSIDE://127.0.0.1"
         with open(node.properties, "a", encoding="utf-8") as settings:
-            print(f"listeners={both}:{gate.behind},CONTROLLER://{node.controller}", f"advertised.listeners={both}:{gate.port}",
+            print(f"listeners=PLAINTEXT://{node.bootstrap},OUTSIDE://{LOOPBACK}:{gate.behind},CONTROLLER://{node.controller}",
+                  f"advertised.listeners=PLAINTEXT://{node.bootstrap.replace(LOOPBACK, own_host)},OUTSIDE://{gate_host}:{gate.port}",
                   "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT", sep="\n", file=settings)  # fmt: skip
     return gates
 
@@ -212,6 +243,44 @@ def a_proxy_fails_in_front_of_one_broker() -> None:
         for gate in gates[1:]:
             gate.refuse()
         scene.await_end("ListenerBlocked")
+
+
+@contextmanager
+def idle_gates(own_host: str, gate_host: str) -> Iterator[tuple[str, list[Gate]]]:
+    """Each of two brokers has had one client through its gate, a while ago. Also yields the bootstrap address."""
+    nodes = Nodes(BOTH, BOTH)
+    gates = add_gates(nodes, own_host, gate_host)
+    with nodes:
+        for gate in gates:
+            with wire.Connection(f"{LOOPBACK}:{gate.port}") as c:
+                c.call("ListGroups", 0)
+
+        def is_idle() -> bool:
+            return any(used["silentMs"] > 15000 for used in nodes[2].ask("DescribeCauses", 0, wantsSymptoms=True)["usedListeners"])
+
+        wait_for(is_idle, "idle listeners", PATIENCE, 1)
+        yield nodes[1].bootstrap, gates
+
+
+@case(needs=(), seconds=300)
+def the_listeners_of_another_network_are_not_tried() -> None:
+    """In a broker's container, `localhost` leads only to that broker. On the host, the containers' names lead nowhere."""
+    for hosts in ((NAMED, LOOPBACK), (LOOPBACK, NAMED)):
+        with idle_gates(*hosts) as (to, gates):
+            gates[1].refuse()
+            equal([f["problem"] for f in findings_of(to) if "ListenerBlocked" in str(f)], [], "the findings")
+            equal(gates[0].connections, 1, "the connections")
+
+
+@case(needs=(), seconds=300)
+def a_service_mesh_accepts_connections_that_lead_nowhere() -> None:
+    with idle_gates(NAMED, NAMED) as (to, gates):
+        for mode in ("closes", "drops"):
+            gates[0].mode = gates[1].mode = mode
+            equal([f["problem"] for f in findings_of(to) if "ListenerBlocked" in str(f)], [], f"the findings while it {mode}")
+
+        gates[1].mode = "open"
+        await_finding(to, "ListenerBlocked", "broker 1")
 
 
 @case(needs=(), seconds=300)

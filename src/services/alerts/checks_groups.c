@@ -35,6 +35,12 @@ static void doubt_next(struct look *l) {
     l->is_advice = l->values->severity == standard->severity && l->values->threshold == standard->threshold;
 }
 
+/* The same for a doubt that time resolves. An alert keeps its rule's severity, because a receiver that was
+ * told `info` would never hear of the warning. */
+static void doubt_next_for_now(struct look *l) {
+    if (l->judge->gives_verdict) doubt_next(l);
+}
+
 /* ---- lag ---- */
 
 /* guess: the cause, if the group's coordinator has not told it. */
@@ -153,7 +159,7 @@ static void judge_commits(struct look *l, const struct seen_reader *r, const str
     if (r->stall_details && at == &r->stalled) brief.cause = r->stall_details;
     const char *verb = r->still_fetches ? "has not committed beyond" : "has been stuck at";
     if (r->may_commit_rarely && !r->has_obstacle && ms < alert_rules[l->rule].standard.window_ms)
-        doubt_next(l);
+        doubt_next_for_now(l);
     found_reader(l, &brief, s,
                  look_text(l, "%s %s for %s", verb, position_words(l, r, at), look_duration(l, ms)),
                  "records arrive, but it commits nothing: a consumer hangs, or fails on that record");
@@ -211,7 +217,7 @@ static void judge_absence(struct look *l, const struct seen_reader *r, const str
     bool worked_to_the_end = r->stalled_ms - gone_ms < r->facts.patience_ms;
     if (is_told && !has_failed && !r->outside_ran_ms && worked_to_the_end && ran_ms < JOB_RUN_MS &&
         waited_ms < JOB_PAUSE_MS) {
-        doubt_next(l);
+        doubt_next_for_now(l);
         cause = look_text(
             l, "%s, in good order, after a run of %s; either a job has ended, or a service was stopped",
             cause, look_duration(l, ran_ms));

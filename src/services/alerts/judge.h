@@ -51,6 +51,7 @@ struct judge {
     void *ctx;
     struct rule_state rules[RULES];
 
+    bool gives_verdict;           /* the owner shows findings, not alerts */
     bool precedes_restart;        /* the owner is about to stop a node */
     struct node_launch *launches; /* from the last probe, for the advice of all rules */
     int launches_n;

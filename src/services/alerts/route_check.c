@@ -1,5 +1,7 @@
 #include "services/alerts/route_check.h"
 
+#include <stdio.h>
+
 #include "api/describe_causes.h"
 #include "base/bytes.h"
 #include "base/err.h"
@@ -12,7 +14,7 @@
 #include "services/alerts/survey.h"
 
 enum { SILENT_MS = 15000, SLOW_MS = 300, SECOND_TRY_MS = 1500, TOTAL_MS = 3000 };
-enum { UNREACHED_MAX = 3 }; /* brokers, after which a listener counts as hidden from this machine */
+enum { FRUITLESS_MS = SLOW_MS * 3 / 2 };   /* after one timeout, a second broker is still tried */
 enum { HELLO_MAX = 8192, PADDING = 2000 }; /* more than one packet of Ethernet holds */
 
 enum route_state {
@@ -28,15 +30,25 @@ struct tried_route {
     const struct describe_causes_response_used_listener *listener;
     int32_t node;
     enum route_state state;
+    bool is_loopback;
     int64_t answer_ms;
-    const char *why; /* it is unreached; static */
+    int64_t spent_ms; /* on all attempts */
+    const char *why;  /* it is unreached; static */
 };
 
 void route_check_add(struct route_check *check, const struct describe_causes_response *answer,
-                     int64_t took_ms) {
+                     const char *host, int64_t took_ms) {
     if (!check->routes.n || took_ms < check->quickest_ms) check->quickest_ms = took_ms;
-    for (int32_t i = 0; i < answer->used_listeners_n; i++)
-        vec_push(&check->routes, (struct tried_route){&answer->used_listeners[i], answer->node_id});
+
+    for (int32_t i = 0; i < answer->used_listeners_n; i++) {
+        const struct describe_causes_response_used_listener *listener = &answer->used_listeners[i];
+        char advertised[CONNECT_NAME];
+        snprintf(advertised, sizeof advertised, "%.*s", listener->host.len, listener->host.s);
+
+        struct tried_route route = {listener, answer->node_id,
+                                    .is_loopback = connect_is_loopback(advertised)};
+        if (route.is_loopback == connect_is_loopback(host)) vec_push(&check->routes, route);
+    }
 }
 
 static enum route_state exchange_hello(int fd, const uint8_t *hello, size_t len, int timeout_ms) {
@@ -65,45 +77,55 @@ static void try_route(struct admin *a, struct tried_route *route, int16_t paddin
                                           : write_api_versions(padding, hello);
     if (!len) return;
 
+    int64_t began_ms = clock_mono_ms();
     route->state = ROUTE_UNREACHED;
     int fd = connect_to(host, route->listener->port, timeout_ms, &route->why);
-    if (fd < 0) return;
-
-    int64_t began_ms = clock_mono_ms();
-    route->state = exchange_hello(fd, hello, len, timeout_ms);
-    route->answer_ms = clock_mono_ms() - began_ms;
-    socket_close(fd);
+    if (fd >= 0) {
+        int64_t connected_ms = clock_mono_ms();
+        route->state = exchange_hello(fd, hello, len, timeout_ms);
+        route->answer_ms = clock_mono_ms() - connected_ms;
+        socket_close(fd);
+    }
+    route->spent_ms += clock_mono_ms() - began_ms;
 }
 
-/* Is the same listener of any broker within this machine's reach? */
-static bool any_broker_answers(struct route_check *check, struct admin *a, struct kstr listener) {
-    int failures = 0;
-    vec_each (route, &check->routes) {
-        if (!kstr_equal(route->listener->name, listener)) continue;
-
-        if (route->state == ROUTE_UNTRIED && failures < UNREACHED_MAX) try_route(a, route, PADDING, SLOW_MS);
-        if (route->state == ROUTE_ANSWERS) return true;
-        failures++;
-    }
+static bool has_answered(struct route_check *check, struct kstr listener) {
+    vec_each (route, &check->routes)
+        if ((route->state == ROUTE_ANSWERS || route->state == ROUTE_LOSES_LARGE) &&
+            kstr_equal(route->listener->name, listener))
+            return true;
     return false;
 }
 
-static bool is_hidden(struct route_check *check, struct kstr listener) {
-    int unreached = 0;
-    vec_each (route, &check->routes) {
-        if (!kstr_equal(route->listener->name, listener) || route->state == ROUTE_UNTRIED) continue;
-        if (route->state != ROUTE_UNREACHED) return false;
-        unreached++;
+static bool is_worth_trying(struct route_check *check, const struct tried_route *route) {
+    if (route->is_loopback || has_answered(check, route->listener->name)) return true;
+
+    int64_t fruitless_ms = 0;
+    vec_each (other, &check->routes)
+        if (other->spent_ms && !has_answered(check, other->listener->name)) fruitless_ms += other->spent_ms;
+    return fruitless_ms < FRUITLESS_MS;
+}
+
+/* The sign is that the same listener of some broker answers. An accepted connection is enough only on
+ * loopback, because a service mesh or a VPN accepts connections to any other address. */
+static bool is_within_reach(struct route_check *check, struct admin *a, const struct tried_route *route) {
+    struct kstr listener = route->listener->name;
+    if (route->is_loopback && route->state != ROUTE_UNREACHED) return true;
+
+    vec_each (other, &check->routes) {
+        if (other->state != ROUTE_UNTRIED || !kstr_equal(other->listener->name, listener)) continue;
+        if (has_answered(check, listener) || !is_worth_trying(check, other)) break;
+        try_route(a, other, PADDING, SLOW_MS);
     }
-    return unreached >= UNREACHED_MAX;
+    return has_answered(check, listener);
 }
 
 static bool is_silent(const struct tried_route *route) { return route->listener->silent_ms >= SILENT_MS; }
 
-static bool is_failing(struct route_check *check, struct admin *a, const struct tried_route *route) {
+static bool is_failing(const struct route_check *check, const struct tried_route *route) {
     switch (route->state) {
     case ROUTE_UNTRIED: return false;
-    case ROUTE_UNREACHED: return is_silent(route) && any_broker_answers(check, a, route->listener->name);
+    case ROUTE_UNREACHED:
     case ROUTE_CLOSES: return is_silent(route);
     default: return route->answer_ms >= SLOW_MS + 2 * check->quickest_ms;
     }
@@ -112,6 +134,20 @@ static bool is_failing(struct route_check *check, struct admin *a, const struct 
 static bool answers_small_request(struct admin *a, struct tried_route route) {
     try_route(a, &route, 0, SLOW_MS);
     return route.state == ROUTE_ANSWERS;
+}
+
+static bool fails_twice(struct route_check *check, struct admin *a, struct tried_route *route) {
+    if (route->state == ROUTE_UNTRIED) try_route(a, route, PADDING, SLOW_MS);
+
+    /* Only a longer wait shows whether a mute address is slow. */
+    bool is_mute = route->state == ROUTE_MUTE;
+    if (!is_mute && !is_failing(check, route)) return false;
+    if (!is_within_reach(check, a, route) && !is_mute) return false;
+
+    try_route(a, route, PADDING, SECOND_TRY_MS);
+    if (!is_failing(check, route)) return false;
+    if (route->state == ROUTE_MUTE && answers_small_request(a, *route)) route->state = ROUTE_LOSES_LARGE;
+    return is_within_reach(check, a, route);
 }
 
 static const char *describe_failure(struct arena *arena, const struct tried_route *route) {
@@ -147,14 +183,8 @@ const struct seen_route *route_check_finish(struct route_check *check, struct ad
     vec_each (route, &check->routes) {
         if (clock_mono_ms() > end_ms) break;
         if (!is_silent(route) && !route->listener->is_forwarded) continue;
-        if ((found && found->node == route->node) || is_hidden(check, route->listener->name)) continue;
-
-        if (route->state == ROUTE_UNTRIED) try_route(a, route, PADDING, SLOW_MS);
-        if (route->state != ROUTE_MUTE && !is_failing(check, a, route)) continue;
-
-        try_route(a, route, PADDING, SECOND_TRY_MS);
-        if (!is_failing(check, a, route)) continue;
-        if (route->state == ROUTE_MUTE && answers_small_request(a, *route)) route->state = ROUTE_LOSES_LARGE;
+        if (found && found->node == route->node) continue;
+        if (!is_worth_trying(check, route) || !fails_twice(check, a, route)) continue;
 
         struct seen_route seen = {route->node, describe_route(a, route), found};
         if (seen.evidence) found = arena_memdup(&a->arena, &seen, sizeof seen) ?: found;

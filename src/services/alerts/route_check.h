@@ -2,8 +2,12 @@
  * and it does not see a slow proxy at all. So a listener is tried if its clients have fallen silent, or if
  * they come through a forwarded port. That takes one ApiVersions request or TLS hello, and no login.
  *
- * * This machine may have no route to a listener at all. So a failure to connect counts only if the broker
- * hears nobody there, and the same listener of another broker answers. Each failure must happen twice. */
+ * A listener may be meant for another network, as is usual with containers. So:
+ *   1. A loopback address is tried only if this machine reaches the broker by loopback, and any other
+ *      address only if it does not. Otherwise the address may name another machine here than for its clients.
+ *   2. A missing answer counts only with a sign that the listener is within reach (is_within_reach).
+ *   3. Listeners without such a sign share a short time, after which none of them is tried.
+ *   4. Each failure must happen twice. */
 #ifndef OTTLA_SERVICES_ALERTS_ROUTE_CHECK_H
 #define OTTLA_SERVICES_ALERTS_ROUTE_CHECK_H
 
@@ -21,9 +25,9 @@ struct route_check {
     int64_t quickest_ms; /* of the brokers' answers; it shows how far away this machine is */
 };
 
-/* Adds the listeners of a broker's answer, which are borrowed. */
+/* Adds the listeners of a broker's answer, which are borrowed. host: where the broker was reached. */
 void route_check_add(struct route_check *check, const struct describe_causes_response *answer,
-                     int64_t took_ms);
+                     const char *host, int64_t took_ms);
 /* May block for some seconds. Frees the check, and returns a list in the admin's arena. */
 const struct seen_route *route_check_finish(struct route_check *check, struct admin *a);
 

@@ -409,7 +409,7 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
     survey_disks(s, a, probe, out);
     survey_replicas(s, a, &w.meta, out);
     for (int i = 0; i < out->brokers_n; i++) see_events(&w, &out->brokers[i]);
-    survey_symptoms(s, a, out);
+    survey_symptoms(s, a, &w.meta, out);
     survey_copies(s, a, out);
     survey_queries(s, a, out);
     survey_transactions(s, a, out);

@@ -38,6 +38,7 @@ struct surveyor {
     void *ctx;
     bool is_single; /* one survey for one user, who sees all of it; it also waits for followers that stall */
     bool awaits_moves; /* a replica that a reassignment is adding counts as behind */
+    bool skips_routes; /* it tries no advertised address (route_check.h) */
     /* As it was last told: */
     bool hides_throttle;               /* the ACLs do not let it read the brokers' configuration */
     bool is_denied;                    /* the ACLs do not let it describe the cluster */
@@ -64,7 +65,8 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
 void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result *probe, struct survey *out);
 void survey_replicas(struct surveyor *s, struct admin *a, const struct metadata_response *meta,
                      struct survey *out);
-void survey_symptoms(const struct surveyor *s, struct admin *a, struct survey *out);
+void survey_symptoms(const struct surveyor *s, struct admin *a, const struct metadata_response *meta,
+                     struct survey *out);
 void survey_copies(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_queries(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_transactions(const struct surveyor *s, struct admin *a, struct survey *out);

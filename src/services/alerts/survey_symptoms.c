@@ -219,7 +219,15 @@ static void keep_lasting(const struct surveyor *s, struct admin *a, struct part 
     qsort(all->at, (size_t)all->n, sizeof *all->at, by_weight);
 }
 
-void survey_symptoms(const struct surveyor *s, struct admin *a, struct survey *out) {
+/* NULL: the broker is not listed. */
+static const char *host_of(struct admin *a, const struct metadata_response *meta, int32_t broker) {
+    for (int32_t i = 0; i < meta->brokers_n; i++)
+        if (meta->brokers[i].node_id == broker) return admin_cstr(a, meta->brokers[i].host);
+    return NULL;
+}
+
+void survey_symptoms(const struct surveyor *s, struct admin *a, const struct metadata_response *meta,
+                     struct survey *out) {
     struct describe_causes_request q;
     describe_causes_request_init(&q);
     q.wants_symptoms = true;
@@ -237,7 +245,9 @@ void survey_symptoms(const struct surveyor *s, struct admin *a, struct survey *o
             continue;
         }
 
-        route_check_add(&routes, &r, clock_mono_ms() - asked_ms);
+        const char *host = host_of(a, meta, b->id);
+        if (host && !s->skips_routes) route_check_add(&routes, &r, host, clock_mono_ms() - asked_ms);
+
         for (int32_t i = 0; i < r.symptoms_n; i++) {
             if (!is_understood(&r.symptoms[i])) continue;
 

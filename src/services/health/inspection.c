@@ -48,6 +48,7 @@ int inspection_probe(struct inspection *in) {
     surveyor_init(&in->surveyor);
     in->surveyor.is_single = true;
     in->surveyor.awaits_moves = in->wait != NULL;
+    in->surveyor.skips_routes = in->wait && in->skips_groups; /* such a look is not printed */
 
     int err = prober_create_for(a->client, patience_of(a), &in->prober);
     bool is_down = err == OE_CLOSED || err == OE_TIMEOUT || err == OE_NOTFOUND;
@@ -210,6 +211,22 @@ static void look_at_connectors(struct inspection *in, struct judge *judge, struc
 
 /* ---- judging ---- */
 
+/* A look does not wait as an alert does. Unless the operator has chosen a time, it has the patience of
+ * `ottla why group`. */
+static void shorten_default_times(struct judge *judge) {
+    static const char *const by_threshold[] = {"TransactionOpen", "LinkBehind"};
+
+    int stuck = rule_find("GroupStuck");
+    if (judge->values[stuck].window_ms == alert_rules[stuck].standard.window_ms)
+        judge->values[stuck].window_ms = CAUSE_PATIENCE_MS;
+
+    for (size_t i = 0; i < sizeof by_threshold / sizeof *by_threshold; i++) {
+        int rule = rule_find(by_threshold[i]);
+        if (judge->values[rule].threshold == alert_rules[rule].standard.threshold)
+            judge->values[rule].threshold = CAUSE_PATIENCE_MS / 1000;
+    }
+}
+
 /* Returns what has failed, or NULL. */
 static const char *apply_rules(struct inspection *in, struct judge *judge, const struct book *book) {
     struct moment now = {clock_mono_ms(), clock_wall_ms()};
@@ -224,17 +241,8 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
         groups.all |= (alert_rules[i].flags & RULE_GROUPS) && judge->values[i].all;
     }
 
-    /* A look does not wait as an alert does. Unless the operator has chosen a time, it agrees with the cause
-     * that `ottla why group` gives. */
-    int stuck = rule_find("GroupStuck");
-    if (judge->values[stuck].window_ms == alert_rules[stuck].standard.window_ms)
-        judge->values[stuck].window_ms = CAUSE_PATIENCE_MS;
-
-    /* Readers without a group wait behind an open transaction too, and no other rule sees them. */
-    int open = rule_find("TransactionOpen");
-    if (judge->values[open].threshold == alert_rules[open].standard.threshold)
-        judge->values[open].threshold = CAUSE_PATIENCE_MS / 1000;
-
+    shorten_default_times(judge);
+    judge->gives_verdict = !in->only_alerts;
     judge->precedes_restart = in->wait != NULL;
     judge_probe(judge, &in->probe, now);
     if (!in->probe.reached) return NULL;

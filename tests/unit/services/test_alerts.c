@@ -221,7 +221,7 @@ static void fault(int which) {
     case 13: w.connector.has_failed = true, w.connector.failed_tasks = 1; break;
     case 14: w.connector.waits_for = "its target is away"; break;
     case 15: w.connector.is_started = false; break;
-    case 16: w.link.lag_ms = 46 * SECOND; break;
+    case 16: w.link.lag_ms = 61 * SECOND; break;
     case 17: w.link.lag_ms = -1; break;
     case 18: w.link = (struct seen_link){"east", .is_paused = true, .lag_ms = -1}; break;
     case 19: w.link.stopped_n = 1; break;
@@ -316,7 +316,7 @@ static void test_just_below_the_thresholds(void **state) {
     w.reader.lag_ms = 300 * SECOND;
     w.nodes[0].certificate_end = "1970-01-15";
     w.nodes[0].certificate_days = 14;
-    w.link.lag_ms = 45 * SECOND;
+    w.link.lag_ms = 60 * SECOND;
     w.tier.lag_ms = 600 * SECOND;
     w.backup.time_ms = w.now - 25 * (int64_t)HOUR;
     AFTER(HOUR, "");
