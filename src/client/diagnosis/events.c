@@ -75,6 +75,29 @@ int events_ask(struct admin *a, int32_t chapters, const char *name, struct event
     return merge(a, all, n, e);
 }
 
+/* ---- whose doing a refusal is ---- */
+
+bool event_follows_eviction(struct kstr cause) {
+    static const char *const errors[] = {"UNKNOWN_MEMBER_ID",   "ILLEGAL_GENERATION", "REBALANCE_IN_PROGRESS",
+                                         "FENCED_MEMBER_EPOCH", "STALE_MEMBER_EPOCH", "INVALID_RECORD_STATE"};
+    for (size_t i = 0; i < sizeof errors / sizeof *errors; i++)
+        if (kstr_is(cause, errors[i])) return true;
+    return false;
+}
+
+bool event_is_instance_conflict(struct kstr cause) {
+    return kstr_is(cause, "FENCED_INSTANCE_ID") || kstr_is(cause, "UNRELEASED_INSTANCE_ID");
+}
+
+bool event_is_due_to_cluster(const struct describe_causes_response_event *e) {
+    static const char *const parts[] = {"not-authorized", "AUTHORIZATION", "STORAGE", "CORRUPT",
+                                        "COORDINATOR",    "LEADER",        "REPLICA", "TIMED_OUT",
+                                        "SERVER_ERROR",   "_REACHED"};
+    for (size_t i = 0; e->cause.len > 0 && i < sizeof parts / sizeof *parts; i++)
+        if (memmem(e->cause.s, (size_t)e->cause.len, parts[i], strlen(parts[i]))) return true;
+    return e->chapter == EVENTS_THROTTLE;
+}
+
 /* ---- words ---- */
 
 static const struct {
@@ -136,6 +159,8 @@ static const struct {
     {"OFFSET_OUT_OF_RANGE",
      "retention may have deleted these records; the consumer continues according to its auto.offset.reset"},
     {"UNKNOWN_MEMBER_ID", "the group has removed this member; `ottla why group` shows why"},
+    {"INVALID_RECORD_STATE",
+     "acknowledge records sooner, or raise the group's share.record.lock.duration.ms"},
     {"INCONSISTENT_GROUP_PROTOCOL", "give all members of the group the same partition.assignment.strategy"},
     {"INVALID_SESSION_TIMEOUT",
      "keep session.timeout.ms between group.min.session.timeout.ms and group.max.session.timeout.ms"},

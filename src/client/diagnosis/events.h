@@ -28,6 +28,14 @@ struct events {
  * its advertised address is wrong. 0 or ADMIN_FAILED. */
 int events_ask(struct admin *a, int32_t chapters, const char *name, struct events *e);
 
+/* Does this error only tell a consumer that it has lost its place in the group, or its hold on records?
+ * It is then an effect of whatever made the consumer late. */
+bool event_follows_eviction(struct kstr cause);
+/* Does it tell a consumer that another one has its group.instance.id? */
+bool event_is_instance_conflict(struct kstr cause);
+/* Is it due to the cluster's state or rules, and not to what the client has sent? In doubt, it is not. */
+bool event_is_due_to_cluster(const struct describe_causes_response_event *e);
+
 /* The event as a sentence, and what to do about it ("": nothing). They hold names that clients chose. */
 const char *event_sentence(struct admin *a, const struct node_event *e);
 const char *event_mend(struct admin *a, const struct node_event *e);

@@ -20,8 +20,9 @@ struct group_lag {
     /* NULL: the coordinator does not tell when offsets moved, as Apache Kafka does not. */
     const struct describe_causes_response_progress *progress;
     const struct held_back *held_back; /* lag_ask_transaction's; may be NULL */
-    const struct node_event *obstacle; /* what the cluster does to its consumers; may be NULL */
+    const struct node_event *obstacle; /* a refusal or quota that stops its consumers; may be NULL */
     bool waits_for_coordinator;        /* health has found that its requests are held up there */
+    bool has_instance_conflict;        /* health has found two consumers with one group.instance.id */
     int64_t told_ms;                   /* monotonic: when `progress` came */
 };
 
@@ -63,6 +64,9 @@ const char *lag_sentence(struct admin *a, const struct group_lag *lag);
 const char *lag_mend(struct admin *a, const struct group_lag *lag);
 /* The sentence for a group that churns or is rebalancing, whatever its verdict. */
 const char *lag_rebalance_sentence(struct admin *a, const struct group_lag *lag);
+
+/* The name of the continuous query that reads in this group, which it borrows from; null if there is none. */
+struct kstr lag_query_of_group(const char *group);
 
 /* lag_sentence has these words if the group waits behind an open transaction. */
 #define LAG_IN_TRANSACTION "a transaction is still open there"

@@ -87,10 +87,7 @@ static bool has_advanced_since(const struct group_lag *l, int64_t ago_ms) {
 
 /* Can the refusal be why the group has no members? A single one is enough for a consumer to exit. */
 static bool explains_exit(const struct group_lag *l, const event *e, int64_t ago_ms) {
-    static const char *const of_rebalances[] = {"UNKNOWN_MEMBER_ID", "ILLEGAL_GENERATION",
-                                                "FENCED_MEMBER_EPOCH", NULL};
     const struct group_facts *g = &l->facts;
-    if (is_one_of(e->cause, of_rebalances)) return false;
 
     /* A member that dies is removed only after its session timeout. */
     if (ago_ms - g->left_ms > (g->timed_out ? 2 : 1) * g->patience_ms) return false;
@@ -109,6 +106,21 @@ static bool explains_unsubscribing(const struct group_lag *l, const event *e, in
            ago_ms - l->facts.rebalanced_ms <= l->facts.patience_ms;
 }
 
+/* Members may read different topics. If the only reader of one cannot join, the others work on without it. */
+static bool keeps_reader_out(const struct group_lag *l, const event *e, int64_t ago_ms) {
+    static const char *const joins[] = {"JoinGroup", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat",
+                                        "StreamsGroupHeartbeat", NULL};
+    if (e->resource_type != ACL_GROUP || !kstr_equal(e->resource, l->view.name) ||
+        !is_one_of(e->request, joins))
+        return false;
+
+    /* A topic that was given up long before the first refusal has nothing to do with it. */
+    int64_t first_ago_ms = ago_ms + (e->last_ms - e->first_ms),
+            recent_ms = RECENT_PATIENCES * l->facts.patience_ms;
+    return ago_ms < recent_ms && l->partitions[l->verdict.worst].age_ms - first_ago_ms < recent_ms &&
+           !has_advanced_since(l, ago_ms);
+}
+
 /* Some clients give up after one denial, so all count that came since the offset last moved. */
 static bool explains_stall(const struct group_lag *l, const event *e, int64_t ago_ms) {
     if (!is_denial(e)) return e->count >= MANY_REFUSALS && ago_ms <= l->facts.patience_ms / 2;
@@ -119,6 +131,8 @@ static bool is_obstacle(const struct group_lag *l, const event *e, int64_t ago_m
     bool is_unsubscribed = l->verdict.cause == CAUSE_UNSUBSCRIBED;
     if (e->chapter == EVENTS_THROTTLE)
         return l->view.members_n && !is_unsubscribed && throttles(l, e, ago_ms);
+    if (event_follows_eviction(e->cause)) return false;
+    if (is_unsubscribed && keeps_reader_out(l, e, ago_ms)) return true;
     if (!concerns_group(l, e)) return false;
 
     if (is_unsubscribed) return explains_unsubscribing(l, e, ago_ms);

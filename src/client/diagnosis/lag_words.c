@@ -6,6 +6,7 @@
 #include "client/text/words.h"
 
 #define QUERY_GROUPS "ottla-sql-" /* the prefix of their names */
+#define SINK_GROUPS "connect-"
 
 enum { MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS, PLACES_NAMED = 4 };
 enum { SILENT_MS = 20000 }; /* members send a heartbeat every few seconds */
@@ -33,11 +34,18 @@ long long lag_next_offset(const struct group_lag *l) {
     return p->committed < 0 ? p->start : p->committed;
 }
 
+struct kstr lag_query_of_group(const char *group) {
+    if (strncmp(group, QUERY_GROUPS, strlen(QUERY_GROUPS)) != 0) return KSTR_NULL;
+    const char *name = group + strlen(QUERY_GROUPS), *id = strrchr(name, '-');
+    return id ? (struct kstr){name, (int32_t)(id - name)} : KSTR_NULL;
+}
+
 /* ---- what is so ---- */
 
-/* "; it seems that …", or nothing */
+/* "; it seems that …", or nothing. It is a guess, so it gives way to a cause that is known. */
 static const char *late_polls(struct admin *a, const struct group_lag *l) {
-    if (!l->facts.exceeded_poll_ms) return "";
+    if (!l->facts.exceeded_poll_ms || l->obstacle || l->has_instance_conflict || l->waits_for_coordinator)
+        return "";
     return or_nothing(arena_printf(
         &a->arena, "; it seems that its consumers do not poll within max.poll.interval.ms (%d ms)",
         l->facts.exceeded_poll_ms));
@@ -82,8 +90,8 @@ static const char *churn(struct admin *a, const struct group_lag *l) {
         return or_nothing(
             arena_printf(&a->arena,
                          "%d times in a row, a member has replaced another and then stayed for less than %s; "
-                         "a consumer keeps restarting, or does not poll within max.poll.interval.ms",
-                         l->facts.brief_runs, format_duration(time, l->facts.patience_ms)));
+                         "a consumer keeps restarting or rejoining%s",
+                         l->facts.brief_runs, format_duration(time, l->facts.patience_ms), late_polls(a, l)));
 
     int64_t ms = RECENT_PATIENCES * l->facts.patience_ms;
     if (l->progress && l->progress->recent_ms > 0) ms = l->progress->recent_ms;
@@ -263,11 +271,17 @@ static bool is_held_by_coordinator(const struct group_lag *l) {
             cause == CAUSE_SLOW || cause == CAUSE_NEVER_COMMITTED);
 }
 
-/* "; the cluster holds it up: …", or nothing */
+static bool is_due_to_conflict(const struct group_lag *l) {
+    return l->has_instance_conflict && (l->verdict.cause == CAUSE_REBALANCING || is_about_exits(l));
+}
+
+/* "; the cluster holds it up: …", another cause that is known, or nothing */
 static const char *obstacle(struct admin *a, const struct group_lag *l) {
     if (l->obstacle)
-        return or_nothing(
-            arena_printf(&a->arena, "; the cluster holds it up: %s", event_sentence(a, l->obstacle)));
+        return or_nothing(arena_printf(
+            &a->arena, "; %s%s", event_is_due_to_cluster(&l->obstacle->is) ? "the cluster holds it up: " : "",
+            event_sentence(a, l->obstacle)));
+    if (is_due_to_conflict(l)) return "; two consumers have the same group.instance.id";
     if (is_held_by_coordinator(l)) return "; the cluster holds it up: its coordinator is slow to answer";
     if (!l->verdict.stalled) return "";
 
@@ -307,8 +321,7 @@ const char *lag_sentence(struct admin *a, const struct group_lag *l) {
     case LAG_CAUSES:
     case CAUSE_NONE: text = keeps_up(a, l); break;
     case CAUSE_UNSUBSCRIBED:
-        text = arena_printf(&a->arena, "it %shas offsets of %s, which its members do not read",
-                            l->obstacle ? "" : "keeps up, but ",
+        text = arena_printf(&a->arena, "it has offsets of %s, which its members do not read",
                             admin_cstr(a, l->view.partitions[l->verdict.worst].topic));
         break;
     case CAUSE_UNKNOWN:
@@ -404,9 +417,6 @@ static const char *accept_loss(struct admin *a, const struct group_lag *l, const
 
 static const char *restart(struct admin *a, const struct group_lag *l, const char *group) {
     const struct group_facts *g = &l->facts;
-    if (!strncmp(admin_cstr(a, l->view.name), QUERY_GROUPS, strlen(QUERY_GROUPS)))
-        return "it belongs to a continuous query: `ottla sql 'SELECT name, state, error FROM ottla.queries'`";
-
     const struct partition_facts *worst = &l->partitions[l->verdict.worst];
     if (worst->from_outside && worst->still_ms < DAY_MS)
         return "start its consumers, unless they use assign() and commit rarely, as Flink does at "
@@ -419,6 +429,9 @@ static const char *restart(struct admin *a, const struct group_lag *l, const cha
         return "check its consumers' logs, and start them again if they have exited; if they are running, "
                "`ottla doctor` on their machine, with their bootstrap address, shows whether they reach "
                "every broker";
+    if (has_restarted && g->is_routine)
+        return "if it is a periodic job, its next run reads them; otherwise check its consumers' logs for "
+               "why they exited, and start them again";
     if (has_restarted || was_at_work)
         return "check its consumers' logs for why they exited or stopped polling, and start them again";
     return arena_printf(&a->arena, "start its consumers; if it is no longer needed: `ottla group delete %s`",
@@ -430,11 +443,38 @@ static const char *remove_obstacle(struct admin *a, const struct group_lag *l) {
     return *mend ? mend : "`ottla why client` lists what the brokers have refused";
 }
 
+/* A service runs its own consumers, and knows why they fail. NULL: the group is an application's, or the
+ * cause lies elsewhere. */
+static const char *ask_service(struct admin *a, const struct group_lag *l) {
+    enum lag_cause cause = l->verdict.cause;
+    bool has_stalled = cause == CAUSE_STUCK || cause == CAUSE_UNCOMMITTED || cause == CAUSE_NEVER_COMMITTED;
+    if (!has_stalled && !is_about_exits(l) && cause != CAUSE_REBALANCING) return NULL;
+
+    const struct partition_facts *worst = l->verdict.worst < 0 ? NULL : &l->partitions[l->verdict.worst];
+    if (has_stalled && worst && (worst->in_transaction || worst->is_damaged || worst->is_remote)) return NULL;
+
+    const char *group = admin_cstr(a, l->view.name);
+    if (lag_query_of_group(group).len > 0)
+        return "it belongs to a continuous query: `ottla sql 'SELECT name, state, error FROM ottla.queries'`";
+
+    /* The workers of Kafka Connect often have such a name too, but read no partitions. */
+    if (!worst || strncmp(group, SINK_GROUPS, strlen(SINK_GROUPS)) != 0) return NULL;
+    return arena_printf(&a->arena,
+                        "look at its connector: `ottla connector describe %s`, or its status in Kafka "
+                        "Connect if it runs there",
+                        format_shell_word(&a->arena, kstr_of(group + strlen(SINK_GROUPS))));
+}
+
 const char *lag_mend(struct admin *a, const struct group_lag *l) {
     const char *group = format_shell_word(&a->arena, l->view.name), *text = NULL;
     if (l->obstacle) return remove_obstacle(a, l);
     if (is_held_by_coordinator(l))
         return "commits and rebalances wait for replication: check the coordinator and its followers first";
+    if (is_due_to_conflict(l)) return "give each consumer its own group.instance.id";
+
+    const char *of_service = ask_service(a, l);
+    if (of_service) return of_service;
+
     bool loses_members =
         is_about_exits(l) || (l->verdict.cause == CAUSE_REBALANCING && group_churns(&l->facts));
     if (loses_members && l->facts.exceeded_poll_ms)
@@ -448,7 +488,9 @@ const char *lag_mend(struct admin *a, const struct group_lag *l) {
     case LAG_CAUSES:
     case CAUSE_NONE: break;
     case CAUSE_UNSUBSCRIBED:
-        text = arena_printf(&a->arena, "if it no longer needs them: `ottla %s delete %s --topic %s`",
+        text = arena_printf(&a->arena,
+                            "start the consumer that should read that topic; or, if the group no longer "
+                            "needs the offsets: `ottla %s delete %s --topic %s`",
                             kstr_is(l->view.type, "share") ? "share" : "group", group,
                             format_shell_word(&a->arena, l->view.partitions[l->verdict.worst].topic));
         break;
@@ -490,10 +532,9 @@ const char *lag_mend(struct admin *a, const struct group_lag *l) {
     case CAUSE_REBALANCING:
         if (l->verdict.unreachable)
             return "a broker does not answer, which can hold up a rebalance; see `ottla cluster health`";
-        text = arena_printf(&a->arena,
-                            "`ottla why group %s` lists which members joined and left; a member must poll "
-                            "within max.poll.interval.ms",
-                            group);
+        text = arena_printf(&a->arena, "`ottla why group %s` lists which members joined and left; %s", group,
+                            group_churns(&l->facts) ? "their logs say why"
+                                                    : "a member must poll within max.poll.interval.ms");
         break;
     }
     return or_nothing(text);

@@ -139,9 +139,21 @@ int64_t progress_timestamp_age(int64_t timestamp, int64_t now_ms) {
 /* Of any two numbers: 0 unless `from` is an offset and `to` a later one. */
 static int64_t distance(int64_t from, int64_t to) { return from >= 0 && to > from ? to - from : 0; }
 
+/* What the client of that series has lost before the offset. */
+static int64_t lost_in_series(const record *r, int64_t series, int64_t offset) {
+    int64_t most = 0;
+    for (int32_t i = 0; series && i < r->missed_reads_n; i++) {
+        const struct describe_causes_response_missed_read *m = &r->missed_reads[i];
+        if (m->series == series && m->log_start_offset <= offset && m->series_records > most)
+            most = m->series_records;
+    }
+    return most;
+}
+
 static void take_missed_reads(struct partition_facts *p, const record *r, int64_t later_ms) {
     for (int32_t i = 0; i < r->missed_reads_n; i++) p->was_missed |= r->missed_reads[i].offset >= p->offset;
 
+    int64_t of_client = 0;
     for (int32_t k = 0; p->told && k < p->told->jumps_n; k++) {
         const struct describe_causes_response_jump *jump = &p->told->jumps[k];
         int64_t most = 0;
@@ -150,11 +162,15 @@ static void take_missed_reads(struct partition_facts *p, const record *r, int64_
             const struct describe_causes_response_missed_read *m = &r->missed_reads[i];
             bool is_passed = jump->first_offset <= m->offset && m->log_start_offset <= jump->end_offset;
             bool came_first = jump->ago_ms + later_ms <= m->ago_ms + ROUNDING_MS;
-            if (is_passed && came_first && m->log_start_offset - m->offset > most)
-                most = m->log_start_offset - m->offset;
+            if (!is_passed || !came_first) continue;
+
+            int64_t in_series = lost_in_series(r, m->series, p->offset);
+            if (in_series > of_client) of_client = in_series;
+            if (m->log_start_offset - m->offset > most) most = m->log_start_offset - m->offset;
         }
         p->passed += most;
     }
+    if (of_client > p->passed) p->passed = of_client;
 }
 
 /* earlier, earliest: how far the group had come at those times. */

@@ -5,9 +5,38 @@
 #include "base/io/ahead.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "kafka/wire/cause.h"
 #include "node/replica/replica.h"
 
-void missed_reads_note(struct replica *p, int64_t offset, int64_t log_start) {
+enum { KEPT_MS = LOSS_PATIENCES * CAUSE_PATIENCE_MS };
+
+static int64_t width_of(const struct missed_read *m) { return m->log_start - m->offset; }
+
+/* The losses of a series do not overlap, so no offset counts twice. NULL: `next` begins a series. */
+static const struct missed_read *find_previous(const struct missed_reads *all,
+                                               const struct missed_read *next) {
+    for (int i = all->n - 1; next->client && i >= 0; i--) {
+        const struct missed_read *m = &all->at[i];
+        if (m->client == next->client && m->log_start <= next->offset &&
+            next->first_ms - m->first_ms < KEPT_MS)
+            return m;
+    }
+    return NULL;
+}
+
+/* The newest stay, and so do the widest, because the coordinator remembers the widest commit. */
+static void forget_one(struct missed_reads *all, int64_t now_ms) {
+    int least = 0;
+    bool has_expired = now_ms - all->at[0].first_ms >= KEPT_MS;
+    for (int i = 1; !has_expired && i < all->n / 2; i++)
+        if (width_of(&all->at[i]) <= width_of(&all->at[least])) least = i;
+
+    all->n--;
+    memmove(all->at + least, all->at + least + 1, (size_t)(all->n - least) * sizeof *all->at);
+}
+
+void missed_reads_note(struct replica *p, uint32_t client, int64_t offset, int64_t log_start) {
+    if (offset < 0) return; /* no record ever had it */
     if (!p->missed_reads) p->missed_reads = xcalloc(1, sizeof *p->missed_reads);
     struct missed_reads *all = p->missed_reads;
 
@@ -15,6 +44,12 @@ void missed_reads_note(struct replica *p, int64_t offset, int64_t log_start) {
     for (int i = 0; i < all->n; i++)
         if (all->at[i].offset == offset && all->at[i].log_start == log_start) return;
 
-    if (all->n == MISSED_READS_MAX) memmove(all->at, all->at + 1, (size_t)--all->n * sizeof *all->at);
-    all->at[all->n++] = (struct missed_read){offset, log_start, clock_mono_ms() + clock_ahead_ms()};
+    struct missed_read next = {offset, log_start, clock_mono_ms() + clock_ahead_ms(), client};
+    const struct missed_read *previous = find_previous(all, &next);
+    next.series = previous ? previous->series : ++all->last_series;
+    next.series_records = previous ? previous->series_records : 0;
+    if (width_of(&next) > 1) next.series_records += width_of(&next); /* a single offset may be a marker */
+
+    if (all->n == MISSED_READS_MAX) forget_one(all, next.first_ms);
+    all->at[all->n++] = next;
 }

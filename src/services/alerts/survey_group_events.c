@@ -1,6 +1,7 @@
 /* What happens to a group once and leaves its lag normal, so that only its coordinator's events tell of it:
  * its offsets were changed for it, or a consumer was shut out because another has its group.instance.id. */
 #include "api/describe_causes.h"
+#include "client/diagnosis/events.h"
 #include "kafka/wire/acl.h"
 #include "services/alerts/survey_groups.h"
 
@@ -49,7 +50,7 @@ static int64_t resumed_ms(const struct describe_causes_response *r, const event 
 static bool is_instance_conflict(const event *e) {
     if (e->resource_type != ACL_GROUP || e->resource.len <= 0) return false;
     if (kstr_is(e->request, "JoinGroup") || kstr_is(e->request, "SyncGroup")) return false;
-    return kstr_is(e->cause, "FENCED_INSTANCE_ID") || kstr_is(e->cause, "UNRELEASED_INSTANCE_ID");
+    return event_is_instance_conflict(e->cause);
 }
 
 static bool add_conflicts(struct group_survey *g, const struct describe_causes_response *r) {

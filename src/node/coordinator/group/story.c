@@ -15,6 +15,7 @@
 enum { TEXT = 160, FIRST_EPOCH = 1, POLL_EARLY_MS = 500, POLL_LATE_MS = 5000 };
 enum {
     REBALANCES_A_CHANGE = 2, /* a cooperative assignor takes two rounds */
+    JOB_REST_MS = 3000,      /* a process that is restarted at once is back sooner */
     RESET_REQUESTS_MAX = 8,  /* more commits than that are the work of a consumer that uses assign() */
 };
 
@@ -117,7 +118,7 @@ static void count_arrival(const struct group_shard *s, struct story *y, struct s
     for (struct successor *place = y->successors; place < y->successors + SUCCESSORS; place++) {
         if (is_recent(s, place->came_ms)) continue;
         bool came_at_once = s->now.wall - y->left_ms < s->config->patience_ms / 3;
-        *place = (struct successor){member_key(m), came_at_once, s->now.wall};
+        *place = (struct successor){member_key(m), came_at_once, s->now.wall, y->rested_ms};
         return;
     }
 }
@@ -134,19 +135,29 @@ int32_t story_brief_runs(const struct story *y, int64_t now_ms, int64_t patience
     return has_lasted && now_ms - runs->ended_ms < patience_ms ? runs->count : 0;
 }
 
-static void remove_successor(const struct group_shard *s, struct story *y, struct story_member m) {
+/* A periodic job leaves its group empty for a good part of the time. If it gets nowhere, its offsets show
+ * that. */
+static bool is_run_of_job(const struct successor *run, int64_t now_ms) {
+    return run->rested_ms >= JOB_REST_MS && run->rested_ms >= (now_ms - run->came_ms) / 2;
+}
+
+static void remove_successor(const struct group_shard *s, struct story *y, struct story_member m,
+                             bool timed_out) {
     for (struct successor *place = y->successors; place < y->successors + SUCCESSORS; place++) {
         if (place->key != member_key(m) || !is_recent(s, place->came_ms)) continue;
 
         bool was_brief = place->came_at_once && s->now.wall - place->came_ms < s->config->patience_ms;
-        if (was_brief && y->has_newcomer) count_brief_run(s, &y->brief_runs, place->came_ms);
-        y->troubled_ms = s->now.wall;
+        if (timed_out || !is_run_of_job(place, s->now.wall)) {
+            if (was_brief && y->has_newcomer) count_brief_run(s, &y->brief_runs, place->came_ms);
+            y->troubled_ms = s->now.wall;
+        }
         *place = (struct successor){0};
     }
 }
 
 static void count_exit(const struct group_shard *s, struct story *y, struct story_member m, bool timed_out) {
-    remove_successor(s, y, m);
+    remove_successor(s, y, m, timed_out);
+    y->rested_ms = 0;
     if (!is_recent(s, y->left_ms)) y->expulsions = 0;
     if (y->has_newcomer) {
         push_time(y->restarted_ms, CRASH_RESTARTS, s->now.wall);
@@ -165,6 +176,7 @@ void story_came(struct group_shard *s, struct kstr group, struct story_member m)
     if (g && group_is_empty(g) && group_elapsed(s->now, g->story.left_ms, s->config->patience_ms))
         g->story.awake_ms = s->now.wall;
     if (g) {
+        if (group_is_empty(g) && !g->story.timed_out) g->story.rested_ms = s->now.wall - g->story.left_ms;
         tell_reset(s, g);
         count_arrival(s, &g->story, m);
     }

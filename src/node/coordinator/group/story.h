@@ -36,7 +36,9 @@ struct story {
         uint32_t key; /* a hash of its instance id, or else of its member id */
         bool came_at_once;
         int64_t came_ms;
-    } successors[SUCCESSORS];    /* some members that came soon after another had left */
+        int64_t rested_ms;    /* that of the story, when it came */
+    } successors[SUCCESSORS]; /* some members that came soon after another had left */
+    int64_t rested_ms;        /* how long it was empty after an orderly exit; 0 again from the next exit on */
     int32_t expected_rebalances; /* that the last arrival or exit still explains */
     int64_t troubled_ms;         /* the last event that a deployment does not cause */
 

@@ -197,7 +197,7 @@ static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t lim
     if (error || p->diverging_epoch >= 0) return error;
     if (p->item->fetch_offset > log_end_offset(log) || p->item->fetch_offset < p->log_start) {
         if (p->item->fetch_offset < p->log_start && !f->for_repair)
-            missed_reads_note(p->replica, p->item->fetch_offset, p->log_start);
+            missed_reads_note(p->replica, f->client.key, p->item->fetch_offset, p->log_start);
         return KERR_OFFSET_OUT_OF_RANGE;
     }
 

@@ -92,7 +92,9 @@ static void add_missed_reads(struct arena *arena, const struct missed_reads *all
         out->missed_reads[out->missed_reads_n++] =
             (struct describe_causes_response_missed_read){.offset = all->at[i].offset,
                                                           .log_start_offset = all->at[i].log_start,
-                                                          .ago_ms = now - all->at[i].first_ms};
+                                                          .ago_ms = now - all->at[i].first_ms,
+                                                          .series = all->at[i].series,
+                                                          .series_records = all->at[i].series_records};
 }
 
 static void add_waits(const struct replica *p, const position *at, int64_t next, int64_t now, record *out) {
