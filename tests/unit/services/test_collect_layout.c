@@ -25,6 +25,8 @@ struct story {
     struct collect_input *input;
     struct collect_batch batch;
     struct strbuf lines, state;
+    const char *pattern;
+    bool rotates_on_open; /* once, when the follower opens app.log */
 };
 
 static void set_time(const struct story *story, const char *path, int second) {
@@ -45,11 +47,26 @@ static void add_line(struct collect_batch *batch, const struct collect_record *r
                 record->value.s);
 }
 
+static int on_open(void *context, int fd, struct strbuf *error) {
+    struct story *story = context;
+    struct stat opened, base;
+    if (!story->rotates_on_open || fstat(fd, &opened) || stat("app.log", &base) ||
+        opened.st_ino != base.st_ino)
+        return 0;
+
+    story->rotates_on_open = false;
+    append(story, "2026-01-03-1.log.gz", "second\n", 4);
+    assert_int_equal(unlink("app.log"), 0);
+    append(story, "app.log", "third\n", 5);
+    return 0;
+}
+
 /* Starts the follower, from its last state if it has run before. */
 static void restart(struct story *story) {
     char path[64];
-    snprintf(path, sizeof path, "%s/logs/app.log", story->folder);
-    struct files_options options = {(const char *[]){path}, 1, .is_once = true};
+    snprintf(path, sizeof path, "%s/logs/%s", story->folder, story->pattern);
+    struct files_options options = {(const char *[]){path}, 1, .is_once = true, .judge = on_open,
+                                    .judge_context = story};
 
     if (story->input) story->input->close(story->input);
     assert_int_equal(files_open(&options, kstr_of(strbuf_str(&story->state)), &story->input, &story->lines),
@@ -73,7 +90,8 @@ static void read_until(struct story *story, struct strbuf *text, const char *wor
 /* The follower has read the line "first", and knows nothing of the folder old. */
 static int set_up(void **state) {
     static struct story story;
-    story = (struct story){"/tmp/ottla-layout-XXXXXX", time(NULL) + 3600, .batch.add = add_line};
+    story = (struct story){"/tmp/ottla-layout-XXXXXX", time(NULL) + 3600, .batch.add = add_line,
+                           .pattern = *state ?: "app.log"};
     strbuf_init(&story.lines, TEXT_MAX);
     strbuf_init(&story.state, TEXT_MAX);
     assert_non_null(mkdtemp(story.folder));
@@ -141,12 +159,27 @@ static void a_rotated_file_gets_a_line_after_the_next_file(void **state) {
     rotate_and_expect(*state, "first late second third ");
 }
 
+/* The pattern matches the archive, which would pass for a log of its own. */
+static void a_rotation_overtakes_the_plan_that_would_learn_the_layout(void **state) {
+    struct story *story = *state;
+    append(story, "2026-01-02-1.log.gz", "first\n", 2);
+    assert_int_equal(unlink("app.log"), 0);
+    append(story, "app.log", "second\n", 3);
+
+    story->rotates_on_open = true;
+    read_until(story, &story->lines, "second");
+    read_until(story, &story->lines, "third");
+    assert_string_equal(strbuf_str(&story->lines), "first second third ");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_log_is_rotated_just_after_the_layout_is_learned, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_listing_misses_the_next_log_and_the_follower_restarts, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_rotated_file_gets_a_line_after_the_next_file, set_up, tear_down),
+        cmocka_unit_test_prestate_setup_teardown(a_rotation_overtakes_the_plan_that_would_learn_the_layout,
+                                                 set_up, tear_down, "*"),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

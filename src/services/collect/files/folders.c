@@ -446,17 +446,35 @@ static int make_plans(struct follower *f, struct folder *folder, struct listed_f
     return plans;
 }
 
+static bool has_changed_during_plan(const struct family *family) {
+    return (family->plan && family->plan->is_stale) || family->listed_signature != family->signature;
+}
+
+/* A log that is being rotated may not have had its trial, so files that look new may be its own. */
+static bool has_log_in_rotation(const struct folder *folder) {
+    hashmap_each (const struct family, family, &folder->families) {
+        if (family->generations.n > 0 && !family->is_dormant && has_changed_during_plan(family)) return true;
+    }
+    return false;
+}
+
 static void apply_plans(struct follower *f, struct folder *folder, struct listed_files *files) {
     struct listed_files again = {0};
     bool may_apply = !layout_learn(f, folder, files) && list_files(f, folder, &again) == 0;
+    bool holds_new_logs = has_log_in_rotation(folder);
     listed_files_free(&again);
 
     hashmap_each (struct family, family, &folder->families) {
         struct plan *plan = family->plan;
         if (!plan) continue;
 
+        bool is_held =
+            holds_new_logs && family->generations.n == 0 && family->postponed_plans < POSTPONED_MAX;
+        bool applies = may_apply && !is_held && !has_changed_during_plan(family);
+        family->postponed_plans = applies ? 0 : family->postponed_plans + is_held;
+
         family->plan = NULL;
-        if (may_apply && !plan->is_stale && family->listed_signature == family->signature)
+        if (applies)
             family_apply(f, family, plan);
         else
             family_make_dirty(f, family);

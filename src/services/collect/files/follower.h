@@ -106,6 +106,7 @@ struct family {
     bool is_unsettled; /* and at each scan: one of them is unreadable, or another family's */
     uint64_t signature, listed_signature; /* of its names and inodes: when they were matched, and now */
     struct plan *plan;                    /* while its folder is being listed */
+    int postponed_plans;                  /* in a row, while it has no generation (folders.c) */
     char *problem;
 
     struct family *next_ready;
