@@ -226,9 +226,10 @@ class Judge:
                 continue
             log, got, subject = seen.logs[index], seen.positions.get(key), f"{group} at {topic.name}/{index}"
             had = topic.positions.get(key, Timeline()).between(self.claim.first, self.claim.last)
+            is_known = got and any(value and value[1] == got[1] for value in had)  # by its metadata, which no two commits share
             if got and got[0] > log.end:
                 yield Difference(f"a {kind} is beyond the end", subject, f"{got[0]}, and the log ends at {log.end}")
-            elif got and had == [None] * len(had) and self.was_committed(topic.name, key, got):
+            elif got and had[0] is None and not is_known and self.was_committed(topic.name, key, got):
                 yield Difference(DELETED_COMMIT, subject, str(got), (group,))
             elif got and had == [None] * len(had) and self.claim.was_source:
                 yield Difference(f"a {kind} that only the old source had is still there", subject, str(got))
