@@ -63,7 +63,7 @@ def read_up_to(broker, group, offset):
 def a_mirror_that_starts_over_drops_the_commits_of_the_deleted_topic():
     with running(Broker("ottla"), new_target()) as (source, target):
         link(source, target, orders=["a", "b", "c"])
-        for broker, group in (source, "gone"), (source, "back"), (target, "local"):
+        for broker, group in (source, "gone"), (source, "back"), (target, "former"), (target, "local"):
             read_up_to(broker, group, 3)
             wait_for(lambda group=group: commits_of(target, group) == [3], f"the commit of {group}", 60)
 
@@ -73,11 +73,12 @@ def a_mirror_that_starts_over_drops_the_commits_of_the_deleted_topic():
         read_up_to(source, "back", 1)
         equal(commits_of(target, "gone"), [3], "a commit for the stopped mirror")
 
+        Classic(target, "local", "orders", "reader").join()
         said = command(target, "link", "resume", "dr", "--topic", "orders", "--yes").stdout
         check("the old topic's commits go too" in said, said)
         comes_to_have(target, "orders", "x", "y")
         wait_for(lambda: commits_of(target, "back") == [1], "the commit for the new topic", 60)
-        equal((commits_of(target, "gone"), commits_of(target, "local")), ([], [0]), "the commits for the old topic")
+        equal([commits_of(target, group) for group in ("gone", "former", "local")], [[], [], [0]], "the commits for the old topic")
 
 
 @case(needs=(), seconds=180)

@@ -24,7 +24,7 @@
  * nobody would be told. That is left to the verb (links/stranded_positions.c).
  *
  * If the source has created the topic again, the old topic's commits are deleted, as they were there. Only a
- * group that has had members here keeps one, at the start of the new topic. */
+ * group that has members here keeps one, at the start of the new topic. */
 #include "node/coordinator/group/copied_commits.h"
 
 #include "kafka/wire/kerr.h"
@@ -43,6 +43,11 @@ static int16_t check_fence(const struct group_shard *s, const struct group_copie
     return q->are_limits || uuid_equal(&fence, &q->commit_fence) ? KERR_NONE : KERR_INVALID_UPDATE_VERSION;
 }
 
+static bool has_members(const struct group *g) {
+    if (g->classic) return g->classic->state != CLASSIC_EMPTY;
+    return g->modern && g->modern->members.count;
+}
+
 static int16_t check_group(const struct group_copied_commits *q, const struct group *g) {
     if (!g) return KERR_NONE;
     if (g->type == GROUP_KIND_SHARE) return KERR_GROUP_ID_NOT_FOUND;
@@ -50,8 +55,7 @@ static int16_t check_group(const struct group_copied_commits *q, const struct gr
     /* Its members may be dead, or die before they notice the cut. Their successors would skip records. */
     if (q->are_limits) return KERR_NONE;
 
-    if (g->classic) return g->classic->state == CLASSIC_EMPTY ? KERR_NONE : KERR_NON_EMPTY_GROUP;
-    return g->modern && g->modern->members.count ? KERR_NON_EMPTY_GROUP : KERR_NONE;
+    return has_members(g) ? KERR_NON_EMPTY_GROUP : KERR_NONE;
 }
 
 static int16_t check_topic(const struct group_shard *s, const struct group_copied_commits *q,
@@ -134,7 +138,7 @@ static void limit_commit(struct group_shard *s, const struct group_copied_commit
     const struct committed *here = g ? offsets_get(&g->offsets, name, limit->partition_index) : NULL;
     if (!here) return;
 
-    if (limit->is_new_topic && !has_had_members(g, q->link_created_ms)) {
+    if (limit->is_new_topic && !has_members(g)) {
         record_offset_tombstone(s, q->group_id, name, limit->partition_index);
         return;
     }
