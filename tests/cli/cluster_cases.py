@@ -232,7 +232,7 @@ def the_wrong_voter_is_removed():
     with Nodes(3) as nodes:
         nodes.healthy()
         nodes.nodes[3].kill()
-        wait_for(lambda: "controllers is lagging (3)" in nodes.ottla("cluster", "health"), "node 3 to be missed", 30)
+        wait_for(lambda: "controllers is missing (3)" in nodes.ottla("cluster", "health"), "node 3 to be missed", 30)
         nodes.ottla("cluster", "remove-voter", "2", "--timeout-ms", "5000", status=1)
         nodes.ottla("cluster", "remove-voter", "3")
         equal([n["node"] for n in nodes.json("cluster", "quorum")["nodes"] if n["role"] != "observer"], [1, 2], "voters")
@@ -366,7 +366,7 @@ def who_waits_for_health_waits_for_controllers():
         follower = next(n["node"] for n in json.loads(cluster("quorum", "--json"))["nodes"] if n["role"] == "voter")
         nodes[follower].signal(signal.SIGTERM)
         equal(nodes[follower].ended(), 0, "status")
-        check(f"1 of 3 controllers is lagging ({follower})" in cluster("health", "--wait", "3", status=1), "who is missed")
+        check(f"1 of 3 controllers is missing ({follower})" in cluster("health", "--wait", "3", status=1), "who is missed")
         nodes[follower].start()
         check_healthy(cluster("health", "--wait", "30"))
         nodes[4].signal(signal.SIGTERM)

@@ -92,8 +92,7 @@ def the_registry_and_the_rest_api_keep_refusing_a_client() -> None:
         with again_and_again(ask):
             wait_for(lambda: "the rest service has refused" in str(findings_of(nodes, "ServiceFailing")), "the REST API", PATIENCE, 1)
             wait_for(lambda: "READONLY" in str(findings_of(nodes, "ServiceFailing")), "the registry's reason", PATIENCE, 1)
-            found = await_finding(nodes, "ServiceFailing", "a client at 127.0.0.1", "42205")
-            check("secret" not in str(found), "a subject is named")
+            await_finding(nodes, "ServiceFailing", "a client at 127.0.0.1", "42205", "subject secret", "the mode was changed", "topic t")
             wait_for(lambda: nodes[1].says("42205 for the subject secret"), "the log to name the subject", PATIENCE)
 
 

@@ -114,6 +114,7 @@ def a_broker_that_hangs_after_the_probe() -> None:
         check(len(held) <= 5, f"it has waited for {len(held)} requests")
         unknown = {rule for f in findings for rule in f.get("rules", ())}
         check({"DiskFull", "GroupStuck"} <= unknown, findings)
+        check("only a part of this check" in str(findings) and "intact" not in str(findings), findings)
 
 
 @case(seconds=120, needs=())

@@ -82,6 +82,9 @@ void service_figures_note_refusals(struct service_figures *service, const struct
                                    int64_t now_ms) {
     struct refusal_figures *refusal = &service->refusal;
     store_text(refusal->client, WEB_CLIENT_MAX, refusals->client);
+    store_text(refusal->name, WEB_SUBJECT_MAX, refusals->name);
+    refusal->change = refusals->change;
+    refusal->change_ms = now_ms - refusals->change_ago_ms;
     refusal->code = refusals->code;
     refusal->last_ms = now_ms;
     refusal->first_ms = now_ms - refusals->lasted_ms;
@@ -89,11 +92,14 @@ void service_figures_note_refusals(struct service_figures *service, const struct
 }
 
 static struct error_burst burst_of_refusals(const struct refusal_figures *refusal, int64_t now_ms) {
-    int64_t first_ms = refusal->first_ms, last_ms = refusal->last_ms;
-    if (first_ms < 0 || last_ms < first_ms) return (struct error_burst){0};
+    int64_t first_ms = refusal->first_ms, last_ms = refusal->last_ms, change_ms = refusal->change_ms;
+    if (first_ms < 0 || change_ms < 0 || last_ms < first_ms) return (struct error_burst){0};
 
     struct error_burst burst = {refusal->count, last_ms - first_ms, now_ms - last_ms, refusal->code};
     load_text(refusal->client, WEB_CLIENT_MAX, burst.client);
+    load_text(refusal->name, WEB_SUBJECT_MAX, burst.name);
+    burst.change = refusal->change;
+    burst.change_ago_ms = now_ms - change_ms;
     return burst;
 }
 

@@ -13,13 +13,24 @@ struct metric_text;
 enum service { SERVICE_CONSOLE, SERVICE_REGISTRY, SERVICE_REST, SERVICE_CONNECT, SERVICE_SQL, SERVICES };
 extern const char *const web_service_names[SERVICES]; /* "console", … */
 
-enum { WEB_CLIENT_MAX = 48 };
+enum { WEB_CLIENT_MAX = 48, WEB_SUBJECT_MAX = 256 };
+
+/* What was done to a subject of the registry. The numbers are sent to clients. */
+enum subject_event {
+    SUBJECT_UNTOUCHED,
+    SUBJECT_WAS_DELETED,
+    SUBJECT_LOST_VERSION,
+    SUBJECT_GOT_MODE,
+    SUBJECT_GOT_CONFIG
+};
 
 /* The latest request that a client keeps repeating in vain (services/http/refusals.h). */
 struct refusal_figures {
     _Atomic int64_t count, first_ms, last_ms; /* monotonic */
     _Atomic int32_t code;
-    _Atomic char client[WEB_CLIENT_MAX];
+    _Atomic char client[WEB_CLIENT_MAX], name[WEB_SUBJECT_MAX];
+    _Atomic int32_t change;
+    _Atomic int64_t change_ms;
 };
 
 struct service_figures {
@@ -40,6 +51,11 @@ struct error_burst {
     int64_t errors, lasted_ms, ago_ms; /* ago_ms: since the last one */
     int32_t code;                      /* the error_code of refusals; 0: these are server errors */
     char client[WEB_CLIENT_MAX];       /* the address that was refused */
+
+    char name
+        [WEB_SUBJECT_MAX]; /* the registry's subject, or the REST API's topic; "": none, or it is hidden */
+    int32_t change;        /* enum subject_event: what came before the refusals, and explains them */
+    int64_t change_ago_ms;
 };
 
 enum { WEB_FAILURE_MAX = 512, WEB_RULES_MAX = 128, WEB_WORD_MAX = 32 };

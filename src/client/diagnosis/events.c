@@ -6,7 +6,7 @@
 #include "kafka/wire/acl.h"
 #include "kafka/wire/symptom.h"
 
-enum { PATIENCE_MS = 3000 };
+enum { PATIENCE_MS = 3000, MINUTE_MS = 60000 };
 
 /* ---- asking ---- */
 
@@ -213,6 +213,28 @@ static const char *on_resource(struct admin *a, const struct describe_causes_res
     return arena_printf(&a->arena, " on %s %s:%d", type, admin_cstr(a, e->resource), e->partition);
 }
 
+const char *refusal_in_words(struct admin *a, struct kstr message, int64_t at_ms) {
+    static const char before[] = "timestamp ", after[] = " is not within [";
+    const char *text = admin_cstr(a, message), *start = strstr(text, before);
+    if (!start) return text;
+
+    char *end;
+    int64_t ahead_ms, timestamp = strtoll(start + strlen(before), &end, 10);
+    if (strncmp(end, after, strlen(after)) != 0) return text;
+    if (__builtin_sub_overflow(timestamp, at_ms, &ahead_ms) || ahead_ms == INT64_MIN) return text;
+
+    /* The record has taken a moment to arrive, which must not turn 3 h into 2.9 h. */
+    int64_t off_ms = llabs(ahead_ms);
+    if (off_ms > 10 * MINUTE_MS && off_ms < INT64_MAX - MINUTE_MS)
+        off_ms = (off_ms + MINUTE_MS / 2) / MINUTE_MS * MINUTE_MS;
+
+    char time[DURATION_TEXT];
+    const char *words =
+        arena_printf(&a->arena, "%.*sa timestamp is %s %s the broker's clock", (int)(start - text), text,
+                     format_duration(time, off_ms), ahead_ms > 0 ? "ahead of" : "behind");
+    return words ? words : text;
+}
+
 static const char *refusal(struct admin *a, const struct describe_causes_response_event *e, const char *who) {
     const char *on = on_resource(a, e);
     bool is_code = !kstr_is(e->cause, "not-authorized");
@@ -222,7 +244,7 @@ static const char *refusal(struct admin *a, const struct describe_causes_respons
                             admin_cstr(a, e->detail.len > 0 ? e->detail : e->text));
     return arena_printf(&a->arena, "%s: %s%s was refused%s%s: %s", who, admin_cstr(a, e->request),
                         on ? on : "", is_code ? " with " : "", is_code ? admin_cstr(a, e->cause) : "",
-                        admin_cstr(a, e->detail.len > 0 ? e->detail : e->text));
+                        refusal_in_words(a, e->detail.len > 0 ? e->detail : e->text, e->last_ms));
 }
 
 const char *event_sentence(struct admin *a, const struct node_event *event) {

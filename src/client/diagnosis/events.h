@@ -39,6 +39,8 @@ bool event_is_due_to_cluster(const struct describe_causes_response_event *e);
 /* The event as a sentence, and what to do about it ("": nothing). They hold names that clients chose. */
 const char *event_sentence(struct admin *a, const struct node_event *e);
 const char *event_mend(struct admin *a, const struct node_event *e);
+/* The message of a refusal at that time of the broker's clock, with a raw timestamp put into words. */
+const char *refusal_in_words(struct admin *a, struct kstr message, int64_t at_ms);
 /* What to do about a cause, whatever the event; "": nothing. */
 const char *event_advice(struct kstr cause);
 /* The same, but more exact where one cause covers several problems, which the broker's text tells apart. */

@@ -43,8 +43,8 @@ int explain_events(struct admin *a, struct explanation *x, int32_t chapters, con
     if (x->events.silent_n)
         note(x, arena_printf(&a->arena,
                              x->events.silent_n == 1
-                                 ? "The events of broker %s are missing: it does not answer."
-                                 : "The events of brokers %s are missing: they do not answer.",
+                                 ? "The events of broker %s are missing: it was not reached."
+                                 : "The events of brokers %s are missing: they were not reached.",
                              format_ints(ids, sizeof ids, x->events.silent, x->events.silent_n)));
     return 0;
 }

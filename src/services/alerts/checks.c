@@ -149,10 +149,20 @@ void check_unbalanced(struct look *l) {
     }
 }
 
+static void found_misroute(struct look *l, const struct seen_broker *b) {
+    look_blame(l, &(struct node_set){{b->id}, 1});
+    look_found_on_node(l, b->id, look_text(l, "the address of broker %d leads to another broker", b->id),
+                       b->misroute,
+                       "# correct the port forward, proxy or DNS name behind that address, or the broker's "
+                       "advertised.listeners");
+}
+
 void check_wrong_address(struct look *l) {
     note_missing_events(l);
     for (const struct seen_broker *b = l->survey->brokers; b < l->survey->brokers + l->survey->brokers_n; b++)
-        if (b->absentee && (b->up || b->runs))
+        if (b->misroute)
+            found_misroute(l, b);
+        else if (b->absentee && (b->up || b->runs))
             look_found_on_node(l, b->id, look_text(l, "a client does not reach broker %d", b->id),
                                b->absentee, NULL);
 }
@@ -286,9 +296,19 @@ static void find_ranges(struct look *l, bool lost, const char *cause) {
     }
 }
 
+/* Silence says nothing about disks or logs, but a rolling restart must still wait. */
+static void found_silent(struct look *l, int32_t id) {
+    look_blame(l, &(struct node_set){{id}, 1});
+    look_found_on_node(l, id, look_text(l, "broker %d has answered only a part of this check", id),
+                       "it may be stalled or overloaded, or have just stopped",
+                       look_text(l, "ottla why node %d", id));
+}
+
 void check_unchecked(struct look *l) {
     for (const struct seen_broker *b = l->survey->brokers; b < l->survey->brokers + l->survey->brokers_n; b++)
-        if (b->unchecked)
+        if (b->fell_silent)
+            found_silent(l, b->id);
+        else if (b->unchecked)
             look_found_on_node(l, b->id, look_text(l, "the logs of broker %d may not be intact", b->id),
                                b->unchecked, NULL);
 

@@ -148,6 +148,7 @@ static void find_missing_vote(struct look *l) {
 void check_voters_lagging(struct look *l) {
     const struct probe_result *probe = l->probe;
     struct node_set lagging = {0};
+    int absent = 0;
     const char *mend = NULL;
     l->is_blind = probe->quorum != QUORUM_ANSWERS;
 
@@ -155,6 +156,7 @@ void check_voters_lagging(struct look *l) {
         bool keeps_up = n->caught_up_ms >= probe->caught_up_after_ms;
         if (!n->is_voter || n->id == probe->controller || keeps_up) continue;
         node_set_add(&lagging, n->id);
+        absent += n->late || (node_is_away(n) && !n->runs);
         if (!mend) mend = advise_lagging_voter(l, n);
     }
     if (!lagging.n && l->judge->precedes_restart) find_missing_vote(l);
@@ -162,10 +164,11 @@ void check_voters_lagging(struct look *l) {
 
     int voters = count_voters(probe);
     bool has_spare = voters - lagging.n > voters / 2 + 1;
+    const char *state = absent == lagging.n ? "missing" : absent ? "missing or lagging" : "lagging";
     look_blame(l, &lagging);
     look_found(l, &whole_cluster,
-               look_text(l, "%d of %d controllers %s lagging (%s)", lagging.n, voters,
-                         lagging.n == 1 ? "is" : "are", look_ids(l, &lagging)),
+               look_text(l, "%d of %d controllers %s %s (%s)", lagging.n, voters,
+                         lagging.n == 1 ? "is" : "are", state, look_ids(l, &lagging)),
                has_spare ? "the quorum survives fewer failures" : "if one more fails, nothing can be changed",
                mend);
 }
@@ -253,6 +256,9 @@ void check_node_down(struct look *l) {
     for (const struct seen_node *n = l->probe->nodes; n < l->probe->nodes + l->probe->nodes_n; n++) {
         bool has_new_disk = !n->is_broker && find_candidate(l->probe, n->id);
         if (n->decommissioned || has_new_disk) continue;
+
+        /* WrongAddress tells of it, but does not hold up a restart. */
+        if (n->is_misrouted && !l->judge->precedes_restart) continue;
 
         if (node_is_away(n))
             found_node_down(l, n);

@@ -94,6 +94,11 @@ bool symptom_is_behind(const struct seen_symptom *symptom, const struct alert *a
     return is_about(symptom, alert->rule, &alert->subject);
 }
 
+/* A leader names itself if no follower stands out. */
+static bool waits_for_follower(const struct seen_symptom *s) {
+    return s->kind == SYMPTOM_SLOW && s->awaited_broker >= 0 && !node_set_has(&s->nodes, s->awaited_broker);
+}
+
 /* The nodes whose absence, or whose disk, would explain the symptom. */
 static struct node_set suspect_nodes(const struct survey *survey, const struct seen_symptom *s) {
     struct node_set nodes = {0};
@@ -102,8 +107,12 @@ static struct node_set suspect_nodes(const struct survey *survey, const struct s
                      strstr(s->cause, "REPLICA") || strstr(s->cause, "COORDINATOR");
     if (!is_storage && !is_outage) return nodes;
 
-    if (is_storage || s->kind == SYMPTOM_SLOW) nodes = s->nodes;
+    if (is_storage || (s->kind == SYMPTOM_SLOW && !waits_for_follower(s))) nodes = s->nodes;
     if (s->awaited_broker >= 0) node_set_add(&nodes, s->awaited_broker);
+
+    bool is_at_wrong_broker = strstr(s->cause, "NOT_LEADER") || strstr(s->cause, "NOT_COORDINATOR");
+    for (int i = 0; is_at_wrong_broker && i < survey->brokers_n; i++)
+        if (survey->brokers[i].misroute) node_set_add(&nodes, survey->brokers[i].id);
 
     const char *topic = s->topic;
     if (s->activity == ACTIVITY_GROUP) topic = "__consumer_offsets";
@@ -122,8 +131,16 @@ bool symptom_is_fencing(const struct seen_symptom *s) {
            (!strcmp(s->cause, "PRODUCER_FENCED") || !strcmp(s->cause, "INVALID_PRODUCER_EPOCH"));
 }
 
-/* A broker that fences a producer does its duty, so the summary must not blame it. */
+/* A broker that waits for a follower, or refuses a producer, does its duty, and must not be blamed. */
 static const char *summarize(struct look *l, const struct seen_symptom *s, const struct subject *subject) {
+    if (waits_for_follower(s) && s->topic)
+        return look_text(l, "writes to %s are held up waiting for broker %d", s->topic, s->awaited_broker);
+    if (waits_for_follower(s) && !s->group)
+        return look_text(l, "requests are held up waiting for broker %d", s->awaited_broker);
+
+    if (l->rule == rule_find("RequestsRefused") && !symptom_is_fencing(s))
+        return s->activity == ACTIVITY_TRANSACTION ? "a producer's requests keep being refused"
+                                                   : "a client's requests keep being refused";
     if (!symptom_is_fencing(s)) return advice_summary(&l->texts, l->rule, subject);
     return s->outcome ? "a transactional producer was fenced" : "transactional producers keep being fenced";
 }

@@ -41,37 +41,73 @@ static void judge_crashing(struct look *l, const struct seen_broker *b) {
                        NULL);
 }
 
-/* The response's own message may name a subject or a topic, which not every reader of an alert may see. */
+/* The response's own message may quote a record or a schema, so it is not passed on. */
 static const char *explain_refusal(enum service service, int32_t code) {
-    if (code == 401 || code / 100 == 401) return " (its login is not accepted)";
-    if (code == 403 || code / 100 == 403) return " (it is not allowed to do that)";
-    if (code == 413) return " (the request is too large)";
-    if (code == 429) return " (it has too many requests in progress)";
-    if (service != SERVICE_REGISTRY) return "";
+    bool is_registry = service == SERVICE_REGISTRY;
 
     switch (code) {
-    case 409:
-    case 40901: return " (the schema is incompatible with an earlier one)";
-    case 40401:
-    case 40403: return " (the schema is not registered)";
-    case 42201: return " (the schema is invalid)";
-    case 42205: return " (the mode of the registry or the subject, such as READONLY, does not permit it)";
-    default: return "";
+    case 40401: return is_registry ? "the subject does not exist" : "the topic does not exist";
+    case 40402: return is_registry ? "the version does not exist" : "the partition does not exist";
+    case 40403: return is_registry ? "the schema is not registered" : "the consumer or topic does not exist";
+    case 42201: return is_registry ? "the schema is invalid" : "the schema of the keys is missing";
+    case 42205:
+        return is_registry ? "the mode of the registry or the subject, such as READONLY, does not permit it"
+                           : "the schema is invalid";
+    default: break;
     }
+
+    while (code >= 1000) code /= 10;
+    switch (code) {
+    case 401: return "its login is not accepted";
+    case 403: return "it is not allowed to do that";
+    case 404: return "what it asks for does not exist";
+    case 405: return "the method is not allowed there";
+    case 406: return "the format in its Accept header is not offered";
+    case 408: return "the request could not be completed";
+    case 409:
+        return is_registry ? "the schema is incompatible with an earlier one"
+                           : "the request conflicts with an earlier one";
+    case 413: return "the request is too large";
+    case 415: return "its Content-Type is not supported";
+    case 429: return "it has too many requests in progress";
+    default: return "the request or its data is invalid";
+    }
+}
+
+/* NULL: none is known. */
+static const char *describe_change(int32_t change) {
+    switch (change) {
+    case SUBJECT_WAS_DELETED: return "the subject was deleted";
+    case SUBJECT_LOST_VERSION: return "a version of the subject was deleted";
+    case SUBJECT_GOT_MODE: return "the mode was changed";
+    case SUBJECT_GOT_CONFIG: return "the compatibility settings were changed";
+    default: return NULL;
+    }
+}
+
+/* Backticks mark a command to run, and a client has chosen this name. */
+static const char *name_refused(struct look *l, enum service service, const char *name) {
+    if (!*name || strchr(name, '`')) return "";
+    return look_text(l, " for the %s %s", service == SERVICE_REGISTRY ? "subject" : "topic", name);
 }
 
 static const char *describe_burst(struct look *l, enum service service, const struct error_burst *burst) {
     const char *name = web_service_names[service], *requests = look_count(l, burst->errors, "request");
-    const char *time = look_duration(l, burst->lasted_ms);
+    const char *time = look_duration(l, burst->lasted_ms), *change = describe_change(burst->change);
 
     if (!burst->code)
         return look_text(l, "the %s service has answered %s with a server error in %s", name, requests, time);
-    return look_text(l, "the %s service has refused %s of a client at %s in %s, with error %d%s", name,
-                     requests, burst->client, time, burst->code, explain_refusal(service, burst->code));
+
+    const char *text =
+        look_text(l, "the %s service has refused %s of a client at %s%s in %s, because %s (error %d)", name,
+                  requests, burst->client, name_refused(l, service, burst->name), time,
+                  explain_refusal(service, burst->code), burst->code);
+    return change ? look_text(l, "%s; %s ago, %s", text, look_duration(l, burst->change_ago_ms), change)
+                  : text;
 }
 
-/* "": no service fails. Sets *advice if that of the rule does not fit. */
-static const char *describe_bursts(struct look *l, const struct seen_web *web, const char **advice) {
+/* "": no service fails. Sets *has_failed if there are server errors, and not only refusals. */
+static const char *describe_bursts(struct look *l, const struct seen_web *web, bool *has_failed) {
     const char *cause = "";
     for (enum service service = 0; service < SERVICES; service++) {
         const struct error_burst *burst = &web->bursts[service];
@@ -79,19 +115,24 @@ static const char *describe_bursts(struct look *l, const struct seen_web *web, c
         if (burst->ago_ms >= l->values->window_ms) continue;
 
         cause = look_text(l, "%s%s%s", cause, *cause ? "; " : "", describe_burst(l, service, burst));
-        if (burst->code)
-            *advice =
-                "# the web process logs the subject or topic (\"keeps refusing\"); each response says why";
+        *has_failed |= !burst->code;
     }
     return cause;
 }
 
+/* A service that refuses a request does its duty, so the summary must not blame its node. */
 static void judge_services(struct look *l, const struct seen_broker *b) {
-    const char *advice = NULL;
-    const char *cause = describe_bursts(l, &b->web, &advice);
-    if (*cause)
+    bool has_failed = false;
+    const char *cause = describe_bursts(l, &b->web, &has_failed);
+
+    if (has_failed)
         look_found_on_node(l, b->id, look_text(l, "a web service of node %d fails requests", b->id), cause,
-                           advice);
+                           NULL);
+    else if (*cause)
+        look_found_on_node(
+            l, b->id, "a client's HTTP requests keep being refused", cause,
+            look_text(l, "# each response says why; node %d logs the subject or topic (\"keeps refusing\")",
+                      b->id));
 }
 
 static void judge_delivery(struct look *l, const struct seen_broker *b) {
@@ -105,11 +146,11 @@ static void judge_delivery(struct look *l, const struct seen_broker *b) {
 void check_service_failing(struct look *l) {
     each_web_process(l, judge_services);
 
-    const char *advice = NULL;
-    const char *cause = describe_bursts(l, &l->survey->separate_web, &advice);
-    if (*cause)
+    bool has_failed = false;
+    const char *cause = describe_bursts(l, &l->survey->separate_web, &has_failed);
+    if (has_failed)
         look_found(l, &(struct subject){0}, "a separate `ottla web` fails requests", cause,
-                   advice ?: alert_rules[l->rule].mend);
+                   alert_rules[l->rule].mend);
 }
 
 void check_undelivered(struct look *l) {

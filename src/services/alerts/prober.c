@@ -1,7 +1,8 @@
 /* A probe has three steps:
  *   1. All open connections get an ApiVersions request at once, so that brokers that hang share one timeout.
  *   2. Closed connections are opened: first to the brokers that have not failed yet, then to the others, for
- *      as long as there is time. The rest have their turn next time.
+ *      as long as there is time. The rest have their turn next time. A connection is kept only if
+ *      the right broker answers on it.
  *   3. One broker, another one each time, is asked for the quorum and for the list of brokers. A broker that
  *      is cut off has an old list, so if it gets no answer from the controller, a second one is asked.
  *
@@ -53,6 +54,7 @@ struct broker {
     struct client_address address;
     struct client_connection connection;
     struct launch launch;
+    char misroute[CLIENT_WHY_MAX]; /* who else answers at its address */
     char certificate_end[AUTHORITY_DATE], certificate_listener[LISTENER_TEXT];
     enum { UNASKED, TELLS, SHOWS_ONE } certificates; /* it tells those of all its listeners, or not */
     bool is_listed;                                  /* in the newest list of brokers */
@@ -256,6 +258,7 @@ int prober_create_for(struct client *client, int timeout_ms, struct prober **out
 static void note_reply(struct broker *b, int err) {
     b->seen.reply = err ? REPLY_MISSING : REPLY_CAME;
     b->seen.why = b->connection.why;
+    b->seen.is_misrouted = false;
     b->hangs = err == OE_TIMEOUT;
     if (err) b->seen.strays = false;
 }
@@ -283,11 +286,63 @@ static void ping_all(struct prober *p, int64_t expiring_days) {
     }
 }
 
-static void connect_broker(const struct prober *p, struct broker *b) {
+/* 0, or as client_exchange. */
+static int call_broker(struct prober *p, struct broker *b, int16_t key, const void *request, void *response) {
+    int version = client_version(&b->connection, key, -1);
+    return version < 0 ? version
+                       : client_exchange(&b->connection, key, (int16_t)version, request, response, &p->arena,
+                                         clock_mono_ms() + p->timeout_ms);
+}
+
+/* Returns the version of the list; -1: there is none. */
+static int list_by_broker(struct prober *p, struct broker *b, struct describe_cluster_response *list) {
+    struct describe_cluster_request q = list_request();
+    int version = client_version(&b->connection, API_DESCRIBE_CLUSTER, -1);
+    if (version >= 0)
+        return call_broker(p, b, API_DESCRIBE_CLUSTER, &q, list) || list->error_code ? -1 : version;
+
+    struct metadata_response meta;
+    if (call_broker(p, b, API_METADATA, &(struct metadata_request){0}, &meta)) return -1;
+    *list = list_of_metadata(p, &meta);
+    return 0;
+}
+
+/* NULL: it is the right one, for all that can be told. Apache Kafka tells only its cluster. */
+static const char *name_other_broker(struct prober *p, struct broker *b) {
+    struct describe_cluster_response list;
+    if (list_by_broker(p, b, &list) < 0) return NULL;
+    if (*p->cluster && list.cluster_id.len > 0 && list.cluster_id.len < (int32_t)sizeof p->cluster &&
+        !kstr_is(list.cluster_id, p->cluster))
+        return "a broker of another cluster";
+
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    if (call_broker(p, b, API_DESCRIBE_CAUSES, &q, &r) || r.node_id == b->seen.id) return NULL;
+    return arena_printf(&p->arena, "broker %d", r.node_id);
+}
+
+static void check_identity(struct prober *p, struct broker *b) {
+    const char *other = name_other_broker(p, b);
+    if (!client_connection_is_open(&b->connection)) note_reply(b, OE_TIMEOUT);
+    if (!other) return;
+
+    client_connection_close(&b->connection);
+    note_reply(b, OE_CLOSED);
+    snprintf(b->misroute, sizeof b->misroute, "broker %d advertises %s, where %s answers", b->seen.id,
+             address_text(&p->arena, kstr_of(b->address.host), b->address.port), other);
+    b->seen.is_misrouted = true;
+    b->seen.why = b->misroute;
+}
+
+static void connect_broker(struct prober *p, struct broker *b) {
     int err = client_connection_open(&b->connection, &b->address, clock_mono_ms() + p->timeout_ms);
     if (err) client_connection_close(&b->connection);
     note_reply(b, err);
-    const struct x509_st *x = !err && b->connection.stream.tls ? tls_peer(b->connection.stream.tls) : NULL;
+    if (!err) check_identity(p, b);
+
+    const struct x509_st *x =
+        b->seen.reply == REPLY_CAME && b->connection.stream.tls ? tls_peer(b->connection.stream.tls) : NULL;
     b->age = 0;
     b->certificates = UNASKED;
     b->seen.certificate_listener = NULL;
@@ -325,14 +380,6 @@ static bool connect_brokers(struct prober *p) {
 }
 
 /* ---- the controller ---- */
-
-/* 0, or as client_exchange. */
-static int call_broker(struct prober *p, struct broker *b, int16_t key, const void *request, void *response) {
-    int version = client_version(&b->connection, key, -1);
-    return version < 0 ? version
-                       : client_exchange(&b->connection, key, (int16_t)version, request, response, &p->arena,
-                                         clock_mono_ms() + p->timeout_ms);
-}
 
 /* It is kept for the time when the broker is down. */
 static void note_launch(struct broker *b, const struct describe_causes_response_layout *layout) {
@@ -441,19 +488,6 @@ static struct broker *next_connected(struct prober *p) {
     return NULL;
 }
 
-/* Returns the version of the list; -1: there is none. */
-static int list_by_broker(struct prober *p, struct broker *b, struct describe_cluster_response *list) {
-    struct describe_cluster_request q = list_request();
-    int version = client_version(&b->connection, API_DESCRIBE_CLUSTER, -1);
-    if (version >= 0)
-        return call_broker(p, b, API_DESCRIBE_CLUSTER, &q, list) || list->error_code ? -1 : version;
-
-    struct metadata_response meta;
-    if (call_broker(p, b, API_METADATA, &(struct metadata_request){0}, &meta)) return -1;
-    *list = list_of_metadata(p, &meta);
-    return 0;
-}
-
 static enum quorum_reply ask_quorum_and_brokers(struct prober *p, struct quorum_view *q) {
     struct describe_cluster_response r;
     enum quorum_reply reply = QUORUM_SILENT;
@@ -504,7 +538,8 @@ static void add_voters(struct probe_result *probe, const struct quorum_view *q) 
 /* A broker that does not answer may be well, and only out of this machine's reach. q may be NULL. */
 static void see_whether_it_runs(struct broker *b, const struct quorum_view *q, struct seen_node *seen) {
     if (seen->reply != REPLY_MISSING) b->missing_ms = 0;
-    if (seen->reply != REPLY_MISSING || !q) return;
+    seen->runs = seen->is_misrouted; /* it is not fenced, and nothing else speaks against it */
+    if (seen->reply != REPLY_MISSING || seen->runs || !q) return;
     if (!b->missing_ms) b->missing_ms = quorum_now(q);
 
     const struct describe_quorum_response_replica_state *replica = quorum_observer(q, seen->id);
@@ -604,6 +639,11 @@ const struct probe_result *prober_run(struct prober *p, int64_t expiring_days) {
         p->probe.reached = connect_brokers(p);
         snprintf(p->why, sizeof p->why,
                  "the bootstrap servers answer, but no broker does at its advertised address");
+        for (int i = 0; i < p->brokers.n; i++) {
+            if (p->probe.reached || !p->brokers.at[i]->seen.is_misrouted) continue;
+            p->probe.has_misroute = true;
+            p->probe.why = p->brokers.at[i]->misroute;
+        }
     }
     if (!p->probe.reached) {
         p->epoch = 0; /* it may come back with empty disks */

@@ -33,6 +33,7 @@ struct seen_node {
     const char *certificate_listener; /* NULL: not known */
 
     const char *address;  /* that a broker advertises */
+    bool is_misrouted;    /* REPLY_MISSING, because another broker answers there; `why` says which */
     bool runs;            /* it has fetched from the active controller since it has ceased to answer */
     bool may_run;         /* a later probe will tell */
     bool decommissioned;  /* fenced, cordoned and empty */
@@ -66,6 +67,7 @@ struct probe_result {
     int nodes_n;
 
     const char *cluster; /* its id */
+    bool has_misroute;   /* it is not reached, and `why` names an address that leads to another broker */
     bool hides_fenced;   /* before 4.0, Apache Kafka does not list the brokers that are down */
     struct seen_address *addresses;
     int addresses_n;
@@ -125,6 +127,8 @@ struct seen_broker {
     int32_t most_replicas; /* that one of its partitions has */
     const char *unchecked; /* why its logs may be damaged unnoticed; NULL: they are not */
     const char *absentee;  /* a sentence about a client that was sent to it and never arrived; or NULL */
+    const char *misroute;  /* a sentence about who else answers at its address; or NULL */
+    bool fell_silent;      /* it has answered the probe, but not the questions about its logs */
     int32_t uncleanable;   /* compacted logs that its cleaner has given up */
     struct seen_web web;
 

@@ -395,8 +395,8 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
 
     for (const struct seen_node *n = probe->nodes; n < probe->nodes + probe->nodes_n; n++)
         if (n->is_broker)
-            out->brokers[out->brokers_n++] =
-                (struct seen_broker){n->id, n->reply == REPLY_CAME, .runs = n->runs};
+            out->brokers[out->brokers_n++] = (struct seen_broker){
+                n->id, n->reply == REPLY_CAME, .runs = n->runs, .misroute = n->is_misrouted ? n->why : NULL};
     qsort(out->brokers, (size_t)out->brokers_n, sizeof *out->brokers, by_id);
 
     s->surveys++;

@@ -19,7 +19,7 @@ static void see_directories(struct surveyor *s, struct admin *a, struct seen_bro
     describe_log_dirs_request_init(&q);
     q.topics_n = 0; /* the directories alone */
     if (!survey_ask(s, a, b->id, API_DESCRIBE_LOG_DIRS, 0, &q, &r)) {
-        b->unchecked = "it does not describe its log directories; a disk may hang";
+        b->fell_silent = true;
         return;
     }
     s->is_denied = r.error_code == KERR_CLUSTER_AUTHORIZATION_FAILED;
@@ -166,7 +166,8 @@ static void see_fenced_brokers(struct admin *a, const struct probe_result *probe
     }
 }
 
-static struct seen_web see_web_process(struct admin *a, const struct node_damage *node) {
+static struct seen_web see_web_process(const struct surveyor *s, struct admin *a,
+                                       const struct node_damage *node) {
     const struct scrub_logs_response *r = &node->answer;
     struct seen_web web = {.is_known = node->reply != DAMAGE_SILENT,
                            .is_down = r->web_is_down,
@@ -184,6 +185,11 @@ static struct seen_web see_web_process(struct admin *a, const struct node_damage
         struct error_burst *burst = &web.bursts[told->service];
         *burst = (struct error_burst){told->errors, told->lasted_ms, told->ago_ms, told->refusal_code};
         snprintf(burst->client, sizeof burst->client, "%s", admin_cstr(a, told->refused_client));
+        if (!s->is_single) continue; /* an alert has readers with other rights */
+
+        snprintf(burst->name, sizeof burst->name, "%s", admin_cstr(a, told->refused_name));
+        burst->change = (uint8_t)told->change;
+        burst->change_ago_ms = told->change_ago_ms;
     }
     return web;
 }
@@ -211,11 +217,12 @@ void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result
 
         struct node_damage node = {.id = b->id, .via = b->id};
         b->unchecked = see_damage(s, a, &node, out);
+        b->fell_silent = node.reply == DAMAGE_SILENT;
         b->has_told_damage = node.reply == DAMAGE_TOLD && !b->unchecked;
         b->uncleanable = node.answer.uncleanable_logs;
         b->repair_stalled_ms = node.answer.repair_stalled_ms;
         see_catch_ups(&node.answer, out);
-        b->web = see_web_process(a, &node);
+        b->web = see_web_process(s, a, &node);
         if (node.reply == DAMAGE_TOLD) via = node;
     }
     if (via.reply != DAMAGE_TOLD) return;

@@ -6,6 +6,7 @@
 
 #include "api/describe_causes.h"
 #include "base/io/clock.h"
+#include "client/diagnosis/events.h"
 #include "client/text/words.h"
 #include "kafka/wire/acl.h"
 #include "services/alerts/route_check.h"
@@ -177,6 +178,26 @@ static void blame_unreached_broker(struct admin *a, struct survey *survey, struc
     s->nodes = (struct node_set){{unreached->id}, 1};
 }
 
+/* A coordinator whose write times out answers that it is not available. */
+static bool may_wait_for_follower(const struct seen_symptom *s) {
+    bool is_of_coordinator = s->activity == ACTIVITY_GROUP || s->activity == ACTIVITY_TRANSACTION;
+    if (is_of_coordinator && (s->kind == SYMPTOM_SLOW || !strcmp(s->cause, "COORDINATOR_NOT_AVAILABLE")))
+        return true;
+    return !strcmp(s->cause, "REQUEST_TIMED_OUT");
+}
+
+/* Only slow writes tell whom they wait for. That follower holds up the broker's other records as well. */
+static void share_awaited_followers(struct seen_symptoms *all) {
+    for (struct seen_symptom *s = all->at; s < all->at + all->n; s++) {
+        if (!may_wait_for_follower(s)) continue;
+
+        for (const struct seen_symptom *w = all->at; w < all->at + all->n && s->awaited_broker < 0; w++)
+            if (w->kind == SYMPTOM_SLOW && w->activity == ACTIVITY_WRITE &&
+                node_set_has(&s->nodes, w->nodes.ids[0]))
+                s->awaited_broker = w->awaited_broker;
+    }
+}
+
 static int by_weight(const void *x, const void *y) {
     const struct seen_symptom *a = x, *b = y;
     if (is_explained(a) != is_explained(b)) return is_explained(b) - is_explained(a);
@@ -216,6 +237,7 @@ static void keep_lasting(const struct surveyor *s, struct admin *a, struct part 
         if (!strcmp(symptom.cause, "lost-route")) blame_unreached_broker(a, out, &symptom);
         if (!has_ended(s, out, &symptom)) all->at[all->n++] = symptom;
     }
+    share_awaited_followers(all);
     qsort(all->at, (size_t)all->n, sizeof *all->at, by_weight);
 }
 
@@ -240,7 +262,8 @@ void survey_symptoms(const struct surveyor *s, struct admin *a, const struct met
         if (!b->up) continue;
 
         int64_t asked_ms = clock_mono_ms();
-        if (!survey_ask(s, a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r) || !r.tells_symptoms) {
+        if (!survey_ask(s, a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r) || !r.tells_symptoms ||
+            r.node_id != b->id) {
             out->symptoms.is_incomplete = true;
             continue;
         }
@@ -252,6 +275,9 @@ void survey_symptoms(const struct surveyor *s, struct admin *a, const struct met
             if (!is_understood(&r.symptoms[i])) continue;
 
             struct streak streak = streak_of(&r.symptoms[i]);
+            if (is_in_range(r.now_ms))
+                r.symptoms[i].detail =
+                    kstr_of(refusal_in_words(a, r.symptoms[i].detail, r.now_ms + streak.last_ms));
             vec_push(&parts, (struct part){&r.symptoms[i], b->id, streak_is_over(&streak, 0)});
         }
     }

@@ -129,7 +129,10 @@ void watch_close(struct watch *w) {
     mutex_destroy(&w->lock);
     free(w->addresses);
     free(w->cluster);
-    vec_each (n, &w->nodes) free((char *)n->address);
+    vec_each (n, &w->nodes) {
+        free((char *)n->address);
+        free((char *)n->why);
+    }
     vec_free(&w->nodes);
     free(w->survey_failure);
     free(w->survey_notice);

@@ -64,13 +64,18 @@ static void publish_probe(struct watch *w, const struct prober *prober, const st
         cond_signal(&w->survey_due);
     }
 
-    vec_each (n, &w->nodes) free((char *)n->address);
+    vec_each (n, &w->nodes) {
+        free((char *)n->address);
+        free((char *)n->why);
+    }
     w->nodes.n = 0;
     for (const struct seen_node *n = seen->nodes; n < seen->nodes + seen->nodes_n; n++)
-        vec_push(&w->nodes, (struct seen_node){
-                                n->id, n->is_broker, .fenced = n->fenced, .reply = n->reply, .late = n->late,
-                                .address = n->fenced && n->address ? xstrdup(n->address) : NULL,
-                                .runs = n->runs, .decommissioned = n->decommissioned});
+        vec_push(&w->nodes,
+                 (struct seen_node){
+                     n->id, n->is_broker, .fenced = n->fenced, .reply = n->reply, .late = n->late,
+                     .address = n->fenced && n->address ? xstrdup(n->address) : NULL,
+                     .is_misrouted = n->is_misrouted, .why = n->is_misrouted ? xstrdup(n->why) : NULL,
+                     .runs = n->runs, .decommissioned = n->decommissioned});
     w->controllers = seen->controllers;
 
     const char *cluster = prober_cluster(prober), *addresses = prober_addresses(prober);
@@ -166,8 +171,10 @@ static void survey_once(struct watch *w, struct surveyor *surveyor, struct watch
     probe.nodes = arena_memdup(&a->arena, w->nodes.at, sizeof *probe.nodes * (size_t)w->nodes.n);
     probe.nodes_n = probe.nodes ? w->nodes.n : 0;
     probe.controllers = w->controllers;
-    for (struct seen_node *n = probe.nodes; n < probe.nodes + probe.nodes_n; n++)
+    for (struct seen_node *n = probe.nodes; n < probe.nodes + probe.nodes_n; n++) {
         if (n->address) n->address = admin_cstr(a, kstr_of(n->address));
+        if (n->why) n->why = admin_cstr(a, kstr_of(n->why));
+    }
 
     struct survey seen;
     mutex_unlock(&w->lock);

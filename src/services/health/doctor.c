@@ -108,6 +108,13 @@ static void check_silent_broker(struct doctor *d, const BROKER *b, const struct 
     name_cause(f, node ? "NodeDown" : "ClusterUnreachable", node ? node->id : -1);
 }
 
+static bool leads_to_other_cluster(struct doctor *d, const BROKER *b) {
+    struct metadata_request q = {0};
+    struct metadata_response r;
+    return !admin_send_node(d->a, b->node_id, PATIENCE_MS, API_METADATA, &q, &r) &&
+           !kstr_equal(r.cluster_id, d->meta.cluster_id);
+}
+
 static void check_address(struct doctor *d, const BROKER *b) {
     for (const BROKER *other = d->meta.brokers; other != b; other++) {
         if (other->port != b->port || !kstr_equal(other->host, b->host)) continue;
@@ -120,18 +127,14 @@ static void check_address(struct doctor *d, const BROKER *b) {
     }
 
     const struct seen_node *node = probe_find_node(d->probe, b->node_id);
-    if (!d->probe->reached || (node && node->reply == REPLY_MISSING)) {
-        check_silent_broker(d, b, node);
-        return;
-    }
+    bool is_misrouted = node ? node->is_misrouted : d->probe->has_misroute;
 
-    struct metadata_request q = {0};
-    struct metadata_response r;
-    if (admin_send_node(d->a, b->node_id, PATIENCE_MS, API_METADATA, &q, &r)) return;
-    if (!kstr_equal(r.cluster_id, d->meta.cluster_id))
+    if (is_misrouted && leads_to_other_cluster(d, b))
         name_cause(tell_wrong_address(d, b, ask_listeners(d->a, b->node_id),
                                       "where a broker of another cluster answers"),
                    "WrongAddress", b->node_id);
+    else if (!is_misrouted && (!d->probe->reached || (node && node->reply == REPLY_MISSING)))
+        check_silent_broker(d, b, node);
 }
 
 /* The cluster may be well: this is about the list that the user has given. */

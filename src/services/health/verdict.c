@@ -10,6 +10,7 @@ enum tie {
     TIE_NODE,
     TIE_NODE_OR_BLAME,
     TIE_BLAMED_NODE,
+    TIE_SHARED_BLAME, /* the same, if the cause blames its own node too */
     TIE_TOPIC,
     TIE_GROUP,
     TIE_SINK,
@@ -32,6 +33,7 @@ static const struct {
     {"RecordsDamaged", "", TIE_BLAMED_NODE},
     {"RecordsDamaged", "RepairStalled", TIE_NODE},
     {"NodeDown", "", TIE_BLAMED_NODE},
+    {"WrongAddress", "", TIE_SHARED_BLAME},
     {"UnderReplicated", "CatchUpStalled", TIE_NODE},
     {"UnderReplicated", "UnderMinIsr", TIE_BLAMED_NODE},
     {"PartitionOffline", "TopicSilent", TIE_TOPIC},
@@ -40,6 +42,10 @@ static const struct {
     {"PartitionOffline", "ReadsRefused", TIE_TOPIC},
     {"UnderMinIsr", "Writes", TIE_TOPIC},
     {"UnderReplicated", "WritesSlow", TIE_BLAMED_NODE},
+    {"RequestsSlow", "Writes", TIE_SHARED_BLAME},
+    {"RequestsSlow", "MembersRefused", TIE_SHARED_BLAME},
+    {"RequestsSlow", "CoordinatorSlow", TIE_SHARED_BLAME},
+    {"RequestsSlow", "LogsUnchecked", TIE_SHARED_BLAME},
     {"TopicReadOnly", "WritesRefused", TIE_TOPIC},
     {"TierAwaited", "WritesRefused", TIE_TOPIC},
     {"TierAwaited", "ReadsRefused", TIE_TOPIC},
@@ -113,6 +119,8 @@ static bool is_tied(const struct entry *cause, const struct entry *effect, enum 
     case TIE_NODE: return have_same(from, to, LABEL_NODE);
     case TIE_NODE_OR_BLAME: return to->blamed.n || !strcmp(rule_of(effect), "NodeDown");
     case TIE_BLAMED_NODE: return !topics_differ && node_set_has(&to->blamed, alert_node(from));
+    case TIE_SHARED_BLAME:
+        return node_set_has(&from->blamed, alert_node(from)) && node_set_has(&to->blamed, alert_node(from));
     case TIE_TOPIC: return have_same(from, to, LABEL_TOPIC);
     case TIE_GROUP: return !topics_differ && have_same(from, to, LABEL_GROUP);
     case TIE_SINK:

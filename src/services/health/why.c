@@ -2,6 +2,7 @@
 
 #include "client/admin/transactions.h"
 #include "client/impatience.h"
+#include "data/subjects/subject.h"
 #include "services/alerts/label.h"
 
 enum { TRANSACTIONS_ASKED = 8, PATIENCE_MS = 2000 };
@@ -12,6 +13,16 @@ static bool has_label(const struct alert *alert, enum label label, const char *v
     return value && alert->subject.labels[label] && !strcmp(alert->subject.labels[label], value);
 }
 
+/* Does the registry or the REST API of this broker, which may be NULL, refuse requests about the topic? */
+static bool web_refuses_topic(const struct seen_broker *b, const char *name) {
+    if (!b) return false;
+
+    size_t len;
+    const char *topic = subject_topic(b->web.bursts[SERVICE_REGISTRY].name, &len);
+    return kstr_is((struct kstr){topic, (int32_t)len}, name) ||
+           !strcmp(b->web.bursts[SERVICE_REST].name, name);
+}
+
 /* Those about the brokers that a topic misses, and those that list many topics. */
 static bool concerns_topic(const struct survey *survey, const char *name, const struct finding *f,
                            const struct alert *alert) {
@@ -19,6 +30,7 @@ static bool concerns_topic(const struct survey *survey, const char *name, const 
     while (t < survey->topics + survey->topics_n && strcmp(t->name, name) != 0) t++;
     if (t == survey->topics + survey->topics_n) return false;
 
+    if (!strcmp(f->cause, "ServiceFailing")) return web_refuses_topic(survey_broker(survey, f->node), name);
     if (!strcmp(f->cause, "SingleReplica")) return topic_has_single_replica(t);
     if (!strcmp(f->cause, "NoSpareReplica")) return topic_has_no_spare(t);
     return (alert_rules[alert->rule].flags & RULE_RESTART) && !alert->subject.labels[LABEL_TOPIC] &&

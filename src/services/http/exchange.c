@@ -120,11 +120,12 @@ static void count_request(struct exchange *x) {
 }
 
 static void count_refusal(struct exchange *x) {
-    int32_t code = refusal_code_of(&x->q);
-    if (!code) return;
+    int32_t code = refusal_code_of(&x->q), cause = refusal_cause_of(&x->q);
+    if (!code && !cause) return;
 
     mutex_lock(&x->all->lock);
-    refusals_note(&x->all->refusals, &x->q, x->path_hash, code, figures_of(x));
+    if (cause) refusals_note_cause(&x->all->refusals, &x->q, cause);
+    if (code) refusals_note(&x->all->refusals, &x->q, x->path_hash, code, figures_of(x));
     mutex_unlock(&x->all->lock);
 }
 

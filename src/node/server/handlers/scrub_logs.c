@@ -13,10 +13,13 @@
  * work is done on a worker, because it waits for that node, or for locks and disks. */
 #include "node/server/handlers/handlers.h"
 
+#include <stdio.h>
+
 #include "api/scrub_logs.h"
 #include "base/io/clock.h"
 #include "base/io/worker.h"
 #include "base/metrics/web.h"
+#include "data/subjects/subject.h"
 #include "node/cluster/log/node.h"
 #include "node/replica/catch_up.h"
 #include "node/server/control/control.h"
@@ -138,7 +141,10 @@ static void add_web_process(struct scrub_logs *s) {
                                                        .lasted_ms = burst.lasted_ms,
                                                        .ago_ms = burst.ago_ms,
                                                        .refusal_code = burst.code,
-                                                       .refused_client = copy_text(s, burst.client)};
+                                                       .refused_client = copy_text(s, burst.client),
+                                                       .refused_name = copy_text(s, burst.name),
+                                                       .change = (int8_t)burst.change,
+                                                       .change_ago_ms = burst.change_ago_ms};
     }
 }
 
@@ -169,8 +175,25 @@ static void ask_controller_node(struct scrub_logs *s) {
     s->out.error_code = code;
 }
 
+/* Describe on the cluster does not show topics or their subjects. */
+static void hide_refused_name(struct request *r, struct scrub_logs_response_web_error *e) {
+    if (e->refused_name.len <= 0) return;
+
+    char name[WEB_SUBJECT_MAX];
+    snprintf(name, sizeof name, "%.*s", e->refused_name.len, e->refused_name.s);
+    size_t len = strlen(name);
+    const char *topic = e->service == SERVICE_REGISTRY ? subject_topic(name, &len) : name;
+    if (access_allowed_quietly(r, ACL_DESCRIBE, ACL_TOPIC, (struct kstr){topic, (int32_t)len})) return;
+
+    e->refused_name = KSTR("");
+    e->change = SUBJECT_UNTOUCHED;
+    e->change_ago_ms = 0;
+}
+
 static void finish(struct request *r) {
     struct scrub_logs *s = r->state;
+    for (int32_t i = 0; i < s->out.web_errors_n; i++) hide_refused_name(r, &s->out.web_errors[i]);
+
     if (s->no_memory)
         request_fail(r, "the response exceeds the memory limit for one request");
     else

@@ -138,6 +138,7 @@ void complain_of_delay(const struct request *r) {
 
     struct event e = event_of(r, EVENTS_THROTTLE, "slow");
     e.amount = delay_ms;
+    if (r->has_awaited_broker) e.broker = r->awaited_broker;
     note_for_topics(r, SYMPTOM_SLOW, e);
 }
 

@@ -130,6 +130,8 @@ struct request {
     const void *in;
     int64_t began_ms;
     const struct awaited *awaited;
+    bool has_awaited_broker; /* likewise: when that wait became slow, */
+    int32_t awaited_broker;  /* it was for this one */
     /* network/throttle: quotas were set when it began, so its time is counted */
     bool metered, charged;
     int32_t throttle_ms;  /* how long a quota wants the client to be silent after the answer */

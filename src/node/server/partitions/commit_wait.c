@@ -6,8 +6,12 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/pending.h"
+#include "kafka/wire/symptom.h"
+#include "node/replica/brokers.h"
+#include "node/replica/leader.h"
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
+#include "node/server/node.h"
 #include "node/storage/log.h"
 
 void commit_wait_init(struct commit_wait *w, struct request *r, enum measured_wait kind,
@@ -42,6 +46,44 @@ void commit_wait_begin(struct commit_wait *w, struct awaited *a, struct replica 
 
     a->in_replica.committed = on_committed;
     await(p, &a->in_replica);
+}
+
+/* ---- who holds it up ---- */
+
+/* The follower in sync that is furthest from that offset; -1: all have it. With the log's lock. */
+static int32_t slowest_follower(const struct replica *replica, int64_t offset) {
+    int32_t id = -1;
+    for (int32_t i = 0; replica->leading && i < replica->leading->n; i++) {
+        const struct follower *follower = &replica->leading->followers[i];
+        if (!follower->in_isr || follower->end >= offset) continue;
+
+        id = follower->broker->id;
+        offset = follower->end;
+    }
+    return id;
+}
+
+/* Are there several followers in sync, and all of them slow? Then the leader is what they have in common.
+ * With the log's lock. */
+static bool are_all_followers_slow(const struct replica *replica, int64_t offset) {
+    int slow = 0;
+    for (int32_t i = 0; replica->leading && i < replica->leading->n; i++) {
+        const struct follower *follower = &replica->leading->followers[i];
+        if (!follower->in_isr) continue;
+        if (follower->end >= offset && follower->delay_ms < SYMPTOM_SLOW_MS) return false;
+        slow++;
+    }
+    return slow > 1;
+}
+
+/* The loop must not wait for the log's lock, which a thread may hold for a disk that hangs. */
+int32_t commit_wait_whom(const struct awaited *a) {
+    if (!log_lock_within(a->replica->log, 0)) return -1;
+
+    int32_t id = slowest_follower(a->replica, a->in_replica.offset);
+    if (are_all_followers_slow(a->replica, a->in_replica.offset)) id = a->all->request->node->id;
+    log_unlock(a->replica->log);
+    return id;
 }
 
 /* ---- the time limit ---- */
@@ -82,6 +124,22 @@ static void on_timeout(struct timer *t) {
     commit_wait_settle(w);
 }
 
+/* Once the wait is over, nothing shows whom it was for. */
+static void on_slow(struct timer *t) {
+    struct commit_wait *w = container_of(t, struct commit_wait, timer);
+    struct request *r = w->request;
+
+    /* If this broker has stood still itself, its followers have had no chance. */
+    bool is_on_time = loop_now(r->net->loop) - w->limited_ms < SYMPTOM_SLOW_MS * 3 / 2;
+    for (const struct awaited *a = r->awaited; is_on_time && a && !r->has_awaited_broker; a = a->next) {
+        r->awaited_broker = commit_wait_whom(a);
+        r->has_awaited_broker = r->awaited_broker >= 0;
+    }
+
+    t->on_due = on_timeout;
+    loop_timer_set(r->net->loop, t, w->limited_ms + w->timeout_ms);
+}
+
 void commit_wait_limit(struct commit_wait *w, int32_t timeout_ms) {
     if (!w->awaited) return;
 
@@ -92,8 +150,11 @@ void commit_wait_limit(struct commit_wait *w, int32_t timeout_ms) {
     if (heap_has(&w->timer.node)) return; /* it is limited already */
 
     struct loop *loop = w->request->net->loop;
-    w->timer.on_due = on_timeout;
-    loop_timer_set(loop, &w->timer, loop_now(loop) + (timeout_ms > 0 ? timeout_ms : 0));
+    bool may_be_slow = timeout_ms > SYMPTOM_SLOW_MS;
+    w->limited_ms = loop_now(loop);
+    w->timeout_ms = timeout_ms > 0 ? timeout_ms : 0;
+    w->timer.on_due = may_be_slow ? on_slow : on_timeout;
+    loop_timer_set(loop, &w->timer, w->limited_ms + (may_be_slow ? SYMPTOM_SLOW_MS : w->timeout_ms));
 }
 
 void commit_wait_end(struct commit_wait *w) {

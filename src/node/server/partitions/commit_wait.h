@@ -34,6 +34,8 @@ struct commit_wait {
     void (*finish)(struct request *r); /* on the request's loop; calls commit_wait_end */
     struct awaited *awaited;           /* those that wait, or have */
     struct timer timer;
+    int64_t limited_ms; /* when the time limit was set */
+    int32_t timeout_ms;
     enum measured_wait kind;
     int32_t watched;     /* how many of them are counted in the metrics */
     _Atomic int pending; /* parts that are not settled */
@@ -52,5 +54,8 @@ void commit_wait_limit(struct commit_wait *w, int32_t timeout_ms);
 void commit_wait_settle(struct commit_wait *w);
 /* Loop thread, in `finish`, before the request is answered: gives back the replicas. */
 void commit_wait_end(struct commit_wait *w);
+
+/* Loop thread: the follower that this part waits for, or the leader if all are slow alike; -1: not known. */
+int32_t commit_wait_whom(const struct awaited *a);
 
 #endif

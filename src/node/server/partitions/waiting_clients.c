@@ -2,8 +2,6 @@
 
 #include "base/container_of.h"
 #include "base/io/socket.h"
-#include "node/replica/brokers.h"
-#include "node/replica/leader.h"
 #include "node/replica/replicas.h"
 #include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
@@ -13,7 +11,6 @@
 #include "node/server/node.h"
 #include "node/server/observe/events/symptoms.h"
 #include "node/server/partitions/commit_wait.h"
-#include "node/storage/log.h"
 
 enum { PARTS_MAX = 64 }; /* that are examined of one request */
 enum { CLIENT_TIMEOUT_MS = 60000 };
@@ -25,43 +22,10 @@ struct tour {
     int at; /* the index of a loop */
 };
 
-/* The follower in sync that is furthest from that offset; -1: all have it. With the log's lock. */
-static int32_t slowest_follower(const struct replica *replica, int64_t offset) {
-    int32_t id = -1;
-    for (int32_t i = 0; replica->leading && i < replica->leading->n; i++) {
-        const struct follower *follower = &replica->leading->followers[i];
-        if (!follower->in_isr || follower->end >= offset) continue;
-
-        id = follower->broker->id;
-        offset = follower->end;
-    }
-    return id;
-}
-
-/* Are there several followers in sync, and all of them slow? Then the leader is what they have in common.
- * With the log's lock. */
-static bool are_all_followers_slow(const struct replica *replica, int64_t offset) {
-    int slow = 0;
-    for (int32_t i = 0; replica->leading && i < replica->leading->n; i++) {
-        const struct follower *follower = &replica->leading->followers[i];
-        if (!follower->in_isr) continue;
-        if (follower->end >= offset && follower->delay_ms < SYMPTOM_SLOW_MS) return false;
-        slow++;
-    }
-    return slow > 1;
-}
-
-/* The loop must not wait for the log's lock, which a thread may hold for a disk that hangs. */
 static void note_waiting_part(const struct request *r, const struct awaited *part) {
     const struct replica *replica = part->replica;
-    int32_t follower = -1;
-
-    if (log_lock_within(replica->log, 0)) {
-        follower = slowest_follower(replica, part->in_replica.offset);
-        if (are_all_followers_slow(replica, part->in_replica.offset)) follower = r->node->id;
-        log_unlock(replica->log);
-    }
-    complain_of_waiting(r, (struct kstr){replica->topic->name, replica->topic->name_len}, follower);
+    complain_of_waiting(r, (struct kstr){replica->topic->name, replica->topic->name_len},
+                        commit_wait_whom(part));
 }
 
 /* A throttled connection is not read, so it may stay for long after its client has gone. If its socket is
