@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "node/server/network/acceptor.h"
+#include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/experience.h"
 #include "node/server/network/net.h"
@@ -66,6 +67,11 @@ void disconnects_note(struct connection *c, const char *why) {
     struct symptoms *symptoms = c->net->node->symptoms;
     int64_t now_ms = loop_now(c->net->loop);
     if (!why && has_left_after_error(c, now_ms)) symptoms_note_departure(symptoms, c->refusal_symptom);
+
+    /* A coordinator may answer much later or never, but its client has waited until now. */
+    const struct request *r = awaited_request(c, now_ms);
+    enum client_activity activity = r && experience_delay(r) ? experience_activity(r) : ACTIVITY_NONE;
+    if (activity == ACTIVITY_GROUP || activity == ACTIVITY_TRANSACTION) complain_of_waiting(r, KSTR(""), -1);
 
     /* Nodes and services have rules of their own, and a throttle is a symptom already. */
     bool is_own = c->follower_session || (c->client_id && !strncmp(c->client_id, "ottla", strlen("ottla")));
