@@ -148,9 +148,15 @@ static enum lag_cause present_cause(const struct group_facts *g, const struct pa
     return g->recent_rebalances >= MANY_REBALANCES ? CAUSE_REBALANCING : CAUSE_SLOW;
 }
 
+/* Between two runs of a job, its absence says less than a loss does. */
+static enum lag_cause weight_of(enum lag_cause cause, const struct group_facts *g,
+                                const struct partition_facts *p) {
+    return cause == CAUSE_GONE && p->age_ms >= 0 && p->age_ms < g->patience_ms ? CAUSE_SLOW : cause;
+}
+
 enum lag_cause lag_cause_of(const struct group_facts *g, const struct partition_facts *p) {
     enum lag_cause cause = present_cause(g, p);
-    return cause <= CAUSE_SLOW && lag_lost(g, p) ? CAUSE_LOST : cause;
+    return weight_of(cause, g, p) <= CAUSE_SLOW && lag_lost(g, p) ? CAUSE_LOST : cause;
 }
 
 /* ---- partitions together ---- */
@@ -224,7 +230,7 @@ static int rank_of(enum lag_cause cause) { return 2 * (int)cause; }
 static void add_partition(struct lag_verdict *v, const struct group_facts *g,
                           const struct partition_facts *p) {
     enum lag_cause cause = lag_cause_of(g, p);
-    int rank = cause == present_cause(g, p) ? rank_of(cause) : rank_of(CAUSE_SLOW) + 1;
+    int rank = cause == present_cause(g, p) ? rank_of(weight_of(cause, g, p)) : rank_of(CAUSE_SLOW) + 1;
     int32_t index = v->added++;
 
     v->unknown += p->records < 0;

@@ -1,8 +1,10 @@
 /* The rules about consumer groups, and the transactions that hold them up. See checks.h. */
+#include "client/diagnosis/lag.h"
 #include "client/text/words.h"
 #include "services/alerts/checks.h"
 #include "services/alerts/judge.h"
 #include "services/alerts/label.h"
+#include "services/alerts/symptom_words.h"
 #include "services/alerts/trend.h"
 
 /* A group without members raises no alert about its lag, but it does not resolve one by losing its last
@@ -41,12 +43,19 @@ static void doubt_next_for_now(struct look *l) {
     if (l->judge->gives_verdict) doubt_next(l);
 }
 
+/* "group billing", or "continuous query totals" for the group that only serves that query. */
+static const char *name_reader(struct look *l, const char *group) {
+    struct kstr query = lag_query_of_group(group);
+    if (query.len <= 0) return look_text(l, "group %.200s", group);
+    return look_text(l, "continuous query %.*s", query.len < 200 ? query.len : 200, query.s);
+}
+
 /* ---- lag ---- */
 
 /* guess: the cause, if the group's coordinator has not told it. */
 static void found_reader(struct look *l, const struct seen_reader *r, const struct subject *s,
                          const char *what, const char *guess) {
-    look_found(l, s, look_text(l, "group %.200s %s", r->group, what),
+    look_found(l, s, look_text(l, "%s %s", name_reader(l, r->group), what),
                r->empty   ? "no member reads the topic"
                : r->cause ? r->cause
                           : guess,
@@ -173,7 +182,8 @@ static void judge_restarts(struct look *l, const struct seen_reader *r, const st
     const char *where = r->stalled_partitions > 1 ? look_text(l, "in %s", r->topic)
                                                   : look_text(l, "at %s", position_words(l, r, &r->stalled));
     const char *verb = r->facts.exceeded_poll_ms ? "losing its members" : "crashing";
-    look_found(l, s, look_text(l, "group %.200s keeps %s %s", r->group, verb, where), r->cause, NULL);
+    if (lag_query_of_group(r->group).len > 0) verb = "restarting, and stands still";
+    look_found(l, s, look_text(l, "%s keeps %s %s", name_reader(l, r->group), verb, where), r->cause, NULL);
 }
 
 void check_stuck(struct look *l) { each_reader(l, WITH_MEMBERS, judge_commits); }
@@ -224,7 +234,7 @@ static void judge_absence(struct look *l, const struct seen_reader *r, const str
     }
 
     look_found(l, s,
-               look_text(l, "group %.200s has stopped reading %s (lag: %s)", r->group, r->topic,
+               look_text(l, "%s has stopped reading %s (lag: %s)", name_reader(l, r->group), r->topic,
                          look_count(l, r->lag, "record")),
                cause, NULL);
 }
@@ -243,7 +253,7 @@ void check_churn(struct look *l) {
         const char *again = c->is_static ? "keeps replacing a static member" : "keeps rebalancing";
         look_found(
             l, &(struct subject){.labels[LABEL_GROUP] = c->group},
-            look_text(l, "group %.200s %s", c->group, c->hangs ? "does not finish rebalancing" : again),
+            look_text(l, "%s %s", name_reader(l, c->group), c->hangs ? "does not finish rebalancing" : again),
             c->cause, NULL);
     }
 }
@@ -280,8 +290,9 @@ static void judge_loss(struct look *l, const struct seen_reader *r, const struct
                          "skips no record that is left",
                          format_shell_word(&l->texts, kstr_of(r->group)));
 
-    const char *why = look_text(l, "retention or a purge deleted them before it read them%s",
-                                r->lost_ahead ? "" : ", and it has skipped them");
+    const char *why = look_text(l, "retention or a purge deleted them before it read them%s%s",
+                                r->lost_ahead ? "" : ", and it has skipped them",
+                                symptom_change_behind(l, r->topic, "OFFSET_OUT_OF_RANGE"));
     if (r->facts.is_share)
         why = r->verdict == CAUSE_LOST ? r->cause
                                        : "no consumer has accepted them, and they are not delivered again";

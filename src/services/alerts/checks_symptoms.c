@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "kafka/wire/event.h"
+#include "client/diagnosis/events.h"
 #include "services/alerts/advice.h"
 #include "services/alerts/symptom_words.h"
 
@@ -126,6 +126,11 @@ static bool is_within_window(const struct look *l, const struct seen_symptom *s)
     return !s->outcome || s->quiet_ms <= l->values->window_ms;
 }
 
+bool symptom_follows_eviction(const struct seen_symptom *s) {
+    if (s->change && s->change->explains) return false;
+    return event_follows_eviction(kstr_of(s->cause)) || event_is_instance_conflict(kstr_of(s->cause));
+}
+
 bool symptom_is_fencing(const struct seen_symptom *s) {
     return s->activity == ACTIVITY_TRANSACTION &&
            (!strcmp(s->cause, "PRODUCER_FENCED") || !strcmp(s->cause, "INVALID_PRODUCER_EPOCH"));
@@ -141,6 +146,11 @@ static const char *summarize(struct look *l, const struct seen_symptom *s, const
     if (l->rule == rule_find("RequestsRefused") && !symptom_is_fencing(s))
         return s->activity == ACTIVITY_TRANSACTION ? "a producer's requests keep being refused"
                                                    : "a client's requests keep being refused";
+    if (s->group && symptom_follows_eviction(s))
+        return look_text(l, "consumers of group %.200s %s", s->group,
+                         event_is_instance_conflict(kstr_of(s->cause))
+                             ? "shut each other out"
+                             : "keep acting on assignments that they have lost");
     if (!symptom_is_fencing(s)) return advice_summary(&l->texts, l->rule, subject);
     return s->outcome ? "a transactional producer was fenced" : "transactional producers keep being fenced";
 }

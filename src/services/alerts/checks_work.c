@@ -2,6 +2,7 @@
  * repairs and compaction. See checks.h. */
 #include "services/alerts/checks.h"
 #include "services/alerts/judge.h"
+#include "services/alerts/symptom_words.h"
 
 static void note_unread_queries(struct look *l) {
     l->is_blind = !l->survey->queries.is_known;
@@ -18,11 +19,17 @@ void check_queries(struct look *l) {
 
     const char *summary =
         look_text(l, "%d continuous %s failing", failing, failing == 1 ? "query is" : "queries are");
-    if (q->failing) summary = look_text(l, "%s (%s%s)", summary, q->failing, failing > 1 ? ", …" : "");
-    look_found(l, &(struct subject){0}, summary,
-               q->failed ? "a query in the state `failed` stays stopped until it is replaced or resumed"
-                         : "a query in the state `retrying` continues by itself once the cause is gone",
-               NULL);
+    if (q->failing_n)
+        summary = look_text(l, "%s (%s%s)", summary, q->failing->name, failing > 1 ? ", …" : "");
+
+    const char *cause = q->failed
+                            ? "a query in the state `failed` stays stopped until it is replaced or resumed"
+                            : "a query in the state `retrying` continues by itself once the cause is gone";
+    if (q->failing_n && q->failing->missing)
+        cause = look_text(l, "%s needs topic %s, which was not found%s; %s", q->failing->name,
+                          q->failing->missing, symptom_change_behind(l, q->failing->missing, "UNKNOWN_TOPIC"),
+                          cause);
+    look_found(l, &(struct subject){0}, summary, cause, NULL);
 }
 
 /* The name of a query is part of its group's, so whoever may see the label may know it. */

@@ -348,11 +348,17 @@ struct seen_idle_query {
     int64_t idle_ms; /* -1: its group could not be asked, so it may well run */
 };
 
+struct seen_failing_query {
+    const char *name, *group;
+    const char *missing; /* its source or target, if the survey has not found that topic; or NULL */
+};
+
 /* Continuous queries that are not paused. */
 struct seen_queries {
     bool is_known;
     int failed, retrying;
-    const char *failing; /* the name of one of those; NULL: not everybody who sees the survey may know it */
+    struct seen_failing_query *failing; /* none if not everybody who sees the survey may know them */
+    int failing_n;
     struct seen_idle_query *idle;
     int idle_n;
 };

@@ -50,12 +50,16 @@ struct seen_symptoms {
     const struct seen_route *bad_routes; /* at most one for each broker */
     struct seen_symptom *at;             /* those that a change explains first, then the most frequent */
     int n;
+    struct seen_symptom *explained; /* all that a change explains, even if they do not last */
+    int explained_n;
     bool is_incomplete; /* a running broker has not told its symptoms */
     /* Only the user who has asked will read them. An alert is shown to whoever may describe its topic, so
      * its texts leave out users, ACLs, transactional ids and the values of settings. */
     bool is_private;
 };
 
+/* Does it only tell consumers that they have lost their place, by being late or to one another? */
+bool symptom_follows_eviction(const struct seen_symptom *symptom);
 /* Is this symptom a reason for that alert? */
 bool symptom_is_behind(const struct seen_symptom *symptom, const struct alert *alert);
 /* Has a coordinator fenced a transactional producer? */

@@ -45,22 +45,36 @@ static void see_runner(struct admin *a, const struct sql_definition *query, bool
                                                             admin_cstr(a, kstr_of(group)), idle_ms};
 }
 
+static struct seen_failing_query see_failure(const struct surveyor *s, struct admin *a,
+                                             const struct sql_body *body) {
+    char group[SQL_GROUP_SIZE];
+    sql_body_group(body, group);
+    struct seen_failing_query query = {admin_cstr(a, kstr_of(body->name)), admin_cstr(a, kstr_of(group))};
+
+    const char *topics[] = {body->source, body->target};
+    for (int i = 0; i < 2; i++)
+        if (*topics[i] && !hashmap_get(&s->topics, topics[i], strlen(topics[i])))
+            query.missing = admin_cstr(a, kstr_of(topics[i]));
+    return query;
+}
+
 static void see_queries(const struct surveyor *s, struct admin *a, const struct state_table *table,
                         struct seen_queries *out) {
     struct sql_queries queries = {0};
     sql_queries_load(&queries, table);
     out->idle = arena_calloc(&a->arena, (size_t)queries.n + 1, sizeof *out->idle);
-    out->is_known = out->idle != NULL;
+    out->failing = arena_calloc(&a->arena, (size_t)queries.n + 1, sizeof *out->failing);
+    out->is_known = out->idle && out->failing;
     int64_t deadline_ms = clock_mono_ms() + PATIENCE_MS;
 
-    for (int i = 0; out->idle && i < queries.n; i++) {
+    for (int i = 0; out->is_known && i < queries.n; i++) {
         const struct sql_definition *query = queries.at[i];
         if (query->is_paused) continue;
 
         if (sql_failure_is_current(&query->failure)) {
             out->failed += query->failure.is_final;
             out->retrying += !query->failure.is_final;
-            if (s->is_single) out->failing = admin_cstr(a, kstr_of(query->body.name));
+            if (s->is_single) out->failing[out->failing_n++] = see_failure(s, a, &query->body);
         } else if (!table->is_mirror) { /* a standby runs none */
             see_runner(a, query, clock_mono_ms() < deadline_ms, out);
         }

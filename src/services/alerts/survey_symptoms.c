@@ -217,8 +217,9 @@ static void keep_lasting(const struct surveyor *s, struct admin *a, struct part 
                          struct survey *out) {
     struct seen_symptoms *all = &out->symptoms;
     all->at = arena_calloc(&a->arena, (size_t)n, sizeof *all->at);
-    all->is_incomplete |= !all->at;
-    if (!all->at) return;
+    all->explained = arena_calloc(&a->arena, (size_t)n, sizeof *all->explained);
+    all->is_incomplete |= !all->at || !all->explained;
+    if (!all->at || !all->explained) return;
 
     qsort(parts, (size_t)n, sizeof *parts, by_identity);
     for (int i = 0, end; i < n; i = end) {
@@ -232,6 +233,7 @@ static void keep_lasting(const struct surveyor *s, struct admin *a, struct part 
         symptom.length_ms = -streak.first_ms;
         symptom.quiet_ms = -streak.last_ms;
         if (!has_outcome(&symptom, lasts)) symptom.outcome = OUTCOME_NONE;
+        if (is_explained(&symptom)) all->explained[all->explained_n++] = symptom;
         if (!lasts && !symptom.outcome) continue;
 
         if (!strcmp(symptom.cause, "lost-route")) blame_unreached_broker(a, out, &symptom);

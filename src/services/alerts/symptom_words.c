@@ -50,6 +50,17 @@ static const char *describe_change(struct look *l, const struct seen_change *c) 
     }
 }
 
+const char *symptom_change_behind(struct look *l, const char *topic, const char *error_part) {
+    const struct seen_symptoms *all = &l->survey->symptoms;
+    for (int i = 0; i < all->explained_n; i++) {
+        const struct seen_symptom *s = &all->explained[i];
+        if (s->topic && !strcmp(s->topic, topic) && strstr(s->cause, error_part))
+            return without_backticks(l, look_text(l, "; %s ago, %s", look_duration(l, s->change->ago_ms),
+                                                  describe_change(l, s->change)));
+    }
+    return "";
+}
+
 /* ---- the evidence ---- */
 
 static const char *name_clients(struct look *l, const struct seen_symptom *s) {

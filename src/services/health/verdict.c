@@ -14,11 +14,16 @@ enum tie {
     TIE_TOPIC,
     TIE_GROUP,
     TIE_SINK,
+    TIE_QUERY,         /* the effect is about the group of a query that fails */
+    TIE_MISSING_TOPIC, /* the effect's clients or service need the topic */
+    TIE_REFUSAL,       /* the same group, unless the cause only follows an eviction */
+    TIE_EVICTION,      /* the same group, if the effect only follows one */
+    TIE_LOSS,          /* the effect is the fetches of the lost records */
     TIE_COORDINATOR,
     TIE_TRANSACTION
 };
 
-/* The first row that fits counts. A cause is only ever the effect of one in an earlier row. */
+/* The first row that fits counts. A cause that turns out to be an effect takes its own effects along. */
 static const struct {
     const char *cause, *effect; /* rules; the effect is the start of a name */
     enum tie tie;
@@ -57,17 +62,23 @@ static const struct {
     {"WritesStopped", "TopicSilent", TIE_TOPIC},
     {"WritesRefused", "InvalidRecords", TIE_TOPIC},
     {"WritesRefused", "TopicSilent", TIE_TOPIC},
-    {"MembersRefused", "Group", TIE_GROUP},
+    {"MetadataRefused", "", TIE_MISSING_TOPIC},
+    {"TopicMissing", "", TIE_MISSING_TOPIC},
+    {"MembersRefused", "Group", TIE_REFUSAL},
     {"CoordinatorSlow", "Group", TIE_GROUP},
+    {"GroupLostRecords", "ReadsRefused", TIE_LOSS},
     {"ReadsRefused", "GroupStuck", TIE_TOPIC},
     {"ReadsRefused", "GroupBehind", TIE_TOPIC},
     {"WebCrashing", "WebDown", TIE_NODE},
     {"WebDown", "QueryNotRunning", TIE_ALWAYS},
+    {"QueryFailing", "Group", TIE_QUERY},
     {"QueryNotRunning", "Group", TIE_GROUP},
     {"ConnectorFailed", "Group", TIE_SINK},
     {"ConnectorWaiting", "Group", TIE_SINK},
     {"ConnectorStalled", "Group", TIE_SINK},
     {"TransactionOpen", "Group", TIE_TRANSACTION},
+    {"GroupInstanceConflict", "GroupCrashing", TIE_GROUP},
+    {"GroupInstanceConflict", "GroupRebalancing", TIE_GROUP},
     {"GroupCrashing", "GroupRebalancing", TIE_GROUP},
     {"GroupCrashing", "GroupStuck", TIE_GROUP},
     {"GroupCrashing", "GroupBehind", TIE_GROUP},
@@ -76,6 +87,11 @@ static const struct {
     {"GroupGone", "GroupLagGrowing", TIE_GROUP},
     {"GroupStuck", "GroupBehind", TIE_GROUP},
     {"GroupStuck", "GroupLagGrowing", TIE_GROUP},
+    {"CoordinatorSlow", "MembersRefused", TIE_EVICTION},
+    {"GroupInstanceConflict", "MembersRefused", TIE_EVICTION},
+    {"GroupCrashing", "MembersRefused", TIE_EVICTION},
+    {"GroupRebalancing", "MembersRefused", TIE_EVICTION},
+    {"GroupGone", "MembersRefused", TIE_EVICTION},
 };
 
 struct entry {
@@ -110,7 +126,75 @@ bool is_group_of_sink(const char *group, const char *connector) {
     return name && connector && !strcmp(name, connector);
 }
 
-static bool is_tied(const struct entry *cause, const struct entry *effect, enum tie tie) {
+/* Has the alert symptoms, and only of this sort? */
+static bool has_only(const struct survey *survey, const struct alert *alert,
+                     bool (*fits)(const struct seen_symptom *)) {
+    bool has_any = false;
+    for (int i = 0; i < survey->symptoms.n; i++) {
+        if (!symptom_is_behind(&survey->symptoms.at[i], alert)) continue;
+        if (!fits(&survey->symptoms.at[i])) return false;
+        has_any = true;
+    }
+    return has_any;
+}
+
+static bool misses_records(const struct seen_symptom *s) { return !strcmp(s->cause, "OFFSET_OUT_OF_RANGE"); }
+static bool misses_topic(const struct seen_symptom *s) { return strstr(s->cause, "UNKNOWN_TOPIC"); }
+
+/* A task's client id ends in its number. */
+static bool is_client_of_connector(const char *client, const char *connector) {
+    const char *task = key_after(client, "connector-consumer-") ?: key_after(client, "connector-producer-");
+    const char *rest = task ? key_after(task, connector) : NULL;
+    return rest && rest == strrchr(task, '-');
+}
+
+static bool is_about_client(const struct survey *survey, const struct alert *alert,
+                            const struct seen_client *c) {
+    if (alert->subject.labels[LABEL_CONNECTOR])
+        return is_client_of_connector(c->id, alert->subject.labels[LABEL_CONNECTOR]);
+
+    for (int i = 0; i < survey->symptoms.n; i++) {
+        const struct seen_symptom *s = &survey->symptoms.at[i];
+        for (int k = 0; k < s->clients_n && symptom_is_behind(s, alert); k++)
+            if (!strcmp(s->clients[k].id, c->id) && !strcmp(s->clients[k].host, c->host)) return true;
+    }
+    return false;
+}
+
+/* missing: the alert about the clients that ask for the topic. */
+static bool needs_topic(const struct survey *survey, const struct alert *missing,
+                        const struct entry *effect) {
+    const struct alert *to = &effect->found->alert;
+    const char *topic = missing->subject.labels[LABEL_TOPIC];
+    if (!topic) return false;
+
+    if (!strcmp(rule_of(effect), "QueryFailing")) {
+        const struct seen_queries *all = &survey->queries;
+        for (int i = 0; i < all->failing_n; i++)
+            if (!all->failing[i].missing || strcmp(all->failing[i].missing, topic) != 0) return false;
+        return all->failing_n > 0;
+    }
+
+    if (to->subject.labels[LABEL_TOPIC])
+        return have_same(missing, to, LABEL_TOPIC) && has_only(survey, to, misses_topic);
+    if (!to->subject.labels[LABEL_CONNECTOR] && !has_only(survey, to, misses_topic)) return false;
+
+    for (int i = 0; i < survey->symptoms.n; i++) {
+        const struct seen_symptom *s = &survey->symptoms.at[i];
+        for (int k = 0; k < s->clients_n && symptom_is_behind(s, missing); k++)
+            if (is_about_client(survey, to, &s->clients[k])) return true;
+    }
+    return false;
+}
+
+static bool is_group_of_failing_query(const struct seen_queries *all, const char *group) {
+    for (int i = 0; group && i < all->failing_n; i++)
+        if (!strcmp(all->failing[i].group, group)) return true;
+    return false;
+}
+
+static bool is_tied(const struct survey *survey, const struct entry *cause, const struct entry *effect,
+                    enum tie tie) {
     const struct alert *from = &cause->found->alert, *to = &effect->found->alert;
     bool topics_differ = from->subject.labels[LABEL_TOPIC] && to->subject.labels[LABEL_TOPIC] &&
                          !have_same(from, to, LABEL_TOPIC);
@@ -123,6 +207,13 @@ static bool is_tied(const struct entry *cause, const struct entry *effect, enum 
         return node_set_has(&from->blamed, alert_node(from)) && node_set_has(&to->blamed, alert_node(from));
     case TIE_TOPIC: return have_same(from, to, LABEL_TOPIC);
     case TIE_GROUP: return !topics_differ && have_same(from, to, LABEL_GROUP);
+    case TIE_QUERY: return is_group_of_failing_query(&survey->queries, to->subject.labels[LABEL_GROUP]);
+    case TIE_MISSING_TOPIC: return needs_topic(survey, from, effect);
+    case TIE_REFUSAL:
+        return have_same(from, to, LABEL_GROUP) && !has_only(survey, from, symptom_follows_eviction);
+    case TIE_EVICTION:
+        return have_same(from, to, LABEL_GROUP) && has_only(survey, to, symptom_follows_eviction);
+    case TIE_LOSS: return have_same(from, to, LABEL_TOPIC) && has_only(survey, to, misses_records);
     case TIE_SINK:
         return is_group_of_sink(to->subject.labels[LABEL_GROUP], from->subject.labels[LABEL_CONNECTOR]);
     case TIE_COORDINATOR: return strstr(to->cause, "COORDINATOR_NOT_AVAILABLE");
@@ -131,17 +222,18 @@ static bool is_tied(const struct entry *cause, const struct entry *effect, enum 
     }
 }
 
-static void find_roots(struct entry *entries, int n) {
+static void find_roots(const struct survey *survey, struct entry *entries, int n) {
     for (size_t row = 0; row < sizeof consequences / sizeof *consequences; row++)
         for (struct entry *cause = entries; cause < entries + n; cause++) {
             if (strcmp(rule_of(cause), consequences[row].cause) != 0) continue;
 
             for (struct entry *e = entries; e < entries + n; e++) {
                 if (e->root != e || !key_after(rule_of(e), consequences[row].effect)) continue;
-                if (!is_tied(cause, e, consequences[row].tie)) continue;
+                if (!is_tied(survey, cause, e, consequences[row].tie)) continue;
 
-                e->root = cause->root;
-                if (e->severity < e->root->worst) e->root->worst = e->severity;
+                for (struct entry *moved = entries; moved < entries + n; moved++)
+                    if (moved->root == e) moved->root = cause->root;
+                if (e->worst < e->root->worst) e->root->worst = e->worst;
             }
         }
 }
@@ -203,7 +295,7 @@ int verdict_of(const struct inspection *in, struct verdict *out) {
         out->n++;
     }
 
-    find_roots(entries, out->n);
+    find_roots(&in->survey, entries, out->n);
     qsort(order, (size_t)out->n, sizeof(struct entry *), by_cause);
     for (int32_t i = 0; i < out->n; i++) {
         out->findings[i] = finding_of(arena, order[i]);

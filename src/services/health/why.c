@@ -97,6 +97,7 @@ static bool concerns_by_symptom(const struct inspection *in, const struct explan
     for (int i = 0; i < in->survey.symptoms.n; i++) {
         const struct seen_symptom *s = &in->survey.symptoms.at[i];
         if (!symptom_is_behind(s, alert)) continue;
+        if (node >= 0 && symptom_follows_eviction(s)) continue; /* the node has no part in that */
         if (!strcmp(x->about, "client") ? has_client(s, x->name) : node_set_has(&s->nodes, node)) return true;
     }
     return false;
@@ -169,8 +170,10 @@ int why_add_verdict(const struct inspection *in, struct explanation *x) {
         if (!f->effect_of) untold_cause = f;
         if (!concerns_focus(in, x, f, v.alerts[i])) continue;
 
-        if (x->lag && v.alerts[i] && has_label(v.alerts[i], LABEL_GROUP, x->name))
+        if (x->lag && v.alerts[i] && has_label(v.alerts[i], LABEL_GROUP, x->name)) {
             x->lag->waits_for_coordinator |= !strcmp(f->cause, "CoordinatorSlow");
+            x->lag->has_instance_conflict |= !strcmp(f->cause, "GroupInstanceConflict");
+        }
 
         if (untold_cause) append_in_detail(x, untold_cause, details, details_n);
         if (f->effect_of) append_in_detail(x, f, details, details_n);

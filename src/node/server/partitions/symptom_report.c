@@ -97,7 +97,7 @@ static void add_symptom(const struct report *report, const struct symptom *s) {
 
     enum symptom_outcome outcome = s->outcome;
     if (write_outcomes_have_stopped(r->node, request_image(r), s)) outcome = OUTCOME_WRITES_STOPPED;
-    if (!outcome && streak_is_over(&s->streak, report->now_ms)) return;
+    if (!outcome && !symptom_may_be_loss(s) && streak_is_over(&s->streak, report->now_ms)) return;
 
     struct describe_causes_response_symptom *out = &report->out->symptoms[report->out->symptoms_n++];
     *out = (struct describe_causes_response_symptom){

@@ -268,8 +268,11 @@ static bool is_worth_reading(const struct entry *entry, const struct symptom *s,
     int64_t quiet_ms = now_ms - s->streak.last_ms;
     if (entry->has_recovered && quiet_ms > RECOVERY_MS) return false;
     if (!streak_is_over(&s->streak, now_ms)) return true;
-    return quiet_ms < OUTCOME_KEPT_MS && (s->outcome || symptom_may_stop_producer(s));
+    return quiet_ms < OUTCOME_KEPT_MS &&
+           (s->outcome || symptom_may_stop_producer(s) || symptom_may_be_loss(s));
 }
+
+bool symptom_may_be_loss(const struct symptom *s) { return !strcmp(s->cause, "OFFSET_OUT_OF_RANGE"); }
 
 bool symptom_may_stop_producer(const struct symptom *s) {
     /* A producer may learn from Metadata that it has lost its rights, and then send nothing. */

@@ -49,6 +49,9 @@ struct symptom {
 
 /* Is it an error at which a producer may give up? */
 bool symptom_may_stop_producer(const struct symptom *s);
+/* A consumer gets over deleted records at once. Such a symptom is still told afterwards, because it leads to
+ * the change that explains the loss. */
+bool symptom_may_be_loss(const struct symptom *s);
 
 struct symptoms *symptoms_create(uint64_t seed);
 void symptoms_free(struct symptoms *all); /* NULL is allowed */
