@@ -98,6 +98,9 @@ struct connection {
     int32_t first_correlation_id; /* once is_remembered */
     uint64_t refusal_symptom;     /* of its last refused write, or 0 */
     int64_t refused_ms;           /* monotonic */
+    /* partitions/fetch_read: its consumer, as of its first fetch; 0: it has not fetched */
+    uint32_t consumer_key;
+    uint8_t consumer_style;
     /* network/arrivals */
     bool has_arrived;
     uint8_t answers_watched;

@@ -42,14 +42,16 @@ static enum fetch_style fetch_style_of(const struct connection *c) {
 }
 
 void fetch_read_identify(struct fetch_read *f) {
-    const struct connection *c = f->request->conn;
+    struct connection *c = f->request->conn;
     if (!c) return;
 
-    char text[48];
-    struct kstr host = kstr_of(socket_address_java(request_host(f->request), text));
-    f->client = (struct fetching_client){.key = progress_client_key(f->request->client_id, host),
-                                         .port = (uint16_t)c->peer.port,
-                                         .style = (uint8_t)fetch_style_of(c)};
+    if (!c->consumer_key) {
+        char text[48];
+        struct kstr host = kstr_of(socket_address_java(request_host(f->request), text));
+        c->consumer_key = progress_client_key(f->request->client_id, host);
+        c->consumer_style = (uint8_t)fetch_style_of(c);
+    }
+    f->client = (struct fetching_client){c->consumer_key, (uint16_t)c->peer.port, c->consumer_style};
 }
 
 /* KIP-320/595: the reader says in which epoch its last record was; where its log diverges from ours, it must
