@@ -150,7 +150,7 @@ def commits_follow_a_mirror_that_catches_up_and_one_that_starts_over():
         equal((answer["needsForce"], answer["topics"][0]["cutRecords"], b.commits("new")), (True, 40, {}), "the preview")
         b.do("resume", force=True)
         b.await_commit("new", "t", 30)
-        equal((b.values("t"), b.committed("g", "t")), ([b"new"] * 50, 0), "the mirror, and the forgotten group")
+        equal((b.values("t"), b.committed("g", "t")), ([b"new"] * 50, None), "the mirror, and the forgotten group")
 
 
 @case(200, needs=())
