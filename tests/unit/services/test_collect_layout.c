@@ -172,6 +172,28 @@ static void a_rotation_overtakes_the_plan_that_would_learn_the_layout(void **sta
     assert_string_equal(strbuf_str(&story->lines), "first second third ");
 }
 
+/* As Python's handler does with a rotator: the archive is complete while the log still has its name. */
+static void a_log_is_deleted_after_its_archive_was_seen(void **state) {
+    struct story *story = *state;
+    append(story, "app.log", "second\n", 2);
+    append(story, "app.log.1.gz", "first\nsecond\n", 3);
+    read_until(story, &story->lines, "second");
+    assert_int_equal(unlink("app.log"), 0);
+    append(story, "app.log", "third\n", 4);
+    read_until(story, &story->lines, "third");
+
+    assert_false(rename("app.log.1.gz", "app.log.2.gz") || unlink("app.log"));
+    append(story, "app.log.1.gz", "third\n", 5);
+    append(story, "app.log", "fourth\n", 6);
+    read_until(story, &story->lines, "fourth");
+
+    restart(story);
+    append(story, "app.log", "fifth\n", 7);
+    read_until(story, &story->lines, "fifth");
+    assert_string_equal(strbuf_str(&story->lines), "first second third fourth fifth ");
+    assert_null(strstr(strbuf_str(&story->state), "reversed"));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_log_is_rotated_just_after_the_layout_is_learned, set_up, tear_down),
@@ -180,6 +202,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_rotated_file_gets_a_line_after_the_next_file, set_up, tear_down),
         cmocka_unit_test_prestate_setup_teardown(a_rotation_overtakes_the_plan_that_would_learn_the_layout,
                                                  set_up, tear_down, "*"),
+        cmocka_unit_test_setup_teardown(a_log_is_deleted_after_its_archive_was_seen, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -331,7 +331,11 @@ static void find_stray(struct plan *plan, struct fate *fate, struct listed_files
 static void find_copy_of_stray(struct plan *plan, struct fate *fate) {
     if (!fate->is_held && !fate->stray_path) return;
     vec_each (member, &plan->members) {
-        if (is_copy_of(member, fate) && member->fate->generation->end == fate->stat.size) return;
+        if (!is_copy_of(member, fate) || member->fate->generation->end != fate->stat.size) continue;
+
+        /* The copy may have been complete while the file still had the base name. */
+        fate->has_new_copy = has_flag(fate, IS_LIVE);
+        return;
     }
 
     vec_each (member, &plan->members) {
@@ -418,9 +422,10 @@ static bool is_history_for(const struct plan *plan, const struct fate *fate, con
 static struct member *choose_member(struct plan *plan, struct fate *fate, member_test *test) {
     int candidates = (int)(end_of_candidates(plan, fate) - plan->members.at);
 
-    /* Of several copies, the newest has the most. */
-    for (int i = candidates - 1; i >= 0; i--) {
+    /* Of several copies, the newest has the most. A misjudged order must not hide one. */
+    for (int i = plan->members.n - 1; i >= 0; i--) {
         struct member *member = &plan->members.at[i];
+        if (i >= candidates && name_is_base(&member->parsed)) continue;
         if (is_copy_of(member, fate) && test(plan, fate, member)) return member;
     }
 
