@@ -110,6 +110,7 @@ def lose_777_records(scene: Scene, c: wire.Connection) -> None:
     said = await_cause(scene, "lost")
     equal((said["lost"], said["lag"]), (777, 0), "lost and waiting records")
     check("777 records deleted" in scene.ottla("group", "describe", "g"), "its description hides the loss")
+    scene.await_window("TimestampsTooOld")  # backdating the records has caused that, too
     fill(c, "t", 5)
 
 
