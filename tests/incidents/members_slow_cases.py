@@ -133,7 +133,9 @@ def commits_are_missed_only_if_they_were_frequent() -> None:
                     member.commit({0: turn})
             scene.wait(8)
 
-        equal(severities(scene), {"never": "advice", "rarely": "advice", "stopped": "warning"}, "the findings")
+        equal(severities(scene), dict.fromkeys(members, "warning"), "the findings")
+        scene.expect("rarely", "uncommitted", "GroupStuck", "or it works without committing")
+        scene.expect("stopped", "stuck", "GroupStuck")
 
 
 @slow_case

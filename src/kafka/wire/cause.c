@@ -101,7 +101,8 @@ static bool has_stalled_for(const struct partition_facts *p, int64_t ms) {
     return p->still_ms >= ms && !waits_its_turn;
 }
 
-bool lag_may_commit_rarely(const struct group_facts *g, const struct partition_facts *p) {
+/* The consumer still fetches, and nothing shows that a commit is overdue. */
+static bool may_commit_rarely(const struct group_facts *g, const struct partition_facts *p) {
     if (!p->may_prefetch || p->in_transaction) return false;
 
     int64_t ms = lag_stalled_ms(g, p);
@@ -141,7 +142,7 @@ static enum lag_cause present_cause(const struct group_facts *g, const struct pa
     if (p->still_ms < 0) return CAUSE_BEHIND;
     if (had_time && g->members && p->is_unassigned && p->still_ms >= g->patience_ms) return CAUSE_UNASSIGNED;
     if (had_time && has_stalled_for(p, g->patience_ms)) {
-        if (lag_may_commit_rarely(g, p)) return CAUSE_UNCOMMITTED;
+        if (may_commit_rarely(g, p)) return CAUSE_UNCOMMITTED;
         return p->is_unassigned && !p->in_transaction ? CAUSE_UNASSIGNED : CAUSE_STUCK;
     }
     if (p->age_ms < 0) return CAUSE_NONE;

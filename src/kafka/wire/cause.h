@@ -138,8 +138,6 @@ void lag_compare_partitions(const struct group_facts *g, struct partition_facts 
 
 /* For how long the partition has not advanced, although it had records and the group had members. */
 int64_t lag_stalled_ms(const struct group_facts *g, const struct partition_facts *p);
-/* The consumer still fetches, and nothing shows that a commit is overdue. */
-bool lag_may_commit_rarely(const struct group_facts *g, const struct partition_facts *p);
 /* The offset is left over from a topic that the members no longer read. */
 bool lag_is_unsubscribed(const struct group_facts *g, const struct partition_facts *p);
 /* The records that were deleted before the group read them, and that its offset still points to. */

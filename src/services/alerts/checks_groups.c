@@ -167,8 +167,6 @@ static void judge_commits(struct look *l, const struct seen_reader *r, const str
     struct seen_reader brief = *r;
     if (r->stall_details && at == &r->stalled) brief.cause = r->stall_details;
     const char *verb = r->still_fetches ? "has not committed beyond" : "has been stuck at";
-    if (r->may_commit_rarely && !r->has_obstacle && ms < alert_rules[l->rule].standard.window_ms)
-        doubt_next_for_now(l);
     found_reader(l, &brief, s,
                  look_text(l, "%s %s for %s", verb, position_words(l, r, at), look_duration(l, ms)),
                  "records arrive, but it commits nothing: a consumer hangs, or fails on that record");

@@ -224,7 +224,6 @@ struct seen_reader {
 
     const char *stall_details; /* `cause` without the offset and the time; may be NULL */
     bool still_fetches;        /* in the stalled partition, so it may only commit rarely */
-    bool may_commit_rarely;    /* and no commit is overdue */
     bool has_obstacle;         /* the cluster has refused or throttled its consumers */
     int64_t outside_ran_ms;    /* as in struct partition_facts */
 };

@@ -98,8 +98,6 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
     r->stalled = (struct seen_position){at->partition, at->committed, at->end};
     if (lag.partitions[lag.verdict.worst].read_ahead) r->stalled.committed = lag_next_offset(&lag);
     r->still_fetches = lag.partitions[lag.verdict.worst].may_prefetch;
-    r->may_commit_rarely = (r->verdict == CAUSE_UNCOMMITTED || r->verdict == CAUSE_NEVER_COMMITTED) &&
-                           lag_may_commit_rarely(&lag.facts, &lag.partitions[lag.verdict.worst]);
     if (r->verdict == CAUSE_STUCK || r->verdict == CAUSE_UNCOMMITTED)
         r->stall_details = lag_stall_details(g->a, &lag);
     r->stalled_partitions = lag.verdict.stalled;
