@@ -235,6 +235,8 @@ class LinkStory:
             stranded.end_transactions()
             self.match_partitions(stranded_past)
         self.before, self.said = dump(self.source), self.said if is_reversed else ""
+        for name in [name for name in self.before.topics if is_reversed and not stranded_past.live_topic(name)]:
+            del self.before.topics[name]  # the standby's own, which the reversed link has copied already
         if not is_reversed:
             self.link("reverse", "--yes")
         self.source, self.target, self.has_swapped = self.target, self.source, True
