@@ -2,6 +2,7 @@
  * list of their size when they are free; a large one has pages of its own. */
 #include "base/secret.h"
 
+#include <openssl/crypto.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -30,15 +31,28 @@ struct piece {
 static struct {
     void *(*give_pages)(size_t n);
     void (*take_pages)(void *p, size_t n);
+    CRYPTO_ONCE heap_of_keys;
     atomic_flag held; /* for a few instructions: what follows */
     struct piece *free[CLASSES];
     uint8_t *chunk_at, *chunk_end;
-} pool = {.held = ATOMIC_FLAG_INIT};
+} pool = {.heap_of_keys = CRYPTO_ONCE_STATIC_INIT, .held = ATOMIC_FLAG_INIT};
 
 void secret_pages_from(void *(*give)(size_t n), void (*take)(void *p, size_t n)) {
     pool.give_pages = give;
     pool.take_pages = take;
 }
+
+/* It also has the key that each connection made for its handshake, 64 bytes, and without room for one no
+ * client gets in. What is not used costs addresses only. */
+static void create_heap_of_keys(void) {
+#ifndef ARENA_WATCHED /* AddressSanitizer cannot see into it, and would report leaks at the exit */
+    enum { SIZE = 1 << 23, LEAST = 32 };
+    CRYPTO_secure_malloc_init(SIZE, LEAST);
+#endif
+}
+
+/* OpenSSL aborts if two threads create that heap at once. */
+void secret_protect_private_keys(void) { CRYPTO_THREAD_run_once(&pool.heap_of_keys, create_heap_of_keys); }
 
 static void lock(void) {
     while (atomic_flag_test_and_set_explicit(&pool.held, memory_order_acquire)) continue;

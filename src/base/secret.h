@@ -8,6 +8,8 @@
 /* Before the first secret: give returns zeroed memory, or NULL; take takes it back. Without it malloc's is
  * used. */
 void secret_pages_from(void *(*give)(size_t n), void (*take)(void *p, size_t n));
+/* From now on OpenSSL keeps private keys in memory that is neither swapped out nor written to core dumps. */
+void secret_protect_private_keys(void);
 /* 16-aligned, not cleared; NULL without memory. */
 void *secret_alloc(size_t n);
 void secret_free(void *p); /* NULL is allowed */

@@ -15,6 +15,7 @@
 #include "base/io/file.h"
 #include "base/java/jstring.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "base/strbuf.h"
 #include "kafka/security/jks.h"
 #include "kafka/security/pem.h"
@@ -368,21 +369,11 @@ static struct keystore *take_keys(struct keystore_content *c) {
     return sorted;
 }
 
-/* OpenSSL then keeps private keys in memory that is not swapped out, nor written to core dumps. That also has
- * the key that each connection made for its handshake, 64 bytes, and without room for one no client gets in.
- * What is not used costs addresses only. */
-static void protect_keys(void) {
-#ifndef ARENA_WATCHED /* AddressSanitizer cannot see into it, and would report leaks at the exit */
-    enum { SIZE = 1 << 23, LEAST = 32 };
-    if (!CRYPTO_secure_malloc_initialized()) CRYPTO_secure_malloc_init(SIZE, LEAST);
-#endif
-}
-
 int keystore_open_keys(const struct keystore_settings *s, struct keystore **out, struct strbuf *error) {
     static const char key[] = "ssl.keystore.key", chain[] = "ssl.keystore.certificate.chain";
     struct opening o = begin(s, true, error);
     *out = NULL;
-    if (s->key || s->location) protect_keys();
+    if (s->key || s->location) secret_protect_private_keys();
     int err = check_type(&o);
     if (!err && s->key && !s->certificates) err = refuse(&o, "%s is set, and %s is missing", key, chain);
     if (!err && !s->key && s->certificates) err = refuse(&o, "%s is set, and %s is missing", chain, key);

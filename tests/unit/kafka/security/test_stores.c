@@ -8,6 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <cmocka.h>
+#include <pthread.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -16,6 +19,7 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "base/io/file.h"
+#include "base/secret.h"
 #include "base/strbuf.h"
 #include "kafka/security/tls_context.h"
 
@@ -363,8 +367,38 @@ static void test_protected_memory_lasts_for_many_connections(void **state) {
 }
 #endif
 
+static void *allocate_first_key(void *barrier) {
+    pthread_barrier_wait(barrier);
+    secret_protect_private_keys();
+    OPENSSL_secure_free(OPENSSL_secure_malloc(64));
+    return NULL;
+}
+
+/* As several links do when their broker starts. It must come before the tests that open a key. */
+static void test_threads_may_open_the_first_keys_at_once(void **state) {
+    enum { PROCESSES = 200, THREADS = 4 };
+    assert_false(CRYPTO_secure_malloc_initialized());
+
+    for (int i = 0; i < PROCESSES; i++) {
+        pid_t child = fork();
+        if (child == 0) {
+            pthread_t threads[THREADS];
+            pthread_barrier_t barrier;
+            pthread_barrier_init(&barrier, NULL, THREADS);
+            for (int t = 0; t < THREADS; t++) pthread_create(&threads[t], NULL, allocate_first_key, &barrier);
+            for (int t = 0; t < THREADS; t++) pthread_join(threads[t], NULL);
+            _exit(0);
+        }
+
+        int status = -1;
+        assert_int_equal(waitpid(child, &status, 0), child);
+        assert_int_equal(status, 0);
+    }
+}
+
 int main(int n, char **arguments) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_threads_may_open_the_first_keys_at_once),
         cmocka_unit_test(test_every_format_gives_the_key_and_its_chain),
         cmocka_unit_test(test_stores_of_old_tools_open),
         cmocka_unit_test(test_pem_may_stand_in_the_configuration),
