@@ -4,6 +4,7 @@
 
 #include "client/text/words.h"
 #include "kafka/wire/acl.h"
+#include "kafka/wire/refusal_texts.h"
 #include "kafka/wire/symptom.h"
 
 enum { PATIENCE_MS = 3000, MINUTE_MS = 60000 };
@@ -166,6 +167,9 @@ static const struct {
      "keep session.timeout.ms between group.min.session.timeout.ms and group.max.session.timeout.ms"},
     {"FENCED_INSTANCE_ID", "two consumers have the same group.instance.id"},
     {"UNRELEASED_INSTANCE_ID", "two consumers have the same group.instance.id"},
+    {"INVALID_PRODUCER_ID_MAPPING",
+     "its transactional id may have expired while it was idle: restart the producer, and keep "
+     "transactional.id.expiration.ms above its longest pause"},
     {"PRODUCER_FENCED", "another producer has the same transactional.id, or its transaction timed out"},
     {"INVALID_PRODUCER_EPOCH",
      "another producer has the same transactional.id, or its transaction timed out"},
@@ -181,6 +185,13 @@ const char *event_advice_for_text(struct kstr cause, const char *text) {
     if (kstr_is(cause, "KAFKA_STORAGE_ERROR") && strstr(text, "remote store"))
         return "check the remote store, and the broker's credentials for it; the broker's log has the "
                "store's error";
+
+    if (!strcmp(text, REFUSAL_OF_OUTSIDER))
+        return "if that client uses assign(), a subscriber has taken its group.id: give the subscriber "
+               "another one, and keep the group's offsets";
+    if (kstr_is(cause, "login-failed") && strstr(text, "Unsupported SASL mechanism"))
+        return "that mechanism is not enabled on the listener: add it to sasl.enabled.mechanisms, or change "
+               "the client's sasl.mechanism";
 
     /* The first is the broker's verdict on the client, and the second the client's alert. */
     if (kstr_is(cause, "tls-failed") && strstr(text, "certificate has expired"))

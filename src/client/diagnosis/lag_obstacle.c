@@ -9,10 +9,12 @@
 #include "client/diagnosis/lag.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/progress.h"
+#include "kafka/wire/refusal_texts.h"
 
 enum {
-    MANY_REFUSALS = 3,   /* a rebalance causes one or two */
-    THROTTLE_SHARE = 10, /* of the patience: a shorter delay explains nothing */
+    MANY_REFUSALS = 3,     /* a rebalance causes one or two */
+    THROTTLE_SHARE = 10,   /* of the patience: a shorter delay explains nothing */
+    COMMIT_PATIENCES = 80, /* a job may commit only once an hour */
 };
 
 typedef struct describe_causes_response_event event;
@@ -121,6 +123,13 @@ static bool keeps_reader_out(const struct group_lag *l, const event *e, int64_t 
            !has_advanced_since(l, ago_ms);
 }
 
+/* A consumer that uses assign() may still read the topic, but cannot commit while the group has members. */
+static bool keeps_commits_out(const struct group_lag *l, const event *e, int64_t ago_ms) {
+    return kstr_is(e->text, REFUSAL_OF_OUTSIDER) && e->resource_type == ACL_GROUP &&
+           kstr_equal(e->resource, l->view.name) && ago_ms / COMMIT_PATIENCES < l->facts.patience_ms &&
+           !has_advanced_since(l, ago_ms);
+}
+
 /* Some clients give up after one denial, so all count that came since the offset last moved. */
 static bool explains_stall(const struct group_lag *l, const event *e, int64_t ago_ms) {
     if (!is_denial(e)) return e->count >= MANY_REFUSALS && ago_ms <= l->facts.patience_ms / 2;
@@ -131,7 +140,7 @@ static bool is_obstacle(const struct group_lag *l, const event *e, int64_t ago_m
     bool is_unsubscribed = l->verdict.cause == CAUSE_UNSUBSCRIBED;
     if (e->chapter == EVENTS_THROTTLE)
         return l->view.members_n && !is_unsubscribed && throttles(l, e, ago_ms);
-    if (event_follows_eviction(e->cause)) return false;
+    if (event_follows_eviction(e->cause)) return is_unsubscribed && keeps_commits_out(l, e, ago_ms);
     if (is_unsubscribed && keeps_reader_out(l, e, ago_ms)) return true;
     if (!concerns_group(l, e)) return false;
 

@@ -256,9 +256,10 @@ static const char *circling(struct admin *a, const struct group_lag *l) {
 static const char *prefetching(const struct group_lag *l) {
     bool stands_still = l->verdict.cause == CAUSE_STUCK || l->verdict.cause == CAUSE_NEVER_COMMITTED ||
                         l->verdict.cause == CAUSE_UNCOMMITTED;
-    if (!stands_still || l->obstacle || l->waits_for_coordinator ||
-        !l->partitions[l->verdict.worst].may_prefetch)
-        return "";
+    if (!stands_still || l->obstacle || l->waits_for_coordinator) return "";
+
+    const struct partition_facts *worst = &l->partitions[l->verdict.worst];
+    if (!worst->may_prefetch || worst->in_transaction) return "";
     return "; it still fetches, so either it hangs while its library fetches ahead, or it works without "
            "committing";
 }

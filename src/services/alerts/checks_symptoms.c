@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "client/diagnosis/events.h"
+#include "kafka/wire/refusal_texts.h"
 #include "services/alerts/advice.h"
 #include "services/alerts/symptom_words.h"
 
@@ -146,6 +147,10 @@ static const char *summarize(struct look *l, const struct seen_symptom *s, const
     if (l->rule == rule_find("RequestsRefused") && !symptom_is_fencing(s))
         return s->activity == ACTIVITY_TRANSACTION ? "a producer's requests keep being refused"
                                                    : "a client's requests keep being refused";
+    if (s->group && !strcmp(s->detail, REFUSAL_OF_OUTSIDER))
+        return look_text(
+            l, "commits from outside group %.200s are refused, because a subscriber has the same group id",
+            s->group);
     if (s->group && symptom_follows_eviction(s))
         return look_text(l, "consumers of group %.200s %s", s->group,
                          event_is_instance_conflict(kstr_of(s->cause))
@@ -155,19 +160,52 @@ static const char *summarize(struct look *l, const struct seen_symptom *s, const
     return s->outcome ? "a transactional producer was fenced" : "transactional producers keep being fenced";
 }
 
+/* Brokers keep the clients that await a topic apart from those that want it created. */
+static bool are_told_alike(const struct seen_symptom *a, const struct seen_symptom *b) {
+    return (a->activity == ACTIVITY_AWAIT_TOPIC) != (b->activity == ACTIVITY_AWAIT_TOPIC) &&
+           a->kind == b->kind && !strcmp(a->cause, b->cause) && !strcmp(a->request, b->request) &&
+           !strcmp(a->user, b->user);
+}
+
+static bool has_client(const struct seen_symptom *s, const struct seen_client *c) {
+    for (int i = 0; i < s->clients_n; i++)
+        if (!strcmp(s->clients[i].id, c->id) && !strcmp(s->clients[i].host, c->host)) return true;
+    return false;
+}
+
+static void merge_symptom(struct seen_symptom *into, const struct seen_symptom *s) {
+    into->count += s->count;
+    if (s->length_ms > into->length_ms) into->length_ms = s->length_ms;
+    node_set_add_all(&into->nodes, s->nodes.ids, s->nodes.n);
+
+    for (int i = 0; i < s->clients_n && into->clients_n < SEEN_CLIENTS_MAX; i++)
+        if (!has_client(into, &s->clients[i])) into->clients[into->clients_n++] = s->clients[i];
+}
+
 /* Reports the subject, unless an earlier symptom has. */
 static void report_subject(struct look *l, const struct seen_symptom *first, const struct subject *subject) {
     const struct seen_symptoms *all = &l->survey->symptoms;
-    const char *evidence = "";
-    int n = 0;
+    struct seen_symptom told[SYMPTOMS_TOLD];
+    int n = 0, untold = 0;
 
     for (const struct seen_symptom *s = all->at; s < all->at + all->n; s++) {
         if (!is_about(s, l->rule, subject) || !is_within_window(l, s)) continue;
         if (s < first) return;
-        if (n++ < SYMPTOMS_TOLD)
-            evidence = look_text(l, "%s%s%s", evidence, s == first ? "" : ". Also, ", symptom_evidence(l, s));
+
+        int i = 0;
+        while (i < n && !are_told_alike(&told[i], s)) i++;
+        if (i < n)
+            merge_symptom(&told[i], s);
+        else if (n < SYMPTOMS_TOLD)
+            told[n++] = *s;
+        else
+            untold++;
     }
-    if (n > SYMPTOMS_TOLD) evidence = look_text(l, "%s. And %d more like these", evidence, n - SYMPTOMS_TOLD);
+
+    const char *evidence = "";
+    for (int i = 0; i < n; i++)
+        evidence = look_text(l, "%s%s%s", evidence, i ? ". Also, " : "", symptom_evidence(l, &told[i]));
+    if (untold) evidence = look_text(l, "%s. And %d more like these", evidence, untold);
 
     struct node_set suspects = suspect_nodes(l->survey, first);
     look_blame(l, &suspects);

@@ -6,7 +6,9 @@
 #include "api/describe_causes.h"
 #include "api/describe_share_group_offsets.h"
 #include "base/err.h"
+#include "client/diagnosis/events.h"
 #include "kafka/wire/kerr.h"
+#include "kafka/wire/refusal_texts.h"
 
 enum { GROUPS_A_BATCH = 64 };
 
@@ -90,7 +92,8 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
         r->lost_ahead += lag_lost_ahead(&lag.facts, &lag.partitions[i]);
 
     if (lag_may_have_obstacle(&lag) && (has_readers || lag.facts.left_ms >= 0)) find_obstacle(g, &lag);
-    r->has_obstacle = lag.obstacle != NULL;
+    /* A consumer that uses assign() reads on, although its commits are refused. */
+    r->has_obstacle = lag.obstacle && !kstr_is(lag.obstacle->is.text, REFUSAL_OF_OUTSIDER);
     if (r->verdict != CAUSE_NONE && r->verdict != CAUSE_BEHIND) r->cause = lag_sentence(g->a, &lag);
     if (lag.verdict.worst < 0) return;
 

@@ -179,6 +179,9 @@ static const char *advise_on_denial(struct look *l, const struct seen_symptom *s
         asked = look_text(l, "write transactional-id %s", look_word(l, s->transactional_id));
     }
 
+    if (!asked && is_private(l) && s->activity == ACTIVITY_TRANSACTION && strstr(s->cause, "TRANSACTIONAL"))
+        return "ottla why client  # shows which operation the ACLs deny; to see the transactional id, you "
+               "need Describe on it";
     if (!asked || !is_private(l) || !s->clients_n)
         return "ottla why client  # shows which operation the ACLs deny";
     return look_text(l, "ottla acl why %s %s --host %s  # shows the deciding rule, and how to allow it",

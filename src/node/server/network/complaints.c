@@ -7,10 +7,12 @@
 #include <stdlib.h>
 
 #include "api/end_txn.h"
+#include "api/offset_commit.h"
 #include "api/produce.h"
 #include "base/mem.h"
 #include "client/client.h"
 #include "kafka/security/own_names.h"
+#include "kafka/wire/refusal_texts.h"
 #include "node/cluster/image/image.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/error_plan.h"
@@ -261,8 +263,16 @@ struct search {
     const char *refused_within;
 };
 
-/* Kafka has one error code for a broker's disk and for the remote store, and its text names the disk. */
+static bool is_commit_of_outsider(const struct request *r) {
+    if (r->handler->key != API_OFFSET_COMMIT || !r->in) return false;
+
+    const struct offset_commit_request *in = r->in;
+    return in->generation_id_or_member_epoch < 0 && in->member_id.len <= 0;
+}
+
+/* Some of Kafka's error codes cover two problems, and their texts name only one. */
 static struct kstr describe_error(const struct request *r, int16_t code) {
+    if (code == KERR_UNKNOWN_MEMBER_ID && is_commit_of_outsider(r)) return KSTR(REFUSAL_OF_OUTSIDER);
     if (code == KERR_KAFKA_STORAGE_ERROR && r->store_failed)
         return KSTR("The records are in tiered storage, and cannot be read from the remote store.");
     return kstr_of(kerr_message(code));

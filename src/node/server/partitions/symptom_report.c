@@ -2,6 +2,7 @@
 
 #include "api/describe_causes.h"
 #include "base/io/clock.h"
+#include "kafka/wire/refusal_texts.h"
 #include "node/cluster/image/image.h"
 #include "node/server/network/access.h"
 #include "node/server/network/arrivals.h"
@@ -119,7 +120,8 @@ static void add_symptom(const struct report *report, const struct symptom *s) {
         out->transactional_id = kstr_of(s->transactional_id);
 
     /* The broker's message and the change may name the resource. */
-    if (sees_clients && (sees_resource || !s->resource_type)) out->detail = kstr_of(s->detail);
+    bool sees_message = sees_clients && (sees_resource || !s->resource_type);
+    if (sees_message || !strcmp(s->detail, REFUSAL_OF_OUTSIDER)) out->detail = kstr_of(s->detail);
     if (sees_resource || !*s->resource) out->change = describe_change(report, s);
 }
 
