@@ -14,6 +14,7 @@
  *     an offset above its start is out of range   the same
  *     a hole where the mirror has records         the same: ottla keeps the offsets of what it has lost
  *     another batch at the same offsets           it has lost its tail, and was written again
+ *     a gap at the end of a mirror that rewinds   perhaps the same, and then compacted
  *     a high watermark below the mirror's end     nothing: a new leader does not know yet what is committed
  *
  * A loss stops the whole topic. Only a mirror that rewinds is cut back instead, and then checked again. It
@@ -543,6 +544,13 @@ static void take_comparison(struct copy *c, const struct fetch_response_partitio
         /* If the first batch differs, so may earlier ones: each round looks further back. */
         if (!c->has_common && rewinds(c) && c->reach < c->end) c->reach = 4 * c->reach + FIRST_REACH;
         diverge(c, MIRROR_SOURCE_DIFFERS, match.differs);
+        return;
+    }
+
+    /* The source's cleaner has left a gap where the mirror ends. It may have removed other records than the
+     * mirror has there, and epochs do not show that (R-225). Either way the mirror's are not needed. */
+    if (rewinds(c) && match.next >= c->end && match.agreed < c->end && !match.damaged) {
+        diverge(c, MIRROR_SOURCE_TRUNCATED, match.agreed > c->offset ? match.agreed : c->offset);
         return;
     }
     if (match.next >= c->end) {
