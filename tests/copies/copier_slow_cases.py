@@ -11,7 +11,7 @@ from lib import records, wire
 from lib.broker import Broker
 from lib.case import case, check, equal, frozen, main, wait_for
 from lib.line import Line
-from lib.mirrors import ALTER, CREATE, PAUSE, RESUME, SOURCE_ID, STRANGER_ID, TARGET_ID, Side
+from lib.mirrors import ALTER, CREATE, FAILOVER, PAUSE, RESUME, REVERSE, SOURCE_ID, STRANGER_ID, TARGET_ID, Side
 from lib.mirrors import becomes_equal, cluster, compact, follows, lose_tail, metric, rewinds, side_of, stops
 from lib.old_kafka import OldKafka
 
@@ -427,6 +427,30 @@ def a_topic_that_is_deleted_or_made_again_is_kept():
             stops(target, topic, "deleted")
             equal(target.ends(topic), (0, 1), f"the mirror of {topic}")
         rewinds(source, target, "again")
+
+
+@case(200, needs=())
+def a_reversal_cuts_records_whose_offsets_the_new_source_has_compacted():
+    with cluster(SOURCE_ID) as there, cluster(TARGET_ID, log_cleaner_backoff_ms=100) as here:
+        old, new = side_of(there), side_of(here)
+        old.create("state", cleanup_policy="compact", segment_ms=50, min_cleanable_dirty_ratio=0)
+        old.write("state", [(b"kept", b"x", ())])
+        new.link(CREATE, source=there[1].bootstrap)
+        follows(old, new, "state")
+
+        new.link(FAILOVER, force=True)
+        old.write("state", [(b"stranded", b"x", ())])
+
+        def has_gap():
+            new.write("state", [(b"filler", b"x", ())])
+            return 1 not in [header["baseOffset"] for header, _ in records.headers_of(b"".join(new.batches("state")))]
+
+        wait_for(has_gap, "the cleaner to remove offset 1", 90, pause=0.1)
+
+        new.link(REVERSE, force=True)
+        wait_for(lambda: old.mirror("state").get("state") == "following", "the old source to follow", 60)
+        follows(new, old, "state")
+        equal(set(old.keys("state")), {b"kept", b"filler"}, "the old source's keys")
 
 
 @case(200, needs=())

@@ -13,7 +13,7 @@ from lib.nodes import BOTH, Nodes
 
 LINK = "dr"
 SOURCE_ID, TARGET_ID, STRANGER_ID = "c291cmNlLWNsdXN0ZXItMQ", "dGFyZ2V0LWNsdXN0ZXItMQ", "c3RyYW5nZXItY2x1c3Rlcg"
-CREATE, ALTER, PAUSE, RESUME, PROMOTE, FAILOVER = range(6)
+CREATE, ALTER, PAUSE, RESUME, PROMOTE, FAILOVER, REVERSE = range(7)
 
 
 def cluster(cluster_id, size=1, line=None, **settings):
