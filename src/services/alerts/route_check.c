@@ -187,7 +187,8 @@ const struct seen_route *route_check_finish(struct route_check *check, struct ad
         if (!is_worth_trying(check, route) || !fails_twice(check, a, route)) continue;
 
         struct seen_route seen = {route->node, describe_route(a, route), found};
-        if (seen.evidence) found = arena_memdup(&a->arena, &seen, sizeof seen) ?: found;
+        struct seen_route *kept = seen.evidence ? arena_memdup(&a->arena, &seen, sizeof seen) : NULL;
+        if (kept) found = kept;
     }
 
     vec_free(&check->routes);
