@@ -60,10 +60,11 @@ struct segment {
     uint32_t size;                /* bytes */
     int32_t max_timestamp_offset; /* relative to base; −1: no records */
     struct segment_sums sums;
-    bool has_aborts;  /* there is a .txnindex, or there should be */
-    bool unsaved;     /* checksums_touch */
-    bool is_changing; /* its record in the checksum file must not be renewed yet */
-    bool in_repair;   /* segment_begin_repair */
+    struct abort_blocks *abort_blocks; /* segment_aborts.c; owned, and NULL for most segments */
+    bool has_aborts;                   /* there is a .txnindex, or there should be */
+    bool unsaved;                      /* checksums_touch */
+    bool is_changing;                  /* its record in the checksum file must not be renewed yet */
+    bool in_repair;                    /* segment_begin_repair */
 };
 
 /* A place in a log's files. */
@@ -299,6 +300,15 @@ struct abort_entry {
 int segment_read_aborts(struct log *l, struct segment *s, struct abort_entry **e, int *n);
 /* The same for callers that can cope with a wrong index: 1 if it is one, with its entries. */
 int segment_read_any_aborts(struct log *l, struct segment *s, struct abort_entry **e, int *n);
+struct abort_search {
+    int64_t from, to; /* wanted: those whose markers lie at or after `from`, and which began below `to` */
+    struct log_aborts *found;
+    bool is_complete; /* no later entry, in any segment, is wanted */
+};
+/* Appends to search->found. Errors as for segment_read_aborts. */
+int segment_search_aborts(struct log *l, struct segment *s, struct abort_search *search);
+/* The same from the segment *s on, which after an error is the one that has failed. In aborts.c. */
+int log_search_aborts(struct log *l, struct segment **s, struct abort_search *search);
 int segment_open_aborts(struct log *l, struct segment *s, struct file **f); /* makes it if it is missing */
 /* Appends to f, the segment's transaction index. */
 int segment_append_aborts(struct segment *s, struct file *f, const struct txn_end *t, int n);

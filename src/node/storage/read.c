@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "kafka/record/batch.h"
+#include "node/storage/aborts.h"
 #include "node/storage/repair/damage_internal.h"
 
 enum { PROBED_AT_ONCE = 1 << 20 }; /* bytes that count as cached if their first and last are */
@@ -47,36 +48,6 @@ static int bytes_below(struct log *l, struct segment *s, int64_t bound, uint32_t
 
 /* ---- aborted transactions ---- */
 
-/* Adds the segment's aborted transactions that overlap [from, upper); 1: no later segment has any. */
-static int add_aborted(struct log *l, struct segment *s, int64_t from, int64_t upper, struct arena *arena,
-                       struct log_slice *out) {
-    struct abort_entry *entries = NULL;
-    int n = 0;
-    int err = segment_read_aborts(l, s, &entries, &n);
-    if (err || !n) {
-        free(entries);
-        return err;
-    }
-
-    struct aborted_txn *all = arena_alloc(arena, ((size_t)out->aborted_count + (size_t)n) * sizeof *all);
-    if (!all) {
-        free(entries);
-        return OE_LIMIT;
-    }
-    if (out->aborted_count) memcpy(all, out->aborted, (size_t)out->aborted_count * sizeof *all);
-    out->aborted = all;
-
-    bool complete = false;
-    for (const struct abort_entry *e = entries; e < entries + n && !complete; e++) {
-        if (e->last_offset >= from && e->first_offset < upper)
-            all[out->aborted_count++] = (struct aborted_txn){e->producer_id, e->first_offset};
-        /* Every transaction that began below `upper` had ended by this abort. */
-        complete = e->last_stable >= upper;
-    }
-    free(entries);
-    return complete;
-}
-
 /* Lists the aborted transactions that may have records in the slice, for a read_committed consumer. */
 static int collect_aborted(struct log *l, struct segment *s, int64_t from, struct log_slice *out,
                            struct arena *arena) {
@@ -86,13 +57,17 @@ static int collect_aborted(struct log *l, struct segment *s, int64_t from, struc
     int64_t upper = segment_offset_after(l, s, (uint32_t)out->position + out->len);
     if (upper < 0) return (int)upper;
 
-    /* A transaction is in the index of the segment with its marker, which may be a later one. */
-    for (; s < o->segments + o->count && s->base <= o->last_aborts; s++) {
-        int complete = add_aborted(l, s, from, upper, arena, out);
-        if (complete < 0) return complete;
-        if (complete) break;
-    }
-    return 0;
+    struct log_aborts found = {0};
+    int err = log_search_aborts(l, &s, &(struct abort_search){.from = from, .to = upper, .found = &found});
+    struct aborted_txn *listed = NULL;
+    if (!err && found.n && !(listed = arena_alloc(arena, (size_t)found.n * sizeof *listed))) err = OE_LIMIT;
+
+    for (int i = 0; listed && i < found.n; i++)
+        listed[i] = (struct aborted_txn){found.at[i].producer_id, found.at[i].first_offset};
+    out->aborted = listed;
+    out->aborted_count = listed ? found.n : 0;
+    vec_free(&found);
+    return err;
 }
 
 /* ---- slices ---- */

@@ -186,6 +186,8 @@ void segment_close(struct segment *s) {
 void segment_free(struct segment *s) {
     segment_close(s);
     offset_sums_free(&s->sums.offsets);
+    free(s->abort_blocks);
+    s->abort_blocks = NULL;
 }
 
 void segment_was_closed(struct log *l, struct segment_files *f) {

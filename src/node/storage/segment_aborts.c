@@ -3,18 +3,42 @@
  *
  *   version 2 | producer id 8 | first offset 8 | last offset 8 | last stable offset 8
  *
- * A wrong entry would show aborted records to consumers, so every read compares the file with its sum. */
+ * A wrong entry would show aborted records to consumers, so all that is read is compared with the file's sum.
+ * A fetch needs only a few entries. When a long index has matched its sum, the segment therefore keeps the
+ * sum's value after each *block* of entries, and later fetches read and check single blocks. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/storage/aborts.h"
 #include "node/storage/repair/damage_internal.h"
 
-enum { ABORT_ENTRY = 34, ABORTS_LIMIT = 256 << 20 };
+enum { ABORT_ENTRY = 34, ABORTS_LIMIT = 256 << 20, BLOCK_BYTES = 128 * ABORT_ENTRY };
+
+struct abort_block {
+    int64_t last_offset; /* of its last entry */
+    uint32_t crc;        /* of the file up to its end */
+};
+
+/* The first full blocks of an index. Appends leave them valid, and any other change drops them. */
+struct abort_blocks {
+    size_t n;
+    struct abort_block at[];
+};
+
+static void forget_blocks(struct segment *s) {
+    free(s->abort_blocks);
+    s->abort_blocks = NULL;
+}
+
+static struct abort_entry decode_entry(const uint8_t *p) {
+    return (struct abort_entry){get_i64(p + 2), get_i64(p + 10), get_i64(p + 18), get_i64(p + 26)};
+}
 
 static struct index_sum sum_of(const uint8_t *bytes, size_t n) {
     return (struct index_sum){(uint32_t)n, n ? crc32c(0, bytes, n) : 0};
@@ -23,6 +47,7 @@ static struct index_sum sum_of(const uint8_t *bytes, size_t n) {
 static void set_sum(struct log *l, struct segment *s, struct index_sum sum) {
     if (sum.size == s->sums.aborts.size && sum.crc == s->sums.aborts.crc) return;
     s->sums.aborts = sum;
+    forget_blocks(s);
     checksums_touch(l, s);
 }
 
@@ -56,11 +81,7 @@ int segment_read_any_aborts(struct log *l, struct segment *s, struct abort_entry
 
     *n = (int)(len / ABORT_ENTRY);
     *entries = xcalloc((size_t)*n + 1, sizeof **entries);
-    for (int i = 0; i < *n; i++) {
-        const uint8_t *b = bytes + (size_t)i * ABORT_ENTRY;
-        (*entries)[i] =
-            (struct abort_entry){get_i64(b + 2), get_i64(b + 10), get_i64(b + 18), get_i64(b + 26)};
-    }
+    for (int i = 0; i < *n; i++) (*entries)[i] = decode_entry(bytes + (size_t)i * ABORT_ENTRY);
     free(bytes);
     return wrong;
 }
@@ -81,6 +102,104 @@ int segment_read_aborts(struct log *l, struct segment *s, struct abort_entry **e
     *entries = NULL;
     *n = 0;
     int err = segment_distrust_aborts(l, s);
+    return err ? err : OE_CORRUPT;
+}
+
+/* ---- the entries for a range of offsets ---- */
+
+static uint32_t crc_before(const struct segment *s, size_t block) {
+    return block ? s->abort_blocks->at[block - 1].crc : 0;
+}
+
+/* `bytes` follow the known blocks, and have matched the sum. */
+static void remember_blocks(struct segment *s, const uint8_t *bytes, size_t len) {
+    size_t known = s->abort_blocks ? s->abort_blocks->n : 0, n = known + len / BLOCK_BYTES;
+    if (n == known) return;
+
+    s->abort_blocks = xrealloc(s->abort_blocks, sizeof *s->abort_blocks + n * sizeof(struct abort_block));
+    s->abort_blocks->n = n;
+    for (size_t i = known; i < n; i++, bytes += BLOCK_BYTES)
+        s->abort_blocks->at[i] =
+            (struct abort_block){decode_entry(bytes + BLOCK_BYTES - ABORT_ENTRY).last_offset,
+                                 crc32c(crc_before(s, i), bytes, BLOCK_BYTES)};
+}
+
+static size_t first_block_reaching(const struct abort_blocks *blocks, int64_t offset) {
+    size_t low = 0, high = blocks->n;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (blocks->at[middle].last_offset < offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static void search_entries(struct abort_search *search, const uint8_t *bytes, size_t len) {
+    for (size_t at = 0; at < len && !search->is_complete; at += ABORT_ENTRY) {
+        struct abort_entry e = decode_entry(bytes + at);
+        if (e.last_offset >= search->from && e.first_offset < search->to)
+            vec_push(search->found,
+                     (struct log_abort){e.producer_id, e.first_offset, e.last_offset, e.last_stable});
+
+        /* Every transaction that began below `to` had ended by this abort. */
+        search->is_complete = e.last_stable >= search->to;
+    }
+}
+
+/* The block after the known ones stands for the whole rest of the file. OE_CORRUPT: it differs from its sum. */
+static int search_block(struct segment *s, struct file *f, size_t block, struct abort_search *search) {
+    size_t position = block * BLOCK_BYTES;
+    bool is_rest = block == s->abort_blocks->n;
+    ASSERT(position <= s->sums.aborts.size);
+
+    size_t len = is_rest ? s->sums.aborts.size - position : BLOCK_BYTES;
+    uint32_t crc = is_rest ? s->sums.aborts.crc : s->abort_blocks->at[block].crc;
+    if (!len) return 0;
+
+    uint8_t *bytes = xmalloc(len);
+    int64_t got = file_pread(f, bytes, len, (int64_t)position);
+    int err = got < 0 ? (int)got : 0;
+    if (!err && ((size_t)got != len || crc32c(crc_before(s, block), bytes, len) != crc)) err = OE_CORRUPT;
+
+    if (!err) search_entries(search, bytes, len);
+    if (!err && is_rest) remember_blocks(s, bytes, len);
+    free(bytes);
+    return err;
+}
+
+static int search_blocks(struct log *l, struct segment *s, struct abort_search *search) {
+    char path[LOG_PATH];
+    struct file *f;
+    log_file_path(l, s->base, ".txnindex", path);
+    int err = fs_open(log_fs(l), path, FS_READ, &f);
+    if (err) return err == OE_NOTFOUND ? OE_CORRUPT : err;
+
+    size_t block = first_block_reaching(s->abort_blocks, search->from), rest = s->abort_blocks->n;
+    while (!err && block <= rest && !search->is_complete) err = search_block(s, f, block++, search);
+    file_unref(f);
+    return err;
+}
+
+static int search_whole_file(struct log *l, struct segment *s, struct abort_search *search) {
+    uint8_t *bytes;
+    size_t len;
+    int wrong = read_file(l, s, &bytes, &len);
+    if (!wrong && bytes) {
+        search_entries(search, bytes, len);
+        remember_blocks(s, bytes, len);
+    }
+    free(bytes);
+    return wrong > 0 ? OE_CORRUPT : wrong;
+}
+
+int segment_search_aborts(struct log *l, struct segment *s, struct abort_search *search) {
+    int err = s->abort_blocks ? search_blocks(l, s, search) : search_whole_file(l, s, search);
+    if (err != OE_CORRUPT) return err;
+
+    forget_blocks(s);
+    err = segment_distrust_aborts(l, s);
     return err ? err : OE_CORRUPT;
 }
 
