@@ -1,6 +1,7 @@
 """Continuous queries that copy records, and those that gather them in windows."""
 
 import dataclasses
+import json
 import time
 
 from sweeps.copies.sites import PATIENCE, Stuck, happens
@@ -41,6 +42,15 @@ def object_in(record):
         return {}
 
 
+def is_json(data):
+    """NaN and a byte order mark count, as they do for SQL."""
+    try:
+        json.loads(data.decode("utf-8-sig"))
+    except ValueError:
+        return False
+    return True
+
+
 def continuous(world):
     """The query is created when the topic has only the first version."""
     world.start()
@@ -76,8 +86,8 @@ def continuous(world):
     elif shape == "star-and-more":
         sent = [dataclasses.replace(record, fields={**record.fields, "region": "eu"}) for record in sent]
 
-        # Avro among JSON has no place for another field, and has arrived if its bytes have.
-        unchanged = {record.data for record in sent if record.is_odd and record.data.startswith(b"\0")} & set(last.values())
+        # A value that is not JSON has no place for another field, and has arrived if its bytes have.
+        unchanged = {record.data for record in sent if record.is_odd and not is_json(record.data)} & set(last.values())
         sent = [record for record in sent if record.data not in unchanged]
     else:
         unchanged = {record.data for record in sent} & set(last.values())
