@@ -148,7 +148,7 @@ static void search_entries(struct abort_search *search, const uint8_t *bytes, si
     }
 }
 
-/* The block after the known ones stands for the whole rest of the file. OE_CORRUPT: it differs from its sum. */
+/* The block after the known ones stands for the rest of the file. OE_CORRUPT: it differs from its sum. */
 static int search_block(struct segment *s, struct file *f, size_t block, struct abort_search *search) {
     size_t position = block * BLOCK_BYTES;
     bool is_rest = block == s->abort_blocks->n;
