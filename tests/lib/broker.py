@@ -34,7 +34,7 @@ NO_RETENTION = {"log.initial.task.delay.ms": 24 * 3600 * 1000}
 def is_held(port):
     """Has another test reserved the port, even if it does not listen yet? If not, reserves it for this
     process."""
-    folder = os.path.join(tempfile.gettempdir(), f"ottla-test-ports-{os.getuid()}")
+    folder = f"/tmp/ottla-test-ports-{os.getuid()}"  # not $TMPDIR, which may differ between runs that share the ports
     os.makedirs(folder, exist_ok=True)
     file = open(os.path.join(folder, str(port)), "w", encoding="ascii")  # pylint: disable=consider-using-with
     try:
