@@ -48,7 +48,7 @@ def placeholders(judge, command, random):
     return {
         "TOPIC": topic,
         "GROUP": random.choice(judge.foreign("group")),
-        "ID": "1" if command == "why node" else random.choice(judge.foreign("transactional-id") or ["none"]),
+        "ID": "1" if command in ("why node", "why broker") else random.choice(judge.foreign("transactional-id") or ["none"]),
         "NAME": "standby" if command.startswith("link") else "to-http",
         "SUBJECT": f"{topic}-value",
         "SELECT": f'SELECT * FROM "{topic}"',
