@@ -10,6 +10,7 @@
  *   load e2e     -p PORT -t TOPIC [-s record bytes] [-r records/s] [-a acks] [-d seconds] [-P pid]
  *   load connect -p PORT -c connections [-P pid]
  *   load storm   -p PORT -t TOPIC -c connections [-r records/s] [-P pid]    (bench/storm.h)
+ *   load watch   -p PORT -t TOPIC -n PARTITIONS [-d seconds]                (bench/watch.h)
  *   load rules   -p PORT -t TOPIC -n RULES
  *   load offsets -p PORT -t TOPIC -n PARTITIONS
  *   load delete  -p PORT -t TOPIC
@@ -50,6 +51,7 @@
 #include "bench/figures.h"
 #include "bench/storm.h"
 #include "bench/target.h"
+#include "bench/watch.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/writer.h"
 
@@ -735,6 +737,10 @@ static int dispatch(struct e2e *e) {
     if (!strcmp(mode, "storm")) return come_back(r);
     if (!strcmp(mode, "create")) return create(r);
     if (!strcmp(mode, "offsets")) return offsets(r);
+    if (!strcmp(mode, "watch")) {
+        watch_run(&r->target, r->o.seconds);
+        return 0;
+    }
     if (!strcmp(mode, "rules")) {
         target_rules(&r->target, r->o.partitions);
         return 0;
@@ -746,7 +752,7 @@ static int dispatch(struct e2e *e) {
 
 int main(int argc, char **argv) {
     if (argc < 2)
-        fail("usage: load create|produce|fetch|e2e|connect|storm|rules|offsets|delete [options]; "
+        fail("usage: load create|produce|fetch|e2e|connect|storm|watch|rules|offsets|delete [options]; "
              "bench/load.c explains "
              "them");
     struct e2e *e = xcalloc(1, sizeof *e);

@@ -1,6 +1,6 @@
 # The programs that bench/compare uses: load, coordinate, and floor, with which brokers are compared.
-load = executable('load', ['load.c', 'storm.c', 'target.c', 'figures.c'], generated, include_directories: [inc, include_directories('..')],
-  link_with: libottla, dependencies: deps)
+load = executable('load', ['load.c', 'storm.c', 'watch.c', 'target.c', 'figures.c'], generated,
+  include_directories: [inc, include_directories('..')], link_with: libottla, dependencies: deps)
 floor = executable('floor', ['floor.c', 'seal.c'], generated, include_directories: [inc, include_directories('..')], link_with: libottla,
   dependencies: deps)
 coordinate = executable('coordinate', ['coordinate.c', 'exchange.c', 'transactions.c', 'rebalance.c', 'rebalance_classic.c',
