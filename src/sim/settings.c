@@ -80,7 +80,7 @@ static void configure_roles(struct member *m) {
 }
 
 /* Three replicas of everything, and timeouts that suit a short run. */
-static void configure_cluster(struct member *m) {
+static void configure_cluster(struct member *m, struct random *r) {
     int members = m->cluster->brokers_n, replicas = members < 3 ? members : 3;
     override(m, "default.replication.factor=%d", replicas);
     override(m, "min.insync.replicas=%d", members < 3 ? 1 : 2);
@@ -89,6 +89,7 @@ static void configure_cluster(struct member *m) {
     override(m, "transaction.state.log.min.isr=%d", members < 3 ? 1 : 2);
     override(m, "share.coordinator.state.topic.replication.factor=%d", replicas);
     override(m, "share.coordinator.state.topic.min.isr=%d", members < 3 ? 1 : 2);
+    override(m, "num.replica.fetchers=%d", 1 + (int)random_below(r, 3));
     override(m, "replica.lag.time.max.ms=5000");
     override(m, "broker.session.timeout.ms=4000");
     override(m, "broker.heartbeat.interval.ms=500");
@@ -152,7 +153,7 @@ void member_configure(struct member *m, struct random *r) {
     override(m, "ottla.scrub.interval.ms=%d", 20000 << random_below(r, 6));
     if (m->cluster->tiered.store) configure_tiering(m, r);
     if (m->cluster->members_n > 1) {
-        configure_cluster(m);
+        configure_cluster(m, r);
         return;
     }
     override(m, "offsets.topic.replication.factor=1");

@@ -1,14 +1,17 @@
-/* Each log directory has threads of its own, because a hung disk blocks the thread that writes to it.
- * Orders go to the thread that has the partition, in the order in which they were given. When a partition is
+/* Orders go to the thread of the partition's route, in the order in which they were given. When a partition is
  * followed again because of a new epoch or leader, it starts from scratch: its log end may have changed, and
  * its log may no longer match the leader's up to there. */
 #include "node/replica/fetcher.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/container_of.h"
+#include "base/id_list.h"
+#include "base/io/machine.h"
 #include "base/mem.h"
 #include "base/vec.h"
 #include "node/cluster/image/image.h"
@@ -23,13 +26,15 @@ struct order {
     struct replica *replica; /* a reference */
     int32_t leader, epoch;   /* leader -1: stop following it */
     enum follower_standing standing;
+    uint64_t number;
 };
 
 /* All that the control thread has gathered for one fetcher, sent as one mail. */
 struct orders {
     struct mail mail;
     struct fetcher *fetcher;
-    struct address *addresses; /* NULL: as before */
+    bool relocates;            /* the fetcher has a new leader, or the brokers have changed */
+    struct address *addresses; /* if so, those of all its leaders */
     int32_t addresses_n;
     VEC(struct order) list;
 };
@@ -60,6 +65,7 @@ static void apply_order(struct fetcher *fetcher, const struct order *order) {
     *f = (struct follow){.key = key,
                          .replica = replica_ref(order->replica),
                          .fetcher = fetcher,
+                         .order = order->number,
                          .epoch = order->epoch,
                          .is_new = order->standing == STANDING_NEW,
                          .out_of_sync = order->standing == STANDING_OUT_OF_SYNC,
@@ -67,7 +73,7 @@ static void apply_order(struct fetcher *fetcher, const struct order *order) {
                          .last_epoch = -1,
                          .timer.on_due = follow_timer};
     void *before = hashmap_put(&fetcher->follows, &f->key, sizeof f->key, f);
-    ASSERT(!before); /* one fetcher per partition: two would append duplicates */
+    ASSERT(!before);
 
     link_add(link_of(fetcher, order->leader), f);
     follow_begin(f);
@@ -83,7 +89,7 @@ static void on_orders(struct mail *mail) {
     struct orders *orders = container_of(mail, struct orders, mail);
     struct fetcher *fetcher = orders->fetcher;
 
-    if (orders->addresses) {
+    if (orders->relocates) {
         free(fetcher->addresses);
         fetcher->addresses = orders->addresses;
         fetcher->addresses_n = orders->addresses_n;
@@ -105,86 +111,93 @@ static void *fetcher_main(void *arg) {
 
 /* ---- the control thread ---- */
 
-static int threads_in_all(const struct fetchers *fs) { return fs->settings.threads * fs->settings.dirs; }
+static void start_fetcher(struct fetchers *fs) {
+    struct fetcher *fetcher = xcalloc(1, sizeof *fetcher);
+    fetcher->all = fs;
+    fetcher->loop = loop_create();
+    hashmap_init(&fetcher->follows, clock_entropy());
+    hashmap_init(&fetcher->links_by_leader, fetcher->follows.seed);
 
-static void start_missing_threads(struct fetchers *fs) {
-    for (int i = fs->fetchers.n; i < threads_in_all(fs); i++) {
-        struct fetcher *fetcher = xcalloc(1, sizeof *fetcher);
-        fetcher->all = fs;
-        fetcher->loop = loop_create();
-        hashmap_init(&fetcher->follows, clock_entropy());
-        hashmap_init(&fetcher->links_by_leader, fetcher->follows.seed);
-
-        char name[24]; /* thread_start cuts it */
-        snprintf(name, sizeof name, "fetcher-%d", i);
-        int err = thread_start(&fetcher->thread, name, STACK, fetcher_main, fetcher);
-        ASSERT(err == 0);
-        vec_push(&fs->fetchers, fetcher);
-    }
+    char name[24]; /* thread_start cuts it */
+    snprintf(name, sizeof name, "fetcher-%d", fs->fetchers.n);
+    int err = thread_start(&fetcher->thread, name, STACK, fetcher_main, fetcher);
+    ASSERT(err == 0);
+    vec_push(&fs->fetchers, fetcher);
 }
 
-static struct orders *orders_of(struct fetchers *fs, int i) {
-    if (!fs->orders.at[i]) {
-        fs->orders.at[i] = xcalloc(1, sizeof *fs->orders.at[i]);
-        fs->orders.at[i]->mail.deliver = on_orders;
+static struct orders *orders_of(struct fetchers *fs, int route) {
+    struct fetcher *fetcher = fs->fetchers.at[fs->routes.all.at[route].thread];
+    if (!fetcher->gathered) {
+        fetcher->gathered = xmalloc(sizeof *fetcher->gathered);
+        *fetcher->gathered = (struct orders){.mail.deliver = on_orders, .fetcher = fetcher};
     }
-    return fs->orders.at[i];
-}
-
-/* The thread for a partition: one of its log directory's, by a hash. */
-static int choose_thread(struct fetchers *fs, const struct replica *p) {
-    int dir = 0;
-    while (dir < fs->dirs_n && fs->dirs[dir] != log_dir(p->log)) dir++;
-    if (dir == fs->dirs_n) fs->dirs[fs->dirs_n++] = log_dir(p->log);
-    ASSERT(dir < fs->settings.dirs);
-
-    /* In this order, threads keep their numbers when more are configured. */
-    struct follow_key key = {.topic = p->topic->id, .partition = p->index};
-    int within_dir = (int)(hash_bytes(&key, sizeof key, 0) % (uint64_t)fs->settings.threads);
-    return within_dir * fs->settings.dirs + dir;
+    return fetcher->gathered;
 }
 
 static void queue_order(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch,
                         enum follower_standing standing) {
-    struct orders *orders = orders_of(fs, p->fetcher);
-    vec_push(&orders->list, (struct order){replica_ref(p), leader, epoch, standing});
+    struct orders *orders = orders_of(fs, p->route);
+    vec_push(&orders->list, (struct order){replica_ref(p), leader, epoch, standing, ++fs->last_order});
+
+    /* The thread that stops following cannot do this: the next one may have found the lag by then. */
+    atomic_store_explicit(&p->lag, -1, memory_order_relaxed);
+}
+
+static void queue_stop(struct fetchers *fs, struct replica *p) {
+    queue_order(fs, p, -1, -1, STANDING_COUNTED_ON);
 }
 
 void fetchers_follow(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch,
                      enum follower_standing standing) {
     ASSERT(leader >= 0);
-    if (fs->stopped || !fs->settings.threads) return;
+    if (fs->stopped || !fs->routes.per_leader) return;
 
-    if (p->fetcher < 0) p->fetcher = choose_thread(fs, p);
+    int routes_before = fs->routes.all.n;
+    int route = routes_place(&fs->routes, p->route, log_dir(p->log), leader);
+    if (fs->fetchers.n < fs->routes.threads) start_fetcher(fs);
+    if (route >= routes_before) orders_of(fs, route)->relocates = true;
+
+    if (p->route >= 0 && p->route != route) queue_stop(fs, p);
+    p->route = route;
     queue_order(fs, p, leader, epoch, standing);
 }
 
 void fetchers_forget(struct fetchers *fs, struct replica *p) {
-    if (p->fetcher >= 0 && !fs->stopped) queue_order(fs, p, -1, -1, STANDING_COUNTED_ON);
-    p->fetcher = -1;
+    if (p->route >= 0 && !fs->stopped) {
+        queue_stop(fs, p);
+        routes_leave(&fs->routes, p->route);
+    }
+    p->route = -1;
 }
 
 void fetchers_moved(struct fetchers *fs, struct replica *p) {
     int32_t epoch, leader = replica_led_by(p, &epoch);
-    if (p->fetcher < 0 || fs->stopped || choose_thread(fs, p) == p->fetcher) return;
+    if (p->route < 0 || fs->stopped || fs->routes.all.at[p->route].dir == log_dir(p->log)) return;
 
     fetchers_forget(fs, p);
     if (leader >= 0 && leader != fs->all->node_id) fetchers_follow(fs, p, leader, epoch, STANDING_COUNTED_ON);
 }
 
-/* The other brokers' addresses, in a new array that goes with the orders. */
-static void set_addresses(const struct fetchers *fs, struct orders *orders, const struct image *image) {
-    int32_t n = image_brokers_n(image);
-    free(orders->addresses);
-    orders->addresses = xcalloc((size_t)n + 1, sizeof *orders->addresses);
-    orders->addresses_n = 0;
+/* Is the broker to be reached as it was? */
+static bool is_same_address(const struct address *a, const struct address *b) {
+    if (!a || !b) return a == b;
+    return a->at.port == b->at.port && !strcmp(a->at.host, b->at.host) &&
+           a->proves_epochs == b->proves_epochs;
+}
+
+void fetchers_brokers(struct fetchers *fs, const struct image *image) {
+    if (fs->stopped || !fs->routes.per_leader) return;
+    struct address *before = fs->addresses;
+    int32_t before_n = fs->addresses_n, n = image_brokers_n(image);
+    fs->addresses = xcalloc((size_t)n + 1, sizeof *fs->addresses);
+    fs->addresses_n = 0;
 
     for (int32_t i = 0; i < n; i++) {
         const struct broker *broker = image_broker_at(image, i);
         const struct endpoint *endpoint = broker_endpoint(broker, fs->settings.listener);
         if (!endpoint || broker->id == fs->all->node_id) continue;
 
-        struct address *address = &orders->addresses[orders->addresses_n++];
+        struct address *address = &fs->addresses[fs->addresses_n++];
         address->id = broker->id;
         address->at.port = endpoint->port;
         snprintf(address->at.host, sizeof address->at.host, "%s", endpoint->host);
@@ -192,25 +205,44 @@ static void set_addresses(const struct fetchers *fs, struct orders *orders, cons
         /* Every version that reports its logs has checksums of them. */
         address->proves_epochs = features_have_reports(broker->features, broker->features_n);
     }
+    fs->routes.brokers = fs->addresses_n;
+
+    /* In a large cluster, most changes concern few of the threads. But every leader must hear of this broker's
+     * new registration (R-232). */
+    const struct broker *self = image_broker(image, fs->all->node_id);
+    int64_t epoch_before = fs->unfenced_epoch;
+    fs->unfenced_epoch = self && !self->fenced ? self->epoch : -1;
+    for (int i = 0; i < fs->routes.all.n; i++) {
+        int32_t leader = fs->routes.all.at[i].leader;
+        bool is_same = is_same_address(address_find(before, before_n, leader),
+                                       address_find(fs->addresses, fs->addresses_n, leader));
+        if (!is_same || fs->unfenced_epoch != epoch_before) orders_of(fs, i)->relocates = true;
+    }
+    free(before);
 }
 
-void fetchers_brokers(struct fetchers *fs, const struct image *image) {
-    if (fs->stopped) return;
-    for (int i = 0; i < threads_in_all(fs); i++) set_addresses(fs, orders_of(fs, i), image);
+/* The addresses of the thread's leaders, in a new array that goes with its orders. */
+static void add_addresses(struct fetchers *fs, int thread, struct orders *orders) {
+    VEC(int32_t) leaders = {0};
+    vec_each (route, &fs->routes.all)
+        if (route->thread == thread) vec_push(&leaders, route->leader);
+
+    orders->addresses = xcalloc((size_t)leaders.n, sizeof *orders->addresses);
+    for (int32_t i = 0; i < fs->addresses_n; i++)
+        if (id_list_has(leaders.at, leaders.n, fs->addresses[i].id))
+            orders->addresses[orders->addresses_n++] = fs->addresses[i];
+    vec_free(&leaders);
 }
 
 void fetchers_send(struct fetchers *fs) {
-    bool follows = fs->fetchers.n > 0;
-    for (int i = 0; i < fs->orders.n; i++) follows |= fs->orders.at[i] && fs->orders.at[i]->list.n;
-    if (!follows || fs->stopped) return; /* addresses wait until a partition needs them */
+    for (int i = 0; i < fs->fetchers.n && !fs->stopped; i++) {
+        struct fetcher *fetcher = fs->fetchers.at[i];
+        struct orders *orders = fetcher->gathered;
+        if (!orders) continue;
 
-    if (fs->fetchers.n < threads_in_all(fs)) start_missing_threads(fs);
-    for (int i = 0; i < fs->fetchers.n; i++) {
-        struct orders *o = fs->orders.at[i];
-        fs->orders.at[i] = NULL;
-        if (!o) continue;
-        o->fetcher = fs->fetchers.at[i];
-        loop_post(o->fetcher->loop, &o->mail);
+        fetcher->gathered = NULL;
+        if (orders->relocates) add_addresses(fs, i, orders);
+        loop_post(fetcher->loop, &orders->mail);
     }
 }
 
@@ -220,18 +252,15 @@ struct fetchers *fetchers_create(struct replicas *all, const struct fetcher_sett
     struct fetchers *fs = xcalloc(1, sizeof *fs);
     fs->all = all;
     fs->settings = *settings;
-    if (fs->settings.dirs < 1) fs->settings.dirs = 1;
-    fs->dirs = xcalloc((size_t)fs->settings.dirs, sizeof *fs->dirs);
-    fetchers_spread(fs, settings->threads);
+    fs->routes = (struct routes){.cores = machine_cores(),
+                                 .dirs = settings->dirs ? settings->dirs : 1,
+                                 .per_leader = settings->per_leader};
     return fs;
 }
 
-void fetchers_spread(struct fetchers *fs, int threads) {
-    fs->settings.threads = threads;
-    while (fs->orders.n < threads_in_all(fs)) vec_push(&fs->orders, NULL);
-}
+void fetchers_spread(struct fetchers *fs, int per_leader) { fs->routes.per_leader = per_leader; }
 
-int fetchers_threads(const struct fetchers *fs) { return fs->settings.threads; }
+int fetchers_per_leader(const struct fetchers *fs) { return fs->routes.per_leader; }
 
 /* Its thread has ended. */
 static void destroy_fetcher(struct fetcher *fetcher) {
@@ -251,6 +280,7 @@ static void destroy_fetcher(struct fetcher *fetcher) {
     hashmap_free(&fetcher->follows);
     while (loop_deliver(fetcher->loop)) continue; /* frees those that release_follow has left */
 
+    if (fetcher->gathered) free_orders(fetcher->gathered);
     free(fetcher->addresses);
     loop_destroy(fetcher->loop);
     free(fetcher);
@@ -265,15 +295,11 @@ void fetchers_stop(struct fetchers *fs) {
 
 void fetchers_destroy(struct fetchers *fs) {
     if (!fs) return;
+    fetchers_stop(fs);
     for (int i = 0; i < fs->fetchers.n; i++) destroy_fetcher(fs->fetchers.at[i]);
-    for (int i = 0; i < fs->orders.n; i++) {
-        if (!fs->orders.at[i]) continue;
-        free(fs->orders.at[i]->addresses);
-        free_orders(fs->orders.at[i]);
-    }
 
-    vec_free(&fs->orders);
-    free(fs->dirs);
+    routes_free(&fs->routes);
+    free(fs->addresses);
     vec_free(&fs->fetchers);
     free(fs);
 }

@@ -1,10 +1,9 @@
-/* Follows leaders. Each log directory has num.replica.fetchers threads with a loop each, so that a disk that
- * hangs does not hold up the partitions of others. Each loop has a link to every broker that leads some of
- * its partitions. A partition stays with its thread until its log moves to another directory. The threads
- * start with the first partition that is followed, so a node that follows nothing has none.
+/* Follows leaders. A fetcher is a thread with a loop, and with a link for each of its routes; routes.h decides
+ * how many there are. A thread starts with its first partition, so a node that follows nothing has none.
  *
- * The control thread gives orders, which are gathered until fetchers_send. The fetchers write to a log with
- * its lock held, and only while the replica's role is still that of the order (like R-47, for partitions).
+ * The control thread gives orders, which are gathered until fetchers_send. A fetcher writes to a log with its
+ * lock held, and only while the replica's role is still that of the order (like R-47, for partitions) and no
+ * fetcher has begun a later order. So a partition moves to another thread without waiting for the former.
  * Reference: ReplicaFetcherManager, AbstractFetcherThread, ReplicaFetcherThread. */
 #ifndef OTTLA_NODE_REPLICA_FETCHER_H
 #define OTTLA_NODE_REPLICA_FETCHER_H
@@ -20,7 +19,7 @@ struct replicas;
 
 struct fetcher_settings {
     int dirs;                         /* log directories of the node; 0: one */
-    int threads;                      /* num.replica.fetchers; 0: orders are not carried out (for tests) */
+    int per_leader;                   /* num.replica.fetchers; 0: orders are not carried out (for tests) */
     int32_t wait_ms, min_bytes;       /* replica.fetch.wait.max.ms, .min.bytes */
     int32_t max_bytes;                /* of a response: replica.fetch.response.max.bytes */
     int32_t partition_bytes;          /* replica.fetch.max.bytes */
@@ -42,10 +41,10 @@ enum follower_standing {
 
 struct fetchers *fetchers_create(struct replicas *all, const struct fetcher_settings *settings);
 /* ---- control thread ---- */
-/* Sets over how many threads partitions are spread from now on. Before this call all followed partitions must
- * be forgotten; after it, follow them again and tell the brokers (fetchers_brokers). */
-void fetchers_spread(struct fetchers *fs, int threads);
-int fetchers_threads(const struct fetchers *fs);
+/* Sets num.replica.fetchers. To spread the followed partitions anew, forget them all, and follow them again
+ * after this call. */
+void fetchers_spread(struct fetchers *fs, int per_leader);
+int fetchers_per_leader(const struct fetchers *fs);
 /* The replica fetches from that leader in that epoch from now on; starts again if it did so already. */
 void fetchers_follow(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch,
                      enum follower_standing standing);

@@ -16,6 +16,7 @@
 #include "node/replica/compare.h"
 #include "node/replica/fetcher.h"
 #include "node/replica/replica.h"
+#include "node/replica/routes.h"
 
 struct link;
 
@@ -40,6 +41,7 @@ struct follow {
     struct replica *replica; /* a reference */
     struct fetcher *fetcher;
     struct link *link;
+    uint64_t order;                             /* its number; later orders have higher ones */
     struct follow *next, *prev;                 /* links the partitions of the link */
     struct follow *next_changed, *prev_changed; /* links those with news for the leader */
     enum follow_state state;
@@ -115,22 +117,27 @@ struct fetcher {
     struct hashmap follows; /* follow_key */
     struct link *links;
     struct hashmap links_by_leader;
-    struct address *addresses; /* in order of ids */
+    struct address *addresses; /* of its leaders, in order of ids */
     int32_t addresses_n;
+    struct orders *gathered; /* control thread: not sent yet; NULL: none */
 };
 
 struct fetchers {
     struct replicas *all;
     struct fetcher_settings settings;
-    const struct logdir **dirs; /* settings.dirs, in the order in which they came */
-    int dirs_n;
-    /* Those that run. Partitions are spread over the first settings.threads of each directory. */
-    VEC(struct fetcher *) fetchers;
-    VEC(struct orders *) orders; /* gathered orders, one list for each fetcher; NULL: none */
+    /* The rest belongs to the control thread. */
+    struct routes routes;
+    VEC(struct fetcher *) fetchers; /* by route.thread */
+    struct address *addresses;      /* of the other brokers, in order of ids */
+    int32_t addresses_n;
+    int64_t unfenced_epoch; /* this broker's epoch in the metadata; -1: it is fenced */
+    uint64_t last_order;
     bool stopped;
 };
 
 /* ---- link.c ---- */
+/* all: in order of ids. NULL: the broker is not among them. */
+const struct address *address_find(const struct address *all, int32_t n, int32_t id);
 struct link *link_of(struct fetcher *f, int32_t leader);
 void link_add(struct link *l, struct follow *f);
 void link_remove(struct follow *f);

@@ -7,7 +7,7 @@
  * does every follower of a mirror (compare.h). One that has missed a tombstone starts over (purges.h).
  *
  * Everything that reads or writes the log does so with its lock held, and only while the replica still
- * follows in the epoch of the order (still_follows); if it does not, another order is on its way. */
+ * follows under this order and in its epoch (still_follows); if it does not, another order is on its way. */
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -32,7 +32,17 @@ enum { FIRST_BACKOFF_MS = 10, RECOVERY_MS = 100, VERIFICATION_MS = 50, RATE_MS =
 
 static bool still_follows(const struct follow *f) {
     const struct replica *p = f->replica;
-    return !p->deleted && !p->leads && p->leader_epoch == f->epoch;
+    return !p->deleted && !p->leads && p->leader_epoch == f->epoch && p->follow_order == f->order;
+}
+
+/* With the log's lock held. R-222. Another thread may have an earlier order of the same epoch, and answers of
+ * the leader that our appends would outdate. From here on it leaves the log alone. */
+static void take_over(const struct follow *f) {
+    struct replica *p = f->replica;
+    if (p->follow_order >= f->order) return;
+
+    p->follow_order = f->order;
+    atomic_store_explicit(&p->lag, -1, memory_order_relaxed);
 }
 
 bool follow_is_current(const struct follow *f) { return still_follows(f); }
@@ -96,7 +106,6 @@ static void after_flush(struct mail *m) {
 }
 
 bool follow_end(struct follow *f) {
-    atomic_store_explicit(&f->replica->lag, -1, memory_order_relaxed);
     if (f->failed) atomic_fetch_sub(&f->replica->all->counts.followers_failed, 1);
     loop_timer_cancel(f->fetcher->loop, &f->timer);
     if (!f->mail.deliver) return false;
@@ -232,6 +241,7 @@ void follow_begin(struct follow *f) {
     }
 
     log_lock(p->log);
+    take_over(f);
     bool may_cut = log_latest_epoch(p->log) < 0 || replica_is_mirror(p) || p->gaps_in_doubt;
     if (may_cut) log_await_flush(p->log); /* for open_log */
     bool follows = still_follows(f), flushes = false;

@@ -494,12 +494,15 @@ static void close_channel(struct link *l) {
     channel_destroy(c);
 }
 
+const struct address *address_find(const struct address *all, int32_t n, int32_t id) {
+    int32_t place = lower_bound(i, n, all[i].id < id);
+    return place < n && all[place].id == id ? &all[place] : NULL;
+}
+
 void link_locate(struct link *l) {
     const struct fetcher *t = l->fetcher;
     const struct fetcher_settings *s = &t->all->settings;
-    int32_t place = lower_bound(i, t->addresses_n, t->addresses[i].id < l->leader);
-    const struct address *at =
-        place < t->addresses_n && t->addresses[place].id == l->leader ? &t->addresses[place] : NULL;
+    const struct address *at = address_find(t->addresses, t->addresses_n, l->leader);
     l->proves_epochs = at && at->proves_epochs;
 
     if (l->channel && at) {

@@ -112,6 +112,7 @@ struct replica {
     _Atomic bool recovering;   /* a job opens the log */
     _Atomic uint8_t throttled; /* of THROTTLED_…: its topic says so */
     _Atomic bool moving;       /* to another directory; the mover tells the controller where the replica is */
+    uint64_t follow_order;     /* number of the only order under which a fetcher may write to the log */
     struct fetch_positions *fetch_positions; /* owned; may be NULL */
     struct offset_times watermark_times;
     int64_t watermark_held_ms; /* on their clock: since when it stays behind the log end; 0: it does not */
@@ -121,7 +122,7 @@ struct replica {
     struct job flush_job, recover_job;
     struct journal_waiter journal_waiter;
     struct topic *later;      /* control thread: the role to take once the log is recovered */
-    int fetcher;              /* control thread: which one follows it, or -1 */
+    int route;                /* control thread: over which one it follows (routes.h), or -1 */
     bool removed;             /* control thread: it is in no table any more, and will be deleted */
     bool told_to_rebuild;     /* control thread: its fetcher has been told that its log lacks files */
     bool steps_aside;         /* control thread: it is damaged, and the controller must not let it lead */

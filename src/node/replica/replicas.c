@@ -207,7 +207,7 @@ static struct replica *new_replica(struct replicas *rs, struct replica_topic *t,
     p->partition_epoch = -1;
     atomic_init(&p->lag, -1);
     offset_times_begin(&p->watermark_times, 0, offset_times_now());
-    p->fetcher = -1;
+    p->route = -1;
     p->store.unchecked = rs->remote && t->config->remote_storage && !is_new;
     take_role(rs, p, in);
     return p;
@@ -449,13 +449,12 @@ void replicas_leave(struct replicas *rs, const struct image_delta *delta) {
     deletions_begin(rs);
 }
 
-void replicas_spread(struct replicas *rs, const struct image *image, int fetchers) {
+void replicas_spread(struct replicas *rs, int fetchers) {
     size_t n;
-    if (fetchers == fetchers_threads(rs->fetchers)) return;
+    if (fetchers == fetchers_per_leader(rs->fetchers)) return;
     struct replica **all = replicas_all(rs, &n);
     for (size_t i = 0; i < n; i++) fetchers_forget(rs->fetchers, all[i]);
     fetchers_spread(rs->fetchers, fetchers);
-    fetchers_brokers(rs->fetchers, image);
     for (size_t i = 0; i < n; i++) {
         int32_t epoch, leader = replica_led_by(all[i], &epoch);
         if (leader >= 0 && leader != rs->node_id)
@@ -475,7 +474,6 @@ void replicas_follow_again(struct replicas *rs, struct replica *p) {
     int32_t epoch, leader = replica_led_by(p, &epoch);
     if (leader < 0 || leader == rs->node_id || p->removed) return;
 
-    fetchers_forget(rs->fetchers, p);
     fetchers_follow(rs->fetchers, p, leader, epoch, STANDING_COUNTED_ON);
     fetchers_send(rs->fetchers);
 }

@@ -130,7 +130,7 @@ void replicas_leave(struct replicas *rs, const struct image_delta *delta);
 void replicas_reconfigure(struct replicas *rs, const struct image *image, const char *topic, bool raises);
 
 /* Control thread: num.replica.fetchers has changed. */
-void replicas_spread(struct replicas *rs, const struct image *image, int fetchers);
+void replicas_spread(struct replicas *rs, int fetchers);
 
 /* Control thread: the replica's log has moved to another directory. */
 void replicas_moved(struct replicas *rs, struct replica *p);

@@ -308,7 +308,7 @@ static struct fetcher_settings fetcher_settings(const struct node *n, const stru
     const struct config *c = n->config;
     return (struct fetcher_settings){
         .dirs = n->dirs->logdirs_n,
-        .threads = (int)config_int(now, CFG_NUM_REPLICA_FETCHERS),
+        .per_leader = (int)config_int(now, CFG_NUM_REPLICA_FETCHERS),
         .wait_ms = (int32_t)config_int(c, CFG_REPLICA_FETCH_WAIT_MAX_MS),
         .min_bytes = (int32_t)config_int(c, CFG_REPLICA_FETCH_MIN_BYTES),
         .max_bytes = (int32_t)config_int(c, CFG_REPLICA_FETCH_RESPONSE_MAX_BYTES),
@@ -362,5 +362,5 @@ void node_replicas_open(struct node *n, struct remote_reader *remote) {
 void node_replicas_reconfigure(struct node *n, const struct config *now) {
     throttle_replicas(n, now);
     mover_reconfigure(n->partitions->mover, now);
-    replicas_spread(n->partitions->replicas, n->image, (int)config_int(now, CFG_NUM_REPLICA_FETCHERS));
+    replicas_spread(n->partitions->replicas, (int)config_int(now, CFG_NUM_REPLICA_FETCHERS));
 }

@@ -444,6 +444,34 @@ static void refuse(struct link *l, int16_t error) {
     writer_free(&w);
 }
 
+/* A partition moves to another thread within an epoch. The former thread is slow: it has asked for the leader's
+ * log end, and reads the answer only when the new one has copied more. */
+static void a_former_fetcher_leaves_the_log_alone(void **state) { /* */
+    struct world *w = *state;
+    struct peer *two = &w->peers[1];
+    begin(w);
+    append_some(w, 1, 3);
+    catch_up(w);
+
+    struct follow *former = two->follow;
+    follow_set(former, FOLLOW_RESETS);
+    former->leader_start = 0;
+    former->leader_end = log_end_offset(replica_at(w, 1)->log);
+
+    two->follow = NULL;
+    follow_leader(w, 2);
+    append_some(w, 1, 3);
+    catch_up(w);
+
+    struct follow *present = two->follow;
+    follow_reset(former);
+    two->follow = former;
+    stop_following(two);
+    two->follow = present;
+    assert_true(same_logs(w, 1, 2));
+    assert_int_equal(replica_at(w, 2)->lag, 0);
+}
+
 static void who_is_refused_pauses(void **state) {
     static struct address leader = {1, {"127.0.0.1", 9}};
     struct world *w = *state;
@@ -486,6 +514,7 @@ int main(void) {
         TEST(damaged_records_are_asked_for_again),
         TEST(who_leads_by_then_cuts_nothing),
         TEST(who_is_refused_pauses),
+        TEST(a_former_fetcher_leaves_the_log_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -623,7 +623,7 @@ static void an_epoch_without_records_outlives_an_idle_log(void **state) { /* R-2
 static void recovered_it_follows_at_once(void **state) {
     struct world *w = *state;
     struct replicas *rs = w->peers[1].rs;
-    static const struct fetcher_settings one_thread = {.threads = 1, .backoff_ms = 1000};
+    static const struct fetcher_settings one_thread = {.per_leader = 1, .backoff_ms = 1000};
     begin(w, 3);
     stop_following(&w->peers[1]);
     fetchers_destroy(rs->fetchers);
@@ -639,27 +639,27 @@ static void recovered_it_follows_at_once(void **state) {
 /* A disk that hangs keeps the threads that write to it: no partition on another one has the same, also when
  * it has moved there. */
 static void each_disk_has_fetchers_of_its_own(void **state) {
-    static const struct fetcher_settings settings = {.dirs = 2, .threads = 2};
+    static const struct fetcher_settings settings = {.dirs = 2, .per_leader = 4};
     enum { PARTITIONS = 20 };
     struct world *w = *state;
     struct replica_topic t = {.id = topic_id};
     struct replica p[2][PARTITIONS] = {0};
-    bool used[2][4] = {0};
+    bool used[2][8] = {0};
     struct fetchers *fs = fetchers_create(w->peers[0].rs, &settings);
     for (int d = 0; d < 2; d++)
         for (int i = 0; i < PARTITIONS; i++) {
             struct replica *one = &p[d][i];
-            *one = (struct replica){.refs = 1, .topic = &t, .index = i, .fetcher = -1, .led_by = 2};
+            *one = (struct replica){.refs = 1, .topic = &t, .index = i, .route = -1, .led_by = 2};
             struct logdir *dir = w->peers[d].dir;
             assert_int_equal(logdir_create_log(dir, "u", i, &t.id, &w->peers[d].config, &one->log), 0);
-            fetchers_follow(fs, one, 1, 0, STANDING_COUNTED_ON);
-            used[d][one->fetcher] = true;
+            fetchers_follow(fs, one, 2, 0, STANDING_COUNTED_ON);
+            used[d][fs->routes.all.at[one->route].thread] = true;
         }
-    for (int i = 0; i < 4; i++) assert_int_equal(used[0][i] + used[1][i], 1);
+    for (int i = 0; i < 8; i++) assert_int_equal(used[0][i] + used[1][i], 1);
     for (int i = 0; i < PARTITIONS; i++) {
         p[0][i].log = p[1][i].log;
         fetchers_moved(fs, &p[0][i]);
-        assert_true(used[1][p[0][i].fetcher]);
+        assert_true(used[1][fs->routes.all.at[p[0][i].route].thread]);
     }
     fetchers_destroy(fs);
 }

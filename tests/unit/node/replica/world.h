@@ -374,6 +374,7 @@ HELPER void follow_leader(struct world *w, int32_t id) {
     *f = (struct follow){.key = {topic_id, 0},
                          .replica = replica_ref(r),
                          .fetcher = &p->fetcher,
+                         .order = ++p->fetchers.last_order,
                          .epoch = r->leader_epoch,
                          .out_of_sync = !in_sync,
                          .checks_start = !in_sync,
