@@ -1,5 +1,5 @@
 /* Groups with one classic member each. They join one after another; then commits and heartbeats are due at
- * even intervals, group after group. */
+ * even intervals, group after group, or each commit follows the last at once. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +23,7 @@ struct group {
     char name[64], member[128];
     int32_t generation;
     bool ready;
+    int64_t heartbeat_due; /* ns; only flat out */
 };
 
 struct commits {
@@ -92,10 +93,12 @@ static void on_committed(struct commits *c, const struct asked *asked, const str
         if (r->topics[0].partitions[i].error_code)
             fail("OffsetCommit: error %d", r->topics[0].partitions[i].error_code);
     c->answered++;
-    if (asked->due < c->from) return;
+    if ((c->o->flat_out ? now : asked->due) < c->from) return;
     histogram_add(&c->latency, now - asked->due);
     c->counted++;
 }
+
+static void commit_again(struct group *g, int64_t now);
 
 static void on_answer(struct link *l, const struct asked *asked, const void *answer, int64_t now) {
     struct group *g = l->owner;
@@ -107,7 +110,10 @@ static void on_answer(struct link *l, const struct asked *asked, const void *ans
         g->ready = true;
         g->all->ready++;
         break;
-    case API_OFFSET_COMMIT: on_committed(g->all, asked, answer, now); break;
+    case API_OFFSET_COMMIT:
+        on_committed(g->all, asked, answer, now);
+        if (g->all->o->flat_out) commit_again(g, now);
+        break;
     default:
         if (((const struct heartbeat_response *)answer)->error_code)
             fail("Heartbeat: error %d", ((const struct heartbeat_response *)answer)->error_code);
@@ -140,6 +146,14 @@ static void heartbeat(struct group *g) {
     request.generation_id = g->generation;
     request.member_id = kstr_of(g->member);
     link_send(&g->link, API_HEARTBEAT, 4, &request, 0);
+}
+
+static void commit_again(struct group *g, int64_t now) {
+    commit(g, g->all->sent, now);
+    if (now < g->heartbeat_due) return;
+
+    heartbeat(g);
+    g->heartbeat_due = now + HEARTBEAT_EVERY_S * INT64_C(1000000000);
 }
 
 static void set_up(struct commits *c) {
@@ -182,12 +196,25 @@ static void issue(struct commits *c, int64_t k, int64_t due) {
         heartbeat(group);
 }
 
-int coordinate_commits(const struct coordinate_options *o) {
-    struct commits *c = xcalloc(1, sizeof *c);
-    c->o = o;
-    double before = process_memory_mib(o->pid, "VmRSS");
-    set_up(c);
-    double joined = process_memory_mib(o->pid, "VmRSS");
+static void serve_for(struct commits *c, int seconds) {
+    int64_t until = clock_mono_ns() + seconds * INT64_C(1000000000);
+    while (clock_mono_ns() < until) exchange_serve(&c->x, until);
+}
+
+/* Both kinds of run return the state at the end of the warm-up. */
+static struct cost run_flat_out(struct commits *c) {
+    c->from = INT64_MAX;
+    for (int i = 0; i < c->o->clients; i++) commit_again(&c->groups[i], clock_mono_ns());
+    serve_for(c, c->o->warm_up);
+
+    struct cost cost = cost_begin(c->o->pid);
+    c->from = cost.start;
+    serve_for(c, c->o->seconds);
+    return cost;
+}
+
+static struct cost run_evenly(struct commits *c) {
+    const struct coordinate_options *o = c->o;
     struct cost cost = cost_begin(o->pid);
     int64_t total = INT64_C(2) * (o->warm_up + o->seconds) * o->clients, k = 0;
     int64_t step = 1000000000 / (2 * o->clients), start = cost.start,
@@ -207,6 +234,17 @@ int coordinate_commits(const struct coordinate_options *o) {
         for (; k < stop && start + k * step <= now; k++) issue(c, k, start + k * step);
         exchange_serve(&c->x, k < stop ? start + k * step : INT64_MAX);
     }
+    return cost;
+}
+
+int coordinate_commits(const struct coordinate_options *o) {
+    struct commits *c = xcalloc(1, sizeof *c);
+    c->o = o;
+    double before = process_memory_mib(o->pid, "VmRSS");
+    set_up(c);
+    double joined = process_memory_mib(o->pid, "VmRSS");
+    struct cost cost = o->flat_out ? run_flat_out(c) : run_evenly(c);
+
     printf("commit_p50_ms=%.3f commit_p99_ms=%.3f commit_p999_ms=%.3f commit_max_ms=%.3f missed=%lld ",
            histogram_ms(&c->latency, .5), histogram_ms(&c->latency, .99), histogram_ms(&c->latency, .999),
            histogram_ms(&c->latency, 1), (long long)c->missed);

@@ -4,7 +4,7 @@
  *   coordinate transactions -p PORT [-c producers] [-s records] [-V 1|2] [-d seconds]
  *   coordinate classic      -p PORT [-c members] [-r rounds]
  *   coordinate consumer     -p PORT [-c members] [-n partitions] [-r rounds]
- *   coordinate commits      -p PORT [-c groups] [-n partitions] [-d seconds]
+ *   coordinate commits      -p PORT [-c groups] [-n partitions] [-d seconds] [-F]
  *   each: [-t TOPIC] [-P pid] [-w seconds or rounds that come first and are not counted]
  *
  * transactions: each producer has a partition and a consumer with read_committed, and begins the next
@@ -22,10 +22,12 @@
  *
  * commits: each group has one classic member, which commits an offset for every partition once a second
  * and sends a heartbeat every three; commits are due evenly over the second, and latency counts from then
- * (open loop).
+ * (open loop). With -F a member commits again as soon as it is answered, like a consumer that calls
+ * commitSync after each poll (closed loop).
  *
  * What is printed is KEY=VALUE figures. cpu_us_*: CPU time of the process -P; load_cpu_s: our own, which must
- * be small beside elapsed_s. Exit status 0, or 1 when an answer was wrong. */
+ * be small beside elapsed_s. coordinator_us_*: CPU time of ottla's coordinator thread.
+ * Exit status 0, or 1 when an answer was wrong. */
 #include "bench/coordinate.h"
 
 #include <signal.h>
@@ -40,7 +42,7 @@
 #include "bench/figures.h"
 
 struct cost cost_begin(int pid) {
-    return (struct cost){clock_mono_ns(), process_cpu_s(pid), own_cpu_s()};
+    return (struct cost){clock_mono_ns(), process_cpu_s(pid), own_cpu_s(), threads_cpu_s(pid, "coord")};
 }
 
 void cost_print(const struct cost *from, int pid, int64_t n, const char *thing) {
@@ -48,6 +50,8 @@ void cost_print(const struct cost *from, int pid, int64_t n, const char *thing) 
            cpu = process_cpu_s(pid) - from->broker_cpu;
     printf("%ss=%lld %ss_s=%.1f cpu_us_per_%s=%.1f ", thing, (long long)n, thing, (double)n / elapsed, thing,
            n ? cpu * 1e6 / (double)n : 0);
+    double coordinator = threads_cpu_s(pid, "coord") - from->coordinator_cpu;
+    if (n && coordinator > 0) printf("coordinator_us_per_%s=%.2f ", thing, coordinator * 1e6 / (double)n);
     printf("elapsed_s=%.3f cpu_s=%.3f load_cpu_s=%.3f rss_mib=%.1f peak_rss_mib=%.1f\n", elapsed, cpu,
            own_cpu_s() - from->own_cpu, process_memory_mib(pid, "VmRSS"), process_memory_mib(pid, "VmHWM"));
 }
@@ -70,7 +74,7 @@ static void read_options(struct coordinate_options *o, int argc, char **argv) {
                                      .rounds = 10,
                                      .seconds = 10};
     optind = 2;
-    for (int c; (c = getopt(argc, argv, "p:P:t:n:c:s:V:r:d:w:")) != -1;) switch (c) {
+    for (int c; (c = getopt(argc, argv, "p:P:t:n:c:s:V:r:d:w:F")) != -1;) switch (c) {
         case 'p': o->port = number(optarg, 1, 65535); break;
         case 'P': o->pid = number(optarg, 0, INT32_MAX); break;
         case 't': o->topic = optarg; break;
@@ -81,6 +85,7 @@ static void read_options(struct coordinate_options *o, int argc, char **argv) {
         case 'r': o->rounds = number(optarg, 1, 100000); break;
         case 'd': o->seconds = number(optarg, 1, 100000); break;
         case 'w': o->warm_up = number(optarg, 0, 100000); break;
+        case 'F': o->flat_out = true; break;
         default: exit(2);
         }
 }

@@ -18,12 +18,13 @@ struct coordinate_options {
     int rounds;     /* number of rebalances */
     int warm_up;    /* seconds, or rebalances, that do not count */
     int seconds;
+    bool flat_out; /* each commit follows the answer to the last */
 };
 
 /* The state at the beginning of a run, to find out its cost. */
 struct cost {
     int64_t start; /* ns */
-    double broker_cpu, own_cpu;
+    double broker_cpu, own_cpu, coordinator_cpu;
 };
 
 struct cost cost_begin(int pid);

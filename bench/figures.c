@@ -4,6 +4,7 @@
 #include "bench/figures.h"
 
 #include <errno.h>
+#include <dirent.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -59,6 +60,31 @@ double process_cpu_s(int pid) {
     double s = clock_getcpuclockid(pid, &clock) ? -1 : seconds_of(clock);
     if (s < 0) fail("there is no process %d", pid);
     return s;
+}
+
+/* The first line of a thread's file in /proc; empty if the thread has ended. */
+static const char *read_task(int pid, const char *thread, const char *file, char *to, int size) {
+    char path[320];
+    snprintf(path, sizeof path, "/proc/%d/task/%s/%s", pid, thread, file);
+    FILE *f = fopen(path, "r");
+    if (!f || !fgets(to, size, f)) *to = 0;
+    if (f) fclose(f);
+    return to;
+}
+
+double threads_cpu_s(int pid, const char *prefix) {
+    char text[64];
+    snprintf(text, sizeof text, "/proc/%d/task", pid);
+    DIR *threads = opendir(text);
+    if (!threads) return 0;
+
+    double ns = 0;
+    for (struct dirent *e; (e = readdir(threads));) {
+        if (strncmp(read_task(pid, e->d_name, "comm", text, sizeof text), prefix, strlen(prefix))) continue;
+        ns += strtod(read_task(pid, e->d_name, "schedstat", text, sizeof text), NULL);
+    }
+    closedir(threads);
+    return ns / 1e9;
 }
 
 double own_cpu_s(void) { return seconds_of(CLOCK_PROCESS_CPUTIME_ID); }

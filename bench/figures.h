@@ -23,6 +23,8 @@ double histogram_ms(const struct histogram *h, double q);
 /* Seconds of CPU time that all threads of a process have used; 0 for pid 0. If the process does not exist,
  * ends the program. */
 double process_cpu_s(int pid);
+/* The same for its running threads whose names begin with the prefix; 0 if there are none. */
+double threads_cpu_s(int pid, const char *prefix);
 double own_cpu_s(void);
 /* A line of /proc/PID/status ("VmRSS", "VmHWM") in MiB; 0 for pid 0. */
 double process_memory_mib(int pid, const char *line);

@@ -54,6 +54,8 @@ def main():
                 assert got["rebalances"] == 6 and got["storm_ms"] > 0 and 0 < got["come_p50_ms"] <= got["come_max_ms"], got
             got = coordinate(port, broker.pid, "commits", "-c", "20", "-n", "3", "-d", "1", "-w", "1")
             assert got["commits"] == 20 and 0 < got["commit_p50_ms"] <= got["commit_p99_ms"], got
+            got = coordinate(port, broker.pid, "commits", "-F", "-c", "2", "-d", "1")
+            assert got["commits"] > 2 and 0 < got["coordinator_us_per_commit"] < got["cpu_us_per_commit"], got
             assert broker.poll() is None
         finally:
             broker.kill()

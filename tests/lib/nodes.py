@@ -65,7 +65,7 @@ class Node:
         with open(self.log, "ab") as log:
             self.log_start = log.tell()
             command = [ottla_binary(), "server", self.properties]
-            environment = {**os.environ, "MALLOC_PERTURB_": "165"}  # what is read after it was freed is garbage
+            environment = {"MALLOC_PERTURB_": "165", **os.environ}  # what is read after it was freed is garbage
             self.process = bound.popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
 
     def says(self, text):
