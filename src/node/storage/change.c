@@ -376,7 +376,8 @@ static int truncate_fully(struct log *l, int64_t start, int64_t now_ms) {
     producers_clear(p, start);
     p->snapshot_at = start;
     p->extra = -1;
-    l->start = l->end = l->high_watermark = l->recovery_point = o->next_offset = start;
+    l->start = l->end = l->recovery_point = o->next_offset = start;
+    log_put_high_watermark(l, start);
     l->remote_start = -1;
     if (l->config->remote_storage && l->on_disk) log_forget_left_to_store(l);
     o->unflushed_since = INT64_MAX;
@@ -424,7 +425,7 @@ static int truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
     if (l->recovery_point > offset) l->recovery_point = offset;
     if (l->start > offset) l->start = offset;
     if (l->remote_start >= l->start) l->remote_start = -1;
-    if (l->high_watermark > offset) l->high_watermark = offset;
+    if (l->high_watermark > offset) log_put_high_watermark(l, offset);
     epochs_truncate_end(&o->epochs, offset);
     checksums_end_change(l, s->base, INT64_MAX);
     if ((err = log_persist(l, false))) return err;

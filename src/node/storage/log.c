@@ -319,8 +319,7 @@ int64_t log_set_high_watermark(struct log *l, int64_t offset) {
     ASSERT(log_is_locked(l) && l->start <= l->end);
     if (offset < l->start) offset = l->start;
     if (offset > l->end) offset = l->end;
-    if (offset != l->high_watermark) logdir_mark_moved(l->dir);
-    l->high_watermark = offset;
+    log_put_high_watermark(l, offset);
     if (l->open && l->open->producers.done.n) producers_high_watermark(&l->open->producers, offset);
     return offset;
 }

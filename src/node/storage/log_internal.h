@@ -132,6 +132,7 @@ struct log {
     struct key_index *_Atomic keys;          /* changes with the lock; NULL: it has no key index */
     struct log_damage *damage;               /* NULL: none is known or suspected */
     struct log_journal *journal;             /* NULL: none of its writes was journaled */
+    struct log_group *_Atomic group;         /* stored_logs.c; NULL: it has never had a folder */
     struct uuid topic_id;
     struct uuid listed_id; /* the topic id that the manifest had at the start; zero: none */
     int64_t start, end, high_watermark, recovery_point, last_used, size;
@@ -418,8 +419,13 @@ int logdir_replace(struct log *l, struct log *f, int64_t now_ms);
 const struct log_config *logdir_config(const struct logdir *d);
 /* A log has got its folder, or its start has moved. Until the manifest knows, only the folder itself does. */
 void logdir_update_manifest_soon(struct logdir *d);
-/* A high watermark of its logs has: see logdir_checkpoint_marks. */
-void logdir_mark_moved(struct logdir *d);
+/* Every change of a high watermark after the start goes through this, so that logdir_checkpoint_marks sees
+ * it. With the log's lock. */
+void log_put_high_watermark(struct log *l, int64_t offset);
+/* The checkpoints must visit this log from now on, although it may have no folder. */
+void logdir_note_stored(struct log *l);
+/* As logdir_each, without the logs that have never had a folder. */
+void logdir_each_stored(struct logdir *d, void (*each)(void *to, struct log *l), void *to);
 /* Do the checkpoints on disk refer to an earlier log with this name? */
 bool logdir_has_gone(struct logdir *d, const char *name);
 /* The log wants to be flushed then (wall clock; INT64_MAX: it does not), or never more. With the log's
@@ -444,7 +450,8 @@ int logdir_begin_changes(struct logdir *d);
 /* Deletes <stem>.<ext>.deleted for all extensions at due_ms, after a sync of their log's checksums. */
 void logdir_delete_later(struct logdir *d, const char *stem, int64_t due_ms);
 /* Before the log's directory is made, with its lock: waits until the deletion of an earlier log of that name
- * is durable. OE_OFFLINE: the log was given up itself, or the disk has failed. */
+ * is durable, and then counts it as stored. OE_OFFLINE: the log was given up itself, or the disk has
+ * failed. */
 int logdir_await_name(struct log *l);
 /* Is the deletion of an earlier log of that name not durable yet? */
 bool logdir_has_taken(struct logdir *d, const char *name);

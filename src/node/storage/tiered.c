@@ -293,7 +293,8 @@ static int skip_to_local_start(struct log *l, const struct lineage *lineage, con
     if (err) return err;
 
     move_local_start(l, lineage->start, offset);
-    l->end = l->high_watermark = l->recovery_point = o->next_offset = offset;
+    l->end = l->recovery_point = o->next_offset = offset;
+    log_put_high_watermark(l, offset);
     err = producers_load(&o->producers, log_fs(l), dir, lineage->start, offset, now_ms,
                          l->config->producer_id_expiration_ms);
     o->producers.end_offset = offset;

@@ -66,7 +66,7 @@ int cleaner_pick(struct logdir *const *dirs, int n, int64_t now_ms, struct clean
                  double *max_ratio) {
     struct picking p = {.now_ms = now_ms};
     for (int i = 0; i < n; i++)
-        if (!logdir_is_offline(dirs[i]) && !logdir_hangs(dirs[i])) logdir_each(dirs[i], each, &p);
+        if (!logdir_is_offline(dirs[i]) && !logdir_hangs(dirs[i])) logdir_each_stored(dirs[i], each, &p);
     if (max_ratio) *max_ratio = p.max_ratio;
     *out = p.best;
     if (!out->log) return 0;
@@ -84,6 +84,6 @@ static void count_uncleanable(void *to, struct log *l) { *(int *)to += l->unclea
 
 int logdir_uncleanable(struct logdir *d) {
     int n = 0;
-    logdir_each(d, count_uncleanable, &n);
+    logdir_each_stored(d, count_uncleanable, &n);
     return n;
 }

@@ -306,6 +306,7 @@ static void free_all(struct logdir *d, bool stopped) {
     journal_free(&d->journal);
     hashmap_each (struct log, log, &d->logs) log_free(log);
     hashmap_free(&d->logs);
+    stored_logs_free(&d->stored);
     ASSERT(!d->flushes.count);
     heap_free(&d->flushes);
     logdir_free_gone(&d->gone);

@@ -124,7 +124,7 @@ static int write_recovery_points(struct logdir *d, const struct lines *x) {
 
 void logdir_update_manifest_soon(struct logdir *d) {
     d->manifest_is_due = true;
-    logdir_mark_moved(d);
+    d->marks_moved = true;
 }
 
 /* With `checkpointing`. The names of the folders that it lists are durable. */
@@ -143,7 +143,7 @@ static int update_manifest(struct logdir *d) {
 
     mutex_lock(&d->checkpointing);
     manifest_begin(&content);
-    struct pinned p = logdir_pin_all(d);
+    struct pinned p = logdir_pin_stored(d);
     for (size_t i = 0; i < p.count; i++) {
         struct log *l = p.logs[i];
         log_lock(l);
@@ -167,40 +167,74 @@ void logdir_update_manifest(struct logdir *d) {
 
 /* ---- high watermarks ---- */
 
-void logdir_mark_moved(struct logdir *d) { /* by every append: mostly it is known already */
-    if (!atomic_load_explicit(&d->marks_moved, memory_order_relaxed)) atomic_store(&d->marks_moved, true);
+/* Every append comes here, and mostly finds the flag set. Writing it anyway would slow the other cores. */
+static void set_flag(_Atomic bool *flag) {
+    if (!atomic_load(flag)) atomic_store(flag, true);
+}
+
+void log_put_high_watermark(struct log *l, int64_t offset) {
+    if (offset == l->high_watermark) return;
+
+    struct log_group *group = l->group;
+    l->high_watermark = offset;
+    if (group) set_flag(&group->is_outdated);
+    set_flag(&l->dir->marks_moved);
 }
 
 bool logdir_marks_moved(const struct logdir *d) { return atomic_load(&d->marks_moved); }
 
+static void renew_lines(struct logdir *d, struct log_group *group) {
+    group->lines.len = 0;
+    group->line_count = 0;
+
+    struct pinned p = logdir_pin_group(d, group);
+    for (size_t i = 0; i < p.count; i++) {
+        struct log *l = p.logs[i];
+        log_lock(l);
+        if (l->on_disk && !l->future && !l->deleted)
+            add_line(&group->lines, &group->line_count, l, l->high_watermark);
+        log_unlock(l);
+    }
+    logdir_unpin_all(&p);
+    ASSERT(strbuf_ok(&group->lines));
+}
+
+/* With `checkpointing`. */
 static int checkpoint_high_watermarks(struct logdir *d, bool durable) {
     struct strbuf lines;
     int count = 0;
     strbuf_init(&lines, SIZE_MAX / 2);
-    struct pinned p = logdir_pin_all(d);
-    for (size_t i = 0; i < p.count; i++) {
-        struct log *l = p.logs[i];
-        log_lock(l);
-        if (l->on_disk && !l->future && !l->deleted) add_line(&lines, &count, l, l->high_watermark);
-        log_unlock(l);
+
+    struct log_group *group;
+    for (int i = 0; (group = logdir_group(d, i)); i++) {
+        if (atomic_exchange(&group->is_outdated, false)) renew_lines(d, group);
+        if (group->line_count) strbuf_add(&lines, group->lines.s, group->lines.len);
+        count += group->line_count;
     }
-    logdir_unpin_all(&p);
+
     int err = durable ? checkpoint_write(d->fs, d->path, HIGH_WATERMARKS, count, &lines)
                       : checkpoint_replace(d->fs, d->path, HIGH_WATERMARKS, count, &lines);
     strbuf_free(&lines);
     return err;
 }
 
-/* The logs that were used since the last time, before their marks are written: one that moves from here on is
- * looked for next time. */
-static int look_for_logs(struct logdir *d) {
+/* Checks that the logs that were used since the last full checkpoint still have their files. Unless `all` is
+ * set, it skips the groups in which no high watermark has moved. One that moves from here on is checked next
+ * time. */
+static int look_for_logs(struct logdir *d, bool all) {
     int err = 0;
     int64_t since = d->looked_ms - LATE_MS;
     atomic_store(&d->marks_moved, false);
-    d->looked_ms = clock_wall_ms();
-    struct pinned p = logdir_pin_all(d);
-    for (size_t i = 0; i < p.count && !err; i++) err = logdir_look_for(d, p.logs[i], since);
-    logdir_unpin_all(&p);
+    if (all) d->looked_ms = clock_wall_ms();
+
+    struct log_group *group;
+    for (int i = 0; !err && (group = logdir_group(d, i)); i++) {
+        if (!all && !group->is_outdated) continue;
+
+        struct pinned p = logdir_pin_group(d, group);
+        for (size_t k = 0; k < p.count && !err; k++) err = logdir_look_for(d, p.logs[k], since);
+        logdir_unpin_all(&p);
+    }
     return err;
 }
 
@@ -208,8 +242,11 @@ int logdir_checkpoint_marks(struct logdir *d) {
     if (logdir_is_offline(d)) return OE_OFFLINE;
     if (!atomic_load(&d->changing) || !logdir_marks_moved(d)) return 0;
     int err = update_manifest(d); /* first, because the next step may find one of them gone */
-    if (!err) err = look_for_logs(d);
+    if (!err) err = look_for_logs(d, false);
+
+    mutex_lock(&d->checkpointing);
     if (!err) err = checkpoint_high_watermarks(d, false);
+    mutex_unlock(&d->checkpointing);
     if (err) logdir_fail(d, err);
     return err;
 }
@@ -229,7 +266,7 @@ static int write_clean_points(struct logdir *d) {
     int count = 0;
     if (!atomic_exchange(&d->clean_points_changed, false)) return 0;
     strbuf_init(&lines, SIZE_MAX / 2);
-    struct pinned p = logdir_pin_all(d);
+    struct pinned p = logdir_pin_stored(d);
     for (size_t i = 0; i < p.count; i++) {
         const struct log *l = p.logs[i]; /* without its lock, which a recovery after a power cut may hold */
         int64_t point = l->clean_point;
@@ -286,7 +323,7 @@ static int checkpoint_logs(struct logdir *d, bool stopped) {
     bool was_stale = atomic_exchange(&d->stale, false);
     d->manifest_is_due = false;
     begin_gone(d);
-    struct pinned p = logdir_pin_all(d);
+    struct pinned p = logdir_pin_stored(d);
     for (size_t i = 0; i < p.count; i++) add_lines(&x, p.logs[i]);
 
     int err = write_files(d, &x, stopped);
@@ -310,7 +347,7 @@ static int checkpoint_logs(struct logdir *d, bool stopped) {
 static int checkpoint(struct logdir *d, bool stopped) {
     if (logdir_is_offline(d)) return OE_OFFLINE;
     if (!atomic_load(&d->changing) && !d->stale) return 0;
-    int err = look_for_logs(d);
+    int err = look_for_logs(d, true);
     if (err) return err;
 
     mutex_lock(&d->checkpointing);

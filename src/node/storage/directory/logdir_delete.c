@@ -146,8 +146,12 @@ static void free_name(struct logdir *d, const char *name) {
 }
 
 /* False: it was given up, and another log may have its place. */
-static bool leave_set(struct logdir *d, const struct log *l) {
-    return logdir_get(d, l->name) == l && hashmap_del(&d->logs, l->name, strlen(l->name));
+static bool leave_set(struct logdir *d, struct log *l) {
+    if (logdir_get(d, l->name) != l) return false;
+
+    stored_logs_remove(d, l);
+    hashmap_del(&d->logs, l->name, strlen(l->name));
+    return true;
 }
 
 void log_give_up(struct log *l) {
@@ -165,6 +169,7 @@ int logdir_await_name(struct log *l) {
     mutex_lock(&d->lock);
     while (!l->given_up && find_taken(d, l->name)) cond_wait(&d->name_freed, &d->lock);
     int err = l->given_up || logdir_is_offline(d) ? OE_OFFLINE : 0;
+    if (!err) stored_logs_add(d, l);
     mutex_unlock(&d->lock);
     return err;
 }
@@ -299,7 +304,7 @@ static void take_over(struct log *l, struct log *f) {
     l->checksums_synced = f->checksums_synced;
     l->writes_are_whole = f->writes_are_whole;
     damage_clear(l);
-    l->high_watermark = f->high_watermark;
+    log_put_high_watermark(l, f->high_watermark);
     l->recovery_point = f->recovery_point;
     l->size = f->size;
     l->cut_offset = f->cut_offset;
@@ -366,6 +371,7 @@ static void change_sets(struct log *l, struct log *f) {
     if (!l->given_up) {
         void *was = hashmap_put(&to->logs, l->name, strlen(l->name), l);
         ASSERT(!was);
+        stored_logs_add(to, l);
         free_name(to, l->name);
     }
     mutex_unlock(&to->lock);
@@ -414,6 +420,7 @@ int log_move_promote(struct log *f) {
     *strrchr(f->name, '.') = 0;
     f->future = false;
     void *before = hashmap_put(&d->logs, f->name, strlen(f->name), f);
+    stored_logs_add(d, f);
     mutex_unlock(&d->lock);
     ASSERT(!before);
     d->deleting = true; /* logdir_end_deletes makes the name durable */
@@ -442,7 +449,8 @@ int logdir_shed_former(struct log *l) {
     mutex_unlock(&d->lock);
     l->on_disk = l->start_inside = l->rebuilding = l->has_gaps = false;
     l->lacks_files = false;
-    l->start = l->end = l->written = l->high_watermark = l->recovery_point = l->size = 0;
+    l->start = l->end = l->written = l->recovery_point = l->size = 0;
+    log_put_high_watermark(l, 0);
     damage_clear(l);
     l->reached = l->checksums_written = l->checksums_synced = 0;
     l->oldest = l->remote_start = -1;

@@ -1,5 +1,6 @@
 /* Private to the logdir*.c files: a log directory as they share it.
  *   logdir.c             open and close, the set of logs
+ *   stored_logs.c        those of them that have a folder
  *   logdir_load.c        what is there when it is opened, and how far it may be believed
  *   logdir_checkpoint.c  the first change of a run, recovery points, starts, high watermarks, clean points
  *   manifest.c           the list of its logs, with a checksum; missing_logs.c, earlier_files.c
@@ -16,6 +17,7 @@
 #include "base/hashmap.h"
 #include "base/io/thread.h"
 #include "base/random.h"
+#include "base/strbuf.h"
 #include "base/vec.h"
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/log_internal.h"
@@ -31,6 +33,22 @@ struct doomed {
     char *path; /* of a directory, or the stem of a segment's files */
     int64_t due_ms;
     bool directory;
+};
+
+enum { GROUP_LOGS = 32 };
+
+struct log_group {
+    int number, count;
+    struct log *logs[GROUP_LOGS];
+    struct strbuf lines; /* their high watermarks; with `checkpointing`, like line_count */
+    int line_count;
+    _Atomic bool is_outdated; /* the lines are */
+};
+
+struct stored_logs {
+    VEC(struct log_group *) groups;
+    int first_with_room;
+    _Atomic size_t count;
 };
 
 struct logdir {
@@ -53,6 +71,7 @@ struct logdir {
     _Atomic int64_t damage_found, bytes_repaired;
     VEC(struct aside_file) aside;
     struct hashmap logs; /* by directory name */
+    struct stored_logs stored;
     struct heap flushes; /* of logs that want one, by time */
     int64_t idle_seen;   /* when all logs were looked at for idle ones, wall clock */
     size_t recover_at;   /* where in `logs` the next one to be verified is looked for */
@@ -115,6 +134,14 @@ struct pinned {
 };
 struct pinned logdir_pin_all(struct logdir *d);
 void logdir_unpin_all(struct pinned *p);
+
+/* stored_logs.c. The first two need the directory's lock, and may be repeated. */
+void stored_logs_add(struct logdir *d, struct log *l);
+void stored_logs_remove(struct logdir *d, struct log *l);
+void stored_logs_free(struct stored_logs *stored);
+struct log_group *logdir_group(struct logdir *d, int number); /* NULL after the last one */
+struct pinned logdir_pin_group(struct logdir *d, const struct log_group *group);
+struct pinned logdir_pin_stored(struct logdir *d);
 
 /* As logdir_checkpoint, when all logs are closed. */
 int logdir_checkpoint_at_stop(struct logdir *d);

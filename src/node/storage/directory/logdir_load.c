@@ -59,6 +59,7 @@ static void see_directory(void *to, const struct fs_entry *e) {
         return;
     }
     l->on_disk = true;
+    stored_logs_add(o->d, l);
     l->trust = (uint8_t)find_trust(o, l, e->inode);
     l->unverified = l->trust != TRUST_ALL;
     l->must_be_read = l->trust == TRUST_FLUSHED;

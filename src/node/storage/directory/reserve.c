@@ -292,8 +292,9 @@ static void find_files(struct reserve *r) {
 }
 
 static void choose_size(struct reserve *r, const struct disk_usage *u, int64_t logs) {
-    /* In whole MiB, so that it does not change with every log. */
-    int64_t for_logs = logs * BYTES_PER_LOG >> 20 << 20;
+    /* In whole MiB, so that it does not change with every log. Closing one without a folder writes
+     * nothing. */
+    int64_t for_logs = (int64_t)r->dir->stored.count * BYTES_PER_LOG >> 20 << 20;
     int64_t base = min_i64(RESERVE_BASE, u->total / BASE_SHARE);
     int64_t bytes = min_i64(min_i64(base + for_logs, RESERVE_MAX), u->total / RESERVE_SHARE);
     r->wanted_bytes = bytes / BLOCK * BLOCK;

@@ -229,7 +229,7 @@ static void forget_from(struct log *l, int64_t offset) {
     if (l->clean_point > offset) logdir_set_clean_point(l, offset);
     if (l->recovery_point > offset) l->recovery_point = offset;
     if (l->start > offset) l->start = offset;
-    if (l->high_watermark > offset) l->high_watermark = offset;
+    if (l->high_watermark > offset) log_put_high_watermark(l, offset);
 }
 
 /* Row 14: a truncation that may have been done in part. */

@@ -73,6 +73,7 @@ void loss_note(struct log *l, const char *why) {
 
     l->lacks_files = true;
     l->rebuilding = false;
+    logdir_note_stored(l);
     loss_save(l); /* if that fails, the write marks and the manifest still know */
     logdir_count_damage(l->dir);
     logdir_tell_damage(l->dir);

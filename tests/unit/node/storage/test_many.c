@@ -11,6 +11,7 @@
 #include "appending.h"
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/compress.h"
+#include "node/storage/directory/checkpoint.h"
 #include "node/storage/directory/logdir_internal.h"
 
 enum { LOGS = 200, FEW = 20 /* operations, whatever the number of logs */ };
@@ -195,6 +196,71 @@ static void a_log_that_is_longer_than_noted_must_be_read(void **state) {
     assert_int_equal(log_end_offset(at(e, 7)), 1);
 }
 
+struct marks {
+    int lines;
+    int64_t sum;
+};
+
+static void add_mark(void *to, const char *name, int64_t offset) {
+    struct marks *marks = to;
+    marks->lines++;
+    marks->sum += offset;
+}
+
+static struct marks checkpoint_marks(struct env *e) {
+    struct marks marks = {0};
+    assert_int_equal(logdir_checkpoint_marks(e->d), 0);
+    checkpoint_read(sim_disk_fs(e->disk), "/d", HIGH_WATERMARKS, add_mark, &marks);
+    return marks;
+}
+
+static void commit_record(struct log *l) {
+    log_lock(l);
+    log_set_high_watermark(l, 1);
+    log_unlock(l);
+}
+
+static void a_high_watermark_that_moves_costs_no_visit_of_all_logs(void **state) {
+    struct env *e = *state;
+    assert_int_equal(checkpoint_marks(e).sum, 0);
+
+    /* Only a visit can notice these, so the sum counts the visits. */
+    for (int i = 1; i < LOGS; i++) at(e, i)->high_watermark = 1;
+    commit_record(at(e, 0));
+
+    struct marks marks = checkpoint_marks(e);
+    assert_int_equal(marks.lines, LOGS);
+    assert_in_range(marks.sum, 1, GROUP_LOGS);
+}
+
+static void the_high_watermarks_follow_truncations_and_deletions(void **state) {
+    struct env *e = *state;
+    for (int i = 0; i < LOGS; i++) commit_record(at(e, i));
+    assert_int_equal(checkpoint_marks(e).sum, LOGS);
+
+    log_lock(at(e, 0));
+    assert_int_equal(log_truncate_fully(at(e, 0), 0, now), 0);
+    log_unlock(at(e, 0));
+    assert_int_equal(logdir_begin_delete(at(e, LOGS - 1), now), 0);
+
+    struct marks marks = checkpoint_marks(e);
+    assert_int_equal(marks.lines, LOGS - 1);
+    assert_int_equal(marks.sum, LOGS - 2);
+}
+
+static void a_checkpoint_skips_logs_that_were_never_written(void **state) {
+    struct env *e = *state;
+    struct log *l;
+    for (int i = 0; i < LOGS; i++)
+        assert_int_equal(logdir_create_log(e->d, "empty", i, &(struct uuid){{2}}, &e->config, &l), 0);
+
+    sim_disk_in_machine(e->disk,
+                        &(struct sim_disk_machine){.takes = count_held, .clock = clock_of, .arg = e});
+    assert_int_equal(logdir_checkpoint(e->d), 0);
+    sim_disk_in_machine(e->disk, &(struct sim_disk_machine){.clock = clock_of});
+    assert_int_equal(e->most_held, LOGS);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void) {
@@ -204,6 +270,9 @@ int main(void) {
         TEST(a_stop_writes_nothing_for_logs_that_were_only_read),
         TEST(the_ends_of_all_logs_are_known_at_a_start),
         TEST(a_log_that_is_longer_than_noted_must_be_read),
+        TEST(a_high_watermark_that_moves_costs_no_visit_of_all_logs),
+        TEST(the_high_watermarks_follow_truncations_and_deletions),
+        TEST(a_checkpoint_skips_logs_that_were_never_written),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
