@@ -1,10 +1,25 @@
 """What a running process has used."""
 
+import contextlib
 import os
+
+
+def read_name_and_time(folder: str) -> tuple[str, float]:
+    with open(f"{folder}/stat", encoding="ascii", errors="replace") as f:
+        head, tail = f.read().rsplit(")", 1)
+    words = tail.split()
+    return head.split("(", 1)[1], (int(words[11]) + int(words[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def processor_time(pid: int) -> float:
     """Seconds, in the process and in the kernel."""
-    with open(f"/proc/{pid}/stat", encoding="ascii") as f:
-        words = f.read().rsplit(")", 1)[1].split()
-    return (int(words[11]) + int(words[12])) / os.sysconf("SC_CLK_TCK")
+    return read_name_and_time(f"/proc/{pid}")[1]
+
+
+def thread_times(pid: int) -> dict[int, tuple[str, float]]:
+    """The name and the processor time of each thread, by its id."""
+    threads = {}
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has just ended
+            threads[int(thread)] = read_name_and_time(f"/proc/{pid}/task/{thread}")
+    return threads

@@ -1,0 +1,71 @@
+"""Draws latency percentiles as SVG. Both axes are logarithmic: each further nine, and each factor of ten, takes the same room."""
+
+import html
+import math
+
+Curve = dict[str, float]  # milliseconds by percentile
+
+WIDTH, HEIGHT = 350, 260  # of a panel
+LEFT, GAP, TOP, BOTTOM = 70, 25, 65, 75
+PERCENTILES = (50, 90, 99, 99.9, 99.99)
+STROKES = ('stroke="#0969da"', 'stroke="#bc4c00" stroke-dasharray="7 3"', 'stroke="#57606a" stroke-dasharray="2 3"')
+
+
+def text(x: float, y: float, words: str, anchor: str = "middle") -> str:
+    return f'<text x="{x:.1f}" y="{y:.1f}" text-anchor="{anchor}">{html.escape(words)}</text>'
+
+
+def line(points: list[tuple[float, float]], style: str = 'stroke="#d8dee4"') -> str:
+    return f'<polyline points="{" ".join(f"{x:.1f},{y:.1f}" for x, y in points)}" fill="none" {style}/>'
+
+
+def curve_style(index: int) -> str:
+    return f'{STROKES[index % len(STROKES)]} stroke-width="2"'
+
+
+def shown_points(curve: Curve) -> list[tuple[float, float]]:
+    return [(float(percent), ms) for percent, ms in curve.items() if float(percent) <= PERCENTILES[-1]]
+
+
+def ticks_around(values: list[float]) -> list[float]:
+    ticks = [digit * 10.0**power for power in range(-4, 7) for digit in (1, 2, 5)]
+    low, high = max(t for t in ticks if t < min(values)), min(t for t in ticks if t > max(values))
+    return [t for t in ticks if low <= t <= high]
+
+
+def draw_panel(left: float, title: str, curves: list[Curve], ticks: list[float]) -> list[str]:
+    def x(percent: float) -> float:
+        first, last = 100 - PERCENTILES[0], 100 - PERCENTILES[-1]
+        return left + WIDTH * math.log((100 - percent) / first, last / first)
+
+    def y(ms: float) -> float:
+        return TOP + HEIGHT * (1 - math.log(ms / ticks[0], ticks[-1] / ticks[0]))
+
+    parts = [text(left + WIDTH / 2, TOP - 12, title), text(left + WIDTH / 2, TOP + HEIGHT + 36, "percentile")]
+    for percent in PERCENTILES:
+        parts += [line([(x(percent), TOP), (x(percent), TOP + HEIGHT)]), text(x(percent), TOP + HEIGHT + 18, f"{percent:g}")]
+    for ms in ticks:
+        parts += [line([(left, y(ms)), (left + WIDTH, y(ms))]), text(left - 6, y(ms) + 4, f"{ms:,g} ms", "end")]
+    for index, curve in enumerate(curves):
+        parts.append(line([(x(percent), y(ms)) for percent, ms in shown_points(curve)], curve_style(index)))
+    return parts
+
+
+def draw(names: list[str], panels: dict[str, list[Curve]], caption: str) -> str:
+    """panels: by title, a curve for each of the names. All panels have the same scale."""
+    ticks = ticks_around([ms for curves in panels.values() for curve in curves for _, ms in shown_points(curve)])
+    step = LEFT + WIDTH + GAP
+    width, height = len(panels) * step, TOP + HEIGHT + BOTTOM
+    parts = [
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" font-family="sans-serif" font-size="13" role="img">',
+        f"<title>Latency percentiles of {html.escape(' and '.join(names))}</title>",
+        f'<rect width="{width}" height="{height}" fill="white"/>',
+        text(width / 2, height - 12, caption),
+    ]
+
+    for index, name in enumerate(names):
+        left = LEFT + 200 * index
+        parts += [line([(left, 20), (left + 30, 20)], curve_style(index)), text(left + 38, 24, name, "start")]
+    for index, (title, curves) in enumerate(panels.items()):
+        parts += draw_panel(LEFT + index * step, title, curves, ticks)
+    return "\n".join([*parts, "</svg>\n"])
