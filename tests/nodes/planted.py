@@ -38,6 +38,9 @@ PLANTED = {
         "src/node/storage/cleaner/clean_batch.c", "if (r->offset < offset_map_get(", "if (r->offset <= offset_map_get(", ""),
     "what a failed sync gave up is read from the cache": (
         "src/node/storage/recovery/recover_segments.c", "    if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);", "", "H"),
+    "a network loop writes without having left": (
+        "src/node/server/network/appender.c", "    uint32_t left = loop_leave(a->net->loop);", "", "Aborted",
+        "src/node/server/network/appender.c", "    loop_return(a->net->loop, left);", ""),
     "a disk that has failed is trusted after a restart": (
         "src/node/storage/directory/logdir.c", "    write_marks_void(d);\n    LOG_ERROR", "    LOG_ERROR", "H"),
 }

@@ -10,10 +10,18 @@
 #include "base/io/thread.h"
 #include "base/log.h"
 
-enum { WAIT_MS = 2 };
+enum { WAIT_MS = 2, TABLE_SIZE = 16384 };
 
 /* What each use leaves to the others: one `part`-th of the limit, and at least `least`. */
 static const struct { int part, least; } leaves[] = {[FOR_CONNECTION] = {8, 32}, [FOR_FILE] = {16, 16}};
+
+void descriptors_grow_table(void) {
+    descriptors_raise();
+
+    int limit = descriptors_limit();
+    int last = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, (limit < TABLE_SIZE ? limit : TABLE_SIZE) - 1);
+    if (last >= 0) close(last);
+}
 
 void descriptors_raise(void) {
     struct rlimit most;

@@ -22,6 +22,9 @@ enum descriptor_use { FOR_CONNECTION, FOR_FILE };
 
 /* Raises the limit to what the system allows; before the first loop runs. */
 void descriptors_raise(void);
+/* The same, and has the kernel make room for many. Call it before the first thread starts: from then on, each
+ * doubling of the table blocks whoever opens a file or accepts a connection, for about 10 ms. */
+void descriptors_grow_table(void);
 /* The limit on the process's descriptors. */
 int descriptors_limit(void);
 /* Is this new descriptor beyond the share of this use? */

@@ -22,6 +22,7 @@
 #include "base/io/file_owner.h"
 #include "base/io/full_disk.h"
 #include "base/io/mount.h"
+#include "base/io/relay.h"
 #include "base/io/shmem.h"
 #include "base/io/sim/sim.h"
 #include "base/io/thread.h"
@@ -63,6 +64,15 @@ static ssize_t pread_cached(int fd, void *to, size_t n, int64_t at) {
     return k < 0 && errno == EOPNOTSUPP ? pread(fd, to, n, at) : k;
 }
 
+static ssize_t pread_waiting(int fd, void *to, size_t n, int64_t at) {
+    if (relay_waits_for_thread()) {
+        ssize_t k = pread_cached(fd, to, n, at);
+        if (k > 0) return k; /* Linux 5.9 and 5.10 may return 0 before the end of the file */
+        if (k < 0) relay_hand_over();
+    }
+    return pread(fd, to, n, at);
+}
+
 static bool real_is_cached(struct file *f, int64_t at, size_t n) {
     char byte;
     int64_t ends[] = {at, at + (int64_t)n - 1};
@@ -76,8 +86,8 @@ static bool real_is_cached(struct file *f, int64_t at, size_t n) {
 static int64_t real_pread(struct file *f, void *to, size_t n, int64_t at) {
     size_t done = 0;
     while (done < n) {
-        ssize_t k = (this_thread.hurries ? pread_cached : pread)(f->fd, (char *)to + done, n - done,
-                                                                 at + (int64_t)done);
+        ssize_t k = (this_thread.hurries ? pread_cached : pread_waiting)(f->fd, (char *)to + done, n - done,
+                                                                         at + (int64_t)done);
         if (k < 0 && errno == EINTR) continue;
         if (k < 0) return fs_error("reading", "a file");
         if (!k) break;
@@ -114,16 +124,19 @@ static int real_pwritev(struct file *f, struct iovec *iov, int count, int64_t at
 }
 
 static int real_datasync(struct file *f) {
+    relay_hand_over();
     return !files_are_ephemeral && fdatasync(f->fd) ? fs_error("fdatasync of", "a file") : 0;
 }
 
 static int real_truncate(struct file *f, int64_t size) {
+    relay_hand_over();
     while (ftruncate(f->fd, size))
         if (!got_room(f, 0)) return fs_error("truncating", "a file");
     return 0;
 }
 
 static int real_allocate(struct file *f, int64_t size) {
+    relay_hand_over();
     while ((errno = posix_fallocate(f->fd, 0, size))) {
         int e = errno;
         struct stat st;
@@ -141,8 +154,21 @@ static int64_t real_size(struct file *f) {
 
 static void real_forget(struct file *f) { posix_fadvise(f->fd, 0, 0, POSIX_FADV_DONTNEED); }
 
+static void *close_descriptor(void *fd) {
+    close((int)(intptr_t)fd);
+    return NULL;
+}
+
+/* The last close of a deleted file frees its pages and blocks, which takes up to a second for a segment. */
+static bool close_in_background(int fd) {
+    enum { LARGE = 1 << 20, STACK = 64 << 10 };
+    struct stat st;
+    if (!this_thread.relay || fstat(fd, &st) || st.st_nlink || st.st_size < LARGE) return false;
+    return !thread_start_detached("close", STACK, close_descriptor, (void *)(intptr_t)fd);
+}
+
 static void real_close(struct file *f) {
-    if (close(f->fd) && errno != EINTR) {
+    if (!close_in_background(f->fd) && close(f->fd) && errno != EINTR) {
         int err = fs_error("closing", "a file");
         if (f->close_failed) f->close_failed(f->disk, err);
     }
@@ -150,6 +176,7 @@ static void real_close(struct file *f) {
 }
 
 static int real_sync_fs(struct file *f) {
+    relay_hand_over();
     return !files_are_ephemeral && syncfs(f->fd) ? fs_error("syncing", "a file system") : 0;
 }
 
@@ -223,11 +250,20 @@ static int open_cached(struct fs *fs, const char *path, int how) {
     return open_waiting(fs, path, how);
 }
 
+static int open_or_hand_over(struct fs *fs, const char *path, int how) {
+    if (relay_waits_for_thread() && !(how & (O_EXCL | O_TRUNC))) {
+        int fd = open_cached(fs, path, how & ~O_CREAT);
+        if (fd >= 0 || (errno == ENOENT && !(how & O_CREAT))) return fd;
+    }
+    relay_hand_over();
+    return open_waiting(fs, path, how);
+}
+
 static int real_open(struct fs *fs, const char *path, unsigned flags, struct file **f) {
     int how = O_CLOEXEC | (flags & FS_WRITE ? O_RDWR : O_RDONLY) | (flags & FS_CREATE ? O_CREAT : 0) |
               (flags & FS_EXCL ? O_EXCL : 0) | (flags & FS_TRUNC ? O_TRUNC : 0);
     int fd;
-    do fd = this_thread.hurries ? open_cached(fs, path, how) : open_waiting(fs, path, how);
+    do fd = this_thread.hurries ? open_cached(fs, path, how) : open_or_hand_over(fs, path, how);
     while (fd < 0 && got_room_for_name(path, true));
     if (fd < 0) return fs_error("opening", path);
 
@@ -237,22 +273,26 @@ static int real_open(struct fs *fs, const char *path, unsigned flags, struct fil
 }
 
 static int real_rename(struct fs *fs, const char *from, const char *to) {
+    relay_hand_over();
     while (file_owner_rename(from, to, 0))
         if (!got_room_for_name(to, false)) return fs_error("renaming", from);
     return 0;
 }
 static int real_unlink(struct fs *fs, const char *path) {
+    relay_hand_over();
     while (file_owner_unlink(path)) /* a copy-on-write file system needs room even for this */
         if (!got_room_for_name(path, false)) return fs_error("deleting", path);
     return 0;
 }
 static int real_mkdir(struct fs *fs, const char *path) {
+    relay_hand_over();
     while (file_owner_mkdir(path, mode_for(fs, path, true)))
         if (!got_room_for_name(path, true)) return fs_error("making", path);
     return 0;
 }
 /* Of a link to a directory, removes only the link. */
 static int real_rmdir(struct fs *fs, const char *path) {
+    relay_hand_over();
     struct stat st;
     if (!file_owner_rmdir(path)) return 0;
     if (errno == ENOTDIR && !lstat(path, &st) && S_ISLNK(st.st_mode)) return real_unlink(fs, path);
@@ -260,6 +300,7 @@ static int real_rmdir(struct fs *fs, const char *path) {
 }
 
 static int with_dir(const char *path, int (*sync)(int fd)) {
+    relay_hand_over();
     if (files_are_ephemeral) return 0;
     int fd = file_owner_open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0);
     if (fd < 0) return fs_error("opening", path);
@@ -287,6 +328,7 @@ static int real_sync_all(struct fs *fs, const char *path) {
 
 static int real_list(struct fs *fs, const char *path, void (*each)(void *to, const struct fs_entry *e),
                      void *to) {
+    relay_hand_over();
     DIR *d = file_owner_opendir(path);
     if (!d) return fs_error("listing", path);
     for (struct dirent *e; (errno = 0, e = readdir(d));) {
@@ -330,6 +372,7 @@ static int real_lock(struct fs *fs, const char *path, struct file **lock) {
 }
 
 static int real_set_mtime(struct fs *fs, const char *path, int64_t ms) {
+    relay_hand_over();
     struct timespec t = {ms / 1000, ms % 1000 * 1000000};
     if (t.tv_nsec < 0) t.tv_nsec += 1000000000, t.tv_sec--;
     return file_owner_set_times(path, (struct timespec[]){{.tv_nsec = UTIME_OMIT}, t})
@@ -379,6 +422,31 @@ size_t file_copy_in_kernel(struct file *from, int64_t from_at, struct file *to, 
 
 void file_begin_writeback(struct file *f, int64_t at, size_t n) {
     if (f->fd >= 0 && !files_are_ephemeral) sync_file_range(f->fd, at, (off_t)n, SYNC_FILE_RANGE_WRITE);
+}
+
+/* Keeps two pieces in the disk's queue. Waiting for one takes its error, which no later sync would report. */
+static int write_back_in_pieces(struct file *f) {
+    enum { PIECE = 8 << 20 };
+    int64_t size = f->fd < 0 || files_are_ephemeral ? 0 : file_size(f);
+
+    for (int64_t at = 0; at + PIECE < size; at += PIECE) {
+        if (!sync_file_range(f->fd, at, 2 * (off_t)PIECE, SYNC_FILE_RANGE_WRITE) &&
+            !sync_file_range(f->fd, at, PIECE, SYNC_FILE_RANGE_WAIT_AFTER))
+            continue;
+
+        bool is_unsupported = errno == ENOSYS || errno == EINVAL || errno == EPERM || errno == EOPNOTSUPP;
+        return is_unsupported ? 0 : fs_error("writing back", "a file");
+    }
+    return 0;
+}
+
+int fs_sync_large_file(struct fs *fs, const char *path) {
+    struct file *f = NULL;
+    int err = fs_open(fs, path, FS_WRITE, &f);
+    if (!err) err = write_back_in_pieces(f);
+    if (!err) err = file_datasync(f);
+    file_unref(f);
+    return err;
 }
 
 int fs_rename_new(struct fs *fs, const char *from, const char *to) {

@@ -10,6 +10,8 @@
 size_t file_copy_in_kernel(struct file *from, int64_t from_at, struct file *to, int64_t to_at, size_t n);
 /* Lets the disk begin with these bytes, so that a later sync has less to wait for. It promises nothing. */
 void file_begin_writeback(struct file *f, int64_t at, size_t n);
+/* As fs_sync_file, but it does not fill the disk's queue, behind which others' small syncs would wait. */
+int fs_sync_large_file(struct fs *fs, const char *path);
 /* Renames a file, unless the new name is taken: OE_EXISTS. Of two at the same moment only one succeeds,
  * except on a file system that has neither RENAME_NOREPLACE nor hard links. */
 int fs_rename_new(struct fs *fs, const char *from, const char *to);

@@ -40,6 +40,7 @@
 
 enum { EVENTS = 256, YIELDING = 32 };
 enum { OFTEN_WAITS = 16, OFTEN_MS = 64 }; /* so many waits within that time are worth the alarm */
+enum { STALL_NS = 1000000, MINUTE_MS = 60000 };
 
 _Static_assert(LOOP_READ == (int)EPOLLIN && LOOP_WRITE == (int)EPOLLOUT, "epoll's bits");
 _Static_assert(LOOP_HANGUP == ((int)EPOLLERR | (int)EPOLLHUP), "epoll's bits");
@@ -61,7 +62,11 @@ struct loop {
     _Atomic(struct mail *) mailbox;
     struct mail *taken; /* taken from the mailbox, oldest first */
     struct relay relay; /* if `shared` */
-    bool shared;
+    bool shared, is_end_due;
+    int64_t woke_ns;
+    struct {
+        _Atomic int64_t minute, ns;
+    } longest_stalls[2]; /* of the last even and the last odd minute */
     _Atomic bool stopping;
     void (*end)(void *arg);
     void *end_arg;
@@ -84,7 +89,8 @@ static void on_alarm(struct loop_fd *f, uint32_t events) {
 }
 
 static void read_clocks(struct loop *l) {
-    atomic_store_explicit(&l->now, clock_mono_ms(), memory_order_relaxed);
+    l->woke_ns = clock_mono_ns();
+    atomic_store_explicit(&l->now, l->woke_ns / 1000000, memory_order_relaxed);
     atomic_store_explicit(&l->wall, clock_wall_ms(), memory_order_relaxed);
 }
 
@@ -247,7 +253,27 @@ static int wait_ms(struct loop *l) {
     return set_alarm(l, n->key, left) ? -1 : (int)left;
 }
 
+static void measure_stall(struct loop *l) {
+    int64_t now_ns = clock_mono_ns(), ns = now_ns - l->woke_ns, minute = now_ns / 1000000 / MINUTE_MS;
+    if (ns >= STALL_NS) relay_note_stall(&l->relay, now_ns);
+
+    typeof(*l->longest_stalls) *longest = &l->longest_stalls[minute % 2];
+    if (longest->minute == minute && longest->ns >= ns) return;
+    longest->ns = ns;
+    longest->minute = minute;
+}
+
+int64_t loop_longest_stall_ns(const struct loop *l) {
+    int64_t minute = clock_mono_ms() / MINUTE_MS, ns = 0;
+    for (int i = 0; i < 2; i++)
+        if (l->longest_stalls[i].minute >= minute - 1 && l->longest_stalls[i].ns > ns)
+            ns = l->longest_stalls[i].ns;
+    return ns;
+}
+
 static void wait_for_events(struct loop *l) {
+    if (l->shared) measure_stall(l);
+
     /* A thread that takes the loop over drops the events that are left. Only the alarm's does not come
      * again. */
     if (l->event_at < l->event_count) l->alarm_at = INT64_MAX;
@@ -267,7 +293,11 @@ static void wait_for_events(struct loop *l) {
 /* Call this after each callback. False: another thread continues with the loop. */
 static bool keep(struct loop *l, bool first) {
     if (!l->shared || !atomic_load_explicit(&l->relay.wanted, memory_order_relaxed)) return true;
-    return relay_pass(&l->relay, first);
+    if (!relay_pass(&l->relay, first)) return false;
+
+    /* The other thread may have gathered work for the end of the iteration, which may be over. */
+    l->is_end_due = true;
+    return true;
 }
 
 static bool handle_events(struct loop *l, bool first) {
@@ -301,8 +331,12 @@ static bool read_mail(struct loop *l, bool first) {
 }
 
 static bool at_end(struct loop *l, bool first) {
-    if (l->end) l->end(l->end_arg);
-    return keep(l, first);
+    do {
+        l->is_end_due = false;
+        if (l->end) l->end(l->end_arg);
+        if (!keep(l, first)) return false;
+    } while (l->is_end_due);
+    return true;
 }
 
 /* Runs until the loop is stopped or another thread continues with it. */
@@ -315,8 +349,17 @@ static void run(struct loop *l, bool first) {
     if (!first) relay_pass(&l->relay, false);
 }
 
+static void begin_turns(struct loop *l) {
+    this_thread.relay = &l->relay;
+    thread_prefer_latency();
+}
+
 void loop_run(struct loop *l) {
+    if (l->shared) begin_turns(l);
+    l->woke_ns = clock_mono_ns();
     run(l, true);
+
+    if (l->shared) this_thread.relay = NULL;
     if (l->shared) relay_end(&l->relay);
     atomic_store(&l->stopping, false);
     loop_deliver(l);
@@ -342,8 +385,14 @@ void loop_share(struct loop *l, struct relay_watch *watch, int (*help)(void *arg
 }
 
 void loop_help(struct loop *l) {
+    begin_turns(l);
+
     /* The thread that left the loop may have gathered work for the end of its iteration, so do that first. */
-    if (relay_join(&l->relay) && at_end(l, false)) run(l, false);
+    while (relay_join(&l->relay)) {
+        if (at_end(l, false)) run(l, false);
+        if (atomic_load(&l->stopping)) break;
+    }
+    this_thread.relay = NULL;
 }
 
 void loop_helped(struct loop *l) { relay_gone(&l->relay); }

@@ -54,6 +54,9 @@ void loop_helped(struct loop *l);
  * in between. Pass what loop_leave returns to loop_return. Without loop_share they do nothing. */
 uint32_t loop_leave(struct loop *l);
 void loop_return(struct loop *l, uint32_t left);
+/* Any thread: the longest time for which a shared loop did not look at its descriptors, in nanoseconds. It
+ * covers the last one to two minutes. */
+int64_t loop_longest_stall_ns(const struct loop *l);
 /* Has the loop woken up for one event alone? */
 bool loop_has_one_event(const struct loop *l);
 /* Any thread: is a thread waiting in the middle of a callback, while another thread runs the loop? */

@@ -2,9 +2,12 @@
  * makes it even again has the loop, or has freed it for another. A thread that returns and finds `turns`
  * changed has lost the loop.
  *
- * A leave sets the alarm to twice RELAY_MS, unless that was done within the last RELAY_MS. So a loop that is
- * left when its alarm is due has been left for at least RELAY_MS. A leave changes `turns` and then reads
- * `renew_ms`; the watch clears `renew_ms` and then reads `turns`. So one of them sees the other.
+ * A leave sets the alarm to twice the relay's patience, unless that was done within that patience. So a loop
+ * that is left when its alarm is due has been left for at least that long. A leave changes `turns` and then
+ * reads `renew_ns`; the watch clears `renew_ns` and then reads `turns`. So one of them sees the other.
+ *
+ * Little patience costs a quiet loop a system call and a wake-up for each request. So it is little only for a
+ * while after a stall: a disk that has made one write to the page cache wait will do so again.
  *
  * The alarm is a timerfd: putting it off costs far less than waking a thread. In a simulation the watch
  * wakes at the time that it knows, and finds that the alarm was put off.
@@ -26,6 +29,7 @@
 #include "base/mem.h"
 
 enum { STACK = 64 << 10, SIM_TAKEN = 16, EVENTS = 64 };
+enum { PATIENCE_NS = 10000000, LITTLE_PATIENCE_NS = 500000, SECOND_NS = 1000000000 };
 
 struct relay_watch {
     struct mutex lock;
@@ -46,7 +50,7 @@ static void add_descriptor(struct relay_watch *w, int fd) {
 }
 
 void relay_init(struct relay *r, const struct relay_ops *ops, struct relay_watch *watch) {
-    *r = (struct relay){.watch = watch, .alarm_fd = -1, .ops = *ops};
+    *r = (struct relay){.watch = watch, .alarm_fd = -1, .alarm_ns = INT64_MAX, .ops = *ops};
     if (watch->epoll_fd >= 0) {
         do r->alarm_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
         while (must_retry(r->alarm_fd));
@@ -55,6 +59,7 @@ void relay_init(struct relay *r, const struct relay_ops *ops, struct relay_watch
 
     mutex_init(&r->lock);
     cond_init(&r->changed);
+    cond_init(&r->needed);
     mutex_lock(&watch->lock);
     r->next = watch->first;
     watch->first = r;
@@ -65,6 +70,7 @@ void relay_free(struct relay *r) {
     if (r->alarm_fd >= 0) close(r->alarm_fd);
     mutex_destroy(&r->lock);
     cond_destroy(&r->changed);
+    cond_destroy(&r->needed);
 }
 
 /* ---- taking over; with the lock ---- */
@@ -82,67 +88,94 @@ static void set_free(struct relay *r) {
     cond_broadcast(&r->changed);
 }
 
-/* Takes a loop that was left, and frees it for a waiting thread or a new one. */
+/* Takes a loop that was left, and frees it for a thread that waits, a spare one or a new one. */
 static void take_over(struct relay *r) {
+    bool is_wanted = atomic_load(&r->wanted);
+    if ((!is_wanted && !r->spare && r->others >= RELAY_MOST) || !claim_loop(r)) return;
+
+    set_free(r);
+    if (is_wanted) return;
+    if (r->spare)
+        cond_signal(&r->needed);
+    else if (!r->ops.help(r->ops.help_arg))
+        r->others++;
+}
+
+void relay_hand_over(void) {
+    struct relay *r = this_thread.relay;
+    if (!relay_waits_for_thread() || this_thread.keeps_loop || atomic_load(&r->away) >= RELAY_FEW) return;
+
+    int error = errno;
     mutex_lock(&r->lock);
-    bool wanted = atomic_load(&r->wanted);
-    if ((wanted || r->others < RELAY_MOST) && claim_loop(r)) {
-        set_free(r);
-        if (!wanted && !r->ops.help(r->ops.help_arg)) r->others++;
-    }
+    if (relay_waits_for_thread()) take_over(r);
     mutex_unlock(&r->lock);
+    errno = error;
 }
 
 /* ---- the watch ---- */
 
-static void start_timer(struct relay *r) {
-    struct itimerspec once = {.it_value.tv_nsec = 2 * RELAY_MS * 1000000};
-    timerfd_settime(r->alarm_fd, 0, &once, NULL);
+static bool has_stalled_lately(const struct relay *r, int64_t now_ns) {
+    int64_t stalled_ns = atomic_load(&r->stalled_ns);
+    return stalled_ns && now_ns - stalled_ns < SECOND_NS;
+}
+
+void relay_note_stall(struct relay *r, int64_t now_ns) { atomic_store(&r->stalled_ns, now_ns); }
+
+/* With the relay's lock. */
+static void set_alarm(struct relay *r, int64_t now_ns) {
+    bool hurries = has_stalled_lately(r, now_ns) && atomic_load(&r->away) < RELAY_FEW;
+    int64_t patience_ns = hurries ? LITTLE_PATIENCE_NS : PATIENCE_NS;
+
+    atomic_store(&r->renew_ns, now_ns + patience_ns);
+    r->alarm_ns = now_ns + 2 * patience_ns;
+    if (r->alarm_fd >= 0)
+        timerfd_settime(r->alarm_fd, 0, &(struct itimerspec){.it_value.tv_nsec = 2 * patience_ns}, NULL);
 }
 
 /* Takes over a loop whose alarm is due and that is still left. Returns when its next alarm is, or
  * INT64_MAX. */
-static int64_t check_loop(struct relay *r, int64_t now_ms) {
-    int64_t renew_ms = atomic_load(&r->renew_ms);
-    if (!renew_ms) return INT64_MAX;
-    if (now_ms < renew_ms + RELAY_MS || !atomic_compare_exchange_strong(&r->renew_ms, &renew_ms, 0))
-        return renew_ms + RELAY_MS;
+static int64_t check_loop(struct relay *r) {
+    mutex_lock(&r->lock);
+    int64_t now_ns = clock_mono_ns();
+    if (now_ns >= r->alarm_ns) {
+        r->alarm_ns = INT64_MAX;
+        atomic_store(&r->renew_ns, 0);
+        take_over(r);
+        if (atomic_load(&r->turns) & 1) set_alarm(r, now_ns); /* no thread may be added now */
+    }
 
-    if (atomic_load(&r->turns) & 1) take_over(r);
-    if (!(atomic_load(&r->turns) & 1)) return INT64_MAX;
-
-    /* No thread may be added now: try again later. */
-    atomic_store(&r->renew_ms, now_ms + RELAY_MS);
-    if (r->watch->epoll_fd >= 0) start_timer(r);
-    return now_ms + 2 * RELAY_MS;
+    int64_t alarm_ns = r->alarm_ns;
+    mutex_unlock(&r->lock);
+    return alarm_ns;
 }
 
 /* With the lock, which it releases meanwhile. */
-static void wait_for_alarm(struct relay_watch *w, int64_t due_ms) {
+static void wait_for_alarm(struct relay_watch *w, int64_t due_ns) {
     struct epoll_event events[EVENTS];
 
     if (w->epoll_fd >= 0) {
         mutex_unlock(&w->lock);
         epoll_wait(w->epoll_fd, events, EVENTS, -1);
         mutex_lock(&w->lock);
-    } else if (due_ms == INT64_MAX) {
+    } else if (due_ns == INT64_MAX) {
         cond_wait(&w->wake, &w->lock);
     } else {
-        cond_wait_until(&w->wake, &w->lock, due_ms * 1000000);
+        cond_wait_until(&w->wake, &w->lock, due_ns);
     }
 }
 
 static void *run(void *arg) {
     struct relay_watch *w = arg;
+    thread_prefer_latency();
     mutex_lock(&w->lock);
 
     while (!w->stopping) {
-        int64_t now_ms = clock_mono_ms(), first_ms = INT64_MAX;
+        int64_t first_ns = INT64_MAX;
         for (struct relay *r = w->first; r; r = r->next) {
-            int64_t due_ms = check_loop(r, now_ms);
-            if (due_ms < first_ms) first_ms = due_ms;
+            int64_t due_ns = check_loop(r);
+            if (due_ns < first_ns) first_ns = due_ns;
         }
-        wait_for_alarm(w, first_ms);
+        wait_for_alarm(w, first_ns);
     }
 
     mutex_unlock(&w->lock);
@@ -191,12 +224,15 @@ void relay_watch_destroy(struct relay_watch *w) {
 
 void relay_set_alarm(struct relay *r) {
     struct relay_watch *w = r->watch;
-    bool was_set = atomic_exchange(&r->renew_ms, clock_mono_ms() + RELAY_MS);
-    if (simulated() && !(sim_draw(sim_running) % SIM_TAKEN)) take_over(r);
 
-    if (w->epoll_fd >= 0) {
-        start_timer(r);
-    } else if (!was_set) {
+    mutex_lock(&r->lock);
+    int64_t before_ns = r->alarm_ns;
+    set_alarm(r, clock_mono_ns());
+    bool is_sooner = r->alarm_ns < before_ns;
+    if (simulated() && this_thread.relay && !(sim_draw(sim_running) % SIM_TAKEN)) take_over(r);
+    mutex_unlock(&r->lock);
+
+    if (w->epoll_fd < 0 && is_sooner) {
         mutex_lock(&w->lock);
         cond_signal(&w->wake);
         mutex_unlock(&w->lock);
@@ -233,12 +269,20 @@ bool relay_pass(struct relay *r, bool first) {
     return first;
 }
 
+static bool needs_thread(const struct relay *r) { return r->free && !atomic_load(&r->wanted); }
+
 bool relay_join(struct relay *r) {
+    int64_t until_ns = clock_mono_ns() + SECOND_NS;
     mutex_lock(&r->lock);
-    bool needed = r->free && !atomic_load(&r->wanted);
-    if (needed) r->free = false;
+
+    r->spare++;
+    while (!needs_thread(r) && !r->is_ending && cond_wait_until(&r->needed, &r->lock, until_ns)) continue;
+    r->spare--;
+
+    bool joins = needs_thread(r) && !r->is_ending;
+    if (joins) r->free = false;
     mutex_unlock(&r->lock);
-    return needed;
+    return joins;
 }
 
 void relay_gone(struct relay *r) {
@@ -250,8 +294,10 @@ void relay_gone(struct relay *r) {
 
 void relay_end(struct relay *r) {
     mutex_lock(&r->lock);
+    r->is_ending = true;
+    cond_broadcast(&r->needed);
     if (r->others) set_free(r);
     while (r->others) cond_wait(&r->changed, &r->lock);
-    r->free = false;
+    r->free = r->is_ending = false;
     mutex_unlock(&r->lock);
 }

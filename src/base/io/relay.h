@@ -1,10 +1,13 @@
-/* Threads that take turns at one loop, so that a disk that hangs holds up only the requests that need it.
+/* Threads that take turns at one loop, so that a slow disk or a long computation holds up only the requests
+ * that need it.
  *
  * One thread at a time has the loop. Before a call that may take long, because it needs a disk or a lock that
- * may be held for one, the thread leaves the loop; after the call it returns to it. If it is not back after
- * one or two times RELAY_MS, another thread takes the loop and goes on with it. The first thread then waits
- * until the loop is free: between two callbacks, or when the other thread leaves it. Then it continues where
- * it was.
+ * may be held for one, the thread leaves the loop; after the call it returns to it. Another thread takes the
+ * loop and goes on with it
+ *  - at once, if the thread finds that it will take long, and says so (relay_hand_over);
+ *  - otherwise if the thread is not back in time.
+ * The first thread then waits until the loop is free: between two callbacks, or when the other thread leaves
+ * it. Then it continues where it was.
  *
  *     has the loop → has left it → has it again                             (in time: two atomic operations)
  *     has the loop → has left it → lost it → waits for it → has it again    (late)
@@ -14,9 +17,9 @@
  *  2. releases every lock that it takes: a thread that waits for the loop holds no lock that the thread with
  *     the loop may need.
  *
- * A loop always keeps its first thread. Up to RELAY_MOST others come when they are needed, and end when the
- * first one is back. One more thread, the watch, looks after several loops. Each loop has an alarm that
- * wakes it, and keeps putting that off, so the watch sleeps while the loops work as well as while they
+ * A loop always keeps its first thread. Up to RELAY_MOST others come when they are needed, and end when they
+ * have not been for a second. One more thread, the watch, looks after several loops. Each loop has an alarm
+ * that wakes it, and keeps putting that off, so the watch sleeps while the loops work as well as while they
  * sleep. */
 #ifndef OTTLA_BASE_IO_RELAY_H
 #define OTTLA_BASE_IO_RELAY_H
@@ -28,7 +31,8 @@
 #include "base/io/clock.h"
 #include "base/io/thread.h"
 
-enum { RELAY_MS = 10, RELAY_MOST = 1024 };
+/* With RELAY_FEW threads away, a loop is in no hurry to get more: they would only compete for processors. */
+enum { RELAY_FEW = 8, RELAY_MOST = 1024 };
 
 struct relay_watch;
 
@@ -41,20 +45,22 @@ struct relay_ops {
 };
 
 struct relay {
-    _Atomic uint32_t turns; /* odd: the thread that has the loop has left it */
-    _Atomic int wanted;     /* threads that wait for it */
-    /* The alarm is due RELAY_MS after this time, and a leave from this time on puts it off. 0: it is not
-     * set. */
-    _Atomic int64_t renew_ms;
-    int alarm_fd; /* -1: none */
+    _Atomic uint32_t turns;     /* odd: the thread that has the loop has left it */
+    _Atomic int wanted;         /* threads that wait for it */
+    _Atomic int64_t renew_ns;   /* a leave from this time on puts the alarm off; 0: it is not set */
+    _Atomic int64_t stalled_ns; /* when the loop has last stalled; 0: never */
+    int alarm_fd;               /* -1: none */
     struct relay_watch *watch;
     struct relay_ops ops;
-    struct mutex lock; /* protects what follows */
-    struct cond changed;
+    struct mutex lock;           /* protects what follows */
+    struct cond changed, needed; /* spare threads wait for the second */
+    int64_t alarm_ns;
+    bool is_ending;
     bool free;        /* nobody has the loop */
     _Atomic int away; /* threads that lost the loop in the middle of a callback */
     int returning;    /* those of them that are waiting for it now; they go first */
     int others;       /* all threads but the first */
+    int spare;        /* those of them that wait in relay_join */
     struct relay *next;
 };
 
@@ -77,17 +83,31 @@ void relay_take_back(struct relay *r);
 static inline uint32_t relay_leave(struct relay *r) {
     uint32_t left = atomic_load_explicit(&r->turns, memory_order_relaxed) + 1;
     atomic_store(&r->turns, left);
-    if (simulated() || clock_mono_ms() >= atomic_load(&r->renew_ms)) relay_set_alarm(r);
+    this_thread.left = left;
+    if (simulated() || clock_mono_ns() >= atomic_load(&r->renew_ns)) relay_set_alarm(r);
     return left;
 }
 static inline void relay_return(struct relay *r, uint32_t left) {
+    this_thread.left = 0;
     if (!atomic_compare_exchange_strong(&r->turns, &left, left + 1)) relay_take_back(r);
 }
 
+/* Any thread: has it left a loop, which waits for it to return? */
+static inline bool relay_waits_for_thread(void) {
+    const struct relay *r = this_thread.relay;
+    return r && this_thread.left && atomic_load_explicit(&r->turns, memory_order_relaxed) == this_thread.left;
+}
+/* Any thread, with any lock: it is about to wait, or to work for long. If a loop waits for it, another thread
+ * goes on with that loop. This costs two wake-ups, so it is worth it from about 0.3 ms on. The functions of
+ * base/io/file.h call it when they need the disk. */
+void relay_hand_over(void);
+/* The thread that has the loop: the loop has just kept its descriptors waiting. */
+void relay_note_stall(struct relay *r, int64_t now_ns);
+
 /* Call between two callbacks when `wanted` is set: gives the loop to a thread that waits for it. The first
- * thread has it again when this returns. Any other thread gets false, and ends. */
+ * thread has it again when this returns. Any other thread gets false. */
 bool relay_pass(struct relay *r, bool first);
-/* A new thread. False: the loop is not free any more, and the thread ends. */
+/* Such a thread waits until it is needed, and then has the loop. False: it is to end. */
 bool relay_join(struct relay *r);
 /* The last call of such a thread. */
 void relay_gone(struct relay *r);

@@ -49,6 +49,9 @@ int64_t thread_cpu_ns(const struct thread *t);
 int thread_start_detached(const char *name, size_t stack, void *(*run)(void *arg), void *arg);
 /* From now on the running thread gives way to others when there are more of them than processors. */
 void thread_give_way(void);
+/* From now on the running thread gets the processor sooner when it wakes, and for shorter turns. Its share
+ * stays the same. Threads that it starts are not affected. Linux before 6.12 ignores this. */
+void thread_prefer_latency(void);
 
 /* What each thread keeps for itself; all zero at first. */
 struct thread_state {
@@ -58,6 +61,11 @@ struct thread_state {
     bool hurries;
     uint8_t reserve_claim; /* base/io/full_disk.h */
     unsigned lock_shard;   /* base/io/sharded_lock.h */
+
+    /* base/io/relay.h */
+    struct relay *relay; /* of the loop at which it takes turns; NULL: none */
+    uint32_t left;       /* what relay_leave has returned; 0: it has not left that loop */
+    bool keeps_loop;     /* it expects the disk to be quicker than a handover */
 };
 extern _Thread_local struct thread_state this_thread;
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/io/launch.h"
+#include "base/io/descriptors.h"
 #include "base/io/log_writer.h"
 #include "base/io/supervisor.h"
 #include "base/log.h"
@@ -46,6 +47,7 @@ int server_start(struct config *c, bool must_listen, struct served *s) {
     struct strbuf error;
     int status = 0;
     strbuf_init(&error, 4096);
+    descriptors_grow_table();
     log_writer_start(s->prefix);
     s->http = listen_http(c, must_listen, &error);
     s->node = NULL;

@@ -457,18 +457,41 @@ int record_check(struct validation *v, struct inspector *inspector) {
     return 0;
 }
 
+static enum compression target_codec(const struct validation *v) {
+    int target = v->rules->target_compression;
+    return target < 0 ? batch_compression(v->bytes) : (enum compression)target;
+}
+
+static bool needs_rebuild(const struct validation *v) {
+    enum compression source = batch_compression(v->bytes);
+
+    /* Control records stay plain whatever the topic asks for. */
+    bool same = source == target_codec(v) || (source == COMPRESSION_NONE && batch_is_control(v->bytes));
+    return !v->thinned && !(same && (source == COMPRESSION_NONE || v->in_place));
+}
+
+int record_recompress(struct validation *v) {
+    if (v->fault) return OE_INVALID;
+    if (!needs_rebuild(v)) return 0;
+
+    /* The time of the append is not known yet. */
+    const struct record_rules *rules = v->rules;
+    struct record_rules create_time = *rules;
+    create_time.log_append_time = false;
+
+    v->rules = &create_time;
+    int err = rebuild(v, target_codec(v));
+    v->rules = rules;
+    v->in_place = true;
+    return err;
+}
+
 int record_prepare(struct validation *v) {
     if (v->fault) return OE_INVALID;
-    enum compression source = batch_compression(v->bytes);
-    enum compression target =
-        v->rules->target_compression < 0 ? source : (enum compression)v->rules->target_compression;
-    /* Control records stay plain whatever the topic asks for. */
-    bool same = source == target || (source == COMPRESSION_NONE && batch_is_control(v->bytes));
-    if (v->thinned || (same && (source == COMPRESSION_NONE || v->in_place))) {
-        patch(v, v->max_timestamp);
-        return 0;
-    }
-    return rebuild(v, target);
+    if (needs_rebuild(v)) return rebuild(v, target_codec(v));
+
+    patch(v, v->max_timestamp);
+    return 0;
 }
 
 int record_validate(struct validation *v) {

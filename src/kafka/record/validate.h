@@ -115,5 +115,7 @@ struct inspector {
  * second repeats the fault of the first, if there was one. */
 int record_check(struct validation *v, struct inspector *inspector);
 int record_prepare(struct validation *v);
+/* May come between the two, also without a lock: builds the batch again if the second step would have to. */
+int record_recompress(struct validation *v);
 
 #endif

@@ -518,6 +518,33 @@ struct record_rules log_rules(const struct log_config *c) {
                                  .max_bytes = c->max_message_bytes};
 }
 
+void log_check_batch(struct log *l, const struct log_append_args *args, struct validation *v) {
+    log_lock(l);
+    struct record_rules rules = log_rules(l->config);
+    bool notes_keys = l->keys && key_notes_room(l->keys, args->bytes, args->len);
+    log_unlock(l);
+
+    *v = (struct validation){.bytes = args->bytes,
+                             .len = args->len,
+                             .rules = &rules,
+                             .partition = l->name,
+                             .origin = args->origin,
+                             .now_ms = args->now_ms,
+                             .arena = args->arena,
+                             .codec = args->codec};
+    if (notes_keys) v->key_hashes = arena_alloc(v->arena, (size_t)batch_count(v->bytes) * sizeof(uint32_t));
+
+    if (!record_check(v, NULL)) record_recompress(v);
+    v->rules = NULL; /* they are on this stack */
+}
+
+/* Moves the hashes of log_check_batch to where key_notes_add takes them from. */
+static void adopt_key_hashes(struct log *l, struct validation *v) {
+    uint32_t *room = l->keys && !v->fault ? key_notes_room(l->keys, v->bytes, v->len) : NULL;
+    if (room) memcpy(room, v->key_hashes, (size_t)v->keys * sizeof *room);
+    v->key_hashes = room;
+}
+
 /* Checks the records and gives them their offsets. v->bytes may be a recompressed copy afterwards. */
 static int validate_batch(struct log *l, const struct log_append_args *args, struct validation *v,
                           struct log_append_result *result) {
@@ -526,6 +553,7 @@ static int validate_batch(struct log *l, const struct log_append_args *args, str
 
     if (args->checked) {
         *v = *args->checked;
+        if (v->key_hashes) adopt_key_hashes(l, v);
     } else {
         *v = (struct validation){.len = args->len};
         if (l->keys) v->key_hashes = key_notes_room(l->keys, args->bytes, args->len);

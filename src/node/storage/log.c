@@ -11,6 +11,7 @@
 #include "base/cache_line.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/relay.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/search.h"
@@ -23,7 +24,24 @@
 
 enum { HELD_MS = 5 }; /* the lock, before its holder is thought to wait for a disk */
 
-void log_lock(struct log *l) { mutex_lock(&l->lock); }
+/* A lock that is held for longer is probably held for the disk. */
+enum { BRIEFLY_NS = 200 * 1000 };
+
+static bool lock_within(struct log *l, int64_t ns) {
+    return mutex_lock_until(&l->lock, clock_mono_ns() + ns);
+}
+
+void log_lock(struct log *l) {
+    if (simulated())
+        sim_check_may_wait("locks a log");
+    else if (mutex_trylock(&l->lock))
+        return;
+    if (relay_waits_for_thread() && lock_within(l, BRIEFLY_NS)) return;
+
+    relay_hand_over();
+    mutex_lock(&l->lock);
+}
+
 void log_unlock(struct log *l) { mutex_unlock(&l->lock); }
 bool log_is_locked(const struct log *l) { return mutex_is_held(&l->lock); }
 void log_let_others(struct log *l) {
@@ -31,9 +49,7 @@ void log_let_others(struct log *l) {
     clock_sleep_ms(1); /* a lock that is taken again at once is not given to those who wait */
     log_lock(l);
 }
-bool log_lock_within(struct log *l, int ms) {
-    return mutex_lock_until(&l->lock, clock_mono_ns() + ms * INT64_C(1000000));
-}
+bool log_lock_within(struct log *l, int ms) { return lock_within(l, ms * INT64_C(1000000)); }
 
 struct fs *log_fs(const struct log *l) {
     return logdir_fs(l->dir);

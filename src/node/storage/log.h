@@ -135,6 +135,9 @@ struct log_append_result {
  * [locked] The lock is kept from the first append to log_write_queue. When a roll is due or the queue is full
  * it writes what is queued. */
 int log_append(struct log *l, const struct log_append_args *a, struct log_append_result *r);
+/* Does the part of log_append that needs no lock: checks the records, and recompresses them. The batch is
+ * v->bytes afterwards; pass v as `checked`, whatever it says. [free] */
+void log_check_batch(struct log *l, const struct log_append_args *a, struct validation *v);
 /* What log_append requires of a client's records, for record_check. Any thread. */
 struct record_rules log_rules(const struct log_config *c);
 /* A client's batch, whose header is checked, must wait before it is appended. Says what log_append would say
@@ -151,7 +154,7 @@ int log_write_queue(struct log *l, int64_t now_ms);
 /* After log_write_queue: must acknowledgements wait for the disk (flush.messages)? Then for the journal
  * (journal.h) or for log_flush. [locked] */
 bool log_flush_needed(const struct log *l);
-/* When logdir_tick has to flush the log, or to hand its bytes to the disk; INT64_MAX: not. [locked] */
+/* When the log is to be flushed, or its bytes handed to the disk; INT64_MAX: not. [locked] */
 int64_t log_flush_due(const struct log *l);
 /* Makes everything durable that is below the log end when the call begins. Callers that come meanwhile share
  * the next flush. Blocks: call it on a worker. [free] 0 or an error. */
@@ -216,7 +219,7 @@ int log_delete_records(struct log *l, int64_t new_start);
 int log_truncate_to(struct log *l, int64_t offset, int64_t now_ms);
 int log_truncate_fully(struct log *l, int64_t new_start, int64_t now_ms);
 /* Deletes what retention allows, some segments at most; files are renamed now and deleted after
- * file.delete.delay.ms by logdir_tick. Returns how many, or an error; call it again, and let others have
+ * file.delete.delay.ms. Returns how many, or an error; call it again, and let others have
  * the lock in between, until it returns 0. */
 int log_retention(struct log *l, int64_t now_ms);
 /* Does all that, on a worker. A closed log is opened only when something may be due, and closed again.

@@ -60,6 +60,10 @@ void sim_yield(void);
 /* The same, but only now and then. Call it where another thread could run in between. */
 void sim_may_yield(void);
 
+/* The running task does something that may have to wait for a disk. That fails the run if the task has a
+ * shared loop, and has not left it (base/io/relay.h). */
+void sim_check_may_wait(const char *does);
+
 /* Of the running task's host. */
 int64_t sim_mono_ns(void);
 int64_t sim_wall_ms(void);

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/hashmap.h"
+#include "base/io/relay.h"
 #include "base/io/sim/sim_node.h"
 #include "base/io/sim/sim_shmem.h"
 #include "base/io/thread.h"
@@ -48,8 +49,18 @@ static int64_t time_of(const struct sim_disk *d) {
     return d->machine.clock ? d->machine.clock(d->machine.arg) : d->now_ms;
 }
 
+/* Where the real disk's functions hand the loop over (base/io/file.c). */
+static void need_disk(const struct sim_disk *d) {
+    if (!d->machine.takes) return;
+    sim_check_may_wait("waits for the disk");
+    relay_hand_over();
+}
+
 static void takes(const struct sim_disk *d, bool sync) {
-    if (d->machine.takes) d->machine.takes(d->machine.arg, sync);
+    if (!d->machine.takes) return;
+    if (!this_thread.hurries) sim_check_may_wait("reads or writes a file");
+    if (sync) need_disk(d);
+    d->machine.takes(d->machine.arg, sync);
 }
 
 static struct node *new_node(struct sim_disk *d, bool is_dir) {
@@ -328,6 +339,7 @@ static struct file *open_node(struct sim_disk *d, struct node *n, bool writable)
 
 static int sim_open(struct fs *fs, const char *path, unsigned flags, struct file **f) {
     struct sim_disk *d = (struct sim_disk *)fs;
+    if (flags & FS_CREATE) need_disk(d);
     char last[NAME];
     if (d->dead) return OE_IO;
     if (!has_descriptor(d)) return OE_DESCRIPTORS;
@@ -356,6 +368,7 @@ static int sim_open(struct fs *fs, const char *path, unsigned flags, struct file
 
 static int sim_rename(struct fs *fs, const char *from, const char *to) {
     struct sim_disk *d = (struct sim_disk *)fs;
+    need_disk(d);
     char a[NAME], b[NAME];
     if (d->dead) return OE_IO;
     struct node *dir = parent_of(d, from, a), *dir_to = parent_of(d, to, b);
@@ -371,6 +384,7 @@ static int sim_rename(struct fs *fs, const char *from, const char *to) {
 }
 
 static int unlink_kind(struct sim_disk *d, const char *path, bool is_dir) {
+    need_disk(d);
     char last[NAME];
     if (d->dead) return OE_IO;
     struct node *dir = parent_of(d, path, last);
@@ -393,6 +407,7 @@ static int sim_rmdir(struct fs *fs, const char *path) {
 
 static int sim_mkdir(struct fs *fs, const char *path) {
     struct sim_disk *d = (struct sim_disk *)fs;
+    need_disk(d);
     char last[NAME];
     if (d->dead) return OE_IO;
     struct node *dir = parent_of(d, path, last);
@@ -423,6 +438,7 @@ static int sim_sync_all(struct fs *fs, const char *path) {
 static int sim_list(struct fs *fs, const char *path, void (*each)(void *to, const struct fs_entry *e),
                     void *to) {
     struct sim_disk *d = (struct sim_disk *)fs;
+    need_disk(d);
     struct node *dir = d->dead ? NULL : lookup(d, path);
     if (!dir || !dir->is_dir) return d->dead ? OE_IO : OE_NOTFOUND;
     if (!has_descriptor(d)) return OE_DESCRIPTORS;

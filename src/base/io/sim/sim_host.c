@@ -59,13 +59,14 @@ static struct sim_host *host_of(void *arg) {
     return h;
 }
 
-/* Waiting for the disk takes time. A write to the page cache hardly ever has to wait. */
+/* Waiting for the disk takes time. Reads and writes wait only now and then, while it is slow. */
 static void disk_takes(void *arg, bool sync) {
     struct sim_host *h = host_of(arg);
     struct sim *s = h->sim;
     int64_t most = s->settings.sync_ns;
     sim_note(s, sync ? 11 : 12);
-    if (!sync) {
+    bool stalls = s->now < h->slow_until && !this_thread.hurries && !random_below(&s->random, 16);
+    if (!sync && !stalls) {
         sim_may_yield();
         return;
     }

@@ -9,6 +9,7 @@
 #include "api/create_topics.h"
 #include "api/metadata.h"
 #include "base/hashmap.h"
+#include "base/io/relay.h"
 #include "client/state/topic.h"
 #include "kafka/security/own_names.h"
 #include "node/cluster/image/topic_name.h"
@@ -17,9 +18,11 @@
 #include "node/server/network/arrivals.h"
 #include "node/server/network/lost_route.h"
 #include "node/server/network/connection.h"
+#include "node/server/network/net.h"
 #include "node/server/network/rights.h"
 
 enum { FIRST_VERSION_WITH_IDS = 12, FIRST_VERSION_WITH_LISTENER_ERROR = 6, FIRST_VERSION_WITH_ERROR = 13 };
+enum { MANY_TOPICS = 1000, MANY_PARTITIONS = 4000 }; /* listing them would hold up the loop */
 
 struct query {
     struct request *request;
@@ -27,6 +30,7 @@ struct query {
     struct metadata_response *out;
     const struct image *image;
     struct auto_create *create; /* topics that do not exist yet */
+    int64_t partitions;         /* of the topics in the answer */
 };
 
 static void list_brokers(struct query *q) {
@@ -81,7 +85,8 @@ static void answer_partition(struct query *q, int32_t index, const struct partit
     }
 }
 
-static bool answer_topic(struct query *q, const struct topic *t) {
+/* Its partitions follow in list_partitions. */
+static void answer_topic(struct query *q, const struct topic *t) {
     struct metadata_response_metadata_response_topic *o = &q->out->topics[q->out->topics_n++];
     metadata_response_metadata_response_topic_init(o);
     o->name = (struct kstr){t->name, t->name_len};
@@ -89,10 +94,22 @@ static bool answer_topic(struct query *q, const struct topic *t) {
     o->is_internal = topic_name_is_internal(t->name, (size_t)t->name_len);
     if (q->in->include_topic_authorized_operations)
         o->topic_authorized_operations = access_operations(q->request, ACL_TOPIC, o->name);
-    o->partitions = request_array(q->request, (size_t)t->partitions_n, sizeof *o->partitions);
-    if (!o->partitions) return false;
-    for (int32_t i = 0; i < t->partitions_n; i++)
-        if (t->partitions[i]) answer_partition(q, i, t->partitions[i], &o->partitions[o->partitions_n++]);
+    q->partitions += t->partitions_n;
+}
+
+/* False: no memory. */
+static bool list_partitions(struct query *q) {
+    for (int32_t k = 0; k < q->out->topics_n; k++) {
+        struct metadata_response_metadata_response_topic *o = &q->out->topics[k];
+        if (o->error_code) continue;
+
+        const struct topic *t = image_topic_by_id(q->image, &o->topic_id);
+        o->partitions = request_array(q->request, (size_t)t->partitions_n, sizeof *o->partitions);
+        if (!o->partitions) return false;
+
+        for (int32_t i = 0; i < t->partitions_n; i++)
+            if (t->partitions[i]) answer_partition(q, i, t->partitions[i], &o->partitions[o->partitions_n++]);
+    }
     return true;
 }
 
@@ -148,8 +165,7 @@ static bool all_topics(struct query *q) {
     if ((!topics && n) || !q->out->topics) return false;
     for (size_t i = 0; i < n; i++) {
         struct kstr name = {topics[i]->name, topics[i]->name_len};
-        if (access_allowed_quietly(q->request, ACL_DESCRIBE, ACL_TOPIC, name) && !answer_topic(q, topics[i]))
-            return false;
+        if (access_allowed_quietly(q->request, ACL_DESCRIBE, ACL_TOPIC, name)) answer_topic(q, topics[i]);
     }
     return true;
 }
@@ -161,20 +177,20 @@ static bool seen_before(struct hashmap *seen, const struct metadata_request_meta
     return hashmap_put(seen, key, by_id ? sizeof asked->topic_id.b : (size_t)asked->name.len, seen) != NULL;
 }
 
-static bool named_topic(struct query *q, const struct metadata_request_metadata_request_topic *asked,
+static void named_topic(struct query *q, const struct metadata_request_metadata_request_topic *asked,
                         bool by_id) {
     const struct topic *t = by_id ? image_topic_by_id(q->image, &asked->topic_id)
                                   : image_topic_by_name(q->image, asked->name.s, (size_t)asked->name.len);
     int16_t error =
         rights_on_topic(q->request, ACL_DESCRIBE, by_id ? &asked->topic_id : NULL, asked->name, 1);
-    if (t && !error) return answer_topic(q, t);
-    if (error == KERR_TOPIC_AUTHORIZATION_FAILED)
+    if (t && !error)
+        answer_topic(q, t);
+    else if (error == KERR_TOPIC_AUTHORIZATION_FAILED)
         answer_denied(q, asked, by_id);
     else if (by_id)
         answer_missing(q, KSTR_NULL, &asked->topic_id, KERR_UNKNOWN_TOPIC_ID);
     else
         answer_missing(q, asked->name, NULL, missing_error(q, asked->name));
-    return true;
 }
 
 static bool named_topics(struct query *q, bool by_id) {
@@ -185,7 +201,7 @@ static bool named_topics(struct query *q, bool by_id) {
     for (int32_t i = 0; ok && i < q->in->topics_n; i++) {
         const struct metadata_request_metadata_request_topic *asked = &q->in->topics[i];
         if (by_id && uuid_is_zero(&asked->topic_id)) continue;
-        if (!seen_before(&seen, asked, by_id)) ok = named_topic(q, asked, by_id);
+        if (!seen_before(&seen, asked, by_id)) named_topic(q, asked, by_id);
     }
     hashmap_free(&seen);
     return ok;
@@ -252,6 +268,17 @@ static void watch_arrival(const struct query *q) {
     if (!has_errors) lost_route_note_lookup(q->request, &to);
 }
 
+/* During a long step another thread serves the loop's other connections. */
+static bool run_step(struct query *q, bool (*step)(struct query *q), bool is_long) {
+    if (!is_long) return step(q);
+
+    uint32_t left = loop_leave(q->request->net->loop);
+    relay_hand_over();
+    bool ok = step(q);
+    loop_return(q->request->net->loop, left);
+    return ok;
+}
+
 void handle_metadata(struct request *r, const struct metadata_request *in) {
     /* Clients prefer a broker that they are connected to, and this one would keep naming itself as leader. */
     if (node_dirs_hang_with_metadata(r->node) && image_brokers_n(request_image(r)) > 1) {
@@ -272,7 +299,9 @@ void handle_metadata(struct request *r, const struct metadata_request *in) {
         if (in->include_cluster_authorized_operations)
             out->cluster_authorized_operations = rights_cluster_operations(r);
         list_brokers(&q);
-        ok = all ? all_topics(&q) : named_topics(&q, any_id(in));
+        ok = all ? run_step(&q, all_topics, image_topics_n(q.image) >= MANY_TOPICS)
+                 : named_topics(&q, any_id(in));
+        ok = ok && run_step(&q, list_partitions, q.partitions >= MANY_PARTITIONS);
         if (ok && !all) watch_arrival(&q);
     }
     if (q.create) auto_create_submit_for(q.create, r);

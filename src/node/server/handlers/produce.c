@@ -55,6 +55,7 @@ enum {
     FIRST_VERSION_WITH_ZSTD = 7,
     LEAST_LENGTH = 14, /* of a message in the oldest format */
     ACKS_ALL = -1,
+    UNLOCKED_NS = 20000, /* a batch that takes this long is checked before its log is locked */
 };
 
 typedef struct produce_response_topic_produce_response topic_answer;
@@ -71,7 +72,7 @@ struct produce_slot {
     uint8_t *bytes; /* of the batch */
     size_t n;
     uint64_t guard;                   /* of log_verification_begin */
-    const struct validation *checked; /* by the screening; NULL: its topic has no validation */
+    const struct validation *checked; /* by the screening or by check_unlocked; NULL: the append checks it */
     struct log_append_result result;
     int16_t code;   /* of the answer, when it is committed */
     bool unchecked; /* its topic was read-only, so neither the screening nor the coordinator was asked */
@@ -447,6 +448,37 @@ static void advance_timestamps(uint8_t *b, size_t n, uint64_t ms) {
     put_u32(b + BATCH_AT_CRC, crc32c(0, b + BATCH_AT_ATTRIBUTES, n - BATCH_AT_ATTRIBUTES));
 }
 
+/* Roughly what checking and writing the batch takes. Text is assumed to have shrunk to a fifth. */
+static int64_t estimate_ns(const struct replica *replica, const uint8_t *batch, size_t n) {
+    enum { WRITE_NS = 3000, PLAIN_KIB_NS = 600, DECOMPRESS_KIB_NS = 5000, COMPRESS_KIB_NS = 30000 };
+    int codec = (int)batch_compression(batch), target = replica->topic->config->compression;
+
+    int64_t kib_ns = codec == COMPRESSION_NONE ? PLAIN_KIB_NS : DECOMPRESS_KIB_NS;
+    if (target > COMPRESSION_NONE && target != codec) kib_ns += COMPRESS_KIB_NS;
+    return WRITE_NS + (int64_t)n * kib_ns / 1024;
+}
+
+/* So that the partition's other producers and its consumers do not wait meanwhile. */
+static void check_unlocked(struct append_task *t) {
+    struct produce_slot *s = container_of(t, struct produce_slot, task);
+    struct request *r = s->produce->request;
+    struct validation *v = request_array(r, 1, sizeof *v);
+    if (!v) return;
+
+    struct log_append_args args = {.bytes = s->bytes,
+                                   .len = s->n,
+                                   .origin = APPEND_CLIENT,
+                                   .now_ms = loop_wall(r->net->loop),
+                                   .arena = &r->arena,
+                                   .codec = burst_here()->codec};
+    log_check_batch(t->replica->log, &args, v);
+    s->checked = v;
+    if (v->fault) return;
+
+    s->bytes = v->bytes;
+    s->n = v->len;
+}
+
 /* Hands the batch to the burst's appender. The bytes must live until its next flush. */
 static void queue_batch(struct produce *p, struct replica *replica, uint8_t *bytes, size_t n, uint64_t guard,
                         struct produce_slot *slot) {
@@ -458,6 +490,8 @@ static void queue_batch(struct produce *p, struct replica *replica, uint8_t *byt
 
     slot->task = (struct append_task){
         .replica = replica, .append = append_batch, .written = on_written, .done = on_done};
+    slot->task.cost_ns = slot->checked ? 0 : estimate_ns(replica, bytes, n);
+    if (slot->task.cost_ns >= UNLOCKED_NS && !slot->unchecked) slot->task.prepare = check_unlocked;
     slot->bytes = bytes;
     slot->n = n;
     slot->guard = guard;

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/loop.h"
+#include "base/io/relay.h"
 #include "node/replica/replica.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
@@ -11,7 +12,7 @@
 #include "node/storage/journal/journal.h"
 #include "node/storage/log.h"
 
-enum { WRITTEN_TOGETHER = 64 };
+enum { WRITTEN_TOGETHER = 64, LONG_NS = 400 * 1000 };
 
 void appender_init(struct appender *a, struct net *n) { *a = (struct appender){.net = n, .last = &a->first}; }
 
@@ -66,6 +67,15 @@ static struct append_task *append_to_one_replica(const struct appender *a, struc
     return t;
 }
 
+static void prepare_tasks(struct append_task *first) {
+    int64_t cost_ns = 0;
+    for (const struct append_task *t = first; t; t = t->next) cost_ns += t->cost_ns;
+    if (cost_ns >= LONG_NS) relay_hand_over();
+
+    for (struct append_task *t = first; t; t = t->next)
+        if (t->prepare) t->prepare(t);
+}
+
 void appender_flush(struct appender *a) {
     struct append_task *first = a->first;
     if (!first) return;
@@ -73,6 +83,7 @@ void appender_flush(struct appender *a) {
 
     a->is_alone = !first->next && loop_has_one_event(a->net->loop);
     uint32_t left = loop_leave(a->net->loop);
+    prepare_tasks(first);
     for (struct append_task *t = first; t;) t = append_to_one_replica(a, t);
     loop_return(a->net->loop, left);
 

@@ -2,11 +2,13 @@
  * together.
  *
  * Nothing is locked while batches are gathered. appender_flush() leaves the loop (base/io/relay.h). Then, for
- * each replica in turn, it locks the log, appends and writes. A disk that hangs holds up only this burst. */
+ * each replica in turn, it locks the log, appends and writes. A slow disk, or a batch that takes long
+ * to decompress, holds up only this burst. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_APPENDER_H
 #define OTTLA_NODE_SERVER_NETWORK_APPENDER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct net;
 struct replica;
@@ -15,6 +17,9 @@ struct replica;
 struct append_task {
     struct append_task *next;
     struct replica *replica;
+    int64_t cost_ns; /* the processor time that it will probably take */
+    /* Does what needs no lock. Called first, off the loop; may be NULL. */
+    void (*prepare)(struct append_task *t);
     /* Queues the batch with log_append. False: it was refused, and the owner knows why. */
     bool (*append)(struct append_task *t);
     /* The batch is written, and the high watermark has moved as far as it may. err: 0, or the error of the

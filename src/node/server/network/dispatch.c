@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/err.h"
+#include "base/io/relay.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/api.h"
@@ -31,6 +32,7 @@
 /* A request's memory holds a copy of its bytes, its decoded form and its answer: several times its size, or
  * far more for a small request that asks for everything. */
 enum { ARENA_LEAST = 64 << 20, ARENA_PER_BYTE = 16, ARENA_MOST = 256 << 20, HEADER_MIN = 8 };
+enum { LARGE_ANSWER = 1 << 20 };
 enum { CLIENT_ID_KEPT = 132 }; /* a little more than the event log keeps, which cuts between characters */
 
 static void reject_frame(struct connection *c, const char *what, int16_t key, int16_t version) {
@@ -186,8 +188,11 @@ int dispatch_encode(struct request *r, struct writer *w) {
     size_t length_at = writer_len(w), total_before = writer_total(w);
     write_i32(w, 0); /* the length, once it is known */
 
-    bool off_loop = r->handler->flags & API_OFF_LOOP; /* such answers may be large */
+    /* An answer is about as large as the memory that it was built in. */
+    bool is_large = r->arena.used >= LARGE_ANSWER && !r->write && !(r->handler->flags & API_PIPELINED);
+    bool off_loop = is_large || r->handler->flags & API_OFF_LOOP;
     uint32_t left = off_loop ? loop_leave(r->net->loop) : 0;
+    if (is_large) relay_hand_over();
     int err = dispatch_write(r, w);
     if (off_loop) loop_return(r->net->loop, left);
 

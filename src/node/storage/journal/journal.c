@@ -170,7 +170,11 @@ void log_sync_if_quick(struct log *l) {
     /* A trim that is due needs the workers. */
     mutex_lock(&j->lock);
     bool is_idle = !j->writing && !j->sync_job_runs && j->trim != TRIM_DUE;
-    if (is_idle && j->is_quick && j->filling.len <= QUICK_BYTES) sync_all(j);
+    if (is_idle && j->is_quick && j->filling.len <= QUICK_BYTES) {
+        this_thread.keeps_loop = true;
+        sync_all(j);
+        this_thread.keeps_loop = false;
+    }
     mutex_unlock(&j->lock);
 }
 

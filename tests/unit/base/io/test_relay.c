@@ -4,12 +4,14 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 #include <cmocka.h>
 
 #include "base/assert.h"
 #include "base/io/clock.h"
+#include "base/io/file.h"
 #include "base/io/loop.h"
 #include "base/io/relay.h"
 #include "base/io/thread.h"
@@ -20,6 +22,9 @@ struct story {
     struct loop *loop;
     struct mail mails[WAITERS + 1];
     sem_t go_on;
+    void (*step)(const char *path);
+    const char *path;
+    bool was_handed_over;
     int waiting, done, inside, turns; /* belong to the loop: only the thread that has it changes them */
 };
 
@@ -131,8 +136,81 @@ static void timers_fire_after_a_takeover(void **state) {
     close(always.fd);
 }
 
+/* ---- without the watch ---- */
+
+static void take_step(struct mail *m) {
+    struct story *s = the_story;
+    uint32_t left = loop_leave(s->loop);
+    s->step(s->path);
+
+    s->was_handed_over = loop_is_shared(s->loop);
+    while (s->was_handed_over && sem_wait(&s->go_on)) continue;
+    loop_return(s->loop, left);
+    loop_stop(s->loop);
+}
+
+static void release_one(struct mail *m) { sem_post(&the_story->go_on); }
+
+/* Does another thread go on with the loop because of this step? *stall_ns may be NULL. */
+static bool hands_over(void (*step)(const char *path), const char *path, int64_t *stall_ns) {
+    struct story s = {.loop = loop_create(), .step = step, .path = path};
+    struct relay_watch *watch = relay_watch_create();
+    the_story = &s;
+    sem_init(&s.go_on, 0, 0);
+    loop_share(s.loop, watch, help, &s);
+
+    s.mails[0].deliver = take_step;
+    s.mails[1].deliver = release_one;
+    for (int i = 0; i < 2; i++) loop_post(s.loop, &s.mails[i]);
+    alarm(20);
+    loop_run(s.loop);
+    alarm(0);
+
+    if (stall_ns) *stall_ns = loop_longest_stall_ns(s.loop);
+    loop_destroy(s.loop);
+    relay_watch_destroy(watch);
+    sem_destroy(&s.go_on);
+    return s.was_handed_over;
+}
+
+static void do_nothing(const char *path) {}
+static void delete_file(const char *path) { ASSERT(!fs_unlink(fs_real(), path)); }
+static void sync_file(const char *path) { ASSERT(!fs_sync_file(fs_real(), path)); }
+static void rename_file(const char *path) { ASSERT(!fs_rename(fs_real(), path, path)); }
+static void make_folder(const char *path) { ASSERT(!fs_mkdir(fs_real(), path)); }
+static void delete_folder(const char *path) { ASSERT(!fs_rmdir(fs_real(), path)); }
+
+static void create_file(const char *path) {
+    struct file *f;
+    ASSERT(!fs_open(fs_real(), path, FS_WRITE | FS_CREATE, &f));
+    file_unref(f);
+}
+
+static void what_needs_the_disk_hands_the_loop_over(void **state) {
+    char path[] = "/tmp/ottla-relay-XXXXXX";
+    assert_non_null(mkdtemp(path));
+
+    void (*steps[])(const char *) = {delete_folder, create_file, sync_file,    rename_file,
+                                     delete_file,   make_folder, delete_folder};
+    assert_false(hands_over(do_nothing, path, NULL));
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) assert_true(hands_over(steps[i], path, NULL));
+}
+
+static void hand_over_late(const char *path) {
+    clock_sleep_ms(5);
+    relay_hand_over();
+}
+
+static void a_stall_is_measured(void **state) {
+    int64_t stall_ns;
+    assert_true(hands_over(hand_over_late, NULL, &stall_ns));
+    assert_true(stall_ns >= 5000000);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_loop_goes_on_while_its_threads_wait),
-                                       cmocka_unit_test(timers_fire_after_a_takeover)};
+                                       cmocka_unit_test(timers_fire_after_a_takeover),
+                                       cmocka_unit_test(what_needs_the_disk_hands_the_loop_over),
+                                       cmocka_unit_test(a_stall_is_measured)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -321,6 +321,15 @@ bool scrape_connections(struct scrape *s) {
 
 /* ---- threads, memory ---- */
 
+static double longest_stall_seconds(const struct network *all) {
+    int64_t longest_ns = 0;
+    for (int i = 0; i < all->nets_n; i++) {
+        int64_t ns = loop_longest_stall_ns(all->nets[i]->loop);
+        if (ns > longest_ns) longest_ns = ns;
+    }
+    return (double)longest_ns / 1e9;
+}
+
 bool scrape_threads(struct scrape *s) {
     const struct request_memory *m = &s->node->network->request_memory;
     int64_t used = atomic_load_explicit(&m->used, memory_order_relaxed);
@@ -331,6 +340,7 @@ bool scrape_threads(struct scrape *s) {
     metric_one(&s->out, METRIC_REQUEST_MEMORY, (double)used);
     metric_one(&s->out, METRIC_REQUEST_MEMORY_FREE, (double)(used < m->limit ? m->limit - used : 0));
     metric_one(&s->out, METRIC_NETWORK_IDLE, s->nets_idle);
+    metric_one(&s->out, METRIC_LOOP_STALL, longest_stall_seconds(s->node->network));
     metric_one(&s->out, METRIC_HANDLER_IDLE, s->nets_idle);
     return false;
 }
