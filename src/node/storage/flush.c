@@ -15,6 +15,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/file_copy.h"
 #include "base/io/thread.h"
 #include "base/vec.h"
 #include "node/storage/journal/journal_internal.h"
@@ -84,7 +85,7 @@ static int collect(struct log *l, struct work *w) {
 static int sync_part(struct fs *fs, struct work *w, const struct part *p) {
     char path[LOG_PATH + 64];
     snprintf(path, sizeof path, "%s/%020lld%s", w->path, (long long)p->base, p->suffix);
-    int err = fs_sync_file(fs, path);
+    int err = fs_sync_large_file(fs, path);
     if (err != OE_NOTFOUND) return err;
     if (!strcmp(p->suffix, ".log")) w->missing = p->base;
     return 0;

@@ -1,6 +1,8 @@
-/* Hands appended bytes to the disk soon, without waiting for it. Linux would keep gigabytes of them in
- * memory, and a roll, a trim of the journal or a stop would have to wait for all of that. It promises
- * nothing: only a flush makes bytes durable. */
+/* Hands the bytes of a journaled log to the disk soon, without waiting for it, so that a trim of the journal has
+ * little to wait for. It promises nothing: only a flush makes bytes durable.
+ *
+ * Other logs leave this to Linux. Writing back at once would make a stop quicker, but it slows a burst that the
+ * page cache could have absorbed, and its neighbours. */
 #include "base/io/file_copy.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
@@ -10,6 +12,8 @@ enum { WORTH_BYTES = 256 << 10, WAIT_MS = 300, AT_ONCE_BYTES = 16 << 20 };
 
 void writeback_note(struct log *l, uint32_t bytes, int64_t now_ms) {
     struct log_open *o = l->open;
+    if (!l->journal) return;
+
     o->dirty_bytes += bytes;
     if (o->dirty_bytes < WORTH_BYTES) return;
 
