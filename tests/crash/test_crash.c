@@ -27,6 +27,7 @@
 #include "kafka/record/control.h"
 #include "node/storage/journal/journal.h"
 #include "node/storage/log_internal.h"
+#include "../unit/node/storage/ticking.h"
 
 enum { LOGS = 2, STEPS = 130, PRODUCERS_USED = 3, EPOCH = 7 };
 

@@ -27,6 +27,7 @@
 #include "node/storage/journal/journal.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
+#include "../unit/node/storage/ticking.h"
 
 enum { STEPS = 90, MORE_STEPS = 25, PRODUCERS_USED = 3, KEYS = 8, OFFSETS = 2048, RETENTION = 2000 };
 

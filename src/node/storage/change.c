@@ -1,7 +1,7 @@
 /* Removes parts of a log: its start moves, old segments are deleted, its end is truncated.
  *
  * The order when segments go: first the log start moves and the checksums forget them, then each file is
- * renamed to .deleted, then the segment leaves the list. logdir_tick deletes the files after
+ * renamed to .deleted, then the segment leaves the list. The files are deleted after
  * file.delete.delay.ms. A crash in between leaves .deleted files, which the next start removes, and perhaps
  * segments below the log start, which retention finds again. */
 #include <stdio.h>

@@ -1,5 +1,6 @@
 /* Each log directory has its own scheduler, so a disk that hangs does not delay the others. Its timer on the
- * control loop is set to whatever is due first. The work is done by one job at a time, on a worker. An idle
+ * control loop is set to whatever is due first. A round is one job, on a worker. Deleting files
+ * takes long, so it is another job, which follows each round. Flushes have their own (flushers.h). An idle
  * node starts no worker just for high watermarks. */
 #include "node/server/partitions/housekeeping.h"
 
@@ -17,6 +18,7 @@
 #include "node/server/control/control.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/node.h"
+#include "node/server/partitions/flushers.h"
 #include "node/server/partitions/key_indexer.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/write_outcomes.h"
@@ -39,20 +41,23 @@ struct dir_scheduler {
     struct logdir *dir;
     struct timer timer;
     struct job job;
-    _Atomic int64_t wanted,
-        armed; /* wall clock: the earliest that housekeeping_due asked for since; when the timer fires */
     bool running, again;
     int64_t next_retention, next_checkpoint, next_marks, next_expiry,
         next_tick;   /* wall clock; the job's while it runs */
     int64_t seen;    /* wall clock, when the timer was set */
     bool recovering; /* the job's, too */
     bool recovered;
+
+    struct job deletion;
+    bool deleting, deletes_again;
+    int64_t next_deletion; /* wall clock; that job's while it runs */
 };
 
 struct housekeeping {
     struct node *node;
-    struct mail mail, due_mail;
-    _Atomic bool wake_posted, due_posted;
+    struct flushers *flushers;
+    struct mail mail;
+    _Atomic bool wake_posted;
     int64_t retention_every, checkpoint_every, marks_every, expiry_every;
     /* monotonic; processor time: see give_memory_back, which only the first scheduler calls */
     int64_t looked_ms, looked_cpu_ms, given_cpu_ms;
@@ -152,7 +157,12 @@ static void work(struct job *j) {
         logdir_checkpoint_marks(k->dir);
     else if (marks)
         logdir_update_manifest(k->dir);
-    k->next_tick = logdir_tick(k->dir, now, now - IDLE_LOG_MS);
+    logdir_tidy(k->dir, now, now - IDLE_LOG_MS);
+}
+
+static void delete_files(struct job *j) {
+    struct dir_scheduler *k = container_of(j, struct dir_scheduler, deletion);
+    k->next_deletion = logdir_delete_due(k->dir, clock_wall_ms());
 }
 
 /* ---- when; on the control loop ---- */
@@ -174,16 +184,12 @@ static void follow_clock(struct dir_scheduler *k, int64_t now) {
     k->next_expiry -= back;
 }
 
-/* housekeeping_due may run meanwhile. It sets `wanted`, then looks at `armed`; this sets `armed`, then looks
- * at `wanted`. So one of them sees what the other wants. */
 static void arm(struct dir_scheduler *k) {
-    int64_t now = clock_wall_ms(), due;
+    int64_t now = clock_wall_ms();
     follow_clock(k, now);
-    do {
-        k->next_tick = least(k->next_tick, k->recovering ? now : atomic_exchange(&k->wanted, INT64_MAX));
-        due = least(next_work(k), k->next_marks);
-        atomic_store(&k->armed, due);
-    } while (!k->recovering && atomic_load(&k->wanted) < due);
+    if (k->recovering) k->next_tick = now;
+
+    int64_t due = least(next_work(k), k->next_marks);
     int64_t in = due > now ? due - now : 0;
     loop_timer_set(k->all->node->control->loop, &k->timer, clock_mono_ms() + (in < LONG_MS ? in : LONG_MS));
 }
@@ -203,11 +209,34 @@ static void tell_recovered(struct housekeeping *h) {
     h->told = true;
 }
 
+static void start_deletion(struct dir_scheduler *k) {
+    k->deletes_again = k->deleting;
+    if (k->deleting || k->all->stopping) return;
+
+    k->deleting = true;
+    workers_submit(k->all->node->workers, &k->deletion);
+}
+
+static void on_deleted(struct mail *m) {
+    struct dir_scheduler *k = container_of(m, struct dir_scheduler, deletion.mail);
+    k->deleting = false;
+
+    if (k->deletes_again) {
+        start_deletion(k);
+    } else if (!k->running && !k->all->stopping) {
+        k->next_tick = least(k->next_tick, k->next_deletion);
+        arm(k);
+    }
+}
+
 static void on_done(struct mail *m) {
     struct dir_scheduler *k = container_of(m, struct dir_scheduler, job.mail);
     k->running = false;
     k->recovered |= !k->recovering;
     tell_recovered(k->all);
+    start_deletion(k);
+    flushers_check(k->all->flushers);
+
     if (k->again)
         run(k);
     else if (!k->all->stopping)
@@ -236,24 +265,7 @@ static void on_wake(struct mail *m) {
     for (int i = 0; i < h->schedulers_n; i++) run(&h->schedulers[i]);
 }
 
-static void on_due_mail(struct mail *m) {
-    struct housekeeping *h = container_of(m, struct housekeeping, due_mail);
-    atomic_store(&h->due_posted, false);
-    for (int i = 0; i < h->schedulers_n; i++)
-        if (!h->schedulers[i].running && !h->stopping)
-            arm(&h->schedulers[i]); /* a job that runs arms when it is done */
-}
-
-void housekeeping_due(struct housekeeping *h, int64_t at) {
-    bool sooner = false;
-    for (struct dir_scheduler *k = h->schedulers; k < h->schedulers + h->schedulers_n; k++) {
-        int64_t wanted = atomic_load(&k->wanted);
-        while (at < wanted && !atomic_compare_exchange_weak(&k->wanted, &wanted, at))
-            ;
-        sooner |= at < atomic_load(&k->armed);
-    }
-    if (sooner && !atomic_exchange(&h->due_posted, true)) loop_post(h->node->control->loop, &h->due_mail);
-}
+void housekeeping_due(struct housekeeping *h, int64_t at) { flushers_due(h->flushers, at); }
 
 void housekeeping_free_space(struct housekeeping *h) {
     for (struct dir_scheduler *k = h->schedulers; k < h->schedulers + h->schedulers_n; k++)
@@ -276,7 +288,8 @@ static void start_scheduler(struct housekeeping *h, struct dir_scheduler *k, str
     k->all = h;
     k->dir = d;
     k->timer.on_due = on_timer;
-    atomic_init(&k->wanted, INT64_MAX);
+    k->deletion = (struct job){
+        .work = delete_files, .reply_to = h->node->control->loop, .mail.deliver = on_deleted, .lane = d};
     k->job =
         (struct job){.work = work, .reply_to = h->node->control->loop, .mail.deliver = on_done, .lane = d};
     k->next_retention = now + config_int(h->node->config, CFG_LOG_INITIAL_TASK_DELAY_MS);
@@ -293,7 +306,7 @@ struct housekeeping *housekeeping_start(struct node *n) {
     struct housekeeping *h = xcalloc(1, sizeof *h + (size_t)dirs * sizeof *h->schedulers);
     h->node = n;
     h->mail.deliver = on_wake;
-    h->due_mail.deliver = on_due_mail;
+    h->flushers = flushers_create(n->control->loop, n->workers, n->dirs->logdirs, dirs);
     h->retention_every = interval(n, CFG_LOG_RETENTION_CHECK_INTERVAL_MS);
     h->checkpoint_every = least(interval(n, CFG_LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS),
                                 interval(n, CFG_LOG_FLUSH_START_OFFSET_CHECKPOINT_INTERVAL_MS));
@@ -306,8 +319,12 @@ struct housekeeping *housekeeping_start(struct node *n) {
 
 void housekeeping_stop(struct housekeeping *h) {
     h->stopping = true;
+    flushers_stop(h->flushers);
     for (int i = 0; i < h->schedulers_n; i++)
         loop_timer_cancel(h->node->control->loop, &h->schedulers[i].timer);
 }
 
-void housekeeping_destroy(struct housekeeping *h) { free(h); }
+void housekeeping_destroy(struct housekeeping *h) {
+    flushers_destroy(h->flushers);
+    free(h);
+}

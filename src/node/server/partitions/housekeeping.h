@@ -2,7 +2,7 @@
  * (log.flush.offset.checkpoint.interval.ms and log.flush.start.offset.checkpoint.interval.ms, whichever is
  * shorter; of high watermarks also replica.high.watermark.checkpoint.interval.ms); deletion of files that are
  * due; closing of idle logs; flushes by time (flush.ms); and recovery of logs that were not used since a
- * crash. Each log directory has its own timer, on the control loop, and its own job. */
+ * crash. Each log directory has its own timer, on the control loop, and its own jobs. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_HOUSEKEEPING_H
 #define OTTLA_NODE_SERVER_PARTITIONS_HOUSEKEEPING_H
 

@@ -155,8 +155,7 @@ static int drop_local(struct tiering *t, struct tier *tier, const struct tier_vi
         strbuf_adds(problem,
                     "a damaged segment stays until it is repaired: its producers' snapshot is lost, too");
     *more &= dropped > 0;
-    if (dropped > 0 && view->mirror == MIRROR_RESTORING)
-        housekeeping_due(t->node->partitions->housekeeping, clock_wall_ms());
+    if (dropped > 0 && view->mirror == MIRROR_RESTORING) housekeeping_wake(t->node->partitions->housekeeping);
 
     log_lock(log);
     replica_wake(tier->replica); /* readers may have been waiting for a repair */

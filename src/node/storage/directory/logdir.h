@@ -123,10 +123,18 @@ struct log *logdir_revive_log(struct logdir *d, const char *name, const struct u
 /* All replicas have their logs: the other folders that are gone are not missed. */
 void logdir_forget_missing(struct logdir *d);
 
-/* Deletes files that are due and closes logs not used since `idle_before` (0: none); writes checkpoints if
- * there were none, or they named logs that are gone. Returns when it wants to be called again (INT64_MAX:
- * not). On a worker. */
-int64_t logdir_tick(struct logdir *d, int64_t now_ms, int64_t idle_before);
+/* Closes logs not used since `idle_before` (0: none); writes checkpoints if there were none, or they named
+ * logs that are gone. On a worker. */
+void logdir_tidy(struct logdir *d, int64_t now_ms, int64_t idle_before);
+/* Deletes the files that are due, and returns when the next are (INT64_MAX: there are none). On a worker,
+ * after logdir_tidy. */
+int64_t logdir_delete_due(struct logdir *d, int64_t now_ms);
+/* The earliest log_flush_due of its logs. Any thread; never blocks. */
+int64_t logdir_next_flush(struct logdir *d);
+/* Takes a log that is due now or very soon, for log_flush_taken; NULL: there is none. Never blocks. */
+struct log *logdir_take_flush(struct logdir *d, int64_t now_ms);
+/* Flushes it, or hands its bytes to the disk, and gives it back. On a worker; several may run at once. */
+void log_flush_taken(struct log *l, int64_t now_ms);
 /* Writes recovery-point-offset-checkpoint and Kafka's other checkpoints, then the manifest. On a worker,
  * without any log's lock. */
 int logdir_checkpoint(struct logdir *d);

@@ -93,6 +93,8 @@ static struct doomed *take_due(struct logdir *d, int64_t now_ms, int *count, int
 }
 
 int64_t logdir_delete_due(struct logdir *d, int64_t now_ms) {
+    if (logdir_is_offline(d)) return INT64_MAX;
+
     int64_t next;
     int count;
     char synced[LOG_PATH] = "";

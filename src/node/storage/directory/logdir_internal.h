@@ -201,7 +201,5 @@ void logdir_free_names(struct logdir *d);
 
 /* The files go when they are due. Takes the path. */
 void logdir_doom(struct logdir *d, char *path, int64_t due_ms, bool directory);
-/* Deletes what is due; returns when the next is. */
-int64_t logdir_delete_due(struct logdir *d, int64_t now_ms);
 
 #endif

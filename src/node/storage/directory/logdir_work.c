@@ -39,23 +39,33 @@ void logdir_flush_never(struct log *l) {
     l->flush_asked = INT64_MAX;
 }
 
-/* The next one that is due by then, held; or NULL and when the next one is. */
-static struct log *take_flush(struct logdir *d, int64_t by_ms, int64_t *next) {
+int64_t logdir_next_flush(struct logdir *d) {
+    if (logdir_is_offline(d)) return INT64_MAX;
+
+    mutex_lock(&d->lock);
+    const struct heap_node *first = heap_min(&d->flushes);
+    int64_t at_ms = first ? first->key : INT64_MAX;
+    mutex_unlock(&d->lock);
+    return at_ms;
+}
+
+struct log *logdir_take_flush(struct logdir *d, int64_t now_ms) {
+    if (logdir_is_offline(d)) return NULL;
+
     struct log *l = NULL;
     mutex_lock(&d->lock);
     struct heap_node *first = heap_min(&d->flushes);
-    if (first && first->key <= by_ms) {
+    if (first && first->key <= now_ms + SOON_MS) {
         l = container_of(first, struct log, flush_at);
         ASSERT(l->dir == d);
         heap_remove(&d->flushes, first);
         atomic_fetch_add(&l->pins, 1);
-    } else
-        *next = first ? first->key : INT64_MAX;
+    }
     mutex_unlock(&d->lock);
     return l;
 }
 
-static void flush_one(struct log *l, int64_t now_ms) {
+void log_flush_taken(struct log *l, int64_t now_ms) {
     log_lock(l);
     l->flush_asked = INT64_MAX;
     bool flushes = !l->deleted && log_durable_due(l) - SOON_MS <= now_ms;
@@ -69,6 +79,7 @@ static void flush_one(struct log *l, int64_t now_ms) {
     if (err && due < now_ms + AGAIN_MS) due = now_ms + AGAIN_MS;
     logdir_flush_at(l, due);
     log_unlock(l);
+    logdir_release(l);
 }
 
 /* ---- rounds ---- */
@@ -84,20 +95,15 @@ static void close_idle(struct logdir *d, int64_t now_ms, int64_t idle_before) {
     logdir_unpin_all(&p);
 }
 
-int64_t logdir_tick(struct logdir *d, int64_t now_ms, int64_t idle_before) {
-    if (logdir_is_offline(d)) return INT64_MAX;
+void logdir_tidy(struct logdir *d, int64_t now_ms, int64_t idle_before) {
+    if (logdir_is_offline(d)) return;
     if (d->stale) logdir_checkpoint(d);
-    int64_t next = logdir_delete_due(d, now_ms), flush = INT64_MAX;
-    for (struct log *l; (l = take_flush(d, now_ms + SOON_MS, &flush));) {
-        flush_one(l, now_ms);
-        logdir_release(l);
-    }
+
     if (now_ms - d->idle_seen >= IDLE_EVERY_MS || now_ms < d->idle_seen) {
         d->idle_seen = now_ms;
         close_idle(d, now_ms, idle_before);
         aside_trim(d, now_ms);
     }
-    return flush < next ? flush : next;
 }
 
 /* The next log that a crash has left, held. One may change its place while the walk goes on, so another walk

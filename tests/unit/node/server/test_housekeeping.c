@@ -21,12 +21,11 @@ static void nothing_waits_for_a_clock_that_was_ahead(void **state) {
                               .next_marks = due,
                               .next_expiry = due,
                               .next_tick = INT64_MAX};
-    atomic_init(&k.wanted, INT64_MAX);
     arm(&k);
     int64_t latest = clock_wall_ms() + EVERY_MS;
     assert_true(k.next_retention <= latest && k.next_checkpoint <= latest);
     assert_true(k.next_marks <= latest && k.next_expiry <= latest);
-    assert_true(k.armed <= latest);
+    assert_true(k.timer.node.key <= clock_mono_ms() + EVERY_MS);
     loop_timer_cancel(control.loop, &k.timer);
     loop_destroy(control.loop);
 }

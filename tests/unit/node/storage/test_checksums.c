@@ -25,6 +25,7 @@
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/repair/loss.h"
+#include "ticking.h"
 
 enum { SEGMENT = 8, STEPS = 60, TEXT = 256, REFUSED = -1 };
 enum { WHILE_RUNNING = STOP_POWER_CUT + 1 };

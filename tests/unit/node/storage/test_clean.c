@@ -24,6 +24,7 @@
 #include "node/storage/directory/move.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/repair/damage.h"
+#include "ticking.h"
 
 enum { DAY = 86400000 };
 static const int64_t start = INT64_C(1700000000000);

@@ -19,6 +19,7 @@
 #include "node/storage/repair/aside.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/repair/verify.h"
+#include "ticking.h"
 
 enum { SEGMENT = 20, BATCHES = 50 }; /* so the segments begin at 0, 20 and 40 */
 #define ALL "0-49"

@@ -19,6 +19,7 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
+#include "ticking.h"
 
 enum { SEEDS = 500, RUNS = 12, STEPS = 40, OPERATIONS = 150, VALUE_MOST = 300, SECTOR = 512 };
 

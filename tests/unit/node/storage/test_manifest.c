@@ -20,6 +20,7 @@
 #include "node/storage/directory/manifest.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
+#include "ticking.h"
 
 static const struct uuid topic = {{1}};
 

@@ -21,6 +21,7 @@
 #include "node/storage/directory/move.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/repair/damage_internal.h"
+#include "ticking.h"
 
 static const int64_t start = INT64_C(1700000000000);
 

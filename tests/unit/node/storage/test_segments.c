@@ -21,6 +21,7 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/open_files.h"
 #include "node/storage/retention.h"
+#include "ticking.h"
 
 enum { MOST_OPEN = 4 /* segments */ };
 static const int64_t start = INT64_C(1700000000000);

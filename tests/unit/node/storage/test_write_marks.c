@@ -17,6 +17,7 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
+#include "ticking.h"
 
 enum { EPOCH = 7, RECORDS = 40 };
 
