@@ -131,10 +131,10 @@ def shell(command: str) -> str:
 
 
 @contextlib.contextmanager
-def in_background(command: str) -> Iterator[None]:
-    """Runs a shell command at the lowest priority until the block ends. The command may end earlier, but must not fail."""
+def in_background(command: str, niceness: int = 19) -> Iterator[None]:
+    """Runs a shell command until the block ends. The command may end earlier, but must not fail."""
     with tempfile.TemporaryFile() as errors:
-        process = bound.popen(["nice", "-n", "19", "sh", "-ec", command], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+        process = bound.popen(["nice", "-n", str(niceness), "sh", "-ec", command], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                               stderr=errors, process_group=0)
         try:
             yield

@@ -110,7 +110,8 @@ class Watched(Row):
         if not self.command:
             return Result(self.stream("wide")["cpu_us_per_request"], 0)
 
-        with in_background(f"{self.command} >> {shlex.quote(self.output)}"):
+        # A reader that is starved of processor time would fetch less often, and make a record look cheap.
+        with in_background(f"{self.command} >> {shlex.quote(self.output)}", niceness=0):
             wait_for(self.reader_keeps_up, "the second consumer to keep up", 90)
             read = self.output_size()
             cost = self.stream("wide")["cpu_us_per_request"]

@@ -8,11 +8,14 @@
  * replica (KIP-392), and may read from a replica that does not lead.
  *
  * States: read → enough data, an error, or no time to wait: answered; otherwise waiting → (an append, a
- * deletion, the time limit) → read. Each time, all partitions are read again: the data that was not enough is
+ * deletion, the time limit) → read. Each time, all parts are read again: the data that was not enough is
  * a prefix of what is there now. Slices hold references to their files, which are given back if the read does
  * not lead to an answer. A consumer's first read takes only what is in the page cache and verified. If it
  * needs more, a worker reads. Records in remote storage are read only from the remote reader's cache, and the
  * fetch waits for them as for an append.
+ *
+ * A part is a partition that the request reads. With a watch (server/partitions/fetch_watch), idle partitions
+ * have no part until they change.
  *
  * Called by server/network/dispatch; uses server/partitions/fetch_session and fetch_read.
  * server/network/connection sends the slices. */
@@ -37,6 +40,7 @@
 #include "node/server/partitions/current_leader.h"
 #include "node/server/partitions/fetch_read.h"
 #include "node/server/partitions/fetch_session.h"
+#include "node/server/partitions/fetch_watch.h"
 #include "node/server/partitions/follower_fetch.h"
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/partitions.h"
@@ -54,6 +58,7 @@ enum {
     READ_UNCOMMITTED = 0,
     READ_COMMITTED = 1,
     CONSUMER = -1,
+    NO_SESSION_EPOCH = -1,
     MOST_DISKS = 20 /* that workers wait for in turn, before one waits for all of them */
 };
 
@@ -62,9 +67,11 @@ struct fetch {
     struct replica **kept; /* references meanwhile; the last one NULL */
     struct request *request;
     struct fetch_context context;
-    struct fetch_wait *wait; /* NULL: not waiting */
+    struct fetch_wait *wait;   /* NULL: not waiting */
+    struct fetch_watch *watch; /* NULL: every partition has a part */
     struct fetch_read read;
-    int32_t readable_n; /* parts that are listed, or will be once their logs are recovered */
+    int32_t parts_room; /* with a watch: how many read.parts can hold */
+    int32_t readable_n; /* partitions that are listed, or will be once their logs are recovered */
     int32_t min_bytes;
     bool by_id;
     bool unauthorized; /* it claims to be a broker, without the right to */
@@ -73,6 +80,69 @@ struct fetch {
     int64_t began, deadline;
     int64_t waits_until; /* the deadline, unless remote records are on their way */
 };
+
+/* ---- idle partitions ---- */
+
+static int32_t count_resting(const struct fetch *f) {
+    return f->watch ? fetch_watch_size(f->watch) - f->read.parts_n : 0;
+}
+
+static int compare_parts(const void *x, const void *y) {
+    const struct fetched *a = x, *b = y;
+    return (a->item->order > b->item->order) - (a->item->order < b->item->order);
+}
+
+static void sort_parts(struct fetch_read *read) {
+    int32_t sorted = 1;
+    while (sorted < read->parts_n && compare_parts(&read->parts[sorted - 1], &read->parts[sorted]) < 0)
+        sorted++;
+    if (sorted < read->parts_n) qsort(read->parts, (size_t)read->parts_n, sizeof *read->parts, compare_parts);
+}
+
+/* Gives each active partition of the watch a part. One that wakes during the wait keeps the replica and the
+ * rights that it had when the request began, as all parts do. False: no memory. */
+static bool gather_parts(struct fetch *f) {
+    struct fetch_read *read = &f->read;
+    const struct watched_list *active = fetch_watch_gather(f->watch);
+    if (active->n == read->parts_n) return true;
+
+    if (active->n > f->parts_room) {
+        f->parts_room += active->n + 1;
+        struct fetched *parts = request_array(f->request, (size_t)f->parts_room, sizeof *parts);
+        if (!parts) return false;
+        if (read->parts_n) memcpy(parts, read->parts, (size_t)read->parts_n * sizeof *parts);
+        read->parts = parts;
+    }
+
+    for (; read->parts_n < active->n; read->parts_n++) {
+        struct watched *w = active->at[read->parts_n];
+        read->parts[read->parts_n] = (struct fetched){.item = w->item, .replica = w->replica, .watched = w};
+    }
+    sort_parts(read);
+    return true;
+}
+
+/* Does the part's replica wake the watch? */
+static bool is_attached(const struct fetched *p) {
+    return p->watched && p->replica && p->watched->replica == p->replica;
+}
+
+/* Must the client fetch elsewhere: from an earlier offset, or from another replica? */
+static bool sends_elsewhere(const struct fetched *p) { return p->diverging_epoch >= 0 || p->preferred >= 0; }
+
+/* Will the part get the same empty answer until its replica changes? */
+static bool may_rest(const struct fetch *f, const struct fetched *p) {
+    if (!is_attached(p) || p->error || p->remote || sends_elsewhere(p)) return false;
+    return p->item->fetch_offset == (f->read.read_committed ? p->last_stable : p->high_watermark);
+}
+
+/* Gives back the watch and the session. */
+static void end_context(struct fetch *f) {
+    struct request *r = f->request;
+    if (f->watch) fetch_watch_end(f->watch, r->conn ? &r->conn->fetch_watch : NULL);
+    f->watch = NULL;
+    fetch_context_end(r->node->partitions->fetch_sessions, &f->context);
+}
 
 /* ---- reading ---- */
 
@@ -145,24 +215,8 @@ static void answer_part(struct fetch *f, struct fetched *p, struct fetch_respons
 }
 
 static bool same_topic(const struct fetch *f, const struct fetch_item *a, const struct fetch_item *b) {
-    return f->by_id ? uuid_equal(&a->topic_id, &b->topic_id) : kstr_equal(a->topic, b->topic);
-}
-
-/* Must the client fetch elsewhere: from an earlier offset, or from another replica? */
-static bool sends_elsewhere(const struct fetched *p) { return p->diverging_epoch >= 0 || p->preferred >= 0; }
-
-/* The parts that the answer names, unlisted ones last; parts of one topic are neighbours. */
-static int32_t choose_parts(struct fetch *f, struct fetched **chosen) {
-    int32_t n = 0;
-    for (int pass = 0; pass < 2; pass++)
-        for (int32_t i = 0; i < f->read.parts_n; i++) {
-            struct fetched *p = &f->read.parts[i];
-            if (p->unlisted != (pass == 1)) continue;
-            if (fetch_item_says(&f->context, p->item, p->error, p->high_watermark, p->log_start,
-                                p->slice.len > 0, sends_elsewhere(p)))
-                chosen[n++] = p;
-        }
-    return n;
+    if (f->by_id) return uuid_equal(&a->topic_id, &b->topic_id);
+    return (a->topic.s == b->topic.s && a->topic.len == b->topic.len) || kstr_equal(a->topic, b->topic);
 }
 
 static void measure_part(struct request *r, const struct fetched *p, bool replicated) {
@@ -197,7 +251,9 @@ static void record_answer(struct fetch *f) {
         if (p->remote && p->slice.len && p->replica)
             remote_count_sent(p->replica, p->answered_from, (uint32_t)p->slice.position, p->slice.len);
         if (m) measure_part(f->request, p, f->read.replica_id >= 0);
+        if (may_rest(f, p)) fetch_watch_rest(p->watched, p->high_watermark, p->last_stable, p->log_start);
     }
+    if (m && f->watch) counter_add(&m->fetched, count_resting(f));
 }
 
 /* A quota is exceeded: the answer is empty, and the session remembers nothing. */
@@ -239,27 +295,80 @@ static void name_leaders(struct fetch *f, struct fetch_response *out) {
             nodes.v[i].id, nodes.v[i].host, nodes.v[i].port, nodes.v[i].rack};
 }
 
-/* Consecutive partitions of one topic share an entry. False: no memory. */
+/* A response that is being filled. */
+struct filling {
+    struct fetch_response *out;
+    struct fetch_response_partition_data *next;
+    const struct fetch_item *last;
+};
+
+/* Returns the place for the item's answer. Consecutive partitions of one topic share an entry. */
+static struct fetch_response_partition_data *add_answer(const struct fetch *f, struct filling *to,
+                                                        const struct fetch_item *item) {
+    struct fetch_response *out = to->out;
+    if (!to->last || !same_topic(f, item, to->last))
+        out->responses[out->responses_n++] = (struct fetch_response_fetchable_topic_response){
+            .topic = item->topic, .topic_id = item->topic_id, .partitions = to->next};
+
+    to->last = item;
+    out->responses[out->responses_n - 1].partitions_n++;
+    return to->next++;
+}
+
+/* Adds the parts that have news: the listed ones, or the others. */
+static void add_parts(struct fetch *f, struct filling *to, bool unlisted) {
+    for (int32_t i = 0; i < f->read.parts_n; i++) {
+        struct fetched *p = &f->read.parts[i];
+        if (p->unlisted != unlisted) continue;
+        if (fetch_item_says(&f->context, p->item, p->error, p->high_watermark, p->log_start, p->slice.len > 0,
+                            sends_elsewhere(p)))
+            answer_part(f, p, add_answer(f, to, p->item));
+    }
+}
+
+/* Adds the listed parts and the resting partitions, in the order of the request. */
+static void add_parts_and_resting(struct fetch *f, struct filling *to) {
+    const struct watched_list *named = fetch_watch_named(f->watch);
+    struct fetched *part = f->read.parts;
+
+    struct fetch_response_partition_data empty;
+    fetch_response_partition_data_init(&empty);
+    empty.aborted_transactions_n = f->read.read_committed ? 0 : -1;
+    empty.records = (struct krecords){0};
+
+    for (int i = 0; i < named->n; i++) {
+        const struct watched *w = named->at[i];
+        if (w->state != WATCHED_RESTING) {
+            ASSERT(part->watched == w);
+            if (!part->unlisted) answer_part(f, part, add_answer(f, to, w->item));
+            part++;
+            continue;
+        }
+
+        struct fetch_response_partition_data *a = add_answer(f, to, w->item);
+        *a = empty;
+        a->partition_index = w->item->partition;
+        a->high_watermark = w->high_watermark;
+        a->last_stable_offset = w->last_stable;
+        a->log_start_offset = w->log_start;
+    }
+}
+
+/* Unlisted parts come last. Without a session, the response names idle partitions too. False: no memory. */
 static bool fill_response(struct fetch *f, struct fetch_response *out) {
     struct request *r = f->request;
-    size_t room = (size_t)f->read.parts_n;
-    struct fetched **chosen = request_array(r, room, sizeof *chosen);
-    struct fetch_response_partition_data *answers = request_array(r, room, sizeof *answers);
-    out->responses = request_array(r, room, sizeof *out->responses);
-    if (!chosen || !answers || !out->responses) return false;
+    int32_t resting_n = f->context.session ? 0 : count_resting(f);
+    size_t room = (size_t)f->read.parts_n + (size_t)resting_n;
 
-    int32_t n = choose_parts(f, chosen);
-    for (int32_t i = 0; i < n; i++) {
-        answer_part(f, chosen[i], &answers[i]);
-        if (i == 0 || !same_topic(f, chosen[i]->item, chosen[i - 1]->item)) {
-            struct fetch_response_fetchable_topic_response *t = &out->responses[out->responses_n++];
-            fetch_response_fetchable_topic_response_init(t);
-            t->topic = chosen[i]->item->topic;
-            t->topic_id = chosen[i]->item->topic_id;
-            t->partitions = &answers[i];
-        }
-        out->responses[out->responses_n - 1].partitions_n++;
-    }
+    struct filling to = {.out = out, .next = arena_alloc(&r->arena, room * sizeof *to.next)};
+    out->responses = arena_alloc(&r->arena, room * sizeof *out->responses);
+    if (!to.next || !out->responses) return false;
+
+    if (resting_n)
+        add_parts_and_resting(f, &to);
+    else
+        add_parts(f, &to, false);
+    add_parts(f, &to, true);
 
     if (f->read.failed && r->version >= FIRST_VERSION_WITH_LEADERS) name_leaders(f, out);
     return true;
@@ -274,11 +383,12 @@ static bool is_under_quotas(struct fetch *f) {
 }
 
 static void stop_waiting(struct fetch *f) {
+    if (f->wait && f->watch) fetch_watch_wait(f->watch, NULL);
     if (f->wait) fetch_wait_end(f->wait);
     f->wait = NULL;
 }
 
-/* The names belong to the session, which another request may change before the answer is encoded. */
+/* The names belong to the session or the watch, which may change or end before the answer is encoded. */
 static void copy_topic_names(struct request *r, struct fetch_response *out) {
     for (int32_t i = 0; i < out->responses_n; i++) {
         struct kstr *name = &out->responses[i].topic;
@@ -306,8 +416,8 @@ static void send_response(struct request *r) {
         out->session_id = fetch_context_keep(sessions, &f->context, f->by_id, loop_now(r->net->loop));
 
     fetch_read_drop(&f->read);
-    if (ok && f->context.session) copy_topic_names(r, out);
-    fetch_context_end(sessions, &f->context);
+    if (ok && (f->context.session || f->watch)) copy_topic_names(r, out);
+    end_context(f);
 
     if (ok)
         request_finish(r, out);
@@ -319,8 +429,14 @@ static void on_cancel(struct request *r) { /* the client has gone */
     struct fetch *f = r->state;
     fetch_read_drop(&f->read);
     stop_waiting(f);
-    fetch_context_end(r->node->partitions->fetch_sessions, &f->context);
+    end_context(f);
     request_finish_silent(r);
+}
+
+static void fail_for_memory(struct fetch *f) {
+    stop_waiting(f);
+    end_context(f);
+    request_fail(f->request, "the request exceeds the memory limit");
 }
 
 static void finish_fetch(struct fetch *f) {
@@ -360,6 +476,10 @@ static int64_t wait_until(const struct fetch *f) {
 
 static void on_signal(struct request *r, bool expired) {
     struct fetch *f = r->state;
+    if (f->watch && !gather_parts(f)) {
+        fail_for_memory(f);
+        return;
+    }
     read_on_loop(f, false); /* it has read before, so the disk is hardly needed */
 
     int64_t until = wait_until(f);
@@ -386,11 +506,16 @@ static void wait_for_records(struct fetch *f) {
 
     int n = 0;
     for (int32_t i = 0; i < f->read.parts_n; i++)
-        if (f->read.parts[i].replica) replicas[n++] = f->read.parts[i].replica;
+        if (f->read.parts[i].replica && !is_attached(&f->read.parts[i]))
+            replicas[n++] = f->read.parts[i].replica;
 
     fetch_read_drop(&f->read);
     r->cancel = on_cancel;
     f->wait = fetch_wait_begin(r, replicas, n, f->read.replica_id >= 0, f->waits_until, on_signal);
+    if (!f->watch) return;
+
+    fetch_wait_count_others(f->wait, fetch_watch_size(f->watch) - n);
+    fetch_watch_wait(f->watch, f->wait);
 }
 
 static void answer_or_wait(struct fetch *f) {
@@ -459,13 +584,14 @@ static void hand_to_worker(struct fetch *f) {
 
 /* ---- the request ---- */
 
-/* Checks the right to the topic of this item, for all its consecutive partitions. 0: they may be read. */
-static int16_t check_topic(struct fetch *f, const struct fetch_item *first) {
+/* Checks the right to the topic of that part, for all its consecutive partitions. 0: they may be read. */
+static int16_t check_topic(struct fetch *f, int32_t part) {
     if (f->read.for_repair) return KERR_NONE;
     if (f->read.replica_id >= 0) return f->unauthorized ? KERR_TOPIC_AUTHORIZATION_FAILED : KERR_NONE;
 
-    int32_t n = 0;
-    for (const struct fetch_item *i = first; i && same_topic(f, first, i); i = i->next) n++;
+    const struct fetch_item *first = f->read.parts[part].item;
+    int32_t n = 1;
+    while (part + n < f->read.parts_n && same_topic(f, first, f->read.parts[part + n].item)) n++;
 
     const struct uuid *id = f->by_id ? &first->topic_id : NULL;
     struct kstr name = first->topic;
@@ -485,10 +611,11 @@ static void resolve_part(struct fetch *f, struct fetched *p, int16_t denied) {
 
     p->diverging_epoch = p->preferred = -1;
     p->error = denied;
-    if (!denied) p->replica = find_replica(f, i, &p->error);
+    p->replica = denied ? NULL : find_replica(f, i, &p->error);
 
     /* An id that the session has known before belongs to a topic that was deleted. */
-    if (f->by_id && p->error == KERR_UNKNOWN_TOPIC_ID && i->known) p->error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (f->context.session && p->error == KERR_UNKNOWN_TOPIC_ID && i->known)
+        p->error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
     i->known |= p->error != KERR_UNKNOWN_TOPIC_ID;
 
     /* A partition whose log is being recovered is waited for, like one without records. */
@@ -511,16 +638,47 @@ static bool list_parts(struct fetch *f) {
     f->read.parts = request_array(r, (size_t)f->context.items_n, sizeof *f->read.parts);
     if (!f->read.parts) return false;
 
-    int16_t denied = KERR_NONE;
-    for (struct fetch_item *i = f->context.first, *previous = NULL; i; previous = i, i = i->next) {
-        if (access_on(r->node) && (!previous || !same_topic(f, i, previous))) denied = check_topic(f, i);
-
+    for (struct fetch_item *i = f->context.first; i; i = i->next) {
         ASSERT(f->read.parts_n < f->context.items_n);
-        struct fetched *p = &f->read.parts[f->read.parts_n++];
-        p->item = i;
-        resolve_part(f, p, denied);
+        f->read.parts[f->read.parts_n++].item = i;
     }
     return true;
+}
+
+static void resolve_parts(struct fetch *f) {
+    struct fetched *parts = f->read.parts;
+    int16_t denied = KERR_NONE;
+
+    f->readable_n = count_resting(f);
+    for (int32_t i = 0; i < f->read.parts_n; i++) {
+        if (access_on(f->request->node) && (!i || !same_topic(f, parts[i].item, parts[i - 1].item)))
+            denied = check_topic(f, i);
+        resolve_part(f, &parts[i], denied);
+    }
+}
+
+static void begin_watch(struct fetch *f, const struct fetch_request *in) {
+    struct request *r = f->request;
+    if (f->read.replica_id != CONSUMER) return;
+
+    struct fetch_watches *all = r->node->partitions->fetch_watches;
+    f->watch = fetch_watch_begin(all, &r->conn->fetch_watch, in, r->version, f->context.session, f->began);
+}
+
+/* Finds the request's session and watch, and makes its parts. False: no memory. */
+static bool begin_context(struct fetch *f, const struct fetch_request *in) {
+    struct request *r = f->request;
+    struct fetch_sessions *sessions = r->node->partitions->fetch_sessions;
+
+    bool wants_no_session = !in->session_id && in->session_epoch == NO_SESSION_EPOCH;
+    if (wants_no_session) begin_watch(f, in);
+    if (f->watch) return gather_parts(f);
+
+    if (fetch_context_begin(sessions, &r->conn->fetch_session, in, r->version, f->began, &r->arena,
+                            &f->context))
+        return false;
+    if (f->context.session) begin_watch(f, in);
+    return f->watch ? gather_parts(f) : list_parts(f);
 }
 
 static void reject_session(struct request *r, int16_t error) {
@@ -617,21 +775,16 @@ void handle_fetch(struct request *r, const struct fetch_request *in) {
     f->unauthorized = unauthorized;
     init_fetch(f, in);
 
-    if (fetch_context_begin(r->node->partitions->fetch_sessions, &r->conn->fetch_session, in, r->version,
-                            f->began, &r->arena, &f->context)) {
-        request_fail(r, "the request exceeds the memory limit");
+    if (!begin_context(f, in)) {
+        fail_for_memory(f);
         return;
     }
     if (f->context.error) {
         reject_session(r, f->context.error);
         return;
     }
-    if (!list_parts(f)) {
-        fetch_context_end(r->node->partitions->fetch_sessions, &f->context);
-        request_fail(r, "the request exceeds the memory limit");
-        return;
-    }
 
+    resolve_parts(f);
     read_on_loop(f, f->read.replica_id < 0);
     if (f->read.cold)
         hand_to_worker(f);

@@ -9,6 +9,7 @@
 #include "node/server/network/connection.h"
 #include "node/server/observe/telemetry/client_metrics.h"
 #include "node/server/partitions/fetch_session.h"
+#include "node/server/partitions/fetch_watch.h"
 #include "node/server/partitions/follower_session.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/mover.h"
@@ -18,6 +19,7 @@
 
 static void on_connection_ended(struct node *n, const struct connection *c) {
     if (!uuid_is_zero(&c->client_instance)) client_metrics_left(n->client_metrics, &c->client_instance);
+    fetch_watch_drop(c->fetch_watch);
     fetch_session_unref(c->fetch_session);
     follower_session_unref(c->follower_session);
     if (c->share) shares_disconnected(n->shares, c->share);

@@ -24,6 +24,7 @@
 #include "node/server/observe/events/recent_changes.h"
 #include "node/server/observe/telemetry/client_metrics.h"
 #include "node/server/partitions/assignments.h"
+#include "node/server/partitions/fetch_watch.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
@@ -94,7 +95,10 @@ void node_publish(struct node *n, const struct image_delta *delta) {
     isr_story_apply(n, partitions->replicas, delta);
     if (n->producer_ids) producer_ids_apply(n->producer_ids, delta);
     /* Before the replicas, because one delta may bring a restore's Denies and open its topics. */
-    if (n->access && delta->acls_changed) access_follow(n->access, delta->after);
+    if (n->access && delta->acls_changed) {
+        access_follow(n->access, delta->after);
+        if (partitions->fetch_watches) fetch_watches_invalidate(partitions->fetch_watches);
+    }
     if (partitions->replicas) publish_to_replicas(n, delta, new_defaults);
     if (partitions->assignments) assignments_apply(partitions->assignments, delta);
     if (delta->quotas_changed) {

@@ -59,6 +59,7 @@
 #include "node/server/observe/telemetry/client_metrics.h"
 #include "node/server/partitions/disk_watch.h"
 #include "node/server/partitions/fetch_session.h"
+#include "node/server/partitions/fetch_watch.h"
 #include "node/server/partitions/follower_session.h"
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
@@ -129,6 +130,7 @@ static void create_parts(struct node *n) {
 
     int slots = (int)config_int(c, CFG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
     partitions->fetch_sessions = fetch_sessions_create(slots, SESSION_ITEMS, SESSION_EVICTION_MS, n->seed);
+    partitions->fetch_watches = fetch_watches_create(n, SESSION_ITEMS, n->seed);
     partitions->follower_sessions = follower_sessions_create(n, SESSION_ITEMS, n->seed + 5);
     n->links = links_create(n);
     n->shares = shares_create(n);

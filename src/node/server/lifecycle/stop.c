@@ -37,6 +37,7 @@
 #include "node/server/partitions/cleaners.h"
 #include "node/server/partitions/disk_watch.h"
 #include "node/server/partitions/fetch_session.h"
+#include "node/server/partitions/fetch_watch.h"
 #include "node/server/partitions/follower_session.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/key_indexer.h"
@@ -112,6 +113,7 @@ static void free_node(struct node *n) {
     tiering_destroy(n->tiering);
     links_destroy(n->links);
     if (n->partitions->fetch_sessions) fetch_sessions_destroy(n->partitions->fetch_sessions);
+    fetch_watches_destroy(n->partitions->fetch_watches);
     client_metrics_destroy(n->client_metrics);
     arrivals_free(n->network->arrivals);
     event_log_free(n->event_log);

@@ -17,6 +17,7 @@ struct inbuf;
 struct share_link;
 struct acceptor;
 struct fetch_session;
+struct fetch_watch;
 struct fetch_wait;
 struct follower_session;
 struct handshake;
@@ -69,6 +70,7 @@ struct connection {
     int64_t active_ms;
     int64_t served_since_ms;                   /* monotonic; once is_remembered */
     struct share_link *share;                  /* the share session that began on it; owned, may be NULL */
+    struct fetch_watch *fetch_watch;           /* owned; may be NULL */
     struct fetch_session *fetch_session;       /* the one that it used last; a reference, may be NULL */
     struct follower_session *follower_session; /* likewise */
     /* network/balance: the time that it has taken of its loop, and when it was entered (0: not timed) */

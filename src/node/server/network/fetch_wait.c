@@ -46,7 +46,7 @@ struct fetch_wait {
     bool registered; /* with its replicas */
     struct job job;  /* unregisters it */
     enum measured_wait kind;
-    int n;
+    int n, others_n;
     struct fetch_waiter waiters[];
 };
 
@@ -55,7 +55,12 @@ static void count_waiting(const struct fetch_wait *w, int more) {
     struct measures *m = w->net->measures;
     if (!m) return;
     counter_add(&m->waiting[w->kind], more);
-    counter_add(&m->watched[w->kind], (int64_t)more * w->n);
+    counter_add(&m->watched[w->kind], (int64_t)more * (w->n + w->others_n));
+}
+
+void fetch_wait_count_others(struct fetch_wait *w, int n) {
+    w->others_n += n;
+    if (w->net->measures) counter_add(&w->net->measures->watched[w->kind], n);
 }
 
 /* ---- signalling ---- */

@@ -24,6 +24,8 @@ struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas
 /* Any thread: check again, for a reason other than an append. The caller knows that the wait has not
  * ended. */
 void fetch_wait_signal(struct fetch_wait *w);
+/* For the metrics: it also waits for n partitions that signal it by a due list. */
+void fetch_wait_count_others(struct fetch_wait *w, int n);
 /* Moves its time limit. If the former one has passed, it goes on waiting. */
 void fetch_wait_until(struct fetch_wait *w, int64_t until);
 /* The client may be gone: no fetch of the connection waits beyond `until` (monotonic ms), now or later. */

@@ -21,6 +21,7 @@
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
 #include "node/server/partitions/fetch_session.h"
+#include "node/server/partitions/fetch_watch.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
 
@@ -257,6 +258,7 @@ static void read_replica(struct fetch_read *f, struct fetched *p, uint32_t limit
     struct log *log = p->replica->log;
 
     while (lock_log(f, log)) {
+        if (p->watched) fetch_watch_attach(p->watched, p->replica);
         p->unverified = false;
         p->error = read_locked(f, p, limit, min_one);
         if (f->client.key && !p->error)

@@ -14,6 +14,7 @@
 struct fetch_item;
 struct replica;
 struct request;
+struct watched;
 
 /* The replica id of a fetch for a repair. Apache Kafka uses it when it moves a log between directories, and
  * answers it from any replica, up to the log end. */
@@ -23,6 +24,7 @@ enum { FETCH_FOR_REPAIR = -3 };
 struct fetched {
     struct fetch_item *item;
     struct replica *replica; /* NULL with error */
+    struct watched *watched; /* NULL: the request has no watch */
     struct log_slice slice;
     const struct file *answered_from; /* the slice's file, once the answer has its reference */
     uint8_t *gap_marker;              /* sent instead of a slice of empty batches; in the request's arena */

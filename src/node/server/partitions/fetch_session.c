@@ -65,7 +65,7 @@ static uint32_t make_key(char *key, bool ids, struct kstr topic, const struct uu
     return n + 4;
 }
 
-static void set_item(struct fetch_item *i, const struct fetch_request_fetch_partition *p) {
+void fetch_item_set(struct fetch_item *i, const struct fetch_request_fetch_partition *p) {
     i->max_bytes = p->partition_max_bytes;
     i->fetch_offset = p->fetch_offset;
     i->follower_log_start = p->log_start_offset;
@@ -73,7 +73,21 @@ static void set_item(struct fetch_item *i, const struct fetch_request_fetch_part
     i->last_fetched_epoch = p->last_fetched_epoch;
 }
 
+bool fetch_item_matches(const struct fetch_item *i, const struct fetch_request_fetch_partition *p) {
+    return i->max_bytes == p->partition_max_bytes && i->fetch_offset == p->fetch_offset &&
+           i->follower_log_start == p->log_start_offset && i->leader_epoch == p->current_leader_epoch &&
+           i->last_fetched_epoch == p->last_fetched_epoch;
+}
+
+struct fetch_item *fetch_session_item(const struct fetch_session *s, struct kstr topic, const struct uuid *id,
+                                      int32_t partition) {
+    char key[KEY_MAX];
+    uint32_t n = make_key(key, s->uses_ids, topic, id, partition);
+    return hashmap_get(&s->index->by_key, key, n);
+}
+
 static void list_append(struct fetch_item **first, struct fetch_item **last, struct fetch_item *i) {
+    i->order = *last ? (*last)->order + 1 : 0;
     i->prev = *last;
     i->next = NULL;
     if (*last)
@@ -117,6 +131,8 @@ static void session_add(struct fetch_sessions *c, struct fetch_session *s, const
     }
     list_append(&s->first, &s->last, i);
 }
+
+void fetch_session_ref(struct fetch_session *s) { atomic_fetch_add(&s->refs, 1); }
 
 void fetch_session_unref(struct fetch_session *s) {
     if (s && atomic_fetch_sub(&s->refs, 1) == 1) free(s);
@@ -218,7 +234,7 @@ static struct fetch_item *new_item(struct arena *a, const struct fetch_request_f
     i->topic_id = topic->topic_id;
     i->partition = asked->partition;
     i->high_watermark = i->log_start = -1;
-    set_item(i, asked);
+    fetch_item_set(i, asked);
     return i;
 }
 
@@ -304,15 +320,13 @@ static void forget_items(struct fetch_sessions *c, struct fetch_session *s, cons
 /* An incremental request's changes: partitions that are new or are asked differently. False: there are too
  * many. */
 static bool update_items(struct fetch_sessions *c, struct fetch_session *s, const struct fetch_request *in) {
-    char key[KEY_MAX];
     for (int32_t t = 0; t < in->topics_n; t++) {
         const struct fetch_request_fetch_topic *topic = &in->topics[t];
         for (int32_t p = 0; p < topic->partitions_n; p++) {
             const struct fetch_request_fetch_partition *asked = &topic->partitions[p];
-            uint32_t n = make_key(key, s->uses_ids, topic->topic, &topic->topic_id, asked->partition);
-            struct fetch_item *i = hashmap_get(&s->index->by_key, key, n);
+            struct fetch_item *i = fetch_session_item(s, topic->topic, &topic->topic_id, asked->partition);
             if (i) {
-                set_item(i, asked);
+                fetch_item_set(i, asked);
                 continue;
             }
             struct fetch_item fresh = {.topic = topic->topic,
@@ -320,7 +334,7 @@ static bool update_items(struct fetch_sessions *c, struct fetch_session *s, cons
                                        .partition = asked->partition,
                                        .high_watermark = -1,
                                        .log_start = -1};
-            set_item(&fresh, asked);
+            fetch_item_set(&fresh, asked);
             if (c->items_n >= c->items_max) return false;
             session_add(c, s, &fresh);
         }
@@ -336,7 +350,7 @@ static void find_session(struct fetch_sessions *cache, struct fetch_session **he
     fetch_session_unref(*held);
     mutex_lock(&cache->lock);
     *held = cache_get(cache, id);
-    if (*held) atomic_fetch_add(&(*held)->refs, 1);
+    if (*held) fetch_session_ref(*held);
     mutex_unlock(&cache->lock);
 }
 
@@ -374,7 +388,8 @@ static int16_t resume(struct fetch_sessions *cache, struct fetch_session *s, con
 
     atomic_store_explicit(&s->used_ms, now, memory_order_relaxed);
     s->epoch = next_epoch(s->epoch);
-    atomic_fetch_add(&s->refs, 1); /* the request may outlive its connection */
+    s->requests++;
+    fetch_session_ref(s); /* the request may outlive its connection */
     c->session = s;
     c->first = s->first;
     c->items_n = s->items_n;

@@ -23,6 +23,7 @@
 
 struct arena;
 struct fetch_request;
+struct fetch_request_fetch_partition;
 
 /* One partition that is fetched, as part of a session or of a single request (then in its arena). */
 struct fetch_item {
@@ -31,6 +32,7 @@ struct fetch_item {
     struct uuid topic_id;
     int32_t partition, max_bytes, leader_epoch, last_fetched_epoch;
     int64_t fetch_offset, follower_log_start;
+    int64_t order;                     /* grows in reading order */
     int64_t high_watermark, log_start; /* as in the last answer */
     uint32_t key_len;
     bool repeated; /* while a request is read: it names the partition in another place, too */
@@ -43,6 +45,7 @@ struct fetch_session {
     _Atomic int refs;
     _Atomic unsigned state; /* whether a request uses it, and whether it has left the cache */
     int32_t id, epoch;      /* the epoch that the next request must have */
+    int64_t requests;       /* how many have used it; unlike the epoch, this never wraps */
     bool uses_ids;
     _Atomic int64_t used_ms;
     int64_t created_ms;
@@ -71,6 +74,14 @@ int fetch_context_begin(struct fetch_sessions *s, struct fetch_session **held, c
                         int16_t version, int64_t now_ms, struct arena *a, struct fetch_context *c);
 /* Gives up such a reference. NULL is allowed. */
 void fetch_session_unref(struct fetch_session *s);
+void fetch_session_ref(struct fetch_session *s);
+/* For the request that uses the session. NULL: the session has no such partition. */
+struct fetch_item *fetch_session_item(const struct fetch_session *s, struct kstr topic, const struct uuid *id,
+                                      int32_t partition);
+/* Takes over what a request asks of the partition. */
+void fetch_item_set(struct fetch_item *i, const struct fetch_request_fetch_partition *p);
+/* Would fetch_item_set change nothing? */
+bool fetch_item_matches(const struct fetch_item *i, const struct fetch_request_fetch_partition *p);
 /* A full fetch was answered with the items' high watermarks and log starts: makes the session. Returns its
  * id, or 0: there is no room. */
 int32_t fetch_context_keep(struct fetch_sessions *s, struct fetch_context *c, bool uses_ids, int64_t now_ms);

@@ -1,8 +1,5 @@
 /* Fetch sessions of followers (follower_session.h). follower_fetch.c begins one for each request, looks at
- * the partitions that it gathers, and settles it with the answer.
- *
- * A session's lock protects only the list that wakes put partitions on. It is taken last: a wake comes with a
- * log's lock held. */
+ * the partitions that it gathers, and settles it with the answer. */
 #include "node/server/partitions/follower_session.h"
 
 #include <stdatomic.h>
@@ -35,18 +32,7 @@ struct follower_sessions {
 
 /* ---- what wakes a session; any thread, with the log's lock held ---- */
 
-static void add_due(struct followed *f, enum due due) {
-    struct follower_session *s = f->session;
-    if (atomic_load(&f->due) >= due) return;
-    mutex_lock(&s->lock);
-    if (f->due == DUE_NOT) {
-        *s->last_due = f;
-        s->last_due = &f->next_due;
-    }
-    if (f->due < due) atomic_store(&f->due, due);
-    if (s->wait && (due == DUE_NOW || s->how == WAITS_IDLE)) fetch_wait_signal(s->wait);
-    mutex_unlock(&s->lock);
-}
+static void add_due(struct followed *f, enum due due) { due_list_add(&f->session->due, &f->due, due); }
 
 /* Records, or the replica's role, or its log's start. */
 static void wake_end(struct waiter *w) { add_due(container_of(w, struct followed, at_end), DUE_NOW); }
@@ -102,19 +88,10 @@ static void activate(struct followed *f) {
 /* ---- the list ---- */
 
 bool follower_session_gather(struct follower_session *s) {
-    mutex_lock(&s->lock);
+    mutex_lock(&s->due.lock);
     bool hurry = s->hurry;
-    struct followed *f = s->due;
-    s->due = NULL;
-    s->last_due = &s->due;
-    for (struct followed *next; f; f = next) {
-        next = f->next_due;
-        f->next_due = NULL;
-        atomic_store(&f->due,
-                     DUE_NOT); /* before it is read: what is appended after that puts it there again */
-        activate(f);
-    }
-    mutex_unlock(&s->lock);
+    for (struct due_entry *e; (e = due_list_take(&s->due));) activate(container_of(e, struct followed, due));
+    mutex_unlock(&s->due.lock);
     return hurry;
 }
 
@@ -155,12 +132,11 @@ void follower_session_settle(struct follower_session *s, bool answered) {
 }
 
 bool follower_session_wait(struct follower_session *s, struct fetch_wait *w, enum follower_wait how) {
-    mutex_lock(&s->lock);
-    s->wait = w;
+    mutex_lock(&s->due.lock);
     s->how = how;
     s->hurry = false;
-    bool due = s->due != NULL;
-    mutex_unlock(&s->lock);
+    bool due = due_list_set_wait(&s->due, w, how == WAITS_IDLE ? DUE_LATER : DUE_NOW);
+    mutex_unlock(&s->due.lock);
     return due;
 }
 
@@ -175,9 +151,8 @@ static struct follower_session *new_session(struct follower_sessions *t, int32_t
     s->refs = 1;
     s->state = BUSY;
     s->last_active = &s->active;
-    s->last_due = &s->due;
     hashmap_init(&s->by_key, t->seed);
-    mutex_init(&s->lock);
+    due_list_init(&s->due);
     return s;
 }
 
@@ -193,7 +168,7 @@ static void free_session(struct follower_session *s) {
         free_followed(f);
     }
     hashmap_free(&s->by_key);
-    mutex_destroy(&s->lock);
+    due_list_free(&s->due);
     follower_session_unref(s);
 }
 
@@ -417,12 +392,12 @@ void follower_sessions_hurry(struct follower_sessions *t, int32_t broker, bool u
     mutex_lock(&t->lock);
     for (struct follower_session *s = t->first; s; s = s->next) {
         if (s->broker != broker) continue;
-        mutex_lock(&s->lock);
-        if (s->wait && (urgent || s->how == WAITS_PLAINLY)) s->hurry = true;
+        mutex_lock(&s->due.lock);
+        if (s->due.wait && (urgent || s->how == WAITS_PLAINLY)) s->hurry = true;
 
         /* An idle fetch has no partition that it could read again. */
-        if (s->wait && (urgent || s->how != WAITS_IDLE)) fetch_wait_signal(s->wait);
-        mutex_unlock(&s->lock);
+        if (s->due.wait && (urgent || s->how != WAITS_IDLE)) fetch_wait_signal(s->due.wait);
+        mutex_unlock(&s->due.lock);
     }
     mutex_unlock(&t->lock);
 }

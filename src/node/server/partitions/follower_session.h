@@ -21,15 +21,13 @@
 #include "base/uuid.h"
 #include "node/replica/replica.h"
 #include "node/replica/serve.h"
+#include "node/server/partitions/due_list.h"
 
 struct fetch_request;
 struct fetch_wait;
 struct follower_session;
 struct follower_sessions;
 struct node;
-
-/* Is the partition on its session's list, and must the follower be told with the next answer, or at once? */
-enum due { DUE_NOT, DUE_LATER, DUE_NOW };
 
 /* How a fetch waits. */
 enum follower_wait {
@@ -45,9 +43,8 @@ struct followed {
         int32_t partition;
     } key;
     struct followed *next, *prev; /* links all partitions of the session */
-    struct followed *next_due;    /* links the session's list, to which any thread adds; under its lock */
     struct followed *next_active; /* links the partitions that the request looks at */
-    _Atomic enum due due;
+    struct due_entry due;
     bool active;
     bool gone;  /* the follower no longer fetches it */
     bool asked; /* the request names it, so it has news for the leader */
@@ -76,12 +73,10 @@ struct follower_session {
     struct followed *first;
     int32_t n;
     struct followed *active, **last_active;
-    struct mutex lock; /* protects the next five */
-    bool hurry;        /* the waiting request must end */
+    struct due_list due; /* its lock also protects the next two */
+    bool hurry;          /* the waiting request must end */
     enum follower_wait how;
-    struct followed *due, **last_due;
-    struct fetch_wait *wait; /* a request that waits for records */
-    struct job job;          /* frees it */
+    struct job job; /* frees it */
 };
 
 struct follower_sessions *follower_sessions_create(struct node *n, int64_t partitions_max, uint64_t seed);

@@ -10,6 +10,7 @@
 struct assignments;
 struct cleaners;
 struct fetch_sessions;
+struct fetch_watches;
 struct follower_sessions;
 struct housekeeping;
 struct key_indexer;
@@ -24,6 +25,7 @@ struct partitions {
     struct replicas *replicas;
     struct assignments *assignments;
     struct fetch_sessions *fetch_sessions;
+    struct fetch_watches *fetch_watches;
     struct follower_sessions *follower_sessions;
     struct housekeeping *housekeeping;
     struct cleaners *cleaners; /* NULL: log.cleaner.enable=false */

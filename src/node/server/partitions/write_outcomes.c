@@ -97,9 +97,10 @@ static void note_early_expiry(struct node *node, const struct replica *replica, 
 void write_outcomes_retain(struct node *node, struct replica *replica, int64_t wall_ms) {
     struct log *log = replica->log;
     int64_t last_expired;
-    if (log_retain_and_report(log, wall_ms, &last_expired) <= 0 || last_expired < 0) return;
+    if (log_retain_and_report(log, wall_ms, &last_expired) <= 0) return;
 
     log_lock(log);
-    if (replica_leads(replica)) note_early_expiry(node, replica, last_expired);
+    replica_wake(replica); /* fetches report the new log start */
+    if (last_expired >= 0 && replica_leads(replica)) note_early_expiry(node, replica, last_expired);
     log_unlock(log);
 }
