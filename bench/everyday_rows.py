@@ -101,10 +101,9 @@ class Watched(Row):
     def prepare(self) -> None:
         self.node.create("wide", self.partitions)
 
-    def reader_keeps_up(self) -> bool:
-        read = self.output_size()
-        self.node.load("e2e -t wide -r 100 -d 0.5")
-        return 25 <= self.output_size() - read <= 100
+    def trickle_until_read(self, records: int) -> None:
+        """Sends a few records at a time, until the second consumer has read so many in all."""
+        wait_for(lambda: self.output_size() >= records or not self.node.load("e2e -t wide -r 100 -d 0.2"), "the second consumer to read", 90)
 
     def measure(self, number: int) -> Result:
         if not self.command:
@@ -112,12 +111,16 @@ class Watched(Row):
 
         # A reader that is starved of processor time would fetch less often, and make a record look cheap.
         with in_background(f"{self.command} >> {shlex.quote(self.output)}", niceness=0):
-            wait_for(self.reader_keeps_up, "the second consumer to keep up", 90)
-            read = self.output_size()
+            self.trickle_until_read(self.output_size() + 1)
+            self.trickle_until_read(self.output_size() + 100)  # by then it has added all partitions
+            before = self.output_size()
             cost = self.stream("wide")["cpu_us_per_request"]
-            read = self.output_size() - read
-        if read < RATE * self.args.seconds / 2:
-            raise Failure(f"the second consumer read only {read} records")
+            read = self.output_size() - before
+
+            # kcat can take seconds for one response, so it may finish late.
+            wait_for(lambda: self.output_size() - before >= int(RATE * self.args.seconds), "the second consumer to read the whole stream", 90)
+        if not read:
+            raise Failure("the second consumer read nothing during the measurement")
         return Result(cost, read)
 
 
