@@ -2,10 +2,10 @@
  *  1. A resting partition has had its waiter in the replica since before its last read. So every later change
  *     puts it on the due list.
  *  2. When a request has begun, `active` holds exactly the active partitions, and the client fetches each.
- *  3. A watch has seen every request of its session since its creation. So the item of a partition that is not
- *     absent is alive.
- *  4. The contents are freed once the watch is OUTDATED and not BUSY, by whichever thread brings that about. A
- *     reference keeps a deleted replica's files open, so this cannot wait for the client's next request.
+ *  3. A watch has seen every request of its session since its creation. So the item of a partition that is
+ *     not absent is alive.
+ *  4. The contents are freed once the watch is OUTDATED and not BUSY, by whichever thread brings that about.
+ *     A reference keeps a deleted replica's files open, so this cannot wait for the client's next request.
  *
  * Partitions never leave a watch: clients drop and add the same ones all the time, while their applications
  * work through the records. */

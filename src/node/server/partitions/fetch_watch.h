@@ -6,11 +6,11 @@
  *                                                  turn comes, once in WATCH_RECHECK_MS
  *
  * An active partition is authorized, looked up and read, as in a fetch without a watch. A resting one is not
- * touched. The regular turns keep the consumer's positions fresh (replica/fetch_positions.h), and find what no
- * replica announces, such as a failed disk.
+ * touched. The regular turns keep the consumer's positions fresh (replica/fetch_positions.h), and find what
+ * no replica announces, such as a failed disk.
  *
- * A watch is only a cache. In any doubt it is replaced, and all partitions are active again: when ACLs change,
- * a replica is deleted, or another connection has used the session.
+ * A watch is only a cache. In any doubt it is replaced, and all partitions are active again: when ACLs
+ * change, a replica is deleted, or another connection has used the session.
  *
  * A request takes the watch from its connection, and owns it until it gives it back. Only fetch_watch_attach
  * needs a log's lock. */

@@ -10,7 +10,9 @@
 #include "api/fetch.h"
 #include "base/arena.h"
 #include "kafka/wire/kerr.h"
+#include "node/server/node.h"
 #include "node/server/partitions/fetch_session.h"
+#include "node/server/partitions/fetch_watch.h"
 
 enum { VERSION = 12, ITEMS = 10, EVICTION_MS = 1000 };
 
@@ -251,6 +253,31 @@ static void a_partition_twice_is_one(void **state) {
     teardown(&f);
 }
 
+/* A request for n partitions, without a session. Does it get a watch? */
+static bool is_watched(struct fetch_watches *all, struct fetch_watch **held, int n, int64_t now) {
+    struct fixture f = {0};
+    ask(&f, 0, -1, n, 0);
+    struct fetch_watch *watch = fetch_watch_begin(all, held, &f.in, VERSION, NULL, now);
+    if (watch) fetch_watch_end(watch, held);
+    return *held != NULL;
+}
+
+static void watches_are_bounded_and_give_back_unused_room(void **state) {
+    struct node node = {0};
+    struct fetch_watches *all = fetch_watches_create(&node, ITEMS, 7);
+    struct fetch_watch *first = NULL, *second = NULL;
+    assert_false(is_watched(all, &first, WATCH_PARTITIONS_MIN - 1, 0));
+    assert_true(is_watched(all, &first, WATCH_PARTITIONS_MIN, 0));
+    assert_false(is_watched(all, &second, WATCH_PARTITIONS_MIN, 0));
+
+    assert_true(is_watched(all, &first, 1, WATCH_SHRINK_MS + 1));
+    assert_false(is_watched(all, &first, 1, WATCH_SHRINK_MS + 2));
+    assert_true(is_watched(all, &second, WATCH_PARTITIONS_MIN, WATCH_SHRINK_MS + 2));
+
+    fetch_watch_drop(second);
+    fetch_watches_destroy(all);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(grows_changes_and_forgets),
@@ -262,6 +289,7 @@ int main(void) {
         cmocka_unit_test(the_partitions_of_all_sessions_are_bounded),
         cmocka_unit_test(forgetting_all_ends_the_session),
         cmocka_unit_test(a_partition_twice_is_one),
+        cmocka_unit_test(watches_are_bounded_and_give_back_unused_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
