@@ -264,7 +264,7 @@ void sim_may_yield(void) {
 void sim_sleep_ns(int64_t ns) { sim_wait(NULL, sim_mono_ns() + (ns > 0 ? ns : 0)); }
 
 void sim_check_may_wait(const char *does) {
-    const struct sim_task *t = sim_running->current;
+    const struct sim_task *t = simulated() ? sim_running->current : NULL;
     bool holds_up_loop = t && this_thread.relay && !this_thread.left;
 
     if (holds_up_loop) fprintf(stderr, "thread %s %s, and has not left its loop\n", t->name, does);
