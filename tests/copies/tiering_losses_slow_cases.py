@@ -227,34 +227,80 @@ def tiering_is_turned_on_when_the_controller_no_longer_knows_why_it_was_off():
         check_shorter_retention_applies(nodes, p)
 
 
+def forget_that_tiering_is_on_again(nodes):
+    """Returns a partition with nine records on two brokers, and its objects."""
+    p = Partition(nodes, replicas=(1, 2))
+    equal(configure(nodes[1], "t", **OFF), 0, "turning off")
+    snapshot = snapshot_of_controller(nodes)
+    nodes.in_sync(nodes[1], "t", 2)
+    equal(configure(nodes[1], "t", remote_storage_enable="true"), 0, "turning on")
+    p.write(9)
+    for node in nodes.all[:2]:
+        p.wait_until(node, localStartOffset=8, problem=None)
+    before = objects(nodes.store, "t")
+
+    restore_controller(nodes, snapshot)
+    return p, before
+
+
 @case(needs=(), seconds=400)
 def a_restored_controller_has_forgotten_that_tiering_is_on_again():
     """Its metadata says that the objects are to be deleted. Later each replica must start with the first of them."""
     with with_controller(2) as nodes:
-        p = Partition(nodes, replicas=(1, 2))
-        equal(configure(nodes[1], "t", **OFF), 0, "turning off")
-        snapshot = snapshot_of_controller(nodes)
-        nodes.in_sync(nodes[1], "t", 2)
-        equal(configure(nodes[1], "t", remote_storage_enable="true"), 0, "turning on")
-        p.write(9)
-        for node in nodes.all[:2]:
-            p.wait_until(node, localStartOffset=8, problem=None)
-        before = objects(nodes.store, "t")
-
-        restore_controller(nodes, snapshot)
+        p, before = forget_that_tiering_is_on_again(nodes)
         await_deletions(nodes)
         equal(objects(nodes.store, "t"), before, "the objects")
 
         follow(nodes, await_finding(nodes, "TierForgotten", "t, which is no longer tiered"))
         has_records(p, range(9))
         leader = p.leader()
-        follower = nodes[3 - leader.id]
-        wait_for(lambda: p.tier(follower).get("deleteLagBytes") == 0 == p.tier(follower)["copyLagBytes"], "the follower's start", 60)
         nodes.in_sync(leader, "t", 2)
         with stopped(nodes, leader):
             has_records(p, range(9))
         await_deletions(nodes)
         equal(objects(nodes.store, "t"), before, "the objects at last")
+
+
+def await_stamped_start(nodes, offset):
+    def is_stamped():
+        with contextlib.suppress(FileNotFoundError):  # the leader has just replaced it
+            stamps = pathlib.Path(nodes.store).glob("tiering/*/topics/t-*/0/*.json")
+            return [json.loads(path.read_bytes()).get("log_start") for path in stamps] == [offset]
+        return False
+
+    wait_for(is_stamped, f"a stamp with the log start {offset}", 60)
+
+
+@case(needs=(), seconds=400)
+def a_replica_leads_before_its_start_has_gone_back():
+    with with_controller(2) as nodes:
+        p, before = forget_that_tiering_is_on_again(nodes)
+        await_deletions(nodes)
+        nodes.in_sync(nodes[1], "t", 2)
+        stop(nodes[2])
+        equal(configure(nodes[1], "t", remote_storage_enable="true"), 0, "turning on")
+        has_records(p, range(9))
+
+        with store_away(nodes):
+            start(nodes[2])
+            nodes.in_sync(nodes[1], "t", 2)
+            wait_for(lambda: all(len(shard["isrNodes"]) == 2 for shard in nodes[1].partitions(tiering.METADATA)), "the metadata's replicas", 60)
+            stop(nodes[1])
+        wait_for(lambda: p.start() == 0 or objects(nodes.store, "t") != before, "the new leader to act", 60)
+        equal(objects(nodes.store, "t"), before, "the objects")
+        has_records(p, range(9))
+
+        # What is deleted on purpose stays deleted, although its segment is still in the store.
+        p.delete_records(3)
+        await_stamped_start(nodes, 3)
+        stop(nodes[2])
+        start(nodes[2])
+        start(nodes[1])
+        nodes.complete(120)
+        nodes.in_sync(nodes[1], "t", 2)
+        p.write(1)
+        await_stamped_start(nodes, None)
+        has_records(p, range(3, 10))
 
 
 @case(needs=(), seconds=300)

@@ -70,7 +70,7 @@ static const char *requested_isr_text(const struct replica *p, char text[ISR_TEX
 static void reset_follower(struct follower *f, int64_t now_ms) {
     f->end = f->log_start = f->leader_end = f->cut_to = -1;
     f->broker_epoch = EPOCH_NOT_HEARD;
-    f->heard = f->had_no_more = false;
+    f->heard = f->start_is_current = f->had_no_more = false;
     f->fetched_ms = NEVER;
     f->caught_up_ms = f->in_isr ? now_ms : NEVER;
 }
@@ -352,6 +352,19 @@ int64_t leading_low_watermark(const struct replica *p) {
     return low;
 }
 
+void leading_start_moved_back(struct replica *p) {
+    for (int32_t i = 0; p->leading && i < p->leading->n; i++)
+        p->leading->followers[i].start_is_current = false;
+}
+
+bool leading_start_is_replicated(const struct replica *p) {
+    for (int32_t i = 0; p->leading && i < p->leading->n; i++) {
+        const struct follower *f = &p->leading->followers[i];
+        if (!f->start_is_current || f->log_start > log_start_offset(p->log)) return false;
+    }
+    return true;
+}
+
 void leading_await_low(struct replica *p, struct commit_waiter *w) {
     ASSERT(p->leading && leading_low_watermark(p) < w->offset);
     waits_add(&p->leading->low, w);
@@ -575,6 +588,7 @@ static void record_fetch(struct follower *f, const struct follower_fetch *fetch,
     if (f->out_of_sync && fetch->offset > f->end) atomic_store(&f->broker->advanced_ms, fetch->now_ms);
     f->end = fetch->offset;
     f->log_start = fetch->log_start;
+    f->start_is_current = true;
     if (log_end > f->leader_end) f->leader_end = log_end;
     f->fetched_ms = fetch->now_ms;
     f->broker_epoch = fetch->broker_epoch;

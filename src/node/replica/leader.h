@@ -38,6 +38,7 @@ struct follower {
     int64_t joining_epoch;
     int64_t cut_to;                     /* it has yet to follow a cut of the mirror to this offset; or -1 */
     bool heard;                         /* it has fetched in this epoch */
+    bool start_is_current;              /* it has also named its log_start since ours last moved back */
     bool lags;                          /* it was found to lag, and has not fetched since */
     bool missing, awaited, out_of_sync; /* counted among its broker's */
     bool in_isr, joining, leaving;      /* in the committed ISR; in the requested one */
@@ -107,6 +108,10 @@ int leading_knows(const struct replica *p, const struct follower_fetch *f);
 void leading_heard(struct replica *p, const struct follower_fetch *f);
 /* Is the log end that we last heard of at least that of this fetch? */
 bool leading_remembers(const struct replica *p, const struct follower_fetch *f);
+/* The log start has moved back. An answer with the higher one may still be on its way to a follower. */
+void leading_start_moved_back(struct replica *p);
+/* Is it known that no follower's log starts later than ours? Followers that are down count too. */
+bool leading_start_is_replicated(const struct replica *p);
 /* Is it in the ISR? Throttles do not hold back replicas in sync. */
 bool leading_has_in_sync(const struct replica *p, int32_t id);
 /* Is it in the ISR or the ELR? Then the high watermark has never passed it. */

@@ -75,6 +75,8 @@ struct stamp {
         enum limit_source source;
     } limits[RETENTION_LIMITS];
     struct remote_decisions decided;
+    bool has_start; /* a replica may still start too late, because the topic was not tiered for a while */
+    int64_t start;  /* the log's true start then; otherwise 0 */
 };
 
 struct tier {

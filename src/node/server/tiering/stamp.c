@@ -13,7 +13,11 @@
  *                                       changes nothing
  *
  * A retention that server.properties sets is no part of the metadata, and needs no decision. Nor does one
- * that was set while tiering was off on purpose: the stamp's was for segments that were given up then. */
+ * that was set while tiering was off on purpose: the stamp's was for segments that were given up then.
+ *
+ * Each replica moves its own log start back, and one that has not done so yet may be elected. It would delete
+ * the segments below its start. So the stamp has the true start until all replicas have reported it, and each
+ * new leader goes back to it first. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +28,7 @@
 #include "base/json/value.h"
 #include "base/log.h"
 #include "kafka/config/config.h"
+#include "node/replica/leader.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/topic_settings.h"
@@ -75,6 +80,7 @@ static int list_numbers(struct tiering *t, const struct remote_partition *of, st
 static void print_stamp(const struct stamp *stamp, struct json *j) {
     json_open(j, '{');
     json_int(j, "partitions", stamp->partitions);
+    if (stamp->has_start) json_int(j, "log_start", stamp->start);
     for (int i = 0; i < RETENTION_LIMITS; i++) {
         json_open_member(j, decision_names[i], '{');
         json_int(j, "value", stamp->limits[i].value);
@@ -109,6 +115,10 @@ static bool parse_stamp(const struct strbuf *text, struct stamp *stamp) {
     for (int i = 0; i < REMOTE_DECISIONS; i++)
         is_whole &= jvalue_integer(jvalue_get(jvalue_get(root, "decided_ms"), decision_names[i]), 0,
                                    INT64_MAX, &stamp->decided.at_ms[i]);
+
+    const struct jvalue *start = jvalue_get(root, "log_start");
+    stamp->has_start = start != NULL;
+    if (start) is_whole &= jvalue_integer(start, 0, INT64_MAX, &stamp->start);
 
     arena_free(&arena);
     return is_whole;
@@ -284,6 +294,7 @@ static bool has_same_settings(const struct stamp *a, const struct stamp *b) {
     for (int i = 0; i < RETENTION_LIMITS; i++)
         if (a->limits[i].value != b->limits[i].value || a->limits[i].source != b->limits[i].source)
             return false;
+    if (a->has_start != b->has_start || a->start != b->start) return false;
     return a->partitions == b->partitions && !memcmp(&a->decided, &b->decided, sizeof a->decided);
 }
 
@@ -339,8 +350,9 @@ bool tier_start_is_sure(struct tiering *t, struct tier *tier, const struct tier_
 
 /* ---- the reconcile job ---- */
 
-/* A log whose topic is not tiered starts with its first local segment. */
-static int restore_start(struct tiering *t, struct tier *tier, const struct tier_view *view,
+/* A log whose topic is not tiered starts with its first local segment. The records below `lowest` were
+ * deleted on purpose. */
+static int restore_start(struct tiering *t, struct tier *tier, const struct tier_view *view, int64_t lowest,
                          bool *store_is_empty, struct strbuf *problem) {
     const struct remote_partition *p = &tier->stored;
     struct stored_segment_ids stored = {0};
@@ -354,24 +366,45 @@ static int restore_start(struct tiering *t, struct tier *tier, const struct tier
         if (state != REMOTE_DELETE_STARTED && segment->start_offset < start) start = segment->start_offset;
     }
     vec_free(&stored);
-    if (err || start == view->log.start) return err;
+    if (start < lowest) start = lowest;
+    if (err || start >= view->log.start) return err;
 
     struct log *log = tier->replica->log;
     err = log_lower_start(log, start, clock_wall_ms());
+
+    /* After an error, too, the start may have moved. */
+    log_lock(log);
+    leading_start_moved_back(tier->replica);
+    replica_wake(tier->replica);
+    log_unlock(log);
     if (err) return err;
+
     LOG_WARN("tiering",
              "%s: the log starts at offset %lld again, with the records that it had in the store when "
              "the metadata forgot that it is tiered",
              log_name(log), (long long)start);
-
-    log_lock(log);
-    replica_wake(tier->replica);
-    log_unlock(log);
     return 0;
 }
 
-/* A follower's start only ever rises with its leader's. If it stayed higher, it would delete those records as
- * the next leader. */
+static void drop_start(struct stamp *stamp) {
+    stamp->has_start = false;
+    stamp->start = 0;
+}
+
+/* Keeps the stamp's start at the leader's, until no replica needs it. */
+static int track_start(struct tier *tier, const struct tier_view *view, struct stamp *stamp) {
+    struct replica *p = tier->replica;
+    log_lock(p->log);
+    bool leads = tier_is_as_seen(tier, view);
+    if (leads && leading_start_is_replicated(p))
+        drop_start(stamp);
+    else if (leads)
+        stamp->start = log_start_offset(p->log);
+    log_unlock(p->log);
+    return leads ? 0 : OE_NOT_LEADER;
+}
+
+/* A fetch only ever raises a follower's start. */
 static int follow_restored_start(struct tiering *t, struct tier *tier, const struct tier_view *view) {
     struct replica *p = tier->replica;
     log_lock(p->log);
@@ -403,11 +436,19 @@ static void report_kept_retention(struct tier *tier, const struct stamp *stamp, 
 static int update_as_leader(struct tiering *t, struct tier *tier, const struct tier_view *view,
                             const struct settings *now, struct strbuf *problem) {
     struct stamp stamp = tier->last_stamp;
-    bool store_is_empty = false;
-    int err = was_turned_on_twice(&stamp, now) ? restore_start(t, tier, view, &store_is_empty, problem) : 0;
+    if (now->stamp.decided.at_ms[DECIDED_OFF] > stamp.decided.at_ms[DECIDED_OFF]) drop_start(&stamp);
+
+    bool is_on_twice = was_turned_on_twice(&stamp, now), store_is_empty = false;
+    int err = 0;
+    if (is_on_twice || (stamp.has_start && tier->start_is_sure_in != view->leader_epoch)) {
+        err = restore_start(t, tier, view, stamp.start, &store_is_empty, problem);
+        stamp.has_start = true;
+    }
+    if (store_is_empty) drop_start(&stamp);
+    if (!err && stamp.has_start) err = track_start(tier, view, &stamp);
 
     /* Tiering may have been off for so long that the controller has dropped its note of that. */
-    if (store_is_empty) memcpy(stamp.limits, now->stamp.limits, sizeof stamp.limits);
+    if (is_on_twice && store_is_empty) memcpy(stamp.limits, now->stamp.limits, sizeof stamp.limits);
     bool keeps = follow_settings(&stamp, now);
     if (!err) {
         take_decision(&stamp, DECIDED_ON, now->stamp.decided.at_ms[DECIDED_ON]);
@@ -447,5 +488,6 @@ int tier_update_stamp(struct tiering *t, struct tier *tier, const struct tier_vi
 
     follow_settings(&stamp, &now);
     publish_stamp(t, tier, &stamp);
-    return now.stamp.decided.at_ms[DECIDED_ON] ? follow_restored_start(t, tier, view) : 0;
+    bool may_start_late = stamp.has_start || now.stamp.decided.at_ms[DECIDED_ON];
+    return may_start_late ? follow_restored_start(t, tier, view) : 0;
 }
