@@ -23,6 +23,7 @@ from lib import diagnostics
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CASES = {}
 SKIPPED = 77
+FAILURE_HEADING = "--- the failure\n"  # tests/run moves what follows it to the top of its report
 CLEANUPS = contextlib.ExitStack()  # main() leaves by os._exit, which runs no finalizers
 
 
@@ -153,6 +154,20 @@ def shown(command):
     return " ".join(w if len(w) < 80 else w[:30] + "…" + w[-30:] for w in words)
 
 
+def print_failure(error):
+    """The failing line and the message come first, because a log of CI may keep only some lines."""
+    frames = [f for f in traceback.extract_tb(error.__traceback__) if not f.filename.endswith("lib/case.py")]
+    where = " < ".join(f"{os.path.relpath(f.filename, ROOT)}:{f.lineno}" for f in reversed(frames))
+    kind = "" if isinstance(error, Failure) else f"{type(error).__name__}: "
+    print(f"{FAILURE_HEADING}{where}: {kind}{error}", flush=True)
+
+    if not isinstance(error, Failure):
+        traceback.print_exception(error, file=sys.stdout)
+    if isinstance(error, Timeout):
+        print(error.logs, end="", flush=True)
+        faulthandler.dump_traceback(sys.stdout)  # the other threads may be the reason
+
+
 def main():
     args = sys.argv[1:]
     if args == ["--list"]:
@@ -171,19 +186,7 @@ def main():
         sys.stdout.flush()
         os._exit(SKIPPED)
     except Exception as e:  # pylint: disable=broad-except
-        if isinstance(e, Timeout):
-            faulthandler.dump_traceback(sys.stdout)  # the other threads may be the reason
-            print(e.logs, end="")
-        if isinstance(e, Failure):
-            where = traceback.extract_tb(e.__traceback__)
-            lines = [
-                f"{os.path.relpath(f.filename, ROOT)}:{f.lineno}"
-                for f in where
-                if not f.filename.endswith("lib/case.py")
-            ]
-            print(f"{' < '.join(reversed(lines))}: {e}")
-        else:
-            traceback.print_exc(file=sys.stdout)
+        print_failure(e)
         sys.stdout.flush()
         os._exit(1)  # client libraries keep threads that would hold the process
     sys.stdout.flush()

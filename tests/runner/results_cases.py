@@ -66,6 +66,14 @@ def a_test_that_gives_up_shows_threads_and_logs():
 
 
 @case(needs=())
+def the_failing_line_and_its_message_come_first():
+    for failing, message in (("wait_for(bool, 'a miracle', 0)", "in vain: a miracle"), ("{}['key']", "KeyError: 'key'")):
+        _, printed = play([script("fails", WITH_A_NODE.format(then=f"print('chatter\\n' * 100); {failing}"), "it")])
+        shows(printed.splitlines()[2], "<string>:", message)
+        shows(printed, "chatter")
+
+
+@case(needs=())
 def ci_allows_only_listed_skips():
     skips = "import sys; print(sys.argv[1]); sys.exit(77)"
     listed = "this machine has no protection keys"

@@ -7,16 +7,25 @@ import tempfile
 import threading
 import time
 
-from lib.case import SKIPPED
+from lib.case import FAILURE_HEADING, SKIPPED
 from runner import lists, tiers, times
 from runner.catalog import Test
 from runner.fixtures import TAIL, Fixtures, SanitizerReports, Unavailable
 from runner.processes import Processes, Processors
 
 LONGEST = 12  # programs whose times are shown at the end
+FAILURE_LINES = 400  # shown of a test's own report, which has logs and stacks
 PAUSE = 0.1  # seconds over which the processors' load is judged
 GRACE = 150  # seconds after the end of a share, at which the tests that still run are cut off
 SHOW_LAST_LINE = ("nodes/commit", "sweeps/commit")  # it names their seeds
+
+
+def failure_first(lines):
+    """What is shown of a failed test's output: its own report of the failure, and then the last lines before that."""
+    before, _, failure = "".join(lines).partition(FAILURE_HEADING)
+    tail = "".join(before.splitlines(keepends=True)[-TAIL:])
+    report = "".join(failure.splitlines(keepends=True)[:FAILURE_LINES])
+    return f"{report}--- output before the failure\n{tail}" if report and tail else report + tail
 
 
 class Run:
@@ -101,7 +110,7 @@ class Run:
             print(f"cut   {test.name} ({seconds:.1f} s): the time for the share is over", flush=True)
         else:
             why = died or (f"no end after {limit:.0f} s" if ended.status is None else f"status {ended.status}")
-            parts = [why, "".join(lines[-TAIL:]), ended.stacks_and_logs, *self.fixtures.logs(test.needs, marks)]
+            parts = [why, failure_first(lines), ended.stacks_and_logs, *self.fixtures.logs(test.needs, marks)]
             self.record("FAIL", test, seconds, "\n".join(filter(None, parts)))
 
     def side_by_side(self, tests):
