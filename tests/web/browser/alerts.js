@@ -1,11 +1,37 @@
 // Stories of an operator who gets an alert (reader.js).
 "use strict";
-const { HOSTILE, go, judge, meanwhile, reach, tell } = require("./reader.js");
+const { HOSTILE, check, go, judge, meanwhile, reach, tell } = require("./reader.js");
 
 const press = async (page, locator) => {
   await reach(page, locator);
   await page.keyboard.press("Enter");
 };
+
+/** Waits with the focus on a button until a redraw has changed its label. */
+async function checkFocusOutlastsLabel(page, button) {
+  await reach(page, button);
+  await page.getByRole("button", { name: await button.getAttribute("aria-label"), exact: true }).waitFor({ state: "detached" });
+  check(await button.evaluate((e) => e === document.activeElement), "a new label has taken the focus");
+}
+
+/** Runs in the page. Returns what has the focus after each redraw of a list and of a table; it begins on the link b. */
+async function focusAfterRedraws() {
+  const { h, redraw, table } = await import(new URL("ui.js", document.querySelector("script[type=module]").src));
+  const link = (name, i) => h("a", { href: `#${name}`, title: `place ${i}`, class: i ? "warn" : "bad" }, name);
+  const list = h("div"), grid = table("Links", [{ name: "Link", cell: link }], [], "");
+
+  return [[list, (names) => redraw(list, names.map(link))], [grid.box, grid.update]].map(([box, draw]) => {
+    document.body.append(box);
+    draw([..."ab"]);
+    box.querySelector("[href='#b']").focus();
+    const seen = ["cab", "bac", "acb", "acd"].map((names) => {
+      draw([...names]);
+      return box.textContent.slice(-3) + (document.activeElement.hash ?? "");
+    });
+    box.remove();
+    return seen.join(" ");
+  });
+}
 
 tell({
   /** By keyboard: a changed rule fires, the sign leads to it, and a silence takes the sign away. */
@@ -30,6 +56,8 @@ tell({
     await page.getByRole("heading", { name: HOSTILE }).waitFor();
     await page.getByText("ottla why group").waitFor();
     await judge(page, "alerts, two");
+    await checkFocusOutlastsLabel(page, page.getByRole("button", { name: /^Silence: group/ }));
+    for (const seen of await page.evaluate(focusAfterRedraws)) check(seen === "cab#b bac#b acb#b acd", `the focus after redraws: ${seen}`);
     for (const name of [/^Silence: broker 1 has/, /^Silence: group/]) {
       await press(page, page.getByRole("button", { name }));
       await page.getByLabel("Reason").fill(HOSTILE);

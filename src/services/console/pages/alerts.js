@@ -54,12 +54,12 @@ async function silence(like) {
 function card(a) {
   const tone = a.state === "firing" && !a.silenced ? TONES[a.severity] : "";
   const links = Object.entries(a.labels).filter(([name]) => PAGES[name]).map(([name, value]) => [" · ", h("a", { href: `#/${PAGES[name]}/${url(value)}` }, `${name} ${value}`)]);
-  return h("article", { class: `card alert ${tone}` },
+  return h("article", { class: `card alert ${tone}`, "data-key": `${a.rule} ${named(a.labels)}` },
     h("div", { class: "bar" }, h("h2", {}, capital(a.summary, a.labels)),
       a.state === "pending" ? h("span", { class: "tag", title: "It fires if it lasts" }, "pending") : null,
       a.silenced ? h("span", { class: "tag" }, "silenced") : null,
       h("span", { class: `tag ${tone}` }, a.severity),
-      a.silenced ? null : h("button", { class: "plain", "aria-label": `Silence: ${a.summary}`, onclick: () => attempt(() => silence(a)), ...needsWrite() }, "Silence")),
+      a.silenced ? null : h("button", { class: "plain", "data-key": "silence", "aria-label": `Silence: ${a.summary}`, onclick: () => attempt(() => silence(a)), ...needsWrite() }, "Silence")),
     h("p", {}, `${capital(a.cause, a.labels)}.`),
     h("p", { class: "quiet" }, a.rule, " since ", time(a.since), links),
     h("pre", {}, a.mend));

@@ -12,25 +12,62 @@ export function h(tag, props, ...children) {
   return e;
 }
 
-/** Are the nodes equal, apart from their children? */
-function isAlike(a, b) {
-  if (a.nodeName !== b.nodeName || a.nodeValue !== b.nodeValue) return false;
-  const names = a.getAttributeNames?.() ?? [];
-  return names.length === (b.attributes?.length ?? 0) && names.every((name) => a.getAttribute(name) === b.getAttribute(name));
+const TONES = new Set(["good", "warn", "warning", "bad", "error"]); // classes that only give a colour
+const PASSING = new Set(["class", "title", "open"]); // attributes that may change while an element stays the same thing
+
+/**
+ * Two nodes with the same identity show the same thing. An element whose label or link has changing figures needs a data-key.
+ * @param {Node} node
+ */
+function identity(node) {
+  if (!(node instanceof Element)) return `#${node.nodeValue}`;
+  if (node.hasAttribute("data-key")) return `${node.nodeName} ${node.getAttribute("data-key")}`;
+
+  const lasting = node.getAttributeNames().filter((name) => !PASSING.has(name)).sort().map((name) => [name, node.getAttribute(name)]);
+  return JSON.stringify([node.nodeName, [...node.classList].filter((name) => !TONES.has(name)), lasting]);
 }
 
-/** Makes the children of `old` like those of `fresh`. What has not changed stays, with the reader's focus and selection. */
+/** Makes a node like a fresh one of the same identity, and returns it. */
+function renew(old, fresh) {
+  if (old.nodeType !== Node.ELEMENT_NODE) return old;
+  if (old.nodeName === "DETAILS") fresh.open = old.open; // the reader's choice
+
+  for (const name of old.getAttributeNames()) if (!fresh.hasAttribute(name)) old.removeAttribute(name);
+  for (const { name, value } of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+  for (const name of ["onclick", "onchange", "checked"]) if (name in fresh) old[name] = fresh[name];
+  morph(old, fresh);
+  return old;
+}
+
+/** Makes the children of `old` like those of `fresh`. A child that keeps its identity stays, with the reader's focus and selection. */
 function morph(old, fresh) {
-  const wanted = [...fresh.childNodes];
-  while (old.childNodes.length > wanted.length) old.lastChild.remove();
-  wanted.forEach((node, i) => {
-    const there = old.childNodes[i];
-    if (!there) return old.append(node);
-    if (there.nodeName === "DETAILS" && node.nodeName === "DETAILS" && there.dataset.key === node.dataset.key) node.open = there.open; // the reader's choice
-    if (!isAlike(there, node)) return there.replaceWith(node);
-    for (const name of ["onclick", "onchange", "checked"]) if (name in node) there[name] = node[name];
-    morph(there, node);
+  const spare = new Map();
+  for (const node of old.childNodes) {
+    const key = identity(node);
+    if (!spare.has(key)) spare.set(key, []);
+    spare.get(key).push(node);
+  }
+  const wanted = [...fresh.childNodes].map((node) => {
+    const there = spare.get(identity(node))?.shift();
+    return there ? renew(there, node) : node;
   });
+  for (const node of [...spare.values()].flat()) node.remove();
+
+  wanted.forEach((node, i) => {
+    // A node that moves loses the focus, so the others move around it.
+    while (old.childNodes[i] !== node && node.contains(document.activeElement)) old.append(old.childNodes[i]);
+    if (old.childNodes[i] !== node) old.insertBefore(node, old.childNodes[i] ?? null);
+  });
+}
+
+/**
+ * Gives the focus to the element that has replaced `lost` somewhere in `parent`, if only one can be meant.
+ * @param {Element} parent
+ * @param {Element} lost
+ */
+function refocus(parent, lost) {
+  const [twin, another] = [...parent.querySelectorAll(lost.localName)].filter((e) => identity(e) === identity(lost) && e.textContent === lost.textContent);
+  if (twin instanceof HTMLElement && !another) twin.focus({ preventScroll: true });
 }
 
 /** Like replaceChildren, for what is drawn again and again. The children may be copied, so keep no reference to them. */
@@ -352,9 +389,11 @@ export function table(caption, columns, rows, empty) {
     columns.forEach((c, i) => (heads[i].ariaSort = c === order ? (up ? "ascending" : "descending") : null));
     grid.className = list.length > LONG ? "long" : "";
     grid.ariaRowCount = Math.max(list.length, 1) + 1;
+    const focused = document.activeElement;
     if (!drawn.size) body.replaceChildren();
     for (const [i, tr] of drawn) if (i < list.length) morph(tr, line(i));
     place();
+    if (focused && !focused.isConnected) refocus(body, focused); // its row may have another place now
     if (!list.length) body.append(h("tr", {}, h("td", { colspan: columns.length, class: "empty" }, typeof empty === "function" ? empty() : empty)));
   }
 
