@@ -245,6 +245,25 @@ def a_proxy_fails_in_front_of_one_broker() -> None:
         scene.await_end("ListenerBlocked")
 
 
+@case(needs=(), seconds=300)
+def a_broker_starts_with_an_address_that_no_client_reaches() -> None:
+    nodes = Nodes(BOTH, BOTH)
+    gates = add_gates(nodes)
+    gates[0].refuse()
+    with nodes:
+
+        def is_long_unused() -> bool:
+            return any(one.get("unusedMs", 0) > 15000 for one in nodes[1].ask("DescribeCauses", 0, wantsSymptoms=True)["usedListeners"])
+
+        wait_for(is_long_unused, "an unused listener", PATIENCE, 1)
+        check("ListenerBlocked" not in str(findings_of(nodes[1].bootstrap)), "a listener that nobody uses is reported")
+        equal(gates[1].connections, 0, "the connections")
+
+        with wire.Connection(f"{LOOPBACK}:{gates[1].port}") as c:
+            c.call("ListGroups", 0)
+        await_finding(nodes[1].bootstrap, "ListenerBlocked", "broker 1")
+
+
 @contextmanager
 def idle_gates(own_host: str, gate_host: str) -> Iterator[tuple[str, list[Gate]]]:
     """Each of two brokers has had one client through its gate, a while ago. Also yields the bootstrap address."""

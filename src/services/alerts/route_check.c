@@ -120,7 +120,19 @@ static bool is_within_reach(struct route_check *check, struct admin *a, const st
     return has_answered(check, listener);
 }
 
-static bool is_silent(const struct tried_route *route) { return route->listener->silent_ms >= SILENT_MS; }
+static bool is_used(const struct tried_route *route) { return route->listener->silent_ms >= 0; }
+
+static bool is_used_anywhere(struct route_check *check, struct kstr listener) {
+    vec_each (route, &check->routes)
+        if (is_used(route) && kstr_equal(route->listener->name, listener)) return true;
+    return false;
+}
+
+static int64_t silence_ms(const struct tried_route *route) {
+    return is_used(route) ? route->listener->silent_ms : route->listener->unused_ms;
+}
+
+static bool is_silent(const struct tried_route *route) { return silence_ms(route) >= SILENT_MS; }
 
 static bool is_failing(const struct route_check *check, const struct tried_route *route) {
     switch (route->state) {
@@ -173,7 +185,7 @@ static const char *describe_route(struct admin *a, const struct tried_route *rou
 
     char time[DURATION_TEXT];
     return arena_printf(&a->arena, "%s; the broker runs, but has heard no client there for about %s", text,
-                        format_duration(time, listener->silent_ms));
+                        format_duration(time, silence_ms(route)));
 }
 
 const struct seen_route *route_check_finish(struct route_check *check, struct admin *a) {
@@ -183,6 +195,7 @@ const struct seen_route *route_check_finish(struct route_check *check, struct ad
     vec_each (route, &check->routes) {
         if (clock_mono_ms() > end_ms) break;
         if (!is_silent(route) && !route->listener->is_forwarded) continue;
+        if (!is_used_anywhere(check, route->listener->name)) continue;
         if (found && found->node == route->node) continue;
         if (!is_worth_trying(check, route) || !fails_twice(check, a, route)) continue;
 

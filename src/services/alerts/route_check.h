@@ -1,6 +1,8 @@
 /* Tries the advertised addresses that clients use. A broker cannot tell a blocked listener from idle clients,
  * and it does not see a slow proxy at all. So a listener is tried if its clients have fallen silent, or if
  * they come through a forwarded port. That takes one ApiVersions request or TLS hello, and no login.
+ * A broker that has started with a wrong address never had clients there. So an unused listener counts as
+ * silent since the start, if clients use the same listener of another broker.
  *
  * A listener may be meant for another network, as is usual with containers. So:
  *   1. A loopback address is tried only if this machine reaches the broker by loopback, and any other

@@ -58,6 +58,7 @@ struct arrived_host {
 struct arrivals {
     struct node *node;
     int64_t timeout_ms;
+    int64_t began_ms; /* monotonic */
     struct mutex lock;
     struct hashmap hosts; /* "listener host" and "listener " → struct arrived_host, owned */
     int64_t next_turn_ms;
@@ -161,6 +162,8 @@ int64_t arrivals_silent_ms(struct arrivals *a, struct kstr listener, struct kstr
     mutex_unlock(&a->lock);
     return silent_ms;
 }
+
+int64_t arrivals_watched_ms(const struct arrivals *a) { return clock_mono_ms() - a->began_ms; }
 
 bool arrivals_take_turn(struct arrivals *a, int64_t now_ms) {
     if (!a) return false;
@@ -434,6 +437,7 @@ struct arrivals *arrivals_create(struct node *n) {
     struct arrivals *a = xcalloc(1, sizeof *a);
     a->node = n;
     a->timeout_ms = config_arrival_timeout_ms(n->config);
+    a->began_ms = clock_mono_ms();
     mutex_init(&a->lock);
     hashmap_init(&a->hosts, n->seed);
     return a;

@@ -62,6 +62,8 @@ void arrivals_hear(const struct connection *c);
 int64_t arrivals_silent_ms(struct arrivals *a, struct kstr listener, struct kstr host);
 /* The local port at which the first client of the listener has arrived. 0: none has. */
 int arrivals_port(struct arrivals *a, struct kstr listener);
+/* For how long arrivals have been noted. */
+int64_t arrivals_watched_ms(const struct arrivals *a);
 /* Limits how often other brokers are asked about silent hosts. False: not now, or `a` is NULL. */
 bool arrivals_take_turn(struct arrivals *a, int64_t now_ms);
 /* The other brokers' answer about an absentee (node_hooks.client_is_absent). */

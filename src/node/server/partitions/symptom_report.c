@@ -129,23 +129,23 @@ static void add_used_listeners(struct request *r, struct describe_causes_respons
     enum { WITH_TLS = 1 }; /* a bit of SecurityProtocol.id */
     struct arrivals *arrivals = r->node->network->arrivals;
     const struct broker *self = image_broker(request_image(r), r->node->id);
-    if (!self) return;
+    if (!self || !arrivals) return;
 
     out->used_listeners = request_array(r, (size_t)self->endpoints_n, sizeof *out->used_listeners);
     for (int32_t i = 0; out->used_listeners && i < self->endpoints_n; i++) {
         const struct endpoint *e = &self->endpoints[i];
         int port = arrivals_port(arrivals, kstr_of(e->listener));
-        if (!port) continue;
+        bool is_asked_here = !strcmp(e->listener, request_listener(r));
+        if (!port && is_asked_here) continue;
 
         out->used_listeners[out->used_listeners_n++] = (struct describe_causes_response_used_listener){
             .name = kstr_of(e->listener),
             .host = kstr_of(e->host),
             .port = e->port,
             .has_tls = e->security_protocol & WITH_TLS,
-            .is_forwarded = port != e->port,
-            .silent_ms = strcmp(e->listener, request_listener(r))
-                             ? arrivals_silent_ms(arrivals, kstr_of(e->listener), KSTR(""))
-                             : 0,
+            .is_forwarded = port && port != e->port,
+            .silent_ms = is_asked_here ? 0 : arrivals_silent_ms(arrivals, kstr_of(e->listener), KSTR("")),
+            .unused_ms = port ? 0 : arrivals_watched_ms(arrivals),
         };
     }
 }
