@@ -26,7 +26,7 @@
  * commitSync after each poll (closed loop).
  *
  * What is printed is KEY=VALUE figures. cpu_us_*: CPU time of the process -P; load_cpu_s: our own, which must
- * be small beside elapsed_s. coordinator_us_*: CPU time of ottla's coordinator thread.
+ * be small beside elapsed_s. coordinator_us_*: CPU time of ottla's coordinator threads.
  * Exit status 0, or 1 when an answer was wrong. */
 #include "bench/coordinate.h"
 

@@ -133,6 +133,7 @@ void member_configure(struct member *m, struct random *r) {
     override(m, "log.cleaner.min.cleanable.ratio=0.1");
     override(m, "log.cleaner.dedupe.buffer.size=2097152");
     override(m, "offsets.topic.num.partitions=3");
+    override(m, "group.coordinator.threads=%d", 1 + (int)random_below(r, 3));
     override(m, "group.consumer.min.session.timeout.ms=3000");
     override(m, "group.consumer.session.timeout.ms=6000");
     override(m, "group.consumer.min.heartbeat.interval.ms=500");

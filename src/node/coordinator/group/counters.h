@@ -1,4 +1,4 @@
-/* What the group coordinator counts for /metrics, summed over all shards of a node. The coordinator's thread
+/* What the group coordinator counts for /metrics, summed over the shards of one thread. That thread
  * adds, any thread reads. Source: GroupCoordinatorMetrics. */
 #ifndef OTTLA_NODE_COORDINATOR_GROUP_COUNTERS_H
 #define OTTLA_NODE_COORDINATOR_GROUP_COUNTERS_H

@@ -37,7 +37,18 @@ struct coord *coord_create(struct loop *loop, struct workers *workers, const str
     c->timer.on_due = on_timer;
     c->release.deliver = coord_release_held;
     c->codec = codec_create();
+    c->self = c;
+    coord_form_team(&c->self, 1);
     return c;
+}
+
+void coord_form_team(struct coord *const *members, int n) {
+    for (int i = 0; i < n; i++) {
+        ASSERT(members[i]->kind == members[0]->kind && !members[i]->cap);
+        members[i]->team = members;
+        members[i]->team_n = n;
+        members[i]->rank = i;
+    }
 }
 
 bool coord_stop(struct coord *c) {
@@ -59,14 +70,18 @@ void coord_destroy(struct coord *c) {
 
 int32_t coord_partition_of(const struct coord *c, struct kstr key) {
     return jstring_partition(key.s, (size_t)key.len,
-                             atomic_load_explicit(&c->partitions_wanted, memory_order_relaxed));
+                             atomic_load_explicit(&c->team[0]->partitions_wanted, memory_order_relaxed));
 }
 
-int32_t coord_count_active(const struct coord *c) { return c->active; }
+int32_t coord_count_active(const struct coord *c) {
+    int32_t active = 0;
+    for (int i = 0; i < c->team_n; i++) active += c->team[i]->active;
+    return active;
+}
 
 void coord_set_partitions(struct coord *c, int32_t partitions) {
     ASSERT(partitions > 0);
-    atomic_store_explicit(&c->partitions_wanted, partitions, memory_order_relaxed);
+    atomic_store_explicit(&c->team[0]->partitions_wanted, partitions, memory_order_relaxed);
 }
 
 /* ---- timers ---- */
@@ -147,11 +162,8 @@ struct news {
 static void on_news(struct mail *mail);
 
 static struct news *news(struct coord *c, enum news_kind kind) {
-    struct news *m = xcalloc(1, sizeof *m);
-    m->mail.deliver = on_news;
-    m->coord = c;
-    m->kind = kind;
-    m->partition = -1;
+    struct news *m = xmalloc(sizeof *m);
+    *m = (struct news){.mail.deliver = on_news, .coord = c, .kind = kind, .partition = -1};
     return m;
 }
 
@@ -211,12 +223,12 @@ static void on_news(struct mail *mail) {
 
 static void post(struct coord *c, enum news_kind kind, int32_t partition, int32_t leader_epoch,
                  int64_t offset) {
-    struct news *m = news(c, kind);
+    struct news *m = news(coord_owner(c, partition), kind);
     ASSERT(partition >= 0);
     m->partition = partition;
     m->leader_epoch = leader_epoch;
     m->offset = offset;
-    loop_post(c->loop, &m->mail);
+    loop_post(m->coord->loop, &m->mail);
 }
 
 void coord_elected(struct coord *c, int32_t partition, int32_t leader_epoch) {
@@ -228,15 +240,19 @@ void coord_committed(struct coord *c, int32_t partition, int64_t offset) {
 }
 
 void coord_metadata(struct coord *c, struct image *image, const struct kstr *changed, int32_t n, bool added) {
-    struct news *m = news(c, NEWS_METADATA);
-    m->image = image_ref(image);
-    m->added = added;
-    m->topics = shard_topics_new(changed, NULL, n);
-    loop_post(c->loop, &m->mail);
+    for (int i = 0; i < c->team_n; i++) {
+        struct news *m = news(c->team[i], NEWS_METADATA);
+        m->image = image_ref(image);
+        m->added = added;
+        m->topics = shard_topics_new(changed, NULL, n);
+        loop_post(m->coord->loop, &m->mail);
+    }
 }
 
 void coord_topics_deleted(struct coord *c, const struct kstr *names, const struct uuid *ids, int32_t n) {
-    struct news *m = news(c, NEWS_TOPICS);
-    m->topics = shard_topics_new(names, ids, n);
-    loop_post(c->loop, &m->mail);
+    for (int i = 0; i < c->team_n; i++) {
+        struct news *m = news(c->team[i], NEWS_TOPICS);
+        m->topics = shard_topics_new(names, ids, n);
+        loop_post(m->coord->loop, &m->mail);
+    }
 }

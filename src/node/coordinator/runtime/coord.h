@@ -1,10 +1,14 @@
 /* The coordinator runtime. It manages the partitions of an internal topic that this node leads; each has a
  * shard of state, of one kind (kind.h). The runtime loads a shard from the log, brings each request to its
- * shard, appends what a step writes as one batch, and answers when that is committed. A node has one runtime
- * for each kind. Source: CoordinatorRuntime, CoordinatorLoaderImpl.
+ * shard, appends what a step writes as one batch, and answers when that is committed.
+ * Source: CoordinatorRuntime, CoordinatorLoaderImpl.
  *
  * Everything runs on one loop, except that a worker reads the log during a load. Functions marked [any] may
- * be called from every thread; they only post. */
+ * be called from every thread; they only post.
+ *
+ * Several runtimes of one kind, each on its own loop, can form a team. Partition p then belongs to member
+ * p modulo their number, and the functions marked [any] act on the whole team. "Coordinator's thread" means
+ * that of the partition's member. */
 #ifndef OTTLA_NODE_COORDINATOR_RUNTIME_COORD_H
 #define OTTLA_NODE_COORDINATOR_RUNTIME_COORD_H
 
@@ -95,6 +99,7 @@ struct coord_op {
     bool hurries;
     /* Its sender looks for the coordinator again after an error, so a hanging disk does not hold it. */
     bool is_from_client;
+    bool is_skipped;                   /* coord_submit leaves it out, so it is never done */
     uint64_t guard;                    /* for what it writes within a transaction, see coord_batch */
     int16_t error;                     /* set when a COORD_MARKER is done */
     struct arena *arena;               /* for the response; only the coordinator may touch it meanwhile */
@@ -104,7 +109,7 @@ struct coord_op {
     /* private */
     struct mail mail;
     struct coord *coord;
-    int32_t n;
+    struct coord_siblings *siblings; /* NULL: no other thread shares its arena */
     bool answered;
     int64_t submitted_ns;
 };
@@ -112,6 +117,9 @@ struct coord_op {
 /* workers and config are borrowed. partitions: how many the topic has, or will have when it is created. */
 struct coord *coord_create(struct loop *loop, struct workers *workers, const struct coord_config *config,
                            const struct coord_log_ops *ops, int32_t partitions, uint64_t seed);
+/* Call before anything else is done with the members. The array is borrowed. Their shards may use an op's arena
+ * only during its step, unless that op was submitted alone. */
+void coord_form_team(struct coord *const *members, int n);
 /* On the loop's thread, or after it has ended; loads must have ended. Waiting requests are answered with
  * NOT_COORDINATOR. */
 void coord_destroy(struct coord *c);
@@ -142,7 +150,8 @@ void coord_metadata(struct coord *c, struct image *image, const struct kstr *cha
  * that is due. */
 bool coord_catch_up(struct coord *c);
 
-/* [any] Submits an array of n requests at once; each is done on its own. */
+/* [any] Submits an array of n requests at once; each is done on its own. They may share an arena and an
+ * owner: no two of their steps or `done` calls run at the same time. */
 void coord_submit(struct coord *c, struct coord_op *ops, int32_t n);
 
 /* Coordinator's thread: a shard answers a request itself. The response is in the op's arena; NULL: no memory.

@@ -3,7 +3,6 @@
  * histogram. Without measures (m NULL) no clock is read. */
 #include "node/coordinator/runtime/measures.h"
 
-#include <math.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -25,19 +24,23 @@ void coord_measures_free(struct coord_measures *m) {
     free(m);
 }
 
-struct coord_load_view coord_measures_loads(struct coord_measures *m, int64_t now_ms) {
-    struct coord_load_view v = {NAN, NAN};
-    int64_t sum = 0, max = 0, n = 0;
+void coord_measures_add_to(struct coord_measures *m, int64_t now_ms, struct coord_measures_view *v) {
+    for (int i = 0; i < COORD_STATES; i++) v->partitions[i] += counter_get(&m->partitions[i]);
+    v->queued += atomic_load_explicit(&m->queued, memory_order_relaxed);
+    histogram_add_to(&m->queue, &v->queue);
+    histogram_add_to(&m->step, &v->step);
+    histogram_add_to(&m->append, &v->append);
+    histogram_add_to(&m->commit, &v->commit);
+    histogram_add_to(&m->answer, &v->answer);
+
     mutex_lock(&m->lock);
     for (uint32_t i = 0; i < m->loads_n && i < COORD_LOADS; i++) {
         if (m->loads[i].at_ms + WINDOW_MS < now_ms) continue;
-        n++;
-        sum += m->loads[i].ms;
-        if (m->loads[i].ms > max) max = m->loads[i].ms;
+        v->loads++;
+        v->loads_ms += m->loads[i].ms;
+        if (m->loads[i].ms > v->longest_load_ms) v->longest_load_ms = m->loads[i].ms;
     }
     mutex_unlock(&m->lock);
-    if (n) v = (struct coord_load_view){(double)max, (double)sum / (double)n};
-    return v;
 }
 
 void coord_measure_state(struct coord_measures *m, int from, int to) {
@@ -53,25 +56,22 @@ void coord_measure_load(struct coord_measures *m, int64_t now_ms, int64_t ms) {
     mutex_unlock(&m->lock);
 }
 
-int64_t coord_measure_submit(struct coord_measures *m, int32_t n) {
+int64_t coord_measure_submit(struct coord_measures *m) {
     if (!m) return 0;
-    atomic_fetch_add_explicit(&m->queued, n, memory_order_relaxed);
+    atomic_fetch_add_explicit(&m->queued, 1, memory_order_relaxed);
     return clock_mono_ns();
 }
 
-int64_t coord_measure_begin(struct coord_measures *m, int32_t n, int64_t submitted) {
+int64_t coord_measure_begin(struct coord_measures *m, int64_t submitted) {
     if (!m) return 0;
     int64_t now = clock_mono_ns();
-    atomic_fetch_sub_explicit(&m->queued, n, memory_order_relaxed);
-    for (int32_t i = 0; i < n; i++) histogram_record(&m->queue, now - submitted);
+    atomic_fetch_sub_explicit(&m->queued, 1, memory_order_relaxed);
+    histogram_record(&m->queue, now - submitted);
     return now;
 }
 
-int64_t coord_measure_step(struct coord_measures *m, int64_t since) {
-    if (!m) return 0;
-    int64_t now = clock_mono_ns();
-    histogram_record(&m->step, now - since);
-    return now;
+void coord_measure_step(struct coord_measures *m, int64_t since) {
+    if (m) histogram_record(&m->step, clock_mono_ns() - since);
 }
 
 int64_t coord_measure_now(const struct coord_measures *m) { return m ? clock_mono_ns() : 0; }

@@ -35,21 +35,22 @@ struct coord_measures {
 struct coord_measures *coord_measures_new(int timed_api);
 void coord_measures_free(struct coord_measures *m); /* NULL: nothing */
 
-/* Loads of the last 30 seconds. max and average are NaN if there were none, as in the reference. */
-struct coord_load_view {
-    double max_ms, average_ms;
+/* The measures of several threads, added up. */
+struct coord_measures_view {
+    int64_t partitions[COORD_STATES], queued;
+    struct histogram_view queue, step, append, commit, answer;
+    int64_t loads, loads_ms, longest_load_ms; /* of the last 30 seconds */
 };
-struct coord_load_view coord_measures_loads(struct coord_measures *m, int64_t now_ms);
+void coord_measures_add_to(struct coord_measures *m, int64_t now_ms, struct coord_measures_view *v);
 
 /* For the runtime. Without measures (NULL) nothing is done. A partition changes from one state to another;
  * -1: none. */
 void coord_measure_state(struct coord_measures *m, int from, int to);
 void coord_measure_load(struct coord_measures *m, int64_t now_ms, int64_t ms);
-/* Time stamps in ns: n requests are submitted; their steps begin; a request that began at `since` has ended.
- * 0 without measures. */
-int64_t coord_measure_submit(struct coord_measures *m, int32_t n);
-int64_t coord_measure_begin(struct coord_measures *m, int32_t n, int64_t submitted);
-int64_t coord_measure_step(struct coord_measures *m, int64_t since);
+/* A request is submitted; its step begins; that has ended. Time stamps are in ns, and 0 without measures. */
+int64_t coord_measure_submit(struct coord_measures *m);
+int64_t coord_measure_begin(struct coord_measures *m, int64_t submitted);
+void coord_measure_step(struct coord_measures *m, int64_t since);
 /* Returns the time now, and adds the time since then to a histogram of m. */
 int64_t coord_measure_now(const struct coord_measures *m);
 void coord_measure_since(const struct coord_measures *m, struct histogram *h, int64_t since);

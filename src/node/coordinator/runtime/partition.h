@@ -57,6 +57,9 @@ struct coord_partition {
 
 struct coord {
     const struct coord_kind *kind;
+    struct coord *const *team; /* all members; without a team, this one */
+    struct coord *self;
+    int team_n, rank; /* team[rank] is this one */
     struct loop *loop;
     struct workers *workers;
     const struct coord_config *config;
@@ -75,6 +78,11 @@ struct coord {
     struct image *image; /* the newest metadata, a reference; NULL: none yet */
     struct codec *codec;
 };
+
+/* The member of the team that has this partition. */
+static inline struct coord *coord_owner(const struct coord *c, int32_t partition) {
+    return c->team[(uint32_t)partition % (uint32_t)c->team_n];
+}
 
 /* partition.c */
 void coord_partition_open(struct coord *c, int32_t index, int32_t leader_epoch);

@@ -1,11 +1,49 @@
 /* Brings requests to their partition, answers those whose partition is not here, and returns the results.
  * Source: CoordinatorRuntime.contextOrThrow. */
+#include <stdlib.h>
+
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/container_of.h"
+#include "base/mem.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/runtime/measures.h"
 #include "node/coordinator/runtime/partition.h"
+
+/* ---- requests that were submitted together, and may be on different threads ---- */
+
+struct coord_siblings {
+    struct mutex lock; /* of their arena and their owner; never held during an append */
+    int32_t left;
+};
+
+static struct coord_siblings *create_siblings(int32_t n) {
+    struct coord_siblings *siblings = xmalloc(sizeof *siblings);
+    mutex_init(&siblings->lock);
+    siblings->left = n;
+    return siblings;
+}
+
+static void lock_siblings(const struct coord_op *op) {
+    if (op->siblings) mutex_lock(&op->siblings->lock);
+}
+
+static void unlock_siblings(const struct coord_op *op) {
+    if (op->siblings) mutex_unlock(&op->siblings->lock);
+}
+
+static void return_to_owner(struct coord_op *op) {
+    struct coord_siblings *siblings = op->siblings;
+    lock_siblings(op);
+    op->done(op); /* may free it */
+    if (!siblings) return;
+
+    bool is_last = --siblings->left == 0;
+    mutex_unlock(&siblings->lock);
+    if (!is_last) return;
+    mutex_destroy(&siblings->lock);
+    free(siblings);
+}
 
 /* ---- the way back ---- */
 
@@ -15,12 +53,15 @@ void coord_answer(struct coord_op *op, const void *response) {
     op->answered = true;
     op->response = response;
     if (m && op->api == m->timed_api) coord_measure_since(m, &m->answer, op->submitted_ns);
-    op->done(op);
+    return_to_owner(op);
 }
 
 void coord_answer_error(struct coord_op *op, int16_t error) {
     op->error = error;
-    coord_answer(op, op->api == COORD_MARKER ? NULL : op->coord->kind->error_response(op, error));
+    lock_siblings(op);
+    void *response = op->api == COORD_MARKER ? NULL : op->coord->kind->error_response(op, error);
+    unlock_siblings(op);
+    coord_answer(op, response);
 }
 
 /* ---- the way in ---- */
@@ -29,7 +70,12 @@ static void on_held(struct mail *m);
 
 static void step(struct coord_partition *p, struct coord_op *op) {
     struct shard_result r = {0};
+    bool has_siblings = op->siblings; /* otherwise the shard may answer it, and it is gone */
+    lock_siblings(op);
     p->coord->kind->step(p->shard, op, coord_now(p->coord), &r);
+    ASSERT(r.answer || !has_siblings);
+    if (has_siblings) unlock_siblings(op);
+
     if (r.read && p->unsettled >= 0 && loop_now(p->coord->loop) < p->patient_until) {
         op->mail = (struct mail){.deliver = on_held, .next = p->reads};
         p->reads = &op->mail;
@@ -85,19 +131,21 @@ static void to_partition(struct coord *c, struct coord_op *op, int32_t index) {
 }
 
 /* Asks all partitions. If one is still loading, the answer would be incomplete, so it is an error. Such steps
- * write nothing. */
+ * write nothing. The op visits each member of the team in turn, and carries the response so far. */
 static void ask_all(struct coord *c, struct coord_op *op) {
     for (int32_t i = 0; i < c->cap; i++) {
         struct coord_partition *p = c->partitions[i];
         if (p && p->writes && !should_look_elsewhere(p, op) && waits_for_write(p, op)) return;
     }
 
-    void *all = c->kind->none(op);
+    lock_siblings(op);
+    void *all = c->rank ? (void *)(uintptr_t)op->response : c->kind->none(op);
     bool ok = all;
     for (int32_t i = 0; ok && i < c->cap; i++) {
         struct coord_partition *p = c->partitions[i];
         struct shard_result r = {0};
         if (is_busy(p)) {
+            unlock_siblings(op);
             coord_answer_error(op, KERR_COORDINATOR_LOAD_IN_PROGRESS);
             return;
         }
@@ -107,18 +155,38 @@ static void ask_all(struct coord *c, struct coord_op *op) {
         ASSERT(!r.records_n && !r.after);
         ok = !r.error && r.response && c->kind->merge(op, &all, r.response);
     }
-    coord_answer(op, ok ? all : NULL);
+    unlock_siblings(op);
+    if (!ok || c->rank + 1 == c->team_n) {
+        coord_answer(op, ok ? all : NULL);
+        return;
+    }
+
+    op->response = all;
+    op->coord = c->team[c->rank + 1];
+    op->mail.deliver = on_held;
+    loop_post(op->coord->loop, &op->mail);
 }
 
+/* False: the op is for all partitions. */
+static bool find_partition(const struct coord *c, const struct coord_op *op, int32_t *partition) {
+    if (op->api == COORD_MARKER) {
+        *partition = ((const struct coord_marker *)op->request)->partition;
+        return true;
+    }
+
+    struct kstr key = c->kind->key(op);
+    if (key.len < 0) return false;
+    *partition = coord_partition_of(c, key);
+    return true;
+}
+
+/* The number of partitions may have changed since the op was submitted. */
 static void begin(struct coord *c, struct coord_op *op) {
-    bool marker = op->api == COORD_MARKER;
-    struct kstr key = marker ? KSTR("") : c->kind->key(op);
-    if (marker)
-        to_partition(c, op, ((const struct coord_marker *)op->request)->partition);
-    else if (key.len < 0)
-        ask_all(c, op);
+    int32_t partition;
+    if (find_partition(c, op, &partition))
+        to_partition(c, op, partition);
     else
-        to_partition(c, op, coord_partition_of(c, key));
+        ask_all(c, op);
 }
 
 static void on_held(struct mail *m) {
@@ -127,26 +195,32 @@ static void on_held(struct mail *m) {
 }
 
 static void on_submitted(struct mail *m) {
-    struct coord_op *ops = container_of(m, struct coord_op, mail);
-    struct coord *c = ops->coord;
-    int64_t submitted = ops->submitted_ns, since;
-    since = coord_measure_begin(c->config->measures, ops->n, submitted);
-    /* The last `done` may free them all. */
-    for (int32_t i = 0, n = ops->n; i < n; i++) {
-        ops[i].coord = c;
-        ops[i].submitted_ns = submitted;
-        begin(c, &ops[i]);
-        since = coord_measure_step(c->config->measures, since);
-    }
+    struct coord_op *op = container_of(m, struct coord_op, mail);
+    struct coord_measures *measures = op->coord->config->measures;
+    int64_t since = coord_measure_begin(measures, op->submitted_ns);
+    begin(op->coord, op);
+    coord_measure_step(measures, since);
 }
 
 void coord_submit(struct coord *c, struct coord_op *ops, int32_t n) {
-    ASSERT(n > 0);
-    ops->coord = c;
-    ops->n = n;
-    ops->mail.deliver = on_submitted;
-    ops->submitted_ns = coord_measure_submit(c->config->measures, n);
-    loop_post(c->loop, &ops->mail);
+    int32_t left = 0;
+    for (int32_t i = 0; i < n; i++) left += !ops[i].is_skipped;
+    ASSERT(left > 0);
+    struct coord_siblings *siblings = left > 1 && c->team_n > 1 ? create_siblings(left) : NULL;
+
+    /* They may all be freed as soon as the last one is posted. */
+    for (struct coord_op *op = ops; left; op++) {
+        if (op->is_skipped) continue;
+        left--;
+
+        int32_t partition;
+        bool has_choice = c->team_n > 1 && find_partition(c, op, &partition);
+        op->coord = has_choice ? coord_owner(c, partition) : c->team[0];
+        op->siblings = siblings;
+        op->mail.deliver = on_submitted;
+        op->submitted_ns = coord_measure_submit(op->coord->config->measures);
+        loop_post(op->coord->loop, &op->mail);
+    }
 }
 
 /* ---- answers of all shards ---- */

@@ -145,7 +145,7 @@ static void settle(struct coord_partition *p, struct coord_op *op, void *after, 
 
 static void answer_when_committed(struct coord_partition *p, struct coord_op *op,
                                   const struct shard_result *r) {
-    struct coord_wait *w = xcalloc(1, sizeof *w);
+    struct coord_wait *w = xmalloc(sizeof *w);
     *w = (struct coord_wait){
         .offset = p->written,
         .deadline_ms = loop_now(p->coord->loop) + p->coord->config->write_timeout_ms,

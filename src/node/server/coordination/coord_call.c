@@ -50,30 +50,17 @@ bool coord_call_may(struct coord_call *c, int32_t i, enum acl_operation op) {
     if (access_allowed(c->request, op, ACL_GROUP, coord_group_kind.key(o))) return true;
     o->error = KERR_GROUP_AUTHORIZATION_FAILED;
     o->response = coord_group_kind.error_response(o, o->error);
+    o->is_skipped = true;
     c->left--;
     return false;
-}
-
-/* Some operations were refused. The call may be over as soon as the last of the others is submitted. */
-static void submit_rest(struct coord_call *c, struct coord *to) {
-    int32_t n;
-    for (int32_t i = 0, left = c->left; left; i += n) {
-        bool refused = c->ops[i].error;
-        for (n = 1; i + n < c->n && refused == (c->ops[i + n].error != 0);) n++;
-        if (refused) continue;
-        left -= n;
-        coord_submit(to, &c->ops[i], n);
-    }
 }
 
 void coord_call_send(struct coord_call *c, void (*finish)(struct request *r)) {
     struct coord *to = coordinators_get(c->request->node->coordinators, c->kind);
     c->finish = finish;
     if (c->kind == COORDINATOR_GROUP && c->n == 1) c->request->group = coord_group_kind.key(c->ops);
-    if (c->left == c->n)
+    if (c->left)
         coord_submit(to, c->ops, c->n);
-    else if (c->left)
-        submit_rest(c, to);
     else
         finish(c->request);
 }

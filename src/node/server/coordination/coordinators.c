@@ -1,18 +1,20 @@
 /* Called by server/coordinators/coord_call (for handlers) and node_publish. Calls coord, which has the pure
  * state behind it, and replica and storage/log.
  *
- * Only the thread's own loop touches the coordinators. That thread also writes their appends, under the log's
+ * Only a thread's own loop touches its coordinators. That thread also writes their appends, under the log's
  * lock, as for a producer. It leaves the loop meanwhile (base/io/relay.h): if a disk hangs, the partitions on
  * others go on. */
 #include "node/server/coordination/coordinators.h"
 
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/machine.h"
 #include "base/io/sim/sim.h"
 #include "base/io/thread.h"
 #include "base/log.h"
@@ -30,6 +32,7 @@
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/producer_ids.h"
+#include "node/server/coordination/awaited.h"
 #include "node/server/coordination/coord_asks.h"
 #include "node/server/coordination/markers.h"
 #include "node/server/network/peers.h"
@@ -47,10 +50,12 @@
 #include "node/storage/directory/logdir_watch.h"
 
 enum { COORDINATOR_STACK = 2 << 20, STOP_RETRY_MS = 5, MAX_BATCH = 1 << 20, HELD_MS = 5 };
+enum { THREADS_MAX = 64, CORES_PER_THREAD = 2 };
 
-/* The coordinator of one kind. */
+/* The coordinator of one kind on one thread. */
 struct coordinator {
     struct coordinators *all;
+    struct coordinator_thread *thread;
     struct coord *coord;
     struct coord_config config;
     struct kstr topic;
@@ -58,13 +63,25 @@ struct coordinator {
     int32_t partitions;   /* of the topic, before it is there */
 };
 
-struct coordinators {
-    struct node *node;
+struct coordinator_thread {
+    struct coordinators *all;
     struct loop *loop;
     struct thread thread;
     struct coordinator kinds[COORDINATORS];
+    int kinds_n; /* all on the first thread; on the others only groups */
     struct group_config group;
     struct group_counters counters;
+    struct codec *_Atomic codec; /* of appends that recompress; NULL: one has it */
+    struct mail tune;
+    atomic_bool tuning;
+};
+
+struct coordinators {
+    struct node *node;
+    struct coordinator_thread
+        *threads; /* news and requests go to the first one's kinds, which pass them on */
+    int threads_n;
+    struct coord *group_team[THREADS_MAX];
     struct txn_config txn;
     struct txn_env txn_env;
     struct markers *markers;
@@ -74,13 +91,6 @@ struct coordinators {
     struct peers *peers, *lag_peers;
     struct coord_asks *asks;
     atomic_bool alone;
-    struct codec *_Atomic codec; /* of appends that recompress; NULL: one has it */
-    struct mail tune;
-    atomic_bool tuning;
-    struct mail stop_mail;
-    struct timer stop_timer;
-    struct mutex lock; /* of quiet, and of catch_up.done */
-    struct cond now_quiet;
     bool quiet;
 };
 
@@ -110,7 +120,7 @@ static int16_t append(void *arg, int32_t partition, const struct coord_batch *ba
     struct coordinator *k = arg;
     struct replica *p = replica_of(k, partition);
     if (!p) return KERR_NOT_LEADER_OR_FOLLOWER;
-    struct commit_note *f = xcalloc(1, sizeof *f);
+    struct commit_note *f = xmalloc(sizeof *f);
     bool waits = false;
     *f = (struct commit_note){.owner = k, .partition = partition};
     struct own_append a = {
@@ -120,16 +130,16 @@ static int16_t append(void *arg, int32_t partition, const struct coord_batch *ba
         .transaction_version = batch->transaction_version,
         .verify = batch->transactional && verification_enabled(k->all->node),
         .guard = batch->guard,
-        .now_ms = loop_wall(k->all->loop),
-        .codec = atomic_exchange(&k->all->codec, NULL),
+        .now_ms = loop_wall(k->thread->loop),
+        .codec = atomic_exchange(&k->thread->codec, NULL),
         .committed = on_committed,
         .arg = f,
     };
     if (!a.codec) a.codec = codec_create(); /* another append waits for its disk */
-    uint32_t left = loop_leave(k->all->loop);
+    uint32_t left = loop_leave(k->thread->loop);
     int16_t code = own_append(k->all->node, p, &a, next, &waits);
-    loop_return(k->all->loop, left);
-    codec_destroy(atomic_exchange(&k->all->codec, a.codec));
+    loop_return(k->thread->loop, left);
+    codec_destroy(atomic_exchange(&k->thread->codec, a.codec));
     replica_unref(p);
     if (code || !waits) free(f);
     *committed = !waits;
@@ -142,18 +152,18 @@ static bool is_committed(void *arg, int32_t partition, int64_t offset) {
     struct coordinator *k = arg;
     struct replica *p = replica_of(k, partition);
     if (!p) return false; /* it is about to be told that it does not lead */
-    uint32_t left = loop_leave(k->all->loop);
+    uint32_t left = loop_leave(k->thread->loop);
     log_lock(p->log);
     bool leads = replica_leads(p), committed = leads && replica_has_committed(p, offset);
     if (leads && !committed) {
-        struct commit_note *f = xcalloc(1, sizeof *f);
+        struct commit_note *f = xmalloc(sizeof *f);
         *f = (struct commit_note){.waiter = {.offset = offset, .committed = on_loaded_committed},
                                   .owner = k,
                                   .partition = partition};
         replica_await(p, &f->waiter);
     }
     log_unlock(p->log);
-    loop_return(k->all->loop, left);
+    loop_return(k->thread->loop, left);
     replica_unref(p);
     return committed;
 }
@@ -259,7 +269,7 @@ static bool partition_exists(void *arg, const struct uuid *topic, int32_t partit
 /* As DeleteRecords does: segments that are wholly below go with the next retention round. */
 static void prune(void *arg, int32_t partition, int64_t offset) {
     struct coordinators *c = arg;
-    struct replica *p = replica_of(&c->kinds[COORDINATOR_SHARE], partition);
+    struct replica *p = replica_of(&c->threads->kinds[COORDINATOR_SHARE], partition);
     if (!p) return;
     if (!log_lock_within(p->log, HELD_MS)) { /* the next time, then */
         replica_unref(p);
@@ -306,7 +316,7 @@ static struct kstr name_of(const struct topic *t) { return (struct kstr){t->name
 
 static struct coordinator *of_topic(struct coordinators *c, const struct topic *t) {
     for (int i = 0; t && i < COORDINATORS; i++)
-        if (kstr_equal(name_of(t), c->kinds[i].topic)) return &c->kinds[i];
+        if (kstr_equal(name_of(t), c->threads->kinds[i].topic)) return &c->threads->kinds[i];
     return NULL;
 }
 
@@ -328,7 +338,8 @@ static void tell_deleted(struct coordinators *c, const struct image_delta *delta
         names[n] = name_of(t->before);
         ids[n++] = t->id;
     }
-    for (int i = 0; n && i < COORDINATORS; i++) coord_topics_deleted(c->kinds[i].coord, names, ids, n);
+    for (int i = 0; n && i < COORDINATORS; i++)
+        coord_topics_deleted(c->threads->kinds[i].coord, names, ids, n);
     free(names);
     free(ids);
 }
@@ -343,8 +354,8 @@ static void tell_metadata(struct coordinators *c, const struct image_delta *delt
         added |= !t->before;
     }
     for (int i = 0; i < COORDINATORS; i++)
-        if (c->kinds[i].config.kind->metadata)
-            coord_metadata(c->kinds[i].coord, delta->after, changed, delta->topics_n, added);
+        if (c->threads->kinds[i].config.kind->metadata)
+            coord_metadata(c->threads->kinds[i].coord, delta->after, changed, delta->topics_n, added);
     free(changed);
 }
 
@@ -364,8 +375,8 @@ void coordinators_led_late(struct coordinators *c, const struct replica *p) {
     int32_t epoch;
     replica_led_by(p, &epoch);
     for (int i = 0; i < COORDINATORS; i++)
-        if (kstr_equal((struct kstr){p->topic->name, p->topic->name_len}, c->kinds[i].topic))
-            coord_elected(c->kinds[i].coord, p->index, epoch);
+        if (kstr_equal((struct kstr){p->topic->name, p->topic->name_len}, c->threads->kinds[i].topic))
+            coord_elected(c->threads->kinds[i].coord, p->index, epoch);
 }
 
 /* ---- life ---- */
@@ -427,25 +438,28 @@ static void note_timeout(void *arg, struct kstr id, const struct txn_partitions 
         experience_note_timeout(c->node, id, partitions->at[i].name, timeout_ms);
 }
 
-static void set_up(struct coordinators *c, const struct config *k) {
-    c->group = group_settings(k);
-    c->group.counters = &c->counters;
-    c->group.events = event_log_sink(c->node->event_log);
-    c->group.patience_ms = config_group_patience_ms(k);
-    c->txn = txn_config_load(k);
-    c->txn_env = (struct txn_env){c, take_producer_id, transaction_version, send_markers, note_timeout};
-    c->share = share_state_config_load(k);
-    c->share_env = (struct share_state_env){.arg = c, .exists = partition_exists, .prune = prune};
-    c->kinds[COORDINATOR_GROUP] = (struct coordinator){
+static void set_up_groups(struct coordinator_thread *t, const struct config *k) {
+    t->group = group_settings(k);
+    t->group.counters = &t->counters;
+    t->group.events = event_log_sink(t->all->node->event_log);
+    t->group.patience_ms = config_group_patience_ms(k);
+    t->kinds[COORDINATOR_GROUP] = (struct coordinator){
         .config = {.kind = &coord_group_kind,
-                   .shard = &c->group,
+                   .shard = &t->group,
                    .write_timeout_ms = (int32_t)config_int(k, CFG_OFFSETS_COMMIT_TIMEOUT_MS),
                    .compression = (int32_t)config_int(k, CFG_OFFSETS_TOPIC_COMPRESSION_CODEC),
                    .check = simulated()},
         .load_buffer = (uint32_t)config_int(k, CFG_OFFSETS_LOAD_BUFFER_SIZE),
         .partitions = (int32_t)config_int(k, CFG_OFFSETS_TOPIC_NUM_PARTITIONS),
     };
-    c->kinds[COORDINATOR_TXN] = (struct coordinator){
+}
+
+static void set_up_other_kinds(struct coordinators *c, const struct config *k) {
+    c->txn = txn_config_load(k);
+    c->txn_env = (struct txn_env){c, take_producer_id, transaction_version, send_markers, note_timeout};
+    c->share = share_state_config_load(k);
+    c->share_env = (struct share_state_env){.arg = c, .exists = partition_exists, .prune = prune};
+    c->threads->kinds[COORDINATOR_TXN] = (struct coordinator){
         .config = {.kind = &coord_txn_kind,
                    .shard = &c->txn,
                    .env = &c->txn_env,
@@ -454,7 +468,7 @@ static void set_up(struct coordinators *c, const struct config *k) {
         .load_buffer = (uint32_t)config_int(k, CFG_TRANSACTION_STATE_LOG_LOAD_BUFFER_SIZE),
         .partitions = (int32_t)config_int(k, CFG_TRANSACTION_STATE_LOG_NUM_PARTITIONS),
     };
-    c->kinds[COORDINATOR_SHARE] = (struct coordinator){
+    c->threads->kinds[COORDINATOR_SHARE] = (struct coordinator){
         .config = {.kind = &coord_share_kind,
                    .shard = &c->share,
                    .env = &c->share_env,
@@ -467,30 +481,31 @@ static void set_up(struct coordinators *c, const struct config *k) {
 }
 
 static void on_tune(struct mail *m) {
-    struct coordinators *c = container_of(m, struct coordinators, tune);
-    atomic_store(&c->tuning, false);
-    struct config *config = node_config(c->node);
+    struct coordinator_thread *t = container_of(m, struct coordinator_thread, tune);
+    atomic_store(&t->tuning, false);
+    struct config *config = node_config(t->all->node);
     struct group_config now = group_settings(config);
     config_unref(config);
-    c->group.consumer.assignment_interval = now.consumer.assignment_interval;
-    c->group.share.assignment_interval = now.share.assignment_interval;
-    c->group.streams.assignment_interval = now.streams.assignment_interval;
+    t->group.consumer.assignment_interval = now.consumer.assignment_interval;
+    t->group.share.assignment_interval = now.share.assignment_interval;
+    t->group.streams.assignment_interval = now.streams.assignment_interval;
 }
 
 void coordinators_reconfigure(struct coordinators *c) {
-    if (!atomic_exchange(&c->tuning, true)) loop_post(c->loop, &c->tune);
+    for (struct coordinator_thread *t = c->threads; t < c->threads + c->threads_n; t++)
+        if (!atomic_exchange(&t->tuning, true)) loop_post(t->loop, &t->tune);
 }
 
 static void *run(void *arg) {
-    loop_run(((struct coordinators *)arg)->loop);
+    loop_run(((struct coordinator_thread *)arg)->loop);
     return NULL;
 }
 
 /* Goes on while the thread waits for a disk. */
 static void *run_help(void *arg) {
-    struct coordinators *c = arg;
-    loop_help(c->loop);
-    loop_helped(c->loop);
+    struct coordinator_thread *t = arg;
+    loop_help(t->loop);
+    loop_helped(t->loop);
     return NULL;
 }
 
@@ -498,12 +513,18 @@ static int start_help(void *arg) {
     return thread_start_detached("coord-help", COORDINATOR_STACK, run_help, arg);
 }
 
-static void start_thread(struct coordinators *c) {
-    int err = thread_start(&c->thread, "coordinator", COORDINATOR_STACK, run, c);
-    ASSERT(err == 0);
+static void start_threads(struct coordinators *c) {
+    for (int i = 0; i < c->threads_n; i++) {
+        char name[24] = "coordinator";
+        if (i) snprintf(name, sizeof name, "coordinator-%d", i);
+        int err = thread_start(&c->threads[i].thread, name, COORDINATOR_STACK, run, &c->threads[i]);
+        ASSERT(err == 0);
+    }
 }
 
-static void begin(struct coordinators *c, struct coordinator *k, struct image *image) {
+static void create_coordinator(struct coordinator_thread *t, enum coordinator_kind kind) {
+    struct coordinators *c = t->all;
+    struct coordinator *k = &t->kinds[kind];
     struct coord_log_ops ops = {.arg = k,
                                 .append = append,
                                 .max_batch = max_batch,
@@ -513,125 +534,174 @@ static void begin(struct coordinators *c, struct coordinator *k, struct image *i
                                 .high_watermark = high_watermark,
                                 .hangs = disk_hangs};
     k->all = c;
+    k->thread = t;
     k->topic = kstr_of(k->config.kind->topic);
     if (*config_http_listeners(c->node->config))
-        k->config.measures =
-            coord_measures_new(k == &c->kinds[COORDINATOR_SHARE] ? SHARE_STATE_WRITE : COORD_NO_API);
-    k->coord = coord_create(c->loop, c->node->workers, &k->config, &ops, k->partitions, c->node->seed);
-    coord_metadata(k->coord, image, NULL, 0, false);
-    compare(k, NULL, image_topic_by_name(image, k->topic.s, (size_t)k->topic.len));
+        k->config.measures = coord_measures_new(kind == COORDINATOR_SHARE ? SHARE_STATE_WRITE : COORD_NO_API);
+    uint64_t seed = c->node->seed + (uint64_t)(t - c->threads);
+    k->coord = coord_create(t->loop, c->node->workers, &k->config, &ops, k->partitions, seed);
+}
+
+/* The default is too many for a small machine: the network loops need more time for a commit than a coordinator
+ * does. */
+static int count_threads(const struct config *config) {
+    int64_t wanted = config_int(config, CFG_GROUP_COORDINATOR_THREADS);
+    bool is_set = config_raw(config, config_def(CFG_GROUP_COORDINATOR_THREADS)->name);
+    int most = is_set ? THREADS_MAX : (machine_cores() + CORES_PER_THREAD - 1) / CORES_PER_THREAD;
+    return wanted < most ? (int)wanted : most;
+}
+
+static void prepare_threads(struct coordinators *c, const struct config *config) {
+    c->threads_n = count_threads(config);
+    c->threads = xcalloc((size_t)c->threads_n, sizeof *c->threads);
+    set_up_other_kinds(c, config);
+
+    for (int i = 0; i < c->threads_n; i++) {
+        struct coordinator_thread *t = &c->threads[i];
+        t->all = c;
+        t->loop = loop_create();
+        t->codec = codec_create();
+        t->tune.deliver = on_tune;
+        t->kinds_n = i ? COORDINATOR_GROUP + 1 : COORDINATORS;
+        loop_share(t->loop, c->node->network->relays, start_help, t);
+
+        set_up_groups(t, config);
+        for (int kind = 0; kind < t->kinds_n; kind++) create_coordinator(t, (enum coordinator_kind)kind);
+        c->group_team[i] = t->kinds[COORDINATOR_GROUP].coord;
+    }
+    coord_form_team(c->group_team, c->threads_n);
 }
 
 struct coordinators *coordinators_start(struct node *n, struct image *image) {
     struct coordinators *c = xcalloc(1, sizeof *c);
-    *c = (struct coordinators){.node = n, .loop = loop_create(), .codec = codec_create()};
-    loop_share(c->loop, n->network->relays, start_help, c);
-    mutex_init(&c->lock);
-    cond_init(&c->now_quiet);
+    c->node = n;
     struct config *config = node_config(n);
-    c->tune.deliver = on_tune;
-    set_up(c, config);
+    prepare_threads(c, config);
     config_unref(config);
+
+    struct loop *first = c->threads->loop;
     atomic_init(&c->alone, image_brokers_n(image) <= 1);
-    c->peers = peers_create(n, c->loop);
-    c->lag_peers = peers_create(n, c->loop);
+    c->peers = peers_create(n, first);
+    c->lag_peers = peers_create(n, first);
     c->asks = coord_asks_create(n, c->peers);
-    c->markers = markers_create(n, c->loop, c->peers);
-    for (int i = 0; i < COORDINATORS; i++) begin(c, &c->kinds[i], image);
-    c->share_inits = share_inits_create(n, c->loop);
-    start_thread(c);
+    c->markers = markers_create(n, first, c->peers);
+    c->share_inits = share_inits_create(n, first);
+
+    for (int i = 0; i < COORDINATORS; i++) {
+        struct coordinator *k = &c->threads->kinds[i];
+        coord_metadata(k->coord, image, NULL, 0, false);
+        compare(k, NULL, image_topic_by_name(image, k->topic.s, (size_t)k->topic.len));
+    }
+    start_threads(c);
     return c;
 }
 
-static void try_to_stop(struct coordinators *c) {
-    bool stopped = markers_stop(c->markers);
-    stopped &= share_inits_stop(c->share_inits);
-    peers_stop(c->peers);
-    peers_stop(c->lag_peers);
-    stopped &= coord_asks_idle(c->asks);
-    for (int i = 0; i < COORDINATORS; i++) stopped &= coord_stop(c->kinds[i].coord);
-    if (!stopped) { /* a load must come to its end */
-        loop_timer_set(c->loop, &c->stop_timer, loop_now(c->loop) + STOP_RETRY_MS);
-        return;
-    }
-    mutex_lock(&c->lock);
-    c->quiet = true;
-    cond_signal(&c->now_quiet);
-    mutex_unlock(&c->lock);
+/* ---- what every thread has to do ---- */
+
+struct errand {
+    struct mail mail;
+    struct timer timer;
+    struct coordinator_thread *thread;
+    bool (*attempt)(struct coordinator_thread *t);
+    int retry_ms;
+    struct awaited *awaited;
+};
+
+static void attempt_errand(struct errand *e) {
+    struct loop *loop = e->thread->loop;
+    if (e->attempt(e->thread))
+        awaited_arrive(e->awaited);
+    else
+        loop_timer_set(loop, &e->timer, loop_now(loop) + e->retry_ms);
 }
 
-static void on_stop_timer(struct timer *t) { try_to_stop(container_of(t, struct coordinators, stop_timer)); }
+static void on_errand(struct mail *m) { attempt_errand(container_of(m, struct errand, mail)); }
 
-static void on_stop(struct mail *m) { try_to_stop(container_of(m, struct coordinators, stop_mail)); }
+static void on_errand_timer(struct timer *t) { attempt_errand(container_of(t, struct errand, timer)); }
+
+/* Each thread repeats `attempt` until it returns true. Returns when all have succeeded. */
+static void run_on_all(struct coordinators *c, bool (*attempt)(struct coordinator_thread *t), int retry_ms) {
+    struct errand *errands = xcalloc((size_t)c->threads_n, sizeof *errands);
+    struct awaited awaited = {.left = c->threads_n};
+    awaited_init(&awaited);
+
+    for (int i = 0; i < c->threads_n; i++) {
+        errands[i] = (struct errand){.mail.deliver = on_errand,
+                                     .timer.on_due = on_errand_timer,
+                                     .thread = &c->threads[i],
+                                     .attempt = attempt,
+                                     .retry_ms = retry_ms,
+                                     .awaited = &awaited};
+        loop_post(c->threads[i].loop, &errands[i].mail);
+    }
+    awaited_wait(&awaited);
+    awaited_destroy(&awaited);
+    free(errands);
+}
+
+static bool try_to_catch_up(struct coordinator_thread *t) {
+    bool done = true;
+    for (int i = 0; i < t->kinds_n; i++) done &= coord_catch_up(t->kinds[i].coord);
+    return done;
+}
+
+void coordinators_catch_up(struct coordinators *c) { run_on_all(c, try_to_catch_up, 1); }
+
+/* False: a load, a write or a request to another broker has yet to end. */
+static bool try_to_stop(struct coordinator_thread *t) {
+    struct coordinators *c = t->all;
+    bool stopped = true;
+    if (t == c->threads) {
+        stopped &= markers_stop(c->markers);
+        stopped &= share_inits_stop(c->share_inits);
+        peers_stop(c->peers);
+        peers_stop(c->lag_peers);
+        stopped &= coord_asks_idle(c->asks);
+    }
+    for (int i = 0; i < t->kinds_n; i++) stopped &= coord_stop(t->kinds[i].coord);
+    return stopped;
+}
 
 void coordinators_quiet(struct coordinators *c) {
-    c->stop_timer.on_due = on_stop_timer;
-    c->stop_mail.deliver = on_stop;
-    loop_post(c->loop, &c->stop_mail);
-    mutex_lock(&c->lock);
-    while (!c->quiet) cond_wait(&c->now_quiet, &c->lock);
-    mutex_unlock(&c->lock);
+    run_on_all(c, try_to_stop, STOP_RETRY_MS);
+    c->quiet = true;
 }
+
+/* ---- the end ---- */
 
 void coordinators_end(struct coordinators *c) {
     ASSERT(c->quiet);
-    loop_stop(c->loop);
-    thread_join(&c->thread);
+    for (int i = 0; i < c->threads_n; i++) loop_stop(c->threads[i].loop);
+    for (int i = 0; i < c->threads_n; i++) thread_join(&c->threads[i].thread);
 }
 
-/* ---- a clock that was moved ---- */
+bool coordinators_settle(struct coordinators *c) {
+    bool any = false;
+    for (int i = 0; i < c->threads_n; i++) any |= loop_deliver(c->threads[i].loop);
+    return any;
+}
 
-struct catch_up {
-    struct mail mail;
-    struct timer timer;
-    struct coordinators *all;
-    bool done;
-};
-
-static void catch_up(struct catch_up *u) {
-    struct coordinators *c = u->all;
-    bool done = true;
-    for (int i = 0; i < COORDINATORS; i++) done &= coord_catch_up(c->kinds[i].coord);
-    if (!done) {
-        loop_timer_set(c->loop, &u->timer, loop_now(c->loop) + 1);
-        return;
+static void destroy_thread(struct coordinator_thread *t) {
+    for (int i = 0; i < t->kinds_n; i++) {
+        coord_destroy(t->kinds[i].coord);
+        coord_measures_free(t->kinds[i].config.measures);
     }
-    mutex_lock(&c->lock);
-    u->done = true;
-    cond_signal(&c->now_quiet);
-    mutex_unlock(&c->lock);
+    codec_destroy(t->codec);
+    loop_destroy(t->loop);
 }
-
-static void on_catch_up(struct mail *m) { catch_up((struct catch_up *)m); }
-
-static void on_catch_up_timer(struct timer *t) { catch_up(container_of(t, struct catch_up, timer)); }
-
-void coordinators_catch_up(struct coordinators *c) {
-    struct catch_up u = {.mail.deliver = on_catch_up, .timer.on_due = on_catch_up_timer, .all = c};
-    loop_post(c->loop, &u.mail);
-    mutex_lock(&c->lock);
-    while (!u.done) cond_wait(&c->now_quiet, &c->lock);
-    mutex_unlock(&c->lock);
-}
-
-bool coordinators_settle(struct coordinators *c) { return loop_deliver(c->loop); }
 
 void coordinators_destroy(struct coordinators *c) {
-    for (int i = 0; i < COORDINATORS; i++) {
-        coord_destroy(c->kinds[i].coord);
-        coord_measures_free(c->kinds[i].config.measures);
-    }
     markers_destroy(c->markers);
     share_inits_destroy(c->share_inits);
     coord_asks_destroy(c->asks);
     peers_destroy(c->peers);
     peers_destroy(c->lag_peers);
-    codec_destroy(c->codec);
-    loop_destroy(c->loop);
-    cond_destroy(&c->now_quiet);
-    mutex_destroy(&c->lock);
+    for (int i = 0; i < c->threads_n; i++) destroy_thread(&c->threads[i]);
+    free(c->threads);
     free(c);
 }
+
+/* ---- any thread ---- */
 
 bool coordinators_alone(const struct coordinators *c) {
     return atomic_load_explicit(&c->alone, memory_order_relaxed);
@@ -655,21 +725,31 @@ struct share_inits *coordinators_share_inits(const struct coordinators *c) {
 
 struct coord *coordinators_get(const struct coordinators *c, enum coordinator_kind kind) {
     ASSERT(kind >= 0 && kind < COORDINATORS);
-    return c->kinds[kind].coord;
+    return c->threads->kinds[kind].coord;
 }
 
-struct coord_measures *coordinators_measures(const struct coordinators *c, enum coordinator_kind kind) {
-    ASSERT(kind >= 0 && kind < COORDINATORS);
-    return c->kinds[kind].config.measures;
+bool coordinators_add_measures(const struct coordinators *c, struct coord_measures_view *views) {
+    if (!c->threads->kinds->config.measures) return false;
+
+    for (struct coordinator_thread *t = c->threads; t < c->threads + c->threads_n; t++)
+        for (int i = 0; i < t->kinds_n; i++)
+            coord_measures_add_to(t->kinds[i].config.measures, clock_mono_ms(), &views[i]);
+    return true;
 }
 
-const struct group_counters *coordinators_group_counters(const struct coordinators *c) {
-    return &c->counters;
+int64_t coordinators_group_count(const struct coordinators *c, enum group_count which) {
+    int64_t sum = 0;
+    for (int i = 0; i < c->threads_n; i++) sum += counter_get(&c->threads[i].counters.of[which]);
+    return sum;
 }
 
-int64_t coordinators_cpu_ns(const struct coordinators *c) { return thread_cpu_ns(&c->thread); }
+int64_t coordinators_cpu_ns(const struct coordinators *c) {
+    int64_t sum = 0;
+    for (int i = 0; i < c->threads_n; i++) sum += thread_cpu_ns(&c->threads[i].thread);
+    return sum / c->threads_n;
+}
 
 struct kstr coordinators_topic(const struct coordinators *c, enum coordinator_kind kind) {
     ASSERT(kind >= 0 && kind < COORDINATORS);
-    return c->kinds[kind].topic;
+    return c->threads->kinds[kind].topic;
 }

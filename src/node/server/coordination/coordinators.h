@@ -1,6 +1,9 @@
-/* The coordinators of this node: their thread, and the partitions of the internal topics as
+/* The coordinators of this node: their threads, and the partitions of the internal topics as
  * coordinator/runtime/ sees them. There is one coordinator of each kind. Handlers ask them through
- * node/server/coordination/coord_call.h. */
+ * node/server/coordination/coord_call.h.
+ *
+ * Groups are divided among group.coordinator.threads threads by their partitions. The first of these also has
+ * transactions, share state and all requests to other brokers; other files call it the coordinators' thread. */
 #ifndef OTTLA_NODE_SERVER_COORDINATION_COORDINATORS_H
 #define OTTLA_NODE_SERVER_COORDINATION_COORDINATORS_H
 
@@ -8,12 +11,12 @@
 #include <stdint.h>
 
 #include "base/kstr.h"
+#include "node/coordinator/group/counters.h"
 
 struct coord;
 struct coord_asks;
-struct coord_measures;
+struct coord_measures_view;
 struct coordinators;
-struct group_counters;
 struct share_inits;
 struct image;
 struct image_delta;
@@ -29,13 +32,13 @@ enum coordinator_kind {
     COORDINATORS,
 };
 
-/* Call when the replicas are open and the loops do not run yet. Starts the thread, and the loading of the
+/* Call when the replicas are open and the loops do not run yet. Starts the threads, and the loading of the
  * partitions that this node leads. */
 struct coordinators *coordinators_start(struct node *n, struct image *image);
 /* Any thread. Waiting requests are answered (NOT_COORDINATOR), and nothing is served any more. Returns when
  * that is done. */
 void coordinators_quiet(struct coordinators *c);
-/* After coordinators_quiet, and after the network loops have ended: ends the thread. */
+/* After coordinators_quiet, and after the network loops have ended: ends the threads. */
 void coordinators_end(struct coordinators *c);
 /* After coordinators_end: answers the questions that have arrived since. false: there were none. */
 bool coordinators_settle(struct coordinators *c);
@@ -62,10 +65,10 @@ struct share_inits *coordinators_share_inits(const struct coordinators *c);
 /* Any thread. coord_partition_of() of the first tells which partition a key belongs to. */
 struct coord *coordinators_get(const struct coordinators *c, enum coordinator_kind kind);
 struct kstr coordinators_topic(const struct coordinators *c, enum coordinator_kind kind);
-/* Any thread, for /metrics. NULL: nothing is measured. */
-struct coord_measures *coordinators_measures(const struct coordinators *c, enum coordinator_kind kind);
-const struct group_counters *coordinators_group_counters(const struct coordinators *c);
-/* How long the thread, which all kinds share, has worked. */
+/* Any thread, for /metrics. views: one for each kind. False: nothing is measured. */
+bool coordinators_add_measures(const struct coordinators *c, struct coord_measures_view *views);
+int64_t coordinators_group_count(const struct coordinators *c, enum group_count which);
+/* How long the threads have worked, on average. */
 int64_t coordinators_cpu_ns(const struct coordinators *c);
 
 #endif

@@ -1,4 +1,4 @@
-/* A job lives on the coordinators' thread, where both coordinators answer:
+/* A job lives on the coordinators' first thread, where the share coordinator answers:
  *   begin (any thread) ──mail──▶ ask the share coordinator for each share partition ──▶ all answered
  *        ▲ one of them was not there: after a while                                       │
  *        └────────────────────────────────────────────────────────────────────────────────┤
@@ -52,7 +52,13 @@ static void end(struct init *j) {
     free(j);
 }
 
-static void on_told(struct coord_op *op) { end(op->owner); }
+static void on_ended(struct mail *m) { end(container_of(m, struct init, mail)); }
+
+static void on_told(struct coord_op *op) { /* the group's thread */
+    struct init *j = op->owner;
+    j->mail.deliver = on_ended;
+    loop_post(j->owner->loop, &j->mail);
+}
 
 static void report_to_group(struct init *j, bool initialized) {
     j->what.initialized = initialized;

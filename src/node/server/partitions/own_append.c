@@ -69,7 +69,7 @@ static int16_t append_locked(struct replica *p, struct own_append *a, int64_t *n
     replica_advance(p);
     *waits = !replica_has_committed(p, *next);
     if (!*waits) return KERR_NONE;
-    struct commit_wait *w = xcalloc(1, sizeof *w);
+    struct commit_wait *w = xmalloc(sizeof *w);
     *w = (struct commit_wait){
         .waiter = {.committed = on_committed, .offset = *next}, .committed = a->committed, .arg = a->arg};
     replica_await(p, &w->waiter);

@@ -14,6 +14,7 @@
 struct fixture {
     struct node node;
     struct coordinators all;
+    struct coordinator_thread thread;
     struct workers *workers;
     struct image *image;
 };
@@ -23,26 +24,27 @@ static int read_nothing(void *arg, int32_t partition, int64_t offset, struct str
 static void begin_all(struct fixture *f) {
     static const struct coord_log_ops ops = {.read = read_nothing};
     *f = (struct fixture){.node.id = 1, .workers = workers_create(1), .image = image_empty()};
-    f->all = (struct coordinators){.node = &f->node, .loop = loop_create()};
-    f->all.kinds[COORDINATOR_GROUP].config = (struct coord_config){&coord_group_kind, &f->all.group};
-    f->all.kinds[COORDINATOR_TXN].config =
+    f->all = (struct coordinators){.node = &f->node, .threads = &f->thread, .threads_n = 1};
+    f->thread.loop = loop_create();
+    f->thread.kinds[COORDINATOR_GROUP].config = (struct coord_config){&coord_group_kind, &f->thread.group};
+    f->thread.kinds[COORDINATOR_TXN].config =
         (struct coord_config){&coord_txn_kind, &f->all.txn, &f->all.txn_env};
-    f->all.kinds[COORDINATOR_SHARE].config =
+    f->thread.kinds[COORDINATOR_SHARE].config =
         (struct coord_config){&coord_share_kind, &f->all.share, &f->all.share_env};
     for (int i = 0; i < COORDINATORS; i++) {
-        struct coordinator *k = &f->all.kinds[i];
+        struct coordinator *k = &f->thread.kinds[i];
         k->all = &f->all;
         k->topic = kstr_of(k->config.kind->topic);
-        k->coord = coord_create(f->all.loop, f->workers, &k->config, &ops, 1, 1);
+        k->coord = coord_create(f->thread.loop, f->workers, &k->config, &ops, 1, 1);
     }
 }
 
 static void end_all(struct fixture *f) {
     workers_destroy(f->workers);
-    while (loop_deliver(f->all.loop))
+    while (loop_deliver(f->thread.loop))
         ;
-    for (int i = 0; i < COORDINATORS; i++) coord_destroy(f->all.kinds[i].coord);
-    loop_destroy(f->all.loop);
+    for (int i = 0; i < COORDINATORS; i++) coord_destroy(f->thread.kinds[i].coord);
+    loop_destroy(f->thread.loop);
     image_unref(f->image);
 }
 
@@ -71,13 +73,13 @@ static void change(struct fixture *f, struct record_list *l) {
     delta_free(d);
     record_list_free(l);
     do
-        while (loop_deliver(f->all.loop))
+        while (loop_deliver(f->thread.loop))
             ;
-    while (f->all.kinds[COORDINATOR_TXN].coord->loading && !usleep(100));
+    while (f->thread.kinds[COORDINATOR_TXN].coord->loading && !usleep(100));
 }
 
 static bool is_served(const struct fixture *f) {
-    const struct coord *c = f->all.kinds[COORDINATOR_TXN].coord;
+    const struct coord *c = f->thread.kinds[COORDINATOR_TXN].coord;
     return c->cap && c->partitions[0] && c->partitions[0]->state == COORD_ACTIVE;
 }
 

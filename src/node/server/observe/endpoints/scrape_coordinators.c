@@ -1,5 +1,6 @@
 /* The coordinators: what they did, how long it took; share groups as the broker that is fetched from sees
  * them. */
+#include <math.h>
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -31,31 +32,25 @@ static const struct {
     {METRIC_CONSUMER_REBALANCES, GROUP_COUNT_CONSUMER}, {METRIC_SHARE_REBALANCES, GROUP_COUNT_SHARE},
     {METRIC_STREAMS_REBALANCES, GROUP_COUNT_STREAMS}};
 
-static void add_partitions(struct scrape *s, enum metric_id id, const struct coord_measures *m) {
+static void add_partitions(struct scrape *s, enum metric_id id, const struct coord_measures_view *m) {
     static const char *const states[COORD_STATES] = {"loading", "active", "failed"};
     metric_head(&s->out, id);
     for (int i = 0; i < COORD_STATES; i++) {
         const struct metric_label labels[] = {{"state", kstr_of(states[i])}, {0}};
-        metric_int(&s->out, id, labels, counter_get(&m->partitions[i]));
+        metric_int(&s->out, id, labels, m->partitions[i]);
     }
 }
 
+/* Both are NaN without recent loads, as in the reference. */
 static void add_loads(struct scrape *s, enum metric_id max, enum metric_id average,
-                      struct coord_measures *m) {
-    struct coord_load_view v = coord_measures_loads(m, clock_mono_ms());
-    metric_one(&s->out, max, v.max_ms);
-    metric_one(&s->out, average, v.average_ms);
+                      const struct coord_measures_view *m) {
+    metric_one(&s->out, max, m->loads ? (double)m->longest_load_ms : NAN);
+    metric_one(&s->out, average, m->loads ? (double)m->loads_ms / (double)m->loads : NAN);
 }
 
-static void add_histogram(struct scrape *s, enum metric_id id, const struct histogram *h) {
-    struct histogram_view v = {0};
-    histogram_add_to(h, &v);
+static void add_histogram(struct scrape *s, enum metric_id id, const struct histogram_view *v) {
     metric_head(&s->out, id);
-    metric_histogram(&s->out, id, NULL, &v);
-}
-
-static void add_queue(struct scrape *s, enum metric_id id, const struct coord_measures *m) {
-    metric_one(&s->out, id, (double)atomic_load_explicit(&m->queued, memory_order_relaxed));
+    metric_histogram(&s->out, id, NULL, v);
 }
 
 /* Up to where the log was cut off is where it begins. */
@@ -76,34 +71,31 @@ static void add_pruned(struct scrape *s) {
     }
 }
 
-static void add_share_coordinator(struct scrape *s) {
-    struct coord_measures *m = coordinators_measures(s->node->coordinators, COORDINATOR_SHARE);
+static void add_share_coordinator(struct scrape *s, const struct coord_measures_view *m) {
     add_partitions(s, METRIC_SHARE_PARTITIONS, m);
     add_loads(s, METRIC_SHARE_LOAD_MAX, METRIC_SHARE_LOAD_AVG, m);
-    add_queue(s, METRIC_SHARE_QUEUE, m);
+    metric_one(&s->out, METRIC_SHARE_QUEUE, (double)m->queued);
     add_histogram(s, METRIC_SHARE_QUEUE_MS, &m->queue);
     add_histogram(s, METRIC_SHARE_STEP_MS, &m->step);
     add_histogram(s, METRIC_SHARE_COMMIT_MS, &m->commit);
     add_histogram(s, METRIC_SHARE_APPEND_MS, &m->append);
     add_histogram(s, METRIC_SHARE_WRITE_MS, &m->answer);
-    struct histogram_view v = {0};
-    histogram_add_to(&m->answer, &v);
-    metric_one(&s->out, METRIC_SHARE_WRITES, (double)v.count);
+    metric_one(&s->out, METRIC_SHARE_WRITES, (double)m->answer.count);
     metric_one(&s->out, METRIC_SHARE_IDLE, s->coordinators_idle);
     add_pruned(s);
 }
 
 bool scrape_coordinators(struct scrape *s) {
     const struct coordinators *c = s->node->coordinators;
-    const struct group_counters *counters = coordinators_group_counters(c);
-    struct coord_measures *m = coordinators_measures(c, COORDINATOR_GROUP),
-                          *txn = coordinators_measures(c, COORDINATOR_TXN);
     for (size_t i = 0; i < sizeof of_groups / sizeof *of_groups; i++)
-        metric_one(&s->out, of_groups[i].id, (double)counter_get(&counters->of[of_groups[i].which]));
-    if (!m) return false;
+        metric_one(&s->out, of_groups[i].id, (double)coordinators_group_count(c, of_groups[i].which));
+
+    struct coord_measures_view views[COORDINATORS] = {0};
+    if (!coordinators_add_measures(c, views)) return false;
+    const struct coord_measures_view *m = &views[COORDINATOR_GROUP], *txn = &views[COORDINATOR_TXN];
     add_partitions(s, METRIC_GROUP_PARTITIONS, m);
     add_loads(s, METRIC_GROUP_LOAD_MAX, METRIC_GROUP_LOAD_AVG, m);
-    add_queue(s, METRIC_GROUP_QUEUE, m);
+    metric_one(&s->out, METRIC_GROUP_QUEUE, (double)m->queued);
     add_histogram(s, METRIC_GROUP_QUEUE_MS, &m->queue);
     add_histogram(s, METRIC_GROUP_STEP_MS, &m->step);
     add_histogram(s, METRIC_GROUP_COMMIT_MS, &m->commit);
@@ -111,7 +103,7 @@ bool scrape_coordinators(struct scrape *s) {
     metric_one(&s->out, METRIC_GROUP_IDLE, s->coordinators_idle);
     add_loads(s, METRIC_TXN_LOAD_MAX, METRIC_TXN_LOAD_AVG, txn);
     add_partitions(s, METRIC_TXN_PARTITIONS, txn);
-    add_share_coordinator(s);
+    add_share_coordinator(s, &views[COORDINATOR_SHARE]);
     return false;
 }
 
