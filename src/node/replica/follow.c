@@ -22,6 +22,7 @@
 #include "node/replica/internal.h"
 #include "node/replica/role.h"
 #include "node/storage/repair/aside.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/producers/eras.h"
 #include "node/storage/log.h"
 #include "node/storage/repair/loss.h"
@@ -370,6 +371,25 @@ static int begin_at_batch(struct follow *f, const struct krecords *records) {
     return log_truncate_fully(log, base, loop_wall(f->fetcher->loop));
 }
 
+static bool ends_within_first_batch(const struct log *log, const struct krecords *records) {
+    int64_t end = log_end_offset(log);
+    return records->len >= BATCH_HEADER && batch_base_offset(records->p) < end &&
+           batch_last_offset(records->p) >= end;
+}
+
+/* With the log's lock held. R-223. A log keeps an end that its files name, even without the records before it.
+ * If that end is within one of the leader's batches, it was wrong, and nothing could ever be appended. */
+static bool has_false_end(struct log *log, const struct krecords *records) {
+    if (!ends_within_first_batch(log, records)) return false;
+    int64_t base = batch_base_offset(records->p), end = log_end_offset(log);
+    if (base < log_local_start_offset(log)) return false;
+
+    int n;
+    const struct damaged_range *damaged = log_damaged_ranges(log, &n);
+    if (n && damaged[n - 1].from <= base && damaged[n - 1].to >= end) return true;
+    return compare_cut_offset(log, end) <= base;
+}
+
 /* With the log's lock held. OE_INVALID: the records are invalid; a retry may succeed. */
 static int append_records(struct follow *f, const struct krecords *records) {
     struct log *log = f->replica->log;
@@ -439,7 +459,8 @@ static void set_lag(struct follow *f, int64_t high_watermark) {
 /* R-222: a truncation waits for a running flush, and the replica may lead before that is over. So the caller
  * waits first, and then checks its role. */
 static bool may_truncate(const struct log *log, const struct fetch_response_partition_data *r) {
-    return r->diverging_epoch.epoch >= 0 || log_end_offset(log) == log_start_offset(log);
+    return r->diverging_epoch.epoch >= 0 || log_end_offset(log) == log_start_offset(log) ||
+           ends_within_first_batch(log, &r->records);
 }
 
 /* With the log's lock held. A comparison of the kind COMPARES_CUT has come to its end. */
@@ -507,6 +528,9 @@ static int apply_to_log(struct follow *f, const struct fetch_response_partition_
     if (r->records.len > 0) {
         int err = replica_open(f->replica, loop_wall(f->fetcher->loop));
         if (err) return err;
+        if (has_false_end(f->replica->log, &r->records))
+            return truncate_confirmed(f, batch_base_offset(r->records.p), f->offset, r->log_start_offset,
+                                      "its end is within a batch of the leader");
         if (purges_judge(&f->evidence, f->replica, r, f->link->losses) == GAPS_HARMFUL)
             return handle_missed_purge(f, "the leader may have removed tombstones or markers that it lacks");
         err = append_records(f, &r->records);

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/io/thread.h"
 #include "base/log.h"
+#include "node/storage/cut_file.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/keys/key_internal.h"
@@ -278,7 +279,7 @@ static void cut_path(const struct log *l, char path[LOG_PATH + 32]) {
  * where on nothing is to be believed; it goes when a recovery point that is low enough has been checkpointed.
  */
 static int announce_cut(struct log *l, int64_t offset) {
-    char path[LOG_PATH + 32], text[32];
+    char path[LOG_PATH + 32], text[CUT_TEXT_MAX];
     if (l->clean_point > offset) logdir_set_clean_point(l, offset);
     l->start_moved = true;
     l->cuts++;
@@ -291,8 +292,7 @@ static int announce_cut(struct log *l, int64_t offset) {
     ASSERT(offset >= 0 && !l->open->flushing && !l->open->queued);
     int64_t lowest = l->cut_offset >= 0 && l->cut_offset < offset ? l->cut_offset : offset;
     cut_path(l, path);
-    int n = snprintf(text, sizeof text, "%lld\n", (long long)lowest);
-    int err = fs_write_atomic(log_fs(l), path, text, (size_t)n);
+    int err = fs_write_atomic(log_fs(l), path, text, cut_file_format(lowest, text));
     if (err) return err;
     l->cut_offset = lowest;
     l->cut_known = false;

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/vec.h"
 #include "kafka/record/batch.h"
+#include "node/storage/cut_file.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/keys/key_internal.h"
 
@@ -241,7 +242,7 @@ static int read_cut(struct log *l) {
     snprintf(path, sizeof path, "%s/" CUT_FILE, dir);
     int err = fs_read_all(log_fs(l), path, 64, &bytes, &n);
     if (err && err != OE_LIMIT) return err;
-    l->cut_offset = err ? 0 : strtoll((char *)bytes, NULL, 10);
+    l->cut_offset = err ? 0 : cut_file_parse((char *)bytes, n);
     free(bytes);
     if (l->known) return 0;
     if (err || n) l->trust = TRUST_FLUSHED;

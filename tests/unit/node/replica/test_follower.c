@@ -201,6 +201,52 @@ static void a_former_leader_gives_up_what_nobody_has(void **state) { /* R-220 */
     assert_true(same_logs(w, 3, 2));
 }
 
+static const char cut_file[] = "/d/t-0/" CUT_FILE;
+
+/* Node 1 has a checkpoint at offset 8. It cuts its log to 4, copies a record of the new epoch, and is killed.
+ * The leader's next batch has the offsets 5 to 7. */
+static void kill_after_a_cut(struct world *w) {
+    begin(w);
+    append_some(w, 1, 4);
+    catch_up(w);
+    append_some(w, 1, 4);
+    stop(w, 1, false);
+    elect(w, 2, &all[1], 2);
+    append_some(w, 2, 1);
+
+    start(w, 1);
+    follow_leader(w, 1);
+    catch_up(w);
+    assert_int_equal(end_at(w, 1), 5);
+    stop(w, 1, true);
+    w->more_per_batch = 2;
+    append_some(w, 2, 1);
+}
+
+static void a_damaged_cut_file_moves_no_end(void **state) {
+    struct world *w = *state;
+    kill_after_a_cut(w);
+    sim_disk_flip(w->peers[0].disk, cut_file, 0, 1); /* 4 becomes 6 */
+    start(w, 1);
+    assert_int_equal(end_at(w, 1), 5);
+    assert_false(log_needs_repair(replica_at(w, 1)->log));
+}
+
+/* An earlier version's file has no checksum. */
+static void an_end_within_a_batch_is_taken_back(void **state) { /* */
+    struct world *w = *state;
+    kill_after_a_cut(w);
+    assert_int_equal(fs_write_atomic(sim_disk_fs(w->peers[0].disk), cut_file, "6\n", 2), 0);
+    start(w, 1);
+    assert_int_equal(end_at(w, 1), 6);
+
+    replica_at(w, 1)->repair_failed = true; /* no batch fits the range */
+    follow_leader(w, 1);
+    catch_up(w);
+    assert_int_equal(end_at(w, 1), 8);
+    assert_int_equal(loss_at(w, 1).to, 0);
+}
+
 static void a_log_that_was_closed_meanwhile_is_cut(void **state) { /* idle logs are closed */
     struct world *w = *state;
     begin(w);
@@ -514,6 +560,8 @@ int main(void) {
         TEST(damaged_records_are_asked_for_again),
         TEST(who_leads_by_then_cuts_nothing),
         TEST(who_is_refused_pauses),
+        TEST(a_damaged_cut_file_moves_no_end),
+        TEST(an_end_within_a_batch_is_taken_back),
         TEST(a_former_fetcher_leaves_the_log_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

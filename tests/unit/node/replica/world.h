@@ -57,6 +57,7 @@ struct peer {
 };
 
 struct world {
+    int more_per_batch;   /* records besides the first */
     struct loop *control; /* shared by all */
     struct peer peers[NODES];
     struct image *image;
@@ -335,7 +336,8 @@ HELPER int16_t append_in(struct world *w, struct replica *p, int64_t *end) {
         int n = snprintf(value, sizeof value, "%d", w->records++);
         arena_init(&a, 1 << 20);
         batch_builder_init(&b, &o, 1 << 16);
-        assert_int_equal(batch_builder_add(&b, WALL_MS, NULL, 0, value, (size_t)n), 0);
+        for (int i = 0; i <= w->more_per_batch; i++)
+            assert_int_equal(batch_builder_add(&b, WALL_MS, NULL, 0, value, (size_t)n), 0);
         assert_int_equal(batch_builder_finish(&b, NULL, &args.bytes, &args.len), 0);
         args.leader_epoch = p->leader_epoch;
         assert_int_equal(log_append(p->log, &args, &r), 0);
