@@ -1,6 +1,6 @@
-/* Orders go to the thread of the partition's route, in the order in which they were given. When a partition is
- * followed again because of a new epoch or leader, it starts from scratch: its log end may have changed, and
- * its log may no longer match the leader's up to there. */
+/* Orders go to the thread of the partition's route, in the order in which they were given. When a partition
+ * is followed again because of a new epoch or leader, it starts from scratch: its log end may have changed,
+ * and its log may no longer match the leader's up to there. */
 #include "node/replica/fetcher.h"
 
 #include <stdatomic.h>
@@ -207,8 +207,8 @@ void fetchers_brokers(struct fetchers *fs, const struct image *image) {
     }
     fs->routes.brokers = fs->addresses_n;
 
-    /* In a large cluster, most changes concern few of the threads. But every leader must hear of this broker's
-     * new registration (R-232). */
+    /* In a large cluster, most changes concern few of the threads. But every leader must hear of this
+     * broker's new registration (R-232). */
     const struct broker *self = image_broker(image, fs->all->node_id);
     int64_t epoch_before = fs->unfenced_epoch;
     fs->unfenced_epoch = self && !self->fenced ? self->epoch : -1;

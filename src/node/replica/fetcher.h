@@ -1,5 +1,6 @@
-/* Follows leaders. A fetcher is a thread with a loop, and with a link for each of its routes; routes.h decides
- * how many there are. A thread starts with its first partition, so a node that follows nothing has none.
+/* Follows leaders. A fetcher is a thread with a loop, and with a link for each of its routes; routes.h
+ * decides how many there are. A thread starts with its first partition, so a node that follows nothing has
+ * none.
  *
  * The control thread gives orders, which are gathered until fetchers_send. A fetcher writes to a log with its
  * lock held, and only while the replica's role is still that of the order (like R-47, for partitions) and no
@@ -41,7 +42,7 @@ enum follower_standing {
 
 struct fetchers *fetchers_create(struct replicas *all, const struct fetcher_settings *settings);
 /* ---- control thread ---- */
-/* Sets num.replica.fetchers. To spread the followed partitions anew, forget them all, and follow them again
+/* Sets num.replica.fetchers. To redistribute the followed partitions, forget them all, and follow them again
  * after this call. */
 void fetchers_spread(struct fetchers *fs, int per_leader);
 int fetchers_per_leader(const struct fetchers *fs);

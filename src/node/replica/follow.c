@@ -377,8 +377,8 @@ static bool ends_within_first_batch(const struct log *log, const struct krecords
            batch_last_offset(records->p) >= end;
 }
 
-/* With the log's lock held. R-223. A log keeps an end that its files name, even without the records before it.
- * If that end is within one of the leader's batches, it was wrong, and nothing could ever be appended. */
+/* With the log's lock held. R-223. A log keeps an end that its files name, even without the records before
+ * it. If that end is within one of the leader's batches, it was wrong, and nothing could ever be appended. */
 static bool has_false_end(struct log *log, const struct krecords *records) {
     if (!ends_within_first_batch(log, records)) return false;
     int64_t base = batch_base_offset(records->p), end = log_end_offset(log);

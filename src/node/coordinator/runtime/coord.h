@@ -117,8 +117,8 @@ struct coord_op {
 /* workers and config are borrowed. partitions: how many the topic has, or will have when it is created. */
 struct coord *coord_create(struct loop *loop, struct workers *workers, const struct coord_config *config,
                            const struct coord_log_ops *ops, int32_t partitions, uint64_t seed);
-/* Call before anything else is done with the members. The array is borrowed. Their shards may use an op's arena
- * only during its step, unless that op was submitted alone. */
+/* Call before anything else is done with the members. The array is borrowed. Their shards may use an op's
+ * arena only during its step, unless that op was submitted alone. */
 void coord_form_team(struct coord *const *members, int n);
 /* On the loop's thread, or after it has ended; loads must have ended. Waiting requests are answered with
  * NOT_COORDINATOR. */

@@ -542,8 +542,8 @@ static void create_coordinator(struct coordinator_thread *t, enum coordinator_ki
     k->coord = coord_create(t->loop, c->node->workers, &k->config, &ops, k->partitions, seed);
 }
 
-/* The default is too many for a small machine: the network loops need more time for a commit than a coordinator
- * does. */
+/* The default is too many for a small machine: the network loops need more time for a commit than a
+ * coordinator does. */
 static int count_threads(const struct config *config) {
     int64_t wanted = config_int(config, CFG_GROUP_COORDINATOR_THREADS);
     bool is_set = config_raw(config, config_def(CFG_GROUP_COORDINATOR_THREADS)->name);

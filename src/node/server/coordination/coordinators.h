@@ -3,7 +3,8 @@
  * node/server/coordination/coord_call.h.
  *
  * Groups are divided among group.coordinator.threads threads by their partitions. The first of these also has
- * transactions, share state and all requests to other brokers; other files call it the coordinators' thread. */
+ * transactions, share state and all requests to other brokers; other files call it the coordinators'
+ * thread. */
 #ifndef OTTLA_NODE_SERVER_COORDINATION_COORDINATORS_H
 #define OTTLA_NODE_SERVER_COORDINATION_COORDINATORS_H
 

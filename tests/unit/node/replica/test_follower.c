@@ -490,8 +490,8 @@ static void refuse(struct link *l, int16_t error) {
     writer_free(&w);
 }
 
-/* A partition moves to another thread within an epoch. The former thread is slow: it has asked for the leader's
- * log end, and reads the answer only when the new one has copied more. */
+/* A partition moves to another thread within an epoch. The former thread is slow: it has asked for the
+ * leader's log end, and reads the answer only when the new one has copied more. */
 static void a_former_fetcher_leaves_the_log_alone(void **state) { /* */
     struct world *w = *state;
     struct peer *two = &w->peers[1];
