@@ -188,35 +188,139 @@ def ordinary_migrations_beside_hidden_columns():
     migrations = ("add c int", "rename a to d", "alter pin type varchar", "drop d", "add e int, drop b", "add pin2 text default 'sesame', add f int",
                   "alter c type bigint", "drop e, add e text")  # fmt: skip
     with logical_postgres() as database, ConnectNode() as node:
-        for table in ("running", "stopped"):
+        for table in ("running", "stopped", "tangled"):
             database.rows(f"create table {table} (id serial primary key, a int, pin text default 'sesame', b int default 1)")
         database.rows("create table back (id int primary key, a text, pin text)")
         database.rows("create table middle (id int primary key, pin text, note text); create table last (id int primary key, pin text)")
-        start(node, database, "one", {"column.exclude.list": ".*pin,public.running.pin2,public.stopped.pin2", "snapshot.after.migration": "false"})
+        start(node, database, "one", {"column.exclude.list": ".*pin,public.running.pin2,public.tangled.pin2", "snapshot.after.migration": "false"})
 
         for count, migration in enumerate(migrations, 1):
             database.rows(f"alter table running {migration}; insert into running default values")
             node.wait_records("one.public.running", count)
 
         stop(node, database, "one")
-        for migration in migrations:
+        of_others = [migration for migration in migrations if "pin" not in migration]
+        for migration in of_others:
             database.rows(f"alter table stopped {migration}; insert into stopped default values")
         database.rows("alter table middle drop pin, add more int; insert into middle values (1, 'n', 2)")
         node.resume("one")
-        for table in ("running", "stopped"):
-            check("sesame" not in str(node.wait_records(f"one.public.{table}", len(migrations))), f"the hidden value of {table} was sent")
+        for table, count in ("running", len(migrations)), ("stopped", len(of_others)):
+            check("sesame" not in str(node.wait_records(f"one.public.{table}", count)), f"the hidden value of {table} was sent")
         equal(first_row(node, "middle"), {"id": 1, "note": "n", "more": 2}, "the row after its hidden column was dropped")
+
+        # The hidden columns are altered too, and their neighbours dropped, so the unread changes prove nothing.
+        stop(node, database, "one")
+        for migration in migrations:
+            database.rows(f"alter table tangled {migration}; insert into tangled default values")
+        node.resume("one")
+        expect_stop(node, "tangled", "a")
+        node.change("one", {"column.safe.list": "public.tangled.*"})
+        check("sesame" not in str(node.wait_records("one.public.tangled", len(migrations))), "the hidden value of tangled was sent")
 
         # This leaves the same traces as a rename to `more`, an insert, and a new column `more`.
         database.rows("alter table last drop pin, add more text; insert into last values (1, 'm')")
         expect_stop(node, "last", "more")
-        node.change("one", {"column.safe.list": "public.last.more"})
+        node.change("one", {"column.safe.list": "public.tangled.*,public.last.more"})
         equal(first_row(node, "last"), {"id": 1, "more": "m"}, "the row with a column that is declared safe")
 
         # A column that the connector has seen does not pass for one that was added later.
         database.rows("alter table back drop a; alter table back rename pin to a; insert into back values (1, 'sesame');"
                       "alter table back rename a to pin")  # fmt: skip
         expect_stop(node, "back", "a")
+
+
+@case(seconds=600, needs=())
+def a_name_that_moves_twice_beside_a_dropped_column():
+    create = "create table {t} (id int primary key, code text, pin text)"
+    shift = "alter table {t} drop code; alter table {t} rename pin to code"
+    insert, back = "insert into {t} values (1, 'sesame')", "alter table {t} rename code to pin"
+    stories = {
+        "reused": [shift, "alter table {t} add pin text", insert, "alter table {t} drop pin", back],
+        "unseen": [create, shift, insert, back],
+        "gone": ["alter table {t} drop a", "alter table {t} rename pin to code", "alter table {t} add pin text", insert, "drop table {t}"],
+    }
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f"{create.format(t='reused')}; {create.format(t='plain')}; create table gone (id int primary key, a text, pin text)")
+        excluded = ".*pin"
+        start(node, database, "one", {"column.exclude.list": excluded, "column.safe.list": "public.gone.id", "snapshot.after.migration": "false"})
+
+        database.rows("insert into plain values (1, 'c', 'sesame'); drop table plain")
+        equal(first_row(node, "plain"), {"id": 1, "code": "c"}, "the row of a table that was only dropped")
+
+        for table, statements in stories.items():
+            database.rows(";".join(statements).format(t=table))
+            expect_stop(node, table)
+            excluded += f",public.{table}.code"
+            node.change("one", {"column.exclude.list": excluded})
+            equal(first_row(node, table), {"id": 1}, f"the row of {table}")
+
+
+@case(seconds=600, needs=())
+def wildcards_for_a_column_that_was_renamed_unseen():
+    story = "create table {0} (id int primary key, pin text); alter table {0} rename pin to code; insert into {0} values (1, 'sesame')".format
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table log_a (id int primary key, ip text); create table log_b (id int primary key); alter table log_b add n int;"
+                      f"insert into log_b values (1, 2); {story('early')}")  # fmt: skip
+        others = r".*\.late\.(pin|puk),.*\.password,public\.log_.*\.ip"
+        node.create("one", config_of(database, "one", {"column.exclude.list": f"public.early.pin.*,{others}"}))
+        expect_stop(node, "early")
+        node.change("one", {"column.exclude.list": f"public.early.code,{others}"})
+        equal(first_row(node, "log_b"), {"id": 1, "n": 2}, "the row of a table that broad patterns need not match")
+
+        database.rows(story("late"))
+        expect_stop(node, "late")
+
+
+@case(seconds=600, needs=())
+def patterns_for_a_root_cover_its_partitions():
+    partition = "create table cards_{0} partition of cards for values in ({0}); insert into cards values ({0}, 'sesame', 'sesame')".format
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f"create table cards (id int primary key, pin text, mail text) partition by list (id); {partition(0)}")
+        start(node, database, "one", {"table.include.list": "public.cards_.*", "column.exclude.list": "public.cards.pin",
+                                      "column.mask.with.3.chars": "public.cards.mail", "snapshot.after.migration": "false"})  # fmt: skip
+
+        # Each story is one transaction, so no poll of the catalog sees the last two as partitions.
+        for number, ending in enumerate(("", "drop table cards_2", "alter table cards detach partition cards_3"), 1):
+            database.rows(f"{partition(number)}; {ending}")
+        for number in range(4):
+            equal(first_row(node, f"cards_{number}"), {"id": number, "mail": "***"}, "the row of a partition")
+
+        database.rows("create table cards_x (id int primary key, pin text); insert into cards_x values (1, 'p'); drop table cards_x")
+        equal(first_row(node, "cards_x"), {"id": 1, "pin": "p"}, "the row of a table that cannot have been a partition")
+
+        stop(node, database, "one")
+        database.rows("update cards_1 set pin = 'sesame!'; drop table cards_1")
+        database.rows(f"alter table cards rename pin to code; {partition(4)}; drop table cards_4; alter table cards rename code to pin")
+        node.resume("one")
+        expect_stop(node, "cards_4")
+        node.change("one", {"column.exclude.list": "public.cards.pin,public.cards.code"})
+        equal(first_row(node, "cards_4"), {"id": 4, "mail": "***"}, "the row with the renamed column")
+        equal(values_of(node.wait_records("one.public.cards_1", 2))[1]["after"], {"id": 1, "mail": "***"}, "the row of a known, dropped partition")
+
+        database.rows(f"{partition(5)}; drop table cards")
+        equal(first_row(node, "cards_5"), {"id": 5, "mail": "***"}, "the row of a partition that went with its root")
+
+
+@case(seconds=600, needs=())
+def a_column_that_is_renamed_into_the_include_list():
+    with logical_postgres() as database, ConnectNode() as node:
+        for table in ("cards", "people"):
+            database.rows(f"create table {table} (id int primary key, code text, pin text)")
+        # Each omitted column takes an offset, and these are more than one batch of records can hold.
+        columns = ", ".join(f"c{number} int" for number in range(100))
+        database.rows(";".join(f"create table wide{number} (id int primary key, {columns})" for number in range(80)))
+        start(node, database, "one", {"column.include.list": ".*id,.*code", "snapshot.after.migration": "false"})
+
+        database.rows("insert into people values (1, 'c', 'sesame'); alter table people rename code to old; alter table people rename pin to puk")
+        equal(first_row(node, "people"), {"id": 1, "code": "c"}, "the row from before a column left the list")
+
+        stop(node, database, "one")
+        database.rows("alter table cards drop code; alter table cards rename pin to code; insert into cards values (1, 'sesame')")
+        node.resume("one")
+        expect_stop(node, "cards")
+        check("out of column.include.list" in node.wait_failed("one"), "the advice names another list")
+        node.change("one", {"column.safe.list": "public.cards.code"})
+        equal(first_row(node, "cards"), {"id": 1, "code": "sesame"}, "the row with a column that is declared safe")
 
 
 @case(seconds=600, needs=())

@@ -12,7 +12,19 @@
  * below the slot's catalog_xmin had ended before any change that the slot can still send. */
 int cdc_attributes_read(struct postgres *db, const char *slot, uint32_t table_id,
                         struct cdc_attributes *attributes, struct connect_error *error) {
-    enum { NAME, IS_DROPPED, ROOT, ROOT_NUMBER, IS_SETTLED, IS_OPTIONAL, IS_ORIGINAL, LSN };
+    enum {
+        NAME,
+        IS_DROPPED,
+        ROOT,
+        ROOT_NUMBER,
+        IS_SETTLED,
+        IS_OPTIONAL,
+        IS_ORIGINAL,
+        LSN,
+        VERSION,
+        IS_UNTOUCHED,
+        IS_PARTITIONED
+    };
     *attributes = (struct cdc_attributes){0};
 
     const char *has_column_list = "EXISTS (SELECT FROM pg_publication_rel WHERE prrelid = a.attrelid"
@@ -26,7 +38,9 @@ int cdc_attributes_read(struct postgres *db, const char *slot, uint32_t table_id
         " (a.xmin = birth.xmin AND a.cmin = birth.cmin) OR age(a.xmin) NOT BETWEEN 0 AND"
         "  (SELECT age(catalog_xmin) FROM pg_replication_slots WHERE slot_name = '%s'),"
         " a.attisdropped OR a.attgenerated <> '' OR %s,"
-        " a.xmin = birth.xmin AND (a.cmin = birth.cmin OR a.atthasdef OR a.attnotnull), " CDC_WAL_END_SQL " "
+        " a.xmin = birth.xmin AND (a.cmin = birth.cmin OR a.atthasdef OR a.attnotnull), " CDC_WAL_END_SQL ","
+        " a.xmin, a.xmin = birth.xmin AND a.cmin = birth.cmin,"
+        " (SELECT relkind = 'p' FROM pg_class WHERE oid = a.attrelid) "
         "FROM pg_attribute a JOIN pg_attribute birth USING (attrelid), pg_partition_root(%u::oid) AS root "
         "WHERE attrelid = %u AND a.attnum > 0 AND birth.attnum = -1 ORDER BY a.attnum",
         slot, db->pq.serverVersion(db->conn) >= 150000 ? has_column_list : "false", table_id, table_id);
@@ -35,6 +49,7 @@ int cdc_attributes_read(struct postgres *db, const char *slot, uint32_t table_id
     for (int row = 0; row < db->pq.ntuples(result); row++) {
         struct cdc_attribute attribute = {
             .root_number = (int)postgres_number(db, result, row, ROOT_NUMBER),
+            .version = postgres_number(db, result, row, VERSION),
             .is_settled = postgres_bool(db, result, row, IS_SETTLED),
             .is_optional = postgres_bool(db, result, row, IS_OPTIONAL),
             .is_original = postgres_bool(db, result, row, IS_ORIGINAL),
@@ -43,6 +58,8 @@ int cdc_attributes_read(struct postgres *db, const char *slot, uint32_t table_id
             attribute.name = xstrdup(postgres_text(db, result, row, NAME));
         attributes->root = (uint32_t)postgres_number(db, result, row, ROOT);
         attributes->lsn = postgres_number(db, result, row, LSN);
+        attributes->is_partitioned = postgres_bool(db, result, row, IS_PARTITIONED);
+        attributes->has_untouched |= postgres_bool(db, result, row, IS_UNTOUCHED);
         vec_push(attributes, attribute);
     }
     db->pq.clear(result);
@@ -54,6 +71,37 @@ void cdc_attributes_free(struct cdc_attributes *attributes) {
     vec_free(attributes);
     free(attributes->matches);
     attributes->matches = NULL;
+}
+
+struct sighting {
+    uint64_t key;         /* the table's OID and the attribute's number */
+    int64_t version, lsn; /* we first saw this version at that end of the WAL */
+};
+
+/* Adding, renaming or dropping a column waits for the table's writers. So a change that commits after we saw
+ * the result was also made after it. */
+void cdc_attributes_settle(struct cdc_attributes *attributes, uint32_t table_id, struct hashmap *seen,
+                           int64_t change_lsn) {
+    ASSERT(!attributes->matches);
+
+    for (int at = 0; at < attributes->n; at++) {
+        struct cdc_attribute *attribute = &attributes->at[at];
+        struct sighting now = {(uint64_t)table_id << 32 | (uint64_t)(at + 1), attribute->version,
+                               attributes->lsn};
+        if (attribute->is_settled) {
+            free(hashmap_del(seen, &now.key, sizeof now.key));
+            continue;
+        }
+
+        struct sighting *first = hashmap_get(seen, &now.key, sizeof now.key);
+        if (!first) {
+            first = xmalloc(sizeof *first);
+            *first = now;
+            hashmap_put(seen, &first->key, sizeof first->key, first);
+        }
+        if (first->version != now.version) *first = now;
+        attribute->is_settled = first->lsn < change_lsn;
+    }
 }
 
 int cdc_attributes_find(const struct cdc_attributes *attributes, const char *name) {
@@ -128,6 +176,7 @@ void cdc_attributes_match(struct cdc_attributes *attributes, const struct cdc_ta
     if (try_match(attributes, table)) return;
 
     cdc_attributes_free(attributes);
+    attributes->are_unknown = true;
     while (attributes->n < table->columns_n + spare)
         vec_push(attributes, (struct cdc_attribute){.is_optional = true});
     bool has_match = try_match(attributes, table);
@@ -137,4 +186,49 @@ void cdc_attributes_match(struct cdc_attributes *attributes, const struct cdc_ta
 bool cdc_attributes_may_be(const struct cdc_attributes *attributes, int place, int64_t number) {
     ASSERT(attributes->matches && number > 0);
     return number <= attributes->n && attributes->matches[cell(attributes, place, (int)number - 1)];
+}
+
+void cdc_attributes_assume(struct cdc_attributes *attributes, const struct cdc_table *table, int place,
+                           int number) {
+    if (!cdc_attributes_may_be(attributes, place, number)) return;
+
+    for (int other = 0; other < table->columns_n; other++)
+        for (int at = 0; at < attributes->n; at++) {
+            bool is_in_order = (other < place) == (at + 1 < number) && (other > place) == (at + 1 > number);
+            attributes->matches[cell(attributes, other, at)] &= is_in_order;
+        }
+}
+
+/* ---- partitions ---- */
+
+/* The settled attribute that has this name, or NULL. */
+static const struct cdc_attribute *find_settled(const struct cdc_attributes *attributes, const char *name) {
+    int number = cdc_attributes_find(attributes, name);
+    return number && attributes->at[number - 1].is_settled ? &attributes->at[number - 1] : NULL;
+}
+
+bool cdc_attributes_fit_partition(const struct cdc_attributes *attributes, const struct cdc_table *table) {
+    int required = 0, unsettled = 0;
+    for (int at = 0; at < attributes->n; at++) {
+        required += attributes->at[at].is_settled && !attributes->at[at].is_optional;
+        unsettled += !attributes->at[at].is_settled;
+    }
+
+    for (int place = 0; place < table->columns_n; place++) {
+        const struct cdc_attribute *settled = find_settled(attributes, table->columns[place].name);
+        if (!settled)
+            unsettled--;
+        else if (!settled->is_optional)
+            required--;
+    }
+    return !required && unsettled >= 0;
+}
+
+bool cdc_attributes_may_have_had_name(const struct cdc_attributes *attributes, int64_t number,
+                                      const char *name) {
+    if (number > attributes->n) return false;
+
+    const struct cdc_attribute *attribute = &attributes->at[number - 1],
+                               *settled = find_settled(attributes, name);
+    return settled ? settled == attribute : !attribute->is_settled;
 }

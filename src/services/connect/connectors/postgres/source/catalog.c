@@ -143,6 +143,28 @@ void cdc_listed_add_name(const struct cdc_listed *table, struct strbuf *sql) {
     postgres_add_name(sql, kstr_of(table->name));
 }
 
+int cdc_find_used_patterns(struct postgres *db, const struct cdc_patterns *patterns, bool *is_used,
+                           struct connect_error *error) {
+    struct pg_result *result;
+    int rc = cdc_query(db, &result, error,
+                       "SELECT nspname, relname, attname FROM pg_attribute "
+                       " JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace "
+                       "WHERE relkind IN ('r', 'p') AND attnum > 0 AND NOT attisdropped "
+                       " AND nspname NOT IN ('pg_catalog', 'information_schema')");
+    if (rc) return rc;
+
+    for (int i = 0; i < patterns->n; i++) {
+        const struct cdc_patterns one = {patterns->at + i, 1};
+        is_used[i] = false;
+        for (int row = 0; row < db->pq.ntuples(result) && !is_used[i]; row++)
+            is_used[i] =
+                cdc_patterns_find(&one, postgres_text(db, result, row, 0), postgres_text(db, result, row, 1),
+                                  postgres_text(db, result, row, 2)) >= 0;
+    }
+    db->pq.clear(result);
+    return 0;
+}
+
 /* ---- types ---- */
 
 static int keep_text(struct cdc_table *table, const char *text, const char **copy,
@@ -261,6 +283,25 @@ static int query_columns(struct postgres *db, struct cdc_table *table, const cha
     return rc;
 }
 
+static int find_parents(struct postgres *db, const struct cdc_settings *settings, struct cdc_table *table,
+                        struct connect_error *error) {
+    if (!cdc_settings_hides_columns(settings)) return 0;
+
+    struct pg_result *result;
+    int rc = cdc_query(db, &result, error,
+                       "SELECT c.oid, nspname, relname FROM pg_partition_ancestors(%u::oid) "
+                       " JOIN pg_class c ON c.oid = relid JOIN pg_namespace n ON n.oid = relnamespace "
+                       "WHERE c.oid <> %u",
+                       table->id, table->id);
+    if (rc) return rc;
+
+    for (int row = 0; row < db->pq.ntuples(result); row++)
+        cdc_table_add_parent(table, (uint32_t)postgres_number(db, result, row, 0),
+                             postgres_text(db, result, row, 1), postgres_text(db, result, row, 2));
+    db->pq.clear(result);
+    return 0;
+}
+
 static int make_room(struct cdc_table *table, int columns, struct connect_error *error) {
     table->columns = arena_calloc(&table->arena, (size_t)columns, sizeof *table->columns);
     if (table->columns) return 0;
@@ -317,7 +358,7 @@ static int note_unsent_column(const struct postgres *db, const struct cdc_settin
     table->is_own_key_unsent |= postgres_number(db, result, row, key_index) > 0;
     table->is_configured_key_unsent |=
         cdc_patterns_find(&settings->key_columns, table->schema, table->name, name) >= 0;
-    if (!cdc_settings_has_column(settings, table->schema, table->name, name)) return 0;
+    if (!cdc_table_includes(table, settings, name)) return 0;
     return keep_text(table, name, &table->unsent_column, error);
 }
 
@@ -325,7 +366,8 @@ int cdc_describe_listed(struct postgres *db, const struct cdc_settings *settings
                         const struct cdc_listed *listed, struct cdc_table *table,
                         struct connect_error *error) {
     struct pg_result *result;
-    int rc = query_columns(db, table, listed->columns, &result, error);
+    int rc = listed->root ? find_parents(db, settings, table, error) : 0;
+    if (!rc) rc = query_columns(db, table, listed->columns, &result, error);
     if (rc) return rc;
 
     int n = db->pq.ntuples(result);
@@ -370,10 +412,12 @@ static int find_column(const struct postgres *db, const struct pg_result *result
     return postgres_number(db, result, i, COLUMN_TYPE) == relation->columns[i].type ? i : -1;
 }
 
-int cdc_describe_relation(struct postgres *db, const struct pgoutput_relation *relation,
-                          struct cdc_table *table, struct connect_error *error) {
+int cdc_describe_relation(struct postgres *db, const struct cdc_settings *settings,
+                          const struct pgoutput_relation *relation, struct cdc_table *table,
+                          struct connect_error *error) {
     struct pg_result *result;
-    int rc = query_columns(db, table, "", &result, error);
+    int rc = find_parents(db, settings, table, error);
+    if (!rc) rc = query_columns(db, table, "", &result, error);
     if (rc) return rc;
 
     rc = make_room(table, relation->columns_n, error);

@@ -60,12 +60,17 @@ void cdc_list_free(struct postgres *db, struct cdc_list *list);
 /* Appends "ONLY" unless it is partitioned, and its name. */
 void cdc_listed_add_name(const struct cdc_listed *table, struct strbuf *sql);
 
+/* Sets is_used[i] to whether pattern i matches a column of any table, captured or not. */
+int cdc_find_used_patterns(struct postgres *db, const struct cdc_patterns *patterns, bool *is_used,
+                           struct connect_error *error);
+
 /* These give an empty table its columns: as they are now, or as the server says that they were at the time of
  * a change. What a relation does not say is taken from today's table, if that still exists. */
 int cdc_describe_listed(struct postgres *db, const struct cdc_settings *settings,
                         const struct cdc_listed *listed, struct cdc_table *table,
                         struct connect_error *error);
-int cdc_describe_relation(struct postgres *db, const struct pgoutput_relation *relation,
-                          struct cdc_table *table, struct connect_error *error);
+int cdc_describe_relation(struct postgres *db, const struct cdc_settings *settings,
+                          const struct pgoutput_relation *relation, struct cdc_table *table,
+                          struct connect_error *error);
 
 #endif

@@ -91,11 +91,11 @@ static int describe_table(struct cdc_changes *changes, struct relation *relation
     if (!relation->message.s) return fail_protocol("a table that is too large", error);
 
     int rc = wait_for_commit(changes, error);
-    if (!rc) rc = cdc_describe_relation(changes->catalog, described, table, error);
-    if (!rc) rc = cdc_table_shape(table, settings, error);
+    if (!rc) rc = cdc_describe_relation(changes->catalog, settings, described, table, error);
     if (!rc)
         rc = cdc_hidden_review(&changes->events->hidden, changes->catalog, table, settings, CDC_HIDDEN_CHECK,
                                error);
+    if (!rc) rc = cdc_table_shape(table, settings, error);
     if (!rc) rc = cdc_table_make_schemas(table, &settings->modes, &changes->events->schemas, error);
 
     for (int i = 0; i < table->columns_n; i++)

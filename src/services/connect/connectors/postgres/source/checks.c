@@ -2,6 +2,7 @@
 
 #include "base/hashmap.h"
 #include "base/io/clock.h"
+#include "base/mem.h"
 #include "services/connect/connectors/postgres/source/masks.h"
 
 enum { NAMES_SHOWN = 8, NAMES_TEXT = 8 << 10 };
@@ -266,8 +267,7 @@ static bool matches_hidden_column(struct regex *pattern, struct hashmap *tables)
         for (int i = 0; i < table->columns_n; i++) {
             const struct cdc_column *column = &table->columns[i];
             bool is_hidden = column->mask || !column->is_in_value;
-            if (is_hidden && cdc_patterns_find(&one, table->schema, table->name, column->name) >= 0)
-                return true;
+            if (is_hidden && cdc_table_matches(table, &one, column->name)) return true;
         }
     }
     return false;
@@ -292,27 +292,14 @@ static int check_exclusions(const struct cdc_check *check, struct connect_error 
     const struct cdc_patterns *patterns = &check->settings->columns.exclude;
     if (!patterns->n) return 0;
 
-    struct postgres *db = check->db;
-    struct pg_result *result;
-    int rc = cdc_query(db, &result, error,
-                       "SELECT nspname, relname, attname FROM pg_attribute "
-                       " JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace "
-                       "WHERE relkind IN ('r', 'p') AND attnum > 0 AND NOT attisdropped "
-                       " AND nspname NOT IN ('pg_catalog', 'information_schema')");
-    if (rc) return rc;
+    bool *is_used = xcalloc((size_t)patterns->n, sizeof *is_used);
+    int rc = cdc_find_used_patterns(check->db, patterns, is_used, error);
 
     struct strbuf unused;
     strbuf_init(&unused, NAMES_TEXT);
-    for (int i = 0; i < patterns->n; i++) {
-        const struct cdc_patterns one = {patterns->at + i, 1};
-        bool matches = false;
-        for (int row = 0; row < db->pq.ntuples(result) && !matches; row++)
-            matches =
-                cdc_patterns_find(&one, postgres_text(db, result, row, 0), postgres_text(db, result, row, 1),
-                                  postgres_text(db, result, row, 2)) >= 0;
-        if (!matches) strbuf_addf(&unused, "%spattern %d", unused.len ? ", " : "", i + 1);
-    }
-    db->pq.clear(result);
+    for (int i = 0; !rc && i < patterns->n; i++)
+        if (!is_used[i]) strbuf_addf(&unused, "%spattern %d", unused.len ? ", " : "", i + 1);
+    free(is_used);
 
     if (unused.len)
         check->task->warn(
@@ -320,7 +307,7 @@ static int check_exclusions(const struct cdc_check *check, struct connect_error 
             "No column matches %s of column.exclude.list. A pattern must match all of SCHEMA.TABLE.COLUMN.",
             strbuf_str(&unused));
     strbuf_free(&unused);
-    return 0;
+    return rc;
 }
 
 /* ---- keys and topics ---- */

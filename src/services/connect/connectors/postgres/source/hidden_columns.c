@@ -1,119 +1,15 @@
-/* PostgreSQL does not keep enough to prove everything. Two assumptions keep ordinary migrations from stopping
- * the task. Each can err only if an earlier column is dropped and a name moves twice before we read a change.
+/* While a table exists, a name proves nothing by itself: a column counts as every attribute that it may be.
  *
- * 1. A column that has a hidden attribute's name, in a place where that can be, is that attribute.
- * 2. An attribute that we first saw after a change, and that still has its hidden name, was added after the
- *    change if that is possible. */
+ * A dropped table leaves no attributes, so that rule would stop the task at every DROP TABLE that overtakes a
+ * change. There we make one assumption: a column is the one that we last saw in its place, if it and all
+ * columns before it still have the same names. */
 #include "services/connect/connectors/postgres/source/hidden_columns.h"
 
-#include <inttypes.h>
 #include <strings.h>
 
-#include "base/hashmap.h"
-#include "base/json/value.h"
-#include "base/json/json.h"
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/source/attributes.h"
-#include "services/connect/connectors/postgres/source/events.h"
-
-#define PARTITION SOURCE_PRIVATE_PARTITION "\"hidden_column %" PRId64 ".%" PRId64 " %" PRIx64 "\"}"
-
-enum { JSON_MEMORY = 1 << 20, NUMBER_MAX = 1600 /* PostgreSQL's limit */ };
-
-/* ---- storing ---- */
-
-static void free_names(struct cdc_hidden_column *column) {
-    free(column->schema);
-    free(column->table);
-    free(column->name);
-}
-
-/* Any other offset is ignored. */
-static void load_column(struct cdc_hidden_columns *hidden, struct kstr offset, struct arena *arena) {
-    char why[JVALUE_WHY];
-    const struct jvalue *json =
-        jvalue_load(offset.s, (size_t)offset.len, (struct jvalue_rules){.c_strings = true}, arena, why);
-    const char *schema = jvalue_text(jvalue_get(json, "schema"));
-    const char *table = jvalue_text(jvalue_get(json, "table"));
-    const char *name = jvalue_text(jvalue_get(json, "hidden_column"));
-    int64_t number, evidence = CDC_NAME_SEEN;
-    if (!schema || !table || !name || !jvalue_integer(jvalue_get(json, "number"), 1, NUMBER_MAX, &number))
-        return;
-
-    jvalue_integer(jvalue_get(json, "evidence"), 0, CDC_NAME_MISSING, &evidence);
-    struct cdc_hidden_column column = {.number = number,
-                                       .schema = xstrdup(schema),
-                                       .table = xstrdup(table),
-                                       .name = xstrdup(name),
-                                       .evidence = (enum cdc_evidence)evidence};
-    jvalue_integer(jvalue_get(json, "oid"), 0, INT64_MAX, &column.table_id);
-    jvalue_integer(jvalue_get(json, "root"), 0, INT64_MAX, &column.root_id);
-    jvalue_integer(jvalue_get(json, "root_number"), 0, NUMBER_MAX, &column.root_number);
-    jvalue_integer(jvalue_get(json, "known_lsn"), 0, INT64_MAX, &column.known_lsn);
-    jvalue_integer(jvalue_get(json, "dropped_lsn"), 0, INT64_MAX, &column.dropped_lsn);
-    vec_push(&hidden->all, column);
-}
-
-void cdc_hidden_load(struct cdc_hidden_columns *hidden, const struct source_offset *offsets, int offsets_n) {
-    struct arena arena;
-    arena_init(&arena, JSON_MEMORY);
-    for (int i = 0; i < offsets_n; i++) {
-        if (offsets[i].offset.len > 0) load_column(hidden, offsets[i].offset, &arena);
-        arena_reset(&arena);
-    }
-    arena_free(&arena);
-}
-
-void cdc_hidden_free(struct cdc_hidden_columns *hidden) {
-    vec_each (column, &hidden->all) free_names(column);
-    vec_free(&hidden->all);
-}
-
-/* NULL: the arena is full. */
-static const char *write_offset(const struct cdc_hidden_column *column, struct arena *arena) {
-    struct json json = {0};
-    strbuf_init(&json.out, JSON_MEMORY);
-    json_open(&json, '{');
-    json_int(&json, "oid", column->table_id);
-    json_int(&json, "number", column->number);
-    json_int(&json, "root", column->root_id);
-    json_int(&json, "root_number", column->root_number);
-    json_int(&json, "evidence", column->evidence);
-    json_int(&json, "known_lsn", column->known_lsn);
-    json_int(&json, "dropped_lsn", column->dropped_lsn);
-    json_text(&json, "schema", column->schema);
-    json_text(&json, "table", column->table);
-    json_text(&json, "hidden_column", column->name);
-    json_close(&json, '}');
-
-    const char *offset = arena_strndup(arena, strbuf_str(&json.out), json.out.len);
-    strbuf_free(&json.out);
-    return offset;
-}
-
-static uint64_t hash_names(const struct cdc_hidden_column *column) {
-    uint64_t hash = hash_bytes(column->schema, strlen(column->schema), 0);
-    hash = hash_bytes(column->table, strlen(column->table), hash);
-    return hash_bytes(column->name, strlen(column->name), hash);
-}
-
-int cdc_hidden_store(struct cdc_hidden_columns *hidden, struct source_batch *batch,
-                     struct connect_error *error) {
-    if (!hidden->has_unstored) return 0;
-    hidden->has_unstored = false;
-
-    vec_each (column, &hidden->all) {
-        if (!column->is_unstored) continue;
-        column->is_unstored = false;
-
-        const char *partition =
-            arena_printf(batch->arena, PARTITION, column->table_id, column->number, hash_names(column));
-        const char *offset = write_offset(column, batch->arena);
-        if (!partition || !offset) return cdc_fail_size(NULL, error);
-        vec_push(&batch->offsets, (struct source_offset){kstr_of(partition), kstr_of(offset)});
-    }
-    return 0;
-}
+#include "services/connect/connectors/postgres/source/catalog.h"
 
 /* ---- the settings ---- */
 
@@ -124,6 +20,17 @@ static bool is_excluded(const struct cdc_settings *settings, const char *schema,
     return cdc_patterns_find(&settings->columns.exclude, schema, table, column) >= 0;
 }
 
+/* The name of a missing column is the last part of its pattern. Returns that pattern, or NULL. */
+static const struct cdc_hidden_name *find_pattern(const struct cdc_settings *settings, const char *schema,
+                                                  const char *table, const char *column) {
+    for (int i = 0; i < settings->hidden_names.n; i++) {
+        const struct cdc_hidden_name *name = &settings->hidden_names.at[i];
+        if (!strcasecmp(name->column, column) && cdc_hidden_name_is_for(name, schema, table)) return name;
+    }
+    return NULL;
+}
+
+/* What masks and column.exclude.list do to a column of exactly this name. */
 static enum protection find_protection(const struct cdc_settings *settings, const char *schema,
                                        const char *table, const char *column) {
     enum protection protection = is_excluded(settings, schema, table, column) ? HIDDEN : UNPROTECTED;
@@ -135,105 +42,163 @@ static enum protection find_protection(const struct cdc_settings *settings, cons
     return protection;
 }
 
+static enum protection protection_of_entry(const struct cdc_settings *settings,
+                                           const struct cdc_hidden_column *known) {
+    if (known->evidence == CDC_NAME_MISSING &&
+        find_pattern(settings, known->schema, known->table, known->name))
+        return HIDDEN;
+    return find_protection(settings, known->schema, known->table, known->name);
+}
+
+static bool is_omitted(const struct cdc_settings *settings, const struct cdc_hidden_column *known) {
+    return !known->is_inherited && known->evidence != CDC_NAME_MISSING &&
+           cdc_settings_omits_column(settings, known->schema, known->table, known->name);
+}
+
 /* ---- one table ---- */
 
 struct review {
     struct cdc_hidden_columns *hidden;
-    const struct cdc_table *table;
+    struct postgres *db;
+    struct cdc_table *table;
     const struct cdc_settings *settings;
     struct cdc_attributes attributes;
-    VEC(int) own; /* the table's entries, as indexes of hidden->all */
+    VEC(int) own;                 /* the table's entries, as indexes of hidden->all */
+    int learned_from, learned_to; /* the part of `own` that this change has added */
     bool is_change, is_first_sight;
+    bool has_included; /* column.include.list has one of its columns, so it hides the others on purpose */
 };
 
 static struct cdc_hidden_column *own_entry(const struct review *review, int i) {
     return &review->hidden->all.at[review->own.at[i]];
 }
 
+static void mark_changed(const struct review *review, struct cdc_hidden_column *known) {
+    known->is_unstored = review->hidden->has_unstored = true;
+}
+
 static enum protection protection_of(const struct review *review, const char *name) {
-    return find_protection(review->settings, review->table->schema, review->table->name, name);
+    const struct cdc_table *table = review->table;
+    if (!cdc_table_includes(table, review->settings, name)) return HIDDEN;
+
+    enum protection most = find_protection(review->settings, table->schema, table->name, name);
+    vec_each (parent, &review->table->parents) {
+        enum protection inherited = find_protection(review->settings, parent->schema, parent->name, name);
+        if (inherited > most) most = inherited;
+    }
+    return most;
 }
 
-/* Might the column in this place and another one have exchanged their names since the change? */
-static bool shows_swap(const struct review *review, int64_t number, int place) {
-    for (int i = 0; i < review->table->columns_n; i++) {
-        if (i == place || !cdc_attributes_may_be(&review->attributes, i, number)) continue;
+static bool has_included_column(const struct review *review) {
+    const struct cdc_table *table = review->table;
+    if (!review->settings->columns.include.n) return false;
 
-        int today = cdc_attributes_find(&review->attributes, review->table->columns[i].name);
-        if (today && (i < place) != (today < number) &&
-            cdc_attributes_may_be(&review->attributes, place, today))
-            return true;
+    for (int place = 0; place < table->columns_n; place++)
+        if (cdc_table_includes(table, review->settings, table->columns[place].name)) return true;
+    for (int at = 0; at < review->attributes.n; at++) {
+        const char *name = review->attributes.at[at].name;
+        if (name && cdc_table_includes(table, review->settings, name)) return true;
     }
     return false;
 }
 
-/* Has the attribute this name today? If none has: was it known by that name? */
-static bool owns_name(const struct review *review, int64_t number, const char *name) {
-    int owner = cdc_attributes_find(&review->attributes, name);
-    if (owner) return owner == number;
+/* Every reader of JSON keeps 53 bits. */
+static int64_t extend_layout(int64_t layout, const char *name) {
+    return (int64_t)(hash_bytes(name, strlen(name), (uint64_t)layout) >> 11);
+}
 
-    for (int i = 0; i < review->own.n; i++) {
+/* The place at which the table's columns have this layout, or -1. */
+static int find_layout(const struct cdc_table *table, int64_t wanted) {
+    int64_t layout = 0;
+    for (int place = 0; place < table->columns_n; place++) {
+        layout = extend_layout(layout, table->columns[place].name);
+        if (layout == wanted) return place;
+    }
+    return -1;
+}
+
+/* Matches a change with the attributes, and makes the assumption about dropped tables. */
+static void match_change(struct review *review) {
+    int highest = 0;
+    for (int i = 0; i < review->own.n; i++)
+        if (own_entry(review, i)->number > highest) highest = (int)own_entry(review, i)->number;
+    cdc_attributes_match(&review->attributes, review->table, highest);
+
+    for (int i = 0; review->attributes.are_unknown && i < review->own.n; i++) {
         const struct cdc_hidden_column *known = own_entry(review, i);
-        if (known->number == number && known->evidence != CDC_NAME_MISSING && !strcmp(known->name, name))
-            return true;
+        int place = known->dropped_lsn ? -1 : find_layout(review->table, known->layout);
+        if (place >= 0) cdc_attributes_assume(&review->attributes, review->table, place, (int)known->number);
     }
-    return false;
 }
 
-/* The one column of the change that has the attribute's own name, in a place where the attribute can be; or
- * -1. See assumption 1. */
-static int find_by_own_name(const struct review *review, int64_t number) {
-    int found = -1;
-    for (int place = 0; place < review->table->columns_n; place++) {
-        if (!cdc_attributes_may_be(&review->attributes, place, number) ||
-            !owns_name(review, number, review->table->columns[place].name))
-            continue;
-        if (found >= 0) return -1;
-        found = place;
-    }
-    return found >= 0 && !shows_swap(review, number, found) ? found : -1;
+static bool may_be(const struct review *review, int place, int64_t number) {
+    return review->is_change ? cdc_attributes_may_be(&review->attributes, place, number)
+                             : review->table->columns[place].number == number;
 }
 
 static int count_possible_numbers(const struct review *review, int place) {
     int count = 0;
-    for (int number = 1; number <= review->attributes.n; number++)
-        count += cdc_attributes_may_be(&review->attributes, place, number);
+    for (int number = 1; number <= review->attributes.n; number++) count += may_be(review, place, number);
     return count;
 }
 
 /* ---- remembering ---- */
 
-/* Does nothing unless the settings protect that name. */
-static void remember(struct review *review, int number, const char *name, enum cdc_evidence evidence,
-                     int64_t lsn) {
-    const struct cdc_table *table = review->table;
-    struct cdc_hidden_columns *hidden = review->hidden;
-    ASSERT(number > 0 && number <= review->attributes.n);
-
+/* Adds a copy of the entry if the settings hide it, or improves the one that exists. */
+static void keep_entry(struct review *review, struct cdc_hidden_column entry) {
     for (int i = 0; i < review->own.n; i++) {
         struct cdc_hidden_column *known = own_entry(review, i);
-        bool is_same = known->number == number && !strcmp(known->name, name) &&
-                       !strcmp(known->table, table->name) && !strcmp(known->schema, table->schema);
+        bool is_same = known->number == entry.number && !strcmp(known->name, entry.name) &&
+                       !strcmp(known->table, entry.table) && !strcmp(known->schema, entry.schema);
         if (!is_same) continue;
-        if (evidence < known->evidence || lsn < known->known_lsn)
-            known->is_unstored = hidden->has_unstored = true;
-        if (evidence < known->evidence) known->evidence = evidence;
-        if (lsn < known->known_lsn) known->known_lsn = lsn;
+        if (entry.evidence < known->evidence || entry.known_lsn < known->known_lsn)
+            mark_changed(review, known);
+        if (entry.evidence < known->evidence) known->evidence = entry.evidence;
+        if (entry.known_lsn < known->known_lsn) known->known_lsn = entry.known_lsn;
         return;
     }
-    if (protection_of(review, name) == UNPROTECTED) return;
 
-    struct cdc_hidden_column column = {.table_id = table->id,
-                                       .number = number,
-                                       .schema = xstrdup(table->schema),
-                                       .table = xstrdup(table->name),
-                                       .name = xstrdup(name),
-                                       .evidence = evidence,
-                                       .known_lsn = lsn,
-                                       .is_unstored = true};
-    vec_push(&review->own, hidden->all.n);
-    vec_push(&hidden->all, column);
-    hidden->has_unstored = true;
+    bool is_left_out = review->has_included && is_omitted(review->settings, &entry);
+    if (!is_left_out && protection_of_entry(review->settings, &entry) == UNPROTECTED) return;
+
+    entry.schema = xstrdup(entry.schema);
+    entry.table = xstrdup(entry.table);
+    entry.name = xstrdup(entry.name);
+    mark_changed(review, &entry);
+    vec_push(&review->own, review->hidden->all.n);
+    vec_push(&review->hidden->all, entry);
+}
+
+/* Does nothing unless the settings hide that name, in the table or in one of its parents. */
+static void remember(struct review *review, int number, const char *name, enum cdc_evidence evidence,
+                     int64_t lsn) {
+    struct cdc_table *table = review->table;
+    ASSERT(number > 0 && number <= review->attributes.n);
+
+    struct cdc_hidden_column entry = {.table_id = table->id,
+                                      .number = number,
+                                      .schema = (char *)table->schema,
+                                      .table = (char *)table->name,
+                                      .name = (char *)name,
+                                      .evidence = evidence,
+                                      .known_lsn = lsn};
+    keep_entry(review, entry);
+
+    entry.is_inherited = true;
+    vec_each (parent, &table->parents) {
+        entry.schema = parent->schema;
+        entry.table = parent->name;
+        keep_entry(review, entry);
+    }
+}
+
+/* Remembers every attribute that the column in this place may be. */
+static void remember_place(struct review *review, int place, const char *name, enum cdc_evidence evidence,
+                           int64_t lsn) {
+    if (evidence == CDC_NAME_SEEN && count_possible_numbers(review, place) > 1) evidence = CDC_NAME_POSSIBLE;
+
+    for (int number = 1; number <= review->attributes.n; number++)
+        if (may_be(review, place, number)) remember(review, number, name, evidence, lsn);
 }
 
 static void remember_from_catalog(struct review *review) {
@@ -252,6 +217,8 @@ static void remember_from_tree(struct review *review) {
 
         int number = attributes->n;
         while (number && attributes->at[number - 1].root_number != other.root_number) number--;
+        if (number && !other.is_of_parent && kstr_is(kstr_of(attributes->at[number - 1].name), other.name))
+            continue; /* a sibling adds nothing to today's name, and there may be thousands */
         if (number) remember(review, number, other.name, other.evidence, other.known_lsn);
         if (number || !review->is_first_sight) continue;
 
@@ -273,7 +240,7 @@ static void remember_drops(struct review *review) {
             continue;
 
         known->dropped_lsn = attributes->lsn;
-        known->is_unstored = review->hidden->has_unstored = true;
+        mark_changed(review, known);
     }
 }
 
@@ -283,86 +250,178 @@ static void remember_roots(struct review *review) {
     for (int i = 0; i < review->own.n; i++) {
         struct cdc_hidden_column *known = own_entry(review, i);
         int number = known->number <= attributes->n ? attributes->at[known->number - 1].root_number : 0;
-        if (!number || known->root_id == attributes->root) continue;
+        bool is_current =
+            known->root_id == attributes->root && known->is_of_parent == attributes->is_partitioned;
+        if (!number || is_current) continue;
 
         known->root_id = attributes->root;
         known->root_number = number;
-        known->is_unstored = review->hidden->has_unstored = true;
+        known->is_of_parent = attributes->is_partitioned;
+        mark_changed(review, known);
     }
 }
 
-static void remember_column_of_change(struct review *review, int place) {
-    const char *name = review->table->columns[place].name;
-    if (protection_of(review, name) == UNPROTECTED) return;
+static void remember_layouts(struct review *review) {
+    int64_t layout = 0;
 
-    bool is_certain = count_possible_numbers(review, place) == 1;
-    for (int i = 0; i < review->own.n && !is_certain; i++)
-        if (find_by_own_name(review, own_entry(review, i)->number) == place) return;
+    for (int place = 0; review->own.n && place < review->table->columns_n; place++) {
+        layout = extend_layout(layout, review->table->columns[place].name);
+        if (count_possible_numbers(review, place) != 1) continue;
 
-    for (int number = 1; number <= review->attributes.n; number++)
-        if (cdc_attributes_may_be(&review->attributes, place, number))
-            remember(review, number, name, is_certain ? CDC_NAME_SEEN : CDC_NAME_POSSIBLE,
-                     review->table->change_lsn);
+        for (int i = 0; i < review->own.n; i++) {
+            struct cdc_hidden_column *known = own_entry(review, i);
+            if (known->layout == layout || !may_be(review, place, known->number)) continue;
+
+            known->layout = layout;
+            mark_changed(review, known);
+        }
+    }
 }
 
 static void remember_from_change(struct review *review) {
-    int highest = 0;
-    for (int i = 0; i < review->own.n; i++)
-        if (own_entry(review, i)->number > highest) highest = (int)own_entry(review, i)->number;
+    const struct cdc_table *table = review->table;
 
-    cdc_attributes_match(&review->attributes, review->table, highest);
-    for (int place = 0; place < review->table->columns_n; place++) remember_column_of_change(review, place);
+    review->learned_from = review->own.n;
+    for (int place = 0; place < table->columns_n; place++)
+        if (protection_of(review, table->columns[place].name) != UNPROTECTED)
+            remember_place(review, place, table->columns[place].name, CDC_NAME_SEEN, table->change_lsn);
+    review->learned_to = review->own.n;
 }
 
-static bool is_name_known(const struct review *review, const char *name) {
-    for (int i = 0; i < review->own.n; i++)
-        if (!strcasecmp(own_entry(review, i)->name, name)) return true;
-    return false;
+/* ---- patterns that match nothing ---- */
+
+static bool matches_entry(const struct cdc_hidden_name *pattern, const struct cdc_hidden_column *known) {
+    return !strcasecmp(known->name, pattern->column) ||
+           cdc_patterns_find(&pattern->whole, known->schema, known->table, known->name) >= 0;
 }
 
 /* A listed column that the table lacks may have been renamed before we saw the table. */
-static void remember_missing_names(struct review *review) {
-    for (int i = 0; i < review->settings->hidden_names.n; i++) {
-        const char *name = cdc_column_of_name(review->settings->hidden_names.at[i], review->table->schema,
-                                              review->table->name);
-        if (!name || is_name_known(review, name)) continue;
+static int remember_if_missing(struct review *review, const struct cdc_hidden_name *pattern,
+                               struct connect_error *error) {
+    if (!cdc_hidden_name_is_for(pattern, review->table->schema, review->table->name)) return 0;
+    for (int i = 0; i < review->own.n; i++)
+        if (matches_entry(pattern, own_entry(review, i))) return 0;
 
-        for (int at = 0; at < review->attributes.n; at++)
-            if (!review->attributes.at[at].is_original)
-                remember(review, at + 1, name, CDC_NAME_MISSING, review->attributes.lsn);
-    }
+    bool has_altered = false, is_used = false;
+    vec_each (attribute, &review->attributes) has_altered |= !attribute->is_original;
+    if (!has_altered) return 0;
+
+    /* A pattern for several tables does not say that each of them has such a column. */
+    int rc =
+        pattern->has_wildcards ? cdc_find_used_patterns(review->db, &pattern->whole, &is_used, error) : 0;
+    if (rc || is_used) return rc;
+
+    for (int at = 0; at < review->attributes.n; at++)
+        if (!review->attributes.at[at].is_original)
+            remember(review, at + 1, pattern->column, CDC_NAME_MISSING, review->attributes.lsn);
+    return 0;
 }
 
-/* ---- checking ---- */
-
 /* Has a change shown which column had the missing name? A column that has it today may be a new one. */
-static bool is_missing_name_found(const struct review *review, const char *name) {
+static bool is_missing_name_found(const struct review *review, const struct cdc_hidden_column *missing) {
+    const struct cdc_hidden_name *pattern =
+        find_pattern(review->settings, missing->schema, missing->table, missing->name);
+
     for (int i = 0; i < review->own.n; i++) {
         const struct cdc_hidden_column *known = own_entry(review, i);
-        if (known->evidence != CDC_NAME_MISSING && !strcasecmp(known->name, name) &&
+        bool has_name = pattern ? matches_entry(pattern, known) : !strcasecmp(known->name, missing->name);
+        if (known->evidence != CDC_NAME_MISSING && has_name &&
             cdc_attributes_find(&review->attributes, known->name) != known->number)
             return true;
     }
     return false;
 }
 
+/* ---- parents ---- */
+
+static int read_attributes(const struct review *review, uint32_t table_id, struct cdc_attributes *attributes,
+                           struct connect_error *error) {
+    int rc = cdc_attributes_read(review->db, review->settings->slot, table_id, attributes, error);
+    if (!rc)
+        cdc_attributes_settle(attributes, table_id, &review->hidden->seen_versions,
+                              review->table->change_lsn);
+    return rc;
+}
+
+/* A column stays hidden if its partition is detached or dropped, or if the parent is renamed. */
+static void add_former_parents(struct review *review) {
+    struct cdc_table *table = review->table;
+
+    vec_each (known, &review->hidden->all) {
+        bool names_parent = known->table_id == table->id && known->is_inherited;
+        vec_each (parent, &table->parents) names_parent |= known->table_id == parent->id;
+        if (names_parent) cdc_table_add_parent(table, 0, known->schema, known->table);
+    }
+}
+
+/* `known` is a hidden column of a partitioned table, which has these attributes. */
+static void inherit_if_possible(struct review *review, struct cdc_hidden_column known,
+                                const struct cdc_attributes *parent) {
+    struct cdc_table *table = review->table;
+    if (parent->n && !cdc_attributes_fit_partition(parent, table)) return;
+    if (known.evidence == CDC_NAME_SEEN) known.evidence = CDC_NAME_POSSIBLE;
+
+    int unmoved = find_layout(table, known.layout);
+    for (int place = 0; place < table->columns_n; place++) {
+        bool may_be_same =
+            parent->n ? cdc_attributes_may_have_had_name(parent, known.number, table->columns[place].name)
+                      : place == unmoved;
+        if (!may_be_same) continue;
+
+        cdc_table_add_parent(table, 0, known.schema, known.table);
+        remember_place(review, place, known.name, known.evidence, known.known_lsn);
+    }
+}
+
+/* The catalog does not say where a dropped or detached table has belonged. So one that we never saw before
+ * counts as a partition of every table whose columns it has. */
+static int inherit_from_possible_parents(struct review *review, struct connect_error *error) {
+    struct cdc_attributes parent = {0};
+    int64_t parent_id = 0;
+    int rc = 0;
+
+    for (int i = 0, n = review->hidden->all.n; i < n && !rc; i++) {
+        const struct cdc_hidden_column known = review->hidden->all.at[i];
+        if (!known.is_of_parent || known.table_id == review->table->id) continue;
+
+        if (known.table_id != parent_id) {
+            parent_id = known.table_id;
+            cdc_attributes_free(&parent);
+            rc = read_attributes(review, (uint32_t)parent_id, &parent, error);
+        }
+        if (!rc) inherit_if_possible(review, known, &parent);
+    }
+    cdc_attributes_free(&parent);
+    return rc;
+}
+
+/* ---- checking ---- */
+
 static bool would_expose(const struct review *review, const struct cdc_hidden_column *known,
                          const char *name) {
     const struct cdc_settings *settings = review->settings;
-    const struct cdc_table *table = review->table;
+    enum protection needed = protection_of_entry(settings, known);
 
-    return protection_of(review, name) <
-               find_protection(settings, known->schema, known->table, known->name) &&
-           cdc_settings_has_column(settings, table->schema, table->name, name) &&
-           cdc_patterns_find(&settings->safe_columns, table->schema, table->name, name) < 0;
+    /* Any rename takes a column out of column.include.list. That does not make its earlier changes secret. */
+    bool was_known = !review->is_change || known->known_lsn <= review->table->change_lsn;
+    if (was_known && is_omitted(settings, known)) needed = HIDDEN;
+
+    return protection_of(review, name) < needed &&
+           !cdc_table_matches(review->table, &settings->safe_columns, name);
 }
 
 static int fail_exposed(const struct review *review, const struct cdc_hidden_column *known, int place,
                         struct connect_error *error) {
     const struct cdc_table *table = review->table;
     const struct cdc_column *column = &table->columns[place];
-    bool needs_exclusion = column->type.kind != CDC_TEXT ||
-                           is_excluded(review->settings, known->schema, known->table, known->name);
+    const struct cdc_settings *settings = review->settings;
+
+    const char *remedy = "Add that name to its mask.";
+    bool is_masked = !is_excluded(settings, known->schema, known->table, known->name) &&
+                     find_protection(settings, known->schema, known->table, known->name) != UNPROTECTED;
+    if (!is_masked || column->type.kind != CDC_TEXT || is_omitted(settings, known))
+        remedy = settings->columns.include.n ? "Take that name out of column.include.list."
+                                             : "Add that name to column.exclude.list.";
 
     const char *finding = "appears",
                *otherwise = "To send the column's values, add it to column.safe.list instead.";
@@ -370,28 +429,14 @@ static int fail_exposed(const struct review *review, const struct cdc_hidden_col
         finding = "was not found, and may appear";
         otherwise = "If it is another column, add it to column.safe.list instead, or remove the first name "
                     "if that is obsolete.";
-    } else if (known->evidence == CDC_NAME_POSSIBLE ||
-               (review->is_change && count_possible_numbers(review, place) > 1)) {
+    } else if (known->evidence == CDC_NAME_POSSIBLE || count_possible_numbers(review, place) > 1) {
         finding = "cannot be traced through the table's migrations, and may appear";
         otherwise = "If the hidden column never had that name, add it to column.safe.list instead.";
     }
 
-    return connect_fail(error, OE_INVALID,
-                        "The hidden column %s.%s.%s %s under the name %s.%s.%s. Add that name to %s. %s",
+    return connect_fail(error, OE_INVALID, "The hidden column %s.%s.%s %s under the name %s.%s.%s. %s %s",
                         known->schema, known->table, known->name, finding, table->schema, table->name,
-                        column->name, needs_exclusion ? "column.exclude.list" : "its mask", otherwise);
-}
-
-/* See assumption 2. */
-static bool was_added_after_change(const struct review *review, const struct cdc_hidden_column *known) {
-    const struct cdc_table *table = review->table;
-    if (known->known_lsn <= table->change_lsn ||
-        cdc_attributes_find(&review->attributes, known->name) != known->number)
-        return false;
-
-    for (int number = 1; table->columns_n && number < known->number; number++)
-        if (cdc_attributes_may_be(&review->attributes, table->columns_n - 1, number)) return true;
-    return false;
+                        column->name, remedy, otherwise);
 }
 
 /* A database that was restored to an earlier time may have the column again. */
@@ -402,50 +447,82 @@ static bool was_dropped_before_change(const struct review *review, const struct 
 
 static int check_entry(const struct review *review, const struct cdc_hidden_column *known,
                        struct connect_error *error) {
-    if (known->evidence == CDC_NAME_MISSING && is_missing_name_found(review, known->name)) return 0;
+    if (known->evidence == CDC_NAME_MISSING && is_missing_name_found(review, known)) return 0;
     if (was_dropped_before_change(review, known)) return 0;
 
-    int named_place = review->is_change ? find_by_own_name(review, known->number) : -1;
-    if (review->is_change && named_place < 0 && was_added_after_change(review, known)) return 0;
-
     /* The last possible place needs the fewest dropped columns, so it is the likeliest. */
-    for (int place = review->table->columns_n - 1; place >= 0; place--) {
-        const struct cdc_column *column = &review->table->columns[place];
-        bool may_be_same = review->is_change
-                               ? cdc_attributes_may_be(&review->attributes, place, known->number)
-                               : column->number == known->number;
-        if (!may_be_same || (named_place >= 0 && place != named_place)) continue;
-        if (would_expose(review, known, column->name)) return fail_exposed(review, known, place, error);
-    }
+    for (int place = review->table->columns_n - 1; place >= 0; place--)
+        if (may_be(review, place, known->number) &&
+            would_expose(review, known, review->table->columns[place].name))
+            return fail_exposed(review, known, place, error);
     return 0;
 }
 
-int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, const struct cdc_table *table,
-                      const struct cdc_settings *settings, enum cdc_hidden_purpose purpose,
-                      struct connect_error *error) {
-    if (!settings->masks.n && !settings->columns.exclude.n) return 0;
+/* ---- the review ---- */
 
-    struct review review = {hidden, table, settings, .is_change = table->change_lsn != 0,
-                            .is_first_sight = table->id > hidden->newest_table};
+static int remember_table(struct review *review, struct connect_error *error) {
+    const struct cdc_hidden_columns *hidden = review->hidden;
+    struct cdc_table *table = review->table;
     for (int i = 0; i < hidden->all.n; i++)
-        if (hidden->all.at[i].table_id == table->id) vec_push(&review.own, i);
+        if (hidden->all.at[i].table_id == table->id) vec_push(&review->own, i);
 
-    int rc = cdc_attributes_read(db, settings->slot, table->id, &review.attributes, error);
-    if (rc) goto out;
+    int rc = read_attributes(review, table->id, &review->attributes, error);
+    if (rc) return rc;
 
     /* A table may have been created and dropped between two looks at the catalog. */
-    review.is_first_sight |= !review.attributes.n && !review.own.n;
-    remember_from_catalog(&review);
-    remember_from_tree(&review);
-    remember_drops(&review);
-    if (review.is_change) remember_from_change(&review);
-    if (review.is_first_sight && !hidden->allows_missing_names) remember_missing_names(&review);
-    remember_roots(&review);
+    review->is_first_sight = table->id > hidden->newest_table || (!review->attributes.n && !review->own.n);
+    bool may_have_left_tree = review->is_first_sight && hidden->newest_table && !table->parents.n &&
+                              !review->attributes.has_untouched;
+    review->has_included = has_included_column(review);
 
+    add_former_parents(review);
+    remember_from_catalog(review);
+    remember_from_tree(review);
+    remember_drops(review);
+    if (review->is_change) match_change(review);
+    if (may_have_left_tree) rc = inherit_from_possible_parents(review, error);
+    if (review->is_change) remember_from_change(review);
+
+    bool needs_all_names = review->is_first_sight && !hidden->allows_missing_names;
+    for (int i = 0; needs_all_names && !rc && i < review->settings->hidden_names.n; i++)
+        rc = remember_if_missing(review, &review->settings->hidden_names.at[i], error);
+    remember_roots(review);
+    remember_layouts(review);
+    return rc;
+}
+
+int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, struct cdc_table *table,
+                      const struct cdc_settings *settings, enum cdc_hidden_purpose purpose,
+                      struct connect_error *error) {
+    if (!cdc_settings_hides_columns(settings)) return 0;
+    struct review review = {hidden, db, table, settings, .is_change = table->change_lsn != 0};
+    int rc = 0;
+
+    /* A change in a new tree may come before the next look at the catalog. */
+    vec_each (parent, &table->parents)
+        if (!rc && review.is_change && parent->id > hidden->newest_table)
+            rc = cdc_hidden_remember_parent(hidden, db, parent->id, parent->schema, parent->name, settings,
+                                            error);
+    if (!rc) rc = remember_table(&review, error);
+
+    /* Two columns of one change are never the same attribute, so a change does not count against itself. */
     for (int i = 0; purpose == CDC_HIDDEN_CHECK && i < review.own.n && !rc; i++)
-        rc = check_entry(&review, own_entry(&review, i), error);
-out:
+        if (i < review.learned_from || i >= review.learned_to)
+            rc = check_entry(&review, own_entry(&review, i), error);
     cdc_attributes_free(&review.attributes);
     vec_free(&review.own);
+    return rc;
+}
+
+int cdc_hidden_remember_parent(struct cdc_hidden_columns *hidden, struct postgres *db, uint32_t id,
+                               const char *schema, const char *name, const struct cdc_settings *settings,
+                               struct connect_error *error) {
+    if (!cdc_settings_hides_columns(settings)) return 0;
+
+    struct cdc_table *table = cdc_table_create(id, schema, name, 'd');
+    int rc = cdc_describe_listed(db, settings, &(struct cdc_listed){.id = id, .root = id, .columns = ""},
+                                 table, error);
+    if (!rc) rc = cdc_hidden_review(hidden, db, table, settings, CDC_HIDDEN_REMEMBER, error);
+    cdc_table_destroy(table);
     return rc;
 }

@@ -65,9 +65,8 @@ int cdc_mask_name_length(const struct cdc_mask *mask) {
 static bool is_hidden(const struct cdc_table *table, const char *column,
                       const struct cdc_settings *settings) {
     for (int i = 0; i < settings->masks.n; i++)
-        if (cdc_patterns_find(&settings->masks.at[i].columns, table->schema, table->name, column) >= 0)
-            return true;
-    return cdc_patterns_find(&settings->columns.exclude, table->schema, table->name, column) >= 0;
+        if (cdc_table_matches(table, &settings->masks.at[i].columns, column)) return true;
+    return cdc_table_matches(table, &settings->columns.exclude, column);
 }
 
 int cdc_count_hidden_columns(const struct cdc_table *table, const struct cdc_settings *settings) {
@@ -82,7 +81,7 @@ int cdc_mask_choose(const struct cdc_table *table, struct cdc_column *column,
 
     for (int i = 0; i < settings->masks.n && column->is_in_value; i++) {
         const struct cdc_mask *mask = &settings->masks.at[i];
-        if (cdc_patterns_find(&mask->columns, table->schema, table->name, column->name) < 0) continue;
+        if (!cdc_table_matches(table, &mask->columns, column->name)) continue;
 
         /* Debezium would send it unmasked. */
         if (!is_text && mask->kind != CDC_MASK_TRUNCATE)

@@ -468,7 +468,7 @@ static int note_hidden_columns(const struct cdc_migrations *migrations, const st
     const struct cdc_check *check = &migrations->check;
     const struct cdc_settings *settings = check->settings;
     *count = 0;
-    if (!settings->masks.n && !settings->columns.exclude.n) return 0;
+    if (!cdc_settings_hides_columns(settings)) return 0;
 
     struct cdc_table *table = cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
     int rc = cdc_describe_listed(check->db, settings, listed, table, error);
@@ -480,6 +480,18 @@ static int note_hidden_columns(const struct cdc_migrations *migrations, const st
     if (!rc) rc = cdc_hidden_review(migrations->hidden, check->db, table, settings, purpose, error);
     if (!rc) *count = cdc_count_hidden_columns(table, settings);
     cdc_table_destroy(table);
+    return rc;
+}
+
+/* Partitions inherit hidden columns from these, also from one that is not captured. */
+static int note_partitioned_tables(const struct cdc_migrations *migrations, struct cdc_list *list,
+                                   struct connect_error *error) {
+    const struct cdc_check *check = &migrations->check;
+    int rc = 0;
+    vec_each (listed, list)
+        if (!rc && listed->is_partitioned)
+            rc = cdc_hidden_remember_parent(migrations->hidden, check->db, listed->id, listed->schema,
+                                            listed->name, check->settings, error);
     return rc;
 }
 
@@ -556,7 +568,8 @@ static int observe_tables(const struct cdc_migrations *migrations, struct cdc_li
 static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *list,
                           struct connect_error *error) {
     struct observations tables = {0};
-    int rc = observe_tables(migrations, list, &tables, error);
+    int rc = note_partitioned_tables(migrations, list, error);
+    if (!rc) rc = observe_tables(migrations, list, &tables, error);
     vec_each (table, &tables) {
         if (rc)
             free(table->fingerprint.names);

@@ -100,26 +100,51 @@ static int read_key_columns(const struct connect_config *config, struct cdc_patt
     return 0;
 }
 
+/* Splits a pattern at its last dot that is outside brackets and not repeated. false: it has none. */
+static bool split_pattern(struct kstr pattern, struct kstr *table, struct kstr *column) {
+    *table = *column = KSTR_NULL;
+
+    for (int32_t i = 0, depth = 0; i + 1 < pattern.len; i++) {
+        int32_t begin = i;
+        if (pattern.s[i] == '\\')
+            i++;
+        else if (strchr("([", pattern.s[i]))
+            depth++;
+        else if (strchr(")]", pattern.s[i]))
+            depth--;
+        if (depth || pattern.s[i] != '.' || i + 1 == pattern.len || strchr("*+?{", pattern.s[i + 1]))
+            continue;
+
+        *table = (struct kstr){pattern.s, begin};
+        *column = (struct kstr){pattern.s + i + 1, pattern.len - i - 1};
+    }
+    return table->len > 0;
+}
+
+/* The key's patterns are known to be valid. */
 static void read_hidden_names(const struct connect_config *config, const char *key,
                               struct cdc_settings *settings) {
     for (struct kstr list = kstr_of(connect_config_text(config, key)); list.len > 0;) {
-        struct kstr pattern = take_item(&list, ',');
-        char *name = xcalloc((size_t)pattern.len + 1, 1), *end = name;
+        struct kstr pattern = take_item(&list, ','), table, column;
+        struct cdc_hidden_name name = {0};
+        struct connect_error unused;
+        if (!split_pattern(pattern, &table, &column) || add_pattern(&name.table, KSTR_NULL, table, &unused))
+            continue;
+
+        add_pattern(&name.whole, KSTR_NULL, pattern, &unused);
         for (int32_t i = 0; i < pattern.len; i++)
-            if (pattern.s[i] != '\\') *end++ = pattern.s[i];
+            name.has_wildcards |= strchr("*+?|([{", pattern.s[i]) != NULL;
+
+        char *end = name.column = xcalloc((size_t)column.len + 1, 1);
+        for (int32_t i = 0; i < column.len; i++)
+            if (column.s[i] != '\\') *end++ = column.s[i];
         vec_push(&settings->hidden_names, name);
     }
 }
 
-/* What follows this part and a dot; or NULL. */
-static const char *skip_part(const char *name, const char *part) {
-    size_t len = strlen(part);
-    return name && !strncasecmp(name, part, len) && name[len] == '.' ? name + len + 1 : NULL;
-}
-
-const char *cdc_column_of_name(const char *name, const char *schema, const char *table) {
-    const char *column = skip_part(skip_part(name, schema), table);
-    return column && !strpbrk(column, ".*+?|([{") ? column : NULL;
+bool cdc_hidden_name_is_for(const struct cdc_hidden_name *name, const char *schema, const char *table) {
+    return cdc_patterns_find(&name->table, schema, table, NULL) >= 0 &&
+           cdc_patterns_find(&name->table, schema, "anyothertable", NULL) < 0;
 }
 
 static int read_masks(const struct connect_config *config, struct cdc_settings *settings,
@@ -200,9 +225,9 @@ bool cdc_settings_has_table(const struct cdc_settings *settings, const char *sch
            passes(&settings->tables, schema, table, NULL);
 }
 
-bool cdc_settings_has_column(const struct cdc_settings *settings, const char *schema, const char *table,
-                             const char *column) {
-    return passes(&settings->columns, schema, table, column);
+bool cdc_settings_omits_column(const struct cdc_settings *settings, const char *schema, const char *table,
+                               const char *column) {
+    return settings->columns.include.n && !passes(&settings->columns, schema, table, column);
 }
 
 /* ---- the other keys ---- */
@@ -347,6 +372,10 @@ void cdc_settings_free(struct cdc_settings *settings) {
     for (size_t i = 0; i < sizeof all / sizeof(struct cdc_patterns *); i++) free_patterns(all[i]);
     vec_each (mask, &settings->masks) free_patterns(&mask->columns);
     vec_free(&settings->masks);
-    vec_each (name, &settings->hidden_names) free(*name);
+    vec_each (name, &settings->hidden_names) {
+        free_patterns(&name->whole);
+        free_patterns(&name->table);
+        free(name->column);
+    }
     vec_free(&settings->hidden_names);
 }

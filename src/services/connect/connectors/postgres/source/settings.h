@@ -47,6 +47,13 @@ struct cdc_mask {
     bool hashes_java_string; /* and not the text's UTF-8, as v2 does */
 };
 
+/* A pattern of a mask or of column.exclude.list that has a part for the table and a part for the column. */
+struct cdc_hidden_name {
+    struct cdc_patterns whole, table; /* one pattern each */
+    char *column;                     /* the last part, without backslashes */
+    bool has_wildcards;
+};
+
 /* It borrows from the configuration. */
 struct cdc_settings {
     struct postgres_target target;
@@ -64,7 +71,7 @@ struct cdc_settings {
     struct cdc_patterns key_columns; /* of SCHEMA.TABLE.COLUMN, in the order that keys get */
 
     VEC(struct cdc_mask) masks;
-    VEC(char *) hidden_names; /* the patterns of masks and column.exclude.list, without backslashes */
+    VEC(struct cdc_hidden_name) hidden_names;
     struct cdc_patterns safe_columns;
     struct cdc_patterns propagated_columns, propagated_types;
     struct cdc_patterns full_identities; /* tables that get REPLICA IDENTITY FULL */
@@ -92,18 +99,23 @@ void cdc_settings_free(struct cdc_settings *settings);
  * column may be NULL. */
 int cdc_patterns_find(const struct cdc_patterns *patterns, const char *schema, const char *table,
                       const char *column);
-/* If one of hidden_names spells out a column of this table, without wildcards: its last part. Else NULL. */
-const char *cdc_column_of_name(const char *name, const char *schema, const char *table);
+/* Is the pattern meant for this table in particular, and not for every table of its schema? */
+bool cdc_hidden_name_is_for(const struct cdc_hidden_name *name, const char *schema, const char *table);
 bool cdc_settings_is_signal_table(const struct cdc_settings *settings, const char *schema, const char *table);
 /* As in Debezium, the signal table is read whatever the lists say. */
 bool cdc_settings_has_table(const struct cdc_settings *settings, const char *schema, const char *table);
-bool cdc_settings_has_column(const struct cdc_settings *settings, const char *schema, const char *table,
-                             const char *column);
+/* Is there a column.include.list that lacks it? */
+bool cdc_settings_omits_column(const struct cdc_settings *settings, const char *schema, const char *table,
+                               const char *column);
 
 static inline bool cdc_settings_snapshots_table(const struct cdc_settings *settings, const char *schema,
                                                 const char *table) {
     const struct cdc_patterns *only = &settings->snapshot_tables;
     return !only->n || cdc_patterns_find(only, schema, table, NULL) >= 0;
+}
+
+static inline bool cdc_settings_hides_columns(const struct cdc_settings *settings) {
+    return settings->masks.n || settings->columns.exclude.n || settings->columns.include.n;
 }
 
 static inline bool cdc_settings_skips(const struct cdc_settings *settings, char operation) {

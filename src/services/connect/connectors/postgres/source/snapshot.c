@@ -143,8 +143,8 @@ static int start_copy(struct cdc_snapshot *snapshot, struct connect_error *error
     struct cdc_table *table = cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
     step->table = table;
     int rc = cdc_describe_listed(db, settings, listed, table, error);
-    if (!rc) rc = cdc_table_shape(table, settings, error);
     if (!rc) rc = cdc_hidden_review(&snapshot->events->hidden, db, table, settings, CDC_HIDDEN_CHECK, error);
+    if (!rc) rc = cdc_table_shape(table, settings, error);
     if (!rc) rc = cdc_table_make_schemas(table, &settings->modes, &snapshot->events->schemas, error);
     if (rc) return rc;
 

@@ -19,7 +19,7 @@
  * table, defaults, exact and events (records), position (offsets), catalog, checks, publication and server
  * (statements), snapshot, changes and stream (the two phases), migrations and signals (which bring a
  * snapshot back). masks, source_type, identity and heartbeat each serve one optional family of keys.
- * attributes and hidden_columns follow masked and excluded columns through renames. */
+ * attributes and hidden_columns follow hidden columns through renames. */
 #include "services/connect/interfaces/source.h"
 
 #include <inttypes.h>

@@ -27,12 +27,41 @@ struct cdc_table *cdc_table_create(uint32_t id, const char *schema, const char *
 
 void cdc_table_destroy(struct cdc_table *table) {
     if (!table) return;
+    vec_each (parent, &table->parents) {
+        free(parent->schema);
+        free(parent->name);
+    }
+    vec_free(&table->parents);
     arena_free(&table->arena);
     free(table);
 }
 
 static int fail_memory(struct connect_error *error) {
     return connect_fail(error, OE_INVALID, "The schemas of the tables take too much memory");
+}
+
+/* ---- patterns ---- */
+
+void cdc_table_add_parent(struct cdc_table *table, uint32_t id, const char *schema, const char *name) {
+    vec_each (parent, &table->parents)
+        if (!strcmp(parent->schema, schema) && !strcmp(parent->name, name)) return;
+    vec_push(&table->parents, (struct cdc_parent){id, xstrdup(schema), xstrdup(name)});
+}
+
+bool cdc_table_matches(const struct cdc_table *table, const struct cdc_patterns *patterns,
+                       const char *column) {
+    for (int i = 0; i < table->parents.n; i++) {
+        const struct cdc_parent *parent = &table->parents.at[i];
+        if (cdc_patterns_find(patterns, parent->schema, parent->name, column) >= 0) return true;
+    }
+    return cdc_patterns_find(patterns, table->schema, table->name, column) >= 0;
+}
+
+/* A parent may be a guess, so its name can exclude a column but never include one. */
+bool cdc_table_includes(const struct cdc_table *table, const struct cdc_settings *settings,
+                        const char *column) {
+    return !cdc_settings_omits_column(settings, table->schema, table->name, column) &&
+           !cdc_table_matches(table, &settings->columns.exclude, column);
 }
 
 /* ---- names ---- */
@@ -73,7 +102,7 @@ static int choose_fields(struct cdc_table *table, const struct cdc_settings *set
                          struct connect_error *error) {
     for (int i = 0; i < table->columns_n; i++) {
         struct cdc_column *column = &table->columns[i];
-        column->is_in_value = cdc_settings_has_column(settings, table->schema, table->name, column->name);
+        column->is_in_value = cdc_table_includes(table, settings, column->name);
         table->fields_n += column->is_in_value;
 
         int rc = cdc_mask_choose(table, column, settings, error);

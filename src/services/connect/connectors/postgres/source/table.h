@@ -27,8 +27,14 @@ struct cdc_column {
     bool has_schema_note; /* events.c has noted a value that does not fit */
 };
 
+/* A partitioned table that a table is, was or may have been a partition of, at any level. */
+struct cdc_parent {
+    uint32_t id; /* 0: today's catalog does not list it under this name */
+    char *schema, *name;
+};
+
 struct cdc_table {
-    struct arena arena; /* has all that the table points to, but for the schemas */
+    struct arena arena; /* has all that the table points to, but for the schemas and parents */
     uint32_t id;
     const char *schema, *name;
     char identity; /* as in pgoutput.h */
@@ -37,6 +43,9 @@ struct cdc_table {
     int64_t change_lsn;      /* the commit of the change that it describes; 0: it is from the catalog */
     int primary_n, unique_n; /* columns of those indexes; `columns` may lack some of them */
     bool is_key_deferrable;  /* the primary key, or else that unique index */
+
+    /* Their masks and exclusions cover this table too. Empty unless the settings hide columns. */
+    VEC(struct cdc_parent) parents;
 
     /* These are cleared when its first row is sent. */
     int last_initial;     /* PostgreSQL's number of the last column with an initial value, or 0 */
@@ -104,6 +113,15 @@ int cdc_schemas_make(struct cdc_schemas *schemas, struct connect_schemas *pool, 
 /* It has no columns yet. */
 struct cdc_table *cdc_table_create(uint32_t id, const char *schema, const char *name, char identity);
 void cdc_table_destroy(struct cdc_table *table); /* NULL is allowed */
+
+/* Copies the names, unless the table has such a parent already. */
+void cdc_table_add_parent(struct cdc_table *table, uint32_t id, const char *schema, const char *name);
+/* Does a pattern match this column under the name of the table, or of one of its parents? */
+bool cdc_table_matches(const struct cdc_table *table, const struct cdc_patterns *patterns,
+                       const char *column);
+/* Do the connector's lists let the records' values have this column? */
+bool cdc_table_includes(const struct cdc_table *table, const struct cdc_settings *settings,
+                        const char *column);
 
 /* Sets the names alone, for which it needs no columns. */
 int cdc_table_choose_names(struct cdc_table *table, const struct cdc_settings *settings,
