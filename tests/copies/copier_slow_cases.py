@@ -454,6 +454,41 @@ def a_reversal_cuts_records_whose_offsets_the_new_source_has_compacted():
 
 
 @case(200, needs=())
+def a_tail_that_was_written_again_and_compacted_is_noticed():
+    topics = "rewritten", "whole"
+    with cluster(SOURCE_ID, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        for topic in topics:
+            source.create(topic, cleanup_policy="compact", segment_ms=50, min_cleanable_dirty_ratio=0)
+            source.write(topic, [(b"kept", b"x", ())])
+        source.write("whole", [(b"filler", b"x", ())])
+        with frozen(there[1].process):
+            shutil.copytree(there[1].data, there[1].data + ".saved")
+        source.write("rewritten", [(b"lost", b"x", ())])
+        target.link(CREATE, source=there[1].bootstrap)
+        for topic in topics:
+            follows(source, target, topic)
+        kept = target.batches("rewritten")
+
+        def has_gap(topic):
+            source.write(topic, [(b"filler", b"x", ())])
+            return 1 not in [header["baseOffset"] for header, _ in records.headers_of(b"".join(source.batches(topic)))]
+
+        here[1].kill()
+        there[1].kill()
+        shutil.rmtree(there[1].data)
+        os.rename(there[1].data + ".saved", there[1].data)
+        there[1].start()
+        for topic in topics:
+            wait_for(lambda t=topic: has_gap(t), "the cleaner to remove offset 1", 90, pause=0.1)
+        here[1].start()
+
+        stops(target, "rewritten", "source")
+        check(target.batches("rewritten") == kept, "the stopped mirror has changed")
+        wait_for(lambda: target.ends("whole") == source.ends("whole"), "the mirror of a source that has only compacted its tail", 60)
+
+
+@case(200, needs=())
 def another_cluster_at_the_address_is_never_copied():
     with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:
         source, target = side_of(there), side_of(here)

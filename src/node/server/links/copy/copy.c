@@ -15,6 +15,7 @@
  *     a hole where the mirror has records         the same: ottla keeps the offsets of what it has lost
  *     another batch at the same offsets           it has lost its tail, and was written again
  *     a gap at the end of a mirror that rewinds   perhaps the same, and then compacted
+ *     a gap at the end of one that follows        a loss only if a fetch says that the epoch ends earlier
  *     a high watermark below the mirror's end     nothing: a new leader does not know yet what is committed
  *
  * A loss stops the whole topic. Only a mirror that rewinds is cut back instead, and then checked again. It
@@ -148,6 +149,7 @@ static int read_position(struct copy *c) {
     bool same_end = position.turn == c->turn && position.end == c->end;
     if (!same_end || position.start < position.end) c->last_epoch = position.last_epoch;
 
+    if (!same_end) c->diverging_end = -1;
     c->turn = position.turn;
     c->start = position.start;
     c->end = position.end;
@@ -230,7 +232,7 @@ void copy_locate(struct copy *c, int32_t leader, int32_t leader_epoch) {
     if (!same) {
         c->leader = leader;
         if (leader >= 0) c->leader_epoch = leader_epoch;
-        c->refused_offset = -1;
+        c->refused_offset = c->diverging_end = -1;
         c->backoff_ms = 0;
     }
     copy_begin(c);
@@ -466,6 +468,11 @@ void copy_answered(struct copy *c) {
         return;
     }
 
+    /* ottla tells consumers that an epoch ends after the gap behind it. Only a fetch gets the real end. */
+    if (c->diverging_end >= 0 && c->diverging_end < c->source_epoch_end)
+        c->source_epoch_end = c->diverging_end;
+    c->diverging_end = -1;
+
     /* A start never goes back under one leader, so that offset was not below it: it was beyond the end. */
     c->refused_offset = -1;
     if (refused > c->source_start) {
@@ -555,7 +562,9 @@ static void take_comparison(struct copy *c, const struct fetch_response_partitio
     }
     if (match.next >= c->end) {
         copy_follow(c);
-        take_records(c, answer);
+
+        /* If no batch confirms the mirror's end, the epoch must, which the next fetch names. */
+        if (match.agreed >= c->end) take_records(c, answer);
         return;
     }
 
@@ -599,6 +608,8 @@ void copy_take(struct copy *c, const struct fetch_response_partition_data *answe
     /* Once the offset has moved, the error may be about an earlier one that is still in flight. */
     if (answer->error_code == KERR_OFFSET_OUT_OF_RANGE && c->offset == c->joined_at)
         c->refused_offset = c->offset;
+    if (!answer->error_code && answer->diverging_epoch.epoch >= 0 && c->offset == c->joined_at)
+        c->diverging_end = answer->diverging_epoch.end_offset;
 
     if (answer->error_code)
         retry_after_refusal(c, answer->error_code);
@@ -629,6 +640,7 @@ struct copy *copy_create(struct copied_topic *t, struct replica *replica) {
                        .wanted_epoch = -1,
                        .changed_at = -1,
                        .refused_offset = -1,
+                       .diverging_end = -1,
                        .damaged_offset = -1,
                        .in_touch_ms = -1,
                        .lag.complete_ms = -1,

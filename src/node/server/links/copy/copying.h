@@ -86,6 +86,7 @@ struct copy {
     int64_t source_epoch_end;
     int64_t joined_at;      /* the first offset that it fetched in this state */
     int64_t refused_offset; /* this leader has said that it is out of range; -1: none */
+    int64_t diverging_end;  /* this leader has told a fetch that last_epoch ends there; -1: it has not */
     int64_t damaged_offset; /* the batch there has arrived damaged; -1: none */
     int64_t reach;          /* it searches for the last common batch this many offsets below its end */
     bool probes_end;        /* it only wants to know whether its end is out of range */
