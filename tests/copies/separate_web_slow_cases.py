@@ -36,8 +36,8 @@ def forget_names(site):
     wait_for(lambda: STORE not in {topic["name"] for topic in call(site, "Metadata", 9, topics=None)["topics"]}, "the store to go")
 
 
-def has_secret(folder):
-    return any(SECRET.encode() in path.read_bytes() for path in pathlib.Path(folder).rglob("*") if path.is_file())
+def has_secret(folder, secret=SECRET):
+    return any(secret.encode() in path.read_bytes() for path in pathlib.Path(folder).rglob("*") if path.is_file())
 
 
 def first_state(web):
@@ -139,7 +139,39 @@ def without_the_note_their_marks_keep_the_topics_out_of_copies():
 
 
 @case(needs=(), seconds=300)
+def without_note_or_mark_its_records_keep_the_config_topic_out_of_copies():
+    store, handed_back = case_folder(), case_folder()
+    with sites({}, {}) as (source, standby, hook):
+        create(source, "orders", "first")
+        command(source, "topic", "create", "connect-config", "jobs", "empty", "-c", "cleanup.policy=compact,delete")
+        for topic in "connect-config", "jobs":
+            ottla(source, "produce", topic, "--key", "task-1", stdin="deleted\n")
+        partitions = [{"partitionIndex": 0, "offset": 1}]
+        call(source, "DeleteRecords", 2, topics=[{"name": "connect-config", "partitions": partitions}], timeoutMs=30000)
+        command(source, "config", "set", "topic", "connect-config", "cleanup.policy=compact")
+        ottla(source, "produce", "connect-config", "--key", "session-key", stdin=json.dumps({"key": os.urandom(100000).hex()}))  # a whole fetch
+
+        with workers(source) as web:
+            add_sink(source, web, hook)
+        forget_names(source)
+        command(source, "config", "set", "topic", "connect-config", "segment.jitter.ms=0")
+
+        saved = command(source, "backup", "create", "--to", store).stderr
+        linked = command(standby, "link", "create", "dr", "--from", source.bootstrap).stderr
+        comes_to_have(standby, "orders", "first")
+        mirrors = sorted(topic["name"] for topic in call(standby, "Metadata", 9, topics=None)["topics"] if topic["name"][0] != "_")
+        equal((has_secret(store), mirrors), (False, ["empty", "jobs", "orders"]), "the token and the mirrors")
+        for said in saved, linked, command(standby, "link", "promote", "dr").stderr:
+            check("'connect-config'" in said and "'jobs' is not" not in said, f"other topics are named: {said}")
+
+        ottla(source, "produce", "connect-config", "--key", "session-key", stdin='{"key":"AAAA"}')
+        command(source, "backup", "create", "--to", handed_back)
+        check(has_secret(handed_back), "the backup lacks the topic that Kafka Connect uses again")
+
+
+@case(needs=(), seconds=300)
 def a_topic_that_the_workers_cannot_mark_gets_no_new_secret():
+    store = case_folder()
     login = {f"ottla.connect.client.sasl.{key}": "tasks" for key in ("username", "password")}
     with sasl.Guarded(**{**AUTHORIZER, **SMALL, "super.users": "User:ANONYMOUS;User:alice"}) as broker, Hook() as hook:
         ottla(broker.start(), "topic", "create", *RENAMED.values(), "-c", "cleanup.policy=compact")
@@ -151,6 +183,10 @@ def a_topic_that_the_workers_cannot_mark_gets_no_new_secret():
         with ConnectWeb(broker.guarded, {**RENAMED, **login, "ottla.connect.group.id": "connect-cluster"}, SCRAM) as web:
             web.web.login = basic_of("alice")
             hook.comes_to_get("first")
+            wait_for(lambda: "{}" in ottla(broker, "consume", "connect-config", "-e").split(), "the workers' stamp", PATIENCE)
+            ottla(broker, "backup", "create", "--to", store)
+            check(not has_secret(store, old["bearer.token"]), "the backup has the old token")
+
             web.change("old", {"tasks.max": "2"})
             web.create("open", hook.sink())
 

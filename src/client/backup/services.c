@@ -43,7 +43,7 @@ int saved_services_read(struct backup *backup, struct saved_services *saved) {
     if (saved->cluster.are_notes_unread)
         backup_warn(backup,
                     "the topic " SERVICES_TOPIC " cannot be read. If a separate `ottla web` has renamed the "
-                    "connectors' topics, and they have no mark, they are saved with their passwords");
+                    "connectors' topics, and they have no mark, they may be saved with their passwords");
     if (!saved->has_failed) return 0;
 
     /* Without their names, the connectors' topics would be saved with their secrets. */

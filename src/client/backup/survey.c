@@ -13,12 +13,14 @@
 #include "base/mem.h"
 #include "client/admin/access/acls.h"
 #include "client/admin/configs.h"
+#include "client/admin/damage.h"
 #include "client/admin/groups/groups.h"
 #include "client/admin/read_only.h"
 #include "client/admin/sort.h"
 #include "client/backup/ends.h"
 #include "client/backup/offline.h"
 #include "client/backup/omissions.h"
+#include "client/services/config_scan.h"
 #include "client/services/renamed.h"
 #include "client/state/topic.h"
 #include "kafka/link/copied_configs.h"
@@ -179,9 +181,58 @@ static int note_configs(struct backup *backup, struct point *point, int first, i
     return 0;
 }
 
-static bool is_marked(const struct point_topic *topic) {
-    point_each (config, &topic->configs)
-        if (state_config_is_mark(kstr_of(config->name), kstr_of(config->value))) return true;
+/* After a failure, which is the backup's, it returns false. */
+static bool scan_for_connectors(struct backup *backup, struct leader *leader) {
+    struct backup_worker *worker = &backup->main;
+    struct leaders leaders = backup_leaders(worker, leader, 1);
+    struct offset_at start = {.timestamp = OFFSET_EARLIEST}, end = {.timestamp = OFFSET_LATEST};
+    struct config_scan scan = {0};
+
+    /* A fetch from an empty log would wait. */
+    int16_t code = leaders_ask_offsets(&leaders, &end, false);
+    if (!code) code = leaders_ask_offsets(&leaders, &start, false);
+    scan.next = start.offset;
+
+    while (!code && !scan.is_done && scan.next < end.offset) {
+        const struct fetch_response_partition_data *answer;
+        struct fetch_request_fetch_partition asked;
+        fetch_request_fetch_partition_init(&asked);
+        asked.fetch_offset = scan.next;
+        asked.partition_max_bytes = CONFIG_SCAN_BYTES;
+
+        arena_reset(&worker->admin.arena);
+        code = backup_fetch(worker, leader, &asked, &worker->admin.arena, &answer);
+        if (!code && !config_scan_take(&scan, answer)) {
+            if (!damage_is_withheld(&worker->admin, leader->node)) break; /* the rest is compacted away */
+            code = KERR_OFFSET_NOT_AVAILABLE;
+        }
+
+        bool start_has_moved = code == KERR_OFFSET_OUT_OF_RANGE &&
+                               !leaders_ask_offsets(&leaders, &start, false) && start.offset > scan.next;
+        if (start_has_moved) scan.next = start.offset;
+        if (start_has_moved || code == KERR_THROTTLING_QUOTA_EXCEEDED) code = 0;
+        if (code) code = leaders_retry(&leaders, code);
+    }
+
+    const char *why = code == KERR_OFFSET_NOT_AVAILABLE
+                          ? "they may be damaged. To skip this check for connectors' passwords, list the "
+                            "topic's name in --topics"
+                          : NULL;
+    if (code) backup_fail_at_leader(&leaders, code, "read its first records", why);
+    return !code && scan.is_ottlas;
+}
+
+static bool holds_connectors(struct backup *backup, const struct point_topic *topic,
+                             struct leader_list *leaders) {
+    bool needs_scan = false;
+    point_each (config, &topic->configs) {
+        struct kstr key = kstr_of(config->name), value = kstr_of(config->value);
+        if (state_config_is_mark(key, value)) return true;
+        needs_scan |= config_scan_is_needed(topic->partitions.n, key, value);
+    }
+
+    for (int i = 0; needs_scan && !backup->failed && i < leaders->n; i++)
+        if (kstr_is(leaders->at[i].topic, topic->name)) return scan_for_connectors(backup, &leaders->at[i]);
     return false;
 }
 
@@ -192,7 +243,7 @@ static void drop_leaders(struct leader_list *leaders, const char *topic) {
     leaders->n = kept;
 }
 
-/* Rule 4 of client/services/renamed.h. */
+/* Rules 4 and 5 of client/services/renamed.h. */
 static int drop_marked_topics(struct backup *backup, const struct backup_selection *selection,
                               struct point *point, struct leader_list *leaders) {
     struct point_names *marked = &point->marked;
@@ -201,7 +252,8 @@ static int drop_marked_topics(struct backup *backup, const struct backup_selecti
 
     int kept = 0;
     vec_each (topic, &point->topics) {
-        if (!is_marked(topic) || renamed_is_listed(selection->topics_text, kstr_of(topic->name))) {
+        if (renamed_is_listed(selection->topics_text, kstr_of(topic->name)) ||
+            !holds_connectors(backup, topic, leaders)) {
             point->topics.at[kept++] = *topic;
             continue;
         }
@@ -214,6 +266,7 @@ static int drop_marked_topics(struct backup *backup, const struct backup_selecti
     }
 
     point->topics.n = kept;
+    if (backup->failed) return BACKUP_FAILED;
     return selection->topics && !kept ? backup_fail(backup, "no other topic matches --topics") : 0;
 }
 

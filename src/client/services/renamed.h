@@ -7,6 +7,8 @@
  * 3. A copy carries the connectors of one set of topics: the brokers' if it exists, else the newest note's.
  * 4. Every renamed topic also has a mark (client/state/topic.h). A copy leaves a marked topic out even if it
  *    does not carry its connectors, and then says so. Only a user who lists it by name gets its records.
+ * 5. Workers may lack the right to mark a topic. So a copy also recognizes the one with the configurations,
+ *    which has the secrets, by its records (config_scan.h), and treats it as marked.
  *
  * The functions that take a cluster need a survey, and the cluster's thread (cluster.h). */
 #ifndef OTTLA_CLIENT_SERVICES_RENAMED_H

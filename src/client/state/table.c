@@ -34,7 +34,7 @@ static size_t size_of_entry(const struct state_entry *entry) {
     return sizeof *entry + (size_t)entry->key.len + (size_t)entry->value.len + (size_t)entry->note.len + 3;
 }
 
-static struct kstr find_note(const struct record *record) {
+struct kstr state_record_note(const struct record *record) {
     const uint8_t *at = record->headers;
     int32_t left = record->header_count;
     struct record_header header;
@@ -77,7 +77,7 @@ static bool apply_record(void *context, const struct record *record) {
 
     struct state_entry draft = {.key = key,
                                 .value = {(const char *)record->value, record->value_len},
-                                .note = find_note(record),
+                                .note = state_record_note(record),
                                 .offset = record->offset,
                                 .first_offset = first_offset,
                                 .timestamp = record->timestamp,

@@ -21,6 +21,9 @@
  * log. */
 #define STATE_NOTE_VERB "change"
 
+/* It points into the record, and is empty if that has no note. */
+struct kstr state_record_note(const struct record *record);
+
 /* A NUL follows each text. */
 struct state_entry {
     struct kstr key, value, note; /* note: empty if there is none */

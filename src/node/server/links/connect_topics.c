@@ -4,6 +4,7 @@
 #include "base/io/clock.h"
 #include "client/services/renamed.h"
 #include "client/state/topic.h"
+#include "node/server/links/config_scans.h"
 
 enum { ASK_MS = 5000, TOPICS_AT_ONCE = 500 };
 
@@ -13,19 +14,38 @@ bool connect_topics_has(const struct work *w, struct kstr name) {
     return false;
 }
 
-static bool add_unless_wanted(struct work *w, struct kstr name, bool is_carried) {
-    if (name.len <= 0 || work_topic(w, name) || renamed_is_listed(w->topic_pattern_text, name)) return false;
+typedef struct describe_configs_response_describe_configs_result topic_settings;
 
-    vec_push(&w->connect_topics, (struct connect_topic){work_text(&w->source_arena, name), is_carried});
-    return true;
+static bool is_wanted(const struct work *w, struct kstr name) {
+    return name.len <= 0 || work_topic(w, name) || renamed_is_listed(w->topic_pattern_text, name);
 }
 
-bool connect_topics_add_if_marked(struct work *w,
-                                  const struct describe_configs_response_describe_configs_result *topic) {
-    for (int32_t i = 0; i < topic->configs_n; i++)
-        if (state_config_is_mark(topic->configs[i].name, topic->configs[i].value))
-            return add_unless_wanted(w, topic->resource_name, false);
-    return false;
+static void add_unless_wanted(struct work *w, struct kstr name, bool is_carried) {
+    if (!is_wanted(w, name))
+        vec_push(&w->connect_topics, (struct connect_topic){work_text(&w->source_arena, name), is_carried});
+}
+
+static enum connect_verdict find_verdict(const struct work *w, const topic_settings *topic) {
+    const source_topic *source = work_source_topic(w, topic->resource_name);
+    if (!source || is_wanted(w, source->name)) return CONNECT_TOPIC_MIRRORED;
+
+    bool needs_scan = false;
+    for (int32_t i = 0; i < topic->configs_n; i++) {
+        struct kstr key = topic->configs[i].name, value = topic->configs[i].value;
+        if (state_config_is_mark(key, value)) return CONNECT_TOPIC_LEFT_OUT;
+        needs_scan |= config_scan_is_needed(source->partitions_n, key, value);
+    }
+    if (!needs_scan) return CONNECT_TOPIC_MIRRORED;
+
+    const struct config_scan *scan = config_scans_result(w, source);
+    if (!scan) return CONNECT_TOPIC_UNREAD;
+    return scan->is_ottlas ? CONNECT_TOPIC_LEFT_OUT : CONNECT_TOPIC_MIRRORED;
+}
+
+enum connect_verdict connect_topics_judge(struct work *w, const topic_settings *topic) {
+    enum connect_verdict verdict = find_verdict(w, topic);
+    if (verdict == CONNECT_TOPIC_LEFT_OUT) add_unless_wanted(w, topic->resource_name, false);
+    return verdict;
 }
 
 /* NULL: the source does not tell. */
@@ -50,8 +70,8 @@ static void add_topics_of_nodes(struct work *w) {
 }
 
 /* Looks at the source's topics from this index on, and returns the index at which to continue. */
-static int32_t add_marked_topics(struct work *w, int32_t index) {
-    struct kstr key = KSTR(STATE_MARK_KEY);
+static int32_t add_recognized_topics(struct work *w, int32_t index) {
+    struct kstr keys[] = {KSTR(STATE_MARK_KEY), KSTR("cleanup.policy")};
     struct describe_configs_request request = {
         .resources = work_array(&w->source_arena, TOPICS_AT_ONCE, sizeof *request.resources)};
     for (; index < w->metadata->topics_n && request.resources_n < TOPICS_AT_ONCE; index++) {
@@ -61,20 +81,28 @@ static int32_t add_marked_topics(struct work *w, int32_t index) {
         request.resources[request.resources_n++] =
             (struct describe_configs_request_describe_configs_resource){.resource_type = CONFIG_TOPIC,
                                                                         .resource_name = topic->name,
-                                                                        .configuration_keys = &key,
-                                                                        .configuration_keys_n = 1};
+                                                                        .configuration_keys = keys,
+                                                                        .configuration_keys_n = 2};
     }
     if (!request.resources_n) return index;
 
     const struct describe_configs_response *response = ask_source(w, API_DESCRIBE_CONFIGS, &request);
     if (!response) return w->metadata->topics_n;
 
-    for (int32_t i = 0; i < response->results_n; i++) connect_topics_add_if_marked(w, &response->results[i]);
+    const source_topic *unread[TOPICS_AT_ONCE];
+    int32_t unread_n = 0;
+    for (int32_t i = 0; i < response->results_n && unread_n < TOPICS_AT_ONCE; i++)
+        if (find_verdict(w, &response->results[i]) == CONNECT_TOPIC_UNREAD)
+            unread[unread_n++] = work_source_topic(w, response->results[i].resource_name);
+    config_scans_run(w, unread, unread_n);
+
+    for (int32_t i = 0; i < response->results_n; i++) connect_topics_judge(w, &response->results[i]);
     return index;
 }
 
 void connect_topics_find(struct work *w) {
     ASSERT(!w->connect_topics.n);
+    config_scans_expire(w);
 
     /* A link that mirrors all that it chooses asks nothing. */
     int32_t index = 0;
@@ -82,5 +110,5 @@ void connect_topics_find(struct work *w) {
     if (index == w->metadata->topics_n) return;
 
     add_topics_of_nodes(w);
-    while (index < w->metadata->topics_n) index = add_marked_topics(w, index);
+    while (index < w->metadata->topics_n) index = add_recognized_topics(w, index);
 }

@@ -277,6 +277,16 @@ static bool create_mirrors(struct work *w, struct alter_mirrors_request *q, stru
     return true;
 }
 
+static bool may_get_mirror(struct work *w, const struct candidate *c, struct left_topics *left) {
+    enum connect_verdict verdict = connect_topics_judge(w, c->configs);
+    if (verdict == CONNECT_TOPIC_UNREAD)
+        leave(
+            w, left, c->source->name,
+            "the source does not return its first records; it needs a leader, and the link's user needs Read",
+            false);
+    return verdict == CONNECT_TOPIC_MIRRORED;
+}
+
 static bool sync_candidates(struct work *w, struct candidate *candidates, int32_t n,
                             struct left_topics *left) {
     if (!describe_configs(w, candidates, n)) return false;
@@ -300,7 +310,7 @@ static bool sync_candidates(struct work *w, struct candidate *candidates, int32_
             struct alter_mirrors_request_topic *change = change_add(settings, c->mirror);
             add_configs(w, change, c);
             if (!change->configs_n) settings->topics_n--;
-        } else if (!connect_topics_add_if_marked(w, c->configs)) {
+        } else if (may_get_mirror(w, c, left)) {
             struct alter_mirrors_request_topic *change = change_add_name(creations, c->source->name);
             change->source_topic_id = c->source->topic_id;
             change->partition_count = c->source->partitions_n;

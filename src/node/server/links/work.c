@@ -30,6 +30,7 @@ void work_init(struct work *w, struct task *task, const char *name, int64_t dead
     work_arena_init(&w->source_arena);
     hashmap_init(&w->reports, task->node->seed);
     hashmap_init(&w->source_topics, task->node->seed);
+    hashmap_init(&w->config_scans, task->node->seed);
     w->own = link_brokers_of_own_cluster(task);
 }
 
@@ -40,6 +41,7 @@ void work_free(struct work *w) {
     image_unref(w->image);
 
     hashmap_free(&w->reports);
+    hashmap_free_with_values(&w->config_scans);
     vec_free(&w->silent);
     secret_arena_free(&w->secrets);
     arena_free(&w->scratch);

@@ -70,6 +70,8 @@ struct work {
         *worker_topics[3]; /* the state topics of its separate workers (client/services/renamed.h), or NULL */
     uint64_t worker_topics_digest;            /* of the topics that it had when those were looked up */
     VEC(struct connect_topic) connect_topics; /* others that get no mirror (connect_topics.h) */
+    struct hashmap config_scans;              /* private to config_scans.c */
+    int64_t config_scans_ms;                  /* monotonic: when the oldest of those began */
     struct source_groups *groups;
     bool checks_commits; /* new ones are not written before holds.h has released them */
 };

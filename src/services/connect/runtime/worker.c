@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "client/schemas/schema_store.h"
 #include "client/security.h"
+#include "client/services/config_scan.h"
 #include "client/services/renamed.h"
 #include "client/state/topic.h"
 #include "kafka/wire/kerr.h"
@@ -129,7 +130,7 @@ int connect_worker_log_in(struct connect_worker *worker, struct connect_error *e
 }
 
 /* false: a topic could not be checked. */
-static bool mark_topics(const struct connect_store *store, struct admin *own) {
+static bool mark_topics(struct connect_store *store, struct admin *own) {
     const struct state_table *const tables[] = {&store->configs, &store->offsets, &store->statuses};
     bool are_checked = true;
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
@@ -141,11 +142,16 @@ static bool mark_topics(const struct connect_store *store, struct admin *own) {
             are_checked = false;
         else if (*message.text)
             LOG_WARN("connect", "%s", message.text);
+
+        /* Kafka Connect or an earlier release may have written all of its records, with their secrets. */
+        if (code == KERR_INVALID_CONFIG && tables[i] == &store->configs &&
+            state_table_change(&store->configs, own, config_scan_add_stamp, NULL, own->timeout_ms, &message))
+            are_checked = false;
     }
     return are_checked;
 }
 
-bool connect_worker_announce(const struct connect_worker *worker, struct admin *own) {
+bool connect_worker_announce(struct connect_worker *worker, struct admin *own) {
     const struct connect_worker_settings *settings = &worker->settings;
     const char *const names[] = {settings->configs_topic, settings->offsets_topic, settings->statuses_topic};
     struct state_message problem;
