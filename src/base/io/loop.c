@@ -4,7 +4,8 @@
  *
  * Other threads may take turns at a loop (base/io/relay.h). So all pending work is in the struct, not on a
  * thread's stack: events of the last epoll_wait(), mail that was taken, timers. After a callback, the thread
- * that has the loop by then continues with it.
+ * that has the loop by then continues with it. No thread asks for new events before the iteration is complete.
+ * Otherwise timers and mail would starve while each event hands the loop over.
  *
  * Descriptors that yield are in a second epoll, which is itself a descriptor of the first one. After it was
  * ready, each iteration takes YIELDING events from it, until it has fewer.
@@ -32,6 +33,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/descriptors.h"
+#include "base/io/loop_turns.h"
 #include "base/io/relay.h"
 #include "base/io/sim/sim.h"
 #include "base/io/sim/sim_net.h"
@@ -44,6 +46,12 @@ enum { STALL_NS = 1000000, MINUTE_MS = 60000 };
 
 _Static_assert(LOOP_READ == (int)EPOLLIN && LOOP_WRITE == (int)EPOLLOUT, "epoll's bits");
 _Static_assert(LOOP_HANGUP == ((int)EPOLLERR | (int)EPOLLHUP), "epoll's bits");
+
+/* A callback that has not returned yet; on its thread's stack. */
+struct callback {
+    struct callback *earlier;
+    uint64_t number;
+};
 
 struct loop {
     struct sim_poll *sim; /* NULL: the machine is real */
@@ -62,7 +70,11 @@ struct loop {
     _Atomic(struct mail *) mailbox;
     struct mail *taken; /* taken from the mailbox, oldest first */
     struct relay relay; /* if `shared` */
-    bool shared, is_end_due;
+    bool shared;
+    bool is_before_mail; /* this iteration has not taken its mail yet */
+    bool is_end_due;     /* a callback has returned since `end` was last called */
+    struct callback *running;
+    uint64_t callbacks;
     int64_t woke_ns;
     struct {
         _Atomic int64_t minute, ns;
@@ -88,10 +100,12 @@ static void on_alarm(struct loop_fd *f, uint32_t events) {
     container_of(f, struct loop, alarm)->alarm_at = INT64_MAX;
 }
 
-static void read_clocks(struct loop *l) {
-    l->woke_ns = clock_mono_ns();
-    atomic_store_explicit(&l->now, l->woke_ns / 1000000, memory_order_relaxed);
+/* Returns the monotonic time in nanoseconds. */
+static int64_t read_clocks(struct loop *l) {
+    int64_t now_ns = clock_mono_ns();
+    atomic_store_explicit(&l->now, now_ns / 1000000, memory_order_relaxed);
     atomic_store_explicit(&l->wall, clock_wall_ms(), memory_order_relaxed);
+    return now_ns;
 }
 
 struct loop *loop_create(void) {
@@ -272,16 +286,13 @@ int64_t loop_longest_stall_ns(const struct loop *l) {
 }
 
 static void wait_for_events(struct loop *l) {
-    if (l->shared) measure_stall(l);
-
-    /* A thread that takes the loop over drops the events that are left. Only the alarm's does not come
-     * again. */
-    if (l->event_at < l->event_count) l->alarm_at = INT64_MAX;
+    ASSERT(l->event_at == l->event_count && !l->is_before_mail);
 
     int n = l->sim ? sim_poll_wait(l->sim, l->events, EVENTS, wait_ms(l))
                    : epoll_wait(l->epoll_fd, l->events, EVENTS, wait_ms(l));
     ASSERT(n >= 0 || errno == EINTR);
-    read_clocks(l);
+    l->woke_ns = read_clocks(l);
+    l->is_before_mail = l->is_end_due = true;
     l->event_at = 0;
     l->event_count = n > 0 ? n : 0;
     if (!l->yielding_ready) return;
@@ -290,61 +301,79 @@ static void wait_for_events(struct loop *l) {
     l->yielding_ready = n == YIELDING;
 }
 
-/* Call this after each callback. False: another thread continues with the loop. */
-static bool keep(struct loop *l, bool first) {
+static bool handle_event(struct loop *l) {
+    if (l->event_at == l->event_count) return false;
+
+    struct epoll_event *e = &l->events[l->event_at++];
+    struct loop_fd *f = e->data.ptr;
+    if (f) f->on_events(f, e->events);
+    return true;
+}
+
+static bool fire_timer(struct loop *l) {
+    struct heap_node *n = l->is_before_mail ? heap_min(&l->timers) : NULL;
+    if (!n || n->key > loop_now(l)) return false;
+
+    heap_remove(&l->timers, n);
+    struct timer *t = container_of(n, struct timer, node);
+    t->on_due(t);
+    return true;
+}
+
+static bool read_mail(struct loop *l) {
+    if (l->is_before_mail && !l->taken && atomic_load_explicit(&l->mailbox, memory_order_relaxed))
+        take_mail(l);
+    l->is_before_mail = false;
+
+    struct mail *m = l->taken;
+    if (!m) return false;
+    l->taken = m->next;
+    m->deliver(m);
+    return true;
+}
+
+static bool has_work_left(const struct loop *l) { return l->is_before_mail || l->taken || l->is_end_due; }
+
+static void call_end(struct loop *l) {
+    l->is_end_due = false;
+    if (l->end) l->end(l->end_arg);
+    if (has_work_left(l)) read_clocks(l); /* the loop has changed hands, perhaps after a long wait */
+}
+
+static void call_next(struct loop *l) {
+    if (handle_event(l) || fire_timer(l) || read_mail(l))
+        l->is_end_due = true;
+    else
+        call_end(l);
+}
+
+/* False: another thread continues with the loop. */
+static bool run_callback(struct loop *l, void (*call)(struct loop *l), bool first) {
+    struct callback own = {l->running, ++l->callbacks};
+    l->running = &own;
+    call(l);
+
+    struct callback **at = &l->running;
+    while (*at != &own) at = &(*at)->earlier;
+    *at = own.earlier;
+
     if (!l->shared || !atomic_load_explicit(&l->relay.wanted, memory_order_relaxed)) return true;
     if (!relay_pass(&l->relay, first)) return false;
 
-    /* The other thread may have gathered work for the end of the iteration, which may be over. */
+    /* A thread that has lost the loop meanwhile may have gathered work for the end of the iteration. */
     l->is_end_due = true;
-    return true;
-}
-
-static bool handle_events(struct loop *l, bool first) {
-    while (l->event_at < l->event_count) {
-        struct epoll_event *e = &l->events[l->event_at++];
-        struct loop_fd *f = e->data.ptr;
-        if (f) f->on_events(f, e->events);
-        if (!keep(l, first)) return false;
-    }
-    return true;
-}
-
-static bool fire_timers(struct loop *l, bool first) {
-    for (struct heap_node *n; (n = heap_min(&l->timers)) && n->key <= loop_now(l);) {
-        heap_remove(&l->timers, n);
-        struct timer *t = container_of(n, struct timer, node);
-        t->on_due(t);
-        if (!keep(l, first)) return false;
-    }
-    return true;
-}
-
-static bool read_mail(struct loop *l, bool first) {
-    if (!l->taken && atomic_load_explicit(&l->mailbox, memory_order_relaxed)) take_mail(l);
-    for (struct mail *m; (m = l->taken);) {
-        l->taken = m->next;
-        m->deliver(m);
-        if (!keep(l, first)) return false;
-    }
-    return true;
-}
-
-static bool at_end(struct loop *l, bool first) {
-    do {
-        l->is_end_due = false;
-        if (l->end) l->end(l->end_arg);
-        if (!keep(l, first)) return false;
-    } while (l->is_end_due);
     return true;
 }
 
 /* Runs until the loop is stopped or another thread continues with it. */
 static void run(struct loop *l, bool first) {
-    while (!atomic_load_explicit(&l->stopping, memory_order_relaxed)) {
+    for (;;) {
+        while (has_work_left(l))
+            if (!run_callback(l, call_next, first)) return;
+
+        if (l->shared) measure_stall(l);
+        if (atomic_load_explicit(&l->stopping, memory_order_relaxed)) break;
         wait_for_events(l);
-        if (!handle_events(l, first) || !fire_timers(l, first) || !read_mail(l, first) || !at_end(l, first))
-            return;
     }
     if (!first) relay_pass(&l->relay, false);
 }
@@ -389,7 +418,7 @@ void loop_help(struct loop *l) {
 
     /* The thread that left the loop may have gathered work for the end of its iteration, so do that first. */
     while (relay_join(&l->relay)) {
-        if (at_end(l, false)) run(l, false);
+        if (run_callback(l, call_end, false)) run(l, false);
         if (atomic_load(&l->stopping)) break;
     }
     this_thread.relay = NULL;
@@ -397,10 +426,27 @@ void loop_help(struct loop *l) {
 
 void loop_helped(struct loop *l) { relay_gone(&l->relay); }
 
-uint32_t loop_leave(struct loop *l) { return l->shared ? relay_leave(&l->relay) : 0; }
+/* The last mail is delivered after the turns have ended. A thread that took over then would outlive the loop. */
+uint32_t loop_leave(struct loop *l) { return this_thread.relay == &l->relay ? relay_leave(&l->relay) : 0; }
 
 void loop_return(struct loop *l, uint32_t left) {
-    if (l->shared) relay_return(&l->relay, left);
+    if (left) relay_return(&l->relay, left);
+}
+
+uint32_t loop_hand_over_if(struct loop *l, bool is_long) {
+    if (!is_long) return 0;
+
+    uint32_t left = loop_leave(l);
+    relay_hand_over();
+    return left;
+}
+
+uint64_t loop_latest_callback(const struct loop *l) { return l->callbacks; }
+
+bool loop_has_ended_before(const struct loop *l, uint64_t callback) {
+    for (const struct callback *c = l->running; c; c = c->earlier)
+        if (c->number < callback) return false;
+    return true;
 }
 
 bool loop_has_one_event(const struct loop *l) { return l->event_count == 1; }

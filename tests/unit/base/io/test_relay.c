@@ -13,6 +13,7 @@
 #include "base/io/clock.h"
 #include "base/io/file.h"
 #include "base/io/loop.h"
+#include "base/io/loop_turns.h"
 #include "base/io/relay.h"
 #include "base/io/thread.h"
 
@@ -25,6 +26,8 @@ struct story {
     void (*step)(const char *path);
     const char *path;
     bool was_handed_over;
+    uint64_t callback;
+    sem_t may_end;
     int waiting, done, inside, turns; /* belong to the loop: only the thread that has it changes them */
 };
 
@@ -207,10 +210,122 @@ static void a_stall_is_measured(void **state) {
     assert_true(stall_ns >= 5000000);
 }
 
+/* ---- frequent handovers ---- */
+
+static struct relay_watch *begin_story(struct story *s) {
+    struct relay_watch *watch = relay_watch_create();
+    *s = (struct story){.loop = loop_create()};
+    the_story = s;
+    sem_init(&s->go_on, 0, 0);
+    sem_init(&s->may_end, 0, 0);
+    loop_share(s->loop, watch, help, s);
+    alarm(20);
+    return watch;
+}
+
+static void end_story(struct story *s, struct relay_watch *watch) {
+    alarm(0);
+    loop_destroy(s->loop);
+    relay_watch_destroy(watch);
+    sem_destroy(&s->go_on);
+    sem_destroy(&s->may_end);
+}
+
+static void post(int index, void (*deliver)(struct mail *m)) {
+    the_story->mails[index].deliver = deliver;
+    loop_post(the_story->loop, &the_story->mails[index]);
+}
+
+static void wait_off_loop(sem_t *event) {
+    uint32_t left = loop_hand_over_if(the_story->loop, true);
+    while (sem_wait(event)) continue;
+    loop_return(the_story->loop, left);
+}
+
+static void hand_over_each_event(struct loop_fd *f, uint32_t events) {
+    if (++the_story->waiting == WAITERS) loop_remove(the_story->loop, f);
+    wait_off_loop(&the_story->go_on);
+}
+
+static void count_timer(struct timer *t) { the_story->done++; }
+
+static void release_and_stop(struct mail *m) {
+    for (int i = 0; i < WAITERS; i++) sem_post(&the_story->go_on);
+    loop_stop(the_story->loop);
+}
+
+static void timers_and_mail_come_before_new_events(void **state) {
+    struct story s;
+    struct relay_watch *watch = begin_story(&s);
+    struct loop_fd always = {.fd = eventfd(1, 0), .on_events = hand_over_each_event};
+    struct timer timer = {.on_due = count_timer};
+
+    assert_int_equal(loop_add(s.loop, &always, LOOP_READ), 0);
+    loop_timer_set(s.loop, &timer, 0);
+    post(0, release_and_stop);
+    loop_run(s.loop);
+
+    assert_int_equal(s.waiting, 1);
+    assert_int_equal(s.done, 1);
+    end_story(&s, watch);
+    close(always.fd);
+}
+
+static void look_back(struct mail *m) {
+    struct story *s = the_story;
+    ASSERT(loop_is_shared(s->loop) && loop_has_ended_before(s->loop, s->callback));
+    sem_post(&s->may_end);
+    loop_stop(s->loop);
+}
+
+static void run_earlier(struct mail *m) {
+    wait_off_loop(&the_story->go_on);
+    post(2, look_back);
+}
+
+static void run_later(struct mail *m) {
+    struct story *s = the_story;
+    s->callback = loop_latest_callback(s->loop);
+    ASSERT(!loop_has_ended_before(s->loop, s->callback));
+    sem_post(&s->go_on);
+    wait_off_loop(&s->may_end);
+}
+
+static void earlier_callbacks_end_while_a_later_one_is_away(void **state) {
+    struct story s;
+    struct relay_watch *watch = begin_story(&s);
+    post(0, run_earlier);
+    post(1, run_later);
+    loop_run(s.loop);
+    end_story(&s, watch);
+}
+
+static void outlast_the_alarm(const char *path) { clock_sleep_ms(200); }
+
+/* A thread that took over then would still use the loop when it is destroyed. */
+static void nobody_takes_over_during_the_last_mail(void **state) {
+    struct story s;
+    struct relay_watch *watch = begin_story(&s);
+    relay_watch_start(watch);
+    s.step = outlast_the_alarm;
+
+    loop_stop(s.loop);
+    post(0, take_step);
+    post(1, release_one);
+    loop_run(s.loop);
+
+    assert_false(s.was_handed_over);
+    relay_watch_stop(watch);
+    end_story(&s, watch);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_loop_goes_on_while_its_threads_wait),
                                        cmocka_unit_test(timers_fire_after_a_takeover),
                                        cmocka_unit_test(what_needs_the_disk_hands_the_loop_over),
-                                       cmocka_unit_test(a_stall_is_measured)};
+                                       cmocka_unit_test(a_stall_is_measured),
+                                       cmocka_unit_test(timers_and_mail_come_before_new_events),
+                                       cmocka_unit_test(earlier_callbacks_end_while_a_later_one_is_away),
+                                       cmocka_unit_test(nobody_takes_over_during_the_last_mail)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

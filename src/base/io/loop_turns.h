@@ -1,0 +1,20 @@
+/* For the callbacks of a loop at which threads take turns (base/io/relay.h). Only the thread that has the
+ * loop calls these functions. */
+#ifndef OTTLA_BASE_IO_LOOP_TURNS_H
+#define OTTLA_BASE_IO_LOOP_TURNS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/io/loop.h"
+
+/* Before work that may take long. If it will, the thread leaves the loop, and another one continues with it
+ * at once. In either case, pass the result to loop_return. */
+uint32_t loop_hand_over_if(struct loop *l, bool is_long);
+
+/* The number of the callback that has begun last. Numbers grow. */
+uint64_t loop_latest_callback(const struct loop *l);
+/* Have all callbacks with a lower number returned? On a busy loop, later ones may overlap without end. */
+bool loop_has_ended_before(const struct loop *l, uint64_t callback);
+
+#endif
