@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/err.h"
 #include "kafka/record/batch.h"
 #include "node/replica/replica.h"
@@ -87,6 +88,8 @@ static void on_verified(struct verification_call *c) {
 }
 
 void first_batches_ask(struct first_batches *f, void (*verified)(struct first_batches *f)) {
+    ASSERT(!burst_here()->appender.first); /* an append would use the arena together with the coordinator */
+
     struct request *r = f->call.request;
     struct kstr *id = &f->call.add.id; /* it points into the connection's buffer */
     char *copy = request_alloc(r, (size_t)id->len + 1);

@@ -449,11 +449,11 @@ static void advance_timestamps(uint8_t *b, size_t n, uint64_t ms) {
 }
 
 /* Roughly what checking and writing the batch takes. Text is assumed to have shrunk to a fifth. */
-static int64_t estimate_ns(const struct replica *replica, const uint8_t *batch, size_t n) {
+static int64_t estimate_ns(const struct replica *replica, const uint8_t *batch, size_t n, bool is_checked) {
     enum { WRITE_NS = 3000, PLAIN_KIB_NS = 600, DECOMPRESS_KIB_NS = 5000, COMPRESS_KIB_NS = 30000 };
     int codec = (int)batch_compression(batch), target = replica->topic->config->compression;
 
-    int64_t kib_ns = codec == COMPRESSION_NONE ? PLAIN_KIB_NS : DECOMPRESS_KIB_NS;
+    int64_t kib_ns = is_checked || codec == COMPRESSION_NONE ? PLAIN_KIB_NS : DECOMPRESS_KIB_NS;
     if (target > COMPRESSION_NONE && target != codec) kib_ns += COMPRESS_KIB_NS;
     return WRITE_NS + (int64_t)n * kib_ns / 1024;
 }
@@ -490,8 +490,9 @@ static void queue_batch(struct produce *p, struct replica *replica, uint8_t *byt
 
     slot->task = (struct append_task){
         .replica = replica, .append = append_batch, .written = on_written, .done = on_done};
-    slot->task.cost_ns = slot->checked ? 0 : estimate_ns(replica, bytes, n);
-    if (slot->task.cost_ns >= UNLOCKED_NS && !slot->unchecked) slot->task.prepare = check_unlocked;
+    slot->task.cost_ns = estimate_ns(replica, bytes, n, slot->checked);
+    if (slot->task.cost_ns >= UNLOCKED_NS && !slot->checked && !slot->unchecked)
+        slot->task.prepare = check_unlocked;
     slot->bytes = bytes;
     slot->n = n;
     slot->guard = guard;
@@ -562,9 +563,10 @@ static void on_verified(struct first_batches *f) {
     commit_wait_settle(&p->wait);
 }
 
-/* From now on the coordinator's thread allocates from the request's memory, so the names are copied now and
- * not at the end of the burst. */
+/* From now on the coordinator's thread allocates from the request's memory, so the other batches are written
+ * and the names are copied now, and not at the end of the burst. */
 static void ask_coordinator(struct produce *p) {
+    appender_flush(&burst_here()->appender);
     detach_from_buffer(p->request);
     p->request->detach = NULL;
     first_batches_ask(&p->first, on_verified);
