@@ -10,6 +10,7 @@
 
 #include "api/describe_configs.h"
 #include "base/err.h"
+#include "base/io/relay.h"
 #include "base/log.h"
 #include "kafka/config/describe.h"
 #include "kafka/config/text.h"
@@ -18,6 +19,7 @@
 #include "node/server/network/access.h"
 #include "node/server/node.h"
 
+enum { MANY_RESOURCES = 50 }; /* describing them would hold up the loop */
 enum { ROWS_LIMIT = 64 << 20 /* bytes for the rows of a resource */ };
 
 /* One resource that is described. */
@@ -199,6 +201,8 @@ static void begin_resource(struct query *q, int32_t i,
 
 static int write_answer(const struct request *r, struct writer *w) {
     const struct describe_configs_response *out = r->out;
+    if (out->results_n >= MANY_RESOURCES) relay_hand_over();
+
     bool flexible = r->version >= r->handler->flexible;
     struct arena arena, lasting;
     struct query q = {.request = r, .in = r->state, .arena = &arena, .lasting = &lasting};

@@ -14,6 +14,7 @@
 #include "api/digest_logs.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/loop_turns.h"
 #include "base/io/worker.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
@@ -22,6 +23,7 @@
 #include "node/replica/replicas.h"
 #include "node/server/network/access.h"
 #include "node/server/network/error_map.h"
+#include "node/server/network/net.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/cleaner/digest.h"
@@ -174,6 +176,7 @@ static void add_asked(struct digest_logs *x, const struct image *image) {
 }
 
 static void add_all(struct digest_logs *x, const struct image *image) {
+    uint32_t left = loop_hand_over_if(x->request->net->loop, true);
     size_t count;
     struct replica **all = replicas_all(x->request->node->partitions->replicas, &count);
     bool has_room = make_room(x, count);
@@ -186,6 +189,7 @@ static void add_all(struct digest_logs *x, const struct image *image) {
         replica_unref(all[i]);
     }
     free(all);
+    loop_return(x->request->net->loop, left);
 }
 
 void handle_digest_logs(struct request *r, const struct digest_logs_request *in) {

@@ -27,6 +27,7 @@
 #include "api/fetch.h"
 #include "base/assert.h"
 #include "base/container_of.h"
+#include "base/io/relay.h"
 #include "base/mem.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
@@ -46,6 +47,7 @@
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/redirect.h"
 
+enum { MANY_PARTITIONS = 2000 }; /* reading them would hold up the loop */
 enum {
     FIRST_VERSION_WITH_IDS = 13,
     FIRST_VERSION_WITH_LEADERS = 16,
@@ -152,6 +154,7 @@ static void read_on_loop(struct fetch *f, bool hurries) {
     struct loop *loop = f->request->net->loop;
 
     uint32_t left = loop_leave(loop);
+    if (f->read.parts_n >= MANY_PARTITIONS) relay_hand_over();
     this_thread.hurries = hurries;
     fetch_read(&f->read);
     this_thread.hurries = false;

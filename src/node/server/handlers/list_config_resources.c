@@ -5,8 +5,12 @@
 #include <string.h>
 
 #include "api/list_config_resources.h"
+#include "base/io/loop_turns.h"
 #include "node/cluster/image/image.h"
 #include "node/server/network/access.h"
+#include "node/server/network/net.h"
+
+enum { MANY_TOPICS = 1000 }; /* sorting them would hold up the loop */
 
 static const int8_t all_types[] = {CONFIG_GROUP, CONFIG_CLIENT_METRICS, CONFIG_BROKER_LOGGER, CONFIG_BROKER,
                                    CONFIG_TOPIC};
@@ -50,10 +54,12 @@ static void add_brokers(struct list *l, const struct image *image, int8_t type) 
 }
 
 static void add_topics(struct list *l, const struct image *image) {
+    uint32_t left = loop_hand_over_if(l->request->net->loop, image_topics_n(image) >= MANY_TOPICS);
     size_t n = 0;
     const struct topic **topics = image_topics_sorted(image, &l->request->arena, &n);
     for (size_t i = 0; topics && i < n; i++)
         add(l, (struct kstr){topics[i]->name, topics[i]->name_len}, CONFIG_TOPIC);
+    loop_return(l->request->net->loop, left);
 }
 
 void handle_list_config_resources(struct request *r, const struct list_config_resources_request *in) {

@@ -9,6 +9,7 @@
 #include "node/server/handlers/handlers.h"
 
 #include "api/list_offsets.h"
+#include "base/io/relay.h"
 #include "node/replica/leader.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
@@ -21,6 +22,8 @@
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
+
+enum { MANY_PARTITIONS = 2000 }; /* sorting or answering them would hold up the loop */
 
 /* Timestamps with a meaning of their own, and the first version that knows them. */
 enum {
@@ -156,6 +159,7 @@ static void answer_all(struct request *r) {
     int32_t open = 0;
 
     uint32_t left = loop_leave(r->net->loop);
+    if (x->questions_n >= MANY_PARTITIONS) relay_hand_over();
     for (int32_t i = 0; i < x->questions_n; i++) {
         answer(r, x->in, &x->questions[i]);
         if (x->questions[i].replica) x->questions[open++] = x->questions[i];
@@ -264,7 +268,11 @@ void handle_list_offsets(struct request *r, const struct list_offsets_request *i
     x->in = in;
     list_offsets_response_init(&x->out);
 
-    uint32_t left = loop_leave(r->net->loop); /* there may be very many to sort */
+    int64_t asked = 0;
+    for (int32_t t = 0; t < in->topics_n; t++) asked += in->topics[t].partitions_n;
+
+    uint32_t left = loop_leave(r->net->loop);
+    if (asked >= MANY_PARTITIONS) relay_hand_over();
     bool listed = list_questions(r);
     loop_return(r->net->loop, left);
     if (!listed) {

@@ -9,7 +9,7 @@
 #include "api/create_topics.h"
 #include "api/metadata.h"
 #include "base/hashmap.h"
-#include "base/io/relay.h"
+#include "base/io/loop_turns.h"
 #include "client/state/topic.h"
 #include "kafka/security/own_names.h"
 #include "node/cluster/image/topic_name.h"
@@ -193,7 +193,14 @@ static void named_topic(struct query *q, const struct metadata_request_metadata_
         answer_missing(q, asked->name, NULL, missing_error(q, asked->name));
 }
 
-static bool named_topics(struct query *q, bool by_id) {
+static bool any_id(const struct metadata_request *in) {
+    for (int32_t i = 0; i < in->topics_n; i++)
+        if (!uuid_is_zero(&in->topics[i].topic_id)) return true;
+    return false;
+}
+
+static bool named_topics(struct query *q) {
+    bool by_id = any_id(q->in);
     struct hashmap seen;
     q->out->topics = request_array(q->request, (size_t)q->in->topics_n, sizeof *q->out->topics);
     bool ok = q->out->topics != NULL;
@@ -205,12 +212,6 @@ static bool named_topics(struct query *q, bool by_id) {
     }
     hashmap_free(&seen);
     return ok;
-}
-
-static bool any_id(const struct metadata_request *in) {
-    for (int32_t i = 0; i < in->topics_n; i++)
-        if (!uuid_is_zero(&in->topics[i].topic_id)) return true;
-    return false;
 }
 
 static bool nameless(const struct metadata_request *in) {
@@ -270,10 +271,7 @@ static void watch_arrival(const struct query *q) {
 
 /* During a long step another thread serves the loop's other connections. */
 static bool run_step(struct query *q, bool (*step)(struct query *q), bool is_long) {
-    if (!is_long) return step(q);
-
-    uint32_t left = loop_leave(q->request->net->loop);
-    relay_hand_over();
+    uint32_t left = loop_hand_over_if(q->request->net->loop, is_long);
     bool ok = step(q);
     loop_return(q->request->net->loop, left);
     return ok;
@@ -300,7 +298,7 @@ void handle_metadata(struct request *r, const struct metadata_request *in) {
             out->cluster_authorized_operations = rights_cluster_operations(r);
         list_brokers(&q);
         ok = all ? run_step(&q, all_topics, image_topics_n(q.image) >= MANY_TOPICS)
-                 : named_topics(&q, any_id(in));
+                 : run_step(&q, named_topics, in->topics_n >= MANY_TOPICS);
         ok = ok && run_step(&q, list_partitions, q.partitions >= MANY_PARTITIONS);
         if (ok && !all) watch_arrival(&q);
     }

@@ -6,6 +6,7 @@
  *
  * Called by server/network/connection. Calls the handler of the API (handlers/<api>.c). */
 #include "kafka/wire/probe.h"
+#include "base/io/loop_turns.h"
 #include "node/server/network/dispatch.h"
 
 #include <stdio.h>
@@ -32,7 +33,7 @@
 /* A request's memory holds a copy of its bytes, its decoded form and its answer: several times its size, or
  * far more for a small request that asks for everything. */
 enum { ARENA_LEAST = 64 << 20, ARENA_PER_BYTE = 16, ARENA_MOST = 256 << 20, HEADER_MIN = 8 };
-enum { LARGE_ANSWER = 1 << 20 };
+enum { LARGE_BODY = 256 << 10, LARGE_ANSWER = 1 << 20 };
 enum { CLIENT_ID_KEPT = 132 }; /* a little more than the event log keeps, which cuts between characters */
 
 static void reject_frame(struct connection *c, const char *what, int16_t key, int16_t version) {
@@ -117,6 +118,15 @@ static const uint8_t *copy_frame(struct request *r, const uint8_t *frame, size_t
     return copy;
 }
 
+/* The bytes of a pipelined request are mostly records, which the decoder skips. */
+static int decode_body(struct request *r, void *body, struct reader *in) {
+    bool is_large = in->end - in->p >= LARGE_BODY && !(r->handler->flags & API_PIPELINED);
+    uint32_t left = loop_hand_over_if(r->net->loop, is_large);
+    int err = r->handler->decode(body, in, r->version, &r->arena);
+    loop_return(r->net->loop, left);
+    return err;
+}
+
 void dispatch_frame(struct connection *c, const uint8_t *frame, size_t n) {
     ASSERT(c->busy);
     if (c->login && login_takes(c, frame, n)) return;
@@ -157,7 +167,7 @@ void dispatch_frame(struct connection *c, const uint8_t *frame, size_t n) {
         /* ApiVersions: an answer in version 0 tells the client which versions are served. */
         r->version = 0;
         r->state = r; /* any state tells the handler so */
-    } else if (read_header(&in, r) || h->decode(body, &in, version, &r->arena)) {
+    } else if (read_header(&in, r) || decode_body(r, body, &in)) {
         net_request_free(c->net, r);
         reject_frame(c, describe_decode_error(in.err), key, version);
         return;

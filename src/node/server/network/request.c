@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/container_of.h"
+#include "base/io/relay.h"
 #include "base/log.h"
 #include "node/server/network/acceptor.h"
 #include "node/server/network/access.h"
@@ -21,7 +22,8 @@
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
 
-enum { KEPT_BACK = 64 << 10 }; /* of the arena's limit, for request_alloc */
+enum { LARGE_REQUEST = 64 << 10 }; /* bytes of its arena once it is decoded: thousands of partitions */
+enum { KEPT_BACK = 64 << 10 };     /* of the arena's limit, for request_alloc */
 
 void *request_alloc(struct request *r, size_t size) {
     ASSERT(size <= KEPT_BACK);
@@ -109,6 +111,7 @@ void request_run(struct request *r, void *body) {
         return;
     }
     uint32_t left = loop_leave(r->net->loop);
+    if (r->arena.used >= LARGE_REQUEST) relay_hand_over();
     r->off_loop = true;
     r->handler->handle(r, body);
     r->off_loop = false;
