@@ -430,12 +430,12 @@ static int write_back_in_pieces(struct file *f) {
     int64_t size = f->fd < 0 || files_are_ephemeral ? 0 : file_size(f);
 
     for (int64_t at = 0; at + PIECE < size; at += PIECE) {
-        if (!sync_file_range(f->fd, at, 2 * (off_t)PIECE, SYNC_FILE_RANGE_WRITE) &&
-            !sync_file_range(f->fd, at, PIECE, SYNC_FILE_RANGE_WAIT_AFTER))
-            continue;
-
-        bool is_unsupported = errno == ENOSYS || errno == EINVAL || errno == EPERM || errno == EOPNOTSUPP;
-        return is_unsupported ? 0 : fs_error("writing back", "a file");
+        if (sync_file_range(f->fd, at, 2 * (off_t)PIECE, SYNC_FILE_RANGE_WRITE)) {
+            bool is_unsupported = errno == ENOSYS || errno == EINVAL || errno == EPERM || errno == EOPNOTSUPP;
+            return is_unsupported ? 0 : fs_error("writing back", "a file");
+        }
+        if (sync_file_range(f->fd, at, PIECE, SYNC_FILE_RANGE_WAIT_AFTER))
+            return fs_error("writing back", "a file");
     }
     return 0;
 }

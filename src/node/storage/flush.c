@@ -235,6 +235,8 @@ int64_t log_durable_due(const struct log *l) {
 }
 
 int64_t log_flush_due(const struct log *l) {
+    if (l->flush_asked == FLUSH_TAKEN) return INT64_MAX; /* its job asks again when it has finished */
+
     int64_t due = log_durable_due(l);
     return l->open && l->open->writeback_at < due ? l->open->writeback_at : due;
 }

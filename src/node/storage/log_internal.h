@@ -145,7 +145,7 @@ struct log {
     int64_t cut_offset;      /* of the .ottla-cut file; −1: there is none */
     _Atomic int64_t clean_point; /* below it the log is compacted; −1: nothing is known */
     struct heap_node flush_at;   /* logdir_work.c; with the directory's lock */
-    int64_t flush_asked;         /* its key, or INT64_MAX */
+    int64_t flush_asked;         /* its key, INT64_MAX or FLUSH_TAKEN */
     int64_t retain_at;           /* while it is closed, retention has nothing to do before this time */
     int64_t oldest; /* the largest timestamp in the first segment, or a lower one; −1: not known */
     int64_t clean_seen_end, clean_again_ms; /* cleaner.c: when it was looked at, when to look again */
@@ -431,6 +431,7 @@ bool logdir_has_gone(struct logdir *d, const char *name);
 /* The log wants to be flushed then (wall clock; INT64_MAX: it does not), or never more. With the log's
  * lock. */
 void logdir_flush_at(struct log *l, int64_t at_ms);
+#define FLUSH_TAKEN INT64_MIN /* as flush_asked: log_flush_taken is at work on the log */
 void logdir_flush_never(struct log *l);
 /* Is there time to verify what a crash left? A stop has little. Any thread. */
 bool logdir_verifies(const struct logdir *d);

@@ -35,7 +35,13 @@ struct flushers {
 static void flush_logs(struct job *job) {
     struct flush_job *j = container_of(job, struct flush_job, job);
     int64_t now_ms = clock_wall_ms();
-    for (struct log *l = j->first; l; l = logdir_take_flush(j->dir, now_ms)) log_flush_taken(l, now_ms);
+    for (struct log *l = j->first; l;) {
+        log_flush_taken(l, now_ms);
+        l = logdir_take_flush(j->dir, now_ms);
+
+        /* The log before may be due again before this one is flushed. */
+        if (l) flushers_due(j->all, logdir_next_flush(j->dir));
+    }
 }
 
 /* Returns when the directory's next log is due. */

@@ -65,19 +65,27 @@ struct log *logdir_take_flush(struct logdir *d, int64_t now_ms) {
     return l;
 }
 
-void log_flush_taken(struct log *l, int64_t now_ms) {
-    log_lock(l);
-    l->flush_asked = INT64_MAX;
+/* With the log's lock, which it releases meanwhile. The log stays out of the heap until the end: other jobs
+ * could only wait for this one, and none would be left for other logs. */
+static void flush_and_requeue(struct log *l, int64_t now_ms) {
     bool flushes = !l->deleted && log_durable_due(l) - SOON_MS <= now_ms;
-    if (!flushes && !l->deleted && log_flush_due(l) - SOON_MS <= now_ms) writeback_begin(l);
+    bool writes_back = !flushes && !l->deleted && log_flush_due(l) - SOON_MS <= now_ms;
+    l->flush_asked = FLUSH_TAKEN;
+    if (writes_back) writeback_begin(l);
     log_unlock(l);
 
     int err = flushes ? log_flush(l, now_ms) : 0;
 
     log_lock(l);
+    l->flush_asked = INT64_MAX;
     int64_t due = l->deleted || logdir_is_offline(l->dir) ? INT64_MAX : log_flush_due(l);
     if (err && due < now_ms + AGAIN_MS) due = now_ms + AGAIN_MS;
     logdir_flush_at(l, due);
+}
+
+void log_flush_taken(struct log *l, int64_t now_ms) {
+    log_lock(l);
+    if (l->flush_asked != FLUSH_TAKEN) flush_and_requeue(l, now_ms);
     log_unlock(l);
     logdir_release(l);
 }

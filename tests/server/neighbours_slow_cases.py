@@ -1,0 +1,175 @@
+"""A partition that waits for its disk holds up neither its network loop nor the flushes of other partitions."""
+
+import contextlib
+import os
+import re
+import shutil
+import subprocess
+import urllib.request
+from collections.abc import Iterator
+from pathlib import Path
+from unittest import mock
+
+from lib import wire
+from lib.broker import Broker, free_port
+from lib.case import Skip, case, check, equal, main, wait_for
+from lib.disks import PATIENCE, await_produce, create, error_of, produce, produce_fields, values
+from lib.records import batch
+
+MB = 1 << 20
+LARGE = bytes(600_000)  # two of them do not fit into 1 MiB
+
+# A call on a segment waits while $STALLS has the file <call>-<partition>, and says so in that file. The relay's alarm never rings, so
+# a loop goes on only if its thread hands it over.
+SLOW_DISK = """
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#define REAL(name) ((typeof(name) *)dlsym(RTLD_NEXT, #name))
+
+static int stall(const char *call, int fd) {
+    char name[64], path[4096] = "", flag[4096];
+    snprintf(name, sizeof name, "/proc/self/fd/%d", fd);
+    if (readlink(name, path, sizeof path - 1) < 0 || !strstr(path, ".log")) return 0;
+    snprintf(flag, sizeof flag, "%s/%s-%s", getenv("STALLS"), call, basename(dirname(path)));
+    FILE *f = fopen(flag, "r+");
+    if (!f) return 0;
+
+    fputs("waits", f);
+    fclose(f);
+    while (!access(flag, F_OK)) usleep(10000);
+    return 1;
+}
+
+int open64(const char *path, int how, ...) {
+    va_list more;
+    va_start(more, how);
+    int fd = REAL(open64)(path, how, va_arg(more, int));
+    va_end(more);
+    if (fd >= 0 && how & O_CREAT) stall("create", fd);
+    return fd;
+}
+
+int fdatasync(int fd) {
+    stall("sync", fd);
+    return REAL(fdatasync)(fd);
+}
+
+int sync_file_range(int fd, off64_t at, off64_t n, unsigned how) {
+    if (how != SYNC_FILE_RANGE_WAIT_AFTER || !stall("fail", fd)) return REAL(sync_file_range)(fd, at, n, how);
+    errno = EINVAL;
+    return -1;
+}
+
+int timerfd_settime(int fd, int how, const struct itimerspec *to, struct itimerspec *old) {
+    return !to->it_value.tv_sec && to->it_value.tv_nsec < 50000000 ? 0 : REAL(timerfd_settime)(fd, how, to, old);
+}
+"""
+
+
+@contextlib.contextmanager
+def node(**settings: str) -> Iterator[tuple[Broker, wire.Connection]]:
+    """It has one network loop."""
+    if not shutil.which("cc"):
+        raise Skip("cc is not installed")
+    broker = Broker("ottla", extra={"num.network.threads": 1, "broker.session.timeout.ms": 600000, **settings})
+    library = f"{broker.folder}/slow.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, "-xc", "-", "-ldl"], input=SLOW_DISK, text=True, check=True)
+    with mock.patch.dict(os.environ, {"LD_PRELOAD": library, "STALLS": broker.folder}):
+        broker.start()
+    with broker, wire.Connection(broker.bootstrap, seconds=PATIENCE) as c:
+        yield broker, c
+
+
+@contextlib.contextmanager
+def stalled(broker: Broker, call: str, topic: str) -> Iterator[Path]:
+    flag = Path(broker.folder, f"{call}-{topic}-0")
+    flag.touch()
+    try:
+        yield flag
+    finally:
+        flag.unlink()
+
+
+@case(seconds=200, needs=())
+def first_writes_and_rolls() -> None:
+    port = free_port()
+    with node(**{"ottla.http.listeners": f"HTTP://127.0.0.1:{port}"}) as (broker, neighbour):
+        create(neighbour, "slow", segment_bytes=MB)
+        create(neighbour, "quiet")
+        await_produce(neighbour, "quiet")
+
+        for what in "the first write", "a roll":
+            with wire.Connection(broker.bootstrap, seconds=PATIENCE) as writer, wire.Connection(broker.bootstrap, seconds=PATIENCE) as second:
+                with stalled(broker, "create", "slow") as flag:
+                    writer.send("Produce", 9, **produce_fields("slow", batch([LARGE])))
+                    wait_for(flag.read_text, f"{what} to wait for the disk", PATIENCE)
+                    second.send("Produce", 9, **produce_fields("slow", batch([b"waits for the lock"])))
+
+                    equal(produce(neighbour, "quiet", what.encode()), 0, f"the neighbour's write during {what}")
+                    equal(values(neighbour, "quiet")[-1], what.encode(), f"the neighbour's read during {what}")
+                equal([error_of(writer.receive()), error_of(second.receive())], [0, 0], f"the answers after {what}")
+        check(values(neighbour, "slow") == [LARGE, b"waits for the lock"] * 2, "the records that have waited differ")
+
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=PATIENCE) as answer:
+            (stall,) = re.findall(r"^ottla_network_longest_stall_seconds\S* (\S+)$", answer.read().decode(), re.M)
+        check(float(stall) > 0, f"the longest stall is {stall}")
+
+
+@case(seconds=200, needs=())
+def one_log_takes_one_flush_job() -> None:
+    """Each write makes the slow log due again."""
+    with node() as (broker, c), stalled(broker, "sync", "slow") as slow:
+        create(c, "slow", flush_ms=0)
+        await_produce(c, "slow")
+        wait_for(slow.read_text, "the slow flush", PATIENCE)
+
+        for topic in (f"other-{i}" for i in range(8)):
+            equal(produce(c, "slow"), 0, "a write during the slow flush")
+            create(c, topic, flush_ms=0)
+            with stalled(broker, "sync", topic) as other:
+                await_produce(c, topic)
+                wait_for(other.read_text, f"the flush of {topic}", PATIENCE)
+
+
+@case(seconds=200, needs=())
+def an_error_of_the_write_back_fails_the_directory() -> None:
+    """Linux reports it only once, and its code may be one that also means "not supported"."""
+    with node() as (broker, c):
+        create(c, "t", segment_bytes=10 * MB)
+        with stalled(broker, "fail", "t") as flag:
+            for _ in range(20):
+                await_produce(c, "t", LARGE)
+            wait_for(flag.read_text, "the write-back of the rolled segment", PATIENCE)
+        wait_for(lambda: broker.process.poll() is not None, "the node to stop without its only directory", PATIENCE)
+
+
+@case(seconds=200, needs=())
+def large_requests_are_answered_off_the_loop() -> None:
+    """They are above the sizes from which a request is decoded, handled and encoded while another thread has the loop."""
+    count = 20_000
+    with node() as (_broker, c):
+        create(c, "t")
+        await_produce(c, "t")
+        expected = [0] + [3] * (count - 1)  # UNKNOWN_TOPIC_OR_PARTITION
+
+        names = ["t"] + [f"missing-topic-{i}" for i in range(1, count)]
+        topics = c.call("Metadata", 9, topics=[{"name": name} for name in names], allowAutoTopicCreation=False)["topics"]
+        check([t["errorCode"] for t in topics] == expected and len(topics[0]["partitions"]) == 1, "Metadata differs")
+
+        asked = [{"name": "t", "partitions": [{"partitionIndex": i, "timestamp": -1} for i in range(count)]}]
+        partitions = c.call("ListOffsets", 5, replicaId=-1, topics=asked)["topics"][0]["partitions"]
+        check([p["errorCode"] for p in partitions] == expected and partitions[0]["offset"] == 1, "ListOffsets differs")
+
+
+if __name__ == "__main__":
+    main()
