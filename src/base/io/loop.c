@@ -4,8 +4,8 @@
  *
  * Other threads may take turns at a loop (base/io/relay.h). So all pending work is in the struct, not on a
  * thread's stack: events of the last epoll_wait(), mail that was taken, timers. After a callback, the thread
- * that has the loop by then continues with it. No thread asks for new events before the iteration is complete.
- * Otherwise timers and mail would starve while each event hands the loop over.
+ * that has the loop by then continues with it. No thread asks for new events before the iteration is
+ * complete. Otherwise timers and mail would starve while each event hands the loop over.
  *
  * Descriptors that yield are in a second epoll, which is itself a descriptor of the first one. After it was
  * ready, each iteration takes YIELDING events from it, until it has fewer.
@@ -426,7 +426,8 @@ void loop_help(struct loop *l) {
 
 void loop_helped(struct loop *l) { relay_gone(&l->relay); }
 
-/* The last mail is delivered after the turns have ended. A thread that took over then would outlive the loop. */
+/* The last mail is delivered after the turns have ended. A thread that took over then would outlive the
+ * loop. */
 uint32_t loop_leave(struct loop *l) { return this_thread.relay == &l->relay ? relay_leave(&l->relay) : 0; }
 
 void loop_return(struct loop *l, uint32_t left) {
