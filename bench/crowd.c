@@ -267,7 +267,7 @@ static void send_isr_changes(struct mail *m) {
 }
 
 static void add_isr_change(struct stand_in *b, const struct topic *t, int32_t index, int32_t joining) {
-    const struct partition *p = t->partitions[index];
+    const struct partition *p = topic_partition(t, index);
     struct alter_partition_request_broker_state *isr =
         arena_calloc(&b->isrs.arena, (size_t)p->isr_n + 1, sizeof *isr);
     for (int32_t i = 0; i <= p->isr_n; i++) {
@@ -293,7 +293,7 @@ static bool serves(const struct stand_in *b, const struct image *image) {
 
 /* False: a replica on a serving broker is missing from the ISR. */
 static bool check_isr(struct crowd *c, const struct image *image, const struct topic *t, int32_t index) {
-    const struct partition *p = t->partitions[index];
+    const struct partition *p = topic_partition(t, index);
     for (int32_t i = 0; i < p->replicas_n && p->isr_n < p->replicas_n; i++) {
         int32_t id = p->replicas[i];
         if (id_list_has(p->isr, p->isr_n, id) || !serves(&c->brokers[id], image)) continue;

@@ -114,7 +114,7 @@ static bool every(const struct image *i, bool (*is)(const struct partition *p, c
     for (size_t k = 0; k < sizeof topics / sizeof *topics; k++) {
         const struct topic *t = image_topic_by_name(i, topics[k], strlen(topics[k]));
         for (int32_t p = 0; t && p < t->partitions_n; p++)
-            if (!is(t->partitions[p], m)) return false;
+            if (!is(topic_partition(t, p), m)) return false;
     }
     return true;
 }
@@ -144,7 +144,7 @@ bool cluster_is_aware(const struct cluster *c, int member, const char *topic) {
     const struct topic *b = own ? image_topic_by_name(own, topic, strlen(topic)) : NULL;
     bool same = a && b && a->partitions_n == b->partitions_n && newest->offset >= c->watch.newest;
     for (int32_t p = 0; same && p < a->partitions_n; p++)
-        same = a->partitions[p]->leader_epoch == b->partitions[p]->leader_epoch;
+        same = topic_partition(a, p)->leader_epoch == topic_partition(b, p)->leader_epoch;
     return same;
 }
 

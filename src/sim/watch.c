@@ -126,8 +126,8 @@ static void check_image(const struct look *l) {
     for (int t = 0; t < WATCH_TOPICS; t++) {
         const struct topic *topic = image_topic_by_name(i, watch_topics[t], strlen(watch_topics[t]));
         for (int32_t p = 0; topic && p < topic->partitions_n && p < HISTORY_PARTITIONS; p++) {
-            check_leader(l, t, p, topic->partitions[p]);
-            check_fenced(l, t, p, topic->partitions[p]);
+            check_leader(l, t, p, topic_partition(topic, p));
+            check_fenced(l, t, p, topic_partition(topic, p));
         }
     }
 }

@@ -45,8 +45,8 @@ static void show(const struct kraft *k) {
     pmap_iterate(&i->topics_by_name, &it);
     for (const struct topic *t; (t = pmap_next(&it));)
         for (int32_t n = 0; n < t->partitions_n; n++)
-            printf("partition %s-%d leader %d isr %d elr %d\n", t->name, n, t->partitions[n]->leader,
-                   t->partitions[n]->isr_n, t->partitions[n]->elr_n);
+            printf("partition %s-%d leader %d isr %d elr %d\n", t->name, n, topic_partition(t, n)->leader,
+                   topic_partition(t, n)->isr_n, topic_partition(t, n)->elr_n);
 }
 
 static void committed(struct kraft_write *w, int err) {

@@ -180,10 +180,10 @@ static struct leading *new_leading(struct replica *p, const struct partition *no
         /* The old entry takes its own counts back when it is freed. */
         f->missing = f->awaited = f->out_of_sync = false;
         f->lost_epoch =
-            brokers_have_dir(f->broker, &now->directories[i]) ? -1 : atomic_load(&f->broker->epoch);
+            brokers_have_dir(f->broker, &partition_directories(now)[i]) ? -1 : atomic_load(&f->broker->epoch);
 
         set_in_isr(f, id_list_has(now->isr, now->isr_n, id), now_ms);
-        f->in_elr = id_list_has(now->elr, now->elr_n, id);
+        f->in_elr = id_list_has(partition_elr(now), now->elr_n, id);
         if (f->leaving && !f->in_isr) report_isr_exit(p, f, l->end, now_ms);
         f->joining = f->leaving = false;
         p->isr_n += f->in_isr;

@@ -139,7 +139,7 @@ static void note_election(struct replica *p, const struct partition *now, bool f
             store->unchecked |= log_config(p->log)->remote_storage;
     }
     store->was_eligible =
-        p->in_isr || p->eligible || id_list_has(now->last_known_elr, now->last_known_elr_n, id);
+        p->in_isr || p->eligible || id_list_has(partition_last_known_elr(now), now->last_known_elr_n, id);
 }
 
 static void take_role(struct replicas *rs, struct replica *p, const struct partition *now) {
@@ -150,7 +150,7 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
     bool first_role = p->partition_epoch < 0;
     bool other_role = role_update(p, p->topic->mirror);
     p->in_isr = id_list_has(now->isr, now->isr_n, rs->node_id);
-    p->eligible = id_list_has(now->elr, now->elr_n, rs->node_id);
+    p->eligible = id_list_has(partition_elr(now), now->elr_n, rs->node_id);
     enum follower_standing standing = find_standing(p, now, first_role);
     note_election(p, now, first_role);
     if (is_news(p, now, leads)) {
@@ -183,7 +183,7 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
  * replica takes its newest role when the recovery has ended. */
 static void take_role_soon(struct replicas *rs, struct replica *p, const struct topic *after) {
     if (!replica_recovers(p) && !replica_is_held(p)) {
-        take_role(rs, p, after->partitions[p->index]);
+        take_role(rs, p, topic_partition(after, p->index));
         return;
     }
     topic_unref(p->later);
@@ -253,7 +253,7 @@ static void add_topic(struct replicas *rs, const struct topic *from, const struc
     t->count = from->partitions_n;
     t->replicas = xcalloc((size_t)t->count, sizeof *t->replicas);
     for (int32_t i = 0; i < t->count; i++)
-        t->replicas[i] = new_replica(rs, t, i, from->partitions[i], is_new);
+        t->replicas[i] = new_replica(rs, t, i, topic_partition(from, i), is_new);
     mark_throttled(rs, t, image);
     sharded_lock_write(&rs->lock);
     hashmap_put(&rs->by_name, t->name, (size_t)t->name_len, t);
@@ -298,18 +298,18 @@ static void remove_replica(struct replicas *rs, struct replica_topic *t, int32_t
 
 static void change_partition(struct replicas *rs, struct replica_topic *t, int32_t index,
                              const struct topic *after) {
-    if (own_place(rs, after->partitions[index]) < 0) return; /* replicas_leave */
+    if (own_place(rs, topic_partition(after, index)) < 0) return; /* replicas_leave */
     if (t->replicas[index])
         take_role_soon(rs, t->replicas[index], after);
     else
-        put_replica(rs, t, index, new_replica(rs, t, index, after->partitions[index], false));
+        put_replica(rs, t, index, new_replica(rs, t, index, topic_partition(after, index), false));
 }
 
 static void grow_topic(struct replicas *rs, struct replica_topic *t, const struct topic *after) {
     struct replica **more = xcalloc((size_t)after->partitions_n, sizeof *more);
     memcpy(more, t->replicas, (size_t)t->count * sizeof *more);
     for (int32_t i = t->count; i < after->partitions_n; i++)
-        more[i] = new_replica(rs, t, i, after->partitions[i], false);
+        more[i] = new_replica(rs, t, i, topic_partition(after, i), false);
     struct removed *gone = xcalloc(1, sizeof *gone);
     *gone = (struct removed){.old_array = t->replicas};
     sharded_lock_write(&rs->lock);
@@ -319,20 +319,22 @@ static void grow_topic(struct replicas *rs, struct replica_topic *t, const struc
     rs->ops.quiesce(rs->ops.arg, free_removed, gone);
 }
 
-static bool is_changed(const struct topic *before, const struct topic *after, int32_t index) {
-    return after->partitions[index] &&
-           (index >= before->partitions_n || before->partitions[index] != after->partitions[index]);
-}
-
-static void change_topic(struct replicas *rs, const struct topic *before, const struct topic *after,
-                         const struct image *image) {
+static void change_topic(struct replicas *rs, struct topic_change *c, const struct image *image) {
+    const struct topic *after = c->after;
     struct replica_topic *t = hashmap_get(&rs->by_id, after->id.b, sizeof after->id.b);
     if (!t) return;
-    bool more = after->partitions_n > t->count, other_state = read_mirror(t, after, image);
-    for (int32_t i = 0; i < t->count; i++) {
-        bool had = t->replicas[i];
-        if (is_changed(before, after, i) || (other_state && had)) change_partition(rs, t, i, after);
-        more |= !had && t->replicas[i];
+
+    bool other_state = read_mirror(t, after, image);
+    for (int32_t i = 0; other_state && i < t->count; i++)
+        if (t->replicas[i]) change_partition(rs, t, i, after);
+
+    bool more = after->partitions_n > t->count;
+    vec_each (changed, &c->partitions) {
+        if (changed->index >= t->count || own_place(rs, changed->after) < 0) continue;
+
+        bool had = t->replicas[changed->index];
+        if (!had || !other_state) change_partition(rs, t, changed->index, after);
+        more |= !had && t->replicas[changed->index];
     }
     if (after->partitions_n > t->count) grow_topic(rs, t, after);
     if (more) mark_throttled(rs, t, image); /* before a move its new replicas are throttled, too */
@@ -417,19 +419,19 @@ void replicas_apply(struct replicas *rs, const struct image_delta *delta) {
         if (!delta->topics[i].after) remove_topic(rs, delta->topics[i].before);
     deletions_begin(rs);
     for (int32_t i = 0; i < delta->topics_n; i++) {
-        const struct topic_change *c = &delta->topics[i];
+        struct topic_change *c = &delta->topics[i];
         if (!c->after) continue;
         if (!c->before)
             add_topic(rs, c->after, delta->after, is_new_topic(delta, c->after));
         else
-            change_topic(rs, c->before, c->after, delta->after);
+            change_topic(rs, c, delta->after);
     }
     for (int32_t i = 0; i < delta->configs_n; i++) { /* `ottla.link` may change without any partition */
         const struct config_change *c = &delta->configs[i];
         if (c->type != CONFIG_TOPIC) continue;
 
         const struct topic *t = image_topic_by_name(delta->after, c->resource, strlen(c->resource));
-        if (t) change_topic(rs, t, t, delta->after);
+        if (t) change_topic(rs, &(struct topic_change){.before = t, .after = t}, delta->after);
     }
     fetchers_send(rs->fetchers);
     tell_followers(rs);
@@ -439,12 +441,15 @@ void replicas_apply(struct replicas *rs, const struct image_delta *delta) {
 void replicas_leave(struct replicas *rs, const struct image_delta *delta) {
     rs->deletions.keeps_logs = delta->skips_records;
     for (int32_t i = 0; i < delta->topics_n; i++) {
-        const struct topic *before = delta->topics[i].before, *after = delta->topics[i].after;
-        if (!before || !after) continue;
-        struct replica_topic *t = hashmap_get(&rs->by_id, after->id.b, sizeof after->id.b);
-        for (int32_t k = 0; t && k < t->count; k++)
-            if (t->replicas[k] && is_changed(before, after, k) && own_place(rs, after->partitions[k]) < 0)
-                remove_replica(rs, t, k);
+        struct topic_change *c = &delta->topics[i];
+        struct replica_topic *t = hashmap_get(&rs->by_id, c->id.b, sizeof c->id.b);
+        if (!t) continue;
+
+        vec_each (changed, &c->partitions) {
+            ASSERT(changed->index < t->count);
+            if (t->replicas[changed->index] && own_place(rs, changed->after) < 0)
+                remove_replica(rs, t, changed->index);
+        }
     }
     deletions_begin(rs);
 }

@@ -312,7 +312,7 @@ static int32_t min_isr_after(const struct edit *e, const struct topic *t, struct
 static void keep_eligible(struct edit *e, const struct topic *t, struct kstr value, struct record_list *to) {
     int32_t min = min_isr_after(e, t, value);
     for (int32_t i = 0; i < t->partitions_n; i++)
-        if (t->partitions[i]) eligible_keep(e->c, t, i, min, to);
+        if (topic_partition(t, i)) eligible_keep(e->c, t, i, min, to);
 }
 
 /* If enough replicas are in sync by a changed min.insync.replicas, the other eligible ones fall behind from

@@ -398,7 +398,7 @@ out:
 static struct api_error more_layout(struct controller *c,
                                     const struct create_partitions_request_create_partitions_topic *t,
                                     const struct topic *have, struct layout *l, struct arena *a) {
-    l->replication = have->partitions[0]->replicas_n;
+    l->replication = topic_partition(have, 0)->replicas_n;
     if (t->assignments_n < 0) return layout_place(c, l, false, a);
     l->replicas = arena_calloc(a, (size_t)l->n, sizeof(void *));
     if (!l->replicas) return api_error_of(KERR_UNKNOWN_SERVER_ERROR);
@@ -447,7 +447,7 @@ static struct api_error more_partitions(struct controller *c, const struct contr
         return API_OK;
     }
     if (x->mutate && !x->mutate(x->ctx, l.n)) return api_error_of(KERR_THROTTLING_QUOTA_EXCEEDED);
-    if (have->partitions_n == 0 || !have->partitions[0]) return api_error_of(KERR_UNKNOWN_SERVER_ERROR);
+    if (have->partitions_n == 0 || !topic_partition(have, 0)) return api_error_of(KERR_UNKNOWN_SERVER_ERROR);
     struct api_error e = more_layout(c, t, have, &l, a);
     for (int32_t k = 0; k < l.n && !api_failed(e); k++)
         new_partition_add(c->image, &have->id, have->partitions_n + k, 0, l.replicas[k], l.replication,

@@ -112,7 +112,7 @@ void elections_add_restarted(struct controller *c, const struct broker *b, struc
             if (r.p->replicas[i] != b->id) continue;
 
             /* A clean stop says nothing about a replica whose directory has not come back. */
-            if (!broker_has_dir(b, &r.p->directories[i]))
+            if (!broker_has_dir(b, &partition_directories(r.p)[i]))
                 change_for_broker(c, r.t, r.index, NO_LEADER, NO_LEADER, b->id, records);
             else if (is_in_sync(r.p, b->id))
                 election_add(c, r.t, r.index, b->id, records);
@@ -136,7 +136,7 @@ void elections_add_offline(struct controller *c, int32_t broker, const struct uu
         if (!is_in_sync(r.p, broker)) continue;
 
         for (int32_t i = 0; i < r.p->replicas_n; i++)
-            if (r.p->replicas[i] == broker && uuids_have(dirs, n, &r.p->directories[i]))
+            if (r.p->replicas[i] == broker && uuids_have(dirs, n, &partition_directories(r.p)[i]))
                 election_add(c, r.t, r.index, broker, records);
     }
 }
@@ -175,7 +175,7 @@ static bool is_swept(struct controller *c, const struct topic *t, const struct p
     if (election == ELECTION_PREFERRED) return true;
     if (p->leader != NO_LEADER) return false;
     if (election == ELECTION_UNCLEAN) return unclean_election_allowed(c, t);
-    return has_unfenced(c->image, p->isr, p->isr_n) || has_unfenced(c->image, p->elr, p->elr_n);
+    return has_unfenced(c->image, p->isr, p->isr_n) || has_unfenced(c->image, partition_elr(p), p->elr_n);
 }
 
 static int32_t sweep_on(struct sweep *s, struct controller *c, enum election election,
@@ -216,14 +216,14 @@ int32_t elections_add_leaderless(struct controller *c, struct record_list *recor
 void eligible_keep(struct controller *c, const struct topic *t, int32_t index, int32_t min_isr,
                    struct record_list *records) {
     const struct partition *p = topic_partition(t, index);
-    struct broker_ids elr = broker_ids_of(p->elr, p->elr_n);
+    struct broker_ids elr = broker_ids_of(partition_elr(p), p->elr_n);
     if (p->elr_n + p->last_known_elr_n == 0) return;
     int32_t enough = min_isr < p->replicas_n ? min_isr : p->replicas_n;
     if (p->isr_n > 0 && p->isr_n >= enough) return;
 
     if (min_isr <= 1 && elr.n > 1) {
-        bool last = p->last_known_elr_n > 0 && broker_ids_have(elr, p->last_known_elr[0]);
-        elr = broker_ids_one(&records->arena, last ? p->last_known_elr[0] : elr.v[0]);
+        bool last = p->last_known_elr_n > 0 && broker_ids_have(elr, partition_last_known_elr(p)[0]);
+        elr = broker_ids_one(&records->arena, last ? partition_last_known_elr(p)[0] : elr.v[0]);
     }
 
     struct partition_change_record rec;
@@ -232,7 +232,7 @@ void eligible_keep(struct controller *c, const struct topic *t, int32_t index, i
     rec.partition_id = index;
     rec.eligible_leader_replicas = elr.v;
     rec.eligible_leader_replicas_n = elr.n;
-    rec.last_known_elr = (int32_t *)(uintptr_t)p->last_known_elr;
+    rec.last_known_elr = (int32_t *)(uintptr_t)partition_last_known_elr(p);
     rec.last_known_elr_n = p->last_known_elr_n;
     record_add_partition_change(records, mv_partition_version(c->image->metadata_version), &rec);
 }

@@ -22,7 +22,8 @@ static bool belongs(const struct partition *p, int64_t broker) {
     if (broker > INT32_MAX)
         return p->leader == NO_LEADER &&
                id_list_has(p->replicas, p->replicas_n, (int32_t)(broker - leaderless_on(0)));
-    return id_list_has(p->isr, p->isr_n, (int32_t)broker) || id_list_has(p->elr, p->elr_n, (int32_t)broker);
+    return id_list_has(p->isr, p->isr_n, (int32_t)broker) ||
+           id_list_has(partition_elr(p), p->elr_n, (int32_t)broker);
 }
 
 /* Where the list of the broker is, or belongs. */
@@ -69,8 +70,9 @@ static void each_member(const struct change *c, const struct partition *p,
     for (int32_t i = 0; i < p->isr_n; i++)
         if (!id_list_has(p->isr, i, p->isr[i])) call(c, p->isr[i]);
     for (int32_t i = 0; i < p->elr_n; i++)
-        if (!id_list_has(p->elr, i, p->elr[i]) && !id_list_has(p->isr, p->isr_n, p->elr[i]))
-            call(c, p->elr[i]);
+        if (!id_list_has(partition_elr(p), i, partition_elr(p)[i]) &&
+            !id_list_has(p->isr, p->isr_n, partition_elr(p)[i]))
+            call(c, partition_elr(p)[i]);
     if (belongs(p, OTHER_LEADS)) call(c, OTHER_LEADS);
     if (!belongs(p, NO_LEADER)) return;
 
@@ -79,19 +81,21 @@ static void each_member(const struct change *c, const struct partition *p,
         if (!id_list_has(p->replicas, i, p->replicas[i])) call(c, leaderless_on(p->replicas[i]));
 }
 
+static void partition_changed(void *ctx, const struct changed_partition *changed) {
+    struct change *c = ctx;
+    c->partition = changed->index;
+    c->before = changed->before;
+    c->after = changed->after;
+
+    each_member(c, c->before, remove_member);
+    each_member(c, c->after, add_member);
+    if (c->before) list_of(c->index, c->before->leader)->leads--;
+    if (c->after) list_of(c->index, c->after->leader)->leads++;
+}
+
 static void topic_changed(void *ctx, void *before, void *after) {
     const struct topic *was = before, *is = after;
-    int32_t was_n = was ? was->partitions_n : 0, is_n = is ? is->partitions_n : 0;
-    struct change c = {.index = ctx, .topic = is ? &is->id : &was->id};
-    for (; c.partition < was_n || c.partition < is_n; c.partition++) {
-        c.before = c.partition < was_n ? was->partitions[c.partition] : NULL;
-        c.after = c.partition < is_n ? is->partitions[c.partition] : NULL;
-        if (c.before == c.after) continue;
-        each_member(&c, c.before, remove_member);
-        each_member(&c, c.after, add_member);
-        if (c.before) list_of(c.index, c.before->leader)->leads--;
-        if (c.after) list_of(c.index, c.after->leader)->leads++;
-    }
+    topic_diff(was, is, partition_changed, &(struct change){.index = ctx, .topic = is ? &is->id : &was->id});
 }
 
 /* ---- reading ---- */

@@ -158,7 +158,7 @@ static struct api_error write_epochs(struct topic_step *t, enum epoch_change cha
     if (api_failed(e)) return e;
 
     for (int32_t p = 0; p < t->topic->partitions_n; p++) {
-        const struct partition *partition = t->topic->partitions[p];
+        const struct partition *partition = topic_partition(t->topic, p);
         if (!partition) continue;
 
         int32_t epoch = changed_epoch(change, partition->leader_epoch, source[p]);

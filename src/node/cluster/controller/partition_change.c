@@ -102,10 +102,10 @@ void partition_change_init(struct partition_change *x, struct controller *c, con
                                    .elr_on = image_feature(c->image, ELR_VERSION) > 0,
                                    .recovery = p->leader_recovery_state,
                                    .isr = broker_ids_of(p->isr, p->isr_n),
-                                   .elr = broker_ids_of(p->elr, p->elr_n),
+                                   .elr = broker_ids_of(partition_elr(p), p->elr_n),
                                    .replicas = broker_ids_of(p->replicas, p->replicas_n),
-                                   .adding = broker_ids_of(p->adding, p->adding_n),
-                                   .removing = broker_ids_of(p->removing, p->removing_n),
+                                   .adding = broker_ids_of(partition_adding(p), p->adding_n),
+                                   .removing = broker_ids_of(partition_removing(p), p->removing_n),
                                    .recovered = NO_LEADER,
                                    .moved = NO_LEADER,
                                    .arena = &records->arena};
@@ -122,7 +122,7 @@ bool uuids_have(const struct uuid *v, int32_t n, const struct uuid *u) {
 bool directory_online(const struct image *image, const struct partition *p, int32_t id) {
     const struct broker *b = image_broker(image, id);
     int32_t place = b ? id_list_find(p->replicas, p->replicas_n, id) : -1;
-    return place >= 0 && broker_has_dir(b, &p->directories[place]);
+    return place >= 0 && broker_has_dir(b, &partition_directories(p)[place]);
 }
 
 bool partition_change_loses(const struct partition_change *x, int32_t id) {
@@ -182,8 +182,8 @@ static int32_t elect_unclean(const struct partition_change *x) {
 
     /* if nobody is in sync or eligible, the last leader may return, whatever the topic allows. */
     bool none_left = x->elr_on && x->elr.n == 0 && x->isr.n == 0;
-    if (none_left && p->last_known_elr_n > 0 && is_acceptable(x, p->last_known_elr[0]))
-        return p->last_known_elr[0];
+    if (none_left && p->last_known_elr_n > 0 && is_acceptable(x, partition_last_known_elr(p)[0]))
+        return partition_last_known_elr(p)[0];
 
     if (x->election != ELECTION_UNCLEAN) return NO_LEADER; /* */
     for (int32_t i = 0; i < x->replicas.n; i++)
@@ -201,7 +201,7 @@ static void compute_elr(struct partition_change *x) {
     if (x->isr.n >= x->min_isr) return;
 
     for (int32_t i = 0; i < p->elr_n + p->isr_n; i++) {
-        int32_t id = i < p->elr_n ? p->elr[i] : p->isr[i - p->elr_n];
+        int32_t id = i < p->elr_n ? partition_elr(p)[i] : p->isr[i - p->elr_n];
         if (!broker_ids_have(x->isr, id) && !broker_ids_have(x->elr, id) && id != x->unclean &&
             broker_ids_have(x->replicas, id))
             x->elr.v[x->elr.n++] = id;
@@ -273,7 +273,7 @@ static struct uuid directory_of(const struct partition_change *x, int32_t id) {
     if (id == x->moved) return x->moved_to;
 
     int32_t place = id_list_find(x->p->replicas, x->p->replicas_n, id);
-    return place >= 0 ? x->p->directories[place] : broker_default_dir(x->image, id);
+    return place >= 0 ? partition_directories(x->p)[place] : broker_default_dir(x->image, id);
 }
 
 static void set_directories(const struct partition_change *x, struct partition_change_record *rec) {
@@ -285,7 +285,7 @@ static void set_directories(const struct partition_change *x, struct partition_c
     bool changed = x->replicas.n != p->replicas_n;
     for (int32_t i = 0; i < x->replicas.n; i++) {
         dirs[i] = directory_of(x, x->replicas.v[i]);
-        changed |= i < p->replicas_n && !uuid_equal(&dirs[i], &p->directories[i]);
+        changed |= i < p->replicas_n && !uuid_equal(&dirs[i], &partition_directories(p)[i]);
     }
     if (!changed) return;
 
@@ -300,11 +300,11 @@ static void set_assignment(const struct partition_change *x, struct partition_ch
         rec->replicas = x->replicas.v;
         rec->replicas_n = x->replicas.n;
     }
-    if (!same_ids(x->removing, p->removing, p->removing_n)) {
+    if (!same_ids(x->removing, partition_removing(p), p->removing_n)) {
         rec->removing_replicas = x->removing.v;
         rec->removing_replicas_n = x->removing.n;
     }
-    if (!same_ids(x->adding, p->adding, p->adding_n)) {
+    if (!same_ids(x->adding, partition_adding(p), p->adding_n)) {
         rec->adding_replicas = x->adding.v;
         rec->adding_replicas_n = x->adding.n;
     }
@@ -324,7 +324,7 @@ static void set_isr(struct partition_change *x, struct partition_change_record *
 
     /* After an unclean election, the new leader's log counts, and no other replica is known to have it. */
     if (unclean || !x->elr_on) x->elr.n = 0;
-    if (!same_ids(x->elr, p->elr, p->elr_n)) {
+    if (!same_ids(x->elr, partition_elr(p), p->elr_n)) {
         rec->eligible_leader_replicas = x->elr.v;
         rec->eligible_leader_replicas_n = x->elr.n;
     }
@@ -350,8 +350,8 @@ static bool is_last_known(const struct partition_change *x, const struct partiti
     /* It has started over in a new directory, or is about to. */
     if (has_leader && id == x->moved && !directory_online(x->image, p, id)) return false;
 
-    if (id_list_has(p->last_known_elr, p->last_known_elr_n, id)) return true;
-    bool was_eligible = id_list_has(p->isr, p->isr_n, id) || id_list_has(p->elr, p->elr_n, id);
+    if (id_list_has(partition_last_known_elr(p), p->last_known_elr_n, id)) return true;
+    bool was_eligible = id_list_has(p->isr, p->isr_n, id) || id_list_has(partition_elr(p), p->elr_n, id);
     return was_eligible && (id == x->unclean || x->recovered != NO_LEADER);
 }
 
@@ -366,7 +366,7 @@ static void set_last_known(const struct partition_change *x, struct partition_ch
     if (!has_leader || isr_after(p, rec).n < x->min_isr) known = alloc_ids(x->arena, x->replicas.n + 1);
     if (!has_leader && p->leader != NO_LEADER) known.v[known.n++] = p->leader;
     if (!has_leader && p->leader == NO_LEADER && p->last_known_elr_n > 0)
-        known.v[known.n++] = p->last_known_elr[0];
+        known.v[known.n++] = partition_last_known_elr(p)[0];
 
     /* After a forced election the history is the new leader's, and no other replica is known to have it. */
     bool keeps_crashed = known.v && x->outcome != RECOVERY_FORCED && asks_replicas(x);
@@ -375,7 +375,7 @@ static void set_last_known(const struct partition_change *x, struct partition_ch
         if (!broker_ids_have(known, id) && is_last_known(x, rec, id, has_leader)) known.v[known.n++] = id;
     }
 
-    if (same_ids(known, p->last_known_elr, p->last_known_elr_n)) return;
+    if (same_ids(known, partition_last_known_elr(p), p->last_known_elr_n)) return;
     rec->last_known_elr = known.v;
     rec->last_known_elr_n = known.n;
 }
@@ -401,7 +401,7 @@ static void check_decision(const struct partition_change *x, const struct partit
            (is_acceptable(x, rec->leader) && broker_ids_have(isr_after(p, rec), rec->leader)));
 
     if (unclean) {
-        bool was_last_leader = p->last_known_elr_n > 0 && rec->leader == p->last_known_elr[0];
+        bool was_last_leader = p->last_known_elr_n > 0 && rec->leader == partition_last_known_elr(p)[0];
         ASSERT(x->election == ELECTION_UNCLEAN || was_last_leader || rec->leader == x->recovered);
         ASSERT(rec->isr_n == 1 && x->elr.n == 0);
         ASSERT(rec->leader_recovery_state == RECOVERING || p->leader_recovery_state == RECOVERING);

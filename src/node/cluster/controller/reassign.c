@@ -50,7 +50,7 @@ static struct api_error cancel(struct work *w, const struct topic *t, int32_t in
 /* How many replicas the partition has when what goes on has ended. */
 static int32_t replication(const struct partition *p) {
     int32_t n = 0;
-    struct broker_ids removing = broker_ids_of(p->removing, p->removing_n);
+    struct broker_ids removing = broker_ids_of(partition_removing(p), p->removing_n);
     for (int32_t i = 0; i < p->replicas_n; i++) n += !broker_ids_have(removing, p->replicas[i]);
     return n;
 }
@@ -161,9 +161,11 @@ static bool list_topic(const struct topic *t, const int32_t *partitions, int32_t
         o->partition_index = index;
         o->replicas = arena_memdup(a, p->replicas, (size_t)p->replicas_n * sizeof *p->replicas);
         o->replicas_n = p->replicas_n;
-        o->adding_replicas = arena_memdup(a, p->adding, (size_t)p->adding_n * sizeof *p->adding);
+        o->adding_replicas =
+            arena_memdup(a, partition_adding(p), (size_t)p->adding_n * sizeof *partition_adding(p));
         o->adding_replicas_n = p->adding_n;
-        o->removing_replicas = arena_memdup(a, p->removing, (size_t)p->removing_n * sizeof *p->removing);
+        o->removing_replicas =
+            arena_memdup(a, partition_removing(p), (size_t)p->removing_n * sizeof *partition_removing(p));
         o->removing_replicas_n = p->removing_n;
         if (!o->replicas || (p->adding_n && !o->adding_replicas) || (p->removing_n && !o->removing_replicas))
             return false;

@@ -133,7 +133,8 @@ struct poll {
 };
 
 static bool has_lost_directory(const struct partition *p, int32_t id) {
-    return uuid_equal(&p->directories[id_list_find(p->replicas, p->replicas_n, id)], &directory_lost);
+    return uuid_equal(&partition_directories(p)[id_list_find(p->replicas, p->replicas_n, id)],
+                      &directory_lost);
 }
 
 /* Invariant 1. An intact log counts once the metadata has its directory, since it cannot lead before. */
@@ -166,8 +167,8 @@ static struct poll take_poll(const struct controller *c, const struct topic *t, 
 
     for (int32_t i = 0; i < p->replicas_n; i++) {
         int32_t id = p->replicas[i];
-        bool has_all = id_list_has(p->isr, p->isr_n, id) || id_list_has(p->elr, p->elr_n, id);
-        bool had_all = elr_on && id_list_has(p->last_known_elr, p->last_known_elr_n, id);
+        bool has_all = id_list_has(p->isr, p->isr_n, id) || id_list_has(partition_elr(p), p->elr_n, id);
+        bool had_all = elr_on && id_list_has(partition_last_known_elr(p), p->last_known_elr_n, id);
         const struct report *report = valid_report(c, &poll, id);
 
         if (report) {

@@ -28,8 +28,7 @@ struct delta_state {
     struct replay replay;
     struct image *kept;             /* from where the open transaction began, or NULL */
     struct hashmap topics, configs; /* touched: struct uuid, struct touched_config */
-    struct uuid last_topic;
-    uint64_t memory[512]; /* of the arena, so that most records allocate nothing */
+    uint64_t memory[512];           /* of the arena, so that most records allocate nothing */
 };
 
 const char *replay_text(struct replay *r, struct kstr s) {
@@ -40,8 +39,6 @@ const char *replay_text(struct replay *r, struct kstr s) {
 }
 
 void delta_touch_topic(struct delta_state *s, const struct uuid *id) {
-    if (uuid_equal(id, &s->last_topic)) return; /* partitions come by the thousand */
-    s->last_topic = *id;
     if (hashmap_get(&s->topics, id->b, sizeof id->b)) return;
     struct uuid *own = xmalloc(sizeof *own);
     *own = *id;
@@ -183,6 +180,7 @@ int delta_replay(struct image_delta *d, const void *record, size_t len, int64_t 
     struct reader in = reader_of((const uint8_t *)record + head, len - (size_t)head);
     r->image = d->after;
     r->offset = offset;
+    if (type != METADATA_PARTITION && type != METADATA_PARTITION_CHANGE) r->topic = NULL;
     arena_reset(&r->arena);
     int err = replay_record(d, type, (int16_t)version, &in, offset);
     if (err) return err == OE_SHORT ? OE_MALFORMED : err;
@@ -190,6 +188,11 @@ int delta_replay(struct image_delta *d, const void *record, size_t len, int64_t 
     d->after->offset = offset;
     d->after->epoch = epoch;
     return 0;
+}
+
+static void list_partition(void *topic_change, const struct changed_partition *change) {
+    struct topic_change *c = topic_change;
+    if (change->after) vec_push(&c->partitions, *change);
 }
 
 static void finish_topics(struct image_delta *d) {
@@ -200,7 +203,10 @@ static void finish_topics(struct image_delta *d) {
         struct topic_change c = {.id = *(const struct uuid *)e->value};
         c.before = image_topic_by_id(d->before, &c.id);
         c.after = image_topic_by_id(d->after, &c.id);
-        if (c.before != c.after) d->topics[d->topics_n++] = c;
+        if (c.before == c.after) continue;
+
+        if (c.after) topic_diff(c.before, c.after, list_partition, &c);
+        d->topics[d->topics_n++] = c;
     }
 }
 
@@ -233,6 +239,7 @@ void delta_free(struct image_delta *d) {
     image_unref(d->before);
     image_unref(d->after);
     free(d->state);
+    for (int32_t i = 0; i < d->topics_n; i++) vec_free(&d->topics[i].partitions);
     free(d->topics);
     free(d->configs);
     free(d);

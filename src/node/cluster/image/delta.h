@@ -8,14 +8,18 @@
 #ifndef OTTLA_NODE_CLUSTER_IMAGE_DELTA_H
 #define OTTLA_NODE_CLUSTER_IMAGE_DELTA_H
 
+#include "base/vec.h"
 #include "node/cluster/image/image.h"
 
-/* A topic that was created (before NULL), deleted (after NULL) or whose partitions changed (both). Compare
- * the partitions of before and after: where the pointers are equal, nothing changed. A name deleted and
- * created again is two changes. */
+struct meta_record;
+
+/* A topic that was created (before NULL), deleted (after NULL) or whose partitions changed (both). A name
+ * deleted and created again is two changes. */
 struct topic_change {
     struct uuid id;
     const struct topic *before, *after;
+    /* The partitions that are new or have changed, in order; `after` is set in each. */
+    VEC(struct changed_partition) partitions;
 };
 
 /* A resource whose configuration changed. after NULL: everything was removed. */
@@ -43,12 +47,14 @@ struct image_delta *delta_begin(struct image *base); /* takes its own reference 
  * contradicts the image: a change of a topic that does not exist …). After an error the delta must be
  * dropped. */
 int delta_replay(struct image_delta *d, const void *record, size_t len, int64_t offset, int32_t epoch);
+/* Begins to load the partitions that these records will change into the processor's cache. A replay otherwise
+ * spends much of its time waiting for one after the other. */
+void image_prefetch(const struct image *image, const struct meta_record *records, int32_t n);
 bool delta_in_transaction(const struct image_delta *d);
 /* Fills in the lists of changes; `after` is now immutable. timestamp_ms: of the last batch. */
 void delta_finish(struct image_delta *d, int64_t timestamp_ms);
 /* The finished change from one image to another that was not derived from it (but from a snapshot). Equal
- * objects are no change; equal partitions become the same objects in `after`, which no other thread may read
- * yet. */
+ * objects are no change. */
 struct image_delta *delta_between(struct image *before, struct image *after);
 /* Frees the delta and its references; take a reference (image_ref) before that to keep an image. */
 void delta_free(struct image_delta *d);

@@ -12,35 +12,40 @@ static bool same_ids(const int32_t *a, int32_t n, const int32_t *b, int32_t m) {
 }
 
 static bool same_partition(const struct partition *a, const struct partition *b) {
+    if (!a || !b) return a == b;
     return a->leader == b->leader && a->leader_epoch == b->leader_epoch &&
            a->partition_epoch == b->partition_epoch && a->leader_recovery_state == b->leader_recovery_state &&
            same_ids(a->replicas, a->replicas_n, b->replicas, b->replicas_n) &&
            same_ids(a->isr, a->isr_n, b->isr, b->isr_n) &&
-           same_ids(a->adding, a->adding_n, b->adding, b->adding_n) &&
-           same_ids(a->removing, a->removing_n, b->removing, b->removing_n) &&
-           same_ids(a->elr, a->elr_n, b->elr, b->elr_n) &&
-           same_ids(a->last_known_elr, a->last_known_elr_n, b->last_known_elr, b->last_known_elr_n) &&
-           !memcmp(a->directories, b->directories, (size_t)a->replicas_n * sizeof *a->directories);
+           same_ids(partition_adding(a), a->adding_n, partition_adding(b), b->adding_n) &&
+           same_ids(partition_removing(a), a->removing_n, partition_removing(b), b->removing_n) &&
+           same_ids(partition_elr(a), a->elr_n, partition_elr(b), b->elr_n) &&
+           same_ids(partition_last_known_elr(a), a->last_known_elr_n, partition_last_known_elr(b),
+                    b->last_known_elr_n) &&
+           !memcmp(partition_directories(a), partition_directories(b),
+                   (size_t)a->replicas_n * sizeof *partition_directories(a));
 }
 
-/* Equal partitions become the same object. True: all are, and there are as many. */
-static bool share_partitions(const struct topic *before, struct topic *after) {
-    int32_t n = before->partitions_n < after->partitions_n ? before->partitions_n : after->partitions_n;
-    int32_t same = 0;
-    for (int32_t i = 0; i < n; i++) {
-        struct partition *old = (struct partition *)(uintptr_t)before->partitions[i];
-        if (!old || !after->partitions[i] || !same_partition(old, after->partitions[i])) continue;
-        object_ref(old);
-        topic_set_partition(after, i, old);
-        same++;
-    }
-    return same == before->partitions_n && same == after->partitions_n;
+static bool same_topic(const struct topic *before, const struct topic *after) {
+    if (!before || before->partitions_n != after->partitions_n) return false;
+
+    for (int32_t i = 0; i < after->partitions_n; i++)
+        if (!same_partition(topic_partition(before, i), topic_partition(after, i))) return false;
+    return true;
+}
+
+/* The two images share no objects, so delta_finish has listed every partition of the topic. */
+static void drop_equal_partitions(struct topic_change *c) {
+    int kept = 0;
+    vec_each (changed, &c->partitions)
+        if (!same_partition(changed->before, changed->after)) c->partitions.at[kept++] = *changed;
+    c->partitions.n = kept;
 }
 
 static void compare_topics(struct image_delta *d) {
-    pmap_each (struct topic, t, &d->after->topics_by_id) {
+    pmap_each (const struct topic, t, &d->after->topics_by_id) {
         const struct topic *old = image_topic_by_id(d->before, &t->id);
-        if (!old || !share_partitions(old, t)) delta_touch_topic(d->state, &t->id);
+        if (!same_topic(old, t)) delta_touch_topic(d->state, &t->id);
     }
     pmap_each (const struct topic, t, &d->before->topics_by_id)
         if (!image_topic_by_id(d->after, &t->id)) delta_touch_topic(d->state, &t->id);
@@ -75,5 +80,6 @@ struct image_delta *delta_between(struct image *before, struct image *after) {
     d->features_changed = d->brokers_changed = d->quotas_changed = d->acls_changed = true;
     d->skips_records = true;
     delta_finish(d, after->timestamp_ms);
+    for (int32_t i = 0; i < d->topics_n; i++) drop_equal_partitions(&d->topics[i]);
     return d;
 }

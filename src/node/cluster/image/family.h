@@ -18,6 +18,7 @@ struct replay {
     struct arena arena;
     struct delta_state *state;
     int64_t offset;
+    struct topic *topic; /* the one that the previous record has changed, or NULL */
 };
 
 /* The changed objects, for the lists of changes (delta.c). */

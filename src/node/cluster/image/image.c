@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/search.h"
 #include "node/cluster/image/objects.h"
+#include "node/cluster/image/pool.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 struct image *image_empty(void) {
     struct image *i = xcalloc(1, sizeof *i);
     atomic_init(&i->refs, 1);
+    i->pool = partition_pool_new();
     i->offset = -1;
     i->next_producer_id = -1;
     i->in_transaction = -1;
@@ -35,6 +37,7 @@ struct image *image_copy(const struct image *from) {
     memcpy((char *)i + COUNT_END, (const char *)from + COUNT_END, sizeof *i - COUNT_END);
     atomic_init(&i->refs, 1);
     i->generation++;
+    object_ref(i->pool);
     struct pmap *maps[] = {&i->topics_by_name, &i->topics_by_id, &i->topics_by_clash, &i->configs, &i->quotas,
                            &i->scram,          &i->acls,         &i->acls_by_rule,    &i->tokens};
     for (size_t m = 0; m < sizeof maps / sizeof maps[0]; m++) *maps[m] = pmap_share(maps[m]);
@@ -66,6 +69,7 @@ void image_unref(struct image *i) {
     pmap_free(&i->acls);
     pmap_free(&i->acls_by_rule);
     pmap_free(&i->tokens);
+    partition_pool_unref(i->pool);
     if (i->features) object_unref(i->features);
     nodes_unref(i->brokers);
     nodes_unref(i->controllers);
@@ -185,7 +189,8 @@ const struct endpoint *broker_endpoint(const struct broker *b, const char *liste
 bool replica_is_offline(const struct image *i, const struct partition *p, int32_t place,
                         const char *listener) {
     const struct broker *b = image_broker(i, p->replicas[place]);
-    return !b || b->fenced || !broker_endpoint(b, listener) || !broker_has_dir(b, &p->directories[place]);
+    return !b || b->fenced || !broker_endpoint(b, listener) ||
+           !broker_has_dir(b, &partition_directories(p)[place]);
 }
 
 /* Features */

@@ -49,25 +49,38 @@ struct partition {
     int32_t leader; /* broker id or NO_LEADER */
     int32_t leader_epoch, partition_epoch;
     int8_t leader_recovery_state; /* 0 recovered, 1 recovering after an unclean election */
-    int32_t replicas_n, isr_n, adding_n, removing_n, elr_n, last_known_elr_n;
-    const int32_t *replicas, *isr, *adding, *removing, *elr, *last_known_elr; /* broker ids */
-    const struct uuid *directories;                                           /* one a replica */
+    bool in_slab;                 /* private */
+    uint16_t replicas_n, isr_n, elr_n, last_known_elr_n, adding_n, removing_n;
+    const int32_t *isr; /* broker ids, as in all of its lists */
+    int32_t replicas[];
 };
+
+static inline const int32_t *partition_elr(const struct partition *p) { return p->isr + p->isr_n; }
+static inline const int32_t *partition_last_known_elr(const struct partition *p) {
+    return partition_elr(p) + p->elr_n;
+}
+static inline const int32_t *partition_adding(const struct partition *p) {
+    return partition_last_known_elr(p) + p->last_known_elr_n;
+}
+static inline const int32_t *partition_removing(const struct partition *p) {
+    return partition_adding(p) + p->adding_n;
+}
+/* One for each replica. */
+static inline const struct uuid *partition_directories(const struct partition *p) {
+    return (const void *)(partition_removing(p) + p->removing_n);
+}
 
 struct topic {
     atomic_uint refs;
     struct uuid id;
     int32_t name_len;
-    int32_t partitions_n;
-    int32_t partitions_cap; /* private, as are the next five */
-    int32_t chain_length;   /* topic.c has the rules for this and the next two */
-    struct topic *_Atomic successor, *_Atomic predecessor;
+    int32_t partitions_n;          /* see topic_partition */
+    struct partition_page **pages; /* private, as are the next three */
+    struct partition_pool *pool;
     uint64_t edit;     /* the generation of the image that may still change this object */
     const char *clash; /* the name with '.' as '_'; NULL if it has neither */
     /* Of the topic as it is, for groups (node/coordinator/group/metadata_hash.c); 0: nobody has asked yet. */
     _Atomic uint64_t hash;
-    /* By index. In a complete log none is NULL, but check: a damaged log may have gaps. */
-    const struct partition **partitions;
     char name[];
 };
 
@@ -183,12 +196,13 @@ struct feature_level {
 
 struct image {
     atomic_uint refs;
-    uint64_t generation;      /* private */
-    int64_t offset;           /* of the last replayed record; -1: none yet */
-    int32_t epoch;            /* of the last record */
-    int64_t timestamp_ms;     /* of the last batch */
-    int16_t metadata_version; /* level of metadata.version, 0: not known yet (an empty log) */
-    int64_t next_producer_id; /* -1: no block was allocated yet */
+    uint64_t generation;         /* private */
+    struct partition_pool *pool; /* private */
+    int64_t offset;              /* of the last replayed record; -1: none yet */
+    int32_t epoch;               /* of the last record */
+    int64_t timestamp_ms;        /* of the last batch */
+    int16_t metadata_version;    /* level of metadata.version, 0: not known yet (an empty log) */
+    int64_t next_producer_id;    /* -1: no block was allocated yet */
     int64_t in_transaction; /* offset of the BeginTransactionRecord of an unfinished metadata transaction, or
                                -1 */
     struct image_features
@@ -211,7 +225,13 @@ void image_unref(struct image *i); /* NULL: nothing */
 /* Readers. Results live as long as the image; use topic_ref to keep a topic longer. NULL: there is none. */
 const struct topic *image_topic_by_name(const struct image *i, const char *name, size_t len);
 const struct topic *image_topic_by_id(const struct image *i, const struct uuid *id);
+/* Check the result even below partitions_n: a damaged log may have gaps. */
 const struct partition *topic_partition(const struct topic *t, int32_t index);
+/* NO_LEADER also if there is no such partition. */
+static inline int32_t topic_leader(const struct topic *t, int32_t index) {
+    const struct partition *p = topic_partition(t, index);
+    return p ? p->leader : NO_LEADER;
+}
 /* The partition of a named topic, or NULL. */
 const struct partition *image_partition(const struct image *i, const char *name, size_t len, int32_t index);
 size_t image_topics_n(const struct image *i);
@@ -219,6 +239,15 @@ size_t image_topics_n(const struct image *i);
 const struct topic **image_topics_sorted(const struct image *i, struct arena *a, size_t *n);
 struct topic *topic_ref(const struct topic *t);
 void topic_unref(struct topic *t);
+
+struct changed_partition {
+    int32_t index;
+    const struct partition *before, *after; /* NULL: it is new; it is gone */
+};
+/* Calls `changed` for each partition that differs between two versions of a topic, in order. Either version
+ * may be NULL. It skips what the two share, so the cost follows the changes. */
+void topic_diff(const struct topic *before, const struct topic *after,
+                void (*changed)(void *ctx, const struct changed_partition *change), void *ctx);
 
 /* The set of one resource ("" with CONFIG_BROKER: the default of all brokers), or NULL when nothing is set.
  */

@@ -37,24 +37,9 @@ void object_unref(void *object) {
     if (object_last(object)) free(object);
 }
 
-static const int32_t *pack_ids(struct packer *p, const int32_t *ids, int32_t n) {
-    return pack(p, ids, (size_t)n * sizeof *ids, sizeof *ids);
-}
 static const struct uuid *pack_uuids(struct packer *p, const struct uuid *ids, int32_t n) {
     return n > 0 ? pack(p, ids, (size_t)n * sizeof *ids, 1) : NULL;
 }
-
-static void partition_fill(struct packer *p, struct partition *to, const struct partition *spec) {
-    to->replicas = pack_ids(p, spec->replicas, spec->replicas_n);
-    to->isr = pack_ids(p, spec->isr, spec->isr_n);
-    to->adding = pack_ids(p, spec->adding, spec->adding_n);
-    to->removing = pack_ids(p, spec->removing, spec->removing_n);
-    to->elr = pack_ids(p, spec->elr, spec->elr_n);
-    to->last_known_elr = pack_ids(p, spec->last_known_elr, spec->last_known_elr_n);
-    to->directories = pack_uuids(p, spec->directories, spec->replicas_n);
-}
-OBJECT_NEW(partition)
-OBJECT_SPEC(partition)
 
 static void config_set_fill(struct packer *p, struct config_set *to, const struct config_set *spec) {
     struct config_entry *e =

@@ -35,17 +35,28 @@ static inline void object_ref(void *object) {
 static inline bool object_last(void *object) {
     return atomic_fetch_sub_explicit((atomic_uint *)object, 1, memory_order_acq_rel) == 1;
 }
-/* For objects that are one piece of memory, which is most. */
+/* For objects that are one piece of memory, which is most; but not for partitions. */
 void object_unref(void *object);
 
-struct topic *topic_new(const char *name, size_t len, const struct uuid *id, uint64_t edit);
+struct topic *topic_new(struct partition_pool *pool, const char *name, size_t len, const struct uuid *id,
+                        uint64_t edit);
 /* A copy that this edit may change; the partitions are shared. No other thread may free t until the edit is
  * over. */
 struct topic *topic_copy(const struct topic *t, uint64_t edit);
 /* Sets partition `index` (the topic takes over the reference). t may be changed. */
 void topic_set_partition(struct topic *t, int32_t index, struct partition *p);
-struct partition *partition_new(const struct partition *spec);
-struct partition partition_spec(const struct partition *p);
+
+struct partition_spec {
+    int32_t leader, leader_epoch, partition_epoch;
+    int8_t leader_recovery_state;
+    int32_t replicas_n, isr_n, elr_n, last_known_elr_n, adding_n, removing_n;
+    const int32_t *replicas, *isr, *elr, *last_known_elr, *adding, *removing;
+    const struct uuid *directories;
+};
+/* NULL: a list has more than 65,535 brokers, twice the largest replication factor. */
+struct partition *partition_new(struct partition_pool *pool, const struct partition_spec *spec);
+struct partition_spec partition_spec(const struct partition *p);
+void partition_unref(struct partition_pool *pool, struct partition *p);
 
 struct config_set *config_set_new(const struct config_set *spec);
 struct broker *broker_new(const struct broker *spec);

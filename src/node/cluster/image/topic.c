@@ -1,24 +1,14 @@
-/* A topic: its name, its id and its partitions in one array. A topic that an image of an older generation may
- * hold is copied before it is changed (topic_copy: the array, not the partitions); `edit` is the generation
- * that may change it.
- *
- * A change of one partition must not cost a cache miss for each of the others. So the first copy of a topic,
- * its successor, takes over the references to the partitions instead of adding its own:
- *
- *   1. A topic holds a reference to its successor, so the versions of a chain are freed oldest first.
- *   2. It holds a reference to a partition unless its successor has the same one.
- *   3. `predecessor` is set while the predecessor is alive.
- *
- * An old image that somebody keeps also keeps the successors of its topics. So a chain has at most CHAIN_MAX
- * live versions; the next copy takes references of its own, as does a second copy of one topic. */
+/* A topic: its name, its id and its partitions, which are in pages (page.h). A topic that an image of an
+ * older generation may hold is copied before it is changed; `edit` is the generation that may change it. The
+ * copy shares all pages at first. */
 #include "base/assert.h"
 #include "base/mem.h"
 #include "node/cluster/image/objects.h"
+#include "node/cluster/image/page.h"
+#include "node/cluster/image/pool.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-enum { CHAIN_MAX = 16 };
 
 const struct uuid directory_migrating = {{0}};
 const struct uuid directory_unassigned = {{[15] = 1}};
@@ -31,14 +21,16 @@ bool directory_is_reserved(const struct uuid *id) {
     return id->b[8] >= 0x80 || (!memcmp(id->b + 8, zeros, 7) && id->b[15] < 100);
 }
 
-struct topic *topic_new(const char *name, size_t len, const struct uuid *id, uint64_t edit) {
+struct topic *topic_new(struct partition_pool *pool, const char *name, size_t len, const struct uuid *id,
+                        uint64_t edit) {
     bool clashes = memchr(name, '.', len) || memchr(name, '_', len);
     struct topic *t = xcalloc(1, sizeof *t + (len + 1) * (clashes ? 2 : 1));
     atomic_init(&t->refs, 1);
     t->id = *id;
     t->name_len = (int32_t)len;
     t->edit = edit;
-    t->chain_length = 1;
+    t->pool = pool;
+    object_ref(pool);
     memcpy(t->name, name, len);
     if (clashes) {
         char *clash = t->name + len + 1;
@@ -48,48 +40,33 @@ struct topic *topic_new(const char *name, size_t len, const struct uuid *id, uin
     return t;
 }
 
-/* False: the copy needs references of its own. */
-static bool set_successor(struct topic *t, struct topic *copy) {
-    int32_t length = atomic_load(&t->predecessor) ? t->chain_length : 1;
-    struct topic *none = NULL;
-    if (length == CHAIN_MAX || !atomic_compare_exchange_strong(&t->successor, &none, copy)) return false;
-
-    object_ref(copy);
-    copy->chain_length = length + 1;
-    atomic_store(&copy->predecessor, t);
-    return true;
-}
-
 /* t may be NULL. */
-static bool has_partition(const struct topic *t, int32_t index, const struct partition *p) {
-    return t && index < t->partitions_n && t->partitions[index] == p;
+static int32_t count_pages(const struct topic *t) {
+    return t ? (t->partitions_n + PAGE_PARTITIONS - 1) / PAGE_PARTITIONS : 0;
 }
 
 struct topic *topic_copy(const struct topic *t, uint64_t edit) {
     ASSERT(t->edit < edit);
-    struct topic *c = topic_new(t->name, (size_t)t->name_len, &t->id, edit);
-    c->partitions_n = c->partitions_cap = t->partitions_n;
-    c->partitions = xmalloc((size_t)(t->partitions_n + 1) * sizeof(void *));
-    if (t->partitions_n) memcpy(c->partitions, t->partitions, (size_t)t->partitions_n * sizeof(void *));
-    if (set_successor((struct topic *)t, c)) return c;
+    struct topic *copy = topic_new(t->pool, t->name, (size_t)t->name_len, &t->id, edit);
+    int32_t pages = count_pages(t);
+    copy->partitions_n = t->partitions_n;
+    copy->pages = xmalloc((size_t)(pages + 1) * sizeof(void *));
 
-    for (int32_t i = 0; i < c->partitions_n; i++)
-        if (c->partitions[i]) object_ref((void *)c->partitions[i]);
-    return c;
+    for (int32_t i = 0; i < pages; i++) {
+        copy->pages[i] = t->pages[i];
+        if (t->pages[i]) object_ref(t->pages[i]);
+    }
+    return copy;
 }
 
 void topic_set_partition(struct topic *t, int32_t index, struct partition *p) {
-    ASSERT(index >= 0 && p && !atomic_load(&t->successor));
-    if (index >= t->partitions_cap) {
-        t->partitions_cap = index < 4 ? index + 1 : index + index / 2;
-        t->partitions = xrealloc(t->partitions, (size_t)t->partitions_cap * sizeof(void *));
-    }
-    while (t->partitions_n <= index) t->partitions[t->partitions_n++] = NULL;
+    ASSERT(index >= 0);
+    int32_t page = index / PAGE_PARTITIONS, pages = count_pages(t);
+    if (page >= pages) t->pages = xrealloc(t->pages, (size_t)(page + 1) * sizeof(void *));
+    while (pages <= page) t->pages[pages++] = NULL;
 
-    /* If the predecessor has the old one too, the reference is the predecessor's from now on. */
-    const struct partition *old = t->partitions[index];
-    if (old && !has_partition(atomic_load(&t->predecessor), index, old)) object_unref((void *)old);
-    t->partitions[index] = p;
+    if (index >= t->partitions_n) t->partitions_n = index + 1;
+    page_set(t->pool, &t->pages[page], index % PAGE_PARTITIONS, p, t->edit);
 }
 
 struct topic *topic_ref(const struct topic *t) {
@@ -98,22 +75,32 @@ struct topic *topic_ref(const struct topic *t) {
 }
 
 void topic_unref(struct topic *t) {
-    while (t && object_last(t)) {
-        struct topic *successor = atomic_load(&t->successor);
-        for (int32_t i = 0; i < t->partitions_n; i++) {
-            const struct partition *p = t->partitions[i];
-            if (p && !has_partition(successor, i, p)) object_unref((void *)p);
-        }
+    if (!t || !object_last(t)) return;
 
-        if (successor) atomic_store(&successor->predecessor, NULL);
-        free(t->partitions);
-        free(t);
-        t = successor;
-    }
+    for (int32_t i = 0; i < count_pages(t); i++) page_unref(t->pages[i]);
+    partition_pool_unref(t->pool);
+    free(t->pages);
+    free(t);
 }
 
 const struct partition *topic_partition(const struct topic *t, int32_t index) {
-    return index >= 0 && index < t->partitions_n ? t->partitions[index] : NULL;
+    if (index < 0 || index >= t->partitions_n) return NULL;
+    return page_get(t->pages[index / PAGE_PARTITIONS], index % PAGE_PARTITIONS);
+}
+
+void topic_diff(const struct topic *before, const struct topic *after,
+                void (*changed)(void *ctx, const struct changed_partition *change), void *ctx) {
+    int32_t pages_before = count_pages(before), pages_after = count_pages(after);
+    for (int32_t page = 0; page < pages_before || page < pages_after; page++) {
+        const struct partition_page *was = page < pages_before ? before->pages[page] : NULL;
+        const struct partition_page *is = page < pages_after ? after->pages[page] : NULL;
+
+        int32_t slots[PAGE_PARTITIONS], n = page_diff(was, is, slots);
+        for (int32_t i = 0; i < n; i++)
+            changed(ctx, &(struct changed_partition){.index = page * PAGE_PARTITIONS + slots[i],
+                                                     .before = page_get(was, slots[i]),
+                                                     .after = page_get(is, slots[i])});
+    }
 }
 
 static const void *name_key(const void *v, size_t *len) {

@@ -1,15 +1,23 @@
 /* Topics and partitions: TopicRecord, PartitionRecord, PartitionChangeRecord, RemoveTopicRecord,
  * ClearElrRecord (org.apache.kafka.image.TopicsDelta, metadata.PartitionRegistration). */
 #include "base/assert.h"
+#include "base/bytes.h"
+#include "base/cache_line.h"
 #include "base/err.h"
 #include "kafka/features/version.h"
+#include "node/cluster/image/delta.h"
 #include "node/cluster/image/family.h"
 #include "node/cluster/image/snapshot.h"
 
+#include <string.h>
+
 enum { NO_LEADER_CHANGE = -2, NO_STATE_CHANGE = -1, MAX_PARTITION_ID = 1000000 };
+enum { WRITE_AHEAD = 8 }; /* partitions that a snapshot prefetches */
 
 /* The topic of the id, ours to change; NULL: there is none. */
 static struct topic *topic_to_change(struct replay *r, const struct uuid *id) {
+    if (r->topic && uuid_equal(&r->topic->id, id)) return r->topic;
+
     struct image *i = r->image;
     struct topic *t = pmap_get(&i->topics_by_id, id->b, sizeof id->b);
     if (!t) return NULL;
@@ -26,7 +34,7 @@ int topics_replay_topic(struct replay *r, const struct topic_record *rec) {
     struct image *i = r->image;
     if (image_topic_by_name(i, rec->name.s, (size_t)rec->name.len) || image_topic_by_id(i, &rec->topic_id))
         return OE_CORRUPT;
-    struct topic *t = topic_new(rec->name.s, (size_t)rec->name.len, &rec->topic_id, i->generation);
+    struct topic *t = topic_new(i->pool, rec->name.s, (size_t)rec->name.len, &rec->topic_id, i->generation);
     if (t->clash) pmap_put(&i->topics_by_clash, topic_ref(t));
     pmap_put(&i->topics_by_name, topic_ref(t));
     pmap_put(&i->topics_by_id, t);
@@ -42,21 +50,31 @@ static const struct uuid *directories_of(struct replay *r, const struct uuid *di
     return arena_calloc(&r->arena, (size_t)replicas + 1, sizeof *dirs);
 }
 
+static int put_partition(struct replay *r, struct topic *t, int32_t index,
+                         const struct partition_spec *spec) {
+    struct partition *p = partition_new(r->image->pool, spec);
+    if (!p) return OE_CORRUPT;
+
+    topic_set_partition(t, index, p);
+    r->topic = t;
+    return 0;
+}
+
 int topics_replay_partition(struct replay *r, const struct partition_record *p) {
     struct topic *t = topic_to_change(r, &p->topic_id);
     if (!t || p->partition_id < 0 || p->partition_id > MAX_PARTITION_ID) return OE_CORRUPT;
-    struct partition spec = {.leader = p->leader,
-                             .leader_epoch = p->leader_epoch,
-                             .partition_epoch = p->partition_epoch,
-                             .leader_recovery_state = p->leader_recovery_state,
-                             .replicas = p->replicas,
-                             .replicas_n = p->replicas_n,
-                             .isr = p->isr,
-                             .isr_n = p->isr_n,
-                             .adding = p->adding_replicas,
-                             .adding_n = p->adding_replicas_n,
-                             .removing = p->removing_replicas,
-                             .removing_n = p->removing_replicas_n};
+    struct partition_spec spec = {.leader = p->leader,
+                                  .leader_epoch = p->leader_epoch,
+                                  .partition_epoch = p->partition_epoch,
+                                  .leader_recovery_state = p->leader_recovery_state,
+                                  .replicas = p->replicas,
+                                  .replicas_n = p->replicas_n,
+                                  .isr = p->isr,
+                                  .isr_n = p->isr_n,
+                                  .adding = p->adding_replicas,
+                                  .adding_n = p->adding_replicas_n,
+                                  .removing = p->removing_replicas,
+                                  .removing_n = p->removing_replicas_n};
     if (p->eligible_leader_replicas_n > 0) {
         spec.elr = p->eligible_leader_replicas;
         spec.elr_n = p->eligible_leader_replicas_n;
@@ -67,15 +85,14 @@ int topics_replay_partition(struct replay *r, const struct partition_record *p) 
     }
     spec.directories = directories_of(r, p->directories, p->directories_n, p->replicas_n);
     if (!spec.directories) return OE_CORRUPT;
-    topic_set_partition(t, p->partition_id, partition_new(&spec));
-    return 0;
+    return put_partition(r, t, p->partition_id, &spec);
 }
 
 int topics_replay_change(struct replay *r, const struct partition_change_record *c) {
     struct topic *t = topic_to_change(r, &c->topic_id);
     const struct partition *p = t ? topic_partition(t, c->partition_id) : NULL;
     if (!p) return OE_CORRUPT;
-    struct partition spec = partition_spec(p);
+    struct partition_spec spec = partition_spec(p);
     if (c->replicas_n >= 0) {
         spec.replicas = c->replicas;
         spec.replicas_n = c->replicas_n;
@@ -100,8 +117,28 @@ int topics_replay_change(struct replay *r, const struct partition_change_record 
     }
     if (c->leader_recovery_state != NO_STATE_CHANGE) spec.leader_recovery_state = c->leader_recovery_state;
     spec.partition_epoch++;
-    topic_set_partition(t, c->partition_id, partition_new(&spec));
-    return 0;
+    return put_partition(r, t, c->partition_id, &spec);
+}
+
+/* Three lines cover a partition with three replicas, wherever it begins. */
+static void prefetch_partition(const struct topic *t, int32_t index) {
+    const char *p = (const char *)topic_partition(t, index);
+    for (size_t line = 0; p && line < 3; line++) __builtin_prefetch(p + line * CACHE_LINE);
+}
+
+void image_prefetch(const struct image *image, const struct meta_record *records, int32_t n) {
+    /* Every version of PartitionChangeRecord begins like this. Other bytes only cause a useless prefetch. */
+    enum { TYPE_AT = 1, INDEX_AT = 3, TOPIC_AT = 7 };
+
+    const struct topic *t = NULL;
+    for (const struct meta_record *r = records; r < records + n; r++) {
+        struct uuid id;
+        if (r->len < TOPIC_AT + sizeof id || r->data[TYPE_AT] != METADATA_PARTITION_CHANGE) continue;
+
+        memcpy(&id, r->data + TOPIC_AT, sizeof id);
+        if (!t || !uuid_equal(&t->id, &id)) t = image_topic_by_id(image, &id);
+        if (t) prefetch_partition(t, get_i32(r->data + INDEX_AT));
+    }
 }
 
 int topics_replay_remove(struct replay *r, const struct remove_topic_record *rec) {
@@ -123,13 +160,13 @@ int topics_replay_remove(struct replay *r, const struct remove_topic_record *rec
 
 static void clear_elr(struct replay *r, const struct topic *t) {
     for (int32_t k = 0; k < t->partitions_n; k++) {
-        const struct partition *p = t->partitions[k];
+        const struct partition *p = topic_partition(t, k);
         if (!p || (p->elr_n == 0 && p->last_known_elr_n == 0)) continue;
         struct topic *own = topic_to_change(r, &t->id);
-        struct partition spec = partition_spec(p);
+        struct partition_spec spec = partition_spec(p);
         spec.elr_n = spec.last_known_elr_n = 0;
         spec.partition_epoch++;
-        topic_set_partition(own, k, partition_new(&spec));
+        topic_set_partition(own, k, partition_new(r->image->pool, &spec));
         t = own;
     }
 }
@@ -149,7 +186,7 @@ int topics_replay_clear_elr(struct replay *r, const struct clear_elr_record *c) 
 
 /* The record of one partition. */
 static void partition_write(const struct image *i, const struct topic *t, int32_t index,
-                            const struct partition *p, struct record_list *to) {
+                            const struct partition_spec *p, struct record_list *to) {
     struct partition_record rec;
     partition_record_init(&rec);
     rec.partition_id = index;
@@ -185,7 +222,7 @@ static void partition_write(const struct image *i, const struct topic *t, int32_
 
 void image_write_leader_epoch(const struct image *i, const struct topic *t, int32_t index, int32_t epoch,
                               struct record_list *to) {
-    struct partition changed = partition_spec(t->partitions[index]);
+    struct partition_spec changed = partition_spec(topic_partition(t, index));
     changed.leader_epoch = epoch;
     changed.partition_epoch++;
     partition_write(i, t, index, &changed, to);
@@ -195,7 +232,13 @@ void topics_write(const struct image *i, struct record_list *to) {
     pmap_each (const struct topic, t, &i->topics_by_id) {
         struct topic_record rec = {.name = {t->name, t->name_len}, .topic_id = t->id};
         record_add_topic(to, 0, &rec);
-        for (int32_t k = 0; k < t->partitions_n; k++)
-            if (t->partitions[k]) partition_write(i, t, k, t->partitions[k], to);
+        for (int32_t k = 0; k < t->partitions_n; k++) {
+            const struct partition *p = topic_partition(t, k);
+            if (!p) continue;
+
+            prefetch_partition(t, k + WRITE_AHEAD);
+            struct partition_spec spec = partition_spec(p);
+            partition_write(i, t, k, &spec, to);
+        }
     }
 }

@@ -9,6 +9,7 @@
 enum {
     PLAIN_LIMIT = 64 << 20, /* limit for a decompressed batch, in bytes */
     RECORD_OVERHEAD = 32,   /* at least what a record needs besides its value */
+    PREVIEWED = 32,         /* records at a time */
 };
 
 static int finish_batch(struct batch_builder *b, struct strbuf *out) {
@@ -86,12 +87,27 @@ static int visit(const struct batch_visitor *v, const uint8_t *batch, const stru
     return v->control(v->ctx, r->offset, type, r->value, (size_t)r->value_len);
 }
 
+/* Visits up to PREVIEWED records. 1: there may be more; 0: the batch has ended; or an error. */
+static int visit_some(struct record_iter *it, const uint8_t *batch, const struct batch_visitor *v) {
+    struct record records[PREVIEWED];
+    struct meta_record values[PREVIEWED];
+    int32_t n = 0;
+    int more = 0, err = 0;
+    for (; n < PREVIEWED && (more = record_iter_next(it, &records[n])) > 0; n++) {
+        const struct record *r = &records[n];
+        values[n] = (struct meta_record){.data = r->value, .len = r->value ? (uint32_t)r->value_len : 0};
+    }
+
+    if (v->preview && n > 0 && !batch_is_control(batch)) v->preview(v->ctx, values, n);
+    for (int32_t i = 0; i < n && !err; i++) err = visit(v, batch, &records[i]);
+    return err ? err : more;
+}
+
 static int read_batch(const uint8_t *batch, size_t n, struct codec *codec, const struct batch_visitor *v) {
     struct record_iter it;
-    struct record r;
     if (batch_check(batch, n)) return OE_CORRUPT;
-    int err = record_iter_start(&it, codec, batch, n, PLAIN_LIMIT), more = 0;
-    while (!err && (more = record_iter_next(&it, &r)) > 0) err = visit(v, batch, &r);
+    int err = record_iter_start(&it, codec, batch, n, PLAIN_LIMIT), more = 1;
+    while (!err && more > 0) more = visit_some(&it, batch, v);
     record_iter_end(&it);
     return err ? err : more;
 }

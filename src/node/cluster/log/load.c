@@ -148,6 +148,7 @@ int kraft_read(struct kraft *k, int64_t offset, int64_t end, int32_t max_bytes, 
 struct log_replay {
     struct image_delta *delta;
     int64_t from, end; /* the range of records to replay */
+    bool one_step;     /* `end` moves down to the first place after a read that is outside of transactions */
     int64_t next, timestamp;
     int32_t epoch;
 };
@@ -159,6 +160,11 @@ static int replay_record(void *ctx, int64_t offset, int32_t epoch, int64_t times
     r->epoch = epoch;
     r->timestamp = timestamp;
     return delta_replay(r->delta, value, len, offset, epoch);
+}
+
+static void prefetch_records(void *ctx, const struct meta_record *records, int32_t n) {
+    const struct log_replay *r = ctx;
+    image_prefetch(r->delta->after, records, n);
 }
 
 int kraft_change_of(int64_t offset, enum control_type type, const uint8_t *value, size_t len,
@@ -197,7 +203,7 @@ static void replay_end(void *ctx, int64_t next_offset, int32_t epoch, int64_t ti
 
 /* Replays the log from r->from to r->end. It reads up to `end`, which must lie between batches. */
 static int walk_log(struct kraft *k, struct log_replay *r, int64_t end, char **why) {
-    struct batch_visitor v = {r, replay_record, NULL, replay_end};
+    struct batch_visitor v = {r, replay_record, NULL, replay_end, prefetch_records};
     int err = 0;
     r->next = r->from;
     while (r->next < r->end && !err) {
@@ -207,6 +213,7 @@ static int walk_log(struct kraft *k, struct log_replay *r, int64_t end, char **w
         err = kraft_read(k, r->next, end, READ_BYTES, &bytes, &n);
         if (!err) err = batches_walk(bytes, n, k->codec, &v, &used);
         if (!err && r->next <= before) err = OE_CORRUPT;
+        if (!err && r->one_step && r->next < r->end && !delta_in_transaction(r->delta)) r->end = r->next;
         free(bytes);
     }
     if (err)
@@ -374,13 +381,18 @@ int kraft_load_committed(struct kraft *k, char **why) {
     if (k->committed < image_end(k->image)) k->committed = image_end(k->image);
     k->replayed = k->committed;
 
-    struct image_delta *delta = NULL;
-    int err = k->committed > image_end(k->image) ? kraft_replay(k, k->committed, &delta, why) : 0;
-    if (!err && delta) {
-        image_unref(k->image);
-        k->image = image_ref(delta->after);
+    /* In steps, because a delta keeps both versions of all that it changes. */
+    int err = 0;
+    for (int64_t reached = image_end(k->image); reached < k->committed && !err;) {
+        struct log_replay r = {.end = k->committed, .one_step = true};
+        err = replay_part(k, &r, k->committed, why);
+        if (!err && r.delta) {
+            image_unref(k->image);
+            k->image = image_ref(r.delta->after);
+        }
+        delta_free(r.delta);
+        reached = r.end;
     }
-    delta_free(delta);
     k->latest = image_ref(k->image);
     return err;
 }

@@ -88,7 +88,7 @@ static uint64_t hash_topic(const struct image *image, const struct topic *t) {
     put_number(h, (uint32_t)t->partitions_n, 4);
     for (int32_t i = 0; i < t->partitions_n; i++) {
         put_number(h, (uint32_t)i, 4);
-        if (t->partitions[i]) put_racks(h, image, t->partitions[i]);
+        if (topic_partition(t, i)) put_racks(h, image, topic_partition(t, i));
     }
     return XXH3_64bits_digest(h);
 }

@@ -240,6 +240,8 @@ void coord_committed(struct coord *c, int32_t partition, int64_t offset) {
 }
 
 void coord_metadata(struct coord *c, struct image *image, const struct kstr *changed, int32_t n, bool added) {
+    if (!c->kind->metadata) return; /* it has no use for the image, and must not keep an old one alive */
+
     for (int i = 0; i < c->team_n; i++) {
         struct news *m = news(c->team[i], NEWS_METADATA);
         m->image = image_ref(image);

@@ -102,7 +102,7 @@ static bool is_unclean(const struct partition *before, const struct partition *a
 static enum change why_it_joined(const struct partition *before, const struct partition *after, int32_t id) {
     if (id != after->leader) return JOINED;
     if (is_unclean(before, after)) return FORCED;
-    return id_list_has(before->elr, before->elr_n, id) ? ELECTED : JOINED;
+    return id_list_has(partition_elr(before), before->elr_n, id) ? ELECTED : JOINED;
 }
 
 static enum change why_it_left(const struct image_delta *d, const struct partition *before,
@@ -113,7 +113,8 @@ static enum change why_it_left(const struct image_delta *d, const struct partiti
     if (is_unclean(before, after)) return UNCLEAN;
     if (fate != LAGGED) return fate;
     for (int32_t i = 0; i < after->replicas_n; i++)
-        if (after->replicas[i] == id && !broker_has_dir(b, &after->directories[i])) return DISK_FAILED;
+        if (after->replicas[i] == id && !broker_has_dir(b, &partition_directories(after)[i]))
+            return DISK_FAILED;
     return LAGGED;
 }
 
@@ -124,12 +125,12 @@ static bool is_first_broker(const struct node *n, const struct image *image) {
     return false;
 }
 
-static void tell_topic(struct node *n, const struct image_delta *d, const struct topic_change *c,
-                       bool is_first) {
+static void tell_topic(struct node *n, const struct image_delta *d, struct topic_change *c, bool is_first) {
     struct tally t = {.node = n, .topic = c->after};
-    for (int32_t p = 0; p < c->before->partitions_n && p < c->after->partitions_n; p++) {
-        const struct partition *before = c->before->partitions[p], *after = c->after->partitions[p];
-        if (before == after || !before || !after) continue;
+    vec_each (changed, &c->partitions) {
+        const struct partition *before = changed->before, *after = changed->after;
+        int32_t p = changed->index;
+        if (!before) continue;
         if (after->leader == NO_LEADER ? !is_first : after->leader != n->id) continue;
         for (int32_t i = 0; i < before->isr_n; i++)
             if (!id_list_has(after->isr, after->isr_n, before->isr[i]))
@@ -138,7 +139,7 @@ static void tell_topic(struct node *n, const struct image_delta *d, const struct
             if (!id_list_has(before->isr, before->isr_n, after->isr[i]))
                 count(&t, why_it_joined(before, after, after->isr[i]), after->isr[i], p);
         for (int32_t i = 0; i < before->elr_n && is_unclean(before, after); i++)
-            if (before->elr[i] != after->leader) count(&t, UNCLEAN, before->elr[i], p);
+            if (partition_elr(before)[i] != after->leader) count(&t, UNCLEAN, partition_elr(before)[i], p);
     }
     flush(&t);
 }
@@ -146,14 +147,16 @@ static void tell_topic(struct node *n, const struct image_delta *d, const struct
 /* Was a replica with all committed records away, so that the election could not compare its log? */
 static bool may_lose_records(const struct image *image, const struct partition *before,
                              const struct partition *after) {
-    if (!is_unclean(before, after) || id_list_has(before->elr, before->elr_n, after->leader)) return false;
+    if (!is_unclean(before, after) || id_list_has(partition_elr(before), before->elr_n, after->leader))
+        return false;
 
     for (int32_t i = 0; i < before->replicas_n; i++) {
         int32_t id = before->replicas[i];
         const struct broker *b = image_broker(image, id);
-        bool has_all =
-            id_list_has(before->isr, before->isr_n, id) || id_list_has(before->elr, before->elr_n, id);
-        if (has_all && (!b || b->fenced || !broker_has_dir(b, &before->directories[i]))) return true;
+        bool has_all = id_list_has(before->isr, before->isr_n, id) ||
+                       id_list_has(partition_elr(before), before->elr_n, id);
+        if (has_all && (!b || b->fenced || !broker_has_dir(b, &partition_directories(before)[i])))
+            return true;
     }
     return false;
 }
@@ -164,17 +167,18 @@ static void mark_unclean(struct replicas *replicas, const struct topic *topic, i
     struct replica *replica = replicas_get(replicas, topic->name, (size_t)topic->name_len, index);
     if (!replica) return;
 
-    replica->unclean_epoch = topic->partitions[index]->leader_epoch;
+    replica->unclean_epoch = topic_partition(topic, index)->leader_epoch;
     replica_unref(replica);
 }
 
 /* Health reports these events. */
 static void tell_losses(struct node *n, struct replicas *replicas, const struct image_delta *d,
-                        const struct topic_change *c) {
+                        struct topic_change *c) {
     struct event e = event_new(EVENTS_REPLICA, "unclean-leader");
-    for (int32_t p = 0; p < c->before->partitions_n && p < c->after->partitions_n; p++) {
-        const struct partition *before = c->before->partitions[p], *after = c->after->partitions[p];
-        if (before == after || !before || !after || after->leader != n->id) continue;
+    vec_each (changed, &c->partitions) {
+        const struct partition *before = changed->before, *after = changed->after;
+        int32_t p = changed->index;
+        if (!before || after->leader != n->id) continue;
         if (!may_lose_records(d->after, before, after)) continue;
 
         if (!e.amount++) e.partition = p;

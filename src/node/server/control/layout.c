@@ -16,7 +16,7 @@ static bool has_replicas(struct request *r, const struct image *image, int32_t i
 
     for (size_t t = 0; t < n; t++)
         for (int32_t i = 0; i < topics[t]->partitions_n; i++) {
-            const struct partition *p = topics[t]->partitions[i];
+            const struct partition *p = topic_partition(topics[t], i);
             if (p && id_list_has(p->replicas, p->replicas_n, id)) return true;
         }
     return false;

@@ -188,7 +188,8 @@ static bool ends_a_mirror(const struct image_delta *delta) {
 }
 
 static bool was_mirror(const struct topic *t) {
-    return t && t->partitions_n && t->partitions[0] && era_of(t->partitions[0]->leader_epoch);
+    const struct partition *first = t ? topic_partition(t, 0) : NULL;
+    return first && era_of(first->leader_epoch);
 }
 
 /* is_first: what the node has loaded at its start was in no delta. */

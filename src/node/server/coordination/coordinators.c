@@ -261,7 +261,7 @@ static bool partition_exists(void *arg, const struct uuid *topic, int32_t partit
     struct coordinators *c = arg;
     struct image *image = node_image(c->node);
     const struct topic *t = image_topic_by_id(image, topic);
-    bool exists = t && partition < t->partitions_n && t->partitions[partition];
+    bool exists = t && topic_partition(t, partition);
     image_unref(image);
     return exists;
 }
@@ -292,7 +292,7 @@ static void prune(void *arg, int32_t partition, int64_t offset) {
 /* ---- which partitions are ours ---- */
 
 static bool leads(const struct coordinators *c, const struct topic *t, int32_t i) {
-    return t && i < t->partitions_n && t->partitions[i] && t->partitions[i]->leader == c->node->id;
+    return t && topic_leader(t, i) == c->node->id;
 }
 
 static void compare(struct coordinator *k, const struct topic *before, const struct topic *after) {
@@ -307,8 +307,9 @@ static void compare(struct coordinator *k, const struct topic *before, const str
             coord_resigned(k->coord, i);
             was = false;
         }
-        if (is && (!was || before->partitions[i]->leader_epoch != after->partitions[i]->leader_epoch))
-            coord_elected(k->coord, i, after->partitions[i]->leader_epoch);
+        if (is &&
+            (!was || topic_partition(before, i)->leader_epoch != topic_partition(after, i)->leader_epoch))
+            coord_elected(k->coord, i, topic_partition(after, i)->leader_epoch);
     }
 }
 
@@ -354,8 +355,7 @@ static void tell_metadata(struct coordinators *c, const struct image_delta *delt
         added |= !t->before;
     }
     for (int i = 0; i < COORDINATORS; i++)
-        if (c->threads->kinds[i].config.kind->metadata)
-            coord_metadata(c->threads->kinds[i].coord, delta->after, changed, delta->topics_n, added);
+        coord_metadata(c->threads->kinds[i].coord, delta->after, changed, delta->topics_n, added);
     free(changed);
 }
 

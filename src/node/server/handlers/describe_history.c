@@ -53,9 +53,11 @@ static void *array(struct describe *d, size_t n, size_t size) {
 /* ---- series ---- */
 
 static bool has_replica(const struct topic *t, int32_t node) {
-    for (int32_t i = 0; i < t->partitions_n; i++)
-        for (int32_t k = 0; t->partitions[i] && k < t->partitions[i]->replicas_n; k++)
-            if (t->partitions[i]->replicas[k] == node) return true;
+    for (int32_t i = 0; i < t->partitions_n; i++) {
+        const struct partition *p = topic_partition(t, i);
+        for (int32_t k = 0; p && k < p->replicas_n; k++)
+            if (p->replicas[k] == node) return true;
+    }
     return false;
 }
 

@@ -77,9 +77,9 @@ static void answer_partition(
     o->replica_nodes_n = p->replicas_n;
     o->isr_nodes = (int32_t *)(uintptr_t)p->isr;
     o->isr_nodes_n = p->isr_n;
-    o->eligible_leader_replicas = (int32_t *)(uintptr_t)p->elr;
+    o->eligible_leader_replicas = (int32_t *)(uintptr_t)partition_elr(p);
     o->eligible_leader_replicas_n = p->elr_n;
-    o->last_known_elr = (int32_t *)(uintptr_t)p->last_known_elr;
+    o->last_known_elr = (int32_t *)(uintptr_t)partition_last_known_elr(p);
     o->last_known_elr_n = p->last_known_elr_n;
 }
 
@@ -112,9 +112,9 @@ static bool answer_topic(
     if (first >= end) return true;
     o->partitions = request_array(p->request, (size_t)(end - first), sizeof *o->partitions);
     for (int32_t i = first; o->partitions && i < end; i++) {
-        if (!t->partitions[i]) continue;
-        answer_partition(i, t->partitions[i], &o->partitions[o->partitions_n]);
-        list_offline(p, t->partitions[i], &o->partitions[o->partitions_n++]);
+        if (!topic_partition(t, i)) continue;
+        answer_partition(i, topic_partition(t, i), &o->partitions[o->partitions_n]);
+        list_offline(p, topic_partition(t, i), &o->partitions[o->partitions_n++]);
     }
     p->left -= end - first;
     if (end < t->partitions_n) next_page(p, o->name, end);

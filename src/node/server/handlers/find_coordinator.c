@@ -92,7 +92,7 @@ static struct found find_partition(struct request *r, enum coordinator_kind kind
         return f;
     }
     int32_t index = coord_partition_of(coordinators_get(r->node->coordinators, kind), key);
-    const struct partition *p = index < t->partitions_n ? t->partitions[index] : NULL;
+    const struct partition *p = topic_partition(t, index);
     const struct broker *b = p && p->leader != NO_LEADER ? image_broker(image, p->leader) : NULL;
     const struct endpoint *e = b && !b->fenced ? broker_endpoint(b, request_listener(r)) : NULL;
     if (!e) return none(KERR_COORDINATOR_NOT_AVAILABLE);
@@ -213,8 +213,7 @@ static bool is_loading(struct request *r, enum coordinator_kind kind) {
     const struct topic *topic = image_topic_by_name(request_image(r), name.s, (size_t)name.len);
 
     int32_t led = 0;
-    for (int32_t i = 0; topic && i < topic->partitions_n; i++)
-        led += topic->partitions[i] && topic->partitions[i]->leader == r->node->id;
+    for (int32_t i = 0; topic && i < topic->partitions_n; i++) led += topic_leader(topic, i) == r->node->id;
     return coord_count_active(coordinators_get(r->node->coordinators, kind)) < led;
 }
 

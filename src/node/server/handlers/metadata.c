@@ -107,8 +107,10 @@ static bool list_partitions(struct query *q) {
         o->partitions = request_array(q->request, (size_t)t->partitions_n, sizeof *o->partitions);
         if (!o->partitions) return false;
 
-        for (int32_t i = 0; i < t->partitions_n; i++)
-            if (t->partitions[i]) answer_partition(q, i, t->partitions[i], &o->partitions[o->partitions_n++]);
+        for (int32_t i = 0; i < t->partitions_n; i++) {
+            const struct partition *p = topic_partition(t, i);
+            if (p) answer_partition(q, i, p, &o->partitions[o->partitions_n++]);
+        }
     }
     return true;
 }

@@ -57,20 +57,16 @@ static void publish_to_replicas(struct node *n, const struct image_delta *delta,
 /* The new leader was neither in sync nor eligible (PartitionRegistration.electionWasClean). It is then alone
  * in the ISR, unlike a new replica that joins it and takes over at the end of a reassignment. */
 static bool is_unclean_election(const struct partition *was, const struct partition *is) {
-    if (!was || !is || is == was || is->leader == NO_LEADER) return false;
+    if (!was || is->leader == NO_LEADER) return false;
     return is->isr_n == 1 && !id_list_has(was->isr, was->isr_n, is->leader) &&
-           !id_list_has(was->elr, was->elr_n, is->leader);
+           !id_list_has(partition_elr(was), was->elr_n, is->leader);
 }
 
 static void count_unclean_elections(struct node *n, const struct image_delta *delta) {
-    for (int32_t t = 0; t < delta->topics_n; t++) {
-        const struct topic_change *c = &delta->topics[t];
-        if (!c->before || !c->after) continue;
-
-        for (int32_t i = 0; i < c->before->partitions_n && i < c->after->partitions_n; i++)
-            if (is_unclean_election(c->before->partitions[i], c->after->partitions[i]))
+    for (int32_t i = 0; i < delta->topics_n; i++)
+        vec_each (changed, &delta->topics[i].partitions)
+            if (is_unclean_election(changed->before, changed->after))
                 counter_add(&n->control->unclean_elections, 1);
-    }
 }
 
 static bool changes_client_metrics(const struct image_delta *delta) {

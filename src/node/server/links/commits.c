@@ -424,7 +424,7 @@ bool commits_limit(struct work *w, const struct linked_topic *const *rewinding, 
     struct deliveries all = {0};
     bool complete = carrier_limit_shares(w, rewinding, n);
     for (int32_t p = 0; p < offsets->partitions_n; p++) {
-        int32_t leader = offsets->partitions[p] ? offsets->partitions[p]->leader : NO_LEADER;
+        int32_t leader = topic_leader(offsets, p);
         if (leader == NO_LEADER || progress_is_silent(w, leader)) {
             complete = work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE, "Some groups here have no coordinator.");
             continue;

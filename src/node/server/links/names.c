@@ -195,7 +195,7 @@ bool names_fail(struct work *w) {
 
     for (size_t i = 0; i < sizeof topics / sizeof *topics; i++)
         for (int32_t p = topics[i] ? topics[i]->partitions_n : 0; p--;)
-            if (!topics[i]->partitions[p] || topics[i]->partitions[p]->leader == NO_LEADER)
+            if (topic_leader(topics[i], p) == NO_LEADER)
                 cause = arena_printf(&w->scratch, "partition %d of %s has no leader", p, topics[i]->name);
 
     return work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE,

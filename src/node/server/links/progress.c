@@ -28,8 +28,7 @@ static void begin_reports(struct work *w) {
         for (int32_t p = 0; p < report->partitions_n; p++) {
             describe_links_response_partition_init(&report->partitions[p]);
             report->partitions[p].partition_index = p;
-            report->partitions[p].leader =
-                t->topic->partitions[p] ? t->topic->partitions[p]->leader : NO_LEADER;
+            report->partitions[p].leader = topic_leader(t->topic, p);
             report->partitions[p].problem = report->partitions[p].leader == NO_LEADER
                                                 ? KSTR("it has no leader in this cluster")
                                                 : KSTR("its leader in this cluster has not reported");

@@ -53,7 +53,7 @@ static void read_log(struct reporter *r, const struct linked_topic *t, partition
             if (out->committed_offset > out->start_offset)
                 out->last_epoch = log_epoch_for_offset(p->log, out->committed_offset - 1);
             if (r->in->with_epochs)
-                add_epochs(r, p->log, t->topic->partitions[out->partition_index]->leader_epoch, out);
+                add_epochs(r, p->log, topic_partition(t->topic, out->partition_index)->leader_epoch, out);
         }
         log_unlock(p->log);
     }
@@ -89,7 +89,7 @@ static void report_topic(struct reporter *r, const struct linked_topic *t, topic
 
     out->partitions = work_array(r->arena, t->topic->partitions_n, sizeof *out->partitions);
     for (int32_t p = 0; p < t->topic->partitions_n; p++)
-        if (t->topic->partitions[p] && t->topic->partitions[p]->leader == r->node->id)
+        if (topic_leader(t->topic, p) == r->node->id)
             report_partition(r, t, p, &out->partitions[out->partitions_n++]);
 }
 

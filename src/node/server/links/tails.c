@@ -289,7 +289,7 @@ static void report_log(struct reporter *r, const struct linked_topic *t, struct 
                        mirror_tail *tail) {
     struct reading reading = {r, p->log, tail, .has_schemas = !strcmp(t->topic->name, SCHEMAS_TOPIC)};
     struct partition_key key = {t->topic->id, tail->partition_index};
-    int32_t leader_epoch = t->topic->partitions[key.index]->leader_epoch;
+    int32_t leader_epoch = topic_partition(t->topic, key.index)->leader_epoch;
     int64_t first = -1;
 
     log_lock(p->log);
@@ -351,8 +351,7 @@ void tails_report(struct node *n, const struct mirror_commits_request *in, struc
     out->tails = work_array(a, partitions_n, sizeof *out->tails);
     for (const struct linked_topic *t = topics; t < topics + topics_n; t++)
         for (int32_t p = 0; p < t->topic->partitions_n; p++)
-            if (t->topic->partitions[p] && t->topic->partitions[p]->leader == n->id)
-                report_partition(&r, t, p, &out->tails[out->tails_n++]);
+            if (topic_leader(t->topic, p) == n->id) report_partition(&r, t, p, &out->tails[out->tails_n++]);
     driver_report_holds(n->links, &in->link_id, a, out);
 
     image_unref(image);

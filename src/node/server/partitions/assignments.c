@@ -67,8 +67,8 @@ static void send_after(struct assignments *a, int64_t ms) {
     loop_timer_set(a->node->control->loop, &a->soon, clock_mono_ms() + ms);
 }
 
-static void check_partition(struct assignments *a, const struct topic *t, int32_t index) {
-    const struct partition *p = t->partitions[index];
+static void check_partition(struct assignments *a, const struct topic *t, int32_t index,
+                            const struct partition *p) {
     enum replica_missing why;
     int32_t place = 0;
     while (p && place < p->replicas_n && p->replicas[place] != a->node->id) place++;
@@ -77,46 +77,44 @@ static void check_partition(struct assignments *a, const struct topic *t, int32_
     const struct uuid *dir = r && !r->moving ? directory_of(a->node, r->log) : NULL;
     if (dir && r->steps_aside) dir = &directory_lost;
 
-    bool has_made_way = uuid_equal(&p->directories[place], &directory_lost);
+    bool has_made_way = uuid_equal(&partition_directories(p)[place], &directory_lost);
     if (r && handover_is_needed(a->node, r, p, has_made_way)) dir = &directory_lost;
-    if (dir && !uuid_is_zero(dir) && !uuid_equal(dir, &p->directories[place]))
+    if (dir && !uuid_is_zero(dir) && !uuid_equal(dir, &partition_directories(p)[place]))
         add_assignment(a, t, index, dir);
 }
 
 /* Apache Kafka's controller elects a replica whose directory is back only when it is told so a second
  * time. */
-static void repeat_if_leaderless(struct assignments *a, const struct topic *before, const struct topic *t,
-                                 int32_t index) {
-    const struct partition *was = before->partitions[index], *is = t->partitions[index];
-    if (!was || !is || is->leader != NO_LEADER || was->replicas_n != is->replicas_n) return;
+static void repeat_if_leaderless(struct assignments *a, const struct topic *t,
+                                 const struct changed_partition *changed) {
+    const struct partition *was = changed->before, *is = changed->after;
+    if (!was || is->leader != NO_LEADER || was->replicas_n != is->replicas_n) return;
     for (int32_t i = 0; i < is->replicas_n; i++)
-        if (is->replicas[i] == a->node->id && uuid_equal(&was->directories[i], &directory_lost) &&
-            !directory_is_reserved(&is->directories[i]))
-            add_assignment(a, t, index, &is->directories[i]);
+        if (is->replicas[i] == a->node->id && uuid_equal(&partition_directories(was)[i], &directory_lost) &&
+            !directory_is_reserved(&partition_directories(is)[i]))
+            add_assignment(a, t, changed->index, &partition_directories(is)[i]);
 }
 
 void assignments_look(struct assignments *a, const struct topic *t, int32_t index) {
     if (a->node->image->metadata_version < MV_3_7_IV2) return;
-    check_partition(a, t, index);
+    check_partition(a, t, index, topic_partition(t, index));
     send_after(a, 0);
 }
 
 void assignments_load(struct assignments *a, const struct image *image) {
     if (image->metadata_version < MV_3_7_IV2) return;
     pmap_each (const struct topic, t, &image->topics_by_id)
-        for (int32_t i = 0; i < t->partitions_n; i++) check_partition(a, t, i);
+        for (int32_t i = 0; i < t->partitions_n; i++) check_partition(a, t, i, topic_partition(t, i));
     send_after(a, 0);
 }
 
 void assignments_apply(struct assignments *a, const struct image_delta *delta) {
     if (delta->after->metadata_version < MV_3_7_IV2) return;
     for (int32_t i = 0; i < delta->topics_n; i++) {
-        const struct topic *before = delta->topics[i].before, *after = delta->topics[i].after;
-        for (int32_t k = 0; after && k < after->partitions_n; k++) {
-            bool existed = before && k < before->partitions_n;
-            if (existed && before->partitions[k] == after->partitions[k]) continue;
-            check_partition(a, after, k);
-            if (existed) repeat_if_leaderless(a, before, after, k);
+        struct topic_change *c = &delta->topics[i];
+        vec_each (changed, &c->partitions) {
+            check_partition(a, c->after, changed->index, changed->after);
+            repeat_if_leaderless(a, c->after, changed);
         }
     }
     send_after(a, 0);

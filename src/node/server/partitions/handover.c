@@ -19,7 +19,7 @@ static int32_t others_in_sync(const struct node *n, const struct partition *p) {
 /* Could the controller elect another replica without losing records? */
 static bool has_successor(const struct node *n, const struct partition *p) {
     for (int32_t i = 0; i < p->elr_n; i++) {
-        const struct broker *b = image_broker(n->image, p->elr[i]);
+        const struct broker *b = image_broker(n->image, partition_elr(p)[i]);
         if (b && b->id != n->id && !b->fenced) return true;
     }
     return others_in_sync(n, p) > 0;

@@ -188,7 +188,7 @@ static bool known_in(struct mover *m, const struct replica *r, const struct uuid
     if (image->metadata_version < MV_3_7_IV2) return true;
 
     int32_t place = p ? id_list_find(p->replicas, p->replicas_n, m->node->id) : -1;
-    return place >= 0 && uuid_equal(&p->directories[place], dir);
+    return place >= 0 && uuid_equal(&partition_directories(p)[place], dir);
 }
 
 static void report_directory(struct mover *m, const struct replica *r, const struct logdir *d) {

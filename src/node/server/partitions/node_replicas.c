@@ -102,7 +102,7 @@ static bool may_begin_anew(const struct node *n, const struct partition *p, cons
     if (!known || led) return true;
     for (int32_t i = 0; i < p->replicas_n; i++) {
         const struct broker *b = p->replicas[i] == n->id ? NULL : image_broker(n->image, p->replicas[i]);
-        if (b && broker_has_dir(b, &p->directories[i])) return false;
+        if (b && broker_has_dir(b, &partition_directories(p)[i])) return false;
     }
     return n->dirs->has_new_dir;
 }
@@ -114,7 +114,7 @@ static struct log *open_log(void *arg, const struct replica_topic *t, int32_t in
     struct log *log = NULL;
     int32_t place = 0;
     while (of->replicas[place] != n->id) place++;
-    const struct uuid *directory = &of->directories[place];
+    const struct uuid *directory = &partition_directories(of)[place];
     snprintf(name, sizeof name, "%s-%d", t->name, index);
     for (int i = 0; i < n->dirs->logdirs_n; i++)
         if (n->dirs->logdirs[i]) log = one_of(log, logdir_find(n->dirs->logdirs[i], name), n, directory);

@@ -126,7 +126,7 @@ static void find_kinships(struct attempt *a) {
 static void note_refused(struct attempt *a, int32_t i, const struct repair_copy *copy) {
     const struct partition *p = a->partition;
     int32_t id = p->replicas[i];
-    bool may_lead = id_list_has(p->isr, p->isr_n, id) || id_list_has(p->elr, p->elr_n, id);
+    bool may_lead = id_list_has(p->isr, p->isr_n, id) || id_list_has(partition_elr(p), p->elr_n, id);
 
     if (a->kinships[i] == KIN_IN_DOUBT && repair_first_offered(a->repair, copy) >= 0)
         snprintf(a->obstacle, sizeof a->obstacle,

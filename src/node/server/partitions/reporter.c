@@ -2,6 +2,8 @@
  * controller does not have yet. Rounds are repeated while there are such partitions, because a log may be
  * repaired or fail, and a new controller knows nothing. One request is under way at a time.
  *
+ * The set of those partitions follows the changes of the metadata, so a round visits no others.
+ *
  * The control thread never waits for a disk here: a log that is closed or busy is left to a worker, and a
  * later round reports it. */
 #include "node/server/partitions/reporter.h"
@@ -38,11 +40,10 @@ struct partition_key {
     int32_t index;
 };
 
-/* A partition that has no leader, or had none in the last round. */
+/* A partition that has no leader, or has got one since the last round. */
 struct leaderless {
     struct partition_key key;
     struct reporter *reporter;
-    uint64_t round;     /* the last one that has seen it */
     int32_t sent_epoch; /* the leader epoch for which `sent` was reported; -1: nothing was */
     struct log_summary sent;
     struct job open_job;
@@ -55,7 +56,7 @@ struct reporter {
     struct timer timer;
     int64_t rests_until_ms;    /* monotonic */
     struct hashmap partitions; /* struct leaderless, by its key */
-    uint64_t round;
+    bool is_tracking; /* `partitions` has all that have no leader; only while this broker is active */
 
     /* The controller that has the reports, and the registration that has sent them. */
     int32_t quorum_epoch;
@@ -141,15 +142,13 @@ static bool is_same(const struct log_summary *a, const struct log_summary *b) {
            a->size_bytes == b->size_bytes && log_summary_epoch(a) == log_summary_epoch(b);
 }
 
-static struct leaderless *get_or_add(struct reporter *r, const struct topic *t, int32_t index) {
+static void track_partition(struct reporter *r, const struct topic *t, int32_t index) {
     struct partition_key key = {t->id, index};
-    struct leaderless *l = hashmap_get(&r->partitions, &key, sizeof key);
-    if (l) return l;
+    if (hashmap_get(&r->partitions, &key, sizeof key)) return;
 
-    l = xcalloc(1, sizeof *l);
+    struct leaderless *l = xcalloc(1, sizeof *l);
     *l = (struct leaderless){.key = key, .reporter = r, .sent_epoch = -1};
     hashmap_put(&r->partitions, &l->key, sizeof l->key, l);
-    return l;
 }
 
 static void add_if_changed(struct reporter *r, struct leaderless *l, int32_t leader_epoch) {
@@ -215,10 +214,24 @@ static void notice_new_epochs(struct reporter *r) {
     forget_sent(r);
 }
 
-static void drop_unseen(struct reporter *r) {
+static void begin_tracking(struct reporter *r) {
+    pmap_each (const struct topic, t, &r->node->image->topics_by_id)
+        for (int32_t i = 0; i < t->partitions_n; i++)
+            if (is_reported(r->node, topic_partition(t, i))) track_partition(r, t, i);
+    r->is_tracking = true;
+}
+
+/* NULL: it needs no report any more. */
+static const struct partition *find_partition(const struct reporter *r, const struct leaderless *l) {
+    const struct topic *t = image_topic_by_id(r->node->image, &l->key.topic);
+    const struct partition *p = t ? topic_partition(t, l->key.index) : NULL;
+    return is_reported(r->node, p) ? p : NULL;
+}
+
+static void drop_resolved(struct reporter *r) {
     struct leaderless *l;
     for (size_t at = 0; (l = hashmap_next_value(&r->partitions, &at));) {
-        if (l->round == r->round || l->opening) continue;
+        if (l->opening || find_partition(r, l)) continue;
         hashmap_del(&r->partitions, &l->key, sizeof l->key);
         at--; /* another entry may have moved into its place */
         free(l);
@@ -238,20 +251,16 @@ static bool is_active(const struct node *n) {
 static void run_round(struct timer *timer) {
     struct reporter *r = container_of(timer, struct reporter, timer);
     int64_t began_ms = clock_mono_ms();
+    r->is_tracking &= is_active(r->node);
     if (r->under_way || !is_active(r->node)) return; /* the answer or the metadata brings the next round */
     notice_new_epochs(r);
 
-    r->round++;
-    pmap_each (const struct topic, t, &r->node->image->topics_by_id) {
-        for (int32_t i = 0; i < t->partitions_n; i++) {
-            if (!is_reported(r->node, t->partitions[i])) continue;
-            struct leaderless *l = get_or_add(r, t, i);
-            l->round = r->round;
-            if (!r->is_unsupported && r->batch.n < BATCH_MAX)
-                add_if_changed(r, l, t->partitions[i]->leader_epoch);
-        }
+    if (!r->is_tracking) begin_tracking(r);
+    drop_resolved(r);
+    hashmap_each (struct leaderless, l, &r->partitions) {
+        const struct partition *p = find_partition(r, l);
+        if (p && !r->is_unsupported && r->batch.n < BATCH_MAX) add_if_changed(r, l, p->leader_epoch);
     }
-    drop_unseen(r);
 
     int64_t now_ms = clock_mono_ms();
     if (r->batch.n < BATCH_MAX) r->rests_until_ms = now_ms + (now_ms - began_ms) * PAUSE_FACTOR;
@@ -261,20 +270,24 @@ static void run_round(struct timer *timer) {
         run_round_within(r, ROUND_MS);
 }
 
-static bool has_lost_a_leader(const struct node *n, const struct image_delta *delta) {
+/* True: one of the changed partitions has no leader. */
+static bool track_changes(struct reporter *r, const struct image_delta *delta) {
+    bool found = false;
     for (int32_t i = 0; i < delta->topics_n; i++) {
-        const struct topic *t = delta->topics[i].after;
-        for (int32_t k = 0; t && k < t->partitions_n; k++)
-            if (is_reported(n, t->partitions[k])) return true;
+        vec_each (changed, &delta->topics[i].partitions) {
+            if (!is_reported(r->node, changed->after)) continue;
+            track_partition(r, delta->topics[i].after, changed->index);
+            found = true;
+        }
     }
-    return false;
+    return found;
 }
 
 void reporter_apply(struct reporter *r, const struct image_delta *delta) {
-    int32_t id = r->node->id;
-    bool own_change =
-        delta->brokers_changed && image_broker(delta->before, id) != image_broker(delta->after, id);
-    if (own_change || has_lost_a_leader(r->node, delta)) run_round_within(r, 0);
+    if (!is_active(r->node))
+        r->is_tracking = false;
+    else if (!r->is_tracking || track_changes(r, delta))
+        run_round_within(r, 0);
 }
 
 /* ---- life ---- */

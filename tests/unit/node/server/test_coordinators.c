@@ -104,7 +104,24 @@ static void made_again_at_once_a_topic_is_served(void **state) {
     end_all(&f);
 }
 
+/* An old image keeps a second copy of every partition that has changed since. */
+static void no_coordinator_keeps_the_image_of_the_start(void **state) {
+    struct fixture f;
+    struct record_list l;
+    begin_all(&f);
+    struct image *first = image_ref(f.image);
+    for (int i = 0; i < COORDINATORS; i++) coord_metadata(f.thread.kinds[i].coord, first, NULL, 0, false);
+
+    record_list_init(&l);
+    add_topic(&l, (struct uuid){{9}});
+    change(&f, &l);
+    assert_int_equal(first->refs, 1);
+    image_unref(first);
+    end_all(&f);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(made_again_at_once_a_topic_is_served)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(made_again_at_once_a_topic_is_served),
+                                       cmocka_unit_test(no_coordinator_keeps_the_image_of_the_start)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

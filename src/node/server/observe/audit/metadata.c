@@ -101,7 +101,8 @@ static void add_partition_change(struct reading *r, const struct partition_chang
     if (r->key != API_ALTER_PARTITION_REASSIGNMENTS) return;
 
     char was[LIST_BYTES], is[LIST_BYTES];
-    struct ids replicas = {old->replicas, old->replicas_n}, removing = {old->removing, old->removing_n};
+    struct ids replicas = {old->replicas, old->replicas_n},
+               removing = {partition_removing(old), old->removing_n};
     format_target(was, replicas, removing);
     if (record->replicas_n >= 0) replicas = (struct ids){record->replicas, record->replicas_n};
     if (record->removing_replicas_n >= 0)

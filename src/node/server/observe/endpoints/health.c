@@ -97,7 +97,7 @@ static void look_at_directories(struct report *r, struct node *n) {
 
 static bool is_out_of_sync(const struct partition *p, int32_t broker) {
     return id_list_has(p->replicas, p->replicas_n, broker) && !id_list_has(p->isr, p->isr_n, broker) &&
-           !id_list_has(p->adding, p->adding_n, broker);
+           !id_list_has(partition_adding(p), p->adding_n, broker);
 }
 
 /* Without a leader there is nothing to catch up with. */

@@ -22,7 +22,7 @@ struct numbers {
 static void count_topics(const struct image *image, struct numbers *n) {
     pmap_each (const struct topic, t, &image->topics_by_name)
         for (int32_t i = 0; i < t->partitions_n; i++) {
-            const struct partition *p = t->partitions[i];
+            const struct partition *p = topic_partition(t, i);
             if (!p) continue;
             n->partitions++;
             n->offline += p->leader == NO_LEADER;

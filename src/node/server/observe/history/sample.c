@@ -143,7 +143,7 @@ static int32_t under_replicated(struct sampler *s) {
         s->under_replicated = 0;
         pmap_each (const struct topic, t, &image->topics_by_name)
             for (int32_t i = 0; i < t->partitions_n; i++) {
-                const struct partition *p = t->partitions[i];
+                const struct partition *p = topic_partition(t, i);
                 s->under_replicated +=
                     p && p->leader == s->node->id && p->isr_n < p->replicas_n - p->adding_n;
             }
@@ -214,7 +214,7 @@ static bool all_groups_have_a_coordinator(const struct sampler *s, const struct 
     struct kstr name = coordinators_topic(s->node->coordinators, COORDINATOR_GROUP);
     const struct topic *t = image_topic_by_name(image, name.s, (size_t)name.len);
     for (int32_t i = 0; t && i < t->partitions_n; i++)
-        if (t->partitions[i] && t->partitions[i]->leader == NO_LEADER) return false;
+        if (topic_partition(t, i) && topic_partition(t, i)->leader == NO_LEADER) return false;
     return true;
 }
 

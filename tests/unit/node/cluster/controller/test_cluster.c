@@ -88,11 +88,11 @@ static void a_reassignment_waits_for_the_new_replica(void **state) {
     assert_int_equal(reassign(w, there, 1, true), 0);
     assert_int_equal(commit(w), 1);
     assert_ids(p0(w)->replicas, p0(w)->replicas_n, "2,1");
-    assert_ids(p0(w)->adding, p0(w)->adding_n, "2");
-    assert_ids(p0(w)->removing, p0(w)->removing_n, "1");
+    assert_ids(partition_adding(p0(w)), p0(w)->adding_n, "2");
+    assert_ids(partition_removing(p0(w)), p0(w)->removing_n, "1");
     assert_int_equal(p0(w)->leader, 1);
     assert_int_equal(p0(w)->leader_epoch, epoch);
-    assert_true(uuid_equal(&p0(w)->directories[0], &(struct uuid){{1, [15] = 2}}));
+    assert_true(uuid_equal(&partition_directories(p0(w))[0], &(struct uuid){{1, [15] = 2}}));
     assert_int_equal(going_on(w), 1);
     assert_int_equal(reassign(w, NULL, -1, true), 0);
     commit(w);
@@ -119,8 +119,8 @@ static void a_list_of_reassignments_outlives_its_image(void **state) {
 
     assert_ids(listed->replicas, listed->replicas_n, "2,1");
     assert_ptr_not_equal(listed->replicas, p0(w)->replicas);
-    assert_ptr_not_equal(listed->adding_replicas, p0(w)->adding);
-    assert_ptr_not_equal(listed->removing_replicas, p0(w)->removing);
+    assert_ptr_not_equal(listed->adding_replicas, partition_adding(p0(w)));
+    assert_ptr_not_equal(listed->removing_replicas, partition_removing(p0(w)));
     assert_ptr_not_equal(out.topics[0].name.s, image_topic_by_name(w->image, "t", 1)->name);
 }
 

@@ -70,12 +70,12 @@ static void a_topic_is_created_with_defaults(void **state) {
     assert_int_equal(commit(w), 4); /* topic, configuration, two partitions */
     const struct topic *made = topic(w, "orders");
     assert_true(uuid_equal(&made->id, &a.topics[0].topic_id));
-    const struct partition *p = made->partitions[1];
+    const struct partition *p = topic_partition(made, 1);
     struct uuid dir = dir_id(1);
     assert_int_equal(p->leader, 1);
     assert_int_equal(p->leader_epoch, 0);
     assert_int_equal(p->isr_n, 1);
-    assert_true(uuid_equal(&p->directories[0], &dir));
+    assert_true(uuid_equal(&partition_directories(p)[0], &dir));
     assert_string_equal(image_config(w->image, CONFIG_TOPIC, "orders", "cleanup.policy"), "compact");
 }
 
@@ -371,11 +371,11 @@ static void the_only_broker_stops_and_starts(void **state) {
     assert_int_equal(controller_begin_shutdown(w->c, 2, epoch, &w->records), KERR_STALE_BROKER_EPOCH);
     assert_int_equal(controller_begin_shutdown(w->c, 1, epoch, &w->records), 0);
     assert_int_equal(commit(w), 3);
-    const struct partition *p = topic(w, "t")->partitions[0];
+    const struct partition *p = topic_partition(topic(w, "t"), 0);
     assert_int_equal(p->leader, NO_LEADER);
     assert_int_equal(p->isr_n, 0);
     assert_int_equal(p->elr_n, 1);
-    assert_int_equal(p->last_known_elr[0], 1);
+    assert_int_equal(partition_last_known_elr(p)[0], 1);
     assert_int_equal(controller_fence_broker(w->c, 1, epoch, &w->records), 0);
     assert_int_equal(commit(w), 1);
     TOPIC t = {KSTR("u"), 1, 1};
@@ -384,7 +384,7 @@ static void the_only_broker_stops_and_starts(void **state) {
     int64_t next = register_broker(w, 1, 2, epoch);
     assert_int_equal(controller_unfence_broker(w->c, 1, next, &w->records), 0);
     assert_int_equal(commit(w), 3);
-    p = topic(w, "t")->partitions[0];
+    p = topic_partition(topic(w, "t"), 0);
     assert_int_equal(p->leader, 1);
     assert_int_equal(p->leader_epoch, 2);
     assert_int_equal(p->isr[0], 1);
@@ -421,13 +421,13 @@ static void the_only_broker_crashes_and_starts(void **state) {
     struct world *w = *state;
     create_ok(w, "t", 1);
     int64_t next = register_broker(w, 1, 2, -1);
-    const struct partition *p = topic(w, "t")->partitions[0];
+    const struct partition *p = topic_partition(topic(w, "t"), 0);
     assert_int_equal(p->leader, NO_LEADER);
     assert_int_equal(p->elr_n, 0);
-    assert_int_equal(p->last_known_elr[0], 1);
+    assert_int_equal(partition_last_known_elr(p)[0], 1);
     controller_unfence_broker(w->c, 1, next, &w->records);
     commit(w);
-    p = topic(w, "t")->partitions[0];
+    p = topic_partition(topic(w, "t"), 0);
     assert_int_equal(p->leader, 1);
     assert_int_equal(p->isr[0], 1);
     assert_int_equal(p->leader_recovery_state, 1);
@@ -435,7 +435,7 @@ static void the_only_broker_crashes_and_starts(void **state) {
     assert_int_equal(controller_recovered(w->c, 1, next - 1, &w->records), KERR_STALE_BROKER_EPOCH);
     assert_int_equal(controller_recovered(w->c, 1, next, &w->records), 0);
     assert_int_equal(commit(w), 1);
-    p = topic(w, "t")->partitions[0];
+    p = topic_partition(topic(w, "t"), 0);
     assert_int_equal(p->leader_recovery_state, 0);
     assert_int_equal(p->leader_epoch, leader_epoch);
     assert_int_equal(controller_recovered(w->c, 1, next, &w->records), 0);
@@ -447,7 +447,7 @@ static void replicas_get_directories(void **state) {
     create_ok(w, "t", 2);
     const struct topic *t = topic(w, "t");
     struct uuid own = dir_id(1), other = dir_id(7), unknown = {{9}};
-    assert_true(uuid_equal(&t->partitions[0]->directories[0], &own));
+    assert_true(uuid_equal(partition_directories(topic_partition(t, 0)), &own));
     struct assign_replicas_to_dirs_request_partition_data parts[] = {{0}, {5}}, one[] = {{1}}, none[] = {{0}};
     struct assign_replicas_to_dirs_request_topic_data first[] = {{t->id, parts, 2}, {unknown, none, 1}},
                                                       second[] = {{t->id, one, 1}};
@@ -466,10 +466,10 @@ static void replicas_get_directories(void **state) {
     assert_int_equal(a.directories[1].topics[0].partitions[0].error_code, 0);
     assert_int_equal(commit(w), 2); /* the directory; no leader, because the broker has not registered it */
     t = topic(w, "t");
-    assert_true(uuid_equal(&t->partitions[0]->directories[0], &other));
-    assert_int_equal(t->partitions[0]->leader, NO_LEADER);
-    assert_true(uuid_equal(&t->partitions[1]->directories[0], &own));
-    assert_int_equal(t->partitions[1]->leader, 1);
+    assert_true(uuid_equal(partition_directories(topic_partition(t, 0)), &other));
+    assert_int_equal(topic_partition(t, 0)->leader, NO_LEADER);
+    assert_true(uuid_equal(partition_directories(topic_partition(t, 1)), &own));
+    assert_int_equal(topic_partition(t, 1)->leader, 1);
 }
 
 static void producer_ids_come_in_thousands(void **state) {

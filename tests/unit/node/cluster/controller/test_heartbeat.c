@@ -361,7 +361,7 @@ static void a_lost_directory_loses_its_replicas(void **state) {
     assert_int_equal(try_register(w, &r), 0);
     assert_false(beat(w, 2, 0).is_fenced);
     TOPIC_ON(w, 2, 1);
-    assert_true(uuid_equal(&p0(w)->directories[0], &directory_unassigned));
+    assert_true(uuid_equal(&partition_directories(p0(w))[0], &directory_unassigned));
     put_into(w, 2, dirs[1]);
     int32_t epoch = p0(w)->leader_epoch;
     assert_false(beat_without(w, 2, dirs, 1).is_fenced); /* it has no replicas there */

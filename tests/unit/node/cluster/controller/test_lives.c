@@ -64,11 +64,11 @@ static void check_partition(const struct life *l, const struct partition *p) {
     assert_true(p->replicas_n > 0);
     subset(p->replicas, p->replicas_n, p);
     subset(p->isr, p->isr_n, p); /* */
-    subset(p->elr, p->elr_n, p);
-    subset(p->adding, p->adding_n, p);
-    subset(p->removing, p->removing_n, p);
+    subset(partition_elr(p), p->elr_n, p);
+    subset(partition_adding(p), p->adding_n, p);
+    subset(partition_removing(p), p->removing_n, p);
     assert_true(l->elr || (p->isr_n > 0 && p->elr_n == 0));
-    for (int32_t i = 0; i < p->elr_n; i++) assert_false(in(p->isr, p->isr_n, p->elr[i]));
+    for (int32_t i = 0; i < p->elr_n; i++) assert_false(in(p->isr, p->isr_n, partition_elr(p)[i]));
     if (p->leader != NO_LEADER) assert_true(in(p->isr, p->isr_n, p->leader));
     for (int32_t i = 0; i < p->isr_n; i++) /* R-115; the last one may stay */
         assert_true(broker_is_active(image, p->isr[i]) ||
@@ -82,7 +82,7 @@ static void check_change(struct life *l, int t, const struct partition *was, con
     if (is->leader == was->leader) return;
     assert_true(is->leader_epoch > was->leader_epoch);
     if (is->leader == NO_LEADER || !l->elr || l->topics[t].has[is->leader]) return;
-    bool last = was->last_known_elr_n == 1 && was->last_known_elr[0] == is->leader; /* */
+    bool last = was->last_known_elr_n == 1 && partition_last_known_elr(was)[0] == is->leader; /* */
     assert_true(l->topics[t].unclean || last);
     for (int32_t b = 1; b <= BROKERS; b++) l->topics[t].has[b] = b == is->leader;
 }
@@ -95,7 +95,7 @@ static void check_index(const struct life *l, struct isr_index *index) {
             leads += b > 0 && p->leader == b;
             members += b == NO_LEADER     ? p->leader == NO_LEADER
                        : b == OTHER_LEADS ? p->leader != p->replicas[0]
-                                          : in(p->isr, p->isr_n, b) || in(p->elr, p->elr_n, b);
+                                          : in(p->isr, p->isr_n, b) || in(partition_elr(p), p->elr_n, b);
         }
         if (b > 0) assert_int_equal(isr_index_leads(index, b), leads);
         assert_int_equal(isr_index_members(index, b), members);

@@ -75,7 +75,7 @@ static void cut_power_of_all(struct world *w) {
 }
 
 static void assert_last_known(struct world *w, const char *ids) {
-    assert_ids(p0(w)->last_known_elr, p0(w)->last_known_elr_n, ids);
+    assert_ids(partition_last_known_elr(p0(w)), p0(w)->last_known_elr_n, ids);
 }
 
 /* ---- reports ---- */

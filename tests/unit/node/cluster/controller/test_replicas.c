@@ -38,8 +38,8 @@ static int16_t reassign(struct world *w, const int32_t *replicas, int32_t n) {
 
 static void assert_replicas(struct world *w, const char *replicas, const char *adding, const char *removing) {
     assert_ids(p0(w)->replicas, p0(w)->replicas_n, replicas);
-    assert_ids(p0(w)->adding, p0(w)->adding_n, adding);
-    assert_ids(p0(w)->removing, p0(w)->removing_n, removing);
+    assert_ids(partition_adding(p0(w)), p0(w)->adding_n, adding);
+    assert_ids(partition_removing(p0(w)), p0(w)->removing_n, removing);
 }
 
 static void assert_epochs(struct world *w, int32_t leader, int32_t partition) {
@@ -189,7 +189,7 @@ static void the_last_leader_may_come_back(void **state) {
     fence(w, 3);
     fence(w, 2);
     assert_partition(w, NO_LEADER, "", "2");
-    assert_ids(p0(w)->last_known_elr, p0(w)->last_known_elr_n, "2");
+    assert_ids(partition_last_known_elr(p0(w)), p0(w)->last_known_elr_n, "2");
     w->x.mono_ms += 10000;
     register_broker(w, 2, 2, -1); /* it has crashed */
     assert_partition(w, NO_LEADER, "", "");
@@ -401,7 +401,7 @@ static void a_reassignment_ends_when_the_new_ones_are_in_sync(void **state) {
     assert_int_equal(ASK_ISR(w, 2, 3, 4, 5).error_code, KERR_NEW_LEADER_ELECTED);
     assert_replicas(w, "4,5", "", "");
     assert_partition(w, 4, "4,5", "");
-    assert_true(uuid_equal(&p0(w)->directories[1], &(struct uuid){{1, [15] = 5}}));
+    assert_true(uuid_equal(&partition_directories(p0(w))[1], &(struct uuid){{1, [15] = 5}}));
 }
 
 /* when replicas are only removed, all that remain must be in sync. */

@@ -240,7 +240,7 @@ static inline void configure(struct world *w, int8_t type, const char *resource,
 static inline void assert_partition(struct world *w, int32_t leader, const char *isr, const char *elr) {
     assert_int_equal(p0(w)->leader, leader);
     assert_ids(p0(w)->isr, p0(w)->isr_n, isr);
-    assert_ids(p0(w)->elr, p0(w)->elr_n, elr);
+    assert_ids(partition_elr(p0(w)), p0(w)->elr_n, elr);
 }
 
 enum { WORLD_LIFETIME_MS = 1000, WORLD_RENEWAL_MS = 100, WORLD_CHECK_MS = 60000 }; /* of delegation tokens */

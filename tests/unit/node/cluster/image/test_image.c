@@ -10,6 +10,8 @@
 #include "base/random.h"
 #include "kafka/features/version.h"
 #include "node/cluster/image/delta.h"
+#include "node/cluster/image/page.h"
+#include "node/cluster/image/pool.h"
 #include "node/cluster/image/record.h"
 #include "node/cluster/image/snapshot.h"
 
@@ -122,9 +124,9 @@ static void topics_come_change_and_go(void **state) {
     struct uuid id = id_of(1);
     assert_ptr_equal(t, image_topic_by_id(one, &id));
     assert_int_equal(t->partitions_n, 3);
-    assert_int_equal(t->partitions[2]->leader, 1);
-    assert_int_equal(t->partitions[2]->replicas[1], 2);
-    assert_int_equal(t->partitions[2]->isr_n, 2);
+    assert_int_equal(topic_partition(t, 2)->leader, 1);
+    assert_int_equal(topic_partition(t, 2)->replicas[1], 2);
+    assert_int_equal(topic_partition(t, 2)->isr_n, 2);
     assert_null(topic_partition(t, 3));
     assert_null(topic_partition(t, -1));
     assert_string_equal(image_config(one, CONFIG_TOPIC, "orders", "retention.ms"), "5");
@@ -135,11 +137,12 @@ static void topics_come_change_and_go(void **state) {
     assert_ptr_equal(d->topics[0].before, t);
     const struct topic *now = d->topics[0].after;
     assert_ptr_not_equal(now, t);
-    assert_ptr_equal(now->partitions[0], t->partitions[0]); /* an unchanged partition is shared, not copied */
-    assert_int_equal(now->partitions[1]->leader, 2);
-    assert_int_equal(now->partitions[1]->leader_epoch, 6);
-    assert_int_equal(now->partitions[1]->partition_epoch, 10);
-    assert_int_equal(t->partitions[1]->leader, 1); /* the old image has not changed */
+    assert_ptr_equal(topic_partition(now, 0),
+                     topic_partition(t, 0)); /* an unchanged partition is shared, not copied */
+    assert_int_equal(topic_partition(now, 1)->leader, 2);
+    assert_int_equal(topic_partition(now, 1)->leader_epoch, 6);
+    assert_int_equal(topic_partition(now, 1)->partition_epoch, 10);
+    assert_int_equal(topic_partition(t, 1)->leader, 1); /* the old image has not changed */
     struct image *two = image_ref(d->after);
     delta_free(d);
     record_list_free(&l);
@@ -169,11 +172,12 @@ static void replicas_are_offline_with_their_broker_or_directory(void **state) {
     add_partition(&l, 1, 0, 1);
     for (int32_t id = 1; id <= 2; id++) add_broker(&l, id, id);
     struct image *i = next(image_empty(), &l);
-    assert_true(replica_is_offline(i, topic(i, "t")->partitions[0], 0, "PLAINTEXT")); /* fenced at first */
+    assert_true(
+        replica_is_offline(i, topic_partition(topic(i, "t"), 0), 0, "PLAINTEXT")); /* fenced at first */
     for (int32_t id = 1; id <= 2; id++)
         record_add_unfence_broker(&l, 0, &(struct unfence_broker_record){.id = id, .epoch = id});
     i = next(i, &l);
-    const struct partition *p = topic(i, "t")->partitions[0];
+    const struct partition *p = topic_partition(topic(i, "t"), 0);
     assert_false(replica_is_offline(i, p, 0, "PLAINTEXT"));
     assert_true(replica_is_offline(i, p, 0, "OTHER"));
     assert_true(replica_is_offline(i, p, 1, "PLAINTEXT"));
@@ -267,7 +271,7 @@ static void a_transaction_is_all_or_nothing(void **state) {
     record_add_abort_transaction(&l, 0, &abort);
     struct image *i = next(image_empty(), &l);
     assert_null(topic(i, "undone"));
-    assert_int_equal(topic(i, "kept")->partitions[0]->leader, 1);
+    assert_int_equal(topic_partition(topic(i, "kept"), 0)->leader, 1);
     assert_int_equal(i->in_transaction, -1);
     assert_int_equal(i->offset, 5);
 
@@ -275,7 +279,7 @@ static void a_transaction_is_all_or_nothing(void **state) {
     add_leader(&l, 1, 0, 2);
     record_add_end_transaction(&l, 0, &(struct end_transaction_record){0});
     i = next(i, &l);
-    assert_int_equal(topic(i, "kept")->partitions[0]->leader, 2);
+    assert_int_equal(topic_partition(topic(i, "kept"), 0)->leader, 2);
     record_add_end_transaction(&l, 0, &(struct end_transaction_record){0});
     refuse(i, &l, OE_CORRUPT);
     image_unref(i);
@@ -387,17 +391,16 @@ static void the_difference_of_two_images(void **state) {
         assert_true(uuid_equal(&c->id, &changed) || uuid_equal(&c->id, &gone) || uuid_equal(&c->id, &new));
         assert_int_equal(c->before == NULL, uuid_equal(&c->id, &new));
         assert_int_equal(c->after == NULL, uuid_equal(&c->id, &gone));
+        assert_int_equal(c->partitions.n, uuid_equal(&c->id, &changed));
+        if (c->partitions.n) assert_int_equal(c->partitions.at[0].index, 1);
     }
-    const struct topic *before = topic(images[0], "changes"), *after = topic(images[1], "changes");
-    assert_ptr_equal(before->partitions[0], after->partitions[0]);
-    assert_ptr_not_equal(before->partitions[1], after->partitions[1]);
     assert_int_equal(d->configs_n, 1);
     assert_string_equal(d->configs[0].resource, "changes");
     delta_free(d);
     add_leader(&l, 2, 0, 2); /* and continues */
     images[1] = next(images[1], &l);
-    assert_int_equal(topic(images[1], "stays")->partitions[0]->leader, 2);
-    assert_int_equal(topic(images[0], "stays")->partitions[0]->leader, 1);
+    assert_int_equal(topic_partition(topic(images[1], "stays"), 0)->leader, 2);
+    assert_int_equal(topic_partition(topic(images[0], "stays"), 0)->leader, 1);
     image_unref(images[0]);
     image_unref(images[1]);
 }
@@ -470,7 +473,7 @@ static void readers_go_while_it_changes(void **state) {
     image_unref(two);
 }
 
-/* Versions of a topic share their references to partitions (topic.c). Images are kept, branched from and
+/* Versions of a topic share their references to partitions (page.c). Images are kept, branched from and
  * released in any order, and each must keep its own leaders. AddressSanitizer checks the references. */
 static void kept_images_keep_their_partitions(void **state) {
     enum { KEPT = 24, PARTITIONS = 5 };
@@ -514,6 +517,83 @@ static void kept_images_keep_their_partitions(void **state) {
     record_list_free(&l);
 }
 
+static struct image *large_topic(struct record_list *l, int32_t partitions) {
+    record_list_init(l);
+    add_topic(l, "t", 1);
+    for (int32_t i = 0; i < partitions; i++) add_partition(l, 1, i, 0);
+    return next(image_empty(), l);
+}
+
+static void a_change_copies_one_page_and_lists_one_partition(void **state) {
+    enum { PAGES = 20, CHANGED = 7 * PAGE_PARTITIONS + 70 };
+    struct record_list l;
+    struct image *image = large_topic(&l, PAGES * PAGE_PARTITIONS);
+    add_leader(&l, 1, CHANGED, 1);
+    add_leader(&l, 1, CHANGED, 2);
+    struct image_delta *d = replay(image, &l, 0);
+
+    const struct topic_change *c = &d->topics[0];
+    assert_int_equal(c->partitions.n, 1);
+    assert_int_equal(c->partitions.at[0].index, CHANGED);
+    assert_int_equal(c->partitions.at[0].before->leader, 0);
+    assert_int_equal(c->partitions.at[0].after->leader, 2);
+    for (int i = 0; i < PAGES; i++) assert_int_equal(c->before->pages[i] != c->after->pages[i], i == 7);
+    assert_int_equal(image->pool->objects, PAGES * PAGE_PARTITIONS + 1);
+
+    delta_free(d);
+    image_unref(image);
+    record_list_free(&l);
+}
+
+/* As when a worker writes a snapshot while all brokers restart. */
+static void a_kept_image_holds_no_later_versions(void **state) {
+    enum { PARTITIONS = 20000 }; /* enough for slabs */
+    struct record_list l;
+    struct image *image = large_topic(&l, PARTITIONS), *kept = image_ref(image);
+    for (int32_t leader = 1; leader <= 5; leader++) {
+        for (int32_t i = 0; i < PARTITIONS; i++) add_leader(&l, 1, i, leader);
+        image = next(image, &l);
+        assert_int_equal(image->pool->objects, 2 * PARTITIONS);
+        assert_in_range(image->pool->slabs, 2, 4);
+    }
+
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        assert_int_equal(image_partition(kept, "t", 1, i)->leader, 0);
+        assert_int_equal(image_partition(image, "t", 1, i)->leader, 5);
+    }
+    image_unref(kept);
+    assert_int_equal(image->pool->objects, PARTITIONS);
+
+    record_add_remove_topic(&l, 0, &(struct remove_topic_record){.topic_id = id_of(1)});
+    image = next(image, &l);
+    assert_int_equal(image->pool->slabs, 0);
+    image_unref(image);
+}
+
+static void count_change(void *count, const struct changed_partition *change) { ++*(int *)count; }
+
+static void versions_are_compared_across_others(void **state) {
+    struct record_list l;
+    struct image *first = large_topic(&l, 4);
+    add_leader(&l, 1, 0, 1);
+    struct image *second = next(image_ref(first), &l);
+    add_leader(&l, 1, 3, 1);
+    add_partition(&l, 1, 4, 1);
+    add_partition(&l, 1, 3 * PAGE_PARTITIONS, 1); /* after a gap */
+    struct image *third = next(image_ref(second), &l);
+
+    int while_kept = 0, afterwards = 0, backwards = 0;
+    topic_diff(topic(first, "t"), topic(third, "t"), count_change, &while_kept);
+    image_unref(second);
+    topic_diff(topic(first, "t"), topic(third, "t"), count_change, &afterwards);
+    topic_diff(topic(third, "t"), topic(first, "t"), count_change, &backwards);
+    assert_true(while_kept == 4 && afterwards == 4 && backwards == 4);
+    assert_null(image_partition(third, "t", 1, PAGE_PARTITIONS));
+
+    image_unref(third);
+    image_unref(first);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(topics_come_change_and_go),
@@ -528,6 +608,9 @@ int main(void) {
         cmocka_unit_test(versions_and_features),
         cmocka_unit_test(readers_go_while_it_changes),
         cmocka_unit_test(kept_images_keep_their_partitions),
+        cmocka_unit_test(a_change_copies_one_page_and_lists_one_partition),
+        cmocka_unit_test(a_kept_image_holds_no_later_versions),
+        cmocka_unit_test(versions_are_compared_across_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

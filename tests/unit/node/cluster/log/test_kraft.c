@@ -346,6 +346,28 @@ static void an_open_transaction_must_be_aborted_first(void **state) {
     assert_true(has_topic(w, 0) && !has_topic(w, 1) && has_topic(w, 2));
 }
 
+/* A start replays about a mebibyte at a time, but never ends a step within a transaction. */
+static void a_long_log_is_loaded_in_steps(void **state) {
+    enum { TRANSACTIONS = 2, RECORDS = 25000 };
+    struct world *w = *state;
+    struct config_record padding = {CONFIG_GROUP, KSTR("a-group-with-quite-a-long-name"),
+                                    KSTR("consumer.session.timeout.ms"), KSTR("50000")};
+    open_at(w, 1000);
+    for (int i = 0; i < TRANSACTIONS; i++) {
+        w->l.atomic = false;
+        record_add_begin_transaction(&w->l, 0, &(struct begin_transaction_record){.name = KSTR_NULL});
+        topic_record(w, i);
+        for (int k = 0; k < RECORDS; k++) record_add_config(&w->l, 0, &padding);
+        record_add_end_transaction(&w->l, 0, &(struct end_transaction_record){0});
+        assert_int_equal(append(w, 1000), 0);
+    }
+    close_at(w, 1000);
+
+    open_at(w, 2000);
+    assert_false(kraft_in_transaction(w->k));
+    assert_true(has_topic(w, 0) && has_topic(w, 1));
+}
+
 /* As in Apache Kafka, a single controller accepts time-outs of 0. */
 static void an_only_controller_needs_no_times(void **state) {
     struct world *w = *state;
@@ -367,6 +389,7 @@ int main(void) {
         STORY(a_wrong_start_says_why),
         STORY(no_controller_has_a_reserved_directory),
         STORY(an_open_transaction_must_be_aborted_first),
+        STORY(a_long_log_is_loaded_in_steps),
         STORY(an_only_controller_needs_no_times),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

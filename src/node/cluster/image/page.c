@@ -1,0 +1,133 @@
+/* See page.h. A change of one partition must not cost a cache miss for each of the others. So a copy of a
+ * page takes no references to its partitions. It joins a list of the page's live versions, which share them:
+ *
+ *   1. Neighbours in the list that have the same partition hold one reference to it together.
+ *   2. A slot is in `own` exactly if it has a partition that `older` does not have.
+ *
+ * A version can leave the list at any place, and frees what neither neighbour has. So an old image that
+ * somebody keeps holds only its own partitions, and none of those that came and went after it.
+ *
+ * A second copy of one version begins a new list, with references of its own.
+ *
+ * The pool's lock protects `older`, `newer` and `own`. An edit uses `own` of its pages without it, because
+ * only the end of `older` could change that. */
+#include "node/cluster/image/page.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "node/cluster/image/objects.h"
+#include "node/cluster/image/pool.h"
+
+static bool has_slot(const struct slot_set *set, int32_t slot) {
+    return set->words[slot / 64] >> slot % 64 & 1;
+}
+
+static void add_slot(struct slot_set *set, int32_t slot) {
+    set->words[slot / 64] |= UINT64_C(1) << slot % 64;
+}
+
+static int32_t list_slots(const struct slot_set *set, int32_t slots[PAGE_PARTITIONS]) {
+    int32_t n = 0;
+    for (int32_t i = 0; i < PAGE_WORDS; i++)
+        for (uint64_t word = set->words[i]; word; word &= word - 1)
+            slots[n++] = i * 64 + __builtin_ctzll(word);
+    return n;
+}
+
+/* False: `from` has a newer version already. */
+static bool join_versions(struct partition_page *from, struct partition_page *copy) {
+    leaf_lock(&from->pool->lock);
+    bool is_newest = !from->newer;
+    if (is_newest) {
+        from->newer = copy;
+        copy->older = from;
+    }
+    leaf_unlock(&from->pool->lock);
+    return is_newest;
+}
+
+/* Returns the slots whose references no other version shares. */
+static struct slot_set leave_versions(struct partition_page *page) {
+    leaf_lock(&page->pool->lock);
+    struct slot_set unshared = page->own;
+    for (int i = 0; page->newer && i < PAGE_WORDS; i++) {
+        unshared.words[i] &= page->newer->own.words[i];
+        page->newer->own.words[i] |= page->own.words[i];
+    }
+
+    if (page->newer) page->newer->older = page->older;
+    if (page->older) page->older->newer = page->newer;
+    leaf_unlock(&page->pool->lock);
+    return unshared;
+}
+
+/* The copy has room for `slot`. */
+static struct partition_page *copy_page(struct partition_pool *pool, struct partition_page *from,
+                                        int32_t slot, uint64_t edit) {
+    int32_t copied = from ? from->capacity : 0, capacity = from ? copied : 1;
+    while (capacity <= slot) capacity *= 2;
+
+    struct partition_page *copy = xmalloc(sizeof *copy + (size_t)capacity * sizeof(void *));
+    *copy = (struct partition_page){.refs = 1, .capacity = capacity, .pool = pool, .edit = edit};
+    memset(copy->slots + copied, 0, (size_t)(capacity - copied) * sizeof(void *));
+    if (!from) return copy;
+
+    ASSERT(from->edit <= edit);
+    memcpy(copy->slots, from->slots, (size_t)copied * sizeof(void *));
+    if (join_versions(from, copy)) return copy;
+
+    for (int32_t i = 0; i < copied; i++) {
+        if (!copy->slots[i]) continue;
+        object_ref(copy->slots[i]);
+        add_slot(&copy->own, i);
+    }
+    return copy;
+}
+
+void page_set(struct partition_pool *pool, struct partition_page **page, int32_t slot, struct partition *p,
+              uint64_t edit) {
+    ASSERT(p && slot >= 0 && slot < PAGE_PARTITIONS);
+    struct partition_page *to = *page;
+    if (!to || to->edit != edit || slot >= to->capacity) {
+        to = copy_page(pool, *page, slot, edit);
+        page_unref(*page);
+        *page = to;
+    }
+
+    ASSERT(!to->newer);
+    if (has_slot(&to->own, slot)) partition_unref(pool, to->slots[slot]);
+    to->slots[slot] = p;
+    add_slot(&to->own, slot);
+}
+
+void page_unref(struct partition_page *page) {
+    if (!page || !object_last(page)) return;
+
+    int32_t slots[PAGE_PARTITIONS];
+    struct slot_set unshared = leave_versions(page);
+    int32_t n = list_slots(&unshared, slots);
+    for (int32_t i = 0; i < n; i++) __builtin_prefetch(page->slots[slots[i]], 1);
+    for (int32_t i = 0; i < n; i++) partition_unref(page->pool, page->slots[slots[i]]);
+    free(page);
+}
+
+int32_t page_diff(const struct partition_page *before, const struct partition_page *after,
+                  int32_t slots[PAGE_PARTITIONS]) {
+    if (before == after) return 0;
+
+    struct slot_set changed = {0};
+    bool are_neighbours = false;
+    if (after) {
+        leaf_lock(&after->pool->lock);
+        are_neighbours = after->older == before;
+        if (are_neighbours) changed = after->own;
+        leaf_unlock(&after->pool->lock);
+    }
+
+    for (int32_t i = 0; !are_neighbours && i < PAGE_PARTITIONS; i++)
+        if (page_get(before, i) != page_get(after, i)) add_slot(&changed, i);
+    return list_slots(&changed, slots);
+}

@@ -1,0 +1,131 @@
+/* See pool.h. A slab is one huge page with slots of one size, so an object's address leads to its slab. A
+ * slab goes back to the kernel when it is empty.
+ *
+ * A size gets its first slab only when it has many objects. Small clusters thus pay for none, and sanitizers
+ * see each of their objects.
+ *
+ * Invariant: a slab is in the list of its size exactly if it has both used and unused slots. */
+#include "node/cluster/image/pool.h"
+
+#include <stdint.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/cache_line.h"
+#include "base/io/pages.h"
+#include "base/mem.h"
+#include "node/cluster/image/objects.h"
+
+enum { SIZE_STEP = 8, MANY_OBJECTS = 8192 };
+
+struct free_slot {
+    struct free_slot *next;
+};
+
+struct slab {
+    struct slab *next, **link; /* link: the pointer to this slab in its list */
+    struct free_slot *freed;   /* if there is none, the first `used` slots are the used ones */
+    size_t used, capacity;     /* slots */
+    _Alignas(CACHE_LINE) char slots[];
+};
+
+static size_t class_of(size_t size) {
+    size_t steps = (size + SIZE_STEP - 1) / SIZE_STEP;
+    return steps < POOL_SIZES ? steps : POOL_SIZES;
+}
+
+/* ---- with the lock ---- */
+
+static void link_slab(struct slab **list, struct slab *slab) {
+    slab->next = *list;
+    slab->link = list;
+    if (slab->next) slab->next->link = &slab->next;
+    *list = slab;
+}
+
+static void unlink_slab(struct slab *slab) {
+    *slab->link = slab->next;
+    if (slab->next) slab->next->link = slab->link;
+}
+
+static void add_slab(struct partition_pool *pool, struct slab **list, size_t slot_size) {
+    struct slab *slab = pages_alloc_huge(HUGE_PAGE);
+    if (!slab) return; /* malloc gets its turn, and reports the failure */
+
+    slab->capacity = (HUGE_PAGE - sizeof *slab) / slot_size;
+    link_slab(list, slab);
+    pool->slabs++;
+}
+
+static void *take_slot(struct slab *slab, size_t slot_size) {
+    ASSERT(slab->used < slab->capacity);
+    void *slot = slab->slots + slab->used * slot_size;
+    if (slab->freed) {
+        slot = slab->freed;
+        slab->freed = slab->freed->next;
+    }
+    if (++slab->used == slab->capacity) unlink_slab(slab);
+
+    for (size_t at = 0; slab->freed && at < slot_size + CACHE_LINE; at += CACHE_LINE)
+        __builtin_prefetch((char *)slab->freed + at, 1);
+    return slot;
+}
+
+static void return_slot(struct partition_pool *pool, struct slab **list, struct free_slot *slot) {
+    struct slab *slab = (void *)((char *)slot - (uintptr_t)slot % HUGE_PAGE);
+    ASSERT(slab->used > 0);
+    if (slab->used == slab->capacity) link_slab(list, slab);
+    slot->next = slab->freed;
+    slab->freed = slot;
+    if (--slab->used > 0) return;
+
+    unlink_slab(slab);
+    pages_free(slab, HUGE_PAGE);
+    pool->slabs--;
+}
+
+/* ---- any thread ---- */
+
+struct partition_pool *partition_pool_new(void) {
+    struct partition_pool *pool = xcalloc(1, sizeof *pool);
+    atomic_init(&pool->refs, 1);
+    leaf_lock_init(&pool->lock);
+    return pool;
+}
+
+void partition_pool_unref(struct partition_pool *pool) {
+    if (!object_last(pool)) return;
+
+    ASSERT(pool->objects == 0 && pool->slabs == 0);
+    leaf_lock_destroy(&pool->lock);
+    free(pool);
+}
+
+void *partition_pool_alloc(struct partition_pool *pool, size_t size, bool *in_slab) {
+    ASSERT(size > 0);
+    size_t number = class_of(size), slot_size = number * SIZE_STEP;
+    struct size_class *class = &pool->sizes[number];
+
+    leaf_lock(&pool->lock);
+    pool->objects++;
+    bool uses_slabs = ++class->objects > MANY_OBJECTS && number < POOL_SIZES;
+    if (uses_slabs && !class->with_room) add_slab(pool, &class->with_room, slot_size);
+    void *slot = uses_slabs && class->with_room ? take_slot(class->with_room, slot_size) : NULL;
+    leaf_unlock(&pool->lock);
+
+    *in_slab = slot != NULL;
+    return slot ? slot : xmalloc(size);
+}
+
+void partition_pool_free(struct partition_pool *pool, void *object, size_t size, bool in_slab) {
+    struct size_class *class = &pool->sizes[class_of(size)];
+
+    leaf_lock(&pool->lock);
+    ASSERT(class->objects > 0);
+    class->objects--;
+    pool->objects--;
+    if (in_slab) return_slot(pool, &class->with_room, object);
+    leaf_unlock(&pool->lock);
+
+    if (!in_slab) free(object);
+}
