@@ -3,6 +3,8 @@
  * where it began; the generation goes on with each copy, so that nothing that the kept one holds is ever
  * changed in place.
  *
+ * One thread at a time makes the deltas of images with a common ancestor, because they share a pool (pool.h).
+ *
  * Invariants: (1) base->generation < after->generation; (2) a kept image has a smaller generation than after.
  */
 #include "node/cluster/image/delta.h"
@@ -12,6 +14,7 @@
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "node/cluster/image/family.h"
+#include "node/cluster/image/page.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -60,6 +63,7 @@ void delta_touch_config(struct delta_state *s, enum config_resource type, const 
 
 struct image_delta *delta_begin(struct image *base) {
     struct image_delta *d = xcalloc(1, sizeof *d);
+    page_free_released(base->pool);
     d->before = image_ref(base);
     d->after = image_copy(base);
     d->state = xcalloc(1, sizeof *d->state);
@@ -237,6 +241,7 @@ void delta_free(struct image_delta *d) {
     arena_free(&d->state->replay.arena);
     image_unref(d->state->kept);
     image_unref(d->before);
+    page_free_released(d->after->pool);
     image_unref(d->after);
     free(d->state);
     for (int32_t i = 0; i < d->topics_n; i++) vec_free(&d->topics[i].partitions);

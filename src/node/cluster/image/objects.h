@@ -40,8 +40,7 @@ void object_unref(void *object);
 
 struct topic *topic_new(struct partition_pool *pool, const char *name, size_t len, const struct uuid *id,
                         uint64_t edit);
-/* A copy that this edit may change; the partitions are shared. No other thread may free t until the edit is
- * over. */
+/* A copy that this edit may change; the partitions are shared. */
 struct topic *topic_copy(const struct topic *t, uint64_t edit);
 /* Sets partition `index` (the topic takes over the reference). t may be changed. */
 void topic_set_partition(struct topic *t, int32_t index, struct partition *p);

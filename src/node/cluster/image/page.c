@@ -9,8 +9,8 @@
  *
  * A second copy of one version begins a new list, with references of its own.
  *
- * The pool's lock protects `older`, `newer` and `own`. An edit uses `own` of its pages without it, because
- * only the end of `older` could change that. */
+ * Only the pool's owner touches the lists. Readers of old images leave their pages to it, and so never spend
+ * time on freeing partitions. */
 #include "node/cluster/image/page.h"
 
 #include <stdlib.h>
@@ -37,21 +37,8 @@ static int32_t list_slots(const struct slot_set *set, int32_t slots[PAGE_PARTITI
     return n;
 }
 
-/* False: `from` has a newer version already. */
-static bool join_versions(struct partition_page *from, struct partition_page *copy) {
-    leaf_lock(&from->pool->lock);
-    bool is_newest = !from->newer;
-    if (is_newest) {
-        from->newer = copy;
-        copy->older = from;
-    }
-    leaf_unlock(&from->pool->lock);
-    return is_newest;
-}
-
 /* Returns the slots whose references no other version shares. */
 static struct slot_set leave_versions(struct partition_page *page) {
-    leaf_lock(&page->pool->lock);
     struct slot_set unshared = page->own;
     for (int i = 0; page->newer && i < PAGE_WORDS; i++) {
         unshared.words[i] &= page->newer->own.words[i];
@@ -60,7 +47,6 @@ static struct slot_set leave_versions(struct partition_page *page) {
 
     if (page->newer) page->newer->older = page->older;
     if (page->older) page->older->newer = page->newer;
-    leaf_unlock(&page->pool->lock);
     return unshared;
 }
 
@@ -77,7 +63,11 @@ static struct partition_page *copy_page(struct partition_pool *pool, struct part
 
     ASSERT(from->edit <= edit);
     memcpy(copy->slots, from->slots, (size_t)copied * sizeof(void *));
-    if (join_versions(from, copy)) return copy;
+    if (!from->newer) {
+        from->newer = copy;
+        copy->older = from;
+        return copy;
+    }
 
     for (int32_t i = 0; i < copied; i++) {
         if (!copy->slots[i]) continue;
@@ -95,6 +85,7 @@ void page_set(struct partition_pool *pool, struct partition_page **page, int32_t
         to = copy_page(pool, *page, slot, edit);
         page_unref(*page);
         *page = to;
+        page_free_released(pool); /* the original, if it was only too small */
     }
 
     ASSERT(!to->newer);
@@ -106,6 +97,13 @@ void page_set(struct partition_pool *pool, struct partition_page **page, int32_t
 void page_unref(struct partition_page *page) {
     if (!page || !object_last(page)) return;
 
+    struct partition_pool *pool = page->pool;
+    struct partition_page *first = atomic_load(&pool->released);
+    do page->next_released = first;
+    while (!atomic_compare_exchange_weak(&pool->released, &first, page));
+}
+
+static void free_page(struct partition_page *page) {
     int32_t slots[PAGE_PARTITIONS];
     struct slot_set unshared = leave_versions(page);
     int32_t n = list_slots(&unshared, slots);
@@ -114,20 +112,20 @@ void page_unref(struct partition_page *page) {
     free(page);
 }
 
+void page_free_released(struct partition_pool *pool) {
+    for (struct partition_page *page = atomic_exchange(&pool->released, NULL), *next; page; page = next) {
+        next = page->next_released;
+        free_page(page);
+    }
+}
+
 int32_t page_diff(const struct partition_page *before, const struct partition_page *after,
                   int32_t slots[PAGE_PARTITIONS]) {
     if (before == after) return 0;
+    if (after && after->older == before) return list_slots(&after->own, slots);
 
     struct slot_set changed = {0};
-    bool are_neighbours = false;
-    if (after) {
-        leaf_lock(&after->pool->lock);
-        are_neighbours = after->older == before;
-        if (are_neighbours) changed = after->own;
-        leaf_unlock(&after->pool->lock);
-    }
-
-    for (int32_t i = 0; !are_neighbours && i < PAGE_PARTITIONS; i++)
+    for (int32_t i = 0; i < PAGE_PARTITIONS; i++)
         if (page_get(before, i) != page_get(after, i)) add_slot(&changed, i);
     return list_slots(&changed, slots);
 }

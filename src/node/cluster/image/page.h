@@ -18,6 +18,7 @@ struct partition_page {
     uint64_t edit;                        /* the generation of the image that may still change it */
     struct partition_page *older, *newer; /* page.c has the rules for these and `own` */
     struct slot_set own;
+    struct partition_page *next_released;
     struct partition *slots[]; /* NULL: there is no such partition */
 };
 
@@ -27,11 +28,12 @@ static inline struct partition *page_get(const struct partition_page *page, int3
     return page && slot < page->capacity ? page->slots[slot] : NULL;
 }
 
-/* Takes over the reference to p. If *page belongs to an earlier edit, a copy takes its place; no other thread
- * may then free the original until this edit is over. */
+/* Takes over the reference to p. If *page belongs to an earlier edit, a copy takes its place. */
 void page_set(struct partition_pool *pool, struct partition_page **page, int32_t slot, struct partition *p,
               uint64_t edit);
-void page_unref(struct partition_page *page); /* any thread */
+/* Any thread; all other functions are for the pool's owner. The page stays until page_free_released. */
+void page_unref(struct partition_page *page);
+void page_free_released(struct partition_pool *pool);
 
 /* Lists the slots in which the two differ, in order. Returns how many there are. */
 int32_t page_diff(const struct partition_page *before, const struct partition_page *after,

@@ -12,9 +12,9 @@
 
 #include "base/assert.h"
 #include "base/cache_line.h"
-#include "base/io/pages.h"
 #include "base/mem.h"
 #include "node/cluster/image/objects.h"
+#include "node/cluster/image/page.h"
 
 enum { SIZE_STEP = 8, MANY_OBJECTS = 8192 };
 
@@ -34,7 +34,7 @@ static size_t class_of(size_t size) {
     return steps < POOL_SIZES ? steps : POOL_SIZES;
 }
 
-/* ---- with the lock ---- */
+/* ---- slabs ---- */
 
 static void link_slab(struct slab **list, struct slab *slab) {
     slab->next = *list;
@@ -49,10 +49,10 @@ static void unlink_slab(struct slab *slab) {
 }
 
 static void add_slab(struct partition_pool *pool, struct slab **list, size_t slot_size) {
-    struct slab *slab = pages_alloc_huge(HUGE_PAGE);
+    struct slab *slab = pool->source->alloc(SLAB_BYTES);
     if (!slab) return; /* malloc gets its turn, and reports the failure */
 
-    slab->capacity = (HUGE_PAGE - sizeof *slab) / slot_size;
+    slab->capacity = (SLAB_BYTES - sizeof *slab) / slot_size;
     link_slab(list, slab);
     pool->slabs++;
 }
@@ -72,7 +72,7 @@ static void *take_slot(struct slab *slab, size_t slot_size) {
 }
 
 static void return_slot(struct partition_pool *pool, struct slab **list, struct free_slot *slot) {
-    struct slab *slab = (void *)((char *)slot - (uintptr_t)slot % HUGE_PAGE);
+    struct slab *slab = (void *)((char *)slot - (uintptr_t)slot % SLAB_BYTES);
     ASSERT(slab->used > 0);
     if (slab->used == slab->capacity) link_slab(list, slab);
     slot->next = slab->freed;
@@ -80,24 +80,23 @@ static void return_slot(struct partition_pool *pool, struct slab **list, struct 
     if (--slab->used > 0) return;
 
     unlink_slab(slab);
-    pages_free(slab, HUGE_PAGE);
+    pool->source->free(slab, SLAB_BYTES);
     pool->slabs--;
 }
 
-/* ---- any thread ---- */
+/* ---- the pool ---- */
 
 struct partition_pool *partition_pool_new(void) {
     struct partition_pool *pool = xcalloc(1, sizeof *pool);
     atomic_init(&pool->refs, 1);
-    leaf_lock_init(&pool->lock);
     return pool;
 }
 
 void partition_pool_unref(struct partition_pool *pool) {
     if (!object_last(pool)) return;
 
+    page_free_released(pool);
     ASSERT(pool->objects == 0 && pool->slabs == 0);
-    leaf_lock_destroy(&pool->lock);
     free(pool);
 }
 
@@ -106,12 +105,10 @@ void *partition_pool_alloc(struct partition_pool *pool, size_t size, bool *in_sl
     size_t number = class_of(size), slot_size = number * SIZE_STEP;
     struct size_class *class = &pool->sizes[number];
 
-    leaf_lock(&pool->lock);
     pool->objects++;
-    bool uses_slabs = ++class->objects > MANY_OBJECTS && number < POOL_SIZES;
+    bool uses_slabs = ++class->objects > MANY_OBJECTS && number < POOL_SIZES && pool->source;
     if (uses_slabs && !class->with_room) add_slab(pool, &class->with_room, slot_size);
     void *slot = uses_slabs && class->with_room ? take_slot(class->with_room, slot_size) : NULL;
-    leaf_unlock(&pool->lock);
 
     *in_slab = slot != NULL;
     return slot ? slot : xmalloc(size);
@@ -120,12 +117,10 @@ void *partition_pool_alloc(struct partition_pool *pool, size_t size, bool *in_sl
 void partition_pool_free(struct partition_pool *pool, void *object, size_t size, bool in_slab) {
     struct size_class *class = &pool->sizes[class_of(size)];
 
-    leaf_lock(&pool->lock);
     ASSERT(class->objects > 0);
     class->objects--;
     pool->objects--;
     if (in_slab) return_slot(pool, &class->with_room, object);
-    leaf_unlock(&pool->lock);
 
     if (!in_slab) free(object);
 }

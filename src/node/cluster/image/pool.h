@@ -1,6 +1,8 @@
 /* The memory for the partitions of all images that descend from one empty image. A large cluster has a
  * million partitions and replaces them in no order, which makes malloc slow: it visits the neighbours of
- * every block. Any thread. Private to cluster/image/. */
+ * every block.
+ *
+ * A pool has no lock. Only its *owner* uses it: the thread that makes deltas of its images. */
 #ifndef OTTLA_NODE_CLUSTER_IMAGE_POOL_H
 #define OTTLA_NODE_CLUSTER_IMAGE_POOL_H
 
@@ -8,13 +10,17 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/io/leaf_lock.h"
+enum { POOL_SIZES = 32, SLAB_BYTES = 2 << 20 };
 
-enum { POOL_SIZES = 32 };
+struct slab_source {
+    void *(*alloc)(size_t size); /* zeroed, at a multiple of its size; or NULL */
+    void (*free)(void *slab, size_t size);
+};
 
 struct partition_pool {
-    atomic_uint refs;      /* held by images and topics */
-    struct leaf_lock lock; /* protects the rest, and the versions of pages (page.c) */
+    atomic_uint refs;                        /* held by images and topics */
+    struct partition_page *_Atomic released; /* by any thread, for the owner to free (page.h) */
+    const struct slab_source *source;        /* NULL: everything comes from malloc */
     size_t objects, slabs;
     struct size_class {
         struct slab *with_room;
@@ -23,7 +29,7 @@ struct partition_pool {
 };
 
 struct partition_pool *partition_pool_new(void);
-void partition_pool_unref(struct partition_pool *pool);
+void partition_pool_unref(struct partition_pool *pool); /* any thread */
 
 /* Aligned for pointers, and not zeroed. Aborts without memory. */
 void *partition_pool_alloc(struct partition_pool *pool, size_t size, bool *in_slab);

@@ -88,6 +88,7 @@ const struct partition *topic_partition(const struct topic *t, int32_t index) {
     return page_get(t->pages[index / PAGE_PARTITIONS], index % PAGE_PARTITIONS);
 }
 
+/* On the thread that makes the deltas. */
 void topic_diff(const struct topic *before, const struct topic *after,
                 void (*changed)(void *ctx, const struct changed_partition *change), void *ctx) {
     int32_t pages_before = count_pages(before), pages_after = count_pages(after);

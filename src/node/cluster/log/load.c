@@ -19,10 +19,12 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/pages.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/features/version.h"
 #include "kafka/record/batch.h"
+#include "node/cluster/image/pool.h"
 #include "node/storage/directory/checkpoint.h"
 #include "node/storage/repair/loss.h"
 #include "records/control.h"
@@ -31,6 +33,16 @@
 #include <string.h>
 
 enum { READ_BYTES = 1 << 20, READ_MAX = 8 << 20 };
+
+/* An empty image that may grow large. */
+static struct image *begin_image(void) {
+    _Static_assert((int)SLAB_BYTES == (int)HUGE_PAGE, "a slab is aligned to its size");
+    static const struct slab_source huge_pages = {pages_alloc_huge, pages_free};
+
+    struct image *image = image_empty();
+    image->pool->source = &huge_pages;
+    return image;
+}
 
 /* ---- snapshot ---- */
 
@@ -46,7 +58,7 @@ static int replay_snapshot_record(void *ctx, const uint8_t *value, size_t len) {
 
 int kraft_load_snapshot(struct kraft *k, const char *path, struct snapshot_id id, struct image **image,
                         struct snapshot_read *s) {
-    struct image *empty = image_empty();
+    struct image *empty = begin_image();
     struct snapshot_replay r = {delta_begin(empty), id};
     int err = snapshot_read(k->o.fs, path, k->codec, replay_snapshot_record, &r, s);
     if (!err && delta_in_transaction(r.delta)) err = OE_CORRUPT;
@@ -358,7 +370,7 @@ int kraft_load(struct kraft *k, char **why) {
     int err = load_newest(k, &k->image, why);
     if (err) return err;
     if (k->image) from = k->snapshots.at[k->snapshots.n - 1];
-    if (!k->image) k->image = image_empty();
+    if (!k->image) k->image = begin_image();
 
     int64_t end = 0;
     kraft_reset_end(k, from);

@@ -7,6 +7,7 @@
 #include <pthread.h>
 
 #include "base/err.h"
+#include "base/io/pages.h"
 #include "base/random.h"
 #include "kafka/features/version.h"
 #include "node/cluster/image/delta.h"
@@ -94,6 +95,7 @@ static struct image *next(struct image *base, struct record_list *l) {
     struct image *i = image_ref(d->after);
     delta_free(d);
     image_unref(base);
+    page_free_released(i->pool);
     record_list_free(l);
     record_list_init(l);
     return i;
@@ -518,10 +520,14 @@ static void kept_images_keep_their_partitions(void **state) {
 }
 
 static struct image *large_topic(struct record_list *l, int32_t partitions) {
+    static const struct slab_source huge_pages = {pages_alloc_huge, pages_free};
+    struct image *empty = image_empty();
+    empty->pool->source = &huge_pages;
+
     record_list_init(l);
     add_topic(l, "t", 1);
     for (int32_t i = 0; i < partitions; i++) add_partition(l, 1, i, 0);
-    return next(image_empty(), l);
+    return next(empty, l);
 }
 
 static void a_change_copies_one_page_and_lists_one_partition(void **state) {
@@ -562,6 +568,7 @@ static void a_kept_image_holds_no_later_versions(void **state) {
         assert_int_equal(image_partition(image, "t", 1, i)->leader, 5);
     }
     image_unref(kept);
+    delta_free(delta_begin(image)); /* which frees what readers have released */
     assert_int_equal(image->pool->objects, PARTITIONS);
 
     record_add_remove_topic(&l, 0, &(struct remove_topic_record){.topic_id = id_of(1)});
@@ -585,6 +592,7 @@ static void versions_are_compared_across_others(void **state) {
     int while_kept = 0, afterwards = 0, backwards = 0;
     topic_diff(topic(first, "t"), topic(third, "t"), count_change, &while_kept);
     image_unref(second);
+    page_free_released(third->pool);
     topic_diff(topic(first, "t"), topic(third, "t"), count_change, &afterwards);
     topic_diff(topic(third, "t"), topic(first, "t"), count_change, &backwards);
     assert_true(while_kept == 4 && afterwards == 4 && backwards == 4);
