@@ -75,6 +75,12 @@ static void sync_group(struct member *m, const struct join_group_response *j) {
     free(assignments);
 }
 
+static int count_present(const struct rebalance *r) {
+    int n = 0;
+    for (int i = 0; i < r->o->clients; i++) n += r->members[i].present;
+    return n;
+}
+
 static void on_joined(struct member *m, const struct join_group_response *j) {
     switch (j->error_code) {
     case 0: break;
@@ -90,6 +96,9 @@ static void on_joined(struct member *m, const struct join_group_response *j) {
     default: fail("JoinGroup: error %d", j->error_code);
     }
     m->generation = j->generation_id;
+
+    /* The leader sees that others are still to join, so this generation's members must keep asking. */
+    if (j->members_n && j->members_n < count_present(m->r)) m->r->before = j->generation_id;
     sync_group(m, j);
 }
 
