@@ -128,7 +128,7 @@ void log_free_open(struct log *l) {
 
 void log_free(struct log *l) {
     ASSERT(!atomic_load(&l->pins));
-    log_lock(l); /* open_files.c may be at it */
+    mutex_lock(&l->lock); /* only open_files.c may have it, and briefly: a loop need not be left */
     log_free_open(l);
     logdir_flush_never(l);
     damage_clear(l);
