@@ -190,6 +190,10 @@ void sim_host_power_on(struct sim_host *h) { h->up = true; }
 void sim_host_limit_descriptors(struct sim_host *h, int n) {
     sim_note(h->sim, 9);
     h->descriptors_next = n;
+
+    /* Its clients' connections alone may need more than the old limit. A leak would use up this one, too. */
+    enum { ENOUGH = 400 };
+    if (!n && h->descriptors && h->descriptors < ENOUGH) h->descriptors = ENOUGH;
 }
 
 void sim_host_pause(struct sim_host *h, int64_t ns) {

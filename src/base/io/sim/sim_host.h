@@ -73,7 +73,8 @@ void sim_host_kill(struct sim_host *h);
 /* The machine loses power until sim_host_power_on: unsynced data is in doubt, and peers are not told. */
 void sim_host_power_off(struct sim_host *h);
 void sim_host_power_on(struct sim_host *h);
-/* Limits the open files and connections of each process that starts on the host from now on; 0: no limit. */
+/* Limits the open files and connections of each process that starts on the host from now on. 0: no limit,
+ * and the process that runs gets a higher one. */
 void sim_host_limit_descriptors(struct sim_host *h, int n);
 /* Stops the host's process for a while; the machine runs on. */
 void sim_host_pause(struct sim_host *h, int64_t ns);
