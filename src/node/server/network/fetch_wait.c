@@ -81,8 +81,12 @@ static void on_append(struct waiter *in_replica) { /* any thread, log lock held 
 
 /* ---- checking ---- */
 
+/* The references last until here: a `check` that ends the wait still uses the replicas for its response. */
 static void free_if_unused(struct fetch_wait *w) {
-    if (!w->request && !w->registered && atomic_load(&w->state) == IDLE) free(w);
+    if (w->request || w->registered || atomic_load(&w->state) != IDLE) return;
+
+    for (int i = 0; i < w->n; i++) replica_unref(w->waiters[i].replica);
+    free(w);
 }
 
 static void on_mail(struct mail *m) {
@@ -168,7 +172,6 @@ static void unregister(struct fetch_wait *w) {
         log_lock(p->log);
         replica_unwait(p, &w->waiters[i].in_replica);
         log_unlock(p->log);
-        replica_unref(p);
     }
 }
 

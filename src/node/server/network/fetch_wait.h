@@ -30,7 +30,7 @@ void fetch_wait_count_others(struct fetch_wait *w, int n);
 void fetch_wait_until(struct fetch_wait *w, int64_t until);
 /* The client may be gone: no fetch of the connection waits beyond `until` (monotonic ms), now or later. */
 void fetch_wait_limit(struct connection *c, int64_t until);
-/* Ends the waiting and frees it. */
+/* Ends the waiting and frees it. Within `check`, the replicas stay alive until that returns. */
 void fetch_wait_end(struct fetch_wait *w);
 
 #endif

@@ -21,8 +21,9 @@ struct fixture {
     struct replica *replica;
     struct mail mails[2];
     struct fetch_wait *wait;
-    int looks; /* that the next fetch needs */
-    bool told; /* the loop, that it has something to do */
+    int looks;     /* that the next fetch needs */
+    int refs_lost; /* by the replica while the wait ended */
+    bool told;     /* the loop, that it has something to do */
     sem_t disk, had_disk, looked, passed;
 };
 
@@ -76,7 +77,9 @@ static void send(struct fixture *f, void (*first)(struct mail *m), void (*second
 
 static void on_look(struct request *r, bool expired) {
     if (the->looks && the->looks--) return;
+    int refs = the->replica->refs;
     fetch_wait_end(the->wait);
+    the->refs_lost = refs - the->replica->refs;
     net_request_free(r->net, r);
     sem_post(&the->looked);
 }
@@ -154,11 +157,20 @@ static void a_fetch_of_a_locked_log_holds_up_nobody(void **state) {
     await(&f->looked);
 }
 
+/* If the topic has been deleted, the wait has the last reference. */
+static void a_replica_lives_until_the_fetch_is_answered(void **state) {
+    struct fixture *f = *state;
+    send(f, wait_for_the_partition, pass);
+    await(&f->looked);
+    assert_int_equal(f->refs_lost, 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_woken_fetch_outlives_the_thread_that_woke_it, begin, end),
         cmocka_unit_test_setup_teardown(a_woken_fetch_waits_for_no_other_disk, begin, end),
         cmocka_unit_test_setup_teardown(a_fetch_of_a_locked_log_holds_up_nobody, begin, end),
+        cmocka_unit_test_setup_teardown(a_replica_lives_until_the_fetch_is_answered, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
