@@ -48,6 +48,19 @@ static void take_over(const struct follow *f) {
 
 bool follow_is_current(const struct follow *f) { return still_follows(f); }
 
+/* Both with the log's lock held. Consumers read from followers too, and must hear of the new offsets. */
+static int cut_log(const struct follow *f, int64_t end) {
+    int err = log_truncate_to(f->replica->log, end, loop_wall(f->fetcher->loop));
+    replica_wake(f->replica);
+    return err;
+}
+
+static int empty_log(const struct follow *f, int64_t start) {
+    int err = log_truncate_fully(f->replica->log, start, loop_wall(f->fetcher->loop));
+    replica_wake(f->replica);
+    return err;
+}
+
 /* ---- waiting ---- */
 
 static void retry_after(struct follow *f, int64_t ms) {
@@ -184,7 +197,7 @@ static int fetch_again(struct follow *f, const char *why) {
     LOG_WARN("replica", "%s: %s: rebuilding the log from broker %d", log_name(log), why, f->link->leader);
     log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
     comparison_end(&f->comparison);
-    int err = log_truncate_fully(log, 0, now_ms);
+    int err = empty_log(f, 0);
     if (!err) purges_begin_fetching(&f->evidence, f->replica, f->link->losses);
     return err;
 }
@@ -201,11 +214,11 @@ static int open_log(struct follow *f, int64_t now_ms) {
     /* Without epochs the leader cannot find a divergence, so only what is committed stays. */
     if (!err && log_latest_epoch(log) < 0 && log_end_offset(log) > log_high_watermark(log)) {
         log_put_aside(log, log_high_watermark(log), now_ms, "the log has no leader epochs");
-        err = log_truncate_to(log, log_high_watermark(log), now_ms);
+        err = cut_log(f, log_high_watermark(log));
     }
 
     /* It may have led before the topic became a mirror. An epoch without records is not the source's. */
-    if (!err && replica_is_mirror(f->replica)) err = log_truncate_to(log, log_end_offset(log), now_ms);
+    if (!err && replica_is_mirror(f->replica)) err = cut_log(f, log_end_offset(log));
     return err;
 }
 
@@ -351,7 +364,7 @@ static int truncate_confirmed(struct follow *f, int64_t to, int64_t confirmed, i
 
     /* Nothing is left, and the leader has started over further back: begin as a new replica does. */
     bool lacks_beginning = realigns && to <= log_start_offset(log) && leader_start < to;
-    return lacks_beginning ? log_truncate_fully(log, 0, now_ms) : log_truncate_to(log, to, now_ms);
+    return lacks_beginning ? empty_log(f, 0) : cut_log(f, to);
 }
 
 static int truncate_log(struct follow *f, int64_t to, int64_t leader_start, const char *why) {
@@ -368,7 +381,7 @@ static int begin_at_batch(struct follow *f, const struct krecords *records) {
 
     int64_t base = batch_base_offset(records->p);
     if (base >= end || base < 0 || batch_last_offset(records->p) < end) return 0;
-    return log_truncate_fully(log, base, loop_wall(f->fetcher->loop));
+    return empty_log(f, base);
 }
 
 static bool ends_within_first_batch(const struct log *log, const struct krecords *records) {
@@ -522,8 +535,7 @@ static int handle_missed_purge(struct follow *f, const char *why) {
 static int apply_to_log(struct follow *f, const struct fetch_response_partition_data *r) {
     if (r->diverging_epoch.epoch >= 0) return truncate_at_divergence(f, r);
 
-    if (starts_too_late(f, r->log_start_offset))
-        return log_truncate_fully(f->replica->log, r->log_start_offset, loop_wall(f->fetcher->loop));
+    if (starts_too_late(f, r->log_start_offset)) return empty_log(f, r->log_start_offset);
 
     if (r->records.len > 0) {
         int err = replica_open(f->replica, loop_wall(f->fetcher->loop));
@@ -728,7 +740,7 @@ static int fit_to_leader(struct follow *f, int64_t now_ms) {
 
     LOG_INFO("replica", "%s: starts over at offset %lld, where the leader's log starts", log_name(log),
              (long long)f->leader_start);
-    return log_truncate_fully(log, f->leader_start, now_ms);
+    return empty_log(f, f->leader_start);
 }
 
 /* With the log's lock held. R-248 */
@@ -741,6 +753,7 @@ static int rebuild_log(struct follow *f, int64_t now_ms) {
     if (!err) err = log_rebuild(log, f->leader_end, now_ms);
     if (err) return err;
 
+    replica_wake(f->replica);
     f->knows_rebuild_end = true;
     if (!starts_over) return 0;
     LOG_WARN("replica", "%s: files are missing: rebuilding the log from broker %d", log_name(log),
@@ -782,7 +795,7 @@ static int check_start(struct follow *f, int64_t now_ms) {
                  log_name(log), f->link->leader);
 
     log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
-    err = log_truncate_fully(log, 0, now_ms);
+    err = empty_log(f, 0);
     if (!err && missed_rewind) log_note_rewind(log, p->last_rewind);
     return err;
 }

@@ -342,6 +342,36 @@ static void beyond_the_leaders_end(void **state) { /* R-223; leaders that know e
     assert_true(same_logs(w, 1, 2));
 }
 
+static int wakes;
+static void count_wake(struct waiter *waiter) { wakes++; }
+
+/* A consumer's idle partitions are not read again until their replicas wake it. */
+static void a_cut_wakes_consumers(void **state) {
+    struct world *w = *state;
+    begin(w);
+    append_some(w, 1, 5);
+    catch_up(w);
+    struct replica *p = replica_at(w, 2);
+    struct waiter consumer = {.wake = count_wake};
+    log_lock(p->log);
+    replica_wait(p, &consumer);
+    log_unlock(p->log);
+
+    struct follow *f = w->peers[1].follow;
+    for (int64_t end = 3; end < 10; end += 6) { /* it cuts its tail, and then starts over */
+        wakes = 0;
+        follow_set(f, FOLLOW_RESETS);
+        f->leader_start = f->leader_end = end;
+        follow_reset(f);
+        assert_int_equal(mark_at(w, 2), end);
+        assert_int_equal(wakes, 1);
+    }
+
+    log_lock(p->log);
+    replica_unwait(p, &consumer);
+    log_unlock(p->log);
+}
+
 static void a_log_may_start_within_a_batch(void **state) {
     struct world *w = *state;
     begin(w);
@@ -554,6 +584,7 @@ int main(void) {
         TEST(epochs_are_walked_back),
         TEST(out_of_range),
         TEST(beyond_the_leaders_end),
+        TEST(a_cut_wakes_consumers),
         TEST(a_log_may_start_within_a_batch),
         TEST(fenced_it_waits_for_the_metadata),
         TEST(what_comes_after_a_new_epoch_is_not_written),
