@@ -97,6 +97,7 @@ bool sim_read(struct sim_client *c, int32_t partition, int64_t *offset);
 /* The kinds of clients. */
 void sim_producer(struct sim_client *c);       /* acks=all; odd ones are idempotent */
 void sim_reader(struct sim_client *c);         /* fetches at random offsets until the cluster finishes */
+void sim_wide_reader(struct sim_client *c);    /* waits at the ends of many partitions */
 void sim_consumer(struct sim_client *c);       /* a member of the consumer group */
 void sim_committer(struct sim_client *c);      /* commits offsets of its group and reads them */
 void sim_transactor(struct sim_client *c);     /* counts in transactions */

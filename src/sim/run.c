@@ -17,7 +17,7 @@
 
 enum {
     CLUSTERS_MAX = 5,
-    CLIENTS_MAX = 18,
+    CLIENTS_MAX = 19,
     PRODUCERS = 4,
     GROUP_MEMBERS = SHARERS,
     FINISH_MS = 300000, /* a single member of a share group may have to read 30,000 records */
@@ -26,6 +26,7 @@ enum {
     SETTLE_MS = 3000,
     OUTAGE_MS = 8000, /* longer than a node repeats a request to the store */
     WALL_START_S = 1700000000,
+    WIDE_READER_EVERY = 5,
     SECURED_EVERY = 64
 };
 
@@ -98,6 +99,9 @@ static void start_clients(struct run *r, struct cluster *c) {
     if (c->victim) start_client(r, c, "ledger", 0, sim_ledger);
     if (c->victim) start_client(r, c, "examiner", 0, sim_examiner);
     if (c->tiered.store) start_client(r, c, "retainer", 0, sim_retainer);
+
+    /* This reader opens all logs of a broker, which would hide the faults of logs that nobody uses. */
+    if (r->options->seed % WIDE_READER_EVERY == 1) start_client(r, c, "wide", 0, sim_wide_reader);
 }
 
 /* Clients begin nothing new. What they have begun must finish, now that there are no faults. */

@@ -13,6 +13,8 @@ SEEDS, SECONDS = 310, 30
 # name: file, the original text (it must occur exactly once), its replacement, a word of the promises that the
 # bug breaks, and more changes; for single nodes
 PLANTED = {
+    "a resting partition misses its changes": (
+        "src/node/server/partitions/fetch_watch.c", "if (p->state != WATCHED_ABSENT) due", "if (p->state == WATCHED_ACTIVE) due", "H17"),
     "acknowledged before it is on the disk": (
         "src/node/storage/flush.c", "return l->open && l->end - log_flushed_offset(l) >=", "return 0 && l->end - log_flushed_offset(l) >=", "H"),
     "the journal is not replayed": (
@@ -47,6 +49,8 @@ PLANTED = {
 
 # the same for clusters of three nodes; after the word there may be a second change
 CLUSTER = {
+    "a follower does not wake its consumers": (
+        "src/node/replica/follow.c", "    if (moved) replica_wake(f->replica);", "    (void)moved;", "H17"),
     "a follower truncates to its high watermark": (
         "src/node/replica/follow.c", "if (!err && log_latest_epoch(log) < 0 && log_end_offset", "if (!err && log_end_offset", ""),
     "the leader does not look at the epoch that a follower has": (
