@@ -10,20 +10,24 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from lib.case import Skip, case, equal, main, wait_for
+from lib.case import Skip, case, check, equal, main, wait_for
 from lib.disks import PATIENCE, await_produce, create, error_of, produce_fields
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
 from server.full_disk_cases import connect, state
+from server.watch_slow_cases import open_files
 
 # Node 1 follows, and stays in every ISR. So each acknowledgement shows that it has written the record.
 SETTINGS = {"replica.lag.time.max.ms": 3600000, "broker.session.timeout.ms": 600000, "auto.leader.rebalance.enable": "false"}
 
 # A write to a segment waits while $STALLS has a file with its partition's name, and puts its thread's name there.
+# No thread starts while it has the file no-threads.
 STALLED_WRITES = """
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <errno.h>
 #include <libgen.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -48,6 +52,13 @@ static void stall(int fd) {
 ssize_t pwritev64(int fd, const struct iovec *v, int count, off_t at) {
     stall(fd);
     return ((ssize_t(*)(int, const struct iovec *, int, off_t))dlsym(RTLD_NEXT, "pwritev64"))(fd, v, count, at);
+}
+
+int pthread_create(pthread_t *thread, const pthread_attr_t *attr, void *(*run)(void *), void *arg) {
+    char flag[4096];
+    snprintf(flag, sizeof flag, "%s/no-threads", getenv("STALLS"));
+    if (!access(flag, F_OK)) return EAGAIN;
+    return ((typeof(pthread_create) *)dlsym(RTLD_NEXT, "pthread_create"))(thread, attr, run, arg);
 }
 """
 
@@ -135,6 +146,31 @@ def the_setting_counts_for_each_leader() -> None:
             equal(len(threads), 4, "threads that write at the same time")
             set_fetchers(nodes, 1)
         check_copies(nodes, "abcd")
+
+
+@case(seconds=200, needs=())
+def fetchers_share_a_thread_at_the_limit_of_threads() -> None:
+    with cluster({"a": 2}, num_replica_fetchers=2) as nodes:
+        flag = Path(nodes.folder, "no-threads")
+        flag.touch()
+        for topic, leader in {"b": 3, "c": 2}.items():
+            with connect(nodes[leader]) as c:
+                create(c, topic, [[leader, 5 - leader, 1]])
+            replicate(nodes, topic)
+
+        flag.unlink()
+        set_fetchers(nodes, 1)
+        check_copies(nodes, "abc")
+
+
+@case(seconds=200, needs=())
+def a_fetcher_lets_go_of_a_replica_that_has_moved_away() -> None:
+    """No later record of the metadata comes to its help."""
+    with cluster({"a": 2}, metadata_max_idle_interval_ms=0, log_segment_delete_delay_ms=0) as nodes:
+        check(open_files(nodes[1], "a"), "no file is open")
+        topics = [{"name": "a", "partitions": [{"partitionIndex": 0, "replicas": [2, 3]}]}]
+        nodes[3].ask("AlterPartitionReassignments", 0, topics=topics, timeoutMs=30000)
+        wait_for(lambda: not open_files(nodes[1], "a"), "the files to be closed")
 
 
 if __name__ == "__main__":

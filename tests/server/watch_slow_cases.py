@@ -51,12 +51,13 @@ class Server:
     def wait_for_fetch(self, partitions):
         wait_for(lambda: self.metric("purgatorysize", '"Fetch"') == partitions, "the fetch to wait")
 
-    def open_files(self, topic):
-        paths = []
-        for link in glob.glob(f"/proc/{self.node.process.pid}/fd/*"):
-            with contextlib.suppress(FileNotFoundError):
-                paths.append(os.readlink(link))
-        return [path for path in paths if f"/{topic}-" in path]
+
+def open_files(node, topic):
+    paths = []
+    for link in glob.glob(f"/proc/{node.process.pid}/fd/*"):
+        with contextlib.suppress(FileNotFoundError):
+            paths.append(os.readlink(link))
+    return [path for path in paths if f"/{topic}-" in path]
 
 
 @contextlib.contextmanager
@@ -269,10 +270,10 @@ def a_silent_consumer_keeps_no_deleted_file_open():
         server.produce("doomed", 0)
         positions = {**from_start("doomed"), ("doomed", 0): 1}
         consumers = [Consumer(server, session).settle(positions) for session in (False, True)]
-        check(server.open_files("doomed"), "no file is open")
+        check(open_files(server.node, "doomed"), "no file is open")
 
         server.delete("doomed")
-        wait_for(lambda: not server.open_files("doomed"), "the files to be closed")
+        wait_for(lambda: not open_files(server.node, "doomed"), "the files to be closed")
         for consumer in consumers:
             equal([p["errorCode"] for _, p in consumer.fetch(positions)], [3] * WIDE, "the errors")
 

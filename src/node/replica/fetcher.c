@@ -12,6 +12,7 @@
 #include "base/container_of.h"
 #include "base/id_list.h"
 #include "base/io/machine.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
 #include "node/cluster/image/image.h"
@@ -111,6 +112,9 @@ static void *fetcher_main(void *arg) {
 
 /* ---- the control thread ---- */
 
+static void destroy_fetcher(struct fetcher *fetcher);
+
+/* For the newest route. Any election may create one, so a limit of threads must not end the node. */
 static void start_fetcher(struct fetchers *fs) {
     struct fetcher *fetcher = xcalloc(1, sizeof *fetcher);
     fetcher->all = fs;
@@ -121,8 +125,17 @@ static void start_fetcher(struct fetchers *fs) {
     char name[24]; /* thread_start cuts it */
     snprintf(name, sizeof name, "fetcher-%d", fs->fetchers.n);
     int err = thread_start(&fetcher->thread, name, STACK, fetcher_main, fetcher);
-    ASSERT(err == 0);
-    vec_push(&fs->fetchers, fetcher);
+    if (!err) {
+        vec_push(&fs->fetchers, fetcher);
+        return;
+    }
+
+    LOG_LIMITED(LOG_WARN, "replica",
+                "cannot start a fetcher thread (%d are running): raise the limit of threads "
+                "(ulimit -u, TasksMax or pids.max)",
+                fs->fetchers.n);
+    destroy_fetcher(fetcher);
+    routes_share_thread(&fs->routes);
 }
 
 static struct orders *orders_of(struct fetchers *fs, int route) {
@@ -262,7 +275,7 @@ void fetchers_spread(struct fetchers *fs, int per_leader) { fs->routes.per_leade
 
 int fetchers_per_leader(const struct fetchers *fs) { return fs->routes.per_leader; }
 
-/* Its thread has ended. */
+/* Its thread has ended, or never started. */
 static void destroy_fetcher(struct fetcher *fetcher) {
     while (loop_deliver(fetcher->loop)) continue; /* orders, and flushes that have ended */
 

@@ -452,6 +452,7 @@ void replicas_leave(struct replicas *rs, const struct image_delta *delta) {
         }
     }
     deletions_begin(rs);
+    fetchers_send(rs->fetchers); /* their references keep the files open */
 }
 
 void replicas_spread(struct replicas *rs, int fetchers) {

@@ -33,7 +33,8 @@ static int choose_thread(struct routes *routes, const struct logdir *dir, int32_
 
     vec_each (route, &routes->all) {
         struct load *load = &loads[route->thread];
-        load->has_dir = route->dir == dir;
+        if (route->dir != dir) continue;
+        load->has_dir = true;
         load->has_leader |= route->leader == leader;
         load->routes += route->partitions > 0;
     }
@@ -71,6 +72,16 @@ int routes_place(struct routes *routes, int present, const struct logdir *dir, i
     }
     routes->all.at[best].partitions++;
     return best;
+}
+
+void routes_share_thread(struct routes *routes) {
+    struct route *newest = &routes->all.at[routes->all.n - 1];
+    routes->threads--;
+    ASSERT(newest->thread == routes->threads && routes->threads > 0);
+
+    newest->thread = 0;
+    for (const struct route *other = routes->all.at; other < newest; other++)
+        if (other->dir == newest->dir) newest->thread = other->thread;
 }
 
 void routes_leave(struct routes *routes, int route) {

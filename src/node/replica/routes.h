@@ -36,6 +36,9 @@ struct routes {
 /* Places a partition, and returns the index of its route in `all`. present: its route so far, or -1. It stays
  * there if that route still fits. */
 int routes_place(struct routes *routes, int present, const struct logdir *dir, int32_t leader);
+/* The newest route's thread cannot be started. The route gets an existing one, of its directory if there is
+ * any. This overrides rules 1 and 2. */
+void routes_share_thread(struct routes *routes);
 /* A partition no longer uses the route. */
 void routes_leave(struct routes *routes, int route);
 void routes_free(struct routes *routes);
