@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/id_list.h"
+#include "base/io/loop_turns.h"
 #include "base/vec.h"
 #include "base/container_of.h"
 #include "base/err.h"
@@ -219,6 +220,7 @@ struct round {
         struct timer timer;
         struct loop *loop;
         struct round *round;
+        uint64_t callback; /* the one that has read the letter */
     } mails[];
 };
 
@@ -228,16 +230,21 @@ static void round_back(struct mail *m) {
     free(r);
 }
 
-/* A burst that another thread is in the middle of, because it waits for a disk, has not passed. */
+/* Other threads may be in the middle of bursts. Only those that began before the letter was read count. */
 static void look_round(struct round_mail *m) {
     struct round *r = m->round;
-    if (loop_is_shared(m->loop))
+    if (!loop_has_ended_before(m->loop, m->callback))
         loop_timer_set(m->loop, &m->timer, loop_now(m->loop) + LOOK_ROUND_MS);
     else if (atomic_fetch_sub(&r->left, 1) == 1)
         loop_post(r->node->control->loop, &r->back);
 }
 
-static void round_passed(struct mail *m) { look_round((struct round_mail *)m); }
+static void round_passed(struct mail *mail) {
+    struct round_mail *m = container_of(mail, struct round_mail, mail);
+    m->callback = loop_latest_callback(m->loop);
+    look_round(m);
+}
+
 static void look_again(struct timer *t) { look_round(container_of(t, struct round_mail, timer)); }
 
 static void quiesce(void *arg, void (*then)(void *), void *then_arg) {
