@@ -6,10 +6,14 @@
 #include <string.h>
 
 #include "api/describe_topic_partitions.h"
+#include "base/io/loop_turns.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/topic_name.h"
 #include "node/server/network/access.h"
+#include "node/server/network/net.h"
+
+enum { MANY_TOPICS = 1000 }; /* sorting them would hold up the loop */
 
 struct page {
     struct request *request;
@@ -166,7 +170,12 @@ void handle_describe_topic_partitions(struct request *r, const struct describe_t
     if (p.left < 1) p.left = 1;
     p.out = request_alloc(r, sizeof *p.out);
     describe_topic_partitions_response_init(p.out);
+
+    size_t topics = p.all ? image_topics_n(p.image) : (size_t)in->topics_n;
+    uint32_t left = loop_hand_over_if(r->net->loop, topics >= MANY_TOPICS);
     int16_t error = list_names(&p);
+    loop_return(r->net->loop, left);
+
     int32_t most = error ? in->topics_n : p.n + p.denied_n;
     p.out->topics = request_array(r, (size_t)most, sizeof *p.out->topics);
     if (!p.out->topics) {
