@@ -89,6 +89,8 @@ static void configure_cluster(struct member *m, struct random *r) {
     override(m, "transaction.state.log.min.isr=%d", members < 3 ? 1 : 2);
     override(m, "share.coordinator.state.topic.replication.factor=%d", replicas);
     override(m, "share.coordinator.state.topic.min.isr=%d", members < 3 ? 1 : 2);
+    override(m, "share.coordinator.state.topic.prune.interval.ms=2000");
+    override(m, "share.coordinator.snapshot.update.records.per.snapshot=10");
     override(m, "num.replica.fetchers=%d", 1 + (int)random_below(r, 3));
     override(m, "replica.lag.time.max.ms=5000");
     override(m, "broker.session.timeout.ms=4000");

@@ -561,7 +561,9 @@ bool share_state_tick(struct share_state *s, struct shard_now now, struct shard_
 void share_state_written(struct share_state *s, void *after, int16_t error) {
     struct prune *p = after;
     if (!p) return;
-    if (!error) {
+
+    /* While commits are slow, several rounds may wait with the same offset. */
+    if (!error && p->offset != s->pruned) {
         ASSERT(p->offset > s->pruned);
         s->pruned = p->offset;
         s->env->prune(s->env->arg, s->partition, p->offset);

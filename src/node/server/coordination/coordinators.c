@@ -17,6 +17,7 @@
 #include "base/io/machine.h"
 #include "base/io/sim/sim.h"
 #include "base/io/thread.h"
+#include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"
@@ -266,27 +267,47 @@ static bool partition_exists(void *arg, const struct uuid *topic, int32_t partit
     return exists;
 }
 
-/* As DeleteRecords does: segments that are wholly below go with the next retention round. */
-static void prune(void *arg, int32_t partition, int64_t offset) {
-    struct coordinators *c = arg;
-    struct replica *p = replica_of(&c->threads->kinds[COORDINATOR_SHARE], partition);
-    if (!p) return;
-    if (!log_lock_within(p->log, HELD_MS)) { /* the next time, then */
-        replica_unref(p);
-        return;
-    }
-    bool ours = !p->deleted && log_is_open(p->log) && offset <= log_high_watermark(p->log);
+struct pruning {
+    struct job job;
+    struct node *node;
+    struct replica *replica;
+    int64_t offset;
+};
+
+/* As DeleteRecords does: segments that are wholly below go with the next retention round. On a worker. */
+static void prune_log(struct job *job) {
+    struct pruning *pruning = container_of(job, struct pruning, job);
+    struct housekeeping *housekeeping = pruning->node->partitions->housekeeping;
+    struct replica *p = pruning->replica;
+    int64_t offset = pruning->offset;
+    free(pruning);
+
+    log_lock(p->log);
+    bool ours =
+        !p->deleted && replica_leads(p) && log_is_open(p->log) && offset <= log_high_watermark(p->log);
     if (ours && offset > log_start_offset(p->log)) {
         int err = log_delete_records(p->log, offset);
         if (err)
             LOG_WARN("coord", "%s-%d: records before %lld cannot be deleted: %s", coord_share_kind.topic,
-                     partition, (long long)offset, oerr_text(err));
+                     p->index, (long long)offset, oerr_text(err));
         else
             replica_wake(p);
     }
     log_unlock(p->log);
     replica_unref(p);
-    if (c->node->partitions->housekeeping) housekeeping_wake(c->node->partitions->housekeeping);
+    if (housekeeping) housekeeping_wake(housekeeping);
+}
+
+/* It is called in the middle of a shard's step, where the loop cannot be left. */
+static void prune(void *arg, int32_t partition, int64_t offset) {
+    struct coordinators *c = arg;
+    struct replica *p =
+        c->node->workers ? replica_of(&c->threads->kinds[COORDINATOR_SHARE], partition) : NULL;
+    if (!p) return;
+
+    struct pruning *pruning = xmalloc(sizeof *pruning);
+    *pruning = (struct pruning){{.work = prune_log, .lane = log_dir(p->log)}, c->node, p, offset};
+    workers_submit(c->node->workers, &pruning->job);
 }
 
 /* ---- which partitions are ours ---- */
