@@ -76,6 +76,7 @@ struct loop {
     struct callback *running;
     uint64_t callbacks;
     int64_t woke_ns;
+    _Atomic int64_t busy_ns;
     struct {
         _Atomic int64_t minute, ns;
     } longest_stalls[2]; /* of the last even and the last odd minute */
@@ -269,6 +270,7 @@ static int wait_ms(struct loop *l) {
 
 static void measure_stall(struct loop *l) {
     int64_t now_ns = clock_mono_ns(), ns = now_ns - l->woke_ns, minute = now_ns / 1000000 / MINUTE_MS;
+    atomic_store_explicit(&l->busy_ns, l->busy_ns + ns, memory_order_relaxed);
     if (ns >= STALL_NS) relay_note_stall(&l->relay, now_ns);
 
     typeof(*l->longest_stalls) *longest = &l->longest_stalls[minute % 2];
@@ -276,6 +278,8 @@ static void measure_stall(struct loop *l) {
     longest->ns = ns;
     longest->minute = minute;
 }
+
+int64_t loop_busy_ns(const struct loop *l) { return l->busy_ns; }
 
 int64_t loop_longest_stall_ns(const struct loop *l) {
     int64_t minute = clock_mono_ms() / MINUTE_MS, ns = 0;

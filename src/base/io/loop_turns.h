@@ -1,5 +1,5 @@
 /* For the callbacks of a loop at which threads take turns (base/io/relay.h). Only the thread that has the
- * loop calls these functions. */
+ * loop calls these functions, unless they say otherwise. */
 #ifndef OTTLA_BASE_IO_LOOP_TURNS_H
 #define OTTLA_BASE_IO_LOOP_TURNS_H
 
@@ -16,5 +16,8 @@ uint32_t loop_hand_over_if(struct loop *l, bool is_long);
 uint64_t loop_latest_callback(const struct loop *l);
 /* Have all callbacks with a lower number returned? On a busy loop, later ones may overlap without end. */
 bool loop_has_ended_before(const struct loop *l, uint64_t callback);
+
+/* Any thread: the time that the loop has spent in callbacks, whichever thread had it. */
+int64_t loop_busy_ns(const struct loop *l);
 
 #endif

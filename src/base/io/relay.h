@@ -6,6 +6,7 @@
  * loop and goes on with it
  *  - at once, if the thread finds that it will take long, and says so (relay_hand_over);
  *  - otherwise if the thread is not back in time.
+ *
  * The first thread then waits until the loop is free: between two callbacks, or when the other thread leaves
  * it. Then it continues where it was.
  *

@@ -1,8 +1,8 @@
-/* Hands the bytes of a journaled log to the disk soon, without waiting for it, so that a trim of the journal has
- * little to wait for. It promises nothing: only a flush makes bytes durable.
+/* Hands the bytes of a journaled log to the disk soon, without waiting for it, so that a trim of the journal
+ * has little to wait for. It promises nothing: only a flush makes bytes durable.
  *
- * Other logs leave this to Linux. Writing back at once would make a stop quicker, but it slows a burst that the
- * page cache could have absorbed, and its neighbours. */
+ * Other logs leave this to Linux. Writing back at once would make a stop quicker, but it slows a burst that
+ * the page cache could have absorbed, and its neighbours. */
 #include "base/io/file_copy.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"

@@ -1,5 +1,5 @@
-/* Flushes logs that no request waits for: after a roll, by flush.ms, and for write-back. Each log directory has
- * a few jobs at a time, so that the sync of one large segment holds up no other log. */
+/* Flushes logs that no request waits for: after a roll, by flush.ms, and for write-back. Each log directory
+ * has a few jobs at a time, so that the sync of one large segment holds up no other log. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_FLUSHERS_H
 #define OTTLA_NODE_SERVER_PARTITIONS_FLUSHERS_H
 

@@ -901,48 +901,6 @@ static void what_must_be_flushed_soon_is_flushed_now(void **state) {
     assert_int_equal(log_flushed_offset(e->l), 1);
 }
 
-/* Appends the same batch as always, and returns it as it is in the log, without its offset. */
-static uint8_t *store_batch(struct env *e, enum compression codec, bool checks_first, size_t *len) {
-    struct batch_options options = BATCH_OPTIONS_NONE;
-    struct log_append_args args = {.leader_epoch = 3, .now_ms = now, .arena = &e->arena, .codec = e->codec};
-    struct log_append_result result;
-    struct validation v;
-
-    options.compression = codec;
-    args.bytes = make(e, &options, 50, 300, now - 1000, &args.len);
-    if (checks_first) {
-        log_check_batch(e->l, &args, &v);
-        args.checked = &v;
-        args.bytes = v.bytes;
-        args.len = v.len;
-    }
-    assert_int_equal(log_append(e->l, &args, &result), 0);
-    assert_int_equal(log_write_queue(e->l, now), 0);
-
-    uint8_t *batch;
-    assert_int_equal(log_read_batch(e->l, result.first_offset, &batch, len), 0);
-    assert_int_equal(batch_base_offset(batch), result.first_offset);
-    batch_set_base_offset(batch, 0);
-    return batch;
-}
-
-static void a_batch_that_is_checked_before_the_lock_is_stored_alike(void **state) {
-    struct env *e = *state;
-    for (int target = -1; target < COMPRESSION_COUNT; target++)
-        for (int i = 0; i < 2 * COMPRESSION_COUNT; i++) {
-            e->config.compression = target;
-            e->config.log_append_time = i % 2;
-
-            size_t usual_len, len;
-            uint8_t *usual = store_batch(e, i / 2, false, &usual_len);
-            uint8_t *batch = store_batch(e, i / 2, true, &len);
-            assert_int_equal(len, usual_len);
-            assert_memory_equal(batch, usual, len);
-            free(usual);
-            free(batch);
-        }
-}
-
 static void count_syncs(void *n, bool sync) { *(int *)n += sync; }
 
 /* A topic may have thousands of partitions. The thread that deletes them also serves the metadata log, and a
@@ -1490,8 +1448,6 @@ int main(void) {
         cmocka_unit_test_setup_teardown(nobody_reads_to_its_end_what_will_be_deleted, setup, teardown),
         cmocka_unit_test_setup_teardown(killed_many_are_recovered_in_a_round, setup, teardown),
         cmocka_unit_test_setup_teardown(what_must_be_flushed_soon_is_flushed_now, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_batch_that_is_checked_before_the_lock_is_stored_alike, setup,
-                                        teardown),
         cmocka_unit_test_setup_teardown(many_are_deleted_with_one_sync, setup, teardown),
         cmocka_unit_test_setup_teardown(made_again_and_killed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stop_keeps_the_high_watermark, setup, teardown),

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/io/clock.h"
+#include "base/io/loop_turns.h"
 #include "base/mem.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
@@ -74,7 +75,7 @@ static void update_rates(struct scrape *s, struct idle_watch *w) {
     if (now - w->at_ns >= LOOK_NS) {
         int64_t coordinators = s->open ? coordinators_cpu_ns(s->node->coordinators) : 0;
         int64_t passed = now - w->at_ns;
-        for (int i = 0; i < used; i++) nets += thread_cpu_ns(&s->node->network->nets[i]->thread);
+        for (int i = 0; i < used; i++) nets += loop_busy_ns(s->node->network->nets[i]->loop);
         struct kraft_status quorum;
         kraft_look(s->node->control->kraft, &quorum);
         struct connection_changes connections = connections_of(s->node->network);
