@@ -4,6 +4,7 @@ sources += files(
   'resolve.c', 'shmem.c', 'socket.c', 'space.c', 'stream.c', 'supervisor.c', 'thread.c', 'tls.c', 'waiting.c', 'worker.c',
 )
 sources += files('confine.c', 'confine_calls.c', 'private_dir.c')
+sources += files('tls_kernel.c', 'tls_key.c', 'tls_reader.c')
 subdir('objects')
 sources += files('folder_watch.c', 'foreign_file.c', 'readable.c')
 subdir('sim')

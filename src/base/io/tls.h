@@ -20,6 +20,9 @@ struct tls;
 
 enum { TLS_WHY = 256 };
 
+/* Call once, before a context's first connection. Its connections can then take their keys from OpenSSL,
+ * which saves copies, and which kernel TLS needs. */
+void tls_prepare_context(struct ssl_ctx_st *context);
 /* The server's side of an accepted connection. The context is counted; NULL: no memory. */
 struct tls *tls_server(struct ssl_ctx_st *context, int fd);
 /* The client's. host goes to the server (SNI) when it is a name; checks_name: the server's certificate must
@@ -30,6 +33,10 @@ struct tls *tls_client(struct ssl_ctx_st *context, int fd, const char *host, boo
  * failed, tls_why says why, and the peer was told. It may wait for a revocation list, though; a client under
  * this_thread.hurries gets OE_NOTFOUND instead, and calls again a little later. */
 int tls_handshake(struct tls *t);
+/* After the handshake: lets the kernel take over the encryption when tls_sendfile has much to send.
+ * All files that are sent must then have a descriptor. */
+void tls_allow_kernel(struct tls *t);
+bool tls_is_in_kernel(const struct tls *t);
 /* After OE_AGAIN of tls_handshake: for room to send, rather than for bytes. */
 bool tls_waits_to_write(const struct tls *t);
 /* Why the handshake or the connection has failed, for a human; "" if the peer just left. */

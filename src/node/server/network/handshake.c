@@ -133,6 +133,7 @@ static void watch(struct handshake *h, uint32_t events) {
 
 static void finish(struct handshake *h) {
     struct connection *c = h->connection;
+    if (h->listener->uses_kernel) tls_allow_kernel(h->tls);
     c->stream.tls = h->tls;
     c->handshake = NULL;
     bool known = name_client(c, h->listener);

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "kafka/wire/writer.h"
 #include "node/server/network/connection.h"
+#include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
 
@@ -128,6 +129,11 @@ static int report_short_file(void) {
     return OE_CORRUPT;
 }
 
+static void count_kernel_tls(const struct connection *c, int64_t bytes) {
+    struct measures *m = c->net->measures;
+    if (m && c->stream.tls && tls_is_in_kernel(c->stream.tls)) counter_add(&m->bytes_by_kernel_tls, bytes);
+}
+
 /* Sends a part of a file. What was sent (0: nothing now), or an error. The page cache may have lost it since
  * somebody looked, so the loop is left meanwhile. */
 static ssize_t send_file(const struct outbox *o, struct file *f, int64_t at, size_t n) {
@@ -135,6 +141,7 @@ static ssize_t send_file(const struct outbox *o, struct file *f, int64_t at, siz
     uint32_t left = loop_leave(loop);
     ssize_t sent = stream_sendfile(&o->connection->stream, f, at, n);
     loop_return(loop, left);
+    if (sent > 0) count_kernel_tls(o->connection, sent);
     if (sent == 0) return report_short_file();
     return sent == OE_AGAIN ? 0 : sent;
 }

@@ -15,6 +15,7 @@ struct tls_listener {
     struct tls_listener *next;
     char *name;
     bool sasl, inter_broker;
+    bool uses_kernel; /* kernel TLS was enabled and available when the listener opened */
     struct tls_cell cell;
     struct subject_rules *rules; /* ssl.principal.mapping.rules */
     uint8_t refused[32];         /* the settings that were refused last: said once */

@@ -1,7 +1,11 @@
 /* Two ends of a TLS connection on one thread, over a pair of sockets: what is sent arrives, whatever the
  * sockets take at a time; what epoll does not tell of is told; and who is not trusted, or speaks no TLS, is
- * known. */
+ * known. ottla's own records are checked against plain OpenSSL. tests/deploy/kernel_tls_slow_cases.py also
+ * runs this program on a kernel that has TLS. */
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,12 +18,14 @@
 #include <unistd.h>
 #include <cmocka.h>
 
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include "base/err.h"
 #include "base/io/file.h"
 #include "base/io/stream.h"
+#include "base/io/tls_kernel.h"
 
 enum { MUCH = 3 << 20 };
 
@@ -53,6 +59,8 @@ static void make_contexts(struct ends *e, bool trusts) {
     X509 *own = certificate(key);
     e->server_context = SSL_CTX_new(TLS_server_method());
     e->client_context = SSL_CTX_new(TLS_client_method());
+    tls_prepare_context(e->server_context);
+    tls_prepare_context(e->client_context);
     assert_true(SSL_CTX_use_certificate(e->server_context, own));
     assert_true(SSL_CTX_use_PrivateKey(e->server_context, key));
     SSL_CTX_set_verify(e->client_context, SSL_VERIFY_PEER, NULL);
@@ -117,7 +125,8 @@ static void transfer(struct ends *e, const uint8_t *bytes, struct file *f, size_
         }
         ssize_t k = stream_recv(&e->client, got, came % 3 ? 70001 : 333);
         assert_true(k > 0 || k == OE_AGAIN);
-        for (ssize_t i = 0; i < k; i++) assert_int_equal(got[i], byte_at(came + (size_t)i));
+        for (ssize_t i = 0; i < k; i++)
+            if (got[i] != byte_at(came + (size_t)i)) fail();
         if (k > 0) came += (size_t)k;
     }
     assert_int_equal(sent, n);
@@ -249,21 +258,40 @@ struct odd_client {
     int fd;
 };
 
-static void odd_client_open(struct odd_client *c) {
-    int pair[2], server = OE_AGAIN;
-    char byte;
+#define AES_128 "TLS_AES_128_GCM_SHA256"
+#define AES_256 "TLS_AES_256_GCM_SHA384"
+#define CHACHA "TLS_CHACHA20_POLY1305_SHA256" /* its records are left to OpenSSL */
+
+static void odd_client_prepare(struct odd_client *c, const char *suite) {
     make_contexts(&c->e, true);
-    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
+    assert_true(SSL_CTX_set_ciphersuites(c->e.client_context, suite));
+}
+
+static void odd_client_connect(struct odd_client *c, const int pair[2]) {
+    int server = OE_AGAIN;
+    char byte;
     c->e.server = (struct stream){.fd = pair[0], .tls = tls_server(c->e.server_context, pair[0])};
     c->fd = pair[1];
     c->ssl = SSL_new(c->e.client_context);
     SSL_set_fd(c->ssl, c->fd);
-    for (int i = 0; i < 20 && server == OE_AGAIN; i++) {
-        SSL_connect(c->ssl);
+    while (server == OE_AGAIN) {
+        int result = SSL_connect(c->ssl);
+        assert_true(result == 1 || SSL_want_read(c->ssl));
         server = tls_handshake(c->e.server.tls);
     }
     assert_int_equal(server, 0);
     assert_int_equal(SSL_read(c->ssl, &byte, 1), -1); /* session tickets */
+}
+
+static void odd_client_start(struct odd_client *c) {
+    int pair[2];
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
+    odd_client_connect(c, pair);
+}
+
+static void odd_client_open(struct odd_client *c, const char *suite) {
+    odd_client_prepare(c, suite);
+    odd_client_start(c);
 }
 
 static void odd_client_close(struct odd_client *c) {
@@ -292,7 +320,7 @@ static size_t waiting_at(int fd) {
 
 static void test_who_wishes_for_many_keys_is_left(void **state) {
     struct odd_client c = {0};
-    odd_client_open(&c);
+    odd_client_open(&c, CHACHA);
     assert_int_equal(wish(&c, 10), OE_AGAIN);
     assert_true(waiting_at(c.fd) > 0); /* answers */
     assert_int_equal(wish(&c, 100), OE_CLOSED);
@@ -302,9 +330,327 @@ static void test_who_wishes_for_many_keys_is_left(void **state) {
 static void test_who_takes_no_answers_is_left(void **state) {
     struct odd_client c = {0};
     ssize_t got = OE_AGAIN;
-    odd_client_open(&c);
+    odd_client_open(&c, CHACHA);
     for (int i = 0; i < 2000 && got == OE_AGAIN; i++) got = wish(&c, 20);
     assert_int_equal(got, OE_CLOSED);
+    odd_client_close(&c);
+}
+
+/* ---- ottla's own records ---- */
+
+/* Waits for data. 0: the connection has ended. */
+static int client_read(struct odd_client *c, void *to, int n) {
+    int got;
+    ERR_clear_error();
+    while ((got = SSL_read(c->ssl, to, n)) <= 0 && SSL_get_error(c->ssl, got) == SSL_ERROR_WANT_READ)
+        poll(&(struct pollfd){.fd = c->fd, .events = POLLIN}, 1, -1);
+    return got > 0 ? got : 0;
+}
+
+static void send_to_server(struct odd_client *c) {
+    char got[64];
+    ssize_t n;
+    assert_int_equal(SSL_write(c->ssl, "ask", 3), 3);
+    while ((n = stream_recv(&c->e.server, got, sizeof got)) == OE_AGAIN) continue;
+    assert_int_equal(n, 3);
+    assert_memory_equal(got, "ask", 3);
+}
+
+static void test_one_answer_serves_many_key_updates(void **state) {
+    struct odd_client c = {0};
+    char got[64];
+    odd_client_open(&c, AES_128);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(wish(&c, 20), OE_AGAIN);
+        send_to_server(&c);
+        assert_int_equal(stream_send(&c.e.server, "new", 3, false), 3);
+        assert_int_equal(waiting_at(c.fd), 5 + TLS_OVERHEAD + 3 + TLS_OVERHEAD);
+        assert_int_equal(client_read(&c, got, sizeof got), 3);
+    }
+    assert_int_equal(wish(&c, 100), OE_CLOSED);
+    odd_client_close(&c);
+}
+
+/* Takes the client's next record out of the socket, before the server sees it. */
+static size_t capture_record(struct odd_client *c, uint8_t record[256]) {
+    assert_int_equal(SSL_write(c->ssl, "a\0\0", 3), 3);
+    ssize_t n = read(c->e.server.fd, record, 256);
+    assert_in_range(n, TLS_OVERHEAD, 255);
+    return (size_t)n;
+}
+
+static void test_padded_records_arrive_byte_by_byte(void **state) {
+    struct odd_client c = {0};
+    uint8_t record[256], got[64];
+    odd_client_prepare(&c, AES_256);
+    assert_true(SSL_CTX_set_block_padding(c.e.client_context, 32));
+    odd_client_start(&c);
+
+    for (size_t room = 3; room < sizeof got; room++) {
+        size_t n = capture_record(&c, record);
+        got[room] = '!';
+        for (size_t i = 0; i < n; i++) {
+            assert_int_equal(write(c.fd, record + i, 1), 1);
+            assert_int_equal(stream_recv(&c.e.server, got, room), i + 1 < n ? OE_AGAIN : 3);
+            assert_false(stream_has_more(&c.e.server));
+        }
+        assert_memory_equal(got, "a\0\0", 3);
+        assert_int_equal(got[room], '!');
+    }
+    odd_client_close(&c);
+}
+
+static void test_a_changed_record_is_refused(void **state) {
+    for (int bit = 0; bit < 8 * (3 + TLS_OVERHEAD); bit += bit < 8 * TLS_HEADER ? 1 : 9) {
+        struct odd_client c = {0};
+        uint8_t record[TLS_CONTENT_MAX] = {0}, got[64] = {0}; /* enough bytes for a greater length */
+        odd_client_open(&c, AES_128);
+        capture_record(&c, record);
+        record[bit / 8] ^= (uint8_t)(1 << bit % 8);
+        assert_int_equal(write(c.fd, record, sizeof record), sizeof record);
+
+        assert_int_equal(stream_recv(&c.e.server, got, sizeof got), OE_CLOSED);
+        assert_int_equal(got[0], 0);
+        assert_int_equal(stream_send(&c.e.server, "more", 4, false), OE_CLOSED);
+        odd_client_close(&c);
+    }
+}
+
+static void expect_alert(struct odd_client *c, int alert) {
+    char byte;
+    assert_int_equal(stream_recv(&c->e.server, &byte, 1), OE_CLOSED);
+    assert_int_equal(client_read(c, &byte, 1), 0);
+    assert_int_equal(ERR_GET_REASON(ERR_get_error()), SSL_AD_REASON_OFFSET + alert);
+}
+
+static void test_a_repeated_record_is_refused(void **state) {
+    struct odd_client c = {0};
+    uint8_t record[256], got[64];
+    odd_client_open(&c, AES_256);
+    size_t n = capture_record(&c, record);
+    for (int i = 0; i < 2; i++) assert_int_equal(write(c.fd, record, n), n);
+
+    assert_int_equal(stream_recv(&c.e.server, got, sizeof got), 3);
+    assert_true(stream_has_more(&c.e.server));
+    expect_alert(&c, SSL_AD_BAD_RECORD_MAC);
+    odd_client_close(&c);
+}
+
+static void keep_client_key(const SSL *ssl, const char *line) {
+    struct tls_key *key = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
+    if (!strstr(line, "CLIENT_TRAFFIC_SECRET_0")) return;
+    assert_true(
+        OPENSSL_hexstr2buf_ex(key->secret, sizeof key->secret, &key->secret_len, strrchr(line, ' ') + 1, 0));
+}
+
+static void test_messages_after_the_handshake(void **state) {
+    enum { UPDATE = SSL3_MT_KEY_UPDATE, UNEXPECTED = SSL_AD_UNEXPECTED_MESSAGE, ACCEPTED = -1 };
+    static const struct {
+        int alert;
+        struct {
+            uint8_t type, n, content[6];
+        } records[2];
+    } cases[] = {
+        {ACCEPTED, {{TLS_HANDSHAKE, 2, {UPDATE, 0}}, {TLS_HANDSHAKE, 3, {0, 1, 0}}}},
+        {ACCEPTED, {{TLS_ALERT, 2, {1, SSL_AD_USER_CANCELLED}}}},
+        {ACCEPTED, {{0, 1, {TLS_DATA}}}}, /* no data, and padding */
+        {UNEXPECTED, {{0, 1, {0}}}},      /* only padding */
+        {UNEXPECTED, {{0, 1, {TLS_HANDSHAKE}}}},
+        {UNEXPECTED, {{SSL3_RT_CHANGE_CIPHER_SPEC, 1, {1}}}},
+        {UNEXPECTED, {{TLS_HANDSHAKE, 2, {UPDATE, 0}}, {TLS_DATA, 1, {'x'}}}},
+        {UNEXPECTED, {{TLS_HANDSHAKE, 6, {UPDATE, 0, 0, 1, 0, UPDATE}}}},
+        {UNEXPECTED, {{TLS_HANDSHAKE, 5, {SSL3_MT_CLIENT_HELLO, 0, 0, 1, 0}}}},
+        {UNEXPECTED, {{TLS_HANDSHAKE, 5, {SSL3_MT_NEWSESSION_TICKET, 0, 0, 1, 0}}}},
+        {SSL_AD_DECODE_ERROR, {{TLS_HANDSHAKE, 5, {UPDATE, 0, 0, 2, 0}}}},
+        {SSL_AD_DECODE_ERROR, {{TLS_ALERT, 1, {1}}}},
+        {SSL_AD_ILLEGAL_PARAMETER, {{TLS_HANDSHAKE, 5, {UPDATE, 0, 0, 1, 2}}}},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct odd_client c = {0};
+        struct tls_key key = {0};
+        odd_client_prepare(&c, AES_128);
+        SSL_CTX_set_app_data(c.e.client_context, &key);
+        SSL_CTX_set_keylog_callback(c.e.client_context, keep_client_key);
+        odd_client_start(&c);
+        assert_true(tls_key_start(&key));
+
+        for (size_t k = 0, n; k < 2 && (n = cases[i].records[k].n); k++) {
+            uint8_t record[64];
+            assert_true(tls_key_seal(&key, cases[i].records[k].type, cases[i].records[k].content, n, record));
+            assert_int_equal(write(c.fd, record, n + TLS_OVERHEAD), n + TLS_OVERHEAD);
+        }
+        assert_int_equal(stream_peer_gone(&c.e.server), cases[i].alert != ACCEPTED);
+        if (cases[i].alert != ACCEPTED) expect_alert(&c, cases[i].alert);
+
+        tls_key_free(&key);
+        odd_client_close(&c);
+    }
+}
+
+/* In TLS 1.3 a client's handshake is over before the server has judged its certificate. */
+static void test_a_late_alert_is_named(void **state) {
+    struct ends e;
+    int server, client;
+    char byte;
+    make_contexts(&e, true);
+    SSL_CTX_set_verify(e.server_context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+    connect_ends(&e, "broker", true);
+    shake(&e, &server, &client);
+
+    assert_int_equal(client, 0);
+    assert_int_equal(stream_recv(&e.client, &byte, 1), OE_CLOSED);
+    assert_non_null(strstr(tls_why(e.client.tls), "alert certificate required"));
+    end(&e);
+    free_contexts(&e);
+}
+
+/* ---- kernel TLS, or the fallback where the kernel lacks it ---- */
+
+enum { FILE_BYTES = 500001, SOCKET_BYTES = 64 << 10 };
+
+/* Connects by TCP, with buffers that a file does not fit into. */
+static void odd_client_start_for_kernel(struct odd_client *c) {
+    int port = 0, pair[2], one = 1;
+    const char *why;
+    int listener = socket_listen("127.0.0.1", &port, 1, &why);
+    struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons((uint16_t)port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    pair[1] = socket(AF_INET, SOCK_STREAM, 0);
+    socket_buffers(pair[1], 0, SOCKET_BYTES);
+    assert_int_equal(setsockopt(pair[1], IPPROTO_TCP, TCP_NODELAY, &one, sizeof one), 0);
+    assert_int_equal(connect(pair[1], (struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(fcntl(pair[1], F_SETFL, O_NONBLOCK), 0);
+
+    while ((pair[0] = socket_accept(listener, &(struct socket_peer){0})) == OE_AGAIN) continue;
+    close(listener);
+    socket_buffers(pair[0], SOCKET_BYTES, 0);
+    odd_client_connect(c, pair);
+    tls_allow_kernel(c->e.server.tls);
+}
+
+static struct file *make_file(size_t n) {
+    char path[] = "/tmp/test_tls.XXXXXX";
+    FILE *out = fdopen(mkstemp(path), "w");
+    for (size_t i = 0; i < n; i++) putc(byte_at(i), out);
+    assert_int_equal(fclose(out), 0);
+
+    struct file *f;
+    assert_int_equal(fs_open(fs_real(), path, FS_READ, &f), 0);
+    unlink(path);
+    return f;
+}
+
+/* Like a response: a head from memory, and the rest from the file. The client reads only if the socket is
+ * full. */
+static void send_file_to_client(struct odd_client *c, struct file *f) {
+    uint8_t got[TLS_CONTENT_MAX], head = byte_at(0);
+    assert_int_equal(stream_send(&c->e.server, &head, 1, true), 1);
+
+    for (size_t sent = 1, came = 0; came < FILE_BYTES;) {
+        ssize_t n = OE_AGAIN;
+        if (sent < FILE_BYTES) n = stream_sendfile(&c->e.server, f, (int64_t)sent, FILE_BYTES - sent);
+        if (n > 0) {
+            sent += (size_t)n;
+            continue;
+        }
+        assert_int_equal(n, OE_AGAIN);
+
+        int len = SSL_read(c->ssl, got, sizeof got);
+        assert_true(len > 0 || SSL_get_error(c->ssl, len) == SSL_ERROR_WANT_READ);
+        for (int i = 0; i < len; i++)
+            if (got[i] != byte_at(came++)) fail();
+        if (len <= 0) poll(&(struct pollfd){.fd = c->fd, .events = POLLIN}, 1, 1);
+    }
+}
+
+static void test_files_reach_every_kind_of_client(void **state) {
+    static const struct {
+        const char *suite;
+        int version;
+        uint8_t tickets, fragment_length;
+        bool suits_kernel;
+    } cases[] = {
+        {AES_128, TLS1_3_VERSION, 0, 0, true},
+        {AES_256, TLS1_3_VERSION, 3, 0, true},
+        {AES_256, TLS1_3_VERSION, 1, TLSEXT_max_fragment_length_1024, false},
+        {AES_256, TLS1_2_VERSION, 1, 0, false},
+        {CHACHA, TLS1_3_VERSION, 1, 0, false},
+    };
+    struct file *f = make_file(FILE_BYTES);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct odd_client c = {0};
+        odd_client_prepare(&c, cases[i].suite);
+        assert_true(SSL_CTX_set_max_proto_version(c.e.client_context, cases[i].version));
+        assert_true(SSL_CTX_set_tlsext_max_fragment_length(c.e.client_context, cases[i].fragment_length));
+        assert_true(SSL_CTX_set_num_tickets(c.e.server_context, cases[i].tickets));
+        odd_client_start_for_kernel(&c);
+
+        for (int k = 0; k < 2; k++) {
+            send_file_to_client(&c, f);
+            send_to_server(&c);
+        }
+        assert_int_equal(tls_is_in_kernel(c.e.server.tls),
+                         cases[i].suits_kernel && tls_kernel_is_available());
+
+        char byte;
+        stream_end(&c.e.server);
+        socket_end_sending(c.e.server.fd);
+        assert_int_equal(client_read(&c, &byte, 1), 0);
+        assert_int_equal(SSL_get_error(c.ssl, 0), SSL_ERROR_ZERO_RETURN); /* close_notify */
+        odd_client_close(&c);
+    }
+    file_unref(f);
+}
+
+static bool kernel_changes_keys(void) {
+    char counters[4096] = {0};
+    int fd = open("/proc/net/tls_stat", O_RDONLY);
+    assert_true(read(fd, counters, sizeof counters - 1) > 0);
+    close(fd);
+    return strstr(counters, "TlsTxRekeyOk");
+}
+
+static void update_key(struct odd_client *c, int type) {
+    assert_true(SSL_key_update(c->ssl, type));
+    send_to_server(c);
+}
+
+static void test_a_key_update_between_files(void **state) {
+    struct odd_client c = {0};
+    struct file *f = make_file(FILE_BYTES);
+    odd_client_prepare(&c, AES_256);
+    odd_client_start_for_kernel(&c);
+
+    update_key(&c, SSL_KEY_UPDATE_REQUESTED); /* the kernel starts with the second key */
+    send_file_to_client(&c, f);
+    update_key(&c, SSL_KEY_UPDATE_NOT_REQUESTED);
+    send_file_to_client(&c, f);
+
+    update_key(&c, SSL_KEY_UPDATE_REQUESTED);
+    if (!tls_is_in_kernel(c.e.server.tls) || kernel_changes_keys()) {
+        send_file_to_client(&c, f);
+    } else {
+        /* The client sees a closed connection, and no record that it cannot decrypt. */
+        char byte;
+        assert_int_equal(stream_send(&c.e.server, "old", 3, false), OE_CLOSED);
+        stream_end(&c.e.server);
+        socket_end_sending(c.e.server.fd);
+        assert_int_equal(client_read(&c, &byte, 1), 0);
+        assert_int_equal(ERR_GET_REASON(ERR_get_error()), SSL_R_UNEXPECTED_EOF_WHILE_READING);
+    }
+    file_unref(f);
+    odd_client_close(&c);
+}
+
+static void test_a_truncated_file_ends_early(void **state) {
+    struct odd_client c = {0};
+    struct file *f = make_file(1000);
+    odd_client_prepare(&c, AES_256);
+    odd_client_start_for_kernel(&c);
+
+    assert_int_equal(stream_sendfile(&c.e.server, f, 0, FILE_BYTES), 1000);
+    assert_int_equal(stream_sendfile(&c.e.server, f, 1000, FILE_BYTES - 1000), 0);
+    file_unref(f);
     odd_client_close(&c);
 }
 
@@ -319,6 +665,15 @@ int main(void) {
         cmocka_unit_test(test_who_only_says_goodbye_has_gone),
         cmocka_unit_test(test_who_wishes_for_many_keys_is_left),
         cmocka_unit_test(test_who_takes_no_answers_is_left),
+        cmocka_unit_test(test_one_answer_serves_many_key_updates),
+        cmocka_unit_test(test_padded_records_arrive_byte_by_byte),
+        cmocka_unit_test(test_a_changed_record_is_refused),
+        cmocka_unit_test(test_a_repeated_record_is_refused),
+        cmocka_unit_test(test_messages_after_the_handshake),
+        cmocka_unit_test(test_a_late_alert_is_named),
+        cmocka_unit_test(test_files_reach_every_kind_of_client),
+        cmocka_unit_test(test_a_key_update_between_files),
+        cmocka_unit_test(test_a_truncated_file_ends_early),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -73,6 +73,7 @@ static const struct {
                 {METRIC_CONNECTIONS_CLOSED, offsetof(struct measures, connections_closed), false},
                 {METRIC_CONNECTIONS_IDLE, offsetof(struct measures, connections_idle), false},
                 {METRIC_CONNECTIONS_MADE, offsetof(struct measures, connections), false},
+                {METRIC_KERNEL_TLS_BYTES, offsetof(struct measures, bytes_by_kernel_tls), false},
                 {METRIC_CLIENTS_KNOWN, offsetof(struct measures, known[0]), false},
                 {METRIC_CLIENTS_REFUSED, offsetof(struct measures, refused[0]), false},
                 {METRIC_CLIENTS_KNOWN_AGAIN, offsetof(struct measures, known[1]), false},
