@@ -177,7 +177,10 @@ void log_put_high_watermark(struct log *l, int64_t offset) {
 
     struct log_group *group = l->group;
     l->high_watermark = offset;
-    if (group) set_flag(&group->is_outdated);
+    if (group) {
+        set_flag(&group->is_outdated);
+        set_flag(&group->is_unchecked);
+    }
     set_flag(&l->dir->marks_moved);
 }
 
@@ -229,7 +232,7 @@ static int look_for_logs(struct logdir *d, bool all) {
 
     struct log_group *group;
     for (int i = 0; !err && (group = logdir_group(d, i)); i++) {
-        if (!all && !group->is_outdated) continue;
+        if (!atomic_exchange(&group->is_unchecked, false) && !all) continue;
 
         struct pinned p = logdir_pin_group(d, group);
         for (size_t k = 0; k < p.count && !err; k++) err = logdir_look_for(d, p.logs[k], since);

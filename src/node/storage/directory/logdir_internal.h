@@ -42,7 +42,8 @@ struct log_group {
     struct log *logs[GROUP_LOGS];
     struct strbuf lines; /* their high watermarks; with `checkpointing`, like line_count */
     int line_count;
-    _Atomic bool is_outdated; /* the lines are */
+    _Atomic bool is_outdated;  /* the lines are */
+    _Atomic bool is_unchecked; /* one of its logs was written since their files were last looked for */
 };
 
 struct stored_logs {

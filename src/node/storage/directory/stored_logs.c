@@ -38,7 +38,7 @@ void stored_logs_add(struct logdir *d, struct log *l) {
         group->logs[group->count++] = l;
         d->stored.count++;
     }
-    group->is_outdated = true;
+    group->is_outdated = group->is_unchecked = true;
 }
 
 void logdir_note_stored(struct log *l) {
