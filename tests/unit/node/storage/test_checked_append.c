@@ -14,7 +14,7 @@
 
 static const int64_t now_ms = INT64_C(1700000000000);
 
-/* Appends the same records each time. The caller frees their batch, which is as in the log, but at offset 0. */
+/* Appends the same records each time. The caller frees their batch as stored, but at offset 0. */
 static uint8_t *store_batch(struct log *l, enum compression compression, bool checks_first, size_t *len) {
     struct arena arena;
     struct batch_builder builder;
@@ -62,7 +62,7 @@ static void with_every_codec_and_kind_of_timestamp(void **state) {
     assert_int_equal(logdir_open(&options, &dir), 0);
     assert_int_equal(logdir_create_log(dir, "t", 0, &(struct uuid){{1}}, &config, &l), 0);
 
-    for (config.compression = -1; config.compression < COMPRESSION_COUNT; config.compression++)
+    for (config.compression = -1; config.compression < (int)COMPRESSION_COUNT; config.compression++)
         for (int i = 0; i < 2 * COMPRESSION_COUNT; i++) {
             size_t usual_len, len;
             config.log_append_time = i % 2;
