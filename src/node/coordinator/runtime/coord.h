@@ -102,6 +102,7 @@ struct coord_op {
     bool is_skipped;                   /* coord_submit leaves it out, so it is never done */
     uint64_t guard;                    /* for what it writes within a transaction, see coord_batch */
     int16_t error;                     /* set when a COORD_MARKER is done */
+    int32_t partitions_asked;          /* set when an op for all partitions is done: how many it covers */
     struct arena *arena;               /* for the response; only the coordinator may touch it meanwhile */
     const void *response;              /* set when done; in the arena. NULL: no memory */
     void (*done)(struct coord_op *op); /* coordinator's thread; the op belongs to the owner again */
@@ -129,7 +130,8 @@ bool coord_stop(struct coord *c);
 
 /* [any] The partition that a key belongs to. */
 int32_t coord_partition_of(const struct coord *c, struct kstr key);
-/* [any] How many of its partitions are loaded, and serve requests. */
+/* [any] How many of its partitions are loaded, and serve requests. That may change while a list is made, so
+ * only the op's partitions_asked tells whether the list is complete. */
 int32_t coord_count_active(const struct coord *c);
 /* [any] The topic was created with another number of partitions than expected. Call before the first
  * election. */

@@ -150,6 +150,7 @@ static void ask_all(struct coord *c, struct coord_op *op) {
             return;
         }
         if (!p || p->state != COORD_ACTIVE) continue;
+        op->partitions_asked++;
         if (!c->kind->count(p->shard)) continue;
         c->kind->step(p->shard, op, coord_now(c), &r);
         ASSERT(!r.records_n && !r.after);

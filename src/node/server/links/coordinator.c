@@ -36,7 +36,7 @@ static void finish(struct intake *x, int16_t error) {
     x->done(x->arg, &x->out);
 }
 
-static void on_group_done(struct coord_op *op) { /* coordinators' thread */
+static void on_group_done(struct coord_op *op) { /* the group's thread */
     struct intake *x = op->owner;
     int16_t error = op->response ? *(const int16_t *)op->response : KERR_UNKNOWN_SERVER_ERROR;
 
@@ -110,14 +110,14 @@ static void submit(struct intake *x, const struct list_groups_response *listed) 
     coord_submit(x->coord, x->ops, n);
 }
 
-static void on_listed(struct coord_op *op) { /* coordinators' thread */
+static void on_listed(struct coord_op *op) { /* any coordinator thread */
     struct intake *x = op->owner;
     const struct list_groups_response *listed = op->response;
 
     /* A broker that has not heard of its election yet lists no group of that partition, and no error. */
     if (!listed || listed->error_code)
         finish(x, listed ? listed->error_code : KERR_UNKNOWN_SERVER_ERROR);
-    else if (coord_count_active(x->coord) != x->in->partitions_led)
+    else if (op->partitions_asked != x->in->partitions_led)
         finish(x, KERR_NOT_COORDINATOR);
     else
         submit(x, listed);

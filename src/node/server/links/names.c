@@ -16,7 +16,7 @@
 
 enum { TIMEOUT_MS = 2500 };
 
-/* ---- the answering broker; the coordinators' thread ---- */
+/* ---- the answering broker; any coordinator thread ---- */
 
 struct census {
     struct coord *groups, *transactions;
@@ -59,6 +59,8 @@ static void on_groups_listed(struct coord_op *op) {
         finish(census, listed ? listed->error_code : KERR_UNKNOWN_SERVER_ERROR);
         return;
     }
+
+    census->out.partitions_served = census->list_of_transactions.partitions_asked + op->partitions_asked;
 
     int32_t n = listed->groups_n;
     struct group_link_question *questions = arena_calloc(census->arena, (size_t)n + 1, sizeof *questions);
@@ -121,10 +123,6 @@ void names_report(struct node *n, const struct mirror_commits_request *in, struc
                               .arg = arg,
                               .transaction_list.request = &census->list_transactions};
     list_transactions_request_init(&census->list_transactions);
-
-    /* Counted first: a partition that is loaded meanwhile may be missing from the lists. */
-    census->out.partitions_served =
-        coord_count_active(census->groups) + coord_count_active(census->transactions);
 
     census->list_of_transactions = (struct coord_op){.api = TXN_API_LIST,
                                                      .request = &census->transaction_list,

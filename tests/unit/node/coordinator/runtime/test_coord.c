@@ -794,6 +794,31 @@ static void list_all(void **state) {
     end(w);
 }
 
+/* The first member of a team loads a partition while the list is with the second. */
+static void list_counts_the_partitions_that_it_covers(void **state) {
+    static const struct list_groups_request q;
+    struct world *w = begin();
+    struct loop *second = loop_create();
+    struct coord_log_ops ops = {
+        .arg = w, .append = fake_append, .max_batch = fake_max_batch, .read = fake_read};
+    struct coord *team[] = {w->coord, coord_create(second, w->workers, &w->config, &ops, PARTITIONS, 2)};
+    coord_form_team(team, 2);
+    coord_elected(w->coord, 0, 0);
+    while (coord_count_active(w->coord) < 1) pause_ms(1);
+
+    struct ask *list = submit(w, GROUP_API_LIST, 5, &q);
+    coord_elected(w->coord, 2, 0);
+    while (coord_count_active(w->coord) < 2) pause_ms(1);
+    assert_false(is_answered(list));
+    loop_deliver(second);
+    assert_int_equal(await(list)->op.error, KERR_NONE);
+    assert_int_equal(list->op.partitions_asked, 1);
+
+    coord_destroy(team[1]);
+    loop_destroy(second);
+    end(w);
+}
+
 /* If a list does not fit into the request's memory, the response has none. */
 static void list_too_long(void **state) {
     struct world *w = begin();
@@ -997,6 +1022,7 @@ int main(void) {
         cmocka_unit_test(time_moves),
         cmocka_unit_test(assignment_may_be_lost),
         cmocka_unit_test(list_all),
+        cmocka_unit_test(list_counts_the_partitions_that_it_covers),
         cmocka_unit_test(list_too_long),
         cmocka_unit_test(many_at_once),
         cmocka_unit_test(large_expiry),
