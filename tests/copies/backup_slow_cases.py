@@ -47,6 +47,31 @@ def passes(work):
     return work()
 
 
+@case(300, needs=())
+def damage_to_saved_records_of_a_compacted_topic_stops_no_backup():
+    with cluster(2) as source, folder_backup() as backup, folder_backup() as fresh:
+        node = source.nodes[1]
+        source.ottla("topic", "create", "t", "-r", "2", "-c", "cleanup.policy=compact")
+        for key in b"first", b"second":
+            source.append("t", records.batch([(key, os.urandom(200000), [])]))
+        backup.create(source)
+
+        # The damage waits for a repair while the other replica is down.
+        for stopped in source.nodes[2], node:
+            stopped.signal(signal.SIGTERM)
+            stopped.ended()
+        segment = pathlib.Path(node.data, "t-0", f"{0:020}.log")
+        segment.write_bytes(segment.read_bytes().replace(b"first", b"worst"))
+        node.start()
+        source.nodes.in_sync(node, "t", 1)
+        source.append("t", records.batch([(b"third", b"x", [])]))
+
+        backup.create(source, "--timeout-ms", 5000)
+        check(any(b"third" in path.read_bytes() for path in backup.files()), "the new record is not saved")
+        backup.said("may be damaged")
+        fresh.fails("its first records", "create", "-b", source.bootstrap, "--timeout-ms", 5000)
+
+
 @case(1200, needs=("java",))
 def apache_kafka_2_1_is_saved_though_its_last_batches_are_compacted_away():
     """It has no topic ids, and no request for quotas."""

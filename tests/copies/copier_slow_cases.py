@@ -488,6 +488,21 @@ def a_tail_that_was_written_again_and_compacted_is_noticed():
         wait_for(lambda: target.ends("whole") == source.ends("whole"), "the mirror of a source that has only compacted its tail", 60)
 
 
+@case(400, needs=())
+def a_config_topic_that_takes_over_a_minute_to_read_gets_its_mirror():
+    line = Line()
+    with cluster(SOURCE_ID, line=line) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("configs", cleanup_policy="compact")
+        for number in range(62):  # each takes a fetch
+            source.write("configs", [(b"connector-%d" % number, b'{"properties":{}}'.ljust(530000), ())])
+
+        line.delay = 0.25
+        target.link(CREATE, source=line.address)
+        line.delay = 0.5
+        wait_for(lambda: target.leader("configs"), "the mirror", 300, pause=1)
+
+
 @case(200, needs=())
 def another_cluster_at_the_address_is_never_copied():
     with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:

@@ -195,7 +195,7 @@ static int survey_once(struct creation *creation, bool is_last, bool *is_outdate
     if (saved_services_read(backup, &creation->services)) return BACKUP_FAILED;
     if (leave_out_offline_topics(creation)) return BACKUP_FAILED;
     if (digest_topics(backup, selection, &before)) return BACKUP_FAILED;
-    int status = survey_cluster(backup, selection, &creation->point, &creation->leaders);
+    int status = survey_cluster(backup, selection, &creation->base, &creation->point, &creation->leaders);
     if (digest_topics(backup, selection, &after)) return BACKUP_FAILED;
     if (digest_coordinators(backup, &coordinators_after)) return BACKUP_FAILED;
 

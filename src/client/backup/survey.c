@@ -182,7 +182,7 @@ static int note_configs(struct backup *backup, struct point *point, int first, i
 }
 
 /* After a failure, which is the backup's, it returns false. */
-static bool scan_for_connectors(struct backup *backup, struct leader *leader) {
+static bool scan_for_connectors(struct backup *backup, struct leader *leader, bool was_saved) {
     struct backup_worker *worker = &backup->main;
     struct leaders leaders = backup_leaders(worker, leader, 1);
     struct offset_at start = {.timestamp = OFFSET_EARLIEST}, end = {.timestamp = OFFSET_LATEST};
@@ -198,7 +198,7 @@ static bool scan_for_connectors(struct backup *backup, struct leader *leader) {
         struct fetch_request_fetch_partition asked;
         fetch_request_fetch_partition_init(&asked);
         asked.fetch_offset = scan.next;
-        asked.partition_max_bytes = CONFIG_SCAN_BYTES;
+        asked.partition_max_bytes = config_scan_fetch_bytes(&scan);
 
         arena_reset(&worker->admin.arena);
         code = backup_fetch(worker, leader, &asked, &worker->admin.arena, &answer);
@@ -214,6 +214,15 @@ static bool scan_for_connectors(struct backup *backup, struct leader *leader) {
         if (code) code = leaders_retry(&leaders, code);
     }
 
+    /* Damage to records that the backup already has must not keep it from saving new ones. */
+    if (code == KERR_OFFSET_NOT_AVAILABLE && was_saved) {
+        backup_warn(backup,
+                    "topic '%.*s' cannot be read at offset %lld, and may be damaged there; see `ottla "
+                    "cluster health`",
+                    leader->topic.len, leader->topic.s, (long long)scan.next);
+        return scan.is_ottlas;
+    }
+
     const char *why = code == KERR_OFFSET_NOT_AVAILABLE
                           ? "they may be damaged. To skip this check for connectors' passwords, list the "
                             "topic's name in --topics"
@@ -222,7 +231,7 @@ static bool scan_for_connectors(struct backup *backup, struct leader *leader) {
     return !code && scan.is_ottlas;
 }
 
-static bool holds_connectors(struct backup *backup, const struct point_topic *topic,
+static bool holds_connectors(struct backup *backup, const struct point *base, const struct point_topic *topic,
                              struct leader_list *leaders) {
     bool needs_scan = false;
     point_each (config, &topic->configs) {
@@ -231,8 +240,13 @@ static bool holds_connectors(struct backup *backup, const struct point_topic *to
         needs_scan |= config_scan_is_needed(topic->partitions.n, key, value);
     }
 
-    for (int i = 0; needs_scan && !backup->failed && i < leaders->n; i++)
-        if (kstr_is(leaders->at[i].topic, topic->name)) return scan_for_connectors(backup, &leaders->at[i]);
+    if (!needs_scan) return false;
+
+    const struct point_topic *saved = point_find_topic(base, topic->name);
+    bool was_saved = saved && uuid_equal(&saved->id, &topic->id);
+    for (int i = 0; !backup->failed && i < leaders->n; i++)
+        if (kstr_is(leaders->at[i].topic, topic->name))
+            return scan_for_connectors(backup, &leaders->at[i], was_saved);
     return false;
 }
 
@@ -245,7 +259,7 @@ static void drop_leaders(struct leader_list *leaders, const char *topic) {
 
 /* Rules 4 and 5 of client/services/renamed.h. */
 static int drop_marked_topics(struct backup *backup, const struct backup_selection *selection,
-                              struct point *point, struct leader_list *leaders) {
+                              const struct point *base, struct point *point, struct leader_list *leaders) {
     struct point_names *marked = &point->marked;
     marked->at = arena_calloc(&point->texts, (size_t)point->topics.n + 1, sizeof *marked->at);
     ASSERT(marked->at && !marked->n);
@@ -253,7 +267,7 @@ static int drop_marked_topics(struct backup *backup, const struct backup_selecti
     int kept = 0;
     vec_each (topic, &point->topics) {
         if (renamed_is_listed(selection->topics_text, kstr_of(topic->name)) ||
-            !holds_connectors(backup, topic, leaders)) {
+            !holds_connectors(backup, base, topic, leaders)) {
             point->topics.at[kept++] = *topic;
             continue;
         }
@@ -433,8 +447,8 @@ static int note_quotas(struct backup_worker *worker, struct point *point) {
     return 0;
 }
 
-int survey_cluster(struct backup *backup, const struct backup_selection *selection, struct point *point,
-                   struct leader_list *leaders) {
+int survey_cluster(struct backup *backup, const struct backup_selection *selection, const struct point *base,
+                   struct point *point, struct leader_list *leaders) {
     /* A broker that is cut off would leave out the topics and partitions that have been created since. */
     leaders_avoid_cut_off_broker(&backup->main.admin);
 
@@ -444,7 +458,7 @@ int survey_cluster(struct backup *backup, const struct backup_selection *selecti
         int left = point->topics.n - first;
         status = note_configs(backup, point, first, left < TOPICS_PER_REQUEST ? left : TOPICS_PER_REQUEST);
     }
-    if (!status) status = drop_marked_topics(backup, selection, point, leaders);
+    if (!status) status = drop_marked_topics(backup, selection, base, point, leaders);
 
     if (!status && !(selection->without & BACKUP_ACLS)) status = note_acls(&backup->main, point);
     if (!status && !(selection->without & BACKUP_QUOTAS)) status = note_quotas(&backup->main, point);

@@ -11,8 +11,8 @@ struct leader_list {
 
 /* Fills a fresh point, whose partitions then have a start and an end but no objects. *leaders gets one entry
  * for each partition, in the point's order. Whatever cannot be read is a failure. A leader that stays
- * unconfirmed is none: what it has is worth saving. */
-int survey_cluster(struct backup *backup, const struct backup_selection *selection, struct point *point,
-                   struct leader_list *leaders);
+ * unconfirmed is none: what it has is worth saving. `base` is the last point, and may be empty. */
+int survey_cluster(struct backup *backup, const struct backup_selection *selection, const struct point *base,
+                   struct point *point, struct leader_list *leaders);
 
 #endif

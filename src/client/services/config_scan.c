@@ -6,7 +6,7 @@
 #define SESSION_KEY "session-key"
 #define STAMP_KEY "ottla-workers" /* Kafka Connect passes over a key that it does not know */
 
-enum { STAMP_BYTES = 64 };
+enum { STAMP_BYTES = 64, FIRST_FETCH_BYTES = 64 << 10, FETCH_BYTES = 1 << 20 };
 
 /* How the keys of KafkaConfigBackingStore begin, and a member that their values have. */
 static const struct {
@@ -23,6 +23,10 @@ static bool contains(struct kstr text, const char *part) {
 
 bool config_scan_is_needed(int32_t partitions, struct kstr key, struct kstr value) {
     return partitions == 1 && kstr_is(key, "cleanup.policy") && contains(value, "compact");
+}
+
+int32_t config_scan_fetch_bytes(const struct config_scan *scan) {
+    return scan->has_format ? FETCH_BYTES : FIRST_FETCH_BYTES;
 }
 
 static bool has_format(struct kstr key, struct kstr value) {

@@ -10,18 +10,18 @@
 #include "api/fetch.h"
 #include "client/state/table.h"
 
-enum { CONFIG_SCAN_BYTES = 64 << 10 }; /* for one fetch */
-
 /* Begins as zeros, with `next` at the start of the log. */
 struct config_scan {
     int64_t next; /* the offset to fetch */
     bool is_done;
     bool is_ottlas;  /* the result */
-    bool has_format; /* private */
+    bool has_format; /* of Kafka Connect, so the scan reads the whole log */
 };
 
 /* Can a topic with so many partitions and this setting hold configurations? Ask for each of its settings. */
 bool config_scan_is_needed(int32_t partitions, struct kstr key, struct kstr value);
+/* How much the next fetch should ask for. */
+int32_t config_scan_fetch_bytes(const struct config_scan *scan);
 /* Takes the answer to a fetch at `next`, which has no error and which no quota has emptied. false: it has
  * no record, although the log goes on. Apache Kafka may have compacted the rest away (KAFKA-17076), but ottla
  * only holds records back for a while. */

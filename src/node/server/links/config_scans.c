@@ -41,8 +41,22 @@ const struct config_scan *config_scans_result(const struct work *w, const source
 void config_scans_expire(struct work *w) {
     if (clock_mono_ms() - w->config_scans_ms < KEEP_MS) return;
 
+    struct hashmap kept;
+    hashmap_init(&kept, w->task->node->seed);
+    hashmap_each (const source_topic, source, &w->source_topics) {
+        struct topic_scan *topic = find_scan(w, source);
+        if (!topic || work_topic(w, source->name)) continue;
+        if (topic->scan.is_done && !topic->scan.has_format) continue;
+
+        /* A long log may take more than KEEP_MS to read, so its scan goes on where it is. */
+        topic->scan.is_done = false;
+        hashmap_del(&w->config_scans, topic->name, (size_t)source->name.len);
+        hashmap_put(&kept, topic->name, (size_t)source->name.len, topic);
+    }
+
     hashmap_free_with_values(&w->config_scans);
-    hashmap_init(&w->config_scans, w->task->node->seed);
+    w->config_scans = kept;
+    w->config_scans_ms = clock_mono_ms();
 }
 
 /* ---- requests ---- */
@@ -61,7 +75,8 @@ static struct broker_call make_start_call(struct kstr name, struct arena *arena)
     return (struct broker_call){.key = API_LIST_OFFSETS, .request = request, .arena = arena};
 }
 
-static struct broker_call make_fetch_call(struct kstr name, int64_t offset, struct arena *arena) {
+static struct broker_call make_fetch_call(struct kstr name, const struct config_scan *scan,
+                                          struct arena *arena) {
     struct fetch_request *request = work_array(arena, 1, sizeof *request);
     fetch_request_init(request);
 
@@ -70,8 +85,8 @@ static struct broker_call make_fetch_call(struct kstr name, int64_t offset, stru
     topic->partitions = work_array(arena, 1, sizeof *topic->partitions);
     request->topics_n = topic->partitions_n = 1;
     fetch_request_fetch_partition_init(topic->partitions);
-    topic->partitions->fetch_offset = offset;
-    topic->partitions->partition_max_bytes = CONFIG_SCAN_BYTES;
+    topic->partitions->fetch_offset = scan->next;
+    topic->partitions->partition_max_bytes = config_scan_fetch_bytes(scan);
     return (struct broker_call){
         .key = API_FETCH, .at_most = FETCH_BY_NAME, .request = request, .arena = arena};
 }
@@ -119,7 +134,7 @@ static int advance_scans(struct work *w, const source_topic **topics, int n) {
     for (int i = 0; i < n; i++) {
         const struct topic_scan *topic = find_scan(w, topics[i]);
         calls[i] = topic->needs_start ? make_start_call(topics[i]->name, &arena)
-                                      : make_fetch_call(topics[i]->name, topic->scan.next, &arena);
+                                      : make_fetch_call(topics[i]->name, &topic->scan, &arena);
         link_brokers_send(w->source, topics[i]->partitions->leader_id, &calls[i], work_timeout(w, ASK_MS));
     }
     link_brokers_await(w->source, calls, n);

@@ -10,7 +10,7 @@
 void config_scans_run(struct work *w, const source_topic *const *topics, int32_t n);
 /* NULL: the topic could not be read. */
 const struct config_scan *config_scans_result(const struct work *w, const source_topic *topic);
-/* Forgets old results. Not between a run and the use of its results. */
+/* Forgets old results, but not how far a log was read. Not between a run and the use of its results. */
 void config_scans_expire(struct work *w);
 
 #endif
