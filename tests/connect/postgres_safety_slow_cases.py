@@ -306,6 +306,7 @@ def a_column_that_is_renamed_into_the_include_list():
     with logical_postgres() as database, ConnectNode() as node:
         for table in ("cards", "people"):
             database.rows(f"create table {table} (id int primary key, code text, pin text)")
+        database.rows("create table orders (id int primary key, code int); insert into orders values (1, 1)")
         # Each omitted column takes an offset, and these are more than one batch of records can hold.
         columns = ", ".join(f"c{number} int" for number in range(100))
         database.rows(";".join(f"create table wide{number} (id int primary key, {columns})" for number in range(80)))
@@ -313,6 +314,13 @@ def a_column_that_is_renamed_into_the_include_list():
 
         database.rows("insert into people values (1, 'c', 'sesame'); alter table people rename code to old; alter table people rename pin to puk")
         equal(first_row(node, "people"), {"id": 1, "code": "c"}, "the row from before a column left the list")
+
+        # The usual way to change a column's type.
+        database.rows("alter table orders add wider bigint; update orders set wider = code; insert into wide0 values (1)")
+        first_row(node, "wide0")
+        database.rows("alter table orders drop code; alter table orders rename wider to code")
+        database.rows("insert into orders values (2, 2); insert into wide1 values (1)")
+        equal(first_row(node, "wide1"), {"id": 1}, "the row after the migration")
 
         stop(node, database, "one")
         database.rows("alter table cards drop code; alter table cards rename pin to code; insert into cards values (1, 'sesame')")

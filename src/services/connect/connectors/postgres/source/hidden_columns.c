@@ -158,7 +158,9 @@ static void keep_entry(struct review *review, struct cdc_hidden_column entry) {
         return;
     }
 
-    bool is_left_out = review->has_included && is_omitted(review->settings, &entry);
+    /* Migrations add a column to replace one that is sent. Nobody has left such a column out on purpose. */
+    bool was_there = review->is_first_sight || review->attributes.at[entry.number - 1].is_original;
+    bool is_left_out = was_there && review->has_included && is_omitted(review->settings, &entry);
     if (!is_left_out && protection_of_entry(review->settings, &entry) == UNPROTECTED) return;
 
     entry.schema = xstrdup(entry.schema);
