@@ -179,7 +179,9 @@ def wrong_partitions(peer):
     yield "described", describe(peer, group)
     bad = info(peer.name("d"), **{"cleanup_policy": "never"})
     group = prepare(peer, peer.name("g3"))
-    yield "a changelog cannot be made", enter(peer, group, "m", topology(part("0", [three], [bad])))["status"]
+    first = enter(peer, group, "m", topology(part("0", [three], [bad])))["status"]
+    # Apache Kafka's controller sometimes refuses before this answer leaves. The next step checks the refusal.
+    yield "a changelog cannot be made", [{**s, "statusDetail": s["statusDetail"].partition("; Creation failed")[0]} for s in first]
     said = until(peer, group, "m", 2, lambda a: "Creation failed" in str(a["status"]))
     yield "and why", [(s["statusCode"], "Creation failed" in s["statusDetail"]) for s in said["status"]]
 
