@@ -354,6 +354,7 @@ static void call_next(struct loop *l) {
 /* False: another thread continues with the loop. */
 static bool run_callback(struct loop *l, void (*call)(struct loop *l), bool first) {
     struct callback own = {l->running, ++l->callbacks};
+    /* cppcheck-suppress autoVariables ; it leaves the list below */
     l->running = &own;
     call(l);
 
