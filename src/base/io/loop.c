@@ -51,6 +51,7 @@ _Static_assert(LOOP_HANGUP == ((int)EPOLLERR | (int)EPOLLHUP), "epoll's bits");
 struct callback {
     struct callback *earlier;
     uint64_t number;
+    struct mail *deferred; /* is posted when it returns */
 };
 
 struct loop {
@@ -361,6 +362,10 @@ static bool run_callback(struct loop *l, void (*call)(struct loop *l), bool firs
     struct callback **at = &l->running;
     while (*at != &own) at = &(*at)->earlier;
     *at = own.earlier;
+    for (struct mail *m; (m = own.deferred);) {
+        own.deferred = m->next;
+        loop_post(l, m);
+    }
 
     if (!l->shared || !atomic_load_explicit(&l->relay.wanted, memory_order_relaxed)) return true;
     if (!relay_pass(&l->relay, first)) return false;
@@ -449,9 +454,13 @@ uint32_t loop_hand_over_if(struct loop *l, bool is_long) {
 
 uint64_t loop_latest_callback(const struct loop *l) { return l->callbacks; }
 
-bool loop_has_ended_before(const struct loop *l, uint64_t callback) {
-    for (const struct callback *c = l->running; c; c = c->earlier)
-        if (c->number < callback) return false;
+bool loop_defer(struct loop *l, uint64_t callback, struct mail *m) {
+    struct callback *c = l->running;
+    while (c && c->number >= callback) c = c->earlier;
+    if (!c) return false;
+
+    m->next = c->deferred;
+    c->deferred = m;
     return true;
 }
 

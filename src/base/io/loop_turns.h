@@ -14,8 +14,9 @@ uint32_t loop_hand_over_if(struct loop *l, bool is_long);
 
 /* The number of the callback that has begun last. Numbers grow. */
 uint64_t loop_latest_callback(const struct loop *l);
-/* Have all callbacks with a lower number returned? On a busy loop, later ones may overlap without end. */
-bool loop_has_ended_before(const struct loop *l, uint64_t callback);
+/* False: all callbacks with a lower number have returned. Otherwise the mail is posted when one of them does,
+ * even if the loop is stopping. Later callbacks do not count: on a busy loop they may overlap without end. */
+bool loop_defer(struct loop *l, uint64_t callback, struct mail *m);
 
 /* Any thread: the time that the loop has spent in callbacks, whichever thread had it. */
 int64_t loop_busy_ns(const struct loop *l);

@@ -206,8 +206,6 @@ static void flush_due(void *arg, int64_t at) {
 
 static int64_t broker_epoch(void *arg) { return ((struct node *)arg)->broker_epoch; }
 
-enum { LOOK_ROUND_MS = 10 };
-
 /* A letter to each loop; the last one that is read calls `then` on the control thread. */
 struct round {
     _Atomic int left;
@@ -217,7 +215,6 @@ struct round {
     struct mail back;
     struct round_mail {
         struct mail mail;
-        struct timer timer;
         struct loop *loop;
         struct round *round;
         uint64_t callback; /* the one that has read the letter */
@@ -231,21 +228,14 @@ static void round_back(struct mail *m) {
 }
 
 /* Other threads may be in the middle of bursts. Only those that began before the letter was read count. */
-static void look_round(struct round_mail *m) {
-    struct round *r = m->round;
-    if (!loop_has_ended_before(m->loop, m->callback))
-        loop_timer_set(m->loop, &m->timer, loop_now(m->loop) + LOOK_ROUND_MS);
-    else if (atomic_fetch_sub(&r->left, 1) == 1)
-        loop_post(r->node->control->loop, &r->back);
-}
-
 static void round_passed(struct mail *mail) {
     struct round_mail *m = container_of(mail, struct round_mail, mail);
-    m->callback = loop_latest_callback(m->loop);
-    look_round(m);
-}
+    struct round *r = m->round;
+    if (!m->callback) m->callback = loop_latest_callback(m->loop);
+    if (loop_defer(m->loop, m->callback, mail)) return;
 
-static void look_again(struct timer *t) { look_round(container_of(t, struct round_mail, timer)); }
+    if (atomic_fetch_sub(&r->left, 1) == 1) loop_post(r->node->control->loop, &r->back);
+}
 
 static void quiesce(void *arg, void (*then)(void *), void *then_arg) {
     struct node *n = arg;
@@ -256,10 +246,8 @@ static void quiesce(void *arg, void (*then)(void *), void *then_arg) {
     r->arg = then_arg;
     r->back.deliver = round_back;
     for (int i = 0; i < n->network->nets_n; i++) {
-        r->mails[i] = (struct round_mail){.mail.deliver = round_passed,
-                                          .timer.on_due = look_again,
-                                          .loop = n->network->nets[i]->loop,
-                                          .round = r};
+        r->mails[i] =
+            (struct round_mail){.mail.deliver = round_passed, .loop = n->network->nets[i]->loop, .round = r};
         loop_post(n->network->nets[i]->loop, &r->mails[i].mail);
     }
 }

@@ -273,20 +273,18 @@ static void timers_and_mail_come_before_new_events(void **state) {
 
 static void look_back(struct mail *m) {
     struct story *s = the_story;
-    ASSERT(loop_is_shared(s->loop) && loop_has_ended_before(s->loop, s->callback));
+    ASSERT(loop_is_shared(s->loop) && !loop_defer(s->loop, s->callback, m));
     sem_post(&s->may_end);
     loop_stop(s->loop);
 }
 
-static void run_earlier(struct mail *m) {
-    wait_off_loop(&the_story->go_on);
-    post(2, look_back);
-}
+static void run_earlier(struct mail *m) { wait_off_loop(&the_story->go_on); }
 
 static void run_later(struct mail *m) {
     struct story *s = the_story;
     s->callback = loop_latest_callback(s->loop);
-    ASSERT(!loop_has_ended_before(s->loop, s->callback));
+    s->mails[2].deliver = look_back;
+    ASSERT(loop_defer(s->loop, s->callback, &s->mails[2]));
     sem_post(&s->go_on);
     wait_off_loop(&s->may_end);
 }
