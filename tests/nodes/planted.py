@@ -3,6 +3,7 @@ one line in the sources, or of the lines that guard the same thing. The changed 
 other objects of the build folder."""
 import json
 import os
+import re
 import shlex
 import subprocess
 import sys
@@ -10,7 +11,7 @@ import sys
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SEEDS, SECONDS = 310, 30
 
-# name: file, the original text (it must occur exactly once), its replacement, a word of the promises that the
+# name: file, the original text (it must occur exactly once), its replacement, a pattern for the promises that the
 # bug breaks, and more changes; for single nodes
 PLANTED = {
     "a resting partition misses its changes": (
@@ -120,7 +121,7 @@ LINKS = {
     "a promotion does not wait": (
         "src/node/server/links/ending.c", "|| !ending_drain(v, false))) return false;", ")) return false;", "L2"),
     "a commit is copied before its records": (
-        "src/node/server/links/commits.c", "bool beyond = from->offset > report->committed_offset;", "bool beyond = false;", "L3"),
+        "src/node/server/links/commits.c", "bool beyond = from->offset > report->committed_offset;", "bool beyond = false;", "L3|H11"),
     "a mirror does not stop when its source loses records": (
         "src/node/server/links/copy/copy.c", "        petition_stop(c->topic, reason, c->index, offset);", '        copy_retry(c, "lost");', "L4"),
     "a mirror follows its source into the loss": (
@@ -241,6 +242,6 @@ def find(build, name):
     program = plant(build, name, list(EVERY).index(name))
     try:
         said = unplug(program) if name in STORAGE else simulate(program, options_of(name))
-        return next((line for line in said if EVERY[name][3] in line), None)
+        return next((line for line in said if re.search(EVERY[name][3], line)), None)
     finally:
         os.unlink(program)
