@@ -7,6 +7,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "kafka/record/batch.h"
+#include "kafka/record/control.h"
 #include "kafka/wire/kerr.h"
 #include "sim/director.h"
 
@@ -233,6 +234,36 @@ static void check_transactions(struct director *d) {
 
 /* ---- eras ---- */
 
+/* A mirror that ends without being drained may commit the one open transaction itself, as the last batch of
+ * the old era. The source has its own marker there, with another time or leader epoch. A rewind must replace
+ * that, and the comparisons after it excuse nothing. */
+static bool may_be_own_marker(struct director *d, int32_t partition, int64_t offset) {
+    const struct watch *source = &d->l->active->watch;
+    if (source->suspended) return false; /* by `reverse`, which drains */
+
+    /* Only a difference needs an excuse. */
+    const struct watch_partition *theirs = &source->partitions[WATCH_TRANSACTIONS][partition],
+                                 *own = &d->l->standby->watch.partitions[WATCH_TRANSACTIONS][partition];
+    if (offset < own->deletable || offset >= theirs->batches.n) return false;
+    if (theirs->batches.at[offset] == own->batches.at[offset]) return false;
+
+    d->c->topic = CLUSTER_TRANSACTIONS;
+    for (director_begin_wait(d);; director_wait(d, "L3", "the last batch of an era to be read")) {
+        struct arena a;
+        arena_init(&a, LIMIT);
+        sim_client_forget(d->c, partition);
+        const struct fetch_response_partition_data *r =
+            sim_client_fetch_committed(d->c, sim_client_leader(d->c, partition), partition, offset, &a);
+        int64_t size = r && r->records.len > 0 ? batch_peek(r->records.p, (size_t)r->records.len) : 0;
+        struct control_record marker;
+        bool is_read = size > 0 && size <= r->records.len;
+        bool commits = is_read && batch_is_control(r->records.p) &&
+                       !control_read(r->records.p, (size_t)size, &marker) && marker.type == CONTROL_COMMIT;
+        arena_free(&a);
+        if (is_read) return commits;
+    }
+}
+
 static void check_eras(struct director *d, const struct linked_offsets *eras) {
     struct linked_offsets starts;
     for (int t = 0; t < WATCH_CLIENT_TOPICS; t++)
@@ -246,6 +277,7 @@ static void check_eras(struct director *d, const struct linked_offsets *eras) {
                 history_broken(d->h, "L3: %s-%d goes on in era %d, which its source has used",
                                watch_topics[t], p, seen->era);
             starts.at[t][p] = seen->era_start;
+            if (t == WATCH_TRANSACTIONS && may_be_own_marker(d, p, seen->era_start - 1)) starts.at[t][p]--;
         }
     linked_compare(d->l, &starts);
 }
