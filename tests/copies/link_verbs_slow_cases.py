@@ -392,6 +392,25 @@ def a_second_try_that_fails_does_not_release_the_old_source():
 
 
 @case(200, needs=())
+def a_try_that_was_overtaken_does_not_release_the_old_source():
+    with tapped_link() as (a, b, tap):
+
+        def overtake():
+            """A second try gets as far as the link there. The first one then goes on to release the source."""
+            tap.at(BEFORE_LINK, lambda: True)
+            b.verb("reverse")
+
+        def lose_answer():
+            tap.at(0, overtake)
+            return True
+
+        tap.at(BEFORE_READ_ONLY + 1, lose_answer)
+        answer = b.verb("reverse")
+        check(any("left read-only" in w for w in answer["warnings"]), f"the first try: {answer}")
+        equal((takes_records(a), takes_records(b)), (False, True), "who takes records")
+
+
+@case(200, needs=())
 def giving_up_a_reversal_releases_the_source_and_says_so():
     for moment in BEFORE_LINK, BEFORE_ADOPTION:
         with tapped_link() as (a, b, tap):

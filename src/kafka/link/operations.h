@@ -60,7 +60,7 @@ enum mirrors_operation {
     /* For `reverse`, sent to the source, where the link need not exist. An ordinary topic → READ_ONLY, with
      * a new leader epoch: a leader that has this epoch takes no more records. */
     MIRRORS_MAKE_READ_ONLY = 12,
-    /* Undoes that, whatever the link's id. With null for `topics`: all that this link's name holds. */
+    /* Undoes that. With null for `topics`: all of this link's name; `replace` then demands its id, too. */
     MIRRORS_MAKE_WRITABLE = 13,
     /* [sourceTopicId] A READ_ONLY topic → REWINDING mirror of this link, with a new epoch. */
     MIRRORS_ADOPT = 14,

@@ -575,6 +575,8 @@ struct api_error mirrors_release_all(struct link_step *s, enum mirror_state stat
     for (int32_t k = 0; k < n; k++) {
         const struct topic *topic = topics[k].topic;
         if (topics[k].mirror.state != state || !kstr_is(s->request->link, topics[k].mirror.link)) continue;
+        if (s->request->replace && !uuid_equal(&topics[k].mirror.link_id, &s->request->link_id))
+            return (struct api_error){KERR_POLICY_VIOLATION, "Another reversal has taken the topics over."};
 
         s->response->more = !has_room(s, s->records->n, losses_of(s, kstr_of(topic->name)) ? 2 : 1);
         if (s->response->more) break;

@@ -9,7 +9,8 @@
  * sides from taking records:
  *
  * 1. A try that fails in steps 2 or 3 makes the topics writable again only if it was the one that made them
- *    read-only, and if the link here is as it was. Otherwise this side may take records already.
+ *    read-only, and if the link here is as it was. Otherwise this side may take records already. Each try
+ *    puts its own id on the topics, so the controller there refuses one that a later try has overtaken.
  * 2. The controller there gives the new link only topics that are still read-only. So none loses a record
  *    that was not counted. */
 #include <stdio.h>
@@ -348,8 +349,12 @@ static void make_writable(struct reversal *r, enum link_state before) {
     bool may_undo = !r->was_read_only && !r->exists && work_refresh(w) &&
                     (w->link.state >= LINK_ENDING) == (before >= LINK_ENDING);
 
+    struct alter_mirrors_request *q = change_begin(w, MIRRORS_MAKE_WRITABLE, -1);
+    q->link_id = r->link.id;
+    q->replace = true;
+
     w->deadline_ms = clock_mono_ms() + UNDO_MS;
-    if (may_undo && change_send_to_source(w, change_begin(w, MIRRORS_MAKE_WRITABLE, -1))) {
+    if (may_undo && change_send_to_source(w, q)) {
         services_restart_at_source(r->verb, &r->held);
         return;
     }
