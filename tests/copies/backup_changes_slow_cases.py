@@ -18,6 +18,12 @@ EAGER = {"cleanup_policy": "compact", "segment_ms": 1, "min_cleanable_dirty_rati
 KEYS = [b"%03d" % number for number in range(100)]
 
 
+def api_of(request):
+    """None for the survey's look at the first 64 KiB of a compacted topic: changes must come when its records are saved."""
+    api = struct.unpack_from(">h", request, 4)[0]
+    return None if api == FETCH and struct.pack(">qi", -1, 64 << 10) in request else api  # no log start, and that limit
+
+
 class Source(Cluster):
     """Backups reach it through a proxy, which can change the cluster before it passes a request on."""
 
@@ -30,7 +36,7 @@ class Source(Cluster):
         numbers, done = itertools.count(), []
 
         def inspect(request):
-            if struct.unpack_from(">h", request, 4)[0] == api and about in request and next(numbers) in at:
+            if api_of(request) == api and about in request and next(numbers) in at:
                 change()
                 done.append(True)
 
@@ -125,7 +131,7 @@ def a_cleaner_that_overtakes_every_survey_costs_no_key():
         is_surveying, rounds = threading.Event(), itertools.count()
 
         def inspect(request):
-            api = struct.unpack_from(">h", request, 4)[0]
+            api = api_of(request)
             if api == DESCRIBE_CONFIGS:
                 is_surveying.set()
             elif api == FETCH and topic_id in request and is_surveying.is_set():
@@ -150,7 +156,7 @@ def a_cleaner_that_overtakes_every_fetch_fails_the_run_and_costs_no_earlier_poin
         exact = backup.create(source)["point"]
 
         def inspect(request):
-            if struct.unpack_from(">h", request, 4)[0] == FETCH and topic_id in request:
+            if api_of(request) == FETCH and topic_id in request:
                 source.update("users", KEYS[:2], b"later")
 
         source.put("users", KEYS[:2], b"second")
@@ -198,7 +204,7 @@ def keys_that_are_deleted_during_every_reading_are_warned_of():
 
         def inspect(request):
             asked = request.partition(topic_id)[2]  # the count of partitions, the index, the epoch and the offset
-            if struct.unpack_from(">h", request, 4)[0] == FETCH and asked and struct.unpack_from(">biiq", asked)[3] == 0:
+            if api_of(request) == FETCH and asked and struct.unpack_from(">biiq", asked)[3] == 0:
                 key = next(keys)
                 source.put("users", [key], None)
                 wait_for(lambda: source.put("users", [b"clock"], b"") and key not in first_keys(), "the cleaner", 180, 0.2)
@@ -330,7 +336,7 @@ def two_brokers_with_a_group(before_listing):
         move_coordinator(source, 1)
 
         for number, proxy in proxies.items():
-            proxy.inspect = lambda request, n=number: struct.unpack_from(">h", request, 4)[0] == LIST_GROUPS and before_listing(source, n)
+            proxy.inspect = lambda request, n=number: api_of(request) == LIST_GROUPS and before_listing(source, n)
         yield Cluster(proxies[1].address)
 
 
