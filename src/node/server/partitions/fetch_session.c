@@ -381,10 +381,12 @@ static int16_t resume(struct fetch_sessions *cache, struct fetch_session *s, con
         return state & REMOVED ? KERR_FETCH_SESSION_ID_NOT_FOUND : KERR_INVALID_FETCH_SESSION_EPOCH;
 
     int16_t error = update_session(cache, s, in, version);
+    /* NOLINTBEGIN(clang-analyzer-unix.Malloc): the connection has a reference */
     if (error || !s->items_n) {
         release_session(cache, s);
         return error;
     }
+    /* NOLINTEND(clang-analyzer-unix.Malloc) */
 
     atomic_store_explicit(&s->used_ms, now, memory_order_relaxed);
     s->epoch = next_epoch(s->epoch);
