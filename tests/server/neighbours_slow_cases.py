@@ -64,7 +64,26 @@ int fdatasync(int fd) {
     return REAL(fdatasync)(fd);
 }
 
+static void note(const char *name, long long number) {
+    char path[4096];
+    snprintf(path, sizeof path, "%s/%s", getenv("STALLS"), name);
+    int fd = REAL(open64)(path, O_WRONLY | O_APPEND);
+    if (fd < 0) return;
+    dprintf(fd, "%lld\\n", number);
+    close(fd);
+}
+
+FILE *fopen64(const char *path, const char *how) {
+    char own[4096];
+    snprintf(own, sizeof own, "%s/vmstat", getenv("STALLS"));
+    if (strcmp(path, "/proc/vmstat")) return REAL(fopen64)(path, how);
+    FILE *f = REAL(fopen64)(own, how);
+    note("looks", 1);
+    return f;
+}
+
 int sync_file_range(int fd, off64_t at, off64_t n, unsigned how) {
+    if (how == SYNC_FILE_RANGE_WRITE) note("written-back", at);
     if (how != SYNC_FILE_RANGE_WAIT_AFTER || !stall("fail", fd)) return REAL(sync_file_range)(fd, at, n, how);
     errno = EINVAL;
     return -1;
@@ -151,6 +170,31 @@ def an_error_of_the_write_back_fails_the_directory() -> None:
                 await_produce(c, "t", LARGE)
             wait_for(flag.read_text, "the write-back of the rolled segment", PATIENCE)
         wait_for(lambda: broker.process.poll() is not None, "the node to stop without its only directory", PATIENCE)
+
+
+@case(seconds=200, needs=())
+def only_many_dirty_pages_start_the_write_back() -> None:
+    with node() as (broker, c):
+        vmstat, looks, written_back = (Path(broker.folder, name) for name in ("vmstat", "looks", "written-back"))
+        looks.touch()
+        written_back.touch()
+        create(c, "t")
+
+        def write_piece() -> None:
+            before = looks.read_text()
+            for _ in range(16 * MB // len(LARGE) + 1):
+                await_produce(c, "t", LARGE)
+            wait_for(lambda: looks.read_text() != before, "the node to look at the dirty pages", PATIENCE)
+
+        vmstat.write_text("nr_dirty 500\nnr_dirty_threshold 2000\nnr_dirty_background_threshold 1000\n")
+        for _ in range(3):
+            write_piece()
+        equal(written_back.read_text(), "", "what was written back during a burst")
+
+        vmstat.write_text("nr_dirty 501\nnr_dirty_threshold 2000\nnr_dirty_background_threshold 1000\n")
+        write_piece()
+        oldest_first = [str(16 * MB * piece) for piece in range(4)]
+        wait_for(lambda: written_back.read_text().split() == oldest_first, "the write-back of all pieces", PATIENCE)
 
 
 @case(seconds=200, needs=())

@@ -3,6 +3,7 @@
 #ifndef OTTLA_BASE_IO_MACHINE_H
 #define OTTLA_BASE_IO_MACHINE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Bytes of memory; 0: unknown. */
@@ -11,6 +12,9 @@ int64_t machine_memory(void);
 int machine_cores(void);
 /* How many threads and processes there may be, this one's and those of its relatives together. */
 int machine_threads(void);
+/* Does the page cache hold so much unwritten data that writers should begin to write theirs back? This is
+ * about the whole machine. It reads a file of /proc, and is false without one, and in a simulation. */
+bool machine_has_many_dirty_pages(void);
 /* The host name. */
 enum { MACHINE_NAME = 256 };
 void machine_name(char name[MACHINE_NAME]);

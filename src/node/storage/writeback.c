@@ -1,23 +1,30 @@
-/* Hands the bytes of a journaled log to the disk soon, without waiting for it, so that a trim of the journal
- * has little to wait for. It promises nothing: only a flush makes bytes durable.
+/* Hands appended bytes to the disk without waiting for it. It promises nothing: only a flush makes bytes
+ * durable.
  *
- * Other logs leave this to Linux. Writing back at once would make a stop quicker, but it slows a burst that
- * the page cache could have absorbed, and its neighbours. */
+ *   a journaled log   soon, so that a trim of the journal has little to wait for
+ *   any other log     only while the machine has many dirty pages, and the oldest bytes first
+ *
+ * So a burst stays in the page cache, where it is quickest. A writer that goes on keeps the disk busy before
+ * Linux has to throttle it, and a roll, a stop or a start after a kill has a limited amount to wait for. */
+#include "base/io/clock.h"
 #include "base/io/file_copy.h"
+#include "base/io/machine.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
 
 /* Less than WORTH_BYTES is left to Linux: it would be a small write for the disk. */
-enum { WORTH_BYTES = 256 << 10, WAIT_MS = 300, AT_ONCE_BYTES = 16 << 20 };
+enum { WORTH_BYTES = 256 << 10, WAIT_MS = 300, PIECE_BYTES = 16 << 20 };
 
 void writeback_note(struct log *l, uint32_t bytes, int64_t now_ms) {
     struct log_open *o = l->open;
-    if (!l->journal) return;
-
+    bool completes_piece = o->dirty_bytes % PIECE_BYTES + bytes >= PIECE_BYTES;
     o->dirty_bytes += bytes;
-    if (o->dirty_bytes < WORTH_BYTES) return;
 
-    int64_t due = o->dirty_bytes < AT_ONCE_BYTES ? now_ms + WAIT_MS : now_ms;
+    int64_t due = INT64_MAX;
+    if (completes_piece)
+        due = now_ms;
+    else if (l->journal && o->dirty_bytes >= WORTH_BYTES)
+        due = now_ms + WAIT_MS;
     if (due < o->writeback_at) o->writeback_at = due;
 }
 
@@ -26,18 +33,37 @@ void writeback_cancel(struct log *l) {
     l->open->writeback_at = INT64_MAX;
 }
 
-void writeback_begin(struct log *l) {
+/* Takes the oldest dirty bytes of the active segment, up to `most`. Releases the lock meanwhile. */
+static void write_back_oldest(struct log *l, int64_t most) {
     struct log_open *o = l->open;
     struct segment *s = o->count ? log_active(l) : NULL;
-    int64_t bytes = s && o->dirty_bytes > s->size ? s->size : o->dirty_bytes;
-    writeback_cancel(l);
-    if (!s || !bytes || segment_open(l, s, true)) return;
+    if (!s || !s->size || !o->dirty_bytes || segment_open(l, s, true)) {
+        writeback_cancel(l);
+        return;
+    }
+
+    if (o->dirty_bytes > s->size) o->dirty_bytes = s->size; /* earlier segments are flushed */
+    int64_t from = s->size - o->dirty_bytes, bytes = o->dirty_bytes < most ? o->dirty_bytes : most;
+    o->dirty_bytes -= bytes;
+    if (o->dirty_bytes >= PIECE_BYTES) o->writeback_at = clock_wall_ms();
 
     /* It blocks while the disk's queue is full. */
     struct file *file = file_ref(s->files->data);
-    int64_t from = s->size - bytes;
     log_unlock(l);
     file_begin_writeback(file, from, (size_t)bytes);
     file_unref(file);
     log_lock(l);
+}
+
+void writeback_begin(struct log *l) {
+    l->open->writeback_at = INT64_MAX;
+    if (l->journal) {
+        write_back_oldest(l, INT64_MAX);
+        return;
+    }
+
+    log_unlock(l);
+    bool is_needed = machine_has_many_dirty_pages();
+    log_lock(l);
+    if (is_needed && l->open && !l->deleted) write_back_oldest(l, PIECE_BYTES);
 }
