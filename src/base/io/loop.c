@@ -37,6 +37,7 @@
 #include "base/io/relay.h"
 #include "base/io/sim/sim.h"
 #include "base/io/sim/sim_net.h"
+#include "base/io/time_slice.h"
 #include "base/log.h"
 #include "base/mem.h"
 
@@ -390,7 +391,7 @@ static void run(struct loop *l, bool first) {
 
 static void begin_turns(struct loop *l) {
     this_thread.relay = &l->relay;
-    thread_prefer_latency();
+    time_slice_set(TIME_SLICE_SHORT);
 }
 
 void loop_run(struct loop *l) {

@@ -1,7 +1,8 @@
 sources += files(
   'cgroup.c', 'child.c', 'clock.c', 'connect.c', 'descriptors.c', 'ephemeral_dir.c', 'file.c', 'http_client.c',
   'log_writer.c', 'loop.c', 'machine.c', 'mount.c', 'pages.c', 'process.c', 'program.c', 'real_path.c', 'relay.c',
-  'resolve.c', 'shmem.c', 'socket.c', 'space.c', 'stream.c', 'supervisor.c', 'thread.c', 'tls.c', 'waiting.c', 'worker.c',
+  'resolve.c', 'shmem.c', 'socket.c', 'space.c', 'stream.c', 'supervisor.c', 'thread.c', 'time_slice.c', 'tls.c',
+  'waiting.c', 'worker.c',
 )
 sources += files('confine.c', 'confine_calls.c', 'private_dir.c')
 sources += files('tls_kernel.c', 'tls_key.c', 'tls_reader.c')

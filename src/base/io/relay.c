@@ -26,6 +26,7 @@
 #include "base/io/clock.h"
 #include "base/io/descriptors.h"
 #include "base/io/sim/sim_host.h"
+#include "base/io/time_slice.h"
 #include "base/mem.h"
 
 enum { STACK = 64 << 10, SIM_TAKEN = 16, EVENTS = 64 };
@@ -166,7 +167,7 @@ static void wait_for_alarm(struct relay_watch *w, int64_t due_ns) {
 
 static void *run(void *arg) {
     struct relay_watch *w = arg;
-    thread_prefer_latency();
+    time_slice_set(TIME_SLICE_SHORT);
     mutex_lock(&w->lock);
 
     while (!w->stopping) {

@@ -4,16 +4,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
-#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/time_slice.h"
 #include "base/mem.h"
 
 enum { GIVING_WAY = 10 }; /* nice: about a tenth of what others get */
-enum { SHORT_SLICE_NS = 200 * 1000 };
 
 /* AddressSanitizer puts red zones around local variables, and ThreadSanitizer keeps its own state on the
  * stack. Recursion that a limit keeps well within a stack needs several times as much then. */
@@ -25,30 +24,7 @@ enum { STACK_FACTOR = 1 };
 
 _Thread_local struct thread_state this_thread;
 
-/* The kernel's struct sched_attr, which older C libraries lack. */
-struct scheduling {
-    uint32_t size, policy;
-    uint64_t flags;
-    int32_t nice;
-    uint32_t priority;
-    uint64_t runtime_ns, deadline_ns, period_ns;
-};
-
-/* Of the running thread; 0: the system's default. A policy or nice value that an operator has set stays. */
-static void set_time_slice(uint64_t ns) {
-    struct scheduling s = {0};
-    if (syscall(SYS_sched_getattr, 0, &s, sizeof s, 0) || s.policy != SCHED_OTHER) return;
-
-    s.runtime_ns = ns;
-    syscall(SYS_sched_setattr, 0, &s, 0);
-}
-
-void thread_prefer_latency(void) {
-    if (!simulated()) set_time_slice(SHORT_SLICE_NS);
-}
-
 struct beginning {
-    bool inherits_slice;
     void *(*run)(void *arg);
     void *arg;
     char name[16];
@@ -59,7 +35,7 @@ static void *begin(void *arg) {
     struct beginning b = *(struct beginning *)arg;
     free(arg);
     pthread_setname_np(pthread_self(), b.name);
-    if (b.inherits_slice) set_time_slice(0);
+    time_slice_set(TIME_SLICE_DEFAULT); /* it has inherited its starter's */
     return b.run(b.arg);
 }
 
@@ -67,7 +43,7 @@ static int start(pthread_t *t, int state, const char *name, size_t stack, void *
                  void *arg) {
     struct beginning *b = xmalloc(sizeof *b);
     pthread_attr_t attr;
-    *b = (struct beginning){.inherits_slice = this_thread.relay != NULL, .run = run, .arg = arg};
+    *b = (struct beginning){.run = run, .arg = arg};
     snprintf(b->name, sizeof b->name, "%s", name);
     pthread_attr_init(&attr);
     pthread_attr_setdetachstate(&attr, state);

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/io/loop.h"
 #include "base/io/relay.h"
+#include "base/io/time_slice.h"
 #include "node/replica/replica.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
@@ -70,10 +71,15 @@ static struct append_task *append_to_one_replica(const struct appender *a, struc
 static void prepare_tasks(struct append_task *first) {
     int64_t cost_ns = 0;
     for (const struct append_task *t = first; t; t = t->next) cost_ns += t->cost_ns;
-    if (cost_ns >= LONG_NS) relay_hand_over();
+
+    /* The thread that continues with the loop may need this very processor. */
+    bool is_long = cost_ns >= LONG_NS;
+    uint64_t slice = is_long ? time_slice_set(TIME_SLICE_LONG) : 0;
+    if (is_long) relay_hand_over();
 
     for (struct append_task *t = first; t; t = t->next)
         if (t->prepare) t->prepare(t);
+    if (is_long) time_slice_set(slice);
 }
 
 void appender_flush(struct appender *a) {
