@@ -168,6 +168,22 @@ def repeated(command: str) -> str:
     return f"while true; do {command}; done"
 
 
+class Unrelated(Neighbour):
+    """A program that never talks to the broker. It shows what the machine adds to the other rows."""
+    without = ()
+    unit = "rounds"
+
+    def __init__(self, work: str, node: Node, args: argparse.Namespace) -> None:
+        super().__init__(node, args)
+        self.work = work.format(file=shlex.quote(self.events))
+
+    def begin_round(self) -> str:
+        return repeated(f"{self.work}; echo >> {shlex.quote(self.output)}")
+
+    def progress(self) -> float:
+        return self.output_size()
+
+
 class OldReader(Neighbour):
     without = ()
     unit = "MiB from the disk"
@@ -348,6 +364,8 @@ ROWS = {
     **{f"idle {count:,} partition{'s' * (count > 1)}, {reader}": entry(Watched, count, reader)
        for reader in ("session", "kcat") for count in (1, 2000, 20_000)},
     "p99 alone": entry(Alone),
+    "p99 unrelated computing": entry(Unrelated, "head -c 8M /dev/urandom | gzip | wc -c"),
+    "p99 unrelated writes to the disk": entry(Unrelated, "dd if=/dev/zero of={file} bs=1M count=128 conv=fdatasync"),
     "p99 a reader of old data": entry(OldReader),
     "p99 a writer of 200 MiB/s": entry(BulkWriter),
     "p99 large gzip batches": entry(GzipWriter),
