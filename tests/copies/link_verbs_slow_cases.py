@@ -21,7 +21,7 @@ from links_slow_cases import QUICK_FENCING, read_committed
 TWO_BROKERS = ("controller", "broker", "broker")
 TIMED_OUT, INVALID_UPDATE_VERSION = 7, 95
 OFFSET_FETCH, ALTER_MIRRORS = 9, 128
-MIRRORS_END = 10
+MIRRORS_END, MAKE_READ_ONLY = 10, 12
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 GROUP, TRANSACTIONAL_ID = 3, 5
 
@@ -337,7 +337,7 @@ class Tap:
         self.stops = lambda: next(moments) == moment and action()
 
 
-BEFORE_READ_ONLY, BEFORE_LINK, BEFORE_ADOPTION, MOMENTS = 2, 4, 6, 8
+BEFORE_READ_ONLY, AFTER_DRAIN, BEFORE_LINK, BEFORE_ADOPTION, MOMENTS = 2, 4, 6, 8, 10
 
 
 @contextlib.contextmanager
@@ -411,6 +411,55 @@ def a_try_that_was_overtaken_does_not_release_the_old_source():
 
 
 @case(200, needs=())
+def tries_that_start_together_do_not_release_the_old_source():
+    with tapped_link() as (a, b, tap):
+
+        def come_first():
+            """Both tries have found the source writable. This one makes it read-only, and is not heard of again."""
+            moments = itertools.count()
+            tap.stops = lambda: next(moments) > BEFORE_READ_ONLY
+            b.verb("reverse")
+            tap.at(0, lambda: True)
+
+        tap.at(BEFORE_READ_ONLY, come_first)
+        answer = b.verb("reverse")
+        check(any("left read-only" in w for w in answer["warnings"]), f"the try that came second: {answer}")
+        equal((takes_records(a), takes_records(b)), (False, False), "who takes records")
+
+        b.do("reverse")
+        equal((takes_records(a), takes_records(b)), (False, True), "who takes records at last")
+
+
+def release_for_one_record(source):
+    source.do("delete", force=True)
+    wait_for(lambda: takes_records(source, b"late"), "the source to take records")
+
+
+@case(200, needs=())
+def a_reversal_that_was_given_up_during_its_drain_leaves_the_link_running():
+    with tapped_link() as (a, b, tap):
+        tap.at(AFTER_DRAIN, lambda: release_for_one_record(a))
+        refused(b.verb("reverse"), POLICY_VIOLATION, "released meanwhile")
+        b.await_end("t", 2)
+        equal((takes_records(a), takes_records(b)), (True, False), "who takes records")
+
+
+@case(200, needs=())
+def a_reversal_cuts_no_record_from_between_two_freezes():
+    with tapped_link() as (a, b, tap):
+
+        def release_and_freeze_as_another_try():
+            release_for_one_record(a)
+            answer = a.ask("AlterMirrors", 0, operation=MAKE_READ_ONLY, link="dr", linkId="01" * 16, topics=[{"name": "t"}])
+            equal(wire.errors_in(answer), {0}, "the other try's request")
+
+        tap.at(BEFORE_LINK, release_and_freeze_as_another_try)
+        refused(b.verb("reverse"), POLICY_VIOLATION, "released meanwhile")
+        answer = b.verb("reverse")
+        equal((answer["needsForce"], answer["topics"][0]["cutRecords"], a.values("t")), (True, 1, [b"1", b"late"]), "the next try")
+
+
+@case(200, needs=())
 def giving_up_a_reversal_releases_the_source_and_says_so():
     for moment in BEFORE_LINK, BEFORE_ADOPTION:
         with tapped_link() as (a, b, tap):
@@ -425,12 +474,7 @@ def giving_up_a_reversal_releases_the_source_and_says_so():
 @case(200, needs=())
 def a_reversal_cuts_no_record_that_it_has_not_counted():
     with tapped_link() as (a, b, tap):
-
-        def release():
-            a.do("delete", force=True)
-            wait_for(lambda: takes_records(a, b"late"), "the source to take records")
-
-        tap.at(BEFORE_LINK, release)
+        tap.at(BEFORE_LINK, lambda: release_for_one_record(a))
         refused(b.verb("reverse"), POLICY_VIOLATION, "both clusters accept writes")
         answer = b.verb("reverse")
         equal((answer["needsForce"], answer["topics"][0]["cutRecords"], a.values("t")), (True, 1, [b"1", b"late"]), "the second try")

@@ -18,7 +18,8 @@
  *   of a topic       UNKNOWN_TOPIC_OR_PARTITION, TOPIC_ALREADY_EXISTS, and CreateTopics' other errors
  *                    INVALID_UPDATE_VERSION   `topicId` (unless zero) or `revision` (unless -1) is not the
  *                                             topic's any more: the sender is late
- *                    POLICY_VIOLATION         it is not of this link, or its state forbids it */
+ *                    POLICY_VIOLATION         it is not of this link, its state forbids it, or `freezeId`
+ *                                             (unless zero) names a freeze that is over */
 #ifndef OTTLA_KAFKA_LINK_OPERATIONS_H
 #define OTTLA_KAFKA_LINK_OPERATIONS_H
 
@@ -57,12 +58,15 @@ enum mirrors_operation {
     /* Deletes a mirror with its records: one whose source was made again, or what a restore has left. */
     MIRRORS_DELETE = 11,
 
-    /* For `reverse`, sent to the source, where the link need not exist. An ordinary topic → READ_ONLY, with
-     * a new leader epoch: a leader that has this epoch takes no more records. */
+    /* [freezeId] For `reverse`, sent to the source, where the link need not exist. An ordinary topic →
+     * READ_ONLY, with a new leader epoch: a leader that has this epoch takes no more records. That begins a
+     * freeze, whose id is in the response. A request with another `linkId` joins the freeze, which is shared
+     * from then on. */
     MIRRORS_MAKE_READ_ONLY = 12,
-    /* Undoes that. With null for `topics`: all of this link's name; `replace` then demands its id, too. */
+    /* Ends the freeze. With null for `topics`: all of this link's name. A try that undoes its own work sets
+     * `replace`, and is refused if a freeze is shared or another's. */
     MIRRORS_MAKE_WRITABLE = 13,
-    /* [sourceTopicId] A READ_ONLY topic → REWINDING mirror of this link, with a new epoch. */
+    /* [sourceTopicId, freezeId] A READ_ONLY topic → REWINDING mirror of this link, with a new epoch. */
     MIRRORS_ADOPT = 14,
 
     /* `acls` are all that the link copies now. Missing ones are created, and those that this link created

@@ -230,6 +230,7 @@ static bool read_mirror_field(struct kstr name, struct kstr value, struct mirror
     if (kstr_is(name, "rewound")) return read_int64(value, &mirror->rewound_ms);
     if (kstr_is(name, "partition")) return read_int32(value, &mirror->partition);
     if (kstr_is(name, "offset")) return read_int64(value, &mirror->offset);
+    if (kstr_is(name, "freeze")) return read_id(value, &mirror->freeze_id);
 
     if (kstr_is(name, "state")) {
         int state = index_of(value, mirror_states, COUNT_OF(mirror_states));
@@ -237,6 +238,8 @@ static bool read_mirror_field(struct kstr name, struct kstr value, struct mirror
         mirror->state = (enum mirror_state)state;
     } else if (kstr_is(name, "reason")) {
         mirror->reason = reason_named(value);
+    } else if (kstr_is(name, "shared")) {
+        mirror->is_shared = !kstr_is(value, "false");
     } else if (kstr_is(name, "link") && value.len > 0) {
         if (link_name_problem(value)) return false;
         memcpy(mirror->link, value.s, (size_t)value.len);
@@ -268,13 +271,16 @@ struct mirror_config mirror_config_parse(const char *value) {
 }
 
 char *mirror_config_print(const struct mirror_config *mirror, char text[MIRROR_VALUE_MAX]) {
-    char link_id[UUID_TEXT], source[UUID_TEXT];
+    char link_id[UUID_TEXT], source[UUID_TEXT], freeze[UUID_TEXT];
     int n = snprintf(text, MIRROR_VALUE_MAX, "state=%s,link=%s,id=%s,source=%s,revision=%d,since=%" PRId64,
                      mirror_state_name(mirror->state), mirror->link, uuid_format(&mirror->link_id, link_id),
                      uuid_format(&mirror->source_topic_id, source), mirror->revision, mirror->since_ms);
 
     if (mirror->rewound_ms)
         n += snprintf(text + n, MIRROR_VALUE_MAX - (size_t)n, ",rewound=%" PRId64, mirror->rewound_ms);
+    if (mirror->state == MIRROR_READ_ONLY)
+        n += snprintf(text + n, MIRROR_VALUE_MAX - (size_t)n, ",freeze=%s,shared=%s",
+                      uuid_format(&mirror->freeze_id, freeze), mirror->is_shared ? "true" : "false");
     if (mirror->reason != MIRROR_REASON_NONE)
         snprintf(text + n, MIRROR_VALUE_MAX - (size_t)n, ",reason=%s,partition=%d,offset=%" PRId64,
                  mirror_reason_name(mirror->reason), mirror->partition, mirror->offset);

@@ -146,6 +146,10 @@ struct mirror_config {
     enum mirror_reason reason;    /* why it was stopped; kept while REWINDING */
     int32_t partition;            /* where that was noticed, or -1 */
     int64_t offset;               /* the first offset there that the source lacks, or -1 */
+
+    /* READ_ONLY only. A freeze is one unbroken stretch of that state (kafka/link/operations.h). */
+    struct uuid freeze_id; /* zero: an earlier version has begun it */
+    bool is_shared;        /* more than one try of `reverse` has asked for it */
 };
 
 /* Does its log consist of another cluster's batches, with no epoch of its own? */

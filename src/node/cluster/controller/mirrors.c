@@ -8,6 +8,19 @@
  *
  * A restore's topics go from RESTORING straight to ordinary ones.
  *
+ * Several tries of `reverse` may run at once, and their requests may come late or twice. A try that was told
+ * that a topic is READ_ONLY may end the mirror in the other cluster at any time, and this controller does not
+ * learn of it. So the topic's key says who may end the freeze:
+ *
+ *     the topic is      MAKE_READ_ONLY by try A      the undo of try A    ADOPT
+ *     writable          a new freeze, A's alone      changes nothing      refused
+ *     A's alone         changes nothing              writable             a mirror
+ *     B's alone         the same freeze, shared      refused              a mirror
+ *     shared            the same freeze, shared      refused              a mirror
+ *
+ * The operator can end any freeze. A request that names a freeze is refused once that one is over, even if
+ * another has begun: the topic may have taken records in between.
+ *
  * A topic's records are in one batch, so every node sees its key and its epochs change together. The
  * exception is a topic with more partitions than a batch can hold. For it the order of the records keeps
  * every step safe: a topic that stops taking writes gets its key first, and one that starts gets it last. If
@@ -226,6 +239,22 @@ static struct api_error check_can_become_mirror(const struct topic_step *t) {
     return API_OK;
 }
 
+/* Has it been read-only without a break since the sender learned of its freeze? */
+static struct api_error check_still_frozen(const struct topic_step *t) {
+    const struct uuid *named = &t->asked->freeze_id;
+    bool is_same = uuid_is_zero(named) || uuid_equal(named, &t->mirror.freeze_id);
+    if (t->mirror.state == MIRROR_READ_ONLY && is_same) return API_OK;
+    return refuse(t, KERR_POLICY_VIOLATION, "has been released meanwhile, and may have taken records");
+}
+
+/* The column "undo" of the table at the top. */
+static struct api_error check_may_release(const struct link_step *s, const struct mirror_config *mirror) {
+    bool is_undo = s->request->operation == MIRRORS_MAKE_WRITABLE && s->request->replace;
+    bool is_sole_owner = !mirror->is_shared && uuid_equal(&mirror->link_id, &s->request->link_id);
+    if (!is_undo || is_sole_owner) return API_OK;
+    return (struct api_error){KERR_POLICY_VIOLATION, "Another reversal relies on the read-only topics."};
+}
+
 /* ---- operations ---- */
 
 static struct api_error write_configs(struct topic_step *t, bool creating) {
@@ -422,9 +451,14 @@ static struct api_error delete_mirror(struct topic_step *t) {
 }
 
 static struct api_error make_read_only(struct topic_step *t) {
-    if (is_already(t, MIRROR_READ_ONLY)) return API_OK;
+    if (is_already(t, MIRROR_READ_ONLY)) return check_still_frozen(t);
     struct api_error e = check_can_become_mirror(t);
+    if (!api_failed(e) && !uuid_is_zero(&t->asked->freeze_id)) e = check_still_frozen(t);
     if (api_failed(e)) return e;
+
+    bool joins = t->mirror.state == MIRROR_READ_ONLY;
+    if (!joins || uuid_is_zero(&t->mirror.freeze_id)) t->mirror.freeze_id = uuid_random(&t->s->c->random);
+    t->mirror.is_shared = joins;
 
     take_over(t);
     write_state(t, MIRROR_READ_ONLY);
@@ -437,8 +471,9 @@ static struct api_error make_writable(struct topic_step *t) {
     if (t->mirror.state != MIRROR_READ_ONLY || !kstr_is(t->s->request->link, t->mirror.link))
         return refuse(t, KERR_POLICY_VIOLATION, "is a mirror, or is held by another link");
 
-    write_key(t->s, t->asked->name, NULL);
-    return API_OK;
+    e = check_may_release(t->s, &t->mirror);
+    if (!api_failed(e)) write_key(t->s, t->asked->name, NULL);
+    return e;
 }
 
 static struct api_error adopt(struct topic_step *t) {
@@ -449,6 +484,8 @@ static struct api_error adopt(struct topic_step *t) {
     /* It may have taken records since the user was told how many would be cut. */
     if (t->mirror.state != MIRROR_READ_ONLY)
         return refuse(t, KERR_POLICY_VIOLATION, "has been released, so both clusters accept writes");
+    e = check_still_frozen(t);
+    if (api_failed(e)) return e;
 
     take_over(t);
     set_reason(&t->mirror, MIRROR_REVERSED, -1, -1);
@@ -474,14 +511,19 @@ static struct api_error (*const operations[])(struct topic_step *t) = {
 
 /* ---- the topics of a request ---- */
 
-/* Changes one topic wholly or not at all. *id: the topic's, if it has one. */
-static struct api_error change_topic(struct link_step *s, const topic_request *asked, struct uuid *id) {
+/* What the response tells of a topic; zero if it has none. */
+struct topic_ids {
+    struct uuid topic, freeze;
+};
+
+/* Changes one topic wholly or not at all. */
+static struct api_error change_topic(struct link_step *s, const topic_request *asked, struct topic_ids *ids) {
     const struct image *image = s->c->image;
     struct topic_step t = {.s = s, .asked = asked, .mirror = mirror_config_parse(NULL)};
     t.topic = image_topic_by_name(image, asked->name.s, (size_t)asked->name.len);
     if (t.topic) {
         t.mirror = image_mirror(image, t.topic);
-        *id = t.id = t.topic->id;
+        ids->topic = t.id = t.topic->id;
     }
     if (s->response->more) return API_LATER;
 
@@ -500,15 +542,20 @@ static struct api_error change_topic(struct link_step *s, const topic_request *a
         record_list_truncate(s->records, before);
         e = API_LATER;
     } else {
-        *id = t.id;
+        ids->topic = t.id;
+        if (t.mirror.state == MIRROR_READ_ONLY) ids->freeze = t.mirror.freeze_id;
     }
     if (api_failed(e)) s->response->more = true;
     return e;
 }
 
-static void answer(struct link_step *s, struct kstr name, const struct uuid *id, struct api_error e) {
-    s->response->topics[s->response->topics_n++] = (struct alter_mirrors_response_topic){
-        .name = name, .topic_id = *id, .error_code = e.code, .error_message = kstr_of(e.message)};
+static void answer(struct link_step *s, struct kstr name, const struct topic_ids *ids, struct api_error e) {
+    s->response->topics[s->response->topics_n++] =
+        (struct alter_mirrors_response_topic){.name = name,
+                                              .topic_id = ids->topic,
+                                              .freeze_id = ids->freeze,
+                                              .error_code = e.code,
+                                              .error_message = kstr_of(e.message)};
 }
 
 struct api_error mirrors_change_listed(struct link_step *s) {
@@ -526,12 +573,12 @@ struct api_error mirrors_change_listed(struct link_step *s) {
 
     for (int32_t k = 0; k < q->topics_n; k++) {
         const topic_request *asked = &q->topics[k];
-        struct uuid id = {0};
+        struct topic_ids ids = {0};
         struct api_error e = {KERR_INVALID_REQUEST, "Duplicate topic name."};
 
         if ((uintptr_t)hashmap_get(&mentions, asked->name.s, (size_t)asked->name.len) == 1)
-            e = change_topic(s, asked, &id);
-        answer(s, asked->name, &id, e);
+            e = change_topic(s, asked, &ids);
+        answer(s, asked->name, &ids, e);
     }
 
     hashmap_free(&mentions);
@@ -555,11 +602,11 @@ struct api_error mirrors_end_all(struct link_step *s) {
         asked.name = kstr_of(arena_strndup(s->x->arena, topic->name, (size_t)topic->name_len));
         if (!asked.name.s) return out_of_memory();
 
-        struct uuid id;
-        struct api_error e = change_topic(s, &asked, &id);
+        struct topic_ids ids = {0};
+        struct api_error e = change_topic(s, &asked, &ids);
         if (s->response->more) break;
         if (api_failed(e)) return e;
-        answer(s, asked.name, &id, API_OK);
+        answer(s, asked.name, &ids, API_OK);
     }
 
     split_if_too_large(s->records);
@@ -575,8 +622,8 @@ struct api_error mirrors_release_all(struct link_step *s, enum mirror_state stat
     for (int32_t k = 0; k < n; k++) {
         const struct topic *topic = topics[k].topic;
         if (topics[k].mirror.state != state || !kstr_is(s->request->link, topics[k].mirror.link)) continue;
-        if (s->request->replace && !uuid_equal(&topics[k].mirror.link_id, &s->request->link_id))
-            return (struct api_error){KERR_POLICY_VIOLATION, "Another reversal has taken the topics over."};
+        struct api_error e = check_may_release(s, &topics[k].mirror);
+        if (api_failed(e)) return e;
 
         s->response->more = !has_room(s, s->records->n, losses_of(s, kstr_of(topic->name)) ? 2 : 1);
         if (s->response->more) break;
@@ -584,7 +631,7 @@ struct api_error mirrors_release_all(struct link_step *s, enum mirror_state stat
         struct kstr name = kstr_of(arena_strndup(s->x->arena, topic->name, (size_t)topic->name_len));
         if (!name.s) return out_of_memory();
         write_key(s, name, NULL);
-        answer(s, name, &topic->id, API_OK);
+        answer(s, name, &(struct topic_ids){.topic = topic->id}, API_OK);
     }
     return API_OK;
 }

@@ -139,11 +139,14 @@ void report_own(struct node *n, const struct describe_links_request *in, struct 
     }
 
     out->read_only_topics = work_array(a, r.topics_n, sizeof *out->read_only_topics);
+    out->freeze_ids = work_array(a, r.topics_n, sizeof *out->freeze_ids);
     out->restoring_topics = work_array(a, r.topics_n, sizeof *out->restoring_topics);
     for (const struct linked_topic *t = r.topics; in->own_only && t < r.topics + r.topics_n; t++) {
         if (!is_asked(&r, t->mirror.link)) continue;
-        if (t->mirror.state == MIRROR_READ_ONLY)
+        if (t->mirror.state == MIRROR_READ_ONLY) {
             out->read_only_topics[out->read_only_topics_n++] = copy_text(&r, t->topic->name);
+            out->freeze_ids[out->freeze_ids_n++] = t->mirror.freeze_id;
+        }
         if (t->mirror.state == MIRROR_RESTORING)
             out->restoring_topics[out->restoring_topics_n++] = copy_text(&r, t->topic->name);
     }

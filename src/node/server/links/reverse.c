@@ -5,14 +5,15 @@
  *     3. drain and end this link, if it runs
  *     4. create the link there, and give it those topics and their ACLs (acl_handover.h)
  *
- * Every step can be repeated, so the same verb finishes a reversal that was interrupted. Two rules keep both
- * sides from taking records:
+ * Every step can be repeated, so the same verb finishes a reversal that was interrupted. Tries may also run
+ * at once, on any brokers. They meet at the controller there, which keeps each topic's *freeze*
+ * (node/cluster/controller/mirrors.c). These rules keep both sides from taking records:
  *
- * 1. A try that fails in steps 2 or 3 makes the topics writable again only if it was the one that made them
- *    read-only, and if the link here is as it was. Otherwise this side may take records already. Each try
- *    puts its own id on the topics, so the controller there refuses one that a later try has overtaken.
- * 2. The controller there gives the new link only topics that are still read-only. So none loses a record
- *    that was not counted. */
+ * 1. A try that fails makes the topics writable again only if it has not asked for the end of this link, and
+ *    the controller there agrees only if no other try has asked for the freeze. So once a try has its
+ *    answer in step 2, only that try itself or the operator can release the topics.
+ * 2. A try names its freezes in all later requests, and the controller refuses one that is over. So the new
+ *    link gets only topics that were read-only all the time, and none loses a record that was not counted. */
 #include <stdio.h>
 
 #include "base/err.h"
@@ -39,6 +40,7 @@ struct reversal {
     bool exists;             /* an earlier try has created it */
     bool was_read_only;      /* an earlier try has left topics there read-only */
     struct hashmap given;    /* a topic's name → its state in that link; in the verb's arena */
+    struct hashmap freezes;  /* a topic's name → the id of its freeze; in the verb's arena */
     struct arena secrets;
     struct acl_handover acls;
     struct service_list held; /* the connectors and queries that this try has paused there */
@@ -293,6 +295,24 @@ static bool may_cut(struct reversal *r) {
 
 /* ---- read-only ---- */
 
+/* NULL: this try has not made the topic read-only. Zero: the controller there is too old to tell. */
+static const struct uuid *freeze_of(const struct reversal *r, struct kstr topic) {
+    return topic.len > 0 ? hashmap_get(&r->freezes, topic.s, (size_t)topic.len) : NULL;
+}
+
+static void remember_freezes(struct reversal *r, const struct alter_mirrors_response *answer) {
+    struct verb *v = r->verb;
+    struct uuid *ids = work_array(&v->arena, answer->topics_n, sizeof *ids);
+    hashmap_free(&r->freezes);
+    hashmap_init(&r->freezes, v->work.task->node->seed);
+
+    for (int32_t i = 0; i < answer->topics_n; i++) {
+        const char *name = work_text(&v->arena, answer->topics[i].name);
+        ids[i] = answer->topics[i].freeze_id;
+        hashmap_put(&r->freezes, name, strlen(name), &ids[i]);
+    }
+}
+
 /* A request for the other side about all topics that it is to mirror. */
 static struct alter_mirrors_request *change_there(struct reversal *r, enum mirrors_operation operation) {
     struct work *w = &r->verb->work;
@@ -304,18 +324,35 @@ static struct alter_mirrors_request *change_there(struct reversal *r, enum mirro
         struct alter_mirrors_request_topic *topic = change_add_name(q, linked_name(t));
         topic->topic_id = work_source_of(w, t)->topic_id;
         topic->source_topic_id = t->topic->id;
+
+        const struct uuid *freeze = freeze_of(r, topic->name);
+        if (freeze) topic->freeze_id = *freeze;
     }
     return q;
 }
 
+/* How many of this try's freezes a broker has. One that is behind may show an earlier freeze, and has yet to
+ * take records after that one. An older broker tells only the names. */
+static int32_t count_freezes(const struct reversal *r, const struct describe_links_response *broker) {
+    int32_t n = 0;
+    for (int32_t i = 0; i < broker->read_only_topics_n; i++) {
+        const struct uuid *freeze = freeze_of(r, broker->read_only_topics[i]);
+        if (!freeze) continue;
+
+        bool is_comparable = i < broker->freeze_ids_n && !uuid_is_zero(freeze);
+        n += !is_comparable || uuid_equal(freeze, &broker->freeze_ids[i]);
+    }
+    return n;
+}
+
 /* Each leader must know it before the end of its log is final. */
-static bool is_read_only_everywhere(struct work *w, int32_t topics_n) {
+static bool is_read_only_everywhere(struct reversal *r, int32_t topics_n) {
+    struct work *w = &r->verb->work;
     struct describe_links_request q = {.name = kstr_of(w->name), .own_only = true};
     const struct broker_call *calls = work_ask_all(w, API_DESCRIBE_LINKS, &q, UNDO_MS);
 
     for (int32_t i = 0; i < w->metadata->brokers_n; i++) {
-        const struct describe_links_response *r = calls[i].response;
-        if (!r || r->read_only_topics_n < topics_n)
+        if (!calls[i].response || count_freezes(r, calls[i].response) < topics_n)
             return work_fail(w, KERR_REQUEST_TIMED_OUT,
                              "Broker %d of the source does not confirm that it is read-only.",
                              w->metadata->brokers[i].node_id);
@@ -323,8 +360,8 @@ static bool is_read_only_everywhere(struct work *w, int32_t topics_n) {
     return true;
 }
 
-/* Not every topic can be a mirror. Producers are not to be refused just to find that out. */
-static bool can_make_read_only(struct reversal *r) {
+/* Asks whether each topic can be a mirror, and still has the freeze that this try knows. Changes nothing. */
+static bool check_topics_there(struct reversal *r) {
     struct work *w = &r->verb->work;
     struct alter_mirrors_request *q = change_there(r, MIRRORS_MAKE_READ_ONLY);
     q->validate_only = true;
@@ -336,14 +373,18 @@ static bool make_read_only(struct reversal *r) {
     struct alter_mirrors_request *q = change_there(r, MIRRORS_MAKE_READ_ONLY);
     int32_t n = q->topics_n;
     if (!n) return true;
-    if (!change_succeeded(w, change_send_to_source(w, q))) return false;
 
-    while (!is_read_only_everywhere(w, n))
+    const struct alter_mirrors_response *answer = change_send_to_source(w, q);
+    if (!change_succeeded(w, answer)) return false;
+    remember_freezes(r, answer);
+
+    while (!is_read_only_everywhere(r, n))
         if (!work_retry(w) || !verb_reach_source(r->verb)) return false;
     return verb_reach_source(r->verb);
 }
 
-/* Rule 1. `before`: the state of the link when the verb began. */
+/* Rule 1. `before`: the state of the link when the verb began. A promotion may have ended it since, and an
+ * older controller there does not know whether a freeze is shared. So this try, too, looks for others. */
 static void make_writable(struct reversal *r, enum link_state before) {
     struct work *w = &r->verb->work;
     bool may_undo = !r->was_read_only && !r->exists && work_refresh(w) &&
@@ -377,8 +418,12 @@ static bool freeze_and_drain(struct reversal *r) {
 
     int32_t frozen = w->topics_n;
     if (!may_cut(r) || (runs && !ending_drain(v, true))) return false;
-    return frozen == w->topics_n ||
-           work_fail(w, KERR_REQUEST_TIMED_OUT, "A topic was created at the source meanwhile. Try again.");
+    if (frozen != w->topics_n)
+        return work_fail(w, KERR_REQUEST_TIMED_OUT,
+                         "A topic was created at the source meanwhile. Try again.");
+
+    /* A drain may take long. If the operator has released the source meanwhile, the link must go on. */
+    return !runs || check_topics_there(r);
 }
 
 /* ---- the new link ---- */
@@ -455,7 +500,7 @@ static bool reverse(struct reversal *r) {
     enum link_state before = w->link.state;
     bool ended = before == LINK_ENDED;
     if (!verb_reach_source(v) || !check_other_side(r) || (!ended && !ending_check(v)) ||
-        !can_make_read_only(r) || !may_cut(r))
+        !check_topics_there(r) || !may_cut(r))
         return false;
 
     ending_warn_of_topics(v);
@@ -495,11 +540,13 @@ bool verb_reverse(struct verb *v) {
     struct reversal r = {.verb = v};
     secret_arena_init(&r.secrets);
     hashmap_init(&r.given, v->work.task->node->seed);
+    hashmap_init(&r.freezes, v->work.task->node->seed);
     services_init(&r.held);
     bool done = reverse(&r);
     acl_handover_free(&r.acls);
     services_free(&r.held);
     hashmap_free(&r.given);
+    hashmap_free(&r.freezes);
     secret_arena_free(&r.secrets);
     return done;
 }

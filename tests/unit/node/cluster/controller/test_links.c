@@ -16,10 +16,8 @@ typedef struct alter_mirrors_request_topic topic_request;
 
 static const struct uuid first_id = {{1, [15] = 1}}, second_id = {{2, [15] = 2}};
 
-/* Broker 1 runs ottla, and batches are small. */
-static int setup_ottla(void **state) {
-    setup(state);
-    struct world *w = *state;
+/* A new controller knows only the image. Its batches are small. */
+static void elect_controller(struct world *w) {
     struct controller_config config = world_config();
     config.max_partitions_per_batch = BATCH;
     controller_free(w->c);
@@ -29,6 +27,13 @@ static int setup_ottla(void **state) {
     record_list_init(&none);
     controller_claim(w->c, &w->x, w->image, false, &none, &w->records);
     commit(w);
+}
+
+/* Broker 1 runs ottla. */
+static int setup_ottla(void **state) {
+    setup(state);
+    struct world *w = *state;
+    elect_controller(w);
 
     struct broker_registration_request r = registration(w, 1, 2, -1);
     struct broker_registration_request_feature *known =
@@ -59,6 +64,7 @@ struct outcome {
     int16_t error; /* of the request, or else of its first topic */
     int32_t records;
     bool more;
+    struct uuid freeze_id; /* of its first topic */
 };
 
 static struct outcome decide(struct world *w, const struct alter_mirrors_request *q) {
@@ -67,6 +73,7 @@ static struct outcome decide(struct world *w, const struct alter_mirrors_request
 
     struct outcome got = {a.error_code, commit(w), a.more};
     if (!got.error && a.topics_n > 0) got.error = a.topics[0].error_code;
+    if (a.topics_n > 0) got.freeze_id = a.topics[0].freeze_id;
     return got;
 }
 
@@ -401,6 +408,98 @@ static void a_source_is_held_and_released_or_adopted(void **state) {
                            KERR_POLICY_VIOLATION);
 }
 
+/* ---- several tries of a reversal ---- */
+
+static struct outcome freeze(struct world *w, const struct uuid *try) {
+    return on_topic(w, MIRRORS_MAKE_READ_ONLY, try, topic(w, "t", 1, -1));
+}
+
+static struct outcome undo(struct world *w, const struct uuid *try) {
+    struct alter_mirrors_request q = request(MIRRORS_MAKE_WRITABLE, try);
+    q.replace = true;
+    return decide(w, &q);
+}
+
+static struct outcome release_as_operator(struct world *w) {
+    return on_link(w, MIRRORS_MAKE_WRITABLE, &(struct uuid){0});
+}
+
+static topic_request in_freeze(struct world *w, struct uuid freeze_id) {
+    topic_request t = topic(w, "t", 1, -1);
+    t.freeze_id = freeze_id;
+    return t;
+}
+
+/* Plays every order of five requests of two tries, so each may also come late or twice. */
+static void no_try_releases_a_source_that_another_drains(void **state) {
+    enum { STEPS = 5, BITS_OF_STEP = 2 };
+    const struct uuid *tries[] = {&first_id, &second_id};
+    struct world *w = *state;
+    TOPIC_ON(w, 1);
+
+    for (unsigned order = 0; order < 1U << (STEPS * BITS_OF_STEP); order++) {
+        bool drains[2] = {false, false};
+        for (int step = 0; step < STEPS; step++) {
+            unsigned bits = order >> (step * BITS_OF_STEP), who = bits & 1;
+            drains[who] = bits & 2;
+            if (drains[who])
+                assert_int_equal(freeze(w, tries[who]).error, 0);
+            else
+                undo(w, tries[who]);
+
+            if ((drains[0] || drains[1]) && mirror_now(w, "t").state != MIRROR_READ_ONLY)
+                fail_msg("step %d of order %u releases the source", step, order);
+        }
+        release_as_operator(w);
+        assert_int_equal(mirror_now(w, "t").state, MIRROR_NONE);
+    }
+}
+
+static void a_freeze_stays_shared_under_a_new_controller(void **state) {
+    struct world *w = *state;
+    TOPIC_ON(w, 1);
+    struct uuid freeze_id = freeze(w, &first_id).freeze_id;
+    assert_changes(freeze(w, &second_id));
+
+    elect_controller(w);
+    assert_changes_nothing(undo(w, &first_id), KERR_POLICY_VIOLATION);
+    assert_changes_nothing(undo(w, &second_id), KERR_POLICY_VIOLATION);
+    assert_changes(create_link(w, &first_id, false));
+    assert_changes(on_topic(w, MIRRORS_ADOPT, &first_id, in_freeze(w, freeze_id)));
+}
+
+static void a_try_that_is_alone_can_undo_its_freeze(void **state) {
+    struct world *w = *state;
+    TOPIC_ON(w, 1);
+    assert_changes(freeze(w, &first_id));
+    assert_changes(freeze(w, &second_id));
+    assert_changes(release_as_operator(w));
+
+    assert_changes(freeze(w, &first_id));
+    assert_changes_nothing(freeze(w, &first_id), 0);
+    assert_changes(undo(w, &first_id));
+    assert_int_equal(mirror_now(w, "t").state, MIRROR_NONE);
+}
+
+static void a_try_whose_freeze_is_over_cannot_go_on(void **state) {
+    struct world *w = *state;
+    TOPIC_ON(w, 1);
+    assert_changes(create_link(w, &first_id, false));
+
+    /* The next freeze is another try's, or comes from a late copy of the same request. */
+    for (int is_own = 0; is_own < 2; is_own++) {
+        topic_request stale = in_freeze(w, freeze(w, &first_id).freeze_id);
+        assert_changes(release_as_operator(w));
+        assert_changes_nothing(on_topic(w, MIRRORS_MAKE_READ_ONLY, &first_id, stale), KERR_POLICY_VIOLATION);
+
+        assert_changes(freeze(w, is_own ? &first_id : &second_id));
+        assert_changes_nothing(on_topic(w, MIRRORS_MAKE_READ_ONLY, &first_id, stale), KERR_POLICY_VIOLATION);
+        assert_changes_nothing(on_topic(w, MIRRORS_ADOPT, &first_id, stale), KERR_POLICY_VIOLATION);
+    }
+}
+
+/* ---- rewinds, Apache Kafka, ACLs ---- */
+
 static void a_rewound_mirror_follows_in_a_new_epoch(void **state) { /* */
     struct world *w = *state;
     w->x.now_ms = 1000; /* a rewind is known by its time, and 0 stands for none */
@@ -474,6 +573,10 @@ int main(void) {
         cmocka_unit_test(the_losses_of_many_partitions_fit_one_value),
         OTTLA_STORY(a_deleted_link_leaves_no_key),
         OTTLA_STORY(a_source_is_held_and_released_or_adopted),
+        OTTLA_STORY(no_try_releases_a_source_that_another_drains),
+        OTTLA_STORY(a_freeze_stays_shared_under_a_new_controller),
+        OTTLA_STORY(a_try_that_is_alone_can_undo_its_freeze),
+        OTTLA_STORY(a_try_whose_freeze_is_over_cannot_go_on),
         OTTLA_STORY(a_rewound_mirror_follows_in_a_new_epoch),
         OTTLA_STORY(links_and_apache_kafka_exclude_each_other),
         OTTLA_STORY(a_link_removes_only_the_acls_that_it_has_copied),
