@@ -13,7 +13,7 @@ from link_cli import as_json, command
 from transacting import (CONTROL, FETCH, PARTITIONS, Transactor, busy_processors, committed_numbers, gated_source, rewrite_answers, skew_clock,
                          slow_down, transactions_in)  # fmt: skip
 
-from lib import backups, records
+from lib import backups, records, wire
 from lib.backups import folder_backup, now_ms
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
@@ -342,6 +342,68 @@ def a_failover_completes_or_lists_what_lacks_a_marker():
             wait_for(lambda p=partition: source.batches("out", p) == target.batches("out", p), "the old source to follow", 60)
         for producer in producers:
             equal(source.committed(producer.name, "in"), 1, "the commit at the old source")
+
+
+def fail_over_with_own_marker(source, target, commit=Transactor.commit):
+    """At offset 1 of out-1, the target then has the commit marker that it has written itself, and the source has a record."""
+    producer = Transactor(source, 2)
+    link(source, target)
+    producer.begin()
+    target.await_end("out", 1, 1)
+    slow_down(source, "out", 1)
+    source.produce("out", [(b"stranded", b"x", ())], 1)
+    commit(producer)
+    target.await_end("out", 2, 0)
+
+    source.gate.is_cut = True
+    command(target, "link", "failover", "dr")
+    equal(transactions_in(target, producer.name), [1, 1], "the transaction")
+    source.gate.is_cut, source.gate.slow = False, set()
+
+
+def check_reversal(source, target):
+    command(target, "link", "reverse", "dr", "--yes")
+    end = target.produce("out", [(b"last", b"x", ())], 1) + 1
+    source.await_state("out", "following")
+    source.await_end("out", end, 1)
+    check(b"stranded" not in source.batches("out", 1), "the old source keeps a record that the new one lacks")
+
+    asked = [{"name": "out", "partitions": [{"partitionIndex": 1, "timestamp": -1}]}]
+    stable = source.ask("ListOffsets", 5, replicaId=-1, isolationLevel=1, topics=asked)["topics"][0]["partitions"][0]["offset"]
+    equal(stable, end, "the last stable offset at the old source")
+
+
+@case(300)
+def a_reversal_counts_the_record_in_the_place_of_a_failovers_marker():
+    with gated_source() as source, Cluster() as target:
+        fail_over_with_own_marker(source, target, commit=lambda producer: producer.mark(0))
+        answer = target.verb("reverse")
+        equal((answer["needsForce"], {t["name"]: t["cutRecords"] for t in answer["topics"]}), (True, {"in": 0, "out": 1}), "the preview")
+        check_reversal(source, target)
+
+
+@case(300)
+def a_reversal_needs_no_marker_that_was_compacted_away():
+    with gated_source() as source, Cluster(log_cleaner_backoff_ms=100) as target:
+        fail_over_with_own_marker(source, target)
+        for cluster in source, target:
+            cluster.configure("out", cleanup_policy="compact", segment_ms=50, min_cleanable_dirty_ratio="0", delete_retention_ms=1)
+
+        def has_lost_marker():
+            target.produce("out", [(b"filler", b"x", ())], 1)
+            return not any(header["attributes"] & CONTROL for header, _ in records.headers_of(target.batches("out", 1)))
+
+        wait_for(has_lost_marker, "the cleaner to remove the marker", 90, pause=0.1)
+        check_reversal(source, target)
+
+
+@case(300)
+def a_reversal_needs_no_marker_that_was_deleted():
+    with gated_source() as source, Cluster() as target:
+        fail_over_with_own_marker(source, target)
+        asked = [{"name": "out", "partitions": [{"partitionIndex": 1, "offset": 2}]}]
+        equal(wire.errors_in(target.ask("DeleteRecords", 2, topics=asked, timeoutMs=30000)), {0}, "deleting the marker")
+        check_reversal(source, target)
 
 
 @case(300)

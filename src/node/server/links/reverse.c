@@ -30,6 +30,7 @@ enum {
     UNDO_MS = 10000,
     FOLLOW_MS = 30000,
     ACLS_MS = 10000,
+    TRANSACTIONS_MS = 2000,
     LAST_LOOK_MS = 1000,
     BROKERS_GIVEN = 16
 };
@@ -202,6 +203,15 @@ static int64_t count_cut(const partition_report *own, const struct source_partit
     return there->offsets[SOURCE_LOG_END] > common ? there->offsets[SOURCE_LOG_END] - common : 0;
 }
 
+/* A failover may write a commit marker as the last batch of the old era (missing.c). The other side may have
+ * a record at that offset, which is cut although the epochs agree. Its own marker comes later, and is counted
+ * instead. So a transaction that still waits for its marker there counts, too. */
+static int64_t count_lost(const partition_report *own, const struct source_partition *there) {
+    int64_t cut = count_cut(own, there), stable = there->offsets[SOURCE_STABLE];
+    bool awaits_marker = stable >= 0 && stable < there->offsets[SOURCE_HIGH_WATERMARK];
+    return !cut && awaits_marker ? 1 : cut;
+}
+
 /* The records here that it has deleted since the link ended. A mirror grows only at its end, so they do not
  * come back, unless nothing is left there and the whole partition is copied again. */
 static int64_t count_deleted_there(const partition_report *own, const struct source_partition *there) {
@@ -236,6 +246,13 @@ static bool list_ended_partitions(struct reversal *r, struct source_partitions *
     return true;
 }
 
+/* A partition that lacks replicas may not tell its high watermark, and must not hold up the reversal. */
+static void look_for_open_transactions(struct work *w, struct source_partitions *all) {
+    source_partitions_try(w, all, SOURCE_HIGH_WATERMARK, TRANSACTIONS_MS);
+    source_partitions_try(w, all, SOURCE_STABLE, TRANSACTIONS_MS);
+    work_clear(w);
+}
+
 /* Fills the response's topics. *total: the records that would be cut. */
 static bool count_losses(struct reversal *r, int64_t *total) {
     struct verb *v = r->verb;
@@ -244,9 +261,11 @@ static bool count_losses(struct reversal *r, int64_t *total) {
     int *first_of = work_array(&v->arena, w->topics_n, sizeof *first_of);
     progress_gather(w, true);
 
-    bool known = list_ended_partitions(r, &all, first_of) && source_partitions_ask(v, &all, SOURCE_START) &&
-                 source_partitions_ask(v, &all, SOURCE_LOG_END) &&
-                 source_partitions_ask(v, &all, SOURCE_EPOCH_END);
+    /* The ends come last, so that they include a marker that arrives meanwhile. */
+    bool known = list_ended_partitions(r, &all, first_of) && source_partitions_ask(v, &all, SOURCE_START);
+    if (known) look_for_open_transactions(w, &all);
+    known = known && source_partitions_ask(v, &all, SOURCE_LOG_END) &&
+            source_partitions_ask(v, &all, SOURCE_EPOCH_END);
     v->effects.n = 0;
     *total = 0;
 
@@ -264,7 +283,7 @@ static bool count_losses(struct reversal *r, int64_t *total) {
         for (int at = first_of[i]; at >= 0 && at < all.n && all.at[at].topic == all.at[first_of[i]].topic;
              at++) {
             const partition_report *own = progress_of(w, t, all.at[at].index);
-            effect->cut_records += count_cut(own, &all.at[at]);
+            effect->cut_records += count_lost(own, &all.at[at]);
             deleted += count_deleted_there(own, &all.at[at]);
         }
         *total += effect->cut_records;

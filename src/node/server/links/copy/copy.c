@@ -15,6 +15,7 @@
  *     a hole where the mirror has records         the same: ottla keeps the offsets of what it has lost
  *     another batch at the same offsets           it has lost its tail, and was written again
  *     a gap at the end of a mirror that rewinds   perhaps the same, and then compacted
+ *     it starts where one that rewinds ends       perhaps the same, and then deleted
  *     a gap at the end of one that follows        a loss only if a fetch says that the epoch ends earlier
  *     a high watermark below the mirror's end     nothing: a new leader does not know yet what is committed
  *
@@ -456,6 +457,14 @@ static int find_divergence(struct copy *c, int64_t *lacks_from) {
     return err;
 }
 
+/* With the log's lock held. A rewind stops at the source's start, although the logs may have parted below it.
+ * The records there go anyway. But the source may have ended their transaction at an offset where the mirror
+ * has another batch, and then no marker would ever come. */
+static bool may_have_missed_marker(const struct copy *c) {
+    bool is_unconfirmed = rewinds(c) && c->source_start == c->end && c->start < c->end;
+    return is_unconfirmed && log_last_stable_offset(c->replica->log) < c->end;
+}
+
 void copy_answered(struct copy *c) {
     int64_t refused = c->refused_offset, lacks_from = c->end, from = c->end;
     struct mirror_fed fed;
@@ -487,7 +496,9 @@ void copy_answered(struct copy *c) {
         return;
     }
 
-    if (c->source_start >= c->end) { /* the two logs have no record in common */
+    if (may_have_missed_marker(c)) {
+        lacks_from = c->start;
+    } else if (c->source_start >= c->end) { /* the two logs have no record in common */
         c->source_epoch = -1;
         err = feed(c, c->source_start, NULL, &fed);
         lacks_from = from = c->end;
