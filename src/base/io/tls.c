@@ -9,9 +9,10 @@
  *    key never encrypts again, because it would repeat a nonce.
  * 2. The kernel takes over only while `out` is empty, because it would encrypt those bytes again.
  * 3. Nothing is encrypted after a failure, except its alert.
+ * 4. With TLS 1.3, the key for sending changes after about KEY_USE_MOST bytes, on every path.
  *
  * The kernel takes over at the first large part of a file. So producers never depend on it, which matters
- * because older kernels cannot answer a KeyUpdate: the connection then closes, and a fetch is safe to repeat.
+ * because older kernels cannot change the key: the connection then closes, and a fetch is safe to repeat.
  *
  * On the other paths a send encrypts a piece into `out`, gives that to the socket, and says how much plain
  * text has left only when all of it is gone: `owed` is what is encrypted and not yet reported, and belongs to
@@ -46,6 +47,9 @@ enum {
     UNTAKEN_MOST = 256 << 10,
     RECORD_COST = 64, /* bytes that a record adds, at most */
 };
+/* AES-GCM keeps its safety margin for 2^24.5 full records, or 2^38.5 bytes (RFC 8446, section 5.5). */
+#define KEY_USE_MOST (UINT64_C(1) << 38)
+
 enum path { PATH_OPENSSL, PATH_DIRECT, PATH_KERNEL };
 
 struct tls {
@@ -55,6 +59,7 @@ struct tls {
     enum path path;
     struct tls_reader reader;
     struct tls_key key;       /* for sending */
+    uint64_t key_use;         /* bytes sent under that key, and RECORD_COST for each send */
     bool may_offer_to_kernel; /* it is allowed, and the kernel has not been asked yet */
     bool kernel_has_open_record;
     bool more;
@@ -497,6 +502,7 @@ static ssize_t go_on(struct tls *t, size_t n, bool more) {
 }
 
 static bool encrypt(struct tls *t, const void *from, size_t n) {
+    t->key_use += n + RECORD_COST;
     if (t->path == PATH_DIRECT) return !seal(t, TLS_DATA, from, n);
 
     size_t done;
@@ -515,27 +521,40 @@ static ssize_t send_encrypted(struct tls *t, size_t n, bool more) {
     return err ? err : (ssize_t)n;
 }
 
-/* One answer serves all requests since the last data (RFC 8446, section 4.6.3), so answers cannot pile up. */
-static int answer_key_update(struct tls *t) {
-    static const uint8_t answer[] = {SSL3_MT_KEY_UPDATE, 0, 0, 1, SSL_KEY_UPDATE_NOT_REQUESTED};
-    int err = put_message(t, TLS_HANDSHAKE, answer, sizeof answer);
+/* OpenSSL sends the KeyUpdate before the next data. It refuses in the middle of a message from the peer, and
+ * is then asked again. TLS 1.2 cannot change keys. */
+static void update_key_by_openssl(struct tls *t) {
+    if (SSL_version(t->ssl) < TLS1_3_VERSION || SSL_key_update(t->ssl, SSL_KEY_UPDATE_NOT_REQUESTED))
+        t->key_use = 0;
+}
+
+/* One KeyUpdate answers all requests since the last data (RFC 8446, section 4.6.3), so answers cannot pile
+ * up. */
+static int update_key_directly(struct tls *t) {
+    static const uint8_t update[] = {SSL3_MT_KEY_UPDATE, 0, 0, 1, SSL_KEY_UPDATE_NOT_REQUESTED};
+    int err = put_message(t, TLS_HANDSHAKE, update, sizeof update);
     if (err) return err;
 
+    t->key_use = 0;
     t->reader.wants_key_update = false;
     if (!tls_key_update(&t->key)) return break_connection(t, "cannot change the key: out of memory");
     if (t->path != PATH_KERNEL || tls_kernel_set_key(t->fd, &t->key)) return 0;
 
     /* No close_notify follows: under the old key, the peer would take it for a forgery. */
     LOG_LIMITED(LOG_INFO, "tls",
-                "a client asked for a new TLS key, which kernel TLS cannot set before Linux 6.14; "
-                "its connection is closed, and it will reconnect");
+                "a connection needs a new TLS key, which kernel TLS cannot set before Linux 6.14; "
+                "it is closed, and its client will reconnect");
     return break_connection(t, "the kernel cannot change the key");
 }
 
 /* Comes before any new data is encrypted. 0, OE_AGAIN or OE_CLOSED. */
 static int prepare_send(struct tls *t) {
     if (t->broken) return OE_CLOSED;
-    if (t->reader.wants_key_update && !t->kernel_has_open_record) return answer_key_update(t);
+    bool needs_new_key = t->reader.wants_key_update || t->key_use >= KEY_USE_MOST;
+    if (!needs_new_key || t->kernel_has_open_record) return 0;
+
+    if (t->path != PATH_OPENSSL) return update_key_directly(t);
+    update_key_by_openssl(t);
     return 0;
 }
 
@@ -551,7 +570,9 @@ static int offer_to_kernel(struct tls *t) {
 }
 
 static ssize_t note_kernel_send(struct tls *t, ssize_t sent, size_t n, bool more) {
-    if (sent > 0) t->kernel_has_open_record = more || (size_t)sent < n;
+    if (sent <= 0) return sent;
+    t->key_use += (uint64_t)sent + RECORD_COST;
+    t->kernel_has_open_record = more || (size_t)sent < n;
     return sent;
 }
 

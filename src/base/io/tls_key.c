@@ -91,7 +91,7 @@ bool tls_key_seal(struct tls_key *key, enum tls_content type, const void *conten
 }
 
 bool tls_key_open(struct tls_key *key, uint8_t *record, size_t n, uint8_t *to) {
-    ASSERT(n > 0 && n <= TLS_CONTENT_MAX + 1);
+    ASSERT(n > 0 && n + TLS_TAG <= TLS_BODY_MAX);
     uint8_t *body = record + TLS_HEADER, *tag = body + n;
     int done;
     bool is_authentic = begin_record(key, record, false) &&

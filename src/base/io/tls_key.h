@@ -13,6 +13,10 @@
 
 enum { TLS_HEADER = 5, TLS_TAG = 16, TLS_NONCE = 12, TLS_CONTENT_MAX = 16 << 10 };
 enum { TLS_OVERHEAD = TLS_HEADER + 1 + TLS_TAG };
+/* The most bytes that a received record may have after its header. That leaves room to pad a full record.
+ * Section 5.4 forbids a sender to do so, but early releases of Java 11 and Mbed TLS do, and OpenSSL accepts
+ * it. */
+enum { TLS_BODY_MAX = TLS_CONTENT_MAX + 256 };
 enum tls_content { TLS_ALERT = 21, TLS_HANDSHAKE = 22, TLS_DATA = 23 };
 
 struct tls_key {

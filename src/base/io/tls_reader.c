@@ -1,5 +1,9 @@
-/* A record is checked in this order: its outer type, its length, its tag, its inner type, its content. So
- * only the header is interpreted before the record is known to be authentic. The first failure is final.
+/* A record is checked in this order: its outer type, its length, its tag, its length without the padding, its
+ * inner type, its content. So only the header is interpreted before the record is known to be authentic. The
+ * first failure is final.
+ *
+ * A socket that ends without close_notify is an ordinary end. The protocols above give the length of each
+ * message, so they notice a truncation themselves.
  *
  * After the handshake a peer may send data, alerts and KeyUpdate. A server may also send session tickets,
  * which are skipped, because ottla's clients resume no sessions. They do not offer post-handshake
@@ -14,7 +18,7 @@
 #include "base/err.h"
 #include "base/io/socket.h"
 
-enum { RECORD_MAX = TLS_CONTENT_MAX + TLS_OVERHEAD, READ_AHEAD = 4 * RECORD_MAX };
+enum { RECORD_MAX = TLS_HEADER + TLS_BODY_MAX, READ_AHEAD = 4 * (TLS_CONTENT_MAX + TLS_OVERHEAD) };
 
 static void refuse(struct tls_reader *reader, uint8_t alert) {
     reader->state = TLS_INPUT_REFUSED;
@@ -94,23 +98,34 @@ static void handle_alert(struct tls_reader *reader, const uint8_t *content, size
     }
 }
 
-/* The message's type, length and first byte have arrived. A key may change only at the end of a record. */
-static void handle_message(struct tls_reader *reader, bool ends_record) {
-    const uint8_t *message = reader->message;
-    size_t length = (size_t)message[1] << 16 | (size_t)message[2] << 8 | message[3];
+/* A message's type and length have arrived. Afterwards only a KeyUpdate is still being collected. */
+static void handle_message_header(struct tls_reader *reader) {
+    const uint8_t *header = reader->message;
+    size_t length = (size_t)header[1] << 16 | (size_t)header[2] << 8 | header[3];
+    bool is_ticket = header[0] == SSL3_MT_NEWSESSION_TICKET && reader->is_client;
+
+    if (!is_ticket && header[0] != SSL3_MT_KEY_UPDATE) {
+        refuse(reader, SSL_AD_UNEXPECTED_MESSAGE);
+    } else if (is_ticket ? length == 0 : length != 1) {
+        refuse(reader, SSL_AD_DECODE_ERROR);
+    } else if (is_ticket) {
+        reader->ticket_left = length;
+        reader->message_len = 0;
+    }
+}
+
+/* A key may change only at the end of a record. */
+static void handle_key_update(struct tls_reader *reader, bool ends_record) {
+    uint8_t request = reader->message[SSL3_HM_HEADER_LENGTH];
     reader->message_len = 0;
 
-    if (message[0] == SSL3_MT_NEWSESSION_TICKET && reader->is_client && length)
-        reader->ticket_left = length - 1;
-    else if (message[0] != SSL3_MT_KEY_UPDATE || !ends_record || ++reader->messages > TLS_MESSAGES_MAX)
+    if (!ends_record || ++reader->messages > TLS_MESSAGES_MAX)
         refuse(reader, SSL_AD_UNEXPECTED_MESSAGE);
-    else if (length != 1)
-        refuse(reader, SSL_AD_DECODE_ERROR);
-    else if (message[4] > SSL_KEY_UPDATE_REQUESTED)
+    else if (request > SSL_KEY_UPDATE_REQUESTED)
         refuse(reader, SSL_AD_ILLEGAL_PARAMETER);
     else if (!tls_key_update(&reader->key))
         refuse(reader, SSL_AD_INTERNAL_ERROR);
-    else if (message[4] == SSL_KEY_UPDATE_REQUESTED)
+    else if (request == SSL_KEY_UPDATE_REQUESTED)
         reader->wants_key_update = true;
 }
 
@@ -121,7 +136,10 @@ static void handle_handshake(struct tls_reader *reader, const uint8_t *content, 
             continue;
         }
         reader->message[reader->message_len++] = content[i];
-        if (reader->message_len == sizeof reader->message) handle_message(reader, i + 1 == n);
+        if (reader->message_len == SSL3_HM_HEADER_LENGTH)
+            handle_message_header(reader);
+        else if (reader->message_len == sizeof reader->message)
+            handle_key_update(reader, i + 1 == n);
     }
 }
 
@@ -160,8 +178,11 @@ static size_t open_record(struct tls_reader *reader, size_t n, uint8_t *to) {
     uint8_t type = to[len];
     bool within_message = reader->message_len || reader->ticket_left;
 
-    if (type == TLS_DATA && !within_message) return len;
-    if (type == TLS_ALERT && !within_message)
+    if (len > TLS_CONTENT_MAX)
+        refuse(reader, SSL_AD_RECORD_OVERFLOW);
+    else if (type == TLS_DATA && !within_message)
+        return len;
+    else if (type == TLS_ALERT && len && !within_message)
         handle_alert(reader, to, len);
     else if (type == TLS_HANDSHAKE && len)
         handle_handshake(reader, to, len);

@@ -25,7 +25,7 @@
 #include "base/err.h"
 #include "base/io/file.h"
 #include "base/io/stream.h"
-#include "base/io/tls_kernel.h"
+#include "base/io/tls.c"
 
 enum { MUCH = 3 << 20 };
 
@@ -371,6 +371,25 @@ static void test_one_answer_serves_many_key_updates(void **state) {
     odd_client_close(&c);
 }
 
+static void test_a_worn_key_is_changed(void **state) {
+    static const char *const suites[] = {AES_128, CHACHA};
+    for (size_t i = 0; i < sizeof suites / sizeof *suites; i++) {
+        struct odd_client c = {0};
+        char got[64];
+        odd_client_open(&c, suites[i]);
+        c.e.server.tls->key_use = KEY_USE_MOST - 1;
+
+        for (int k = 0; k < 3; k++) {
+            size_t key_update = k == 1 ? 5 + TLS_OVERHEAD : 0;
+            assert_int_equal(stream_send(&c.e.server, "new", 3, false), 3);
+            assert_int_equal(waiting_at(c.fd), key_update + 3 + TLS_OVERHEAD);
+            assert_int_equal(client_read(&c, got, sizeof got), 3);
+        }
+        send_to_server(&c);
+        odd_client_close(&c);
+    }
+}
+
 /* Takes the client's next record out of the socket, before the server sees it. */
 static size_t capture_record(struct odd_client *c, uint8_t record[256]) {
     assert_int_equal(SSL_write(c->ssl, "a\0\0", 3), 3);
@@ -403,7 +422,7 @@ static void test_padded_records_arrive_byte_by_byte(void **state) {
 static void test_a_changed_record_is_refused(void **state) {
     for (int bit = 0; bit < 8 * (3 + TLS_OVERHEAD); bit += bit < 8 * TLS_HEADER ? 1 : 9) {
         struct odd_client c = {0};
-        uint8_t record[TLS_CONTENT_MAX] = {0}, got[64] = {0}; /* enough bytes for a greater length */
+        uint8_t record[TLS_HEADER + TLS_BODY_MAX] = {0}, got[64] = {0}; /* enough for a greater length */
         odd_client_open(&c, AES_128);
         capture_record(&c, record);
         record[bit / 8] ^= (uint8_t)(1 << bit % 8);
@@ -456,12 +475,15 @@ static void test_messages_after_the_handshake(void **state) {
         {ACCEPTED, {{0, 1, {TLS_DATA}}}}, /* no data, and padding */
         {UNEXPECTED, {{0, 1, {0}}}},      /* only padding */
         {UNEXPECTED, {{0, 1, {TLS_HANDSHAKE}}}},
+        {UNEXPECTED, {{0, 1, {TLS_ALERT}}}},
+        {UNEXPECTED, {{TLS_HANDSHAKE, 4, {SSL3_MT_END_OF_EARLY_DATA, 0, 0, 0}}}},
         {UNEXPECTED, {{SSL3_RT_CHANGE_CIPHER_SPEC, 1, {1}}}},
         {UNEXPECTED, {{TLS_HANDSHAKE, 2, {UPDATE, 0}}, {TLS_DATA, 1, {'x'}}}},
         {UNEXPECTED, {{TLS_HANDSHAKE, 6, {UPDATE, 0, 0, 1, 0, UPDATE}}}},
         {UNEXPECTED, {{TLS_HANDSHAKE, 5, {SSL3_MT_CLIENT_HELLO, 0, 0, 1, 0}}}},
         {UNEXPECTED, {{TLS_HANDSHAKE, 5, {SSL3_MT_NEWSESSION_TICKET, 0, 0, 1, 0}}}},
-        {SSL_AD_DECODE_ERROR, {{TLS_HANDSHAKE, 5, {UPDATE, 0, 0, 2, 0}}}},
+        {SSL_AD_DECODE_ERROR, {{TLS_HANDSHAKE, 4, {UPDATE, 0, 0, 0}}}},
+        {SSL_AD_DECODE_ERROR, {{TLS_HANDSHAKE, 6, {UPDATE, 0, 0, 2, 0, 0}}}},
         {SSL_AD_DECODE_ERROR, {{TLS_ALERT, 1, {1}}}},
         {SSL_AD_ILLEGAL_PARAMETER, {{TLS_HANDSHAKE, 5, {UPDATE, 0, 0, 1, 2}}}},
     };
@@ -498,7 +520,7 @@ static void test_a_late_alert_is_named(void **state) {
     shake(&e, &server, &client);
 
     assert_int_equal(client, 0);
-    assert_int_equal(stream_recv(&e.client, &byte, 1), OE_CLOSED);
+    assert_int_equal(tls_recv(e.client.tls, &byte, 1), OE_CLOSED);
     assert_non_null(strstr(tls_why(e.client.tls), "alert certificate required"));
     end(&e);
     free_contexts(&e);
@@ -666,6 +688,7 @@ int main(void) {
         cmocka_unit_test(test_who_wishes_for_many_keys_is_left),
         cmocka_unit_test(test_who_takes_no_answers_is_left),
         cmocka_unit_test(test_one_answer_serves_many_key_updates),
+        cmocka_unit_test(test_a_worn_key_is_changed),
         cmocka_unit_test(test_padded_records_arrive_byte_by_byte),
         cmocka_unit_test(test_a_changed_record_is_refused),
         cmocka_unit_test(test_a_repeated_record_is_refused),
