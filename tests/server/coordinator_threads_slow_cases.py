@@ -1,17 +1,20 @@
-"""group.coordinator.threads: groups are served by several threads, and clients see one coordinator."""
+"""group.coordinator.threads: groups, transactions and share state are served by several threads, and clients see one coordinator."""
 
 import re
 import signal
 from pathlib import Path
+from typing import Any
 
 from lib import wire
 from lib.broker import free_port
 from lib.case import case, equal, main, wait_for
-from lib.disks import PATIENCE, create, metric
+from lib.disks import PATIENCE, create, metric, produce_fields
 from lib.nodes import BOTH, Node, Nodes
+from lib.records import batch
 
 GROUPS = {f"group-{i}": i for i in range(400)}  # and their offsets
 METADATA = "x" * 4000
+TRANSACTIONS = [f"{i}-{METADATA}" for i in range(60)]
 
 
 def commit(c: wire.Connection, group: str) -> bool:
@@ -31,7 +34,7 @@ def listed(node: Node) -> list[str]:
 
 
 def count_writing_threads(node: Node) -> int:
-    """Coordinator threads that have written at least ten commits."""
+    """Coordinator threads that have written at least ten records with METADATA in them."""
     threads = [t for t in Path(f"/proc/{node.process.pid}/task").iterdir() if name_of(t).startswith("coordinator")]
     return sum(int(re.findall(r"wchar: (\d+)", (t / "io").read_text())[0]) > 10 * len(METADATA) for t in threads)
 
@@ -74,6 +77,87 @@ def groups_are_divided_among_threads() -> None:
 
         node.ask("DeleteTopics", 5, topicNames=["t"], timeoutMs=10000)
         wait_for(lambda: not offsets(node), "every thread to forget the topic", PATIENCE)
+
+
+def insist(c: wire.Connection, name: str, version: int, **fields: Any) -> Any:
+    """Repeats the request until its response has no error."""
+
+    def attempt() -> Any:
+        answer = c.call(name, version, **fields)
+        return wire.errors_in(answer) <= {0} and answer
+
+    return wait_for(attempt, name, PATIENCE, pause=0.01)
+
+
+def stop_cleanly(nodes: Nodes) -> None:
+    for node in reversed(nodes.all):
+        node.signal(signal.SIGTERM)
+        equal(node.ended(), 0, f"the exit status of node {node.id}")
+
+
+def open_transaction(leaders: list[wire.Connection], name: str) -> dict[str, int]:
+    """Writes a record to each partition. The leaders add their partitions to the transaction."""
+    given = insist(leaders[0], "InitProducerId", 4, transactionalId=name, transactionTimeoutMs=600000)
+    producer = {key: given[key] for key in ("producerId", "producerEpoch")}
+    for partition, c in enumerate(leaders):
+        insist(c, "Produce", 12, transactionalId=name, **produce_fields("t", batch([b"x"], attributes=0x10, baseSequence=0, **producer), partition))
+    return producer
+
+
+def read_committed(c: wire.Connection, partition: int) -> dict[str, Any]:
+    asked = [{"topic": "t", "partitions": [{"partition": partition, "fetchOffset": 0, "partitionMaxBytes": 1 << 20}]}]
+    return insist(c, "Fetch", 11, replicaId=-1, isolationLevel=1, maxBytes=1 << 20, sessionEpoch=-1, topics=asked)["responses"][0]["partitions"][0]
+
+
+@case(seconds=200, needs=())
+def transactions_are_divided_among_threads() -> None:
+    """Node 1 coordinates. Node 2 leads one of the two partitions, so it asks node 1, and gets markers from it."""
+    with Nodes(BOTH, "broker", group_coordinator_threads=4) as nodes:
+        with wire.Connection(nodes[1].bootstrap) as c, wire.Connection(nodes[2].bootstrap) as other:
+
+            def states() -> dict[str, str]:
+                return {t["transactionalId"]: t["transactionState"] for t in insist(c, "ListTransactions", 1)["transactionStates"]}
+
+            create(c, "__transaction_state", [[1]] * 8, cleanup_policy="compact")
+            create(c, "t", [[1], [2]])
+            producers = {name: open_transaction([c, other], name) for name in TRANSACTIONS}
+            equal(count_writing_threads(nodes[1]), 4, "threads that have written transactions")
+            equal(states(), dict.fromkeys(TRANSACTIONS, "Ongoing"), "the list of transactions")
+
+            aborted = TRANSACTIONS[::3]
+            for name, producer in producers.items():
+                insist(c, "EndTxn", 5, transactionalId=name, committed=name not in aborted, **producer)
+            outcomes = {name: "CompleteAbort" if name in aborted else "CompleteCommit" for name in TRANSACTIONS}
+            wait_for(lambda: states() == outcomes, "all transactions to complete", PATIENCE)
+
+            described = insist(c, "DescribeTransactions", 0, transactionalIds=TRANSACTIONS)["transactionStates"]
+            equal({t["transactionalId"]: t["transactionState"] for t in described}, outcomes, "the descriptions")
+            for partition, leader in enumerate([c, other]):
+                read = read_committed(leader, partition)
+                equal(read["lastStableOffset"], 2 * len(TRANSACTIONS), f"records and markers in partition {partition}")
+                equal({t["producerId"] for t in read["abortedTransactions"]}, {producers[name]["producerId"] for name in aborted}, "the aborted")
+        stop_cleanly(nodes)
+
+
+@case(seconds=200, needs=())
+def share_state_is_divided_among_threads() -> None:
+    """The group is on node 1. Each of that node's threads serves a part of one request, and forwards another part to node 2."""
+    group, starts = METADATA * 4, {partition: 100 + partition for partition in range(64)}
+    with Nodes(BOTH, "broker", group_coordinator_threads=4) as nodes:
+        with wire.Connection(nodes[1].bootstrap) as c:
+            create(c, "__consumer_offsets", cleanup_policy="compact")
+            create(c, "__share_group_state", [[1]] * 4 + [[2]] * 4)
+            create(c, "t", [[1]] * len(starts))
+            altered = [{"partitionIndex": partition, "startOffset": offset} for partition, offset in starts.items()]
+            for _ in range(3):
+                insist(c, "AlterShareGroupOffsets", 0, groupId=group, topics=[{"topicName": "t", "partitions": altered}])
+            equal(count_writing_threads(nodes[2]), 4, "threads that have written share state")
+
+            asked = [{"groupId": group, "topics": [{"topicName": "t", "partitions": list(starts)}]}]
+            for _ in range(10):
+                described = insist(c, "DescribeShareGroupOffsets", 0, groups=asked)["groups"][0]["topics"][0]["partitions"]
+                equal({p["partitionIndex"]: p["startOffset"] for p in described}, starts, "the start offsets")
+        stop_cleanly(nodes)
 
 
 if __name__ == "__main__":

@@ -71,6 +71,9 @@ struct coord_log_ops {
     int64_t (*high_watermark)(void *arg, int32_t partition);
     /* Coordinator's thread: does the partition's disk hang? Takes no log's lock. NULL: it never does. */
     bool (*hangs)(void *arg, int32_t partition);
+    /* Coordinator's thread, for an op with may_be_forwarded. False: this node leads the op's partition, and
+     * serves it. True: the op is taken, and coord_answer_forwarded() follows, possibly from within. */
+    bool (*forward)(void *arg, struct coord_op *op);
 };
 
 /* The api of an operation of the runtime itself, for every kind whose log has transactions: a transaction has
@@ -99,6 +102,7 @@ struct coord_op {
     bool hurries;
     /* Its sender looks for the coordinator again after an error, so a hanging disk does not hold it. */
     bool is_from_client;
+    bool may_be_forwarded;             /* to the broker that leads its partition, see coord_log_ops */
     bool is_skipped;                   /* coord_submit leaves it out, so it is never done */
     uint64_t guard;                    /* for what it writes within a transaction, see coord_batch */
     int16_t error;                     /* set when a COORD_MARKER is done */
@@ -155,9 +159,18 @@ bool coord_catch_up(struct coord *c);
 /* [any] Submits an array of n requests at once; each is done on its own. They may share an arena and an
  * owner: no two of their steps or `done` calls run at the same time. */
 void coord_submit(struct coord *c, struct coord_op *ops, int32_t n);
+/* c's thread, but not within a step. Begins one request at once. Only this member sees it, so `done` runs on
+ * this thread, whatever partition the key belongs to. */
+void coord_submit_here(struct coord *c, struct coord_op *op);
 
 /* Coordinator's thread: a shard answers a request itself. The response is in the op's arena; NULL: no memory.
  */
 void coord_answer(struct coord_op *op, const void *response);
+/* Coordinator's thread: the same for an op that coord_log_ops.forward has taken. */
+void coord_answer_forwarded(struct coord_op *op, const void *response);
+/* Whoever builds such an op's response uses its arena only between these two calls, because ops on other
+ * threads may share it. Hold one such lock at a time, and do not answer meanwhile. */
+void coord_lock_arena(const struct coord_op *op);
+void coord_unlock_arena(const struct coord_op *op);
 
 #endif

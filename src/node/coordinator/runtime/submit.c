@@ -24,17 +24,21 @@ static struct coord_siblings *create_siblings(int32_t n) {
     return siblings;
 }
 
-static void lock_siblings(const struct coord_op *op) {
+void coord_lock_arena(const struct coord_op *op) {
     if (op->siblings) mutex_lock(&op->siblings->lock);
 }
 
-static void unlock_siblings(const struct coord_op *op) {
+void coord_unlock_arena(const struct coord_op *op) {
     if (op->siblings) mutex_unlock(&op->siblings->lock);
 }
 
-static void return_to_owner(struct coord_op *op) {
+static void return_to_owner(struct coord_op *op, const void *response) {
     struct coord_siblings *siblings = op->siblings;
-    lock_siblings(op);
+    ASSERT(!op->answered);
+    op->answered = true;
+    op->response = response;
+
+    coord_lock_arena(op);
     op->done(op); /* may free it */
     if (!siblings) return;
 
@@ -48,19 +52,19 @@ static void return_to_owner(struct coord_op *op) {
 /* ---- the way back ---- */
 
 void coord_answer(struct coord_op *op, const void *response) {
-    ASSERT(!op->answered);
     struct coord_measures *m = op->coord->config->measures;
-    op->answered = true;
-    op->response = response;
     if (m && op->api == m->timed_api) coord_measure_since(m, &m->answer, op->submitted_ns);
-    return_to_owner(op);
+    return_to_owner(op, response);
 }
+
+/* The broker that has served it measures it. */
+void coord_answer_forwarded(struct coord_op *op, const void *response) { return_to_owner(op, response); }
 
 void coord_answer_error(struct coord_op *op, int16_t error) {
     op->error = error;
-    lock_siblings(op);
+    coord_lock_arena(op);
     void *response = op->api == COORD_MARKER ? NULL : op->coord->kind->error_response(op, error);
-    unlock_siblings(op);
+    coord_unlock_arena(op);
     coord_answer(op, response);
 }
 
@@ -71,10 +75,10 @@ static void on_held(struct mail *m);
 static void step(struct coord_partition *p, struct coord_op *op) {
     struct shard_result r = {0};
     bool has_siblings = op->siblings; /* otherwise the shard may answer it, and it is gone */
-    lock_siblings(op);
+    coord_lock_arena(op);
     p->coord->kind->step(p->shard, op, coord_now(p->coord), &r);
     ASSERT(r.answer || !has_siblings);
-    if (has_siblings) unlock_siblings(op);
+    if (has_siblings) coord_unlock_arena(op);
 
     if (r.read && p->unsettled >= 0 && loop_now(p->coord->loop) < p->patient_until) {
         op->mail = (struct mail){.deliver = on_held, .next = p->reads};
@@ -138,14 +142,14 @@ static void ask_all(struct coord *c, struct coord_op *op) {
         if (p && p->writes && !should_look_elsewhere(p, op) && waits_for_write(p, op)) return;
     }
 
-    lock_siblings(op);
+    coord_lock_arena(op);
     void *all = c->rank ? (void *)(uintptr_t)op->response : c->kind->none(op);
     bool ok = all;
     for (int32_t i = 0; ok && i < c->cap; i++) {
         struct coord_partition *p = c->partitions[i];
         struct shard_result r = {0};
         if (is_busy(p)) {
-            unlock_siblings(op);
+            coord_unlock_arena(op);
             coord_answer_error(op, KERR_COORDINATOR_LOAD_IN_PROGRESS);
             return;
         }
@@ -156,7 +160,7 @@ static void ask_all(struct coord *c, struct coord_op *op) {
         ASSERT(!r.records_n && !r.after);
         ok = !r.error && r.response && c->kind->merge(op, &all, r.response);
     }
-    unlock_siblings(op);
+    coord_unlock_arena(op);
     if (!ok || c->rank + 1 == c->team_n) {
         coord_answer(op, ok ? all : NULL);
         return;
@@ -197,10 +201,20 @@ static void on_held(struct mail *m) {
 
 static void on_submitted(struct mail *m) {
     struct coord_op *op = container_of(m, struct coord_op, mail);
-    struct coord_measures *measures = op->coord->config->measures;
-    int64_t since = coord_measure_begin(measures, op->submitted_ns);
-    begin(op->coord, op);
-    coord_measure_step(measures, since);
+    struct coord *c = op->coord;
+    int64_t since = coord_measure_begin(c->config->measures, op->submitted_ns);
+    if (op->may_be_forwarded && c->ops.forward(c->ops.arg, op)) return;
+
+    begin(c, op);
+    coord_measure_step(c->config->measures, since);
+}
+
+void coord_submit_here(struct coord *c, struct coord_op *op) {
+    ASSERT(c->kind->key(op).len >= 0); /* an op for all partitions would go on to other members */
+    op->coord = c;
+    op->siblings = NULL;
+    op->submitted_ns = coord_measure_submit(c->config->measures);
+    on_submitted(&op->mail);
 }
 
 void coord_submit(struct coord *c, struct coord_op *ops, int32_t n) {

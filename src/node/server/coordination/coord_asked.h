@@ -19,7 +19,7 @@ static inline struct coord_asked *coord_asked_of(struct gathered *g) { return (s
 /* Takes the questions that fit into one request and returns their number. Each key may be there only once,
  * because the answer names it only once. of_group: only questions about the share group of the first one. */
 size_t coord_asked_take(struct gather_list *waiting, struct gather_list *taken, bool of_group);
-/* The question is done, with a response in the op's arena (NULL: no memory). Frees a. */
+/* The question is done, with a response in the op's arena (coord_lock_arena; NULL: no memory). Frees a. */
 void coord_asked_done(struct coord_asked *a, const void *response);
 
 extern const struct gather_kind ask_txn_add;

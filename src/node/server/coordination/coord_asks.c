@@ -2,9 +2,9 @@
  * server/coordinators/share_init. Calls node/coordinator/runtime/submit.c, or server/coordinators/gather,
  * which reaches the other broker's handlers.
  *
- * On a node that is alone this costs one comparison. Otherwise the newest metadata tells which broker
- * coordinates a key. If all keys belong to this node, the operations go to the coordinator at once; if not,
- * the coordinators' thread sorts them. */
+ * An operation always goes to the thread that has its partition, or would have it if this node were the
+ * leader. There the newest metadata tells whether it is served, or sent on over that thread's connection. So
+ * the questions about one key keep their order. On a node that is alone this costs one comparison. */
 #include "node/server/coordination/coord_asks.h"
 
 #include <stdlib.h>
@@ -18,14 +18,12 @@
 #include "node/coordinator/share/state.h"
 #include "node/coordinator/txn/shard.h"
 #include "node/server/coordination/coord_asked.h"
-#include "node/server/network/peers.h"
 #include "node/server/node.h"
 
 enum { AT_ONCE = 1000, NOBODY = -1 };
 
 struct coord_asks {
     struct node *node;
-    struct peers *peers;
     struct gather *txn, *share[SHARE_STATE_APIS];
 };
 
@@ -36,73 +34,44 @@ static const struct coord_kind *kind_of(enum coordinator_kind kind) {
     return kind == COORDINATOR_TXN ? &coord_txn_kind : &coord_share_kind;
 }
 
-static int32_t leader_of(const struct node *n, const struct image *image, enum coordinator_kind kind,
-                         const struct coord_op *op) {
+static int32_t leader_of(struct node *n, enum coordinator_kind kind, struct kstr key) {
     struct kstr topic = coordinators_topic(n->coordinators, kind);
-    int32_t index = coord_partition_of(coordinators_get(n->coordinators, kind), kind_of(kind)->key(op));
-    const struct partition *p = image_partition(image, topic.s, (size_t)topic.len, index);
-    return p ? p->leader : NOBODY;
-}
+    int32_t index = coord_partition_of(coordinators_get(n->coordinators, kind), key);
 
-static void to_broker(struct coord_asks *x, enum coordinator_kind kind, struct coord_op *op, int32_t broker) {
-    struct coord_asked *a = xcalloc(1, sizeof *a);
-    *a = (struct coord_asked){.op = op, .key = kind_of(kind)->key(op)};
-    ASSERT(kind != COORDINATOR_TXN || op->api == TXN_API_ADD);
-    gather_add(kind == COORDINATOR_TXN ? x->txn : x->share[op->api], broker, &a->link);
+    struct image *image = node_image(n);
+    const struct partition *p = image_partition(image, topic.s, (size_t)topic.len, index);
+    int32_t leader = p ? p->leader : NOBODY;
+    image_unref(image);
+    return leader;
 }
 
 static void fail_unavailable(enum coordinator_kind kind, struct coord_op *op) {
-    op->response = kind_of(kind)->error_response(op, KERR_COORDINATOR_NOT_AVAILABLE);
-    op->done(op);
+    coord_lock_arena(op);
+    const void *response = kind_of(kind)->error_response(op, KERR_COORDINATOR_NOT_AVAILABLE);
+    coord_unlock_arena(op);
+    coord_answer_forwarded(op, response);
 }
 
-/* ---- the way ---- */
-
-/* Operations of which some go elsewhere. */
-struct sorting {
-    struct mail mail;
-    struct node *node;
-    enum coordinator_kind kind;
-    struct coord_op *ops;
-    int32_t n;
-};
-
-static void sort(struct mail *m) { /* coordinators' thread */
-    struct sorting *s = (struct sorting *)m;
-    struct node *n = s->node;
-    struct image *image = node_image(n);
-    /* The last `done` may free them all. */
-    for (int32_t i = 0; i < s->n; i++) {
-        struct coord_op *op = &s->ops[i];
-        int32_t leader = leader_of(n, image, s->kind, op);
-        if (leader == n->id)
-            coord_submit(coordinators_get(n->coordinators, s->kind), op, 1);
-        else if (leader < 0)
-            fail_unavailable(s->kind, op);
-        else
-            to_broker(coordinators_asks(n->coordinators), s->kind, op, leader);
+bool coord_asks_forward(struct coord_asks *x, enum coordinator_kind kind, struct coord_op *op) {
+    struct kstr key = kind_of(kind)->key(op);
+    int32_t leader = leader_of(x->node, kind, key);
+    if (leader == x->node->id) return false;
+    if (leader < 0) {
+        fail_unavailable(kind, op);
+        return true;
     }
-    image_unref(image);
-    free(s);
-}
 
-static bool all_here(struct node *n, enum coordinator_kind kind, const struct coord_op *ops, int32_t count) {
-    bool here = true;
-    if (coordinators_alone(n->coordinators)) return true;
-    struct image *image = node_image(n);
-    for (int32_t i = 0; here && i < count; i++) here = leader_of(n, image, kind, &ops[i]) == n->id;
-    image_unref(image);
-    return here;
+    ASSERT(kind != COORDINATOR_TXN || op->api == TXN_API_ADD);
+    struct coord_asked *a = xmalloc(sizeof *a);
+    *a = (struct coord_asked){.op = op, .key = key};
+    gather_add(kind == COORDINATOR_TXN ? x->txn : x->share[op->api], leader, &a->link);
+    return true;
 }
 
 void coord_ask(struct node *n, enum coordinator_kind kind, struct coord_op *ops, int32_t count) {
-    if (all_here(n, kind, ops, count)) {
-        coord_submit(coordinators_get(n->coordinators, kind), ops, count);
-        return;
-    }
-    struct sorting *s = xcalloc(1, sizeof *s);
-    *s = (struct sorting){.mail.deliver = sort, .node = n, .kind = kind, .ops = ops, .n = count};
-    loop_post(peers_loop(coordinators_asks(n->coordinators)->peers), &s->mail);
+    bool has_other_brokers = !coordinators_alone(n->coordinators);
+    for (int32_t i = 0; i < count; i++) ops[i].may_be_forwarded = has_other_brokers;
+    coord_submit(coordinators_get(n->coordinators, kind), ops, count);
 }
 
 /* ---- requests ---- */
@@ -138,8 +107,7 @@ size_t coord_asked_take(struct gather_list *waiting, struct gather_list *taken, 
 void coord_asked_done(struct coord_asked *a, const void *response) {
     struct coord_op *op = a->op;
     free(a);
-    op->response = response;
-    op->done(op);
+    coord_answer_forwarded(op, response);
 }
 
 /* ---- life ---- */
@@ -147,7 +115,7 @@ void coord_asked_done(struct coord_asked *a, const void *response) {
 struct coord_asks *coord_asks_create(struct node *n, struct peers *p) {
     struct coord_asks *x = xcalloc(1, sizeof *x);
     int timeout_ms = (int)config_int(n->config, CFG_REQUEST_TIMEOUT_MS);
-    *x = (struct coord_asks){.node = n, .peers = p, .txn = gather_create(p, &ask_txn_add, timeout_ms)};
+    *x = (struct coord_asks){.node = n, .txn = gather_create(p, &ask_txn_add, timeout_ms)};
     for (int i = 0; i < SHARE_STATE_APIS; i++)
         x->share[i] = gather_create(p, &ask_share_states[i], timeout_ms);
     return x;

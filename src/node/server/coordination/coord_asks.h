@@ -13,14 +13,17 @@
 struct coord_asks;
 struct peers;
 
-/* Any thread. Like coord_submit: each operation is done on its own, on the coordinators' thread. If there is
- * no coordinator at the moment, or the other broker cannot be asked, the answer is COORDINATOR_NOT_AVAILABLE
- * for the state of a share partition (a write may have happened), and COORDINATOR_NOT_AVAILABLE or
- * NETWORK_EXCEPTION for a transaction. */
+/* Any thread. Like coord_submit: each operation is done on its own, on the thread of its partition. If there
+ * is no coordinator at the moment, or the other broker cannot be asked, the answer is
+ * COORDINATOR_NOT_AVAILABLE for the state of a share partition (a write may have happened), and
+ * COORDINATOR_NOT_AVAILABLE or NETWORK_EXCEPTION for a transaction. */
 void coord_ask(struct node *n, enum coordinator_kind kind, struct coord_op *ops, int32_t count);
 
+/* One for each coordinator thread, with that thread's connections. */
 struct coord_asks *coord_asks_create(struct node *n, struct peers *p);
-/* The coordinators' thread: no question to another broker is under way. */
+/* Its thread. See coord_log_ops.forward. */
+bool coord_asks_forward(struct coord_asks *x, enum coordinator_kind kind, struct coord_op *op);
+/* Its thread: no question to another broker is under way. */
 bool coord_asks_idle(const struct coord_asks *x);
 void coord_asks_destroy(struct coord_asks *x); /* only when idle */
 

@@ -1,4 +1,4 @@
-/* Called by handlers. Passes operations to node/coordinator/runtime/submit.c on the coordinators' thread;
+/* Called by handlers. Passes operations to node/coordinator/runtime/submit.c on the coordinators' threads;
  * they come back by request_resume. */
 #include "node/server/coordination/coord_call.h"
 

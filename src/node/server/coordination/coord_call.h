@@ -17,7 +17,7 @@ struct coord_call {
     void (*finish)(struct request *r);
     void *context; /* the handler's own */
     enum coordinator_kind kind;
-    int32_t n, left; /* left: coordinator's thread */
+    int32_t n, left; /* left: changed only by the ops' `done`, which never run at the same time */
     struct coord_op ops[];
 };
 

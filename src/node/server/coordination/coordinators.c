@@ -69,7 +69,10 @@ struct coordinator_thread {
     struct loop *loop;
     struct thread thread;
     struct coordinator kinds[COORDINATORS];
-    int kinds_n; /* all on the first thread; on the others only groups */
+    struct peers *peers; /* connects to a broker only when it has a request for it */
+    struct markers *markers;
+    struct coord_asks *asks;
+    struct txn_env txn_env;
     struct group_config group;
     struct group_counters counters;
     struct codec *_Atomic codec; /* of appends that recompress; NULL: one has it */
@@ -79,18 +82,15 @@ struct coordinator_thread {
 
 struct coordinators {
     struct node *node;
-    struct coordinator_thread
-        *threads; /* news and requests go to the first one's kinds, which pass them on */
+    /* News and requests go to the first thread's kinds, which pass them on. */
+    struct coordinator_thread *threads;
     int threads_n;
-    struct coord *group_team[THREADS_MAX];
+    struct coord *teams[COORDINATORS][THREADS_MAX];
     struct txn_config txn;
-    struct txn_env txn_env;
-    struct markers *markers;
     struct share_state_config share;
     struct share_state_env share_env;
     struct share_inits *share_inits;
-    struct peers *peers, *lag_peers;
-    struct coord_asks *asks;
+    struct peers *lag_peers;
     atomic_bool alone;
     bool quiet;
 };
@@ -256,6 +256,11 @@ static bool disk_hangs(void *arg, int32_t partition) {
     return hangs;
 }
 
+static bool forward(void *arg, struct coord_op *op) {
+    struct coordinator *k = arg;
+    return coord_asks_forward(k->thread->asks, (enum coordinator_kind)(k - k->thread->kinds), op);
+}
+
 /* ---- what share state asks ---- */
 
 static bool partition_exists(void *arg, const struct uuid *topic, int32_t partition) {
@@ -380,12 +385,16 @@ static void tell_metadata(struct coordinators *c, const struct image_delta *delt
     free(changed);
 }
 
+static void follow_brokers(struct coordinators *c, const struct image *image) {
+    atomic_store(&c->alone, image_brokers_n(image) <= 1);
+    if (coordinators_alone(c)) return;
+
+    for (int i = 0; i < c->threads_n; i++) peers_changed(c->threads[i].peers);
+    peers_changed(c->lag_peers);
+}
+
 void coordinators_apply(struct coordinators *c, const struct image_delta *delta) {
-    if (delta->brokers_changed) {
-        atomic_store(&c->alone, image_brokers_n(delta->after) <= 1);
-        if (!coordinators_alone(c)) peers_changed(c->peers);
-        if (!coordinators_alone(c)) peers_changed(c->lag_peers);
-    }
+    if (delta->brokers_changed) follow_brokers(c, delta->after);
     follow_topics(c, delta, true); /* first: another topic may have the name now */
     follow_topics(c, delta, false);
     tell_metadata(c, delta);
@@ -436,27 +445,31 @@ static struct group_config group_settings(const struct config *k) {
     return g;
 }
 
-static int64_t take_producer_id(void *arg) { return producer_ids_take(((struct coordinators *)arg)->node); }
+static int64_t take_producer_id(void *arg) {
+    struct coordinator_thread *t = arg;
+    return producer_ids_take(t->all->node);
+}
 
 static int16_t transaction_version(void *arg) {
-    struct image *image = node_image(((struct coordinators *)arg)->node);
+    struct coordinator_thread *t = arg;
+    struct image *image = node_image(t->all->node);
     int16_t level = image_feature(image, "transaction.version");
     image_unref(image);
     return level;
 }
 
 static void send_markers(void *arg, const struct txn_markers *m) {
-    struct coordinators *c = arg;
+    struct coordinator_thread *t = arg;
     for (int i = 0; m->commit && i < m->partitions->n; i++)
-        experience_note_commit(c->node, m->id, m->partitions->at[i].name);
-    markers_send(c->markers, m);
+        experience_note_commit(t->all->node, m->id, m->partitions->at[i].name);
+    markers_send(t->markers, m);
 }
 
 static void note_timeout(void *arg, struct kstr id, const struct txn_partitions *partitions,
                          int32_t timeout_ms) {
-    struct coordinators *c = arg;
+    struct coordinator_thread *t = arg;
     for (int i = 0; i < partitions->n; i++)
-        experience_note_timeout(c->node, id, partitions->at[i].name, timeout_ms);
+        experience_note_timeout(t->all->node, id, partitions->at[i].name, timeout_ms);
 }
 
 static void set_up_groups(struct coordinator_thread *t, const struct config *k) {
@@ -475,24 +488,24 @@ static void set_up_groups(struct coordinator_thread *t, const struct config *k) 
     };
 }
 
-static void set_up_other_kinds(struct coordinators *c, const struct config *k) {
-    c->txn = txn_config_load(k);
-    c->txn_env = (struct txn_env){c, take_producer_id, transaction_version, send_markers, note_timeout};
-    c->share = share_state_config_load(k);
-    c->share_env = (struct share_state_env){.arg = c, .exists = partition_exists, .prune = prune};
-    c->threads->kinds[COORDINATOR_TXN] = (struct coordinator){
+static void set_up_transactions(struct coordinator_thread *t, const struct config *k) {
+    t->txn_env = (struct txn_env){t, take_producer_id, transaction_version, send_markers, note_timeout};
+    t->kinds[COORDINATOR_TXN] = (struct coordinator){
         .config = {.kind = &coord_txn_kind,
-                   .shard = &c->txn,
-                   .env = &c->txn_env,
+                   .shard = &t->all->txn,
+                   .env = &t->txn_env,
                    .write_timeout_ms = (int32_t)config_int(k, CFG_REQUEST_TIMEOUT_MS),
                    .compression = COMPRESSION_NONE},
         .load_buffer = (uint32_t)config_int(k, CFG_TRANSACTION_STATE_LOG_LOAD_BUFFER_SIZE),
         .partitions = (int32_t)config_int(k, CFG_TRANSACTION_STATE_LOG_NUM_PARTITIONS),
     };
-    c->threads->kinds[COORDINATOR_SHARE] = (struct coordinator){
+}
+
+static void set_up_share_state(struct coordinator_thread *t, const struct config *k) {
+    t->kinds[COORDINATOR_SHARE] = (struct coordinator){
         .config = {.kind = &coord_share_kind,
-                   .shard = &c->share,
-                   .env = &c->share_env,
+                   .shard = &t->all->share,
+                   .env = &t->all->share_env,
                    .write_timeout_ms = (int32_t)config_int(k, CFG_SHARE_COORDINATOR_WRITE_TIMEOUT_MS),
                    .compression =
                        (int32_t)config_int(k, CFG_SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC)},
@@ -553,7 +566,8 @@ static void create_coordinator(struct coordinator_thread *t, enum coordinator_ki
                                 .lane = lane_of,
                                 .committed = is_committed,
                                 .high_watermark = high_watermark,
-                                .hangs = disk_hangs};
+                                .hangs = disk_hangs,
+                                .forward = forward};
     k->all = c;
     k->thread = t;
     k->topic = kstr_of(k->config.kind->topic);
@@ -561,6 +575,7 @@ static void create_coordinator(struct coordinator_thread *t, enum coordinator_ki
         k->config.measures = coord_measures_new(kind == COORDINATOR_SHARE ? SHARE_STATE_WRITE : COORD_NO_API);
     uint64_t seed = c->node->seed + (uint64_t)(t - c->threads);
     k->coord = coord_create(t->loop, c->node->workers, &k->config, &ops, k->partitions, seed);
+    c->teams[kind][t - c->threads] = k->coord;
 }
 
 /* The default is too many for a small machine: the network loops need more time for a commit than a
@@ -572,28 +587,36 @@ static int count_threads(const struct config *config) {
     return wanted < most ? (int)wanted : most;
 }
 
-static void prepare_threads(struct coordinators *c, const struct config *config) {
-    c->threads_n = count_threads(config);
-    c->threads = xcalloc((size_t)c->threads_n, sizeof *c->threads);
-    set_up_other_kinds(c, config);
+static void prepare_thread(struct coordinators *c, struct coordinator_thread *t,
+                           const struct config *config) {
+    t->all = c;
+    t->loop = loop_create();
+    t->codec = codec_create();
+    t->tune.deliver = on_tune;
+    loop_share(t->loop, c->node->network->relays, start_help, t);
 
-    for (int i = 0; i < c->threads_n; i++) {
-        struct coordinator_thread *t = &c->threads[i];
-        t->all = c;
-        t->loop = loop_create();
-        t->codec = codec_create();
-        t->tune.deliver = on_tune;
-        t->kinds_n = i ? COORDINATOR_GROUP + 1 : COORDINATORS;
-        loop_share(t->loop, c->node->network->relays, start_help, t);
+    set_up_groups(t, config);
+    set_up_transactions(t, config);
+    set_up_share_state(t, config);
+    for (int kind = 0; kind < COORDINATORS; kind++) create_coordinator(t, (enum coordinator_kind)kind);
 
-        set_up_groups(t, config);
-        for (int kind = 0; kind < t->kinds_n; kind++) create_coordinator(t, (enum coordinator_kind)kind);
-        c->group_team[i] = t->kinds[COORDINATOR_GROUP].coord;
-    }
-    coord_form_team(c->group_team, c->threads_n);
+    t->peers = peers_create(c->node, t->loop);
+    t->asks = coord_asks_create(c->node, t->peers);
+    t->markers = markers_create(c->node, t->kinds[COORDINATOR_TXN].coord, t->peers);
 }
 
-struct coordinators *coordinators_start(struct node *n, struct image *image) {
+static void prepare_threads(struct coordinators *c, const struct config *config) {
+    c->txn = txn_config_load(config);
+    c->share = share_state_config_load(config);
+    c->share_env = (struct share_state_env){.arg = c, .exists = partition_exists, .prune = prune};
+
+    c->threads_n = count_threads(config);
+    c->threads = xcalloc((size_t)c->threads_n, sizeof *c->threads);
+    for (int i = 0; i < c->threads_n; i++) prepare_thread(c, &c->threads[i], config);
+    for (int kind = 0; kind < COORDINATORS; kind++) coord_form_team(c->teams[kind], c->threads_n);
+}
+
+void coordinators_start(struct node *n, struct image *image) {
     struct coordinators *c = xcalloc(1, sizeof *c);
     c->node = n;
     struct config *config = node_config(n);
@@ -602,10 +625,7 @@ struct coordinators *coordinators_start(struct node *n, struct image *image) {
 
     struct loop *first = c->threads->loop;
     atomic_init(&c->alone, image_brokers_n(image) <= 1);
-    c->peers = peers_create(n, first);
     c->lag_peers = peers_create(n, first);
-    c->asks = coord_asks_create(n, c->peers);
-    c->markers = markers_create(n, first, c->peers);
     c->share_inits = share_inits_create(n, first);
 
     for (int i = 0; i < COORDINATORS; i++) {
@@ -613,8 +633,9 @@ struct coordinators *coordinators_start(struct node *n, struct image *image) {
         coord_metadata(k->coord, image, NULL, 0, false);
         compare(k, NULL, image_topic_by_name(image, k->topic.s, (size_t)k->topic.len));
     }
+
+    n->coordinators = c; /* first: a thread needs it as soon as it has loaded a prepared transaction */
     start_threads(c);
-    return c;
 }
 
 /* ---- what every thread has to do ---- */
@@ -662,7 +683,7 @@ static void run_on_all(struct coordinators *c, bool (*attempt)(struct coordinato
 
 static bool try_to_catch_up(struct coordinator_thread *t) {
     bool done = true;
-    for (int i = 0; i < t->kinds_n; i++) done &= coord_catch_up(t->kinds[i].coord);
+    for (int i = 0; i < COORDINATORS; i++) done &= coord_catch_up(t->kinds[i].coord);
     return done;
 }
 
@@ -671,15 +692,15 @@ void coordinators_catch_up(struct coordinators *c) { run_on_all(c, try_to_catch_
 /* False: a load, a write or a request to another broker has yet to end. */
 static bool try_to_stop(struct coordinator_thread *t) {
     struct coordinators *c = t->all;
-    bool stopped = true;
+    bool stopped = markers_stop(t->markers);
     if (t == c->threads) {
-        stopped &= markers_stop(c->markers);
         stopped &= share_inits_stop(c->share_inits);
-        peers_stop(c->peers);
         peers_stop(c->lag_peers);
-        stopped &= coord_asks_idle(c->asks);
     }
-    for (int i = 0; i < t->kinds_n; i++) stopped &= coord_stop(t->kinds[i].coord);
+
+    peers_stop(t->peers);
+    stopped &= coord_asks_idle(t->asks);
+    for (int i = 0; i < COORDINATORS; i++) stopped &= coord_stop(t->kinds[i].coord);
     return stopped;
 }
 
@@ -703,7 +724,10 @@ bool coordinators_settle(struct coordinators *c) {
 }
 
 static void destroy_thread(struct coordinator_thread *t) {
-    for (int i = 0; i < t->kinds_n; i++) {
+    markers_destroy(t->markers);
+    coord_asks_destroy(t->asks);
+    peers_destroy(t->peers);
+    for (int i = 0; i < COORDINATORS; i++) {
         coord_destroy(t->kinds[i].coord);
         coord_measures_free(t->kinds[i].config.measures);
     }
@@ -712,10 +736,7 @@ static void destroy_thread(struct coordinator_thread *t) {
 }
 
 void coordinators_destroy(struct coordinators *c) {
-    markers_destroy(c->markers);
     share_inits_destroy(c->share_inits);
-    coord_asks_destroy(c->asks);
-    peers_destroy(c->peers);
     peers_destroy(c->lag_peers);
     for (int i = 0; i < c->threads_n; i++) destroy_thread(&c->threads[i]);
     free(c->threads);
@@ -728,16 +749,12 @@ bool coordinators_alone(const struct coordinators *c) {
     return atomic_load_explicit(&c->alone, memory_order_relaxed);
 }
 
-struct coord_asks *coordinators_asks(const struct coordinators *c) {
-    return c->asks;
-}
-
 struct peers *coordinators_lag_peers(const struct coordinators *c) {
     return c->lag_peers;
 }
 
 struct peers *coordinators_peers(const struct coordinators *c) {
-    return c->peers;
+    return c->threads->peers;
 }
 
 struct share_inits *coordinators_share_inits(const struct coordinators *c) {
@@ -753,7 +770,7 @@ bool coordinators_add_measures(const struct coordinators *c, struct coord_measur
     if (!c->threads->kinds->config.measures) return false;
 
     for (struct coordinator_thread *t = c->threads; t < c->threads + c->threads_n; t++)
-        for (int i = 0; i < t->kinds_n; i++)
+        for (int i = 0; i < COORDINATORS; i++)
             coord_measures_add_to(t->kinds[i].config.measures, clock_mono_ms(), &views[i]);
     return true;
 }

@@ -2,9 +2,8 @@
  * coordinator/runtime/ sees them. There is one coordinator of each kind. Handlers ask them through
  * node/server/coordination/coord_call.h.
  *
- * Groups are divided among group.coordinator.threads threads by their partitions. The first of these also has
- * transactions, share state and all requests to other brokers; other files call it the coordinators'
- * thread. */
+ * The partitions of all three topics are divided among group.coordinator.threads threads. Each thread has its
+ * own connections to other brokers, for the markers and questions that belong to its partitions. */
 #ifndef OTTLA_NODE_SERVER_COORDINATION_COORDINATORS_H
 #define OTTLA_NODE_SERVER_COORDINATION_COORDINATORS_H
 
@@ -15,7 +14,6 @@
 #include "node/coordinator/group/counters.h"
 
 struct coord;
-struct coord_asks;
 struct coord_measures_view;
 struct coordinators;
 struct share_inits;
@@ -33,9 +31,9 @@ enum coordinator_kind {
     COORDINATORS,
 };
 
-/* Call when the replicas are open and the loops do not run yet. Starts the threads, and the loading of the
- * partitions that this node leads. */
-struct coordinators *coordinators_start(struct node *n, struct image *image);
+/* Call when the replicas are open and the loops do not run yet. Sets n->coordinators, and starts the
+ * threads and the loading of the partitions that this node leads. */
+void coordinators_start(struct node *n, struct image *image);
 /* Any thread. Waiting requests are answered (NOT_COORDINATOR), and nothing is served any more. Returns when
  * that is done. */
 void coordinators_quiet(struct coordinators *c);
@@ -58,8 +56,7 @@ void coordinators_catch_up(struct coordinators *c);
 /* Any thread. Is this node the cluster's only broker? Then it leads every partition that has a leader, and no
  * other broker has to be asked. */
 bool coordinators_alone(const struct coordinators *c);
-/* Any thread. */
-struct coord_asks *coordinators_asks(const struct coordinators *c);
+/* Any thread. These three run on the first thread. */
 struct peers *coordinators_peers(const struct coordinators *c);
 struct peers *coordinators_lag_peers(const struct coordinators *c); /* for node/server/coordination/lags.h */
 struct share_inits *coordinators_share_inits(const struct coordinators *c);

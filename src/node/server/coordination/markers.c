@@ -6,7 +6,10 @@
  * temporarily, and then reports. Each attempt uses the leaders in the newest metadata. A partition that the
  * metadata no longer has needs no marker. If a log has seen a newer epoch of the producer, it no longer
  * belongs to this transaction. If another broker is the coordinator by now, the job ends: the new coordinator
- * writes the markers (R-304). */
+ * writes the markers (R-304).
+ *
+ * A job never leaves the thread of its transaction's shard. So all markers of one transactional id reach a
+ * broker over one connection, and none can overtake another on the way. */
 #include "node/server/coordination/markers.h"
 
 #include <stdatomic.h>
@@ -95,7 +98,7 @@ static void to_log(struct marker_slot *s) {
     if (error || !waits) settle(w);
 }
 
-static void on_group_done(struct coord_op *op) { /* coordinator's thread */
+static void on_group_done(struct coord_op *op) { /* the thread of the groups' partition */
     struct marker_slot *s = op->owner;
     switch (op->error) {
     case KERR_COORDINATOR_NOT_AVAILABLE:
@@ -271,6 +274,7 @@ static const struct gather_kind to_brokers = {
 struct markers {
     struct node *node;
     struct loop *loop;
+    struct coord *txn;       /* this thread's member of the team */
     struct gather *others;   /* to other brokers */
     struct marker_job *jobs; /* all */
     int running;             /* of them are not waiting for their timer */
@@ -345,7 +349,7 @@ static void report_to_txn_coordinator(struct marker_job *j, bool fenced) {
                                     .coordinator_epoch = j->write.coordinator_epoch,
                                     .fenced = fenced};
     j->op = (struct coord_op){.api = TXN_API_MARKED, .request = &j->marked, .done = on_told, .owner = j};
-    coord_submit(coordinators_get(j->all->node->coordinators, COORDINATOR_TXN), &j->op, 1);
+    coord_submit_here(j->all->txn, &j->op);
 }
 
 /* Does the partition exist? This node may write to its replica a moment before the image has the partition
@@ -360,9 +364,8 @@ static bool exists(const struct node *n, const struct image *i, const struct mar
 
 /* Does this broker coordinate the transaction still? */
 static bool is_ours(const struct marker_job *j, const struct image *i) {
-    const struct coordinators *c = j->all->node->coordinators;
-    struct kstr topic = coordinators_topic(c, COORDINATOR_TXN);
-    int32_t index = coord_partition_of(coordinators_get(c, COORDINATOR_TXN), j->id);
+    struct kstr topic = coordinators_topic(j->all->node->coordinators, COORDINATOR_TXN);
+    int32_t index = coord_partition_of(j->all->txn, j->id);
     const struct partition *p = image_partition(i, topic.s, (size_t)topic.len, index);
     return p && p->leader == j->all->node->id;
 }
@@ -418,6 +421,11 @@ static void on_done(struct marker_write *w) { /* any thread */
 
 static void on_retry(struct timer *t) {
     struct marker_job *j = container_of(t, struct marker_job, timer);
+    if (j->all->stopped) { /* markers_stop may have reported that nothing is under way */
+        free_job(j);
+        return;
+    }
+
     j->all->running++;
     run(j);
 }
@@ -465,9 +473,9 @@ void markers_send(struct markers *m, const struct txn_markers *what) {
     loop_post(m->loop, &j->mail);
 }
 
-struct markers *markers_create(struct node *n, struct loop *loop, struct peers *peers) {
+struct markers *markers_create(struct node *n, struct coord *txn, struct peers *peers) {
     struct markers *m = xcalloc(1, sizeof *m);
-    *m = (struct markers){.node = n, .loop = loop};
+    *m = (struct markers){.node = n, .loop = peers_loop(peers), .txn = txn};
     m->others = gather_create(peers, &to_brokers, (int)config_int(n->config, CFG_REQUEST_TIMEOUT_MS));
     return m;
 }

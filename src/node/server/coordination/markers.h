@@ -10,7 +10,6 @@
 #include "node/coordinator/runtime/coord.h"
 #include "node/server/coordination/gather.h"
 
-struct loop;
 struct markers;
 struct node;
 struct peers;
@@ -46,8 +45,9 @@ struct marker_write {
  * __consumer_offsets, because it acts on them. */
 void marker_write_begin(struct marker_write *w);
 
-/* For the transaction coordinator. On its thread, except for create and destroy. */
-struct markers *markers_create(struct node *n, struct loop *loop, struct peers *peers);
+/* For the transaction coordinator of one thread, with that thread's connections. Everything runs on that
+ * thread, except for create and destroy. */
+struct markers *markers_create(struct node *n, struct coord *txn, struct peers *peers);
 /* The coordinator learns through TXN_API_MARKED which markers are written. Copies its arguments. */
 void markers_send(struct markers *m, const struct txn_markers *what);
 /* Nothing new begins. true: nothing is under way, so markers_destroy may follow. */

@@ -85,31 +85,18 @@ static struct hashmap places_of(struct gathered *taken, struct place_asked **all
     return places;
 }
 
-/* The response for that share partition; it belongs to the op from now on. NULL: it was not requested, it was
- * answered already, or there is no memory, which its owner learns in the end. */
-static struct share_state_response *response_to(const struct hashmap *places, const struct uuid *topic,
-                                                int32_t partition, int16_t error, struct kstr why,
-                                                struct arena **arena) {
-    struct place place = {*topic, partition};
-    struct place_asked *p = hashmap_get(places, &place, sizeof place);
-    if (!p || p->asked->op->response) return NULL;
-    *arena = p->asked->op->arena;
-    struct share_state_response *out = arena_calloc(*arena, 1, sizeof *out);
-    if (!out) return NULL;
-    out->error = error;
-    if (error) out->why = why.len > 0 ? arena_strndup(*arena, why.s, (size_t)why.len) : kerr_message(error);
-    p->asked->op->response = out;
-    return out;
-}
-
 /* Those without an answer: the broker could not be asked, or says nothing of them. */
 static void end(struct gathered *taken) {
     for (struct gathered *g = taken, *next; g; g = next) {
         struct coord_asked *a = coord_asked_of(g);
+        const struct share_state_response *out = a->op->response;
         int16_t error = KERR_COORDINATOR_NOT_AVAILABLE;
         next = g->next;
-        coord_asked_done(a, a->op->response ? a->op->response
-                                            : share_state_error(error, kerr_message(error), a->op->arena));
+
+        coord_lock_arena(a->op);
+        if (!out) out = share_state_error(error, kerr_message(error), a->op->arena);
+        coord_unlock_arena(a->op);
+        coord_asked_done(a, out);
     }
 }
 
@@ -135,19 +122,41 @@ static bool read_partition_result(const struct share_group_state_response_partit
     return b;
 }
 
+/* NULL: no memory. */
+static struct share_state_response *read_response(const struct share_group_state_response_partition_result *p,
+                                                  struct arena *a) {
+    struct share_state_response *out = arena_calloc(a, 1, sizeof *out);
+    if (!out) return NULL;
+
+    struct kstr why = p->error_message;
+    out->error = p->error_code;
+    if (out->error)
+        out->why = why.len > 0 ? arena_strndup(a, why.s, (size_t)why.len) : kerr_message(out->error);
+    if (!read_partition_result(p, out, a)) no_memory(out);
+    return out;
+}
+
+/* Ignores a share partition that was not requested, or is answered already. */
+static void take_result(const struct hashmap *places, const struct uuid *topic,
+                        const struct share_group_state_response_partition_result *p) {
+    struct place place = {*topic, p->partition};
+    const struct place_asked *found = hashmap_get(places, &place, sizeof place);
+    struct coord_op *op = found ? found->asked->op : NULL;
+    if (!op || op->response) return;
+
+    coord_lock_arena(op);
+    op->response = read_response(p, op->arena);
+    coord_unlock_arena(op);
+}
+
 static void answered(struct gathered *taken, int err, const void *in) {
     const struct share_group_state_response *r = in;
     struct place_asked *all;
     struct hashmap places = places_of(taken, &all);
     for (struct gathered *g = taken; g; g = g->next) coord_asked_of(g)->op->response = NULL;
     for (int32_t t = 0; !err && t < r->results_n; t++)
-        for (int32_t i = 0; i < r->results[t].partitions_n; i++) {
-            const struct share_group_state_response_partition_result *p = &r->results[t].partitions[i];
-            struct arena *a;
-            struct share_state_response *out = response_to(&places, &r->results[t].topic_id, p->partition,
-                                                           p->error_code, p->error_message, &a);
-            if (out && !read_partition_result(p, out, a)) no_memory(out);
-        }
+        for (int32_t i = 0; i < r->results[t].partitions_n; i++)
+            take_result(&places, &r->results[t].topic_id, &r->results[t].partitions[i]);
     hashmap_free(&places);
     free(all);
     end(taken);

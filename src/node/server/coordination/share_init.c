@@ -1,4 +1,4 @@
-/* A job lives on the coordinators' first thread, where the share coordinator answers:
+/* A job lives on the coordinators' first thread; answers from the others come back to it by mail:
  *   begin (any thread) ──mail──▶ ask the share coordinator for each share partition ──▶ all answered
  *        ▲ one of them was not there: after a while                                       │
  *        └────────────────────────────────────────────────────────────────────────────────┤
@@ -102,15 +102,21 @@ static int16_t first_error(const struct init *j) {
     return KERR_NONE;
 }
 
-static void on_answer(struct coord_op *op) {
-    struct init *j = op->owner;
-    if (--j->left) return;
+static void on_all_answered(struct mail *m) {
+    struct init *j = container_of(m, struct init, mail);
     int16_t error = first_error(j);
     if (error && try_again(j, error)) return;
     if (error)
         LOG_WARN("share", "%.*s: the state of its share partitions cannot be initialized: %s",
                  (int)j->what.group.len, j->what.group.s, kerr_name(error));
     report_to_group(j, !error);
+}
+
+static void on_answer(struct coord_op *op) { /* the share partition's thread */
+    struct init *j = op->owner;
+    if (--j->left) return;
+    j->mail.deliver = on_all_answered;
+    loop_post(j->owner->loop, &j->mail);
 }
 
 static void initialize_states(struct init *j) {

@@ -12,11 +12,11 @@ struct loop;
 struct node;
 struct share_inits;
 
-/* loop: the coordinators'. */
+/* loop: that of the first coordinator thread. */
 struct share_inits *share_inits_create(struct node *n, struct loop *loop);
 /* Any thread. Copies its arguments. */
 void share_inits_begin(struct share_inits *x, const struct group_share_states *what);
-/* On the coordinators' thread: stops trying again. true: nothing is under way any more. */
+/* On that thread: stops trying again. true: nothing is under way any more. */
 bool share_inits_stop(struct share_inits *x);
 void share_inits_destroy(struct share_inits *x);
 

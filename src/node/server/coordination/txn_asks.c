@@ -102,10 +102,15 @@ static void answered(struct gathered *taken, int err, const void *in) {
         struct coord_asked *x = coord_asked_of(g);
         const TOLD *t = hashmap_get(&told, x->key.s, (size_t)x->key.len);
         next = g->next;
+
+        const struct txn_added *out;
+        coord_lock_arena(x->op);
         if (err || error)
-            coord_asked_done(x, response(x, error));
+            out = response(x, error);
         else
-            coord_asked_done(x, t ? read_txn_result(x, t) : response(x, KERR_UNKNOWN_SERVER_ERROR));
+            out = t ? read_txn_result(x, t) : response(x, KERR_UNKNOWN_SERVER_ERROR);
+        coord_unlock_arena(x->op);
+        coord_asked_done(x, out);
     }
     hashmap_free(&told);
 }

@@ -53,7 +53,7 @@ void node_start_broker_parts(struct node *n) {
     n->partitions->housekeeping = housekeeping_start(n);
     n->partitions->cleaners = cleaners_start(n);
     n->partitions->reporter = reporter_create(n);
-    n->coordinators = coordinators_start(n, n->image);
+    coordinators_start(n, n->image);
     if (n->tiering) tiering_start(n->tiering, n->partitions->replicas);
     copier_load(n->copier, n->image);
     links_load(n->links, n->image);

@@ -28,7 +28,7 @@ static void begin_all(struct fixture *f) {
     f->thread.loop = loop_create();
     f->thread.kinds[COORDINATOR_GROUP].config = (struct coord_config){&coord_group_kind, &f->thread.group};
     f->thread.kinds[COORDINATOR_TXN].config =
-        (struct coord_config){&coord_txn_kind, &f->all.txn, &f->all.txn_env};
+        (struct coord_config){&coord_txn_kind, &f->all.txn, &f->thread.txn_env};
     f->thread.kinds[COORDINATOR_SHARE].config =
         (struct coord_config){&coord_share_kind, &f->all.share, &f->all.share_env};
     for (int i = 0; i < COORDINATORS; i++) {
