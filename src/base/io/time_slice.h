@@ -1,6 +1,6 @@
 /* How long the running thread keeps a processor once it has it. A thread that wakes takes the processor from
- * one with a longer slice at once; otherwise it may wait for the kernel's next tick, which is up to 4 ms away.
- * A slice changes no thread's share of the processor time.
+ * one with a longer slice at once; otherwise it may wait for the kernel's next tick, which is up to 4 ms
+ * away. A slice changes no thread's share of the processor time.
  *
  * Linux before 6.12 ignores slices, and so does a simulation. A scheduling policy or nice value that an
  * operator has set stays. */
