@@ -232,6 +232,7 @@ static int make_again(struct world *w, int i, struct log *l) {
 static int locked_step(struct world *w, int i, struct log *l, uint64_t what) {
     struct model *m = &w->models[i];
     log_lock(l);
+    log_admit_readers(l); /* as appends and retention do in a node */
     int err = below(w, 4) ? 0 : log_assign_epoch(l, ++w->epochs[i]); /* perhaps without a record */
     if (err) {
         log_unlock(l);

@@ -44,6 +44,8 @@ PLANTED = {
     "a network loop writes without having left": (
         "src/node/server/network/appender.c", "    uint32_t left = loop_leave(a->net->loop);", "", "Aborted",
         "src/node/server/network/appender.c", "    loop_return(a->net->loop, left);", ""),
+    "an append keeps its log's lock for the disk": (
+        "src/node/server/network/appender.c", "    log_admit_readers(p->log);", "", "Aborted"),
     "a disk that has failed is trusted after a restart": (
         "src/node/storage/directory/logdir.c", "    write_marks_void(d);\n    LOG_ERROR", "    LOG_ERROR", "H"),
 }
@@ -96,6 +98,8 @@ CLUSTER = {
 }
 # the same for a cluster with tiered storage
 TIERING = {
+    "retention keeps its log's lock for the disk": (
+        "src/node/storage/change.c", "s[1].base <= l->start && log_lend(l);", "false;", "Aborted"),
     "a segment is deleted before it is copied": (
         "src/node/server/tiering/clean.c", "int64_t copied_to = tier_copied_to(t, &view->log), to", "int64_t copied_to = view->log.end, to", "T1",
         "src/node/server/tiering/clean.c", "offset < to; offset = segment.valid_to", "0;"),

@@ -44,9 +44,9 @@ def is_led(bootstrap, partition):
         return not c.call("ListOffsets", 5, replicaId=-1, topics=asked)["topics"][0]["partitions"][0]["errorCode"]
 
 
-def create(bootstrap, partitions):
+def create(bootstrap, partitions, configs=()):
     with wire.Connection(bootstrap) as c:
-        topics = [{"name": "t", "numPartitions": partitions, "replicationFactor": 1}]
+        topics = [{"name": "t", "numPartitions": partitions, "replicationFactor": 1, "configs": list(configs)}]
         equal(c.call("CreateTopics", 7, topics=topics, timeoutMs=10000)["topics"][0]["errorCode"], 0, "creation")
 
 
@@ -385,10 +385,11 @@ def metrics_while_a_disk_hangs():
             wait_for(is_complete, "all values again")
 
 
-def waits_for_a_disk(pid):
+def waits_for_a_disk(pid, thread=""):
     for task in os.listdir(f"/proc/{pid}/task"):
         with contextlib.suppress(OSError), open(f"/proc/{pid}/task/{task}/stat", encoding="utf-8") as f:
-            if f.read().rpartition(") ")[2][0] == "D":
+            name, _, state = f.read().rpartition(") ")
+            if f"({thread}" in name and state[0] == "D":
                 return True
     return False
 
@@ -473,6 +474,42 @@ def fetch(bootstrap, partitions):
         answer = c.call("Fetch", 11, replicaId=-1, maxWaitMs=500, minBytes=1, maxBytes=4 * MB, isolationLevel=0,
                         sessionId=0, sessionEpoch=-1, topics=topics, forgottenTopicsData=[], rackId="")  # fmt: skip
         return [len(p["records"]) for p in answer["responses"][0]["partitions"]]
+
+
+def latest_offset(bootstrap):
+    with wire.Connection(bootstrap) as c:
+        asked = [{"name": "t", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}]
+        return c.call("ListOffsets", 5, replicaId=-1, topics=asked)["topics"][0]["partitions"][0]["offset"]
+
+
+@case(seconds=90, needs=())
+def readers_pass_a_roll_that_hangs():
+    """A partition's first write hangs, and later its roll. Fetch and ListOffsets for that partition are answered meanwhile."""
+    with Disk() as disk:
+        broker = Broker("ottla")
+        with open(broker.properties, "a", encoding="utf-8") as settings:
+            settings.write(f"\nlog.dirs={disk.at}/data\nmetadata.log.dir={broker.data}\nbroker.session.timeout.ms=120000\n")
+        with broker.start(), disk.thawed_at_the_end():
+            create(broker.bootstrap, 1, [{"name": "segment.bytes", "value": str(MB)}])
+            wait_for(lambda: is_led(broker.bootstrap, 0), "a leader")
+            folder, value = f"{disk.at}/data/t-0", os.urandom(600_000)  # a segment has room for one
+
+            for written, step in enumerate(("the first write", "the roll")):
+                answers = []
+                writer = threading.Thread(target=lambda to=answers: to.append(produce(broker.bootstrap, 0, value)), daemon=True)
+                disk.freeze(True)
+                writer.start()
+                wait_for(lambda: waits_for_a_disk(broker.process.pid, "net"), f"{step} to hang")
+
+                equal(latest_offset(broker.bootstrap), written, f"the latest offset during {step}")
+                equal(fetch(broker.bootstrap, [0])[0] // len(value), written, f"records fetched during {step}")
+                equal(answers, [], f"answers to the producer during {step}")
+
+                disk.freeze(False)
+                writer.join()
+                equal(answers, [0], f"answers to the producer after {step}")
+                equal(sum(name.endswith(".log") for name in os.listdir(folder)), written + 1, f"segments after {step}")
+                forget(folder)  # so the next fetch needs a worker, which verifies the records
 
 
 @case(seconds=60, needs=())

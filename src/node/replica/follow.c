@@ -27,6 +27,7 @@
 #include "node/storage/log.h"
 #include "node/storage/repair/loss.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/log_lock.h"
 #include "node/storage/rewinds.h"
 
 enum { FIRST_BACKOFF_MS = 10, RECOVERY_MS = 100, VERIFICATION_MS = 50, RATE_MS = 1000, HELD_MS = 1000 };
@@ -415,6 +416,7 @@ static int append_records(struct follow *f, const struct krecords *records) {
                                    .leader_epoch = f->epoch,
                                    .origin = APPEND_REPLICATION,
                                    .now_ms = now_ms};
+    log_admit_readers(log);
     int err = begin_at_batch(f, records);
     if (!err) err = log_append_follower(log, &args, &result);
     if (err == OE_INVALID)

@@ -19,6 +19,7 @@
 #include "node/storage/producers/eras.h"
 #include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/log_lock.h"
 #include "node/storage/tiered.h"
 
 /* No log gets there, and offsets below it can be added to without an overflow. */
@@ -214,6 +215,7 @@ int mirror_append(struct replica *p, const struct mirror_feed *feed, int64_t now
     int64_t old_start = log_start_offset(log), old_end = log_end_offset(log);
     int64_t start =
         feed->log_start > old_start && feed->log_start < OFFSET_LIMIT ? feed->log_start : old_start;
+    log_admit_readers(log); /* unless it starts over: truncations keep the lock */
     if (plan.start_over_at >= 0) err = start_over(p, feed, plan.start_over_at, now_ms);
     if (!err && plan.usable > plan.skipped)
         err = append_batches(p, feed->bytes + plan.skipped, plan.usable - plan.skipped, now_ms, fed);

@@ -16,12 +16,14 @@
 #include "node/cluster/image/image.h"
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
+#include "node/replica/read_lock.h"
 #include "node/replica/role.h"
 #include "node/replica/tiered.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 #include "node/storage/repair/loss.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/log_lock.h"
 
 enum { HELD_MS = 5 }; /* after this, a lock's holder is assumed to wait for a disk */
 
@@ -78,6 +80,18 @@ int16_t replica_check_leader(const struct replica *p, int32_t epoch) {
 
 /* ---- opening ---- */
 
+/* An epoch without records is lost when an idle log is closed, whichever caller opens it again. */
+static bool is_in_epoch(const struct replica *p) {
+    return !p->leads || log_latest_epoch(p->log) >= p->leader_epoch || replica_is_mirror(p);
+}
+
+void replica_lock_to_read(struct replica *p) {
+    log_lock_to_read(p->log);
+
+    /* replica_open may write to the log when it begins the role. */
+    if (log_is_lent(p->log) && !(p->begun && is_in_epoch(p))) log_await_lender(p->log);
+}
+
 int replica_open(struct replica *p, int64_t now_ms) {
     bool was_open = log_is_open(p->log);
     int err = !was_open ? log_open(p->log, now_ms) : log_is_offline(p->log) ? OE_OFFLINE : 0;
@@ -85,9 +99,8 @@ int replica_open(struct replica *p, int64_t now_ms) {
 
     /* Retention and others open logs, too, and know no high watermark but that of the file. */
     bool known = (was_open && p->opened);
-    /* An epoch without records is lost when an idle log is closed, whichever caller opens it again. */
-    bool in_epoch = err || !p->leads || log_latest_epoch(p->log) >= p->leader_epoch || replica_is_mirror(p);
-    if (err || (known && p->begun && in_epoch)) return err;
+    if (err || (known && p->begun && is_in_epoch(p))) return err;
+    ASSERT(!log_is_lent(p->log));
     if (!p->opened) {
         p->purges.end = log_end_offset(p->log); /* nobody knows what earlier processes purged */
         offset_times_begin(&p->watermark_times, log_end_offset(p->log), p->watermark_times.began_ms);
@@ -198,7 +211,7 @@ static void run_verification(struct job *j) { /* on a worker */
     int err = log_verify_slice(p->log, v->offset, v->max_bytes);
 
     /* Readers would only ask for the same at once. They look again when their wait is over. */
-    log_lock(p->log);
+    log_lock_to_read(p->log);
     p->verifying = false;
     if (!err) replica_wake(p);
     log_unlock(p->log);
@@ -214,6 +227,9 @@ int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t 
      * time. */
     if (err == OE_UNVERIFIED && log_verify_cached(p->log, s->offset, max_bytes))
         err = log_read_verified(p->log, offset, max_bytes, bound, min_one, aborted_to, s);
+
+    /* The read needs more than a lent lock allows. The job waits for the lender, and wakes the reader. */
+    if (err == OE_AGAIN && log_is_lent(p->log)) err = OE_UNVERIFIED;
 
     if (err == OE_UNVERIFIED && !p->verifying) {
         struct verification_job *v = xmalloc(sizeof *v);
@@ -283,7 +299,7 @@ static void end_flush(struct replica *p, int err);
 static void run_flush(struct job *j) { /* on a worker */
     struct replica *p = container_of(j, struct replica, flush_job);
     int err = log_flush(p->log, clock_wall_ms());
-    log_lock(p->log);
+    log_lock_to_read(p->log);
     end_flush(p, err);
 }
 
@@ -296,7 +312,7 @@ static void on_journal_synced(struct journal_waiter *w, int err) { /* on a worke
     struct replica *p = container_of(w, struct replica, journal_waiter);
 
     /* All partitions of the directory wait for this thread, and the lock may be held for another disk. */
-    if (log_lock_within(p->log, JOURNAL_WAITS_MS))
+    if (log_lock_to_read_within(p->log, JOURNAL_WAITS_MS))
         end_flush(p, err);
     else
         submit_flush(p);

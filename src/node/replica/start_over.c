@@ -28,6 +28,7 @@
 #include "node/replica/fetching.h"
 #include "node/replica/internal.h"
 #include "node/replica/remote/cache.h"
+#include "node/storage/log_lock.h"
 
 enum { EARLIEST_LOCAL = -4, EARLIEST_PENDING_UPLOAD = -6, ERROR_MAX = 2048 };
 
@@ -140,6 +141,7 @@ static int append_chunk(const struct start_over *job, const struct chunk *chunk,
     int err = OE_NOT_LEADER;
     log_lock(log);
     if (follow_is_current(job->follow) && log_end_offset(log) == *next) {
+        log_keep_lock(log, KEEP_TO_CHANGE_HISTORY);
         err = log_append_follower(log, &args, &result);
         int write_err = log_write_queue(log, args.now_ms);
         if (write_err) err = write_err;

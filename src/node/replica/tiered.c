@@ -7,6 +7,7 @@
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
 #include "node/replica/role.h"
+#include "node/storage/log_lock.h"
 #include "node/storage/tiered.h"
 
 enum { HOLE_OFFSETS = 1 << 30 }; /* in one batch */
@@ -40,6 +41,7 @@ static int append_holes(struct replica *p, int64_t end, int64_t now_ms) {
                                        .now_ms = now_ms};
         batch_write_hole(hole, from, end - from > HOLE_OFFSETS ? from + HOLE_OFFSETS : end,
                          log_latest_epoch(p->log));
+        log_keep_lock(p->log, KEEP_FOR_TIERING);
         err = log_append_follower(p->log, &args, &result);
         if (!err) err = log_write_queue(p->log, now_ms);
     }

@@ -47,8 +47,10 @@ static int make_directory(struct log *l) {
 
     char path[LOG_PATH];
     log_path(l, path);
+    bool lent = log_lend(l);
     int err = logdir_await_name(l);
     if (!err) err = fs_mkdir(log_fs(l), path);
+    log_reclaim(l, lent);
     if (err && err != OE_EXISTS) return err;
     l->on_disk = true;
     l->open->dir_unsynced = true;
@@ -61,12 +63,8 @@ static int make_directory(struct log *l) {
 }
 
 static int add_active_segment(struct log *l, int64_t base, int64_t now_ms) {
-    struct segment *s = log_add_segment(l, base);
-    int err = segment_create(l, s);
-    if (err) {
-        l->open->count--;
-        return err;
-    }
+    int err = segment_create(l, base);
+    if (err) return err;
 
     l->open->active_since = now_ms;
     l->open->dir_unsynced = true;
@@ -74,8 +72,9 @@ static int add_active_segment(struct log *l, int64_t base, int64_t now_ms) {
 }
 
 int log_prepare(struct log *l, int64_t now_ms) {
+    ASSERT(!l->is_lent);
     int err = log_open(l, now_ms);
-    if (!err) err = logdir_begin_changes(l->dir); /* a flush may have opened the segment before */
+    if (!err) err = log_begin_changes(l); /* a flush may have opened the segment before */
     if (err) return err;
 
     struct log_open *o = l->open;
@@ -145,6 +144,7 @@ int log_roll_at(struct log *l, int64_t base, int64_t now_ms) {
     int err = log_write_queue(l, now_ms);
     if (err) return err;
     ASSERT(!o->queued && !o->aborts.n); /* they belong to the old segment */
+    if (base > l->end) log_keep_lock(l, KEEP_FOR_GAP);
 
     if (o->count) {
         ASSERT(base > log_active(l)->base && base >= l->end);
@@ -158,7 +158,9 @@ int log_roll_at(struct log *l, int64_t base, int64_t now_ms) {
     char dir[LOG_PATH];
     log_path(l, dir);
     o->producers.end_offset = base;
+    bool lent = log_lend(l); /* readers use only the lists of transactions, and a snapshot does not */
     err = producers_snapshot_begin(&o->producers, log_fs(l), dir, false);
+    log_reclaim(l, lent);
     if (err) return err;
     o->since_snapshot = 0;
 
@@ -227,18 +229,15 @@ static void enqueue_abort(struct log_open *o, const struct txn_end *end) {
 }
 
 /* Each batch may add an entry to the indexes, after those that an earlier write or a recovery has left. */
-static int make_room_in_index(struct log *l) {
-    struct segment *s = log_active(l);
-    uint32_t tail = s->files->offsets.count - s->files->offsets.on_disk;
-    return tail + (uint32_t)l->open->queued + 1 > INDEX_TAIL_MAX ? log_flush_index(l, s) : 0;
+static bool index_may_overflow(const struct log *l) {
+    const struct index *offsets = &log_active(l)->files->offsets;
+    return offsets->count - offsets->on_disk + (uint32_t)l->open->queued + 1 > INDEX_TAIL_MAX;
 }
 
-/* Opens the transaction index if the batch is an abort marker. */
-static int open_txn_index(struct log *l, const uint8_t *b, size_t n) {
+static bool is_abort_marker(const uint8_t *batch, size_t n) {
     struct control_record c;
-    if (l->open->txn_index || batch_magic(b) < 2 || !batch_is_control(b)) return 0;
-    if (control_read(b, n, &c) || c.type != CONTROL_ABORT) return 0;
-    return segment_open_aborts(l, log_active(l), &l->open->txn_index);
+    if (batch_magic(batch) < 2 || !batch_is_control(batch)) return false;
+    return !control_read(batch, n, &c) && c.type == CONTROL_ABORT;
 }
 
 /* A log may end in a gap, after a truncation. */
@@ -255,14 +254,20 @@ static bool leaves_gap(const struct log *l, const uint8_t *batch) {
 static int make_room(struct log *l, const uint8_t *batch, size_t n, int64_t first, int64_t last,
                      int64_t now_ms) {
     bool rolls = roll_due(l, (uint32_t)n, batch_max_timestamp(batch), last, now_ms);
-    int err = rolls || l->open->queued == QUEUE_MAX ? log_write_queue(l, now_ms) : 0;
+    bool flushes_index = !rolls && index_may_overflow(l);
+    bool aborts = is_abort_marker(batch, n);
+
+    /* The lock can be lent for work on files only while nothing is queued. */
+    bool needs_files = rolls || flushes_index || (aborts && !log_active(l)->has_aborts);
+    int err = needs_files || l->open->queued == QUEUE_MAX ? log_write_queue(l, now_ms) : 0;
     if (err) return err == OE_NOSPC ? UNDONE : err;
 
     /* An empty segment whose base is too far below what comes is replaced. */
     if (rolls && (log_active(l)->size || first > log_active(l)->base)) err = log_roll_at(l, first, now_ms);
     if (!err && leaves_gap(l, batch)) err = checksums_allow_gap(l);
-    if (!err) err = make_room_in_index(l);
-    if (!err) err = open_txn_index(l, batch, n);
+    if (!err && flushes_index) err = log_flush_index(l, log_active(l));
+    if (!err && aborts && !l->open->txn_index)
+        err = segment_open_aborts(l, log_active(l), &l->open->txn_index);
     return err;
 }
 
@@ -308,8 +313,11 @@ int log_flush_index(struct log *l, struct segment *s) {
     log_path(l, dir);
 
     /* Whoever reads Kafka's file finds new epochs in the batches, but not that one was taken back. */
-    int err = l->open->epochs.taken ? epochs_note(&l->open->epochs, log_fs(l), dir) : 0;
-    if (err) return err;
+    if (l->open->epochs.taken) {
+        log_keep_lock(l, KEEP_FOR_EPOCHS);
+        int err = epochs_note(&l->open->epochs, log_fs(l), dir);
+        if (err) return err;
+    }
 
     if (!s || !s->files || !s->files->indexed) return 0;
     return segment_flush_index(l, s);
@@ -341,10 +349,13 @@ static int save_producers(struct log *l, bool due) {
     struct log_open *o = l->open;
     char dir[LOG_PATH];
     log_path(l, dir);
-    if (!due) return producers_snapshot_some(&o->producers, log_fs(l), dir);
 
-    int err = producers_snapshot_begin(&o->producers, log_fs(l), dir, true);
-    if (!err) o->since_snapshot = 0;
+    bool lent = log_lend(l);
+    int err = due ? producers_snapshot_begin(&o->producers, log_fs(l), dir, true)
+                  : producers_snapshot_some(&o->producers, log_fs(l), dir);
+    log_reclaim(l, lent);
+
+    if (!err && due) o->since_snapshot = 0;
     return err;
 }
 
@@ -387,6 +398,7 @@ static int undo_write(struct log *l, int64_t now_ms) {
     struct log_open *o = l->open;
     struct segment *s = log_active(l);
     ASSERT(s->base <= l->end && l->end < o->next_offset); /* only bytes beyond the log end are cut */
+    log_keep_lock(l, KEEP_TO_REPAIR);
     log_drop_queue(l);
     if (!s->size) s->first_timestamp = -1;
 

@@ -34,13 +34,17 @@ int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapsho
     ASSERT(l->on_disk && log_is_locked(l));
     write_marks_expect_less(l);
     if (l->keys) key_index_drop(l, s->base);
+    bool has_snapshot = snapshot && producers_has_snapshot(&l->open->producers, s->base);
+
+    /* No reader asks for a segment below the log start. */
+    bool lent = s != log_active(l) && s[1].base <= l->start && log_lend(l);
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes && !err; i++)
         err = rename_deleted(l, s->base, suffixes[i]);
-    if (!err && snapshot && producers_has_snapshot(&l->open->producers, s->base)) {
-        err = rename_deleted(l, s->base, ".snapshot");
-        if (!err) producers_forget_snapshot(&l->open->producers, s->base);
-    }
+    if (!err && has_snapshot) err = rename_deleted(l, s->base, ".snapshot");
+    log_reclaim(l, lent);
     if (err) return err;
+
+    if (has_snapshot) producers_forget_snapshot(&l->open->producers, s->base);
     damage_remove_segment(l, s->base);
     log_file_path(l, s->base, "", stem);
     int64_t due;
@@ -50,7 +54,6 @@ int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapsho
 }
 
 int log_remove_segments(struct log *l, int from, int count, int64_t now_ms) {
-    memset(l->open->recent, 0, sizeof l->open->recent);
     struct log_open *o = l->open;
     ASSERT(from >= 0 && count >= 0 && from + count <= o->count);
     ASSERT(!from || from + count == o->count); /* from one end: a hole looks like lost records */
@@ -58,10 +61,13 @@ int log_remove_segments(struct log *l, int from, int count, int64_t now_ms) {
     int done = 0;
     int64_t to = from + count < o->count ? o->segments[from + count].base : INT64_MAX;
     int err = count ? checksums_forget(l, from ? o->segments[from].base : 0, to) : 0;
+    while (!err && done < count && !(err = log_set_aside(l, &o->segments[from + done], now_ms, true))) done++;
+
+    /* The lock may have been lent until here, so the list changes only now. */
+    memset(o->recent, 0, sizeof o->recent);
     o->bound_offset = -1;
-    for (; !err && done < count; done++) {
-        struct segment *s = &o->segments[from + done];
-        if ((err = log_set_aside(l, s, now_ms, true))) break;
+    for (int i = 0; i < done; i++) {
+        struct segment *s = &o->segments[from + i];
         l->size -= s->size;
         segment_forget_verified(l, s, 0);
         segment_free(s);
@@ -95,6 +101,7 @@ static void move_start(struct log *l, int64_t start) {
 /* The checksum file may be new, and so may the log's folder. */
 static int save_start_durably(struct log *l) {
     char dir[LOG_PATH];
+    log_keep_lock(l, KEEP_FOR_LOG_START);
     int err = checksums_save_durably(l);
     if (err || !l->on_disk || (!l->open->dir_unsynced && !l->open->syncing_dir)) return err;
 
@@ -109,7 +116,7 @@ int log_delete_records(struct log *l, int64_t new_start) {
     ASSERT(!l->open->queued);
     if (new_start > l->high_watermark) return OE_RANGE;
     if (new_start <= log_start_offset(l)) return 0;
-    if ((err = logdir_begin_changes(l->dir))) return log_failed(l, err, "deleting records");
+    if ((err = log_begin_changes(l))) return log_failed(l, err, "deleting records");
     move_start(l, new_start);
     logdir_update_manifest_soon(l->dir);
     log_check(l);
@@ -169,7 +176,7 @@ static int retain(struct log *l, enum reason reason, int64_t now_ms) {
     if (err || !n) return err;
     ASSERT(log_segment_end(l, &l->open->segments[n - 1]) <=
            l->high_watermark); /* nothing that is not committed */
-    if ((err = logdir_begin_changes(l->dir))) return err;
+    if ((err = log_begin_changes(l))) return err;
     if (n == l->open->count && (err = log_roll_at(l, l->open->next_offset, now_ms))) return err;
     ASSERT(n < l->open->count && l->open->segments[n].base <= l->high_watermark);
     if (reason != BELOW_START) move_start(l, l->open->segments[n].base);
@@ -257,8 +264,11 @@ int log_retain_and_report(struct log *l, int64_t now_ms, int64_t *last_expired) 
     int64_t used = l->last_used;
     bool was_open = l->open != NULL;
     bool due = was_open || is_due(l, now_ms);
-    while (due && !l->deleted && !logdir_is_offline(l->dir) &&
-           (n = retain_slice(l, now_ms, last_expired)) > 0) {
+    while (due && !l->deleted && !logdir_is_offline(l->dir)) {
+        log_admit_readers(l);
+        n = retain_slice(l, now_ms, last_expired);
+        if (n <= 0) break;
+
         total += n;
         log_let_others(l);
     }
@@ -308,8 +318,10 @@ int log_begin_anew(struct log *l) {
     char path[LOG_PATH + 32];
     struct file *f = NULL;
     cut_path(l, path);
+    bool lent = log_lend(l);
     int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE | FS_TRUNC, &f);
     file_unref(f);
+    log_reclaim(l, lent);
     if (err) return err;
     l->cut_offset = 0;
     l->cut_known = false;
@@ -320,6 +332,7 @@ void log_cut_done(struct log *l) {
     char path[LOG_PATH + 32];
     ASSERT(log_is_locked(l));
     if (l->cut_offset < 0 || !l->cut_known || !l->on_disk) return;
+    log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
     log_path(l, path);
     /* Names that the cut took away must not come back without it: snapshots of another history. */
     int err = fs_sync_dir(log_fs(l), path);
@@ -341,11 +354,7 @@ void log_cut_done(struct log *l) {
 /* A flush that runs would count what is appended after the cut as flushed. */
 void log_await_flush(struct log *l) {
     ASSERT(log_is_locked(l));
-    while (l->open && l->open->flushing) {
-        l->open->flush_waiters++;
-        cond_wait(&l->open->flushed, &l->lock);
-        l->open->flush_waiters--;
-    }
+    while (l->open && l->open->flushing) log_wait_for_flush_signal(l);
 }
 
 /* This must happen before the truncated part is overwritten. Otherwise a power cut could leave a mix of old
@@ -394,6 +403,7 @@ int log_truncate_fully(struct log *l, int64_t new_start, int64_t now_ms) {
     if (err) return err;
     ASSERT(!l->open->queued);
     log_await_flush(l);
+    log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
     err = logdir_begin_changes(l->dir);
     if (!err) err = announce_cut(l, 0);
     if (!err) err = truncate_fully(l, new_start, now_ms);
@@ -440,6 +450,7 @@ int log_truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
     if (err) return err;
     ASSERT(offset >= 0 && !l->open->queued);
     log_await_flush(l);
+    log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
     if (offset >= l->end) {
         epochs_truncate_end(&l->open->epochs, l->end);
         return 0;

@@ -69,6 +69,7 @@ static int collect(struct log *l, struct work *w) {
     int err = o->count ? segment_open(l, log_active(l), true) : 0;
     if (!err && o->count) w->active = file_ref(log_active(l)->files->data);
     if (!err && o->checksums.size) err = checksums_save(l);
+    log_keep_lock(l, KEEP_FOR_EPOCHS);
     if (!err) err = epochs_settle(&o->epochs, log_fs(l), w->path);
     if (err) return err;
     w->checksums = l->checksums_written;
@@ -149,6 +150,7 @@ static int run_flush(struct log *l, int64_t now_ms) {
         log_lock(l);
         if (!err) err = sync_closed_files(l, &w);
         if (!err) err = check_missing(l, &w);
+        log_keep_lock(l, KEEP_FOR_EPOCHS);
         if (w.epochs) epochs_end(&o->epochs, log_fs(l), w.path, err);
     }
     ASSERT(l->open == o && o->flushing);
@@ -180,9 +182,7 @@ int log_flush(struct log *l, int64_t now_ms) {
             err = run_flush(l, now_ms);
             break;
         }
-        l->open->flush_waiters++;
-        cond_wait(&l->open->flushed, &l->lock);
-        l->open->flush_waiters--;
+        log_wait_for_flush_signal(l);
         if (logdir_is_offline(l->dir)) err = OE_OFFLINE;
         if (target > l->end) target = l->end;
     }

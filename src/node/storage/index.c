@@ -229,23 +229,31 @@ void index_add(struct index *x, const struct index_entry *e) {
     x->count++;
 }
 
-int index_flush(struct index *x, struct fs *fs, const char *path) {
-    uint32_t n = x->count - x->on_disk;
-    if (!n && x->on_disk) return 0;
-    int err = x->file ? 0 : fs_open(fs, path, FS_WRITE | FS_CREATE, &x->file);
-    if (err) return err;
-    if (!n) return 0;
-    ASSERT(x->tail && n <= x->cap);
-    err = file_pwrite(x->file, x->tail, (size_t)n * x->entry, (int64_t)x->on_disk * x->entry);
-    if (err) return err;
+int index_write_tail(const struct index *x, struct file *file) {
     ASSERT(x->on_disk <= x->count);
+    uint32_t n = x->count - x->on_disk;
+    if (!n) return 0;
+
+    ASSERT(x->tail && n <= x->cap);
+    return file_pwrite(file, x->tail, (size_t)n * x->entry, (int64_t)x->on_disk * x->entry);
+}
+
+void index_note_tail_written(struct index *x) {
+    uint32_t n = x->count - x->on_disk;
+    if (!n) return;
+
     decode(x, x->tail + (size_t)(n - 1) * x->entry, &x->last);
     x->last_known = true;
     x->on_disk = x->count;
     free(x->tail);
     x->tail = NULL;
     x->cap = 0;
-    return 0;
+}
+
+int index_flush(struct index *x) {
+    int err = index_write_tail(x, x->file);
+    if (!err) index_note_tail_written(x);
+    return err;
 }
 
 int index_truncate(struct index *x, uint32_t n) {

@@ -60,8 +60,11 @@ int index_crc(struct index *x, uint32_t *crc);
 /* Adds to the tail; the tail has room (index_tail_full). */
 void index_add(struct index *x, const struct index_entry *e);
 static inline bool index_tail_full(const struct index *x) { return x->count - x->on_disk >= INDEX_TAIL_MAX; }
-/* Writes the tail to the file, which is made at `path` if there is none. */
-int index_flush(struct index *x, struct fs *fs, const char *path);
+/* Writes the tail to the index's file, which is open. */
+int index_flush(struct index *x);
+/* The same in two steps. The first reads only what look-ups leave unchanged, so they may go on meanwhile. */
+int index_write_tail(const struct index *x, struct file *file);
+void index_note_tail_written(struct index *x);
 /* Keeps the first n entries. The file is cut as well. */
 int index_truncate(struct index *x, uint32_t n);
 void index_close(struct index *x); /* what is not flushed is lost */

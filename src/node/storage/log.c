@@ -10,8 +10,6 @@
 #include "base/assert.h"
 #include "base/cache_line.h"
 #include "base/err.h"
-#include "base/io/clock.h"
-#include "base/io/relay.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/search.h"
@@ -20,36 +18,9 @@
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/keys/key_internal.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/directory/logdir.h"
+#include "node/storage/directory/logdir_internal.h"
 
 enum { HELD_MS = 5 }; /* the lock, before its holder is thought to wait for a disk */
-
-/* A lock that is held for longer is probably held for the disk. */
-enum { BRIEFLY_NS = 200 * 1000 };
-
-static bool lock_within(struct log *l, int64_t ns) {
-    return mutex_lock_until(&l->lock, clock_mono_ns() + ns);
-}
-
-void log_lock(struct log *l) {
-    if (simulated())
-        sim_check_may_wait("locks a log");
-    else if (mutex_trylock(&l->lock))
-        return;
-    if (relay_waits_for_thread() && lock_within(l, BRIEFLY_NS)) return;
-
-    relay_hand_over();
-    mutex_lock(&l->lock);
-}
-
-void log_unlock(struct log *l) { mutex_unlock(&l->lock); }
-bool log_is_locked(const struct log *l) { return mutex_is_held(&l->lock); }
-void log_let_others(struct log *l) {
-    log_unlock(l);
-    clock_sleep_ms(1); /* a lock that is taken again at once is not given to those who wait */
-    log_lock(l);
-}
-bool log_lock_within(struct log *l, int ms) { return lock_within(l, ms * INT64_C(1000000)); }
 
 struct fs *log_fs(const struct log *l) {
     return logdir_fs(l->dir);
@@ -108,13 +79,14 @@ void log_free_open(struct log *l) {
     struct log_open *o = l->open;
     ASSERT(log_is_locked(l));
     if (!o) return;
-    ASSERT(!o->flushing && !o->flush_waiters);
+    ASSERT(!o->flushing && !o->flush_waiters && !l->is_lent);
     journal_end_bypass(l);
     if (l->keys) key_notes_clear(l->keys);
     for (int i = 0; i < o->count; i++) segment_free(&o->segments[i]);
     producers_free(&o->producers);
     epochs_free(&o->epochs);
     cond_destroy(&o->flushed);
+    cond_destroy(&o->reclaimed);
     if (o->segments) free(o->segments - o->gone);
     free(o->verified);
     free(o->queue);
@@ -185,6 +157,15 @@ bool log_set_config(struct log *l, const struct log_config *c) {
     return true;
 }
 
+int log_begin_changes(struct log *l) {
+    if (atomic_load_explicit(&l->dir->changing, memory_order_acquire)) return 0;
+
+    bool lent = log_lend_or_keep(l, KEEP_FOR_BOOKKEEPING);
+    int err = logdir_begin_changes(l->dir);
+    log_reclaim(l, lent);
+    return err;
+}
+
 static int say_damaged(const struct log *l, int64_t offset) {
     LOG_LIMITED(LOG_ERROR, "storage", "%s is damaged after offset %lld", l->name, (long long)offset);
     return OE_CORRUPT;
@@ -193,6 +174,7 @@ static int say_damaged(const struct log *l, int64_t offset) {
 int log_failed(struct log *l, int err, const char *doing) {
     if (err == OE_CORRUPT) return say_damaged(l, l->start);
     if (err == OE_OFFLINE || err == OE_RANGE || err == OE_NOMEM) return err;
+    if ((err == OE_AGAIN || err == OE_NOTFOUND) && log_turns_reader_away(l)) return OE_AGAIN;
     if (l->deleted)
         return OE_OFFLINE; /* its directory has another name now, which is no failure of the disk */
     if (err == OE_NOTFOUND && !loss_note_removal(l)) return OE_OFFLINE; /* for now, and only this log */
@@ -240,6 +222,7 @@ int log_open(struct log *l, int64_t now_ms) {
     struct log_open *o = l->open = xcalloc_lines(sizeof *o);
     l->retain_at = 0;
     cond_init(&o->flushed);
+    cond_init(&o->reclaimed);
     o->unflushed_since = o->sync_at = o->writeback_at = INT64_MAX;
     o->active_since = now_ms;
     o->bound_offset = -1;
@@ -247,6 +230,7 @@ int log_open(struct log *l, int64_t now_ms) {
     o->newest_since_ms = INT64_MIN;
     checksums_init(&o->checksums);
     producers_init(&o->producers, l->end);
+    if (l->on_disk) log_keep_lock(l, KEEP_TO_OPEN_OR_CLOSE);
     int err = l->on_disk ? recover_log(l, now_ms) : 0;
     if (err) {
         log_free_open(l);
@@ -285,6 +269,7 @@ int log_close_idle(struct log *l, int64_t now_ms) {
     ASSERT(log_is_locked(l));
     if (!o) return 0;
     if (o->queued || o->flushing || o->flush_waiters || l->cleaning) return OE_AGAIN;
+    log_keep_lock(l, KEEP_TO_OPEN_OR_CLOSE);
     int err = 0;
     bool offline = logdir_is_offline(l->dir);
     if (o->count && !offline) {

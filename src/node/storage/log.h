@@ -1,8 +1,8 @@
 /* One partition on disk (UnifiedLog, LocalLog of the reference).
  *
  * A log has its own mutex. A function marked [locked] is called with it held (log_lock), one marked [free]
- * takes it itself. A log opens itself on first use and may be closed again when it is idle (log_close_idle);
- * a closed one is a few hundred bytes.
+ * takes it itself; log_lock.h says how readers get it while its holder needs the disk. A log opens itself on
+ * first use and may be closed again when it is idle (log_close_idle); a closed one is a few hundred bytes.
  *
  * Errors: OE_RANGE (offset outside), OE_OFFLINE (its directory has failed), OE_IO/OE_NOSPC (which take the
  * directory offline: everything after answers OE_OFFLINE), OE_CORRUPT, OE_INVALID (the append was refused,

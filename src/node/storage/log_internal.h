@@ -5,6 +5,7 @@
  *   recover*.c   from files to a log             segment*.c   one segment; index.c
  *   identity.c   which topic it is of            tiered.c     a remote part; export.c
  *   open_files.c how many of them are open       writeback.c  so that a flush has little to do
+ *   log_lock.c   its lock, and lending it
  * README.md has the folders.
  *
  * Invariants of an open log, asserted by log_check:
@@ -24,6 +25,7 @@
 #include "node/storage/producers/producers.h"
 #include "node/storage/segment_files.h"
 #include "node/storage/directory/write_marks.h"
+#include "node/storage/log_lock.h"
 
 enum {
     LOG_PATH = 1400, /* bytes of any path; a log.dir may have LOG_DIR_PATH of them */
@@ -115,6 +117,8 @@ struct log_open {
     bool lost_checksums;    /* the log had a checksum file, and this recovery cannot use it */
     bool damaged_checksums; /* and a full disk is not the reason */
     struct cond flushed;
+    struct cond reclaimed;   /* the lock is no longer lent */
+    bool turns_readers_away; /* until then */
     int flush_waiters;
     bool flushing, dir_unsynced, rolled;
     bool syncing_dir;      /* the flush that runs has cleared dir_unsynced */
@@ -123,8 +127,14 @@ struct log_open {
     int retained;          /* segments that retention has deleted, and has not told yet */
 };
 
+/* What the thread that has a log's mutex may do (log_lock.h). */
+enum log_hold { HOLD_NONE, HOLD_PLAIN, HOLD_ADMITS_READERS, HOLD_KEPT };
+
 struct log {
     struct mutex lock;
+    uint8_t hold; /* enum log_hold */
+    bool is_lent; /* changes with the mutex, and only by the lender */
+    int32_t partition;
     struct logdir *_Atomic dir;              /* changes, with the lock, when the log is moved */
     const struct log_config *_Atomic config; /* changes with the lock, or while it must be read */
     struct log_open *open;                   /* NULL: closed */
@@ -149,7 +159,7 @@ struct log {
     int64_t retain_at;           /* while it is closed, retention has nothing to do before this time */
     int64_t oldest; /* the largest timestamp in the first segment, or a lower one; −1: not known */
     int64_t clean_seen_end, clean_again_ms; /* cleaner.c: when it was looked at, when to look again */
-    int32_t partition, latest_epoch;
+    int32_t latest_epoch;
     uint32_t checksums_written, checksums_synced; /* sequences of its checksum file */
     _Atomic int64_t unchecked_end;                /* log_needs_check, log_check_end; 0: there is no need */
     uint32_t cuts;             /* how often segments were taken away other than by cleaning */
@@ -214,6 +224,8 @@ void log_note_start(struct log *l);
 int log_failed(struct log *l, int err, const char *doing);
 /* The same; damage is looked for from that offset on. */
 int log_read_failed(struct log *l, int64_t offset, int err, const char *doing);
+/* logdir_begin_changes for its directory. May lend the lock. */
+int log_begin_changes(struct log *l);
 struct log *log_new(struct logdir *d, const char *name, const struct log_config *c);
 void log_free(struct log *l); /* closes without writing */
 void log_free_open(struct log *l);
@@ -260,7 +272,8 @@ int segment_trim(struct log *l, struct segment *s); /* gives back what was preal
 int segment_reset_index(struct log *l, struct segment *s);
 int segment_rebuild_index(struct log *l, struct segment *s);
 int segment_drop_index(struct log *l, struct segment *s); /* they are rebuilt when they are needed */
-int segment_create(struct log *l, struct segment *s);     /* a new file for it */
+/* Makes the file of a new active segment, and then adds that to the log. May lend the lock. */
+int segment_create(struct log *l, int64_t base);
 /* interval: index.interval.bytes */
 void segment_note(uint32_t interval, struct segment *s, const uint8_t *batch, uint32_t position,
                   uint32_t size);

@@ -27,12 +27,23 @@ static void queue_for_closing(struct closing *x, struct file **f) {
     *f = NULL;
 }
 
+/* The thread that has lent the log's lock may be working on the active segment, or on the next one. */
+static bool is_used_by_lender(const struct segment_files *f) {
+    const struct log *l = f->log;
+    return l->is_lent && (!l->open->count || f->base >= log_active(l)->base);
+}
+
 /* With the cache's lock. own: the caller has its log's lock. False: some of it is in use. */
 static bool close_one(struct open_files *c, struct segment_files *f, const struct log *own,
                       struct closing *x) {
     struct log *l = f->log;
     ASSERT(f->in == c);
     if (l != own && !mutex_trylock(&l->lock)) return false;
+    if (is_used_by_lender(f)) {
+        if (l != own) mutex_unlock(&l->lock);
+        return false;
+    }
+
     bool idle = !f->data || atomic_load(&f->data->refs) == 1; /* else it is being sent */
     queue_for_closing(x, &f->offsets.file);
     queue_for_closing(x, &f->times.file);
@@ -99,12 +110,13 @@ static bool enter(struct open_files *c, struct segment_files *f) {
 
 int open_files_open(struct segment_files *f, const char *path, unsigned flags, struct file **file) {
     struct open_files *c = f->in;
-    if (enter(c, f)) close_oldest(c, f->log, f, 1);
+    const struct log *own = f->log->is_lent ? NULL : f->log; /* the lender does not have the mutex */
+    if (enter(c, f)) close_oldest(c, own, f, 1);
     for (;;) {
         int err = fs_open_now(log_fs(f->log), path, flags, file);
         if (err && err != OE_DESCRIPTORS) return err;
         if (!err && !descriptor_is_reserved(file_fd(*file), FOR_FILE)) return 0;
-        bool closed = close_oldest(c, f->log, f, AT_ONCE) > 0;
+        bool closed = close_oldest(c, own, f, AT_ONCE) > 0;
         if (!err && closed) (*file)->fd = descriptor_lower((*file)->fd);
         if (!err && (closed || !this_thread.own)) return 0;
         if (!err) {

@@ -31,5 +31,6 @@ void log_note_rewind(struct log *l, int64_t rewind) {
     char path[NOTE_PATH];
     uint8_t bytes[sizeof rewind];
     put_i64(bytes, rewind);
+    log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
     if (l->on_disk && !l->deleted) fs_replace(log_fs(l), note_path(l, path), bytes, sizeof bytes);
 }

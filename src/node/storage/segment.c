@@ -132,12 +132,12 @@ int segment_open(struct log *l, struct segment *s, bool writable) {
     return 0;
 }
 
-int segment_create(struct log *l, struct segment *s) {
-    char path[LOG_PATH];
-    ASSERT(!s->files && !s->size);
-    ASSERT(s == log_active(l) && s->base >= l->end); /* a file of that name has no records of the log */
+/* The segment is not in the log yet, so this needs no lock. */
+static int create_file(struct log *l, struct segment *s) {
     static const char *const others[] = {".index", ".timeindex", ".txnindex"};
+    char path[LOG_PATH];
     struct segment_files *f = files_of(l, s);
+
     int err = open_file(l, s, ".log", FS_WRITE | FS_CREATE | FS_EXCL, &f->data);
     if (err == OE_EXISTS) { /* left by a roll that did not come to its end */
         log_file_path(l, s->base, ".log", path);
@@ -150,14 +150,29 @@ int segment_create(struct log *l, struct segment *s) {
         }
     }
     if (!err && l->config->preallocate) err = log_preallocate(l, f->data, l->config->segment_bytes);
+    if (!err) return 0;
+
+    /* The file may have been made. It would hide records that the old segment takes instead. */
+    log_file_path(l, s->base, ".log", path);
+    fs_unlink(log_fs(l), path);
+    return err;
+}
+
+int segment_create(struct log *l, int64_t base) {
+    ASSERT(base >= l->end); /* a file of that name has no records of the log */
+    struct segment created = {.base = base};
+
+    bool lent = log_lend(l);
+    int err = create_file(l, &created);
+    log_reclaim(l, lent);
     if (err) {
-        segment_close(s);
-        /* The file may have been made. It would hide records that the old segment takes instead. */
-        log_file_path(l, s->base, ".log", path);
-        fs_unlink(log_fs(l), path);
+        segment_close(&created);
         return err;
     }
-    f->writable = f->indexed = true;
+
+    struct segment *s = log_add_segment(l, base);
+    s->files = created.files;
+    s->files->writable = s->files->indexed = true;
     s->max_timestamp = s->max_timestamp_offset = s->first_timestamp = -1;
     s->sums.times = (struct index_sum){0, 0};
     checksums_touch(l, s);
@@ -254,7 +269,8 @@ int segment_load_index(struct log *l, struct segment *s) {
 }
 
 static int rebuild_index(struct log *l, struct segment *s) {
-    if (this_thread.hurries) return OE_AGAIN;
+    if (this_thread.hurries || log_turns_reader_away(l)) return OE_AGAIN;
+    log_keep_lock(l, KEEP_TO_REPAIR);
     LOG_WARN("storage", "%s: the index of segment %lld is missing or wrong and is rebuilt", l->name,
              (long long)s->base);
     int err = logdir_begin_changes(l->dir);
@@ -347,14 +363,30 @@ void segment_note(uint32_t interval, struct segment *s, const uint8_t *b, uint32
     if (last >= s->sums.reach) s->sums.reach = last + 1;
 }
 
-int segment_flush_index(struct log *l, struct segment *s) {
+/* Makes the index's file if there is none, and appends the tail. */
+static int flush_index(struct log *l, struct segment *s, struct index *x, const char *suffix) {
+    if (x->on_disk && x->on_disk == x->count) return 0;
+
     char path[LOG_PATH];
+    log_file_path(l, s->base, suffix, path);
+    struct file *file = x->file ? file_ref(x->file) : NULL;
+
+    /* The files of any other segment may be closed and freed while the lock is lent. */
+    bool lent = s == log_active(l) && log_lend(l);
+    int err = file ? 0 : fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &file);
+    if (!err) err = index_write_tail(x, file);
+    file_unref(file);
+    log_reclaim(l, lent);
+
+    if (!err) index_note_tail_written(x);
+    return err;
+}
+
+int segment_flush_index(struct log *l, struct segment *s) {
     ASSERT(s->files->indexed);
-    log_file_path(l, s->base, ".timeindex", path);
-    int err = index_flush(&s->files->times, log_fs(l), path);
+    int err = flush_index(l, s, &s->files->times, ".timeindex");
     index_rest(&s->files->times);
-    log_file_path(l, s->base, ".index", path);
-    if (!err) err = index_flush(&s->files->offsets, log_fs(l), path);
+    if (!err) err = flush_index(l, s, &s->files->offsets, ".index");
     index_rest(&s->files->offsets);
     return err;
 }
@@ -376,7 +408,14 @@ int segment_trim(struct log *l, struct segment *s) {
     int err = segment_open(l, s, true);
     if (err) return err;
     int64_t size = file_size(s->files->data); /* the configuration may have changed since */
-    return size < 0 ? (int)size : size > s->size ? file_truncate(s->files->data, s->size) : 0;
+    if (size <= s->size) return size < 0 ? (int)size : 0;
+
+    struct file *file = file_ref(s->files->data);
+    bool lent = log_lend(l);
+    err = file_truncate(file, s->size);
+    log_reclaim(l, lent);
+    file_unref(file);
+    return err;
 }
 
 int segment_reset_index(struct log *l, struct segment *s) {
@@ -428,6 +467,7 @@ int segment_rewind_index(struct log *l, struct segment *s, uint32_t size) {
 
 /* From all whole batches; the segment's size is right. */
 int segment_rebuild_index(struct log *l, struct segment *s) {
+    log_keep_lock(l, KEEP_TO_REPAIR);
     int err = segment_open(l, s, false);
     if (!err) err = segment_reset_index(l, s);
     if (err) return err;
@@ -455,6 +495,7 @@ int segment_rebuild_index(struct log *l, struct segment *s) {
 int segment_drop_index(struct log *l, struct segment *s) {
     static const char *const suffixes[] = {".index", ".timeindex"};
     char path[LOG_PATH];
+    log_keep_lock(l, KEEP_TO_REPAIR);
     int err = logdir_begin_changes(l->dir);
     for (int i = 0; i < 2 && (!err || err == OE_NOTFOUND); i++) {
         log_file_path(l, s->base, suffixes[i], path);

@@ -88,7 +88,7 @@ int segment_read_any_aborts(struct log *l, struct segment *s, struct abort_entry
 
 int segment_distrust_aborts(struct log *l, const struct segment *s) {
     if (log_is_incomplete(l) && l->damage->incomplete <= s->base) return 0;
-    if (this_thread.hurries) return OE_AGAIN;
+    if (this_thread.hurries || log_turns_reader_away(l)) return OE_AGAIN;
 
     LOG_ERROR("storage", "%s: the transaction index of segment %lld is damaged", l->name, (long long)s->base);
     return damage_make_incomplete(l, s->base);
@@ -236,8 +236,17 @@ int segment_append_aborts(struct segment *s, struct file *f, const struct txn_en
 int segment_open_aborts(struct log *l, struct segment *s, struct file **f) {
     char path[LOG_PATH];
     log_file_path(l, s->base, ".txnindex", path);
-    int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, f);
+
+    /* Only a segment's first abort creates the file, unless somebody has removed it. */
+    bool lent = !s->has_aborts && log_lend(l);
+    int err = fs_open(log_fs(l), path, s->has_aborts ? FS_WRITE : FS_WRITE | FS_CREATE, f);
+    log_reclaim(l, lent);
+    if (err == OE_NOTFOUND && s->has_aborts) {
+        log_keep_lock(l, KEEP_TO_REPAIR);
+        err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, f);
+    }
     if (err) return err;
+
     (*f)->disk = l->dir;
     (*f)->close_failed = logdir_close_failed;
     if (!s->has_aborts) l->open->dir_unsynced = true;

@@ -110,6 +110,7 @@ int log_lower_start(struct log *l, int64_t start, int64_t now_ms) {
 
     if (moves) {
         note_path(l, REMOTE_FILE, path);
+        log_keep_lock(l, KEEP_FOR_TIERING);
         err = log_prepare(l, now_ms);
         if (!err) err = write_note(log_fs(l), path, start, l->start);
         if (!err) move_local_start(l, start, l->start);
@@ -143,6 +144,7 @@ int log_note_no_records(struct log *l, int64_t now_ms) {
     ASSERT(!l->end);
     note_path(l, REMOTE_FILE, path);
 
+    log_keep_lock(l, KEEP_FOR_TIERING);
     int err = log_prepare(l, now_ms);
     if (!err) err = write_note(log_fs(l), path, 0, 0);
     if (!err) err = fs_sync_dir(log_fs(l), logdir_path(l->dir));
@@ -155,6 +157,7 @@ int log_note_unchecked(struct log *l, int64_t now_ms) {
     if (log_unchecked_from(l) <= l->end) return 0;
     note_path(l, UNCHECKED_FILE, path);
 
+    log_keep_lock(l, KEEP_FOR_TIERING);
     int err = log_prepare(l, now_ms);
     if (!err) err = write_note(log_fs(l), path, l->end, INT64_MAX);
     if (err == OE_NOSPC) return err;
@@ -167,8 +170,9 @@ int64_t log_unchecked_from(const struct log *l) {
     return from < to ? from : INT64_MAX;
 }
 
-void log_forget_unchecked(const struct log *l) {
+void log_forget_unchecked(struct log *l) {
     char path[NOTE_PATH];
+    log_keep_lock(l, KEEP_FOR_TIERING);
     note_path(l, UNCHECKED_FILE, path);
     fs_unlink(log_fs(l), path);
 }
@@ -186,6 +190,7 @@ int log_put_snapshot(struct log *l, int64_t base, const void *bytes, size_t len)
     char dir[LOG_PATH], path[LOG_PATH];
     log_path(l, dir);
     log_file_path(l, base, ".snapshot", path);
+    log_keep_lock(l, KEEP_FOR_TIERING);
 
     /* One that is being written may be this very one, and only appends would finish it. */
     int err = logdir_begin_changes(l->dir);
@@ -373,7 +378,8 @@ static int count_droppable(const struct log *l, const struct lineage *lineage, i
 
 static int drop_segments(struct log *l, int count, int64_t now_ms) {
     int64_t base = l->open->segments[count].base;
-    int err = logdir_begin_changes(l->dir);
+    log_admit_readers(l);
+    int err = log_begin_changes(l);
     if (err) return err;
 
     if (l->open->producers.extra == base) l->open->producers.extra = -1; /* it must stay */
@@ -404,7 +410,10 @@ static int note_drop(struct log *l, const struct lineage *lineage, int64_t to) {
 
     log_lock(l);
     bool holds = !l->deleted && l->open && count_droppable(l, lineage, to);
+    log_admit_readers(l);
+    bool lent = log_lend(l);
     err = holds ? fs_rename(fs, next, note) : fs_unlink(fs, next);
+    log_reclaim(l, lent);
     log_unlock(l);
     if (!err && !holds) err = OE_AGAIN;
     return err ? err : fs_sync_dir(fs, dir);

@@ -50,7 +50,7 @@ int log_note_unchecked(struct log *l, int64_t now_ms);
 /* That end; INT64_MAX: none is noted; 0 also if the note is damaged. */
 int64_t log_unchecked_from(const struct log *l);
 /* The store has turned out to agree with the log. */
-void log_forget_unchecked(const struct log *l);
+void log_forget_unchecked(struct log *l);
 
 /* ---- copying ---- */
 

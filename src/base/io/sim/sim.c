@@ -14,7 +14,9 @@
 #include <time.h>
 
 #include "base/assert.h"
+#include "base/io/relay.h"
 #include "base/io/sim/sim_core.h"
+#include "base/io/sim/sim_locks.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
 
@@ -269,6 +271,33 @@ void sim_check_may_wait(const char *does) {
 
     if (holds_up_loop) fprintf(stderr, "thread %s %s, and has not left its loop\n", t->name, does);
     ASSERT(!holds_up_loop);
+}
+
+/* ---- sim_locks.h ---- */
+
+void sim_count_log_locks(int more) {
+    struct sim_task *t = sim_running->current;
+    if (!t) return;
+
+    t->log_locks += more;
+    ASSERT(t->log_locks >= 0);
+}
+
+void sim_check_no_log_lock(const char *does, const char *path) {
+    const struct sim_task *t = simulated() ? sim_running->current : NULL;
+    bool holds_up_readers = t && t->log_locks;
+
+    if (holds_up_readers) fprintf(stderr, "thread %s %s %s, and holds a log's lock\n", t->name, does, path);
+    ASSERT(!holds_up_readers);
+}
+
+void sim_may_stall(void) {
+    enum { ONE_IN = 4, LONGEST_NS = 4 * 1000 * 1000 };
+    struct sim *s = sim_running;
+    if (!s->current || random_below(&s->random, ONE_IN)) return;
+
+    relay_hand_over();
+    sim_sleep_ns((int64_t)random_below(&s->random, LONGEST_NS));
 }
 
 /* ---- locks ---- */

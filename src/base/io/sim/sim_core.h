@@ -32,6 +32,7 @@ struct sim_task {
     void *arg;
     struct thread_state saved; /* this_thread, while the task does not run */
     uint32_t id;
+    int log_locks;                          /* sim_count_log_locks */
     bool timed_out, ended, detached, first; /* first: the process ends with this task */
     char name[16];
 };

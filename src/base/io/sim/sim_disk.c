@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/io/relay.h"
+#include "base/io/sim/sim_locks.h"
 #include "base/io/sim/sim_node.h"
 #include "base/io/sim/sim_shmem.h"
 #include "base/io/thread.h"
@@ -60,6 +61,7 @@ static void takes(const struct sim_disk *d, bool sync) {
     if (!d->machine.takes) return;
     if (!this_thread.hurries) sim_check_may_wait("reads or writes a file");
     if (sync) need_disk(d);
+    if (sync) sim_check_no_log_lock("syncs", "a file or a folder");
     d->machine.takes(d->machine.arg, sync);
 }
 
@@ -233,6 +235,7 @@ static int sim_truncate(struct file *file, int64_t size) {
     struct sim_file *f = (struct sim_file *)file;
     if (stale(f)) return OE_IO;
     ASSERT(f->writable);
+    sim_check_no_log_lock("resizes", "a file");
     bool grows = (size_t)size > f->node->size;
     int err = grows ? growing_step(f->disk, 0, NULL) : step(f->disk, 0, NULL);
     if (err == OE_NOSPC && !grows) err = 0;
@@ -349,10 +352,12 @@ static int sim_open(struct fs *fs, const char *path, unsigned flags, struct file
     if (i >= 0 && flags & FS_EXCL) return OE_EXISTS;
     struct node *n = i >= 0 ? dir->names.at[i].node : NULL;
     if (!n) {
+        sim_check_no_log_lock("creates", path);
         if ((err = growing_step(d, 0, NULL))) return err;
         n = new_node(d, false);
         node_change(dir, NULL, last, n);
     } else if (flags & FS_TRUNC) {
+        sim_check_no_log_lock("empties", path);
         if (n->size && (err = step(d, 0, NULL)) && err != OE_NOSPC) return err;
         node_resize(n, 0);
         n->mtime_ms = time_of(d);
@@ -369,6 +374,7 @@ static int sim_open(struct fs *fs, const char *path, unsigned flags, struct file
 static int sim_rename(struct fs *fs, const char *from, const char *to) {
     struct sim_disk *d = (struct sim_disk *)fs;
     need_disk(d);
+    sim_check_no_log_lock("renames", from);
     char a[NAME], b[NAME];
     if (d->dead) return OE_IO;
     struct node *dir = parent_of(d, from, a), *dir_to = parent_of(d, to, b);
@@ -385,6 +391,7 @@ static int sim_rename(struct fs *fs, const char *from, const char *to) {
 
 static int unlink_kind(struct sim_disk *d, const char *path, bool is_dir) {
     need_disk(d);
+    sim_check_no_log_lock("deletes", path);
     char last[NAME];
     if (d->dead) return OE_IO;
     struct node *dir = parent_of(d, path, last);
@@ -408,6 +415,7 @@ static int sim_rmdir(struct fs *fs, const char *path) {
 static int sim_mkdir(struct fs *fs, const char *path) {
     struct sim_disk *d = (struct sim_disk *)fs;
     need_disk(d);
+    sim_check_no_log_lock("creates", path);
     char last[NAME];
     if (d->dead) return OE_IO;
     struct node *dir = parent_of(d, path, last);
@@ -439,6 +447,7 @@ static int sim_list(struct fs *fs, const char *path, void (*each)(void *to, cons
                     void *to) {
     struct sim_disk *d = (struct sim_disk *)fs;
     need_disk(d);
+    sim_check_no_log_lock("lists", path);
     struct node *dir = d->dead ? NULL : lookup(d, path);
     if (!dir || !dir->is_dir) return d->dead ? OE_IO : OE_NOTFOUND;
     if (!has_descriptor(d)) return OE_DESCRIPTORS;

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
+#include "node/storage/log_lock.h"
 
 #include <stdlib.h>
 
@@ -93,6 +94,7 @@ int kraft_write_batches(struct kraft *k, const void *bytes, size_t len, enum app
                                    .arena = &a,
                                    .codec = k->codec};
     log_lock(k->log);
+    log_admit_readers(k->log);
     int err = log_append_follower(k->log, &args, &result);
     if (!err) err = log_write_queue(k->log, now);
     for (size_t at = 0; !err && at < len; at += (size_t)batch_peek(args.bytes + at, len - at))

@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
+#include "node/storage/log_lock.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -96,6 +97,7 @@ static int move_start(struct kraft *k, int64_t start) {
     int64_t now = kraft_wall_ms(k);
     log_lock(k->log);
     int err = log_open(k->log, now); /* the log may have been closed because it was idle */
+    log_admit_readers(k->log);
     if (!err && start > log_start_offset(k->log)) err = log_delete_records(k->log, start);
     if (!err) do
             err = log_retention(k->log, now);

@@ -24,6 +24,7 @@
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
 
 enum { GROUPS_AT_ONCE = 16, ANSWERS_MAX = 256 << 20, HURRIED_MS = 2, LEADER_MS = 1000 };
 
@@ -64,7 +65,7 @@ bool lag_in_replica(struct replica *p, int64_t offset, struct lag_times *times, 
     struct log_slice slice = {0};
     measure_lags_response_lag_init(lag);
     if (!p->log || replica_recovers(p)) return true;
-    if (!log_lock_within(p->log, *patience_ms)) {
+    if (!log_lock_to_read_within(p->log, *patience_ms)) {
         *patience_ms = HURRIED_MS;
         return false;
     }

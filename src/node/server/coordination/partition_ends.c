@@ -11,6 +11,7 @@
 #include "kafka/config/config.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
+#include "node/replica/read_lock.h"
 #include "node/replica/replica.h"
 #include "node/server/coordination/coordinators.h"
 #include "node/server/network/peers.h"
@@ -44,7 +45,7 @@ static void find_here(struct request *r, struct partition_end *e) {
         return;
     }
     uint32_t left = loop_leave(r->net->loop);
-    log_lock(p->log);
+    replica_lock_to_read(p);
     bool leads = replica_leads(p);
     int err = leads ? replica_open_for_end(p, loop_wall(r->net->loop)) : 0;
     e->error = leads ? kerr_of_storage(err) : KERR_LEADER_NOT_AVAILABLE;

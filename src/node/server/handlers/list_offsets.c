@@ -11,6 +11,7 @@
 #include "api/list_offsets.h"
 #include "base/io/relay.h"
 #include "node/replica/leader.h"
+#include "node/replica/read_lock.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/replica/role.h"
@@ -139,7 +140,11 @@ static void answer(struct request *r, const struct list_offsets_request *in, str
     struct replica *p = q->replica;
     struct log_position at = {-1, -1, -1};
 
-    log_lock(p->log);
+    /* A search by time goes through all segments, also those that retention is renaming. */
+    if (q->asked->timestamp == LATEST || q->asked->timestamp == EARLIEST)
+        replica_lock_to_read(p);
+    else
+        log_lock(p->log);
     o->error_code = replica_check_leader(p, q->asked->current_leader_epoch);
     if (o->error_code == KERR_NOT_LEADER_OR_FOLLOWER && in->replica_id == DEBUGGING && !p->deleted)
         o->error_code = KERR_NONE;

@@ -12,6 +12,7 @@
 #include "node/storage/directory/logdir_watch.h"
 #include "node/storage/journal/journal.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
 
 enum { WRITTEN_TOGETHER = 64, LONG_NS = 400 * 1000 };
 
@@ -54,6 +55,7 @@ static struct append_task *append_to_one_replica(const struct appender *a, struc
 
     log_lock(p->log);
     replica_open(p, loop_wall(a->net->loop)); /* a failure shows in log_append */
+    log_admit_readers(p->log);
     for (; t && t->replica == p && queued < WRITTEN_TOGETHER && !was_refused; t = t->next) {
         t->queued = t->append(t);
         queued += t->queued;

@@ -25,6 +25,7 @@
 #include "node/server/network/request.h"
 #include "node/server/node.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
 
 struct fetch_waiter {
     struct waiter in_replica;
@@ -141,7 +142,7 @@ struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas
         *f = (struct fetch_waiter){.in_replica = {.wake = on_append, .at_end = at_end},
                                    .owner = w,
                                    .replica = replica_ref(replicas[i])};
-        log_lock(replicas[i]->log);
+        log_lock_to_read(replicas[i]->log);
         replica_wait(replicas[i], &f->in_replica);
         log_unlock(replicas[i]->log);
     }
@@ -169,7 +170,7 @@ void fetch_wait_limit(struct connection *c, int64_t until) {
 static void unregister(struct fetch_wait *w) {
     for (int i = 0; i < w->n; i++) {
         struct replica *p = w->waiters[i].replica;
-        log_lock(p->log);
+        log_lock_to_read(p->log);
         replica_unwait(p, &w->waiters[i].in_replica);
         log_unlock(p->log);
     }

@@ -12,6 +12,7 @@
 #include "node/cluster/image/image.h"
 #include "node/replica/leader.h"
 #include "node/replica/missed_reads.h"
+#include "node/replica/read_lock.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/replica/role.h"
@@ -22,6 +23,7 @@
 #include "node/server/network/request.h"
 #include "node/server/partitions/fetch_session.h"
 #include "node/server/partitions/fetch_watch.h"
+#include "node/storage/log_lock.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
 
@@ -212,10 +214,14 @@ static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t lim
 
 /* A worker waits for one disk only (waits_for); on any other it hurries. False: the log is on another disk,
  * and a thread keeps its lock, perhaps because that disk hangs. */
-static bool lock_log(struct fetch_read *f, struct log *log) {
+static bool lock_log(struct fetch_read *f, const struct fetched *p) {
+    struct log *log = p->replica->log;
     if (f->waits_for) this_thread.hurries = log_dir(log) != f->waits_for;
     if (!f->waits_for || !this_thread.hurries) {
-        log_lock(log);
+        replica_lock_to_read(p->replica);
+
+        /* Aborts of remote records may be in a local segment that is being deleted. */
+        if (f->read_committed && p->item->fetch_offset < log_local_start_offset(log)) log_await_lender(log);
         return true;
     }
 
@@ -257,7 +263,7 @@ static void mark_gap(struct fetch_read *f, struct fetched *p) {
 static void read_replica(struct fetch_read *f, struct fetched *p, uint32_t limit, bool min_one) {
     struct log *log = p->replica->log;
 
-    while (lock_log(f, log)) {
+    while (lock_log(f, p)) {
         if (p->watched) fetch_watch_attach(p->watched, p->replica);
         p->unverified = false;
         p->error = read_locked(f, p, limit, min_one);

@@ -14,6 +14,7 @@
 
 #include "api/fetch.h"
 #include "base/assert.h"
+#include "node/replica/read_lock.h"
 #include "node/replica/replicas.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/fetch_wait.h"
@@ -59,7 +60,7 @@ static void read_replica(struct follower_request *q, struct followed *f, int64_t
                                     .heard = !f->asked,
                                     .wall_ms = loop_wall(loop)};
 
-    log_lock(f->replica->log);
+    replica_lock_to_read(f->replica);
     serve_follower(f->replica, &request, &f->found);
     log_unlock(f->replica->log);
 

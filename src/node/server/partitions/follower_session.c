@@ -16,6 +16,7 @@
 #include "node/server/node.h"
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/partitions.h"
+#include "node/storage/log_lock.h"
 
 enum { FINAL_EPOCH = -1, INITIAL_EPOCH = 0, STALE_MS = 120000 };
 enum { BUSY = 1, DROPPED = 2 }; /* bits of a session's state */
@@ -48,7 +49,7 @@ static void wake_mark(struct waiter *w) {
 static void leave_replica(struct followed *f) {
     struct replica *p = f->replica;
     if (!p) return;
-    log_lock(p->log);
+    log_lock_to_read(p->log);
     replica_unwait(p, &f->at_end);
     replica_unwait(p, &f->at_mark);
     log_unlock(p->log);
@@ -64,7 +65,7 @@ void followed_find(struct followed *f) {
     f->replica = replica_ref(p);
     f->at_end = (struct waiter){.wake = wake_end, .at_end = true};
     f->at_mark = (struct waiter){.wake = wake_mark};
-    log_lock(p->log);
+    log_lock_to_read(p->log);
     replica_wait(p, &f->at_end);
     replica_wait(p, &f->at_mark);
     log_unlock(p->log);

@@ -26,6 +26,7 @@
 #include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/reserve.h"
+#include "node/storage/log_lock.h"
 #include "node/storage/repair/damage.h"
 
 enum {
@@ -73,6 +74,7 @@ struct housekeeping {
 static void roll_if_all_deleted(struct replica *p, int64_t now) {
     struct log *log = p->log;
     log_lock(log);
+    log_admit_readers(log);
     bool all_deleted = log_is_open(log) && log_size(log) && log_start_offset(log) == log_end_offset(log);
     if (all_deleted && !p->deleted && !log_needs_repair(log)) log_roll(log, now);
     log_unlock(log);

@@ -17,6 +17,7 @@
 #include "node/server/partitions/partitions.h"
 #include "node/storage/directory/logdir_watch.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
 
 enum { SCRATCH_LIMIT = 16 << 20 };
 
@@ -57,6 +58,7 @@ static int16_t append_locked(struct replica *p, struct own_append *a, int64_t *n
         .arena = &arena,
         .codec = a->codec,
     };
+    log_admit_readers(p->log);
     err = log_append(p->log, &args, &result);
     int16_t code = err == OE_INVALID ? kerr_of_fault(result.fault) : kerr_of_storage(err);
     if (!err) {

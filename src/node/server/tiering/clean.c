@@ -17,6 +17,7 @@
 #include "node/server/partitions/partitions.h"
 #include "node/server/tiering/internal.h"
 #include "node/storage/directory/reserve.h"
+#include "node/storage/log_lock.h"
 #include "node/storage/repair/damage.h"
 
 enum { SEGMENTS_AT_ONCE = 64 };
@@ -98,7 +99,10 @@ static int64_t find_due(struct log *log, const struct tier_view *view, int64_t c
 
         /* A restore brings a whole archive. Its old timestamps must not roll a segment in each round. */
         if (view->mirror == MIRROR_RESTORING) due = !s.active || logdir_is_nearly_full(log_dir(log));
-        if (due && s.active && !config->remote_copy_disable) log_roll(log, now);
+        if (due && s.active && !config->remote_copy_disable) {
+            log_admit_readers(log);
+            log_roll(log, now);
+        }
         if (!due || s.active) break;
         excess -= s.size;
         to = s.end;

@@ -7,6 +7,7 @@
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/tiering/internal.h"
+#include "node/storage/log_lock.h"
 
 enum { LOCAL_SEGMENTS_AT_ONCE = 64 }; /* whose age is looked up while the log's lock is held */
 
@@ -144,6 +145,7 @@ static void delete_expired_here(struct tier *tier, const struct tier_view *view)
     int64_t now = clock_wall_ms();
 
     log_lock(log);
+    log_admit_readers(log);
     if (tier_is_as_seen(tier, view) && log_size(log) && log_start_offset(log) == log_end_offset(log))
         log_roll(log, now);
     log_unlock(log);

@@ -15,6 +15,7 @@ void checksums_init(struct checksums *checksums) {
 
 void checksums_touch(struct log *l, struct segment *s) {
     s->unsaved = true;
+    if (l->is_lent) l->open->checksums.touched_by_reader = true;
     if (s->base < l->open->checksums.unsaved_from) l->open->checksums.unsaved_from = s->base;
 }
 
@@ -96,7 +97,7 @@ static void note_saved(struct log *l) {
     struct log_open *o = l->open;
     int64_t unsaved_from = INT64_MAX;
     for (struct segment *s = first_unsaved(l); o->count && s <= log_active(l); s++) {
-        if (is_due(s)) s->unsaved = false;
+        if (is_due(s) && !o->checksums.touched_by_reader) s->unsaved = false;
         if (s->unsaved && s->base < unsaved_from) unsaved_from = s->base;
     }
     o->checksums.unsaved_from = unsaved_from;
@@ -108,6 +109,18 @@ static void note_saved(struct log *l) {
 
 /* ---- the file ---- */
 
+/* Readers must not see the new log start before the file has it. */
+static bool start_is_unsaved(const struct log *l) {
+    int64_t saved = l->open->checksums.saved.start;
+    return saved >= 0 ? saved != log_start_offset(l) : l->start_moved;
+}
+
+/* Before the whole file is written. Returns what log_reclaim takes. */
+static bool lend_for_rewrite(struct log *l) {
+    if (start_is_unsaved(l)) log_keep_lock(l, KEEP_FOR_LOG_START);
+    return log_lend_or_keep(l, KEEP_FOR_BOOKKEEPING);
+}
+
 /* OE_NOTFOUND: somebody has removed or replaced the file. */
 static int append_entries(struct log *l, struct strbuf *entries) {
     struct checksums *checksums = &l->open->checksums;
@@ -116,10 +129,12 @@ static int append_entries(struct log *l, struct strbuf *entries) {
     identity_checksums_path(l, path);
     checksum_file_add_commit(entries);
 
+    bool lent = !start_is_unsaved(l) && log_lend(l);
     int err = fs_open(log_fs(l), path, FS_WRITE, &file);
     if (!err && file_size(file) != checksums->size) err = OE_NOTFOUND;
     if (!err) err = file_pwrite(file, entries->s, entries->len, checksums->size);
     file_unref(file);
+    log_reclaim(l, lent);
     if (err) return err;
 
     checksums->size += (int64_t)entries->len;
@@ -155,11 +170,14 @@ static int overwrite_file(struct log *l, const void *bytes, size_t n) {
     struct file *file = NULL;
     identity_checksums_path(l, path);
 
+    bool lent = lend_for_rewrite(l);
+
     /* Not FS_TRUNC: ext4 would write even a new file to the disk when it is closed. */
     int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &file);
     if (!err && (!n || file_size(file) > GIVEN_UP_BYTES)) err = cut_to_given_up(file);
     if (!err) err = n ? file_pwrite(file, bytes, n, 0) : file_datasync(file);
     file_unref(file);
+    log_reclaim(l, lent);
     l->open->dir_unsynced = true;
     return err;
 }
@@ -179,7 +197,9 @@ static int rewrite_if_useful(struct log *l) {
     } else if (is_useful) {
         char path[LOG_PATH];
         identity_checksums_path(l, path);
+        bool lent = lend_for_rewrite(l);
         err = fs_write_atomic(log_fs(l), path, all.s, all.len);
+        log_reclaim(l, lent);
     }
     strbuf_free(&all);
     if (err || !is_useful) return err;
@@ -206,7 +226,8 @@ static int give_up_file(struct log *l) {
 /* Writes the entries, and after them what has changed. Frees them. */
 static int save_with(struct log *l, struct strbuf *entries) {
     struct checksums *checksums = &l->open->checksums;
-    ASSERT(log_is_locked(l));
+    ASSERT(log_is_locked(l) && !l->is_lent);
+    checksums->touched_by_reader = false;
     if (l->on_disk && !l->deleted) add_changes(entries, l);
     bool is_needed = l->on_disk && !l->deleted && (entries->len || !checksums->size);
 
@@ -330,7 +351,10 @@ int checksums_end_swap(struct log *l, int64_t from, int64_t to) {
 int checksums_allow_gap(struct log *l) {
     struct checksums *checksums = &l->open->checksums;
     checksums->gap_was_written = checksums->gaps_ahead = true;
-    return checksums->size && checksums->saved.gaps_ahead ? 0 : checksums_save_durably(l);
+    if (checksums->size && checksums->saved.gaps_ahead) return 0;
+
+    log_keep_lock(l, KEEP_FOR_GAP);
+    return checksums_save_durably(l);
 }
 
 void checksums_close_gaps(struct log *l) {

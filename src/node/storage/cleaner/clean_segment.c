@@ -17,10 +17,13 @@ static void remove_files(struct cleaning *c, int64_t base) {
     struct log *l = c->log;
     char path[LOG_PATH];
     log_lock(l);
+    log_admit_readers(l);
+    bool lent = log_lend(l);
     for (int i = 0; i < 4 && !l->deleted; i++) {
         log_file_path(l, base, suffixes[i], path);
         fs_unlink(log_fs(l), path); /* what stays is deleted at the next start */
     }
+    log_reclaim(l, lent);
     log_unlock(l);
 }
 
@@ -33,9 +36,12 @@ static int create(struct cleaning *c, int which, int64_t base, struct file **f) 
     struct log *l = c->log;
     char path[LOG_PATH];
     log_lock(l);
+    log_admit_readers(l);
+    bool lent = log_lend(l);
     int err = l->deleted || logdir_is_offline(l->dir) ? OE_AGAIN : logdir_begin_changes(l->dir);
     log_file_path(l, base, suffixes[which], path);
     if (!err) err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE | FS_TRUNC, f);
+    log_reclaim(l, lent);
     log_unlock(l);
     return err;
 }
@@ -51,8 +57,8 @@ static int make_files(struct cleaning *c, struct segment *s) {
 }
 
 static int flush_indexes(struct segment *s) {
-    int err = index_flush(&s->files->times, NULL, NULL);
-    return err ? err : index_flush(&s->files->offsets, NULL, NULL);
+    int err = index_flush(&s->files->times);
+    return err ? err : index_flush(&s->files->offsets);
 }
 
 /* What has been gathered goes to the file, then into the indexes. */

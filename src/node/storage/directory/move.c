@@ -91,6 +91,7 @@ static int append(struct log *f, uint8_t *bytes, const struct log_slice *s, stru
                                    .ignore_size = true,
                                    .arena = &a,
                                    .codec = codec};
+    log_admit_readers(f);
     int err = log_append_follower(f, &args, &r);
     if (!err) err = log_write_queue(f, now_ms);
     if (err == OE_INVALID) {
@@ -228,8 +229,10 @@ int log_move_finish(struct log *l, struct log *f, bool eager, int64_t now_ms) {
     int err = log_flush(f, now_ms);
     if (err) return err;
     log_lock(l);
+    log_keep_lock(l, KEEP_TO_RENAME_FOLDER);
     if (eager) err = log_flush(f, now_ms);
     log_lock(f);
+    log_keep_lock(f, KEEP_TO_RENAME_FOLDER);
     if (!err) err = ready(l, f, now_ms);
     if (!err) {
         int32_t epoch = log_latest_epoch(l);

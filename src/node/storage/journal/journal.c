@@ -171,6 +171,7 @@ void log_sync_if_quick(struct log *l) {
     mutex_lock(&j->lock);
     bool is_idle = !j->writing && !j->sync_job_runs && j->trim != TRIM_DUE;
     if (is_idle && j->is_quick && j->filling.len <= QUICK_BYTES) {
+        log_keep_lock(l, KEEP_FOR_QUICK_SYNC);
         this_thread.keeps_loop = true;
         sync_all(j);
         this_thread.keeps_loop = false;

@@ -82,7 +82,9 @@ void key_index_revisit(struct key_index *k, int64_t offset) {
 static void remove_file(struct log *l, int64_t base) {
     char path[LOG_PATH];
     key_index_path(l, base, path);
+    bool lent = log_lend(l);
     fs_unlink(log_fs(l), path); /* one that stays is checked before it is believed */
+    log_reclaim(l, lent);
 }
 
 void key_index_drop(struct log *l, int64_t base) {
@@ -132,6 +134,7 @@ static void sweep(struct log *l, const struct key_step *step) {
     fs_list(log_fs(l), dir, see_name, &all);
     log_lock(l);
     for (int i = 0; i < all.n && is_usable(l); i++) {
+        log_admit_readers(l);
         if (is_expired(l->keys, step) || (l->open && !log_find_segment(l, all.at[i])))
             key_index_drop(l, all.at[i]);
         if (i % 16 == 15) log_let_others(l);
@@ -142,10 +145,11 @@ static void sweep(struct log *l, const struct key_step *step) {
 
 static void forget(struct log *l, const struct key_step *step) {
     struct key_index *k = l->keys;
-    bool has_files = is_usable(l) && !logdir_begin_changes(l->dir);
+    bool has_files = is_usable(l) && !log_begin_changes(l);
     if (has_files) sweep(l, step);
     if (!is_expired(k, step)) return;
     if (has_files && is_usable(l)) {
+        log_admit_readers(l);
         remove_file(l, -1);
         LOG_INFO("storage", "%s: its key index is deleted for ottla.key.index.retention.ms", l->name);
     }
@@ -159,10 +163,13 @@ static int mark(struct log *l) {
     char path[LOG_PATH];
     struct file *f = NULL;
     key_index_path(l, -1, path);
+    log_admit_readers(l);
+    bool lent = log_lend(l);
     int err = logdir_begin_changes(l->dir);
     if (!err) err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &f);
     file_unref(f);
     if (!err) err = fs_set_mtime(log_fs(l), path, k->asked_ms);
+    log_reclaim(l, lent);
     if (!err) k->marked_ms = k->asked_ms;
     return err;
 }
@@ -274,8 +281,11 @@ static int run(struct log *l, struct task *t, struct codec *codec) {
     char path[LOG_PATH];
     uint32_t changes = k->changes;
     key_index_path(l, t->base, path);
+    log_admit_readers(l);
+    bool lent = log_lend(l);
     int err = logdir_begin_changes(l->dir);
     if (!err) err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &t->index);
+    log_reclaim(l, lent);
     if (!err) err = segment_open(l, s, false);
     if (!err) t->data = file_ref(s->files->data);
     if (t->thorough) k->suspect = -1;
@@ -307,7 +317,7 @@ static int work(struct log *l, const struct key_step *step) {
     if (k->asked_ms - k->marked_ms > MARK_MS && (err = mark(l))) return err;
     if (!l->open && (!k->urgent || log_open(l, l->last_used))) return 0;
     if (!k->swept) {
-        if ((err = logdir_begin_changes(l->dir))) return err;
+        if ((err = log_begin_changes(l))) return err;
         sweep(l, step);
         return 1;
     }

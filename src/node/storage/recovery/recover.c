@@ -115,11 +115,7 @@ static int stand_in_for_segments(struct log *l) {
 
     l->end = l->start;
     int err = logdir_begin_changes(l->dir);
-    if (err) return err;
-
-    err = segment_create(l, log_add_segment(l, l->start));
-    if (err) l->open->count = 0;
-    return err;
+    return err ? err : segment_create(l, l->start);
 }
 
 static void drop_stray_snapshots(struct log *l) {

@@ -168,6 +168,8 @@ int segment_replace_removed(struct log *l, struct segment *s) {
     char path[LOG_PATH];
     struct file *file = NULL;
     if (l->deleted || !l->on_disk) return OE_NOTFOUND;
+    if (log_turns_reader_away(l)) return OE_AGAIN;
+    log_keep_lock(l, KEEP_TO_REPAIR);
 
     log_file_path(l, s->base, ".log", path);
     int err = logdir_begin_changes(l->dir);
@@ -192,6 +194,7 @@ int segment_replace_removed(struct log *l, struct segment *s) {
 }
 
 void segment_note_contradiction(struct log *l, struct segment *s) {
+    log_keep_lock(l, KEEP_TO_REPAIR);
     LOG_ERROR("storage", "%s: segment %lld has different batches than this node wrote", l->name,
               (long long)s->base);
     offset_sums_free(&s->sums.offsets);
@@ -255,6 +258,7 @@ static char *incomplete_path(const struct log *l) {
 int damage_save(struct log *l) {
     const struct log_damage *d = l->damage;
     if (!log_is_incomplete(l)) return 0;
+    log_keep_lock(l, KEEP_TO_REPAIR);
 
     struct strbuf text;
     strbuf_init(&text, SIZE_MAX / 2);
@@ -309,6 +313,7 @@ bool damage_blocks_recovery(const struct log *l) {
 
 int damage_make_complete(struct log *l) {
     if (!log_is_incomplete(l)) return 0;
+    log_keep_lock(l, KEEP_TO_REPAIR);
 
     /* What was rebuilt may lie below the recovery point, where no later recovery looks. */
     char *path = incomplete_path(l);

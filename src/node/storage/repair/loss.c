@@ -42,6 +42,7 @@ void log_keep_gap(struct log *l) {
     char path[MARK_PATH];
     struct file *file = NULL;
     if (l->has_gaps) return;
+    log_keep_lock(l, KEEP_FOR_GAP);
 
     l->has_gaps = true;
     int err = fs_open(log_fs(l), mark_path(l, GAPS_FILE, path), FS_WRITE | FS_CREATE, &file);
@@ -62,6 +63,7 @@ int loss_save(struct log *l) {
     char path[MARK_PATH], text[MARK_BYTES];
     write_marks_note_lack(l);
     if (!l->lacks_files || !l->on_disk) return 0;
+    log_keep_lock(l, KEEP_TO_REPAIR);
 
     int n = snprintf(text, sizeof text, "%lld %d\n", (long long)l->reached, l->rebuilding);
     return fs_write_atomic(log_fs(l), mark_path(l, LACKS_FILE, path), text, (size_t)n);
@@ -102,6 +104,7 @@ static int restore_folder(struct log *l) {
 }
 
 int loss_note_removal(struct log *l) {
+    log_keep_lock(l, KEEP_TO_REPAIR);
     int err = log_survives_removals(l) ? restore_folder(l) : OE_NOTFOUND;
     if (err) return err;
 
@@ -135,6 +138,7 @@ int log_set_unconfirmed(struct log *l, bool unconfirmed) {
     char path[MARK_PATH];
     ASSERT(log_is_locked(l));
     if (l->lacks_files || !l->on_disk) return 0;
+    log_keep_lock(l, KEEP_TO_REPAIR);
 
     mark_path(l, LACKS_FILE, path);
     return unconfirmed ? fs_write_atomic(log_fs(l), path, "", 0) : fs_unlink(log_fs(l), path);
@@ -144,6 +148,7 @@ int log_note_caught_up(struct log *l) {
     char path[MARK_PATH];
     ASSERT(log_is_locked(l));
     if (!l->lacks_files) return 0;
+    log_keep_lock(l, KEEP_TO_REPAIR);
 
     int err = logdir_begin_changes(l->dir);
     if (!err) err = fs_unlink(log_fs(l), mark_path(l, LACKS_FILE, path));
@@ -191,6 +196,7 @@ static void free_strangers(struct strangers *found) {
 
 void loss_check_folder(struct log *l) {
     struct strangers found;
+    log_keep_lock(l, KEEP_TO_REPAIR);
     if (!find_strangers(l, &found) && found.has_segment && l->replicated)
         loss_note(l, "its folder has segments that this node has not put there");
     free_strangers(&found);
@@ -217,6 +223,7 @@ static int remove_strangers(struct log *l) {
 int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms) {
     int err = log_open(l, now_ms);
     if (err || !l->lacks_files) return err;
+    log_keep_lock(l, KEEP_TO_REPAIR);
 
     /* Only the manifest, which has the old end, protects a log without a folder until the file is there. */
     if (!l->rebuilding) {
@@ -267,6 +274,7 @@ int log_accept_loss(struct log *l, int64_t now_ms) {
     if (err) return err;
     if (log_is_incomplete(l)) l->damage->is_accepted = true;
     if (!l->lacks_files) return 0;
+    log_keep_lock(l, KEEP_TO_REPAIR);
 
     if (has_unread_folder(l)) {
         LOG_LIMITED(LOG_ERROR, "storage",

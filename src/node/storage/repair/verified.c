@@ -184,6 +184,7 @@ void segment_view_close(struct segment_view *v) {
 int segment_verify_up_to(struct log *l, struct segment *s, int64_t offset) {
     uint32_t position;
     int64_t next;
+    if (log_turns_reader_away(l)) return OE_AGAIN; /* it may find damage */
     int err = segment_anchor(l, s, offset, &position, &next);
     if (err) return err;
 
@@ -260,7 +261,7 @@ static void end_run(struct log *l, struct verification_run *r) {
     add_span(l, r->span);
 }
 
-/* With the lock, which it releases while it reads. */
+/* With the lock, which it releases while it reads. Afterwards it may have the lock only on loan. */
 static int verify(struct log *l, int64_t offset, uint32_t bytes) {
     struct verification_run r = {.damage = {0}};
     int err = l->deleted ? OE_OFFLINE : log_open(l, l->last_used);
@@ -270,7 +271,8 @@ static int verify(struct log *l, int64_t offset, uint32_t bytes) {
     if (!err) {
         log_unlock(l);
         err = read_run(&r);
-        log_lock(l);
+        log_lock_to_read(l);
+        if (err || r.damage.n || r.contradicted) log_await_lender(l);
     }
     if (!err) end_run(l, &r);
     segment_view_close(&r.view);
@@ -280,10 +282,10 @@ static int verify(struct log *l, int64_t offset, uint32_t bytes) {
 
 int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes) {
     ASSERT(!this_thread.hurries);
-    log_lock(l);
+    log_lock_to_read(l);
     int err = verify(l, offset, max_bytes > LEAST_BYTES ? max_bytes : LEAST_BYTES);
     log_unlock(l);
-    return err == OE_RANGE ? 0 : err;
+    return err == OE_RANGE || err == OE_AGAIN ? 0 : err; /* the next read asks again */
 }
 
 bool log_verify_cached(struct log *l, int64_t offset, uint32_t max_bytes) {
@@ -314,6 +316,7 @@ int log_verify_from(struct log *l, int64_t offset) {
     while (!err && offset < l->end && log_floor(l, offset)) {
         int64_t next = log_segment_end(l, log_floor(l, offset));
         err = verify(l, offset, UINT32_MAX);
+        log_await_lender(l);
         if (!err) err = log_open(l, l->last_used);
         offset = next;
     }
@@ -325,6 +328,7 @@ int log_verify_suspect(struct log *l) {
     log_lock(l);
     int64_t offset = l->damage ? l->damage->suspect : -1;
     int err = offset < 0 ? 0 : verify(l, offset, SUSPECT_BYTES);
+    log_await_lender(l);
     if (l->damage && offset >= 0) l->damage->suspect = -1;
     damage_settle(l);
     log_unlock(l);

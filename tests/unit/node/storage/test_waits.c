@@ -340,6 +340,74 @@ static void a_stop_does_not_wait_for_each_log(void **state) {
     log_unlock(l);
 }
 
+/* ---- a lock that is lent ---- */
+
+static int read_first(struct log *l) {
+    struct log_slice slice;
+    int err = log_read(l, 0, 1000, INT64_MAX, true, NULL, &slice);
+    assert_true(err || slice.len > 0);
+    file_unref(slice.file);
+    return err;
+}
+
+/* Rolls, and calls `meanwhile` in each read or write of a file. */
+static void roll_with(struct env *e, void (*meanwhile)(void *arg, bool sync)) {
+    e->waits = 0;
+    sim_disk_in_machine(e->disk, &(struct sim_disk_machine){.takes = meanwhile, .clock = clock_of, .arg = e});
+    log_lock(e->l);
+    log_admit_readers(e->l);
+    assert_int_equal(log_roll(e->l, now), 0);
+    log_unlock(e->l);
+    sim_disk_in_machine(e->disk, &(struct sim_disk_machine){.clock = clock_of});
+}
+
+static void reads_meanwhile(void *arg, bool sync) {
+    struct env *e = arg;
+    if (!log_lock_to_read_within(e->l, 0)) return; /* this is the reader's own read */
+    assert_int_equal(log_end_offset(e->l), 20);
+    assert_int_equal(read_first(e->l), 0);
+    log_unlock(e->l);
+
+    assert_false(log_lock_within(e->l, 0));
+    e->waits++;
+}
+
+static void a_roll_admits_only_readers(void **state) {
+    struct env *e = *state;
+    for (int i = 0; i < 20; i++) append(e, 1);
+
+    roll_with(e, reads_meanwhile);
+    assert_int_equal(e->waits, 3); /* the time index, the snapshot, the checksums */
+}
+
+static void needs_a_new_index_meanwhile(void *arg, bool sync) {
+    struct env *e = arg;
+    if (!log_lock_to_read_within(e->l, 0)) return;
+    assert_int_equal(read_first(e->l), OE_AGAIN);
+    log_unlock(e->l);
+
+    assert_false(log_lock_to_read_within(e->l, 0));
+    e->waits++;
+}
+
+static void a_reader_that_must_repair_waits_for_the_roll(void **state) {
+    struct env *e = *state;
+    e->config.segment_bytes = 300;
+    for (int i = 0; i < 20; i++) append(e, 1);
+    assert_int_equal(fs_unlink(sim_disk_fs(e->disk), "/d/t-0/00000000000000000000.index"), 0);
+    log_lock(e->l);
+    segment_close(e->l->open->segments);
+    log_unlock(e->l);
+
+    roll_with(e, needs_a_new_index_meanwhile);
+    assert_true(e->waits > 0);
+    assert_false(log_is_offline(e->l));
+
+    log_lock_to_read(e->l);
+    assert_int_equal(read_first(e->l), 0);
+    log_unlock(e->l);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_topic_is_deleted, setup, teardown),
@@ -354,6 +422,8 @@ int main(void) {
                                         teardown),
         cmocka_unit_test_setup_teardown(a_topic_is_made_again_during_a_checkpoint, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stop_does_not_wait_for_each_log, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_roll_admits_only_readers, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_reader_that_must_repair_waits_for_the_roll, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,6 +18,7 @@
 #include "node/server/network/network.h"
 #include "node/server/node.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
 
 enum { PIECE_MAX = 64 << 20 };
 enum { PATIENCE_MS = 500, HURRIED_MS = 2 }; /* for a lock: at first, and once one was not free in time */
@@ -100,7 +101,7 @@ static void update_rates(struct scrape *s, struct idle_watch *w) {
 /* ---- what is left out ---- */
 
 bool scrape_lock(struct scrape *s, struct log *l) {
-    if (log_lock_within(l, s->patience_ms)) return true;
+    if (log_lock_to_read_within(l, s->patience_ms)) return true;
     s->patience_ms = HURRIED_MS;
     s->missing++;
     return false;

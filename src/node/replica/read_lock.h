@@ -1,0 +1,11 @@
+/* The lock of a replica's log, for requests that only read. */
+#ifndef OTTLA_NODE_REPLICA_READ_LOCK_H
+#define OTTLA_NODE_REPLICA_READ_LOCK_H
+
+struct replica;
+
+/* log_lock_to_read (node/storage/log_lock.h) for a caller that also calls replica_open: it does not wait for
+ * a roll, a first write or retention, unless the replica has yet to begin its role. Ends with log_unlock. */
+void replica_lock_to_read(struct replica *p);
+
+#endif
