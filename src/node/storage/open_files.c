@@ -108,9 +108,16 @@ static bool enter(struct open_files *c, struct segment_files *f) {
     return many;
 }
 
+/* A lender opens only the segment that it creates, which is not in the log yet. Any other caller has the
+ * log's mutex, even if the lock is lent. */
+static bool is_opened_by_lender(const struct segment_files *f) {
+    const struct log *l = f->log;
+    return l->is_lent && (!l->open->count || f->base > log_active(l)->base);
+}
+
 int open_files_open(struct segment_files *f, const char *path, unsigned flags, struct file **file) {
     struct open_files *c = f->in;
-    const struct log *own = f->log->is_lent ? NULL : f->log; /* the lender does not have the mutex */
+    const struct log *own = is_opened_by_lender(f) ? NULL : f->log;
     if (enter(c, f)) close_oldest(c, own, f, 1);
     for (;;) {
         int err = fs_open_now(log_fs(f->log), path, flags, file);
