@@ -282,10 +282,16 @@ static int verify(struct log *l, int64_t offset, uint32_t bytes) {
 
 int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes) {
     ASSERT(!this_thread.hurries);
+    uint32_t bytes = max_bytes > LEAST_BYTES ? max_bytes : LEAST_BYTES;
+
     log_lock_to_read(l);
-    int err = verify(l, offset, max_bytes > LEAST_BYTES ? max_bytes : LEAST_BYTES);
+    int err = verify(l, offset, bytes);
+    if (err == OE_AGAIN) { /* it needs more than a lent lock allows */
+        log_await_lender(l);
+        err = verify(l, offset, bytes);
+    }
     log_unlock(l);
-    return err == OE_RANGE || err == OE_AGAIN ? 0 : err; /* the next read asks again */
+    return err == OE_RANGE ? 0 : err;
 }
 
 bool log_verify_cached(struct log *l, int64_t offset, uint32_t max_bytes) {

@@ -18,6 +18,7 @@
 #include "kafka/record/compress.h"
 #include "node/storage/directory/logdir_internal.h"
 #include "node/storage/log_internal.h"
+#include "node/storage/repair/damage.h"
 
 static const int64_t now = INT64_C(1700000000000);
 
@@ -390,14 +391,18 @@ static void needs_a_new_index_meanwhile(void *arg, bool sync) {
     e->waits++;
 }
 
-static void a_reader_that_must_repair_waits_for_the_roll(void **state) {
-    struct env *e = *state;
+static void fill_and_lose_first_index(struct env *e) {
     e->config.segment_bytes = 300;
     for (int i = 0; i < 20; i++) append(e, 1);
     assert_int_equal(fs_unlink(sim_disk_fs(e->disk), "/d/t-0/00000000000000000000.index"), 0);
     log_lock(e->l);
     segment_close(e->l->open->segments);
     log_unlock(e->l);
+}
+
+static void a_reader_that_must_repair_waits_for_the_roll(void **state) {
+    struct env *e = *state;
+    fill_and_lose_first_index(e);
 
     roll_with(e, needs_a_new_index_meanwhile);
     assert_true(e->waits > 0);
@@ -406,6 +411,32 @@ static void a_reader_that_must_repair_waits_for_the_roll(void **state) {
     log_lock_to_read(e->l);
     assert_int_equal(read_first(e->l), 0);
     log_unlock(e->l);
+}
+
+static void *verify_first(void *log) { return log_verify_slice(log, 0, 1000) ? NULL : log; }
+
+/* A repair compares what it has had verified, and does not ask a second time. */
+static void a_verification_that_is_turned_away_is_not_skipped(void **state) {
+    struct env *e = *state;
+    pthread_t verifier;
+    void *succeeded;
+    fill_and_lose_first_index(e);
+    log_lock(e->l);
+    log_admit_readers(e->l);
+    assert_true(log_lend(e->l));
+
+    assert_int_equal(pthread_create(&verifier, NULL, verify_first, e->l), 0);
+    for (bool is_turned_away = false; !is_turned_away; sched_yield()) {
+        mutex_lock(&e->l->lock);
+        is_turned_away = e->l->open->turns_readers_away;
+        mutex_unlock(&e->l->lock);
+    }
+    log_reclaim(e->l, true);
+    log_unlock(e->l);
+
+    pthread_join(verifier, &succeeded);
+    assert_non_null(succeeded);
+    assert_non_null(e->l->open->verified);
 }
 
 int main(void) {
@@ -424,6 +455,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_stop_does_not_wait_for_each_log, setup, teardown),
         cmocka_unit_test_setup_teardown(a_roll_admits_only_readers, setup, teardown),
         cmocka_unit_test_setup_teardown(a_reader_that_must_repair_waits_for_the_roll, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_verification_that_is_turned_away_is_not_skipped, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
