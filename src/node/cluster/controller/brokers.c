@@ -145,10 +145,18 @@ void controller_register_broker(struct controller *c, const struct controller_co
     const struct broker *old = image_broker(i, request->broker_id);
     response->error_code = check_registration(c, x, request);
     if (response->error_code) return;
+
+    /* After a crash, its registration would change each partition a second time anyway. */
+    bool amends = old && uuid_equal(&old->incarnation, &request->incarnation_id);
+    bool clean = old && old->epoch == request->previous_broker_epoch;
+    if (clean && !amends && !x->own && session_awaits_wave(c, old, x->mono_ms)) {
+        response->error_code = KERR_DUPLICATE_BROKER_REGISTRATION; /* it asks again in a moment */
+        return;
+    }
+
     struct register_broker_record rec;
     register_broker_record_init(&rec);
     fill_registration(&rec, request, i, &records->arena);
-    bool amends = old && uuid_equal(&old->incarnation, &request->incarnation_id);
     if (amends) {
         rec.fenced = old->fenced;
         rec.in_controlled_shutdown = old->in_controlled_shutdown;
@@ -156,7 +164,6 @@ void controller_register_broker(struct controller *c, const struct controller_co
     } else {
         /* R-117. A broker that was unregistered meanwhile may still be eligible, and it is not known how it
          * stopped. */
-        bool clean = old && old->epoch == request->previous_broker_epoch;
         const struct broker now = {.id = request->broker_id, .dirs = rec.log_dirs, .dirs_n = rec.log_dirs_n};
         if (!clean)
             elections_add(c, NO_LEADER, NO_LEADER, request->broker_id, records);

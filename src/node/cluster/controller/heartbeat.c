@@ -33,7 +33,8 @@ enum {                  /* R-129 */
        WAVE_MS = 1000,  /* processes that end within this time of each other belong together */
        WAVE_LEAST = 3,  /* from this one on they are gathered, */
        GATHER_MS = 100, /* until no other has ended for so long, */
-       GATHER_MAX_MS = 2000
+       GATHER_MAX_MS = 2000,
+       LARGE_BROKER = 1000 /* partitions, from which on it pays to wait for the others of a wave */
 };
 
 /* ---- sessions ---- */
@@ -252,6 +253,43 @@ static void plan_fencing(struct ended_brokers *l, int64_t now_ms) {
     if (l->fence_ms > l->latest_ms) l->fence_ms = l->latest_ms;
 }
 
+/* The unfenced brokers whose connections have ended, and how many of them are not known to be lost yet. */
+static int32_t count_cut(const struct controller *c, int32_t *unresolved) {
+    int32_t cut = 0;
+    *unresolved = 0;
+    for (const struct session *s = c->sessions.at; s < c->sessions.at + c->sessions.n; s++) {
+        if (!s->cut || s->own || broker_check_epoch(c->image, s->broker, s->epoch)) continue;
+        if (image_broker(c->image, s->broker)->fenced) continue;
+
+        cut++;
+        *unresolved += !s->lost;
+    }
+    return cut;
+}
+
+/* R-129. Processes that are started again at once take their ports back before they are probed. Their end
+ * then shows only by silence or by a new registration, and the ended connections show that more will follow. */
+bool session_awaits_wave(struct controller *c, const struct broker *b, int64_t now_ms) {
+    struct ended_brokers *wave = &c->ended;
+    struct session *s = session_find(c, b->id, b->epoch);
+    if (b->fenced || !s || !s->cut || s->own || isr_index_members(&c->isrs, b->id) < LARGE_BROKER)
+        return false;
+
+    if (!s->lost) {
+        int32_t unresolved;
+        if (count_cut(c, &unresolved) < WAVE_LEAST) return false;
+
+        s->lost = true;
+        s->alive = false;
+        if (wave->fence_ms == INT64_MAX) wave->latest_ms = now_ms + GATHER_MAX_MS;
+        wave->fence_ms = unresolved > 1 || wave->latest_ms < now_ms ? wave->latest_ms : now_ms;
+    }
+
+    /* A broker that is refused for long gives up, so it does not wait for a fencing that drags on. */
+    ASSERT(wave->fence_ms != INT64_MAX);
+    return now_ms <= wave->latest_ms + GATHER_MAX_MS;
+}
+
 void controller_lost(struct controller *c, const struct controller_context *x, int32_t broker, int64_t epoch,
                      struct record_list *records) {
     struct session *s = session_find(c, broker, epoch);
@@ -327,6 +365,7 @@ bool sessions_fence_silent(struct controller *c, const struct controller_context
         const struct broker *b = image_broker_at(c->image, i);
         if (b->fenced) continue;
         if (!has_expired(c, session_of(c, b, x->mono_ms), x->mono_ms)) continue;
+        if (session_awaits_wave(c, b, x->mono_ms)) continue;
         if (silent)
             check_sessions_at(c, x->mono_ms - 1); /* one at a time, so that the next sees what became of it */
         else

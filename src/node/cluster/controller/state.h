@@ -127,6 +127,9 @@ bool session_valid(const struct controller *c, const struct session *s, int64_t 
 /* Fences brokers whose processes have ended, if it is time for that; false: there is none. */
 bool sessions_fence_lost(struct controller *c, const struct controller_context *x,
                          struct record_list *records);
+/* Call when the process of b counts as ended. True: b will soon be fenced together with others, so the caller
+ * leaves its partitions alone. */
+bool session_awaits_wave(struct controller *c, const struct broker *b, int64_t now_ms);
 /* Fences one broker that has been silent for too long; false: there is none. */
 bool sessions_fence_silent(struct controller *c, const struct controller_context *x,
                            struct record_list *records);

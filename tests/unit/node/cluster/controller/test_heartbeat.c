@@ -547,6 +547,67 @@ static void losses_are_not_gathered_forever(void **state) {
     assert_int_equal(pass(w, 100), 0);
 }
 
+enum { LARGE = 1000 };
+
+/* Brokers 2, 3 and 4 share LARGE partitions, and their connections end. */
+static void cut_three_large_brokers(struct world *w) {
+    add_brokers(w, 2, 4);
+    configure(w, CONFIG_BROKER, "", "min.insync.replicas", "2");
+    TOPIC_ON(w, 2, 3, 4);
+    for (int i = 1; i < LARGE; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "t%d", i);
+        topic_on(w, name, (const int32_t[]){2, 3, 4}, 3);
+    }
+    for (int32_t id = 2; id <= 4; id++) controller_cut(w->c, id, broker(w, id)->epoch);
+}
+
+/* Its next process has the same port, and has lost no records. */
+static int16_t try_restart(struct world *w, int32_t id) {
+    struct broker_registration_request r = registration(w, id, 2, broker(w, id)->epoch);
+    w->x.former_silent = true;
+    return try_register(w, &r);
+}
+
+/* */
+static void large_brokers_that_restart_together_are_fenced_together(void **state) {
+    struct world *w = *state;
+    cut_three_large_brokers(w);
+    for (int32_t id = 2; id <= 4; id++) {
+        assert_int_equal(pass(w, 500), 0);
+        assert_int_equal(try_restart(w, id), KERR_DUPLICATE_BROKER_REGISTRATION);
+    }
+    assert_int_equal(pass(w, 0), LARGE + 3); /* the last one ends the wait */
+    assert_partition(w, NO_LEADER, "", "2,3,4");
+
+    int64_t offset = w->image->offset;
+    for (int32_t id = 2; id <= 4; id++) assert_int_equal(try_restart(w, id), 0);
+    assert_int_equal(w->image->offset, offset + 3);
+}
+
+/* */
+static void large_brokers_that_fall_silent_together_are_fenced_together(void **state) {
+    struct world *w = *state;
+    cut_three_large_brokers(w);
+    assert_int_equal(pass(w, SESSION_MS + 1), 0);
+    assert_int_equal(pass(w, DOUBT_MS), 0);
+    assert_int_equal(pass(w, 0), LARGE + 3);
+    assert_partition(w, NO_LEADER, "", "2,3,4");
+}
+
+/* */
+static void a_restart_waits_for_others_at_most_two_seconds(void **state) {
+    struct world *w = *state;
+    cut_three_large_brokers(w);
+    assert_int_equal(try_restart(w, 2), KERR_DUPLICATE_BROKER_REGISTRATION);
+    assert_int_equal(pass(w, 1999), 0);
+    assert_int_equal(pass(w, 1), LARGE + 1);
+    assert_partition(w, 3, "3,4", "");
+    assert_int_equal(try_restart(w, 2), 0);
+
+    assert_int_equal(try_restart(w, 3), 0); /* two are no wave */
+}
+
 /* */
 static void a_stall_does_not_count_against_brokers(void **state) {
     struct world *w = *state;
@@ -650,6 +711,9 @@ int main(void) {
         STORY(brokers_that_end_together_are_fenced_together),
         STORY(a_failover_within_a_fencing_leaves_no_partition_without_a_leader),
         STORY(losses_are_not_gathered_forever),
+        STORY(large_brokers_that_restart_together_are_fenced_together),
+        STORY(large_brokers_that_fall_silent_together_are_fenced_together),
+        STORY(a_restart_waits_for_others_at_most_two_seconds),
         STORY(a_stall_does_not_count_against_brokers),
         STORY(a_heartbeat_counts_before_its_turn),
         STORY(a_shutdown_hands_nothing_to_a_broker_that_has_ended),
