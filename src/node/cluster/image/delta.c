@@ -14,6 +14,7 @@
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "node/cluster/image/family.h"
+#include "node/cluster/image/local.h"
 #include "node/cluster/image/page.h"
 
 #include <stdlib.h>
@@ -104,6 +105,7 @@ static int abort_transaction(struct image_delta *d) {
     image_unref(d->after);
     d->after = image_copy(s->kept);
     d->after->generation = generation + 1;
+    topics_forget_recent(&s->replay);
     image_unref(s->kept);
     s->kept = NULL;
     return 0;
@@ -184,7 +186,6 @@ int delta_replay(struct image_delta *d, const void *record, size_t len, int64_t 
     struct reader in = reader_of((const uint8_t *)record + head, len - (size_t)head);
     r->image = d->after;
     r->offset = offset;
-    if (type != METADATA_PARTITION && type != METADATA_PARTITION_CHANGE) r->topic = NULL;
     arena_reset(&r->arena);
     int err = replay_record(d, type, (int16_t)version, &in, offset);
     if (err) return err == OE_SHORT ? OE_MALFORMED : err;
@@ -192,6 +193,16 @@ int delta_replay(struct image_delta *d, const void *record, size_t len, int64_t 
     d->after->offset = offset;
     d->after->epoch = epoch;
     return 0;
+}
+
+void delta_prefetch_slot(struct image_delta *d, const void *record, size_t len) {
+    d->state->replay.image = d->after;
+    topics_prefetch_slot(&d->state->replay, record, len);
+}
+
+void delta_prefetch_partition(struct image_delta *d, const void *record, size_t len) {
+    d->state->replay.image = d->after;
+    topics_prefetch_partition(&d->state->replay, record, len);
 }
 
 static void list_partition(void *topic_change, const struct changed_partition *change) {
@@ -209,7 +220,7 @@ static void finish_topics(struct image_delta *d) {
         c.after = image_topic_by_id(d->after, &c.id);
         if (c.before == c.after) continue;
 
-        if (c.after) topic_diff(c.before, c.after, list_partition, &c);
+        if (c.after) topic_diff_local(c.before, c.after, list_partition, &c);
         d->topics[d->topics_n++] = c;
     }
 }

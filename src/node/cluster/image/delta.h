@@ -11,14 +11,13 @@
 #include "base/vec.h"
 #include "node/cluster/image/image.h"
 
-struct meta_record;
-
 /* A topic that was created (before NULL), deleted (after NULL) or whose partitions changed (both). A name
  * deleted and created again is two changes. */
 struct topic_change {
     struct uuid id;
     const struct topic *before, *after;
-    /* The partitions that are new or have changed, in order; `after` is set in each. */
+    /* The partitions that are new or have changed, in order; `after` is set in each. Only those that are or
+     * were local (local.h) are listed: topic_diff finds all. */
     VEC(struct changed_partition) partitions;
 };
 
@@ -47,9 +46,11 @@ struct image_delta *delta_begin(struct image *base); /* takes its own reference 
  * contradicts the image: a change of a topic that does not exist …). After an error the delta must be
  * dropped. */
 int delta_replay(struct image_delta *d, const void *record, size_t len, int64_t offset, int32_t epoch);
-/* Begins to load the partitions that these records will change into the processor's cache. A replay otherwise
- * spends much of its time waiting for one after the other. */
-void image_prefetch(const struct image *image, const struct meta_record *records, int32_t n);
+/* Begin to load into the processor's cache what a later record will change: first its place in the topic, and
+ * some records later the partition to which that points. A replay otherwise spends much of its time waiting
+ * for one after the other. */
+void delta_prefetch_slot(struct image_delta *d, const void *record, size_t len);
+void delta_prefetch_partition(struct image_delta *d, const void *record, size_t len);
 bool delta_in_transaction(const struct image_delta *d);
 /* Fills in the lists of changes; `after` is now immutable. timestamp_ms: of the last batch. */
 void delta_finish(struct image_delta *d, int64_t timestamp_ms);

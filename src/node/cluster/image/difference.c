@@ -34,7 +34,7 @@ static bool same_topic(const struct topic *before, const struct topic *after) {
     return true;
 }
 
-/* The two images share no objects, so delta_finish has listed every partition of the topic. */
+/* The two images share no objects, so delta_finish has listed every local partition of the topic. */
 static void drop_equal_partitions(struct topic_change *c) {
     int kept = 0;
     vec_each (changed, &c->partitions)

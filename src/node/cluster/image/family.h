@@ -13,12 +13,15 @@
 #include "node/cluster/image/record.h"
 #include "records/metadata.h"
 
+enum { RECENT_TOPICS = 256 };
+
 struct replay {
     struct image *image; /* may be changed */
     struct arena arena;
     struct delta_state *state;
     int64_t offset;
-    struct topic *topic; /* the one that the previous record has changed, or NULL */
+    /* Topics that were looked up, by the last byte of their ids. Each is NULL or the version in `image`. */
+    struct topic *recent_topics[RECENT_TOPICS];
 };
 
 /* The changed objects, for the lists of changes (delta.c). */
@@ -34,6 +37,10 @@ int topics_replay_partition(struct replay *r, const struct partition_record *p);
 int topics_replay_change(struct replay *r, const struct partition_change_record *p);
 int topics_replay_remove(struct replay *r, const struct remove_topic_record *t);
 int topics_replay_clear_elr(struct replay *r, const struct clear_elr_record *c);
+/* Call when `image` has lost or replaced topics in another way than by these records. */
+void topics_forget_recent(struct replay *r);
+void topics_prefetch_slot(struct replay *r, const uint8_t *record, size_t len);
+void topics_prefetch_partition(struct replay *r, const uint8_t *record, size_t len);
 void topics_write(const struct image *i, struct record_list *to);
 
 int configs_replay(struct replay *r, const struct config_record *c);

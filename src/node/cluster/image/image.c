@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/search.h"
+#include "node/cluster/image/local.h"
 #include "node/cluster/image/objects.h"
 #include "node/cluster/image/pool.h"
 
@@ -28,6 +29,11 @@ struct image *image_empty(void) {
     pmap_init(&i->acls_by_rule, &acl_by_rule_kind);
     pmap_init(&i->tokens, &token_kind);
     return i;
+}
+
+void image_set_local_node(struct image *empty, int32_t node_id) {
+    ASSERT(node_id >= 0 && empty->pool->objects == 0);
+    empty->pool->local_node = node_id;
 }
 
 struct image *image_copy(const struct image *from) {

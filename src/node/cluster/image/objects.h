@@ -55,6 +55,8 @@ struct partition_spec {
 /* NULL: a list has more than 65,535 brokers, twice the largest replication factor. */
 struct partition *partition_new(struct partition_pool *pool, const struct partition_spec *spec);
 struct partition_spec partition_spec(const struct partition *p);
+/* Only the pool's owner counts the references to a partition. */
+void partition_ref(struct partition *p);
 void partition_unref(struct partition_pool *pool, struct partition *p);
 
 struct config_set *config_set_new(const struct config_set *spec);

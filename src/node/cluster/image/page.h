@@ -18,6 +18,7 @@ struct partition_page {
     uint64_t edit;                        /* the generation of the image that may still change it */
     struct partition_page *older, *newer; /* page.c has the rules for these and `own` */
     struct slot_set own;
+    struct slot_set local; /* local.h */
     struct partition_page *next_released;
     struct partition *slots[]; /* NULL: there is no such partition */
 };
@@ -34,9 +35,14 @@ void page_set(struct partition_pool *pool, struct partition_page **page, int32_t
 /* Any thread; all other functions are for the pool's owner. The page stays until page_free_released. */
 void page_unref(struct partition_page *page);
 void page_free_released(struct partition_pool *pool);
+/* When the pool ends. */
+void page_free_spares(struct partition_pool *pool);
+
+/* The first slot at or after `from` that has a local partition, or -1. */
+int32_t page_next_local(const struct partition_page *page, int32_t from);
 
 /* Lists the slots in which the two differ, in order. Returns how many there are. */
-int32_t page_diff(const struct partition_page *before, const struct partition_page *after,
+int32_t page_diff(const struct partition_page *before, const struct partition_page *after, bool only_local,
                   int32_t slots[PAGE_PARTITIONS]);
 
 #endif

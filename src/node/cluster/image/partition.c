@@ -78,6 +78,16 @@ struct partition_spec partition_spec(const struct partition *p) {
                                    .directories = partition_directories(p)};
 }
 
+/* Returns the new count. No other thread uses it, and a locked instruction would wait for every cache miss
+ * that is under way. */
+static unsigned add_refs(struct partition *p, int change) {
+    unsigned refs = atomic_load_explicit(&p->refs, memory_order_relaxed) + (unsigned)change;
+    atomic_store_explicit(&p->refs, refs, memory_order_relaxed);
+    return refs;
+}
+
+void partition_ref(struct partition *p) { add_refs(p, 1); }
+
 void partition_unref(struct partition_pool *pool, struct partition *p) {
-    if (object_last(p)) partition_pool_free(pool, p, partition_size(p), p->in_slab);
+    if (add_refs(p, -1) == 0) partition_pool_free(pool, p, partition_size(p), p->in_slab);
 }

@@ -16,7 +16,8 @@
 #include "node/cluster/image/objects.h"
 #include "node/cluster/image/page.h"
 
-enum { SIZE_STEP = 8, MANY_OBJECTS = 8192 };
+enum { MANY_OBJECTS = 8192 };
+enum { SIZE_STEP = 16 }; /* so a partition with three replicas has two cache lines to itself */
 
 struct free_slot {
     struct free_slot *next;
@@ -26,7 +27,7 @@ struct slab {
     struct slab *next, **link; /* link: the pointer to this slab in its list */
     struct free_slot *freed;   /* if there is none, the first `used` slots are the used ones */
     size_t used, capacity;     /* slots */
-    _Alignas(CACHE_LINE) char slots[];
+    _Alignas(2 * CACHE_LINE) char slots[];
 };
 
 static size_t class_of(size_t size) {
@@ -66,7 +67,7 @@ static void *take_slot(struct slab *slab, size_t slot_size) {
     }
     if (++slab->used == slab->capacity) unlink_slab(slab);
 
-    for (size_t at = 0; slab->freed && at < slot_size + CACHE_LINE; at += CACHE_LINE)
+    for (size_t at = 0; slab->freed && at < slot_size; at += CACHE_LINE)
         __builtin_prefetch((char *)slab->freed + at, 1);
     return slot;
 }
@@ -89,6 +90,7 @@ static void return_slot(struct partition_pool *pool, struct slab **list, struct 
 struct partition_pool *partition_pool_new(void) {
     struct partition_pool *pool = xcalloc(1, sizeof *pool);
     atomic_init(&pool->refs, 1);
+    pool->local_node = -1;
     return pool;
 }
 
@@ -96,6 +98,7 @@ void partition_pool_unref(struct partition_pool *pool) {
     if (!object_last(pool)) return;
 
     page_free_released(pool);
+    page_free_spares(pool);
     ASSERT(pool->objects == 0 && pool->slabs == 0);
     free(pool);
 }

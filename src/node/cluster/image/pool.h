@@ -9,8 +9,9 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
-enum { POOL_SIZES = 32, SLAB_BYTES = 2 << 20 };
+enum { POOL_SIZES = 16, SLAB_BYTES = 2 << 20 };
 
 struct slab_source {
     void *(*alloc)(size_t size); /* zeroed, at a multiple of its size; or NULL */
@@ -21,7 +22,9 @@ struct partition_pool {
     atomic_uint refs;                        /* held by images and topics */
     struct partition_page *_Atomic released; /* by any thread, for the owner to free (page.h) */
     const struct slab_source *source;        /* NULL: everything comes from malloc */
-    size_t objects, slabs;
+    int32_t local_node;                      /* local.h; -1: every partition is local */
+    struct partition_page *spares;           /* the memory of freed pages (page.c) */
+    size_t objects, slabs, spares_n;
     struct size_class {
         struct slab *with_room;
         size_t objects;      /* including those from malloc */

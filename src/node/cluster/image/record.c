@@ -85,6 +85,13 @@ RECORD_TYPES(X)
 #undef X
 
 int meta_record_head(const uint8_t *data, size_t len, int32_t *type, int32_t *version) {
+    /* Each number is one byte in every record that exists today. */
+    if (len >= 3 && data[0] == FRAME_VERSION && (data[1] | data[2]) < 0x80) {
+        *type = data[1];
+        *version = data[2];
+        return 3;
+    }
+
     const uint8_t *p = data, *end = data + len;
     uint32_t v[3];
     for (int i = 0; i < 3; i++) {

@@ -3,6 +3,7 @@
  * copy shares all pages at first. */
 #include "base/assert.h"
 #include "base/mem.h"
+#include "node/cluster/image/local.h"
 #include "node/cluster/image/objects.h"
 #include "node/cluster/image/page.h"
 #include "node/cluster/image/pool.h"
@@ -88,20 +89,40 @@ const struct partition *topic_partition(const struct topic *t, int32_t index) {
     return page_get(t->pages[index / PAGE_PARTITIONS], index % PAGE_PARTITIONS);
 }
 
+int32_t topic_next_local(const struct topic *t, int32_t from) {
+    ASSERT(from >= 0);
+    int32_t slot = from % PAGE_PARTITIONS;
+    for (int32_t page = from / PAGE_PARTITIONS; page < count_pages(t); page++, slot = 0) {
+        int32_t found = page_next_local(t->pages[page], slot);
+        if (found >= 0) return page * PAGE_PARTITIONS + found;
+    }
+    return -1;
+}
+
 /* On the thread that makes the deltas. */
-void topic_diff(const struct topic *before, const struct topic *after,
-                void (*changed)(void *ctx, const struct changed_partition *change), void *ctx) {
+static void diff_pages(const struct topic *before, const struct topic *after, bool only_local,
+                       void (*changed)(void *ctx, const struct changed_partition *change), void *ctx) {
     int32_t pages_before = count_pages(before), pages_after = count_pages(after);
     for (int32_t page = 0; page < pages_before || page < pages_after; page++) {
         const struct partition_page *was = page < pages_before ? before->pages[page] : NULL;
         const struct partition_page *is = page < pages_after ? after->pages[page] : NULL;
 
-        int32_t slots[PAGE_PARTITIONS], n = page_diff(was, is, slots);
+        int32_t slots[PAGE_PARTITIONS], n = page_diff(was, is, only_local, slots);
         for (int32_t i = 0; i < n; i++)
             changed(ctx, &(struct changed_partition){.index = page * PAGE_PARTITIONS + slots[i],
                                                      .before = page_get(was, slots[i]),
                                                      .after = page_get(is, slots[i])});
     }
+}
+
+void topic_diff(const struct topic *before, const struct topic *after,
+                void (*changed)(void *ctx, const struct changed_partition *change), void *ctx) {
+    diff_pages(before, after, false, changed, ctx);
+}
+
+void topic_diff_local(const struct topic *before, const struct topic *after,
+                      void (*changed)(void *ctx, const struct changed_partition *change), void *ctx) {
+    diff_pages(before, after, true, changed, ctx);
 }
 
 static const void *name_key(const void *v, size_t *len) {

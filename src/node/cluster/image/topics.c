@@ -5,8 +5,8 @@
 #include "base/cache_line.h"
 #include "base/err.h"
 #include "kafka/features/version.h"
-#include "node/cluster/image/delta.h"
 #include "node/cluster/image/family.h"
+#include "node/cluster/image/page.h"
 #include "node/cluster/image/snapshot.h"
 
 #include <string.h>
@@ -14,20 +14,36 @@
 enum { NO_LEADER_CHANGE = -2, NO_STATE_CHANGE = -1, MAX_PARTITION_ID = 1000000 };
 enum { WRITE_AHEAD = 8 }; /* partitions that a snapshot prefetches */
 
-/* The topic of the id, ours to change; NULL: there is none. */
-static struct topic *topic_to_change(struct replay *r, const struct uuid *id) {
-    if (r->topic && uuid_equal(&r->topic->id, id)) return r->topic;
+static struct topic **recent_topic(struct replay *r, const struct uuid *id) {
+    return &r->recent_topics[id->b[sizeof id->b - 1] % RECENT_TOPICS];
+}
 
+void topics_forget_recent(struct replay *r) { memset(r->recent_topics, 0, sizeof r->recent_topics); }
+
+/* NULL: there is none. */
+static inline struct topic *find_topic(struct replay *r, const struct uuid *id) {
+    struct topic **recent = recent_topic(r, id);
+    if (!*recent || !uuid_equal(&(*recent)->id, id))
+        *recent = pmap_get(&r->image->topics_by_id, id->b, sizeof id->b);
+    return *recent;
+}
+
+/* Puts a copy that this generation may change in the topic's place. */
+static struct topic *replace_by_copy(struct replay *r, const struct topic *original) {
     struct image *i = r->image;
-    struct topic *t = pmap_get(&i->topics_by_id, id->b, sizeof id->b);
-    if (!t) return NULL;
-    delta_touch_topic(r->state, id);
-    if (t->edit == i->generation) return t;
-    t = topic_copy(t, i->generation);
+    struct topic *t = topic_copy(original, i->generation);
+    delta_touch_topic(r->state, &t->id);
     if (t->clash) pmap_put(&i->topics_by_clash, topic_ref(t));
     pmap_put(&i->topics_by_name, topic_ref(t));
     pmap_put(&i->topics_by_id, t);
+    *recent_topic(r, &t->id) = t;
     return t;
+}
+
+/* The topic of the id, ours to change; NULL: there is none. */
+static inline struct topic *topic_to_change(struct replay *r, const struct uuid *id) {
+    struct topic *t = find_topic(r, id);
+    return !t || t->edit == r->image->generation ? t : replace_by_copy(r, t);
 }
 
 int topics_replay_topic(struct replay *r, const struct topic_record *rec) {
@@ -56,7 +72,6 @@ static int put_partition(struct replay *r, struct topic *t, int32_t index,
     if (!p) return OE_CORRUPT;
 
     topic_set_partition(t, index, p);
-    r->topic = t;
     return 0;
 }
 
@@ -120,25 +135,43 @@ int topics_replay_change(struct replay *r, const struct partition_change_record 
     return put_partition(r, t, c->partition_id, &spec);
 }
 
-/* Three lines cover a partition with three replicas, wherever it begins. */
-static void prefetch_partition(const struct topic *t, int32_t index) {
-    const char *p = (const char *)topic_partition(t, index);
-    for (size_t line = 0; p && line < 3; line++) __builtin_prefetch(p + line * CACHE_LINE);
+/* Two lines hold a partition with three replicas (pool.c). Unless this is inlined, GCC takes it
+ * for a function without effect, and drops its calls. */
+static inline __attribute__((always_inline)) void prefetch_partition(const struct partition *p) {
+    for (size_t line = 0; p && line < 2; line++) __builtin_prefetch((const char *)p + line * CACHE_LINE);
 }
 
-void image_prefetch(const struct image *image, const struct meta_record *records, int32_t n) {
+/* The page with the partition that a record will change, or NULL. */
+static inline const struct partition_page *peek_page(struct replay *r, const uint8_t *record, size_t len,
+                                                     int32_t *slot) {
     /* Every version of PartitionChangeRecord begins like this. Other bytes only cause a useless prefetch. */
     enum { TYPE_AT = 1, INDEX_AT = 3, TOPIC_AT = 7 };
+    struct uuid id;
+    if (len < TOPIC_AT + sizeof id || record[TYPE_AT] != METADATA_PARTITION_CHANGE) return NULL;
 
-    const struct topic *t = NULL;
-    for (const struct meta_record *r = records; r < records + n; r++) {
-        struct uuid id;
-        if (r->len < TOPIC_AT + sizeof id || r->data[TYPE_AT] != METADATA_PARTITION_CHANGE) continue;
+    memcpy(&id, record + TOPIC_AT, sizeof id);
+    const struct topic *t = find_topic(r, &id);
+    int32_t index = get_i32(record + INDEX_AT);
+    if (!t || index < 0 || index >= t->partitions_n) return NULL;
 
-        memcpy(&id, r->data + TOPIC_AT, sizeof id);
-        if (!t || !uuid_equal(&t->id, &id)) t = image_topic_by_id(image, &id);
-        if (t) prefetch_partition(t, get_i32(r->data + INDEX_AT));
-    }
+    *slot = index % PAGE_PARTITIONS;
+    return t->pages[index / PAGE_PARTITIONS];
+}
+
+void topics_prefetch_slot(struct replay *r, const uint8_t *record, size_t len) {
+    int32_t slot;
+    const struct partition_page *page = peek_page(r, record, len, &slot);
+    if (!page) return;
+
+    __builtin_prefetch(page);
+    __builtin_prefetch(&page->local);
+    __builtin_prefetch(&page->slots[slot]);
+}
+
+void topics_prefetch_partition(struct replay *r, const uint8_t *record, size_t len) {
+    int32_t slot;
+    const struct partition_page *page = peek_page(r, record, len, &slot);
+    if (page) prefetch_partition(page_get(page, slot));
 }
 
 int topics_replay_remove(struct replay *r, const struct remove_topic_record *rec) {
@@ -154,6 +187,7 @@ int topics_replay_remove(struct replay *r, const struct remove_topic_record *rec
     pmap_del(&i->topics_by_name, t->name, (size_t)t->name_len);
     pmap_del(&i->topics_by_id, t->id.b, sizeof t->id.b);
     topic_unref(t);
+    *recent_topic(r, &rec->topic_id) = NULL;
     ASSERT(i->topics_by_id.count == i->topics_by_name.count);
     return 0;
 }
@@ -236,7 +270,7 @@ void topics_write(const struct image *i, struct record_list *to) {
             const struct partition *p = topic_partition(t, k);
             if (!p) continue;
 
-            prefetch_partition(t, k + WRITE_AHEAD);
+            prefetch_partition(topic_partition(t, k + WRITE_AHEAD));
             struct partition_spec spec = partition_spec(p);
             partition_write(i, t, k, &spec, to);
         }

@@ -40,10 +40,11 @@ static void publish(struct kraft *k, const struct image_delta *d) {
     if (k->o.published && !k->opening) k->o.published(k->o.ctx, d);
 }
 
+/* Replays and publishes the next step towards `end`. */
 static void replay(struct kraft *k, int64_t end) {
     struct image_delta *d = NULL;
     char *why = NULL;
-    int err = kraft_replay(k, end, &d, &why);
+    int err = kraft_replay_step(k, &end, &d, &why);
     if (err) {
         kraft_fail(k, err, "%s", why ? why : oerr_text(err));
         free(why);

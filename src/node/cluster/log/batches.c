@@ -9,8 +9,9 @@
 enum {
     PLAIN_LIMIT = 64 << 20, /* limit for a decompressed batch, in bytes */
     RECORD_OVERHEAD = 32,   /* at least what a record needs besides its value */
-    PREVIEWED = 32,         /* records at a time */
 };
+enum { PREVIEW_FAR = 16, PREVIEW_NEAR = 8 }; /* records before their visit */
+enum { READ_AHEAD = 512 };                   /* bytes of a batch that are prefetched */
 
 static int finish_batch(struct batch_builder *b, struct strbuf *out) {
     uint8_t *bytes;
@@ -87,29 +88,37 @@ static int visit(const struct batch_visitor *v, const uint8_t *batch, const stru
     return v->control(v->ctx, r->offset, type, r->value, (size_t)r->value_len);
 }
 
-/* Visits up to PREVIEWED records. 1: there may be more; 0: the batch has ended; or an error. */
-static int visit_some(struct record_iter *it, const uint8_t *batch, const struct batch_visitor *v) {
-    struct record records[PREVIEWED];
-    struct meta_record values[PREVIEWED];
-    int32_t n = 0;
-    int more = 0, err = 0;
-    for (; n < PREVIEWED && (more = record_iter_next(it, &records[n])) > 0; n++) {
-        const struct record *r = &records[n];
-        values[n] = (struct meta_record){.data = r->value, .len = r->value ? (uint32_t)r->value_len : 0};
-    }
+static void preview(void (*show)(void *, const uint8_t *, size_t), void *ctx, const struct record *r) {
+    if (!r->value) return;
 
-    if (v->preview && n > 0 && !batch_is_control(batch)) v->preview(v->ctx, values, n);
-    for (int32_t i = 0; i < n && !err; i++) err = visit(v, batch, &records[i]);
+    __builtin_prefetch(r->value + READ_AHEAD);
+    show(ctx, r->value, (size_t)r->value_len);
+}
+
+/* Records are parsed into a ring, and visited when they leave it. */
+static int visit_all(struct record_iter *it, const uint8_t *batch, const struct batch_visitor *v) {
+    struct record ring[PREVIEW_FAR];
+    bool previews = v->preview_far && !batch_is_control(batch);
+    uint32_t parsed = 0, visited = 0;
+    int more, err = 0;
+
+    while (!err && (more = record_iter_next(it, &ring[parsed % PREVIEW_FAR])) > 0) {
+        if (previews) preview(v->preview_far, v->ctx, &ring[parsed % PREVIEW_FAR]);
+        if (previews && parsed >= PREVIEW_NEAR)
+            preview(v->preview_near, v->ctx, &ring[(parsed - PREVIEW_NEAR) % PREVIEW_FAR]);
+        if (++parsed - visited == PREVIEW_FAR) err = visit(v, batch, &ring[visited++ % PREVIEW_FAR]);
+    }
+    while (!err && visited < parsed) err = visit(v, batch, &ring[visited++ % PREVIEW_FAR]);
     return err ? err : more;
 }
 
 static int read_batch(const uint8_t *batch, size_t n, struct codec *codec, const struct batch_visitor *v) {
     struct record_iter it;
-    if (batch_check(batch, n)) return OE_CORRUPT;
-    int err = record_iter_start(&it, codec, batch, n, PLAIN_LIMIT), more = 1;
-    while (!err && more > 0) more = visit_some(&it, batch, v);
+    if (!v->is_checked && batch_check(batch, n)) return OE_CORRUPT;
+    int err = record_iter_start(&it, codec, batch, n, PLAIN_LIMIT);
+    if (!err) err = visit_all(&it, batch, v);
     record_iter_end(&it);
-    return err ? err : more;
+    return err;
 }
 
 static int walk_batch(const uint8_t *batch, size_t n, struct codec *codec, const struct batch_visitor *v) {

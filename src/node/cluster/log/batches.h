@@ -37,8 +37,11 @@ struct batch_visitor {
                   size_t len);
     int (*control)(void *ctx, int64_t offset, enum control_type type, const uint8_t *value, size_t len);
     void (*end)(void *ctx, int64_t next_offset, int32_t epoch, int64_t timestamp);
-    /* Shows the next few records before `record` is called for them. */
-    void (*preview)(void *ctx, const struct meta_record *records, int32_t n);
+    /* Show a record's value before `record` is called for it: about sixteen records earlier, and eight. Both
+     * or neither are set. */
+    void (*preview_far)(void *ctx, const uint8_t *value, size_t len);
+    void (*preview_near)(void *ctx, const uint8_t *value, size_t len);
+    bool is_checked; /* the caller has just checked the CRC of these very bytes */
 };
 /* Walks through the whole batches in n bytes and checks their CRC. *used: their bytes, fewer than n if the
  * last one is cut short. 0, a visitor's error, or OE_CORRUPT. */

@@ -106,7 +106,7 @@ int kraft_write_batches(struct kraft *k, const void *bytes, size_t len, enum app
         kraft_fail(k, err, "%s cannot be written: %s %s", k->dir, oerr_text(err),
                    result.message ? result.message : "");
     else
-        k->bytes_since_snapshot += (int64_t)len;
+        kraft_count_appended(k, len);
     arena_free(&a);
     return err;
 }
@@ -158,6 +158,9 @@ static int append(struct kraft *k, const struct raft_action *a, struct following
         return kraft_fail(k, err, "the leader's records at offset %lld cannot be understood: %s",
                           (long long)a->end, oerr_text(err));
     err = kraft_write_batches(k, a->bytes, used, APPEND_REPLICATION);
+    k->fetched = a->bytes;
+    k->fetched_len = err ? 0 : used;
+    k->fetched_end = k->end;
     f->event = (struct raft_event){
         .kind = RAFT_ON_APPENDED, .end = k->end, .changes = f->changes.at, .changes_n = f->changes.n};
     f->more = true;
@@ -397,4 +400,5 @@ void kraft_response(struct kraft *k, uint64_t ticket, const struct raft_response
     }
     kraft_step(k, &(struct raft_event){.kind = RAFT_ON_RESPONSE, .ticket = ticket, .response = &good});
     kraft_apply(k);
+    k->fetched_len = 0;
 }

@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "kafka/features/version.h"
 #include "kafka/record/batch.h"
+#include "node/cluster/image/local.h"
 #include "node/cluster/image/pool.h"
 #include "node/storage/directory/checkpoint.h"
 #include "node/storage/repair/loss.h"
@@ -35,12 +36,13 @@
 enum { READ_BYTES = 1 << 20, READ_MAX = 8 << 20 };
 
 /* An empty image that may grow large. */
-static struct image *begin_image(void) {
+static struct image *begin_image(const struct kraft *k) {
     _Static_assert((int)SLAB_BYTES == (int)HUGE_PAGE, "a slab is aligned to its size");
     static const struct slab_source huge_pages = {pages_alloc_huge, pages_free};
 
     struct image *image = image_empty();
     image->pool->source = &huge_pages;
+    image_set_local_node(image, k->o.node_id);
     return image;
 }
 
@@ -58,7 +60,7 @@ static int replay_snapshot_record(void *ctx, const uint8_t *value, size_t len) {
 
 int kraft_load_snapshot(struct kraft *k, const char *path, struct snapshot_id id, struct image **image,
                         struct snapshot_read *s) {
-    struct image *empty = begin_image();
+    struct image *empty = begin_image(k);
     struct snapshot_replay r = {delta_begin(empty), id};
     int err = snapshot_read(k->o.fs, path, k->codec, replay_snapshot_record, &r, s);
     if (!err && delta_in_transaction(r.delta)) err = OE_CORRUPT;
@@ -160,7 +162,7 @@ int kraft_read(struct kraft *k, int64_t offset, int64_t end, int32_t max_bytes, 
 struct log_replay {
     struct image_delta *delta;
     int64_t from, end; /* the range of records to replay */
-    bool one_step;     /* `end` moves down to the first place after a read that is outside of transactions */
+    bool one_step;     /* after READ_BYTES, `end` moves down to the next place outside of transactions */
     int64_t next, timestamp;
     int32_t epoch;
 };
@@ -174,9 +176,12 @@ static int replay_record(void *ctx, int64_t offset, int32_t epoch, int64_t times
     return delta_replay(r->delta, value, len, offset, epoch);
 }
 
-static void prefetch_records(void *ctx, const struct meta_record *records, int32_t n) {
-    const struct log_replay *r = ctx;
-    image_prefetch(r->delta->after, records, n);
+static void prefetch_slot(void *ctx, const uint8_t *value, size_t len) {
+    delta_prefetch_slot(((struct log_replay *)ctx)->delta, value, len);
+}
+
+static void prefetch_partition(void *ctx, const uint8_t *value, size_t len) {
+    delta_prefetch_partition(((struct log_replay *)ctx)->delta, value, len);
 }
 
 int kraft_change_of(int64_t offset, enum control_type type, const uint8_t *value, size_t len,
@@ -213,20 +218,52 @@ static void replay_end(void *ctx, int64_t next_offset, int32_t epoch, int64_t ti
     r->timestamp = timestamp;
 }
 
+/* Walks through the batches of k->fetched that have records from r->next on, and end at or below `end`. */
+static int walk_fetched(struct kraft *k, const struct batch_visitor *v, int64_t end, size_t *used) {
+    const struct log_replay *r = v->ctx;
+    size_t from = 0, to = 0;
+    while (to < k->fetched_len && batch_last_offset(k->fetched + to) < end) {
+        bool is_replayed = batch_last_offset(k->fetched + to) < r->next;
+        to += (size_t)batch_peek(k->fetched + to, k->fetched_len - to);
+        if (is_replayed) from = to;
+    }
+    return batches_walk(k->fetched + from, to - from, k->codec, v, used);
+}
+
+/* Walks through some batches from r->next on. *used: their bytes. */
+static int walk_some(struct kraft *k, const struct batch_visitor *v, int64_t end, size_t *used) {
+    const struct log_replay *r = v->ctx;
+    bool ends_with_fetched = k->fetched_len > 0 && k->fetched_end == k->end;
+    int64_t fetched_from = ends_with_fetched ? batch_base_offset(k->fetched) : INT64_MAX;
+    if (r->next >= fetched_from) return walk_fetched(k, v, end, used);
+
+    uint8_t *bytes;
+    size_t n;
+    int err = kraft_read(k, r->next, end < fetched_from ? end : fetched_from, READ_BYTES, &bytes, &n);
+    if (!err) err = batches_walk(bytes, n, k->codec, v, used);
+    free(bytes);
+    return err;
+}
+
 /* Replays the log from r->from to r->end. It reads up to `end`, which must lie between batches. */
 static int walk_log(struct kraft *k, struct log_replay *r, int64_t end, char **why) {
-    struct batch_visitor v = {r, replay_record, NULL, replay_end, prefetch_records};
+    struct batch_visitor v = {.ctx = r,
+                              .record = replay_record,
+                              .end = replay_end,
+                              .preview_far = prefetch_slot,
+                              .preview_near = prefetch_partition,
+                              .is_checked = true};
     int err = 0;
     r->next = r->from;
-    while (r->next < r->end && !err) {
-        uint8_t *bytes;
-        size_t n, used = 0;
+    for (size_t walked = 0; r->next < r->end && !err;) {
+        size_t used = 0;
         int64_t before = r->next;
-        err = kraft_read(k, r->next, end, READ_BYTES, &bytes, &n);
-        if (!err) err = batches_walk(bytes, n, k->codec, &v, &used);
+        err = walk_some(k, &v, end, &used);
         if (!err && r->next <= before) err = OE_CORRUPT;
-        if (!err && r->one_step && r->next < r->end && !delta_in_transaction(r->delta)) r->end = r->next;
-        free(bytes);
+
+        walked += used;
+        bool may_stop = r->one_step && walked >= READ_BYTES && !delta_in_transaction(r->delta);
+        if (!err && may_stop && r->next < r->end) r->end = r->next;
     }
     if (err)
         kraft_why(why, err, "%s: the log cannot be replayed at offset %lld: %s", k->dir, (long long)r->next,
@@ -260,11 +297,12 @@ static int replay_part(struct kraft *k, struct log_replay *r, int64_t end, char 
     return err;
 }
 
-int kraft_replay(struct kraft *k, int64_t end, struct image_delta **out, char **why) {
-    struct log_replay r = {.end = end};
-    ASSERT(end > image_end(k->image) && end <= k->end);
-    int err = replay_part(k, &r, end, why);
+int kraft_replay_step(struct kraft *k, int64_t *end, struct image_delta **out, char **why) {
+    struct log_replay r = {.end = *end, .one_step = true};
+    ASSERT(*end > image_end(k->image) && *end <= k->end);
+    int err = replay_part(k, &r, *end, why);
     *out = r.delta;
+    *end = r.end;
     return err;
 }
 
@@ -370,7 +408,7 @@ int kraft_load(struct kraft *k, char **why) {
     int err = load_newest(k, &k->image, why);
     if (err) return err;
     if (k->image) from = k->snapshots.at[k->snapshots.n - 1];
-    if (!k->image) k->image = begin_image();
+    if (!k->image) k->image = begin_image(k);
 
     int64_t end = 0;
     kraft_reset_end(k, from);
@@ -393,17 +431,16 @@ int kraft_load_committed(struct kraft *k, char **why) {
     if (k->committed < image_end(k->image)) k->committed = image_end(k->image);
     k->replayed = k->committed;
 
-    /* In steps, because a delta keeps both versions of all that it changes. */
     int err = 0;
     for (int64_t reached = image_end(k->image); reached < k->committed && !err;) {
-        struct log_replay r = {.end = k->committed, .one_step = true};
-        err = replay_part(k, &r, k->committed, why);
-        if (!err && r.delta) {
+        struct image_delta *delta;
+        reached = k->committed;
+        err = kraft_replay_step(k, &reached, &delta, why);
+        if (!err && delta) {
             image_unref(k->image);
-            k->image = image_ref(r.delta->after);
+            k->image = image_ref(delta->after);
         }
-        delta_free(r.delta);
-        reached = r.end;
+        delta_free(delta);
     }
     k->latest = image_ref(k->image);
     return err;

@@ -64,8 +64,8 @@ struct kraft_options {
     int32_t fetch_max_bytes, snapshot_max_bytes;
     uint64_t seed; /* must differ for each start */
 
-    int64_t snapshot_bytes;       /* metadata.log.max.record.bytes.between.snapshots, default 20 MiB */
-    bool snapshot_bytes_grow;     /* to the size of the newest snapshot, if that is more */
+    int64_t snapshot_bytes;   /* metadata.log.max.record.bytes.between.snapshots, default 20 MiB */
+    bool snapshot_bytes_grow; /* to the size of the newest snapshot, and while the log is busy (retain.c) */
     int64_t snapshot_interval_ms; /* metadata.log.max.snapshot.interval.ms, default 1 h; 0: never by time */
     int64_t segment_bytes;        /* metadata.log.segment.bytes, default 1 GiB */
     int64_t segment_ms;           /* metadata.log.segment.ms, default 7 days */

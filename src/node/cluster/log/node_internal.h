@@ -62,11 +62,19 @@ struct kraft {
     int16_t saved_version;          /* version of quorum-state on disk; −1: unknown */
     struct file *piece;             /* a snapshot that is being received, or NULL */
 
+    /* During kraft_response: the checked batches that it has appended, so that they need not be read back. */
+    const uint8_t *fetched;
+    size_t fetched_len;  /* 0: there are none */
+    int64_t fetched_end; /* the offset after them */
+
     /* retain.c */
     bool writes_snapshot;        /* a worker does */
     int64_t snapshot_size;       /* of the last one that was loaded or written, in bytes */
     struct snapshot_id verified; /* the last one that was found whole, for other nodes */
     int64_t verified_until_ms;
+    int64_t burst_bytes;    /* appended since burst_began_ms */
+    int64_t burst_began_ms; /* monotonic, as is the next */
+    int64_t busy_until_ms;  /* the log counts as busy until then */
 
     /* What kraft_load has found. Until kraft_cut_log, `end` is only that of the log's usable part. */
     int64_t found_end; /* the log is known to have reached this offset */
@@ -194,11 +202,12 @@ int kraft_load_snapshot(struct kraft *k, const char *path, struct snapshot_id id
  * at all; or an error. */
 int kraft_change_of(int64_t offset, enum control_type type, const uint8_t *value, size_t len,
                     struct raft_change *c);
-/* Replays the log up to `end` on the image. *out: a finished delta, or NULL if there is nothing new except an
- * open transaction. */
-int kraft_replay(struct kraft *k, int64_t end, struct image_delta **out, char **why);
-/* Reads whole batches from this offset on, below `end`, at least one. free() *bytes, which is NULL if there
- * are none. */
+/* Replays the log on the image, up to *end or for a megabyte or two, and sets *end to where it has stopped. The
+ * steps are small because a delta keeps both versions of all that it changes. *out: a finished delta, or NULL
+ * if there is nothing new except an open transaction. */
+int kraft_replay_step(struct kraft *k, int64_t *end, struct image_delta **out, char **why);
+/* Reads whole batches from this offset on, below `end`, at least one, and checks their CRC. free() *bytes,
+ * which is NULL if there are none. */
 int kraft_read(struct kraft *k, int64_t offset, int64_t end, int32_t max_bytes, uint8_t **bytes, size_t *len);
 
 /* install.c */
@@ -217,6 +226,8 @@ void kraft_repair(struct kraft *k);
 
 /* retain.c */
 char *kraft_snapshot_path(const struct kraft *k, struct snapshot_id id);
+/* Call after each append to the log. */
+void kraft_count_appended(struct kraft *k, size_t bytes);
 /* When the next snapshot is due, in monotonic ms; INT64_MAX: never. */
 int64_t kraft_snapshot_due_ms(const struct kraft *k);
 /* Writes a snapshot of the image, or has a worker write it. Deletes old snapshots, and the log that they

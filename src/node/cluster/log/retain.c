@@ -8,7 +8,11 @@
  * of the snapshot after the deleted one; then files below it are deleted; then the snapshot.
  *
  * A snapshot of a million partitions takes a second, in which a voter must go on answering. An image never
- * changes, so a worker writes it; only one does at a time. */
+ * changes, so a worker writes it; only one does at a time.
+ *
+ * By default, a snapshot waits while the log is busy, as it is when many brokers fail or return. It would take
+ * processor time from their recovery on every node at once, keep the old version of each partition in memory,
+ * and be out of date when it is finished. */
 #include "node/cluster/log/node_internal.h"
 
 #include "base/assert.h"
@@ -25,6 +29,12 @@
 #include <string.h>
 
 enum { VERIFIED_MS = 10000 };
+enum {
+    BUSY_BYTES = 128 << 10, /* appended within BUSY_MS, they make the log busy for that long */
+    BUSY_MS = 5000,
+    BUSY_DISTANCES =
+        3 /* a snapshot waits at most until the log is this many times its usual distance ahead */
+};
 
 /* A snapshot that is to be written, with all that it needs of the node. */
 struct snapshot_job {
@@ -45,14 +55,38 @@ static bool has_news(const struct kraft *k) {
     return k->settled && !k->in_transaction && end > newest && end > k->start;
 }
 
+void kraft_count_appended(struct kraft *k, size_t bytes) {
+    int64_t now_ms = kraft_mono_ms(k);
+    k->bytes_since_snapshot += (int64_t)bytes;
+
+    if (now_ms - k->burst_began_ms > BUSY_MS || k->burst_bytes >= BUSY_BYTES) {
+        k->burst_began_ms = now_ms;
+        k->burst_bytes = 0;
+    }
+    k->burst_bytes += (int64_t)bytes;
+    if (k->burst_bytes >= BUSY_BYTES) k->busy_until_ms = now_ms + BUSY_MS;
+}
+
+/* When the bytes since the last snapshot call for the next one. */
+static int64_t due_by_size_ms(const struct kraft *k) {
+    if (!k->o.snapshot_bytes_grow)
+        return k->bytes_since_snapshot >= k->o.snapshot_bytes ? k->last_snapshot_ms : INT64_MAX;
+
+    /* With a fixed distance, each record would cost more the larger the cluster is. */
+    int64_t distance = k->snapshot_size > k->o.snapshot_bytes ? k->snapshot_size : k->o.snapshot_bytes;
+    if (k->bytes_since_snapshot < distance) return INT64_MAX;
+
+    bool may_wait = k->bytes_since_snapshot / BUSY_DISTANCES < distance;
+    return may_wait && k->busy_until_ms > k->last_snapshot_ms ? k->busy_until_ms : k->last_snapshot_ms;
+}
+
 int64_t kraft_snapshot_due_ms(const struct kraft *k) {
     if (k->failed || k->writes_snapshot || k->bytes_since_snapshot == 0 || !has_news(k)) return INT64_MAX;
 
-    /* With a fixed distance, each record would cost more the larger the cluster is. */
-    int64_t enough = k->o.snapshot_bytes;
-    if (k->o.snapshot_bytes_grow && k->snapshot_size > enough) enough = k->snapshot_size;
-    if (k->bytes_since_snapshot >= enough) return k->last_snapshot_ms;
-    return k->o.snapshot_interval_ms > 0 ? k->last_snapshot_ms + k->o.snapshot_interval_ms : INT64_MAX;
+    int64_t by_size = due_by_size_ms(k);
+    int64_t by_time =
+        k->o.snapshot_interval_ms > 0 ? k->last_snapshot_ms + k->o.snapshot_interval_ms : INT64_MAX;
+    return by_size < by_time ? by_size : by_time;
 }
 
 char *kraft_snapshot_path(const struct kraft *k, struct snapshot_id id) {

@@ -48,7 +48,9 @@ static const struct {
 /* The changes of one topic. */
 struct tally {
     struct node *node;
+    const struct image_delta *delta;
     const struct topic *topic;
+    bool tells_leaderless;
     struct kind {
         enum change change;
         int32_t broker, partition, partitions;
@@ -125,22 +127,29 @@ static bool is_first_broker(const struct node *n, const struct image *image) {
     return false;
 }
 
+static void count_partition(void *tally, const struct changed_partition *changed) {
+    struct tally *t = tally;
+    const struct partition *before = changed->before, *after = changed->after;
+    int32_t p = changed->index;
+    if (!before || !after) return;
+    if (after->leader == NO_LEADER ? !t->tells_leaderless : after->leader != t->node->id) return;
+
+    for (int32_t i = 0; i < before->isr_n; i++)
+        if (!id_list_has(after->isr, after->isr_n, before->isr[i]))
+            count(t, why_it_left(t->delta, before, after, before->isr[i]), before->isr[i], p);
+    for (int32_t i = 0; i < after->isr_n; i++)
+        if (!id_list_has(before->isr, before->isr_n, after->isr[i]))
+            count(t, why_it_joined(before, after, after->isr[i]), after->isr[i], p);
+    for (int32_t i = 0; i < before->elr_n && is_unclean(before, after); i++)
+        if (partition_elr(before)[i] != after->leader) count(t, UNCLEAN, partition_elr(before)[i], p);
+}
+
 static void tell_topic(struct node *n, const struct image_delta *d, struct topic_change *c, bool is_first) {
-    struct tally t = {.node = n, .topic = c->after};
-    vec_each (changed, &c->partitions) {
-        const struct partition *before = changed->before, *after = changed->after;
-        int32_t p = changed->index;
-        if (!before) continue;
-        if (after->leader == NO_LEADER ? !is_first : after->leader != n->id) continue;
-        for (int32_t i = 0; i < before->isr_n; i++)
-            if (!id_list_has(after->isr, after->isr_n, before->isr[i]))
-                count(&t, why_it_left(d, before, after, before->isr[i]), before->isr[i], p);
-        for (int32_t i = 0; i < after->isr_n; i++)
-            if (!id_list_has(before->isr, before->isr_n, after->isr[i]))
-                count(&t, why_it_joined(before, after, after->isr[i]), after->isr[i], p);
-        for (int32_t i = 0; i < before->elr_n && is_unclean(before, after); i++)
-            if (partition_elr(before)[i] != after->leader) count(&t, UNCLEAN, partition_elr(before)[i], p);
-    }
+    struct tally t = {.node = n, .delta = d, .topic = c->after, .tells_leaderless = is_first};
+    if (is_first)
+        topic_diff(c->before, c->after, count_partition, &t); /* the delta lists only local partitions */
+    else
+        vec_each (changed, &c->partitions) count_partition(&t, changed);
     flush(&t);
 }
 

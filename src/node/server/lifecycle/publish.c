@@ -62,11 +62,14 @@ static bool is_unclean_election(const struct partition *was, const struct partit
            !id_list_has(partition_elr(was), was->elr_n, is->leader);
 }
 
+static void count_if_unclean(void *control, const struct changed_partition *changed) {
+    if (changed->after && is_unclean_election(changed->before, changed->after))
+        counter_add(&((struct control *)control)->unclean_elections, 1);
+}
+
 static void count_unclean_elections(struct node *n, const struct image_delta *delta) {
-    for (int32_t i = 0; i < delta->topics_n; i++)
-        vec_each (changed, &delta->topics[i].partitions)
-            if (is_unclean_election(changed->before, changed->after))
-                counter_add(&n->control->unclean_elections, 1);
+    for (const struct topic_change *c = delta->topics; c < delta->topics + delta->topics_n; c++)
+        if (c->before && c->after) topic_diff(c->before, c->after, count_if_unclean, n->control);
 }
 
 static bool changes_client_metrics(const struct image_delta *delta) {

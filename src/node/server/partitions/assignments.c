@@ -20,6 +20,7 @@
 #include "kafka/features/version.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/delta.h"
+#include "node/cluster/image/local.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/control.h"
@@ -104,7 +105,7 @@ void assignments_look(struct assignments *a, const struct topic *t, int32_t inde
 void assignments_load(struct assignments *a, const struct image *image) {
     if (image->metadata_version < MV_3_7_IV2) return;
     pmap_each (const struct topic, t, &image->topics_by_id)
-        for (int32_t i = 0; i < t->partitions_n; i++) check_partition(a, t, i, topic_partition(t, i));
+        topic_each_local (i, t) check_partition(a, t, i, topic_partition(t, i));
     send_after(a, 0);
 }
 

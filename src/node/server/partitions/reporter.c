@@ -19,6 +19,7 @@
 #include "kafka/config/config.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/delta.h"
+#include "node/cluster/image/local.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/control.h"
@@ -216,7 +217,7 @@ static void notice_new_epochs(struct reporter *r) {
 
 static void begin_tracking(struct reporter *r) {
     pmap_each (const struct topic, t, &r->node->image->topics_by_id)
-        for (int32_t i = 0; i < t->partitions_n; i++)
+        topic_each_local (i, t)
             if (is_reported(r->node, topic_partition(t, i))) track_partition(r, t, i);
     r->is_tracking = true;
 }

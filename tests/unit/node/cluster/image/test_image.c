@@ -11,6 +11,7 @@
 #include "base/random.h"
 #include "kafka/features/version.h"
 #include "node/cluster/image/delta.h"
+#include "node/cluster/image/local.h"
 #include "node/cluster/image/page.h"
 #include "node/cluster/image/pool.h"
 #include "node/cluster/image/record.h"
@@ -602,6 +603,74 @@ static void versions_are_compared_across_others(void **state) {
     image_unref(first);
 }
 
+static void add_replicas(struct record_list *l, int32_t index, int32_t first) {
+    struct partition_change_record c;
+    partition_change_record_init(&c);
+    c.topic_id = id_of(1);
+    c.partition_id = index;
+    c.replicas = (int32_t[]){first, 2, 3};
+    c.replicas_n = 3;
+    record_add_partition_change(l, 2, &c);
+}
+
+static void a_delta_lists_what_is_or_was_local(void **state) {
+    enum { NODE = 9, STAYS = 63, LEAVES = 64, COMES = 2 * PAGE_PARTITIONS + 5, OTHER = 7 };
+    struct record_list l;
+    struct image *image = image_empty();
+    image_set_local_node(image, NODE);
+    record_list_init(&l);
+    add_topic(&l, "t", 1);
+    for (int32_t i = 0; i <= COMES; i++) add_partition(&l, 1, i, 1);
+    add_replicas(&l, STAYS, NODE);
+    add_replicas(&l, LEAVES, NODE);
+    image = next(image, &l);
+
+    add_leader(&l, 1, OTHER, 2);
+    add_leader(&l, 1, STAYS, 2);
+    add_replicas(&l, LEAVES, 1);
+    add_replicas(&l, COMES, NODE);
+    struct image_delta *d = replay(image, &l, 0);
+    const struct topic_change *c = &d->topics[0];
+    assert_int_equal(c->partitions.n, 3);
+    assert_int_equal(c->partitions.at[0].index, STAYS);
+    assert_int_equal(c->partitions.at[1].index, LEAVES);
+    assert_int_equal(c->partitions.at[2].index, COMES);
+
+    int all = 0;
+    topic_diff(c->before, c->after, count_change, &all);
+    assert_int_equal(all, 4);
+
+    assert_int_equal(topic_next_local(c->before, STAYS + 1), LEAVES);
+    assert_int_equal(topic_next_local(c->after, 0), STAYS);
+    assert_int_equal(topic_next_local(c->after, STAYS + 1), COMES);
+    assert_int_equal(topic_next_local(c->after, COMES + 1), -1);
+
+    delta_free(d);
+    image_unref(image);
+    record_list_free(&l);
+}
+
+/* A replay remembers the topics that it has looked up. */
+static void a_topic_that_is_gone_cannot_be_changed(void **state) {
+    struct record_list l;
+    struct image *image = large_topic(&l, 1);
+    add_leader(&l, 1, 0, 1);
+    record_add_remove_topic(&l, 0, &(struct remove_topic_record){.topic_id = id_of(1)});
+    add_leader(&l, 1, 0, 2);
+    refuse(image, &l, OE_CORRUPT);
+
+    record_add_begin_transaction(&l, 0, &(struct begin_transaction_record){.name = KSTR_NULL});
+    add_leader(&l, 1, 0, 1);
+    add_topic(&l, "undone", 2);
+    add_partition(&l, 2, 0, 1);
+    record_add_abort_transaction(&l, 0, &(struct abort_transaction_record){.reason = KSTR_NULL});
+    add_leader(&l, 2, 0, 2);
+    refuse(image, &l, OE_CORRUPT);
+
+    image_unref(image);
+    record_list_free(&l);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(topics_come_change_and_go),
@@ -619,6 +688,8 @@ int main(void) {
         cmocka_unit_test(a_change_copies_one_page_and_lists_one_partition),
         cmocka_unit_test(a_kept_image_holds_no_later_versions),
         cmocka_unit_test(versions_are_compared_across_others),
+        cmocka_unit_test(a_delta_lists_what_is_or_was_local),
+        cmocka_unit_test(a_topic_that_is_gone_cannot_be_changed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

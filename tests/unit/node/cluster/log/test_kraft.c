@@ -368,6 +368,40 @@ static void a_long_log_is_loaded_in_steps(void **state) {
     assert_true(has_topic(w, 0) && has_topic(w, 1));
 }
 
+/* Appends about 150 KB, and returns how many snapshots there are after a tick. */
+static int32_t append_burst(struct world *w, int64_t now_ms) {
+    struct config_record padding = {CONFIG_GROUP, KSTR("a-group-with-quite-a-long-name"),
+                                    KSTR("consumer.session.timeout.ms"), KSTR("50000")};
+    for (int i = 0; i < 2000; i++) record_add_config(&w->l, 0, &padding);
+    assert_int_equal(append(w, now_ms), 0);
+    kraft_tick(w->k);
+
+    struct snapshot_id *ids;
+    int32_t n = snapshots(w, &ids);
+    free(ids);
+    return n;
+}
+
+static void a_snapshot_waits_while_the_log_is_busy(void **state) {
+    struct world *w = *state;
+    w->o.snapshot_bytes = 140000;
+    w->o.snapshot_bytes_grow = true;
+    open_at(w, 1000);
+
+    /* Not beyond three times the usual distance. */
+    assert_int_equal(append_burst(w, 1000), 0);
+    assert_int_equal(append_burst(w, 5000), 0);
+    assert_int_equal(append_burst(w, 9000), 1);
+
+    /* Otherwise until five seconds after the last burst. */
+    assert_int_equal(append_burst(w, 10000), 1);
+    w->now_ms = 15000;
+    kraft_tick(w->k);
+    struct snapshot_id *ids;
+    assert_int_equal(snapshots(w, &ids), 2);
+    free(ids);
+}
+
 /* As in Apache Kafka, a single controller accepts time-outs of 0. */
 static void an_only_controller_needs_no_times(void **state) {
     struct world *w = *state;
@@ -390,6 +424,7 @@ int main(void) {
         STORY(no_controller_has_a_reserved_directory),
         STORY(an_open_transaction_must_be_aborted_first),
         STORY(a_long_log_is_loaded_in_steps),
+        STORY(a_snapshot_waits_while_the_log_is_busy),
         STORY(an_only_controller_needs_no_times),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
