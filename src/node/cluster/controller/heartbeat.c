@@ -268,7 +268,7 @@ static int32_t count_cut(const struct controller *c, int32_t *unresolved) {
 }
 
 /* R-129. Processes that are started again at once take their ports back before they are probed. Their end
- * then shows only by silence or by a new registration, and the ended connections show that more will follow. */
+ * then shows only by silence or by a new registration. The ended connections show that more will follow. */
 bool session_awaits_wave(struct controller *c, const struct broker *b, int64_t now_ms) {
     struct ended_brokers *wave = &c->ended;
     struct session *s = session_find(c, b->id, b->epoch);

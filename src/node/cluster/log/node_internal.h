@@ -202,9 +202,9 @@ int kraft_load_snapshot(struct kraft *k, const char *path, struct snapshot_id id
  * at all; or an error. */
 int kraft_change_of(int64_t offset, enum control_type type, const uint8_t *value, size_t len,
                     struct raft_change *c);
-/* Replays the log on the image, up to *end or for a megabyte or two, and sets *end to where it has stopped. The
- * steps are small because a delta keeps both versions of all that it changes. *out: a finished delta, or NULL
- * if there is nothing new except an open transaction. */
+/* Replays the log on the image, up to *end or for a megabyte or two, and sets *end to where it has stopped.
+ * The steps are small because a delta keeps both versions of all that it changes. *out: a finished delta, or
+ * NULL if there is nothing new except an open transaction. */
 int kraft_replay_step(struct kraft *k, int64_t *end, struct image_delta **out, char **why);
 /* Reads whole batches from this offset on, below `end`, at least one, and checks their CRC. free() *bytes,
  * which is NULL if there are none. */

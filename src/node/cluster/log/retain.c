@@ -10,9 +10,9 @@
  * A snapshot of a million partitions takes a second, in which a voter must go on answering. An image never
  * changes, so a worker writes it; only one does at a time.
  *
- * By default, a snapshot waits while the log is busy, as it is when many brokers fail or return. It would take
- * processor time from their recovery on every node at once, keep the old version of each partition in memory,
- * and be out of date when it is finished. */
+ * By default, a snapshot waits while the log is busy, as it is when many brokers fail or return. It would
+ * take processor time from their recovery on every node at once, keep the old version of each partition in
+ * memory, and be out of date when it is finished. */
 #include "node/cluster/log/node_internal.h"
 
 #include "base/assert.h"

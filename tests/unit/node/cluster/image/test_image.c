@@ -650,24 +650,38 @@ static void a_delta_lists_what_is_or_was_local(void **state) {
     record_list_free(&l);
 }
 
-/* A replay remembers the topics that it has looked up. */
+/* A replay remembers the topics that it has looked up. The reference keeps a forgotten one readable. */
+static void refuse_change_after(const struct record_list *removal) {
+    struct record_list l;
+    struct image *image = image_empty();
+    struct image_delta *d = delta_begin(image);
+    record_list_init(&l);
+    record_add_begin_transaction(&l, 0, &(struct begin_transaction_record){.name = KSTR_NULL});
+    add_topic(&l, "t", 1);
+    add_partition(&l, 1, 0, 1);
+    add_leader(&l, 1, 0, 2);
+    for (int32_t i = 0; i < l.n; i++) assert_int_equal(delta_replay(d, l.v[i].data, l.v[i].len, i, 3), 0);
+
+    struct topic *kept = topic_ref(topic(d->after, "t"));
+    const struct meta_record *change = &l.v[l.n - 1];
+    assert_int_equal(delta_replay(d, removal->v[0].data, removal->v[0].len, l.n, 3), 0);
+    assert_int_equal(delta_replay(d, change->data, change->len, l.n + 1, 3), OE_CORRUPT);
+
+    topic_unref(kept);
+    delta_free(d);
+    image_unref(image);
+    record_list_free(&l);
+}
+
 static void a_topic_that_is_gone_cannot_be_changed(void **state) {
     struct record_list l;
-    struct image *image = large_topic(&l, 1);
-    add_leader(&l, 1, 0, 1);
+    record_list_init(&l);
     record_add_remove_topic(&l, 0, &(struct remove_topic_record){.topic_id = id_of(1)});
-    add_leader(&l, 1, 0, 2);
-    refuse(image, &l, OE_CORRUPT);
+    refuse_change_after(&l);
 
-    record_add_begin_transaction(&l, 0, &(struct begin_transaction_record){.name = KSTR_NULL});
-    add_leader(&l, 1, 0, 1);
-    add_topic(&l, "undone", 2);
-    add_partition(&l, 2, 0, 1);
+    record_list_truncate(&l, 0);
     record_add_abort_transaction(&l, 0, &(struct abort_transaction_record){.reason = KSTR_NULL});
-    add_leader(&l, 2, 0, 2);
-    refuse(image, &l, OE_CORRUPT);
-
-    image_unref(image);
+    refuse_change_after(&l);
     record_list_free(&l);
 }
 
