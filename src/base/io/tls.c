@@ -9,7 +9,7 @@
  *    key never encrypts again, because it would repeat a nonce.
  * 2. The kernel takes over only while `out` is empty, because it would encrypt those bytes again.
  * 3. Nothing is encrypted after a failure, except its alert.
- * 4. With TLS 1.3, the key for sending changes after about KEY_USE_MOST bytes, on every path.
+ * 4. With TLS 1.3, the key for sending changes before it is worn (KEY_USE_MOST), on every path.
  *
  * The kernel takes over at the first large part of a file. So producers never depend on it, which matters
  * because older kernels cannot change the key: the connection then closes, and a fetch is safe to repeat.
@@ -47,8 +47,10 @@ enum {
     UNTAKEN_MOST = 256 << 10,
     RECORD_COST = 64, /* bytes that a record adds, at most */
 };
-/* AES-GCM keeps its safety margin for 2^24.5 full records, or 2^38.5 bytes (RFC 8446, section 5.5). */
+/* AES-GCM keeps its safety margin for 2^24.5 full records, or 2^38.5 bytes (RFC 8446, section 5.5). AES-CCM
+ * keeps it for 2^23 records, or 2^37 bytes (RFC 9147, section 4.5.3), and is always left to OpenSSL. */
 #define KEY_USE_MOST (UINT64_C(1) << 38)
+#define KEY_USE_MOST_BY_OPENSSL (UINT64_C(1) << 36)
 
 enum path { PATH_OPENSSL, PATH_DIRECT, PATH_KERNEL };
 
@@ -550,7 +552,8 @@ static int update_key_directly(struct tls *t) {
 /* Comes before any new data is encrypted. 0, OE_AGAIN or OE_CLOSED. */
 static int prepare_send(struct tls *t) {
     if (t->broken) return OE_CLOSED;
-    bool needs_new_key = t->reader.wants_key_update || t->key_use >= KEY_USE_MOST;
+    uint64_t most = t->path == PATH_OPENSSL ? KEY_USE_MOST_BY_OPENSSL : KEY_USE_MOST;
+    bool needs_new_key = t->reader.wants_key_update || t->key_use >= most;
     if (!needs_new_key || t->kernel_has_open_record) return 0;
 
     if (t->path != PATH_OPENSSL) return update_key_directly(t);

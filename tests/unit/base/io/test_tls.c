@@ -373,11 +373,12 @@ static void test_one_answer_serves_many_key_updates(void **state) {
 
 static void test_a_worn_key_is_changed(void **state) {
     static const char *const suites[] = {AES_128, CHACHA};
+    static const uint64_t limits[] = {KEY_USE_MOST, KEY_USE_MOST_BY_OPENSSL};
     for (size_t i = 0; i < sizeof suites / sizeof *suites; i++) {
         struct odd_client c = {0};
         char got[64];
         odd_client_open(&c, suites[i]);
-        c.e.server.tls->key_use = KEY_USE_MOST - 1;
+        c.e.server.tls->key_use = limits[i] - 1;
 
         for (int k = 0; k < 3; k++) {
             size_t key_update = k == 1 ? 5 + TLS_OVERHEAD : 0;
