@@ -8,7 +8,9 @@ import threading
 from lib import records, wire
 from lib.broker import free_port
 from lib.case import equal, wait_for
+from lib.disks import create
 from lib.links import Cluster
+from lib.nodes import BOTH
 from sweeps.copies.gate import Gate, join_response, split_response
 
 TRANSACTIONAL, CONTROL = 0x10, 0x20
@@ -16,10 +18,18 @@ PARTITIONS = 2
 FETCH = 1
 
 
+def create_topics_with_follower(source):
+    with wire.Connection(source[1].bootstrap) as c:
+        create(c, "out", [[1, 2]] * PARTITIONS)
+        create(c, "in")
+        for topic in "__consumer_offsets", "__transaction_state":
+            create(c, topic, cleanup_policy="compact")
+
+
 @contextlib.contextmanager
-def gated_source():
-    """One node, which copies reach through its `gate`."""
-    source = Cluster()
+def gated_source(has_follower=False):
+    """Node 1 leads everything, and copies reach it through its `gate`. Node 2 is a follower of `out`."""
+    source = Cluster(BOTH, "broker") if has_follower else Cluster()
     node, behind = source[1], f"127.0.0.1:{free_port()}"
     source.gate = Gate(behind)
     with open(node.properties, "a", encoding="utf-8") as properties:
@@ -27,8 +37,11 @@ def gated_source():
                          f"advertised.listeners=PLAINTEXT://{node.bootstrap},GATED://{source.gate.address}\n"
                          "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,GATED:PLAINTEXT,CONTROLLER:PLAINTEXT\n")  # fmt: skip
     with source, contextlib.closing(source.gate):
-        source.create_topic("out", PARTITIONS)
-        source.create_topic("in")
+        if has_follower:
+            create_topics_with_follower(source)
+        else:
+            source.create_topic("out", PARTITIONS)
+            source.create_topic("in")
         source.produce("in", [b"input"] * 100)
         yield source
 

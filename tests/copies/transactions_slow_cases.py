@@ -361,6 +361,11 @@ def fail_over_with_own_marker(source, target, commit=Transactor.commit):
     source.gate.is_cut, source.gate.slow = False, set()
 
 
+def delete_records(cluster, below):
+    asked = [{"name": "out", "partitions": [{"partitionIndex": 1, "offset": below}]}]
+    equal(wire.errors_in(cluster.ask("DeleteRecords", 2, topics=asked, timeoutMs=30000)), {0}, "deleting records")
+
+
 def check_reversal(source, target):
     command(target, "link", "reverse", "dr", "--yes")
     end = target.produce("out", [(b"last", b"x", ())], 1) + 1
@@ -401,9 +406,25 @@ def a_reversal_needs_no_marker_that_was_compacted_away():
 def a_reversal_needs_no_marker_that_was_deleted():
     with gated_source() as source, Cluster() as target:
         fail_over_with_own_marker(source, target)
-        asked = [{"name": "out", "partitions": [{"partitionIndex": 1, "offset": 2}]}]
-        equal(wire.errors_in(target.ask("DeleteRecords", 2, topics=asked, timeoutMs=30000)), {0}, "deleting the marker")
+        delete_records(target, 2)
         check_reversal(source, target)
+
+
+@case(300)
+def a_reversal_ends_a_deleted_transaction_on_every_replica():
+    """The old source has deleted nothing, the transaction's record, or its whole log. Its follower must forget the transaction, too."""
+    for start in 0, 1, 2:
+        with gated_source(has_follower=True) as source, Cluster() as target:
+            fail_over_with_own_marker(source, target, commit=lambda producer: producer.mark(0))
+            delete_records(source, start)
+            delete_records(target, 2)
+            check_reversal(source, target)
+
+            for node in source.all:
+                answer = source.ask("DescribeProducers", 0, node, topics=[{"name": "out", "partitionIndexes": [1]}])
+                equal(wire.errors_in(answer), {0}, f"describing the producers of node {node.id}")
+                producers = answer["topics"][0]["partitions"][0]["activeProducers"]
+                equal([p for p in producers if p["currentTxnStartOffset"] >= 0], [], f"open transactions of node {node.id} with start {start}")
 
 
 @case(300)
