@@ -17,6 +17,7 @@
 enum metadata_version {
     MV_3_3_IV3 = 7, /* the first supported one */
     MV_3_4_IV0 = 8,
+    MV_3_5_IV0 = 9,  /* its first release reads committed offsets of version 4 */
     MV_3_5_IV2 = 11, /* SCRAM */
     MV_3_6_IV1 = 13, /* metadata transactions */
     MV_3_6_IV2 = 14, /* delegation tokens */

@@ -1,18 +1,21 @@
 /* A key is its type (int16) and the key message in version 0; a value is its version (int16) and the message.
- * The written versions are those of metadata.version 4.3-IV0. */
+ * The written versions suit the oldest release of Apache Kafka that the cluster's metadata.version allows. */
 #include "node/coordinator/group/record.h"
 
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "kafka/features/version.h"
 #include "kafka/wire/text.h"
+#include "node/cluster/image/image.h"
 #include "node/coordinator/group/consumer.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/own.h"
 #include "node/coordinator/group/uncommitted.h"
 #include "records/group.h"
 
-enum { GROUP_VERSION = 3, OFFSET_VERSION = 4, OFFSET_VERSION_EXPIRES = 1 };
+enum { GROUP_VALUE_VERSION = 3 };
+enum { OFFSET_VERSION = 4, OFFSET_VERSION_WITHOUT_TOPIC_ID = 3, OFFSET_VERSION_EXPIRES = 1 };
 
 /* A writer of `size` bytes that come from scratch, beginning with `head`. false: no memory, the step fails.
  */
@@ -61,7 +64,7 @@ static struct kbytes offset_key(struct group_shard *s, struct kstr group, struct
 }
 
 static void add_group(struct group_shard *s, struct kstr group, const struct group_metadata_value *v) {
-    RECORD_ADD(s, GROUP_GROUP_METADATA, group, KSTR_NULL, group_metadata_value, v, GROUP_VERSION);
+    RECORD_ADD(s, GROUP_GROUP_METADATA, group, KSTR_NULL, group_metadata_value, v, GROUP_VALUE_VERSION);
 }
 
 /* By member id. Of two for the same member the later counts, as when they become the group's. */
@@ -124,10 +127,19 @@ void record_group_tombstone(struct group_shard *s, struct kstr group) {
     record_tombstone(s, GROUP_GROUP_METADATA, group, KSTR_NULL);
 }
 
+/* A release that meets a version it does not know stops loading the partition, and its groups lose their
+ * offsets. */
+static int16_t choose_offset_version(const struct group_shard *s, const struct committed *c) {
+    if (c->expire_ms >= 0) return OFFSET_VERSION_EXPIRES;
+
+    int16_t level = s->image ? s->image->metadata_version : 0;
+    return level && level < MV_3_5_IV0 ? OFFSET_VERSION_WITHOUT_TOPIC_ID : OFFSET_VERSION;
+}
+
 void record_offset(struct group_shard *s, struct kstr group, struct kstr topic, const struct committed *c) {
     struct writer w;
     struct shard_record *r = step_record(s);
-    int16_t version = c->expire_ms >= 0 ? OFFSET_VERSION_EXPIRES : OFFSET_VERSION;
+    int16_t version = choose_offset_version(s, c);
     struct offset_commit_value v = {
         .offset = c->offset,
         .leader_epoch = c->leader_epoch,
