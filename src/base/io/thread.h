@@ -49,9 +49,6 @@ int64_t thread_cpu_ns(const struct thread *t);
 int thread_start_detached(const char *name, size_t stack, void *(*run)(void *arg), void *arg);
 /* From now on the running thread gives way to others when there are more of them than processors. */
 void thread_give_way(void);
-/* From now on the running thread gets the processor sooner when it wakes, and for shorter turns. Its share
- * stays the same. Threads that it starts are not affected. Linux before 6.12 ignores this. */
-void thread_prefer_latency(void);
 
 /* What each thread keeps for itself; all zero at first. */
 struct thread_state {
