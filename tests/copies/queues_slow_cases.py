@@ -176,6 +176,26 @@ def a_failover_finds_the_state_ahead_of_the_target():
 
 
 @story
+def a_fail_back_cuts_off_a_delivery():
+    """The scheduler never runs at the standby, so it finds its topics with their old ids."""
+    with linked_scheduler() as (source, target, old, new):
+        slow_down(source, TARGET)
+        old.write(b"cut off", after=0)
+        old.expect(b"copied", b"cut off")
+        wait_until_copied(old, new, INPUT, STATE)
+        command(target, "link", "failover", "dr", "--yes")
+
+        source.gate.slow.clear()
+        command(target, "link", "reverse", "dr", "--yes")
+        wait_for(lambda: len(old.read()) == 1, "the old target to be cut back", PATIENCE, 0.3)
+        command(source, "link", "reverse", "dr", "--yes")
+        command(source, "cluster", "resume")
+        back = Application(source.bootstrap)
+        back.write(b"new", after=0)
+        back.expect(b"copied", b"cut off", b"new")
+
+
+@story
 def a_failover_finds_the_target_ahead_of_the_state():
     with linked_scheduler() as (source, target, old, new):
         slow_down(source, STATE)

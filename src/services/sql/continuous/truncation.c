@@ -1,37 +1,19 @@
 #include "services/sql/continuous/truncation.h"
 
-#include "api/offset_for_leader_epoch.h"
-#include "kafka/wire/kerr.h"
-
-/* 0 or Kafka's error code. */
-static int16_t ask_leader(struct admin *admin, const struct leader *leader, int32_t epoch, int64_t *end) {
-    struct offset_for_leader_epoch_request_offset_for_leader_partition asked = {leader->partition,
-                                                                                NO_LEADER_EPOCH, epoch};
-    struct offset_for_leader_epoch_request_offset_for_leader_topic topic = {leader->topic, &asked, 1};
-    struct offset_for_leader_epoch_request request = {.replica_id = -1, .topics = &topic, .topics_n = 1};
-    struct offset_for_leader_epoch_response response;
-
-    int16_t code = leader_call(admin, leader,
-                               (struct client_call){.key = API_OFFSET_FOR_LEADER_EPOCH,
-                                                    .request = &request,
-                                                    .response = &response,
-                                                    .arena = &admin->arena});
-    if (code) return code;
-    if (response.topics_n != 1 || response.topics->partitions_n != 1) return KERR_UNKNOWN_SERVER_ERROR;
-
-    *end = response.topics->partitions->end_offset;
-    return response.topics->partitions->error_code;
-}
+#include "client/fetch/divergence.h"
 
 /* *end: -1 if the leader does not know. */
 static int ask_end_of_epoch(const struct sql_reader *reader, int32_t epoch, int64_t *end,
                             struct sql_error *error) {
     struct leader leader = reader->topic->leaders[reader->partition];
+    leader.epoch =
+        NO_LEADER_EPOCH; /* the reader may have followed an election since the topic was described */
     struct pooled_client *pooled = pooled_client_take(&reader->cluster->pool);
     struct leaders leaders = sql_leaders(reader->cluster, pooled, reader->is_cancelled, &leader, 1);
 
     int16_t code;
-    while ((code = ask_leader(&pooled->admin, &leader, epoch, end)) && !leaders_retry(&leaders, code))
+    while ((code = divergence_ask_epoch_end(&pooled->admin, &leader, epoch, end)) &&
+           !leaders_retry(&leaders, code))
         continue;
     int err = code ? sql_fail_at_leader(&leaders, code, error) : 0;
     pooled_client_return(pooled);

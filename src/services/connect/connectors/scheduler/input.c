@@ -7,9 +7,10 @@
  * with a new id is skipped before a fingerprint has been compared. */
 #include <inttypes.h>
 
-#include "api/offset_for_leader_epoch.h"
 #include "base/io/clock.h"
+#include "client/fetch/divergence.h"
 #include "client/fetch/replay.h"
+#include "kafka/link/state.h"
 #include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
 #include "services/connect/connectors/scheduler/receipt.h"
@@ -32,24 +33,9 @@ struct intake {
 
 /* *end: -1 if the leader does not know. */
 static int ask_end_of_epoch(struct scheduler *scheduler, int32_t epoch, int64_t *end) {
-    const struct leader *leader = &scheduler->leaders[SCHEDULER_INPUT];
-    struct offset_for_leader_epoch_request_offset_for_leader_partition asked = {0, leader->epoch, epoch};
-    struct offset_for_leader_epoch_request_offset_for_leader_topic topic = {leader->topic, &asked, 1};
-    struct offset_for_leader_epoch_request request = {.replica_id = -1, .topics = &topic, .topics_n = 1};
-    struct offset_for_leader_epoch_response response;
-
-    int16_t code = leader_call(scheduler->admin, leader,
-                               (struct client_call){.key = API_OFFSET_FOR_LEADER_EPOCH,
-                                                    .request = &request,
-                                                    .response = &response,
-                                                    .arena = &scheduler->admin->arena});
-    if (!code && (response.topics_n != 1 || response.topics->partitions_n != 1))
-        code = KERR_UNKNOWN_SERVER_ERROR;
-    if (!code) code = response.topics->partitions->error_code;
-    if (code) return scheduler_fail(scheduler, code, "read", SCHEDULER_INPUT);
-
-    *end = response.topics->partitions->end_offset;
-    return 0;
+    int16_t code =
+        divergence_ask_epoch_end(scheduler->admin, &scheduler->leaders[SCHEDULER_INPUT], epoch, end);
+    return code ? scheduler_fail(scheduler, code, "read", SCHEDULER_INPUT) : 0;
 }
 
 static void note_fingerprint(void *ctx, const struct record *record) {
@@ -158,6 +144,7 @@ static int check_position(struct intake *intake) {
     if (err) return err;
 
     position->topic_id = id;
+    position->era = era_of(scheduler->leaders[SCHEDULER_INPUT].epoch);
     if (is_first || (is_new_topic && scheduler->settings.on_new_topic == SCHEDULER_RESTARTS)) {
         position->offset = start;
         position->epoch = position->timestamp = -1;
@@ -281,11 +268,13 @@ int scheduler_input_check(struct scheduler *scheduler) {
     struct intake intake;
     begin_intake(&intake, scheduler);
 
-    /* An input with a new id may be a copy, and then the other topics are copies too. */
+    /* An input with a new id may be a copy, and then the other topics are copies too. After a fail-back
+     * they have their old ids, but a new era. */
     struct scheduler_position before = scheduler->state.position;
     int err = check_position(&intake);
-    if (!err && !uuid_is_zero(&before.topic_id) &&
-        !uuid_equal(&before.topic_id, &intake.round.position.topic_id)) {
+    const struct scheduler_position *after = &intake.round.position;
+    bool may_be_copy = !uuid_equal(&before.topic_id, &after->topic_id) || before.era != after->era;
+    if (!err && !uuid_is_zero(&before.topic_id) && may_be_copy) {
         err = scheduler_recovery_run(scheduler);
         scheduler_receipts_settle(&intake.round, SCHEDULER_TARGET);
         scheduler_receipts_settle(&intake.round, SCHEDULER_LETTERS);

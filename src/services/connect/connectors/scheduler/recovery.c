@@ -14,6 +14,7 @@
 #include "base/io/clock.h"
 #include "client/admin/sort.h"
 #include "client/fetch/replay.h"
+#include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"
 #include "services/connect/connectors/scheduler/receipt.h"
 #include "services/connect/connectors/scheduler/scheduler.h"
@@ -126,8 +127,9 @@ static void note_state_record(void *ctx, const struct record *record) {
     }
     if (!is_receipt) return;
 
-    recovery->is_original =
-        uuid_equal(&receipt.state_id, &recovery->scheduler->leaders[SCHEDULER_STATE].topic_id);
+    const struct leader *state = &recovery->scheduler->leaders[SCHEDULER_STATE];
+    recovery->is_original = uuid_equal(&receipt.state_id, &state->topic_id) &&
+                            era_of(batch_leader_epoch(recovery->batch)) == era_of(state->epoch);
     if (recovery->is_original) return;
 
     /* Receipts for a former target, or for one that was deleted, say nothing about this one. */

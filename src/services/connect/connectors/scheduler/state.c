@@ -3,11 +3,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/crc32c.h"
 #include "base/json/value.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "client/fetch/divergence.h"
 #include "kafka/config/text.h"
+#include "kafka/link/state.h"
 
 #define ID_KEY "id:"
 #define POSITION_KEY "position"
@@ -79,14 +80,7 @@ int64_t scheduler_record_bytes(const struct record *record) {
 }
 
 struct scheduler_fingerprint scheduler_record_fingerprint(const struct record *record) {
-    uint8_t timestamp[sizeof record->timestamp];
-    put_i64(timestamp, record->timestamp);
-
-    uint32_t crc = crc32c(0, timestamp, sizeof timestamp);
-    if (record->key) crc = crc32c(crc, record->key, (size_t)record->key_len);
-    if (record->value) crc = crc32c(crc, record->value, (size_t)record->value_len);
-    if (record->headers) crc = crc32c(crc, record->headers, record->headers_len);
-    return (struct scheduler_fingerprint){record->offset + 1, crc};
+    return (struct scheduler_fingerprint){record->offset + 1, divergence_checksum(record)};
 }
 
 /* ---- waiting records ---- */
@@ -162,10 +156,10 @@ struct producer_record scheduler_state_position(const struct scheduler_position 
         text_format(arena,
                     "{\"topic_id\":\"%s\",\"offset\":%" PRId64 ",\"epoch\":%" PRId64 ",\"timestamp\":%" PRId64
                     ",\"counter\":%" PRId64 ",\"letters\":%" PRId64 ",\"first\":[%" PRId64 ",%" PRId64
-                    "],\"last\":[%" PRId64 ",%" PRId64 "]}",
+                    "],\"last\":[%" PRId64 ",%" PRId64 "],\"era\":%" PRId64 "}",
                     uuid_format(&position->topic_id, id), position->offset, position->epoch,
                     position->timestamp, position->counter, position->letters, position->first.end,
-                    position->first.crc, position->last.end, position->last.crc);
+                    position->first.crc, position->last.end, position->last.crc, position->era);
     return (struct producer_record){bytes_of(POSITION_KEY), bytes_of(json)};
 }
 
@@ -195,6 +189,9 @@ static bool read_position(struct kbytes value, struct scheduler_position *out) {
                    jvalue_integer(jvalue_get(&json, "letters"), 0, INT64_MAX / 2, &out->letters) &&
                    read_fingerprint(jvalue_get(&json, "first"), &out->first) &&
                    read_fingerprint(jvalue_get(&json, "last"), &out->last);
+    if (is_read && !jvalue_integer(jvalue_get(&json, "era"), 0, ERA_LAST, &out->era))
+        out->era = era_of((int32_t)out->epoch); /* an earlier version's */
+
     arena_free(&arena);
     return is_read;
 }

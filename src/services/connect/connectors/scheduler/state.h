@@ -33,6 +33,7 @@ struct scheduler_position {
     int64_t counter;                          /* for the key of the next record without an id */
     int64_t letters;                          /* made so far, including those that wait */
     struct scheduler_fingerprint first, last; /* of the records that were read */
+    int64_t era;                              /* of the input's leader (kafka/link/state.h) */
 };
 
 /* Zeroed, it is empty; see timetable.h for the secrets. */
