@@ -26,7 +26,7 @@ def two_clusters():
 def write_at(node, topic, keys, directory):
     """Checks that the table then has each record of both clusters once."""
     topic.cluster = Cluster(node.bootstrap)
-    topic.write(keys, now=None)
+    topic.write(keys)
     wait_metadata(directory, lambda metadata: summary(metadata).get("total-records", 0) >= topic.count, f"{topic.count} rows")
     wait_committed(node, "lake", topic.end())
     topic.check_rows(lake.rows(lake.load_from(directory, "t")))
@@ -34,6 +34,7 @@ def write_at(node, topic, keys, directory):
 
 @case(seconds=600, needs=())
 def failover_and_back():
+    """All records have the same timestamp, so only leader epochs tell the new ones."""
     with two_clusters() as (first, second):
         directory, topic = first.path("lake"), Topic(first.bootstrap)
         original, standby = topic.cluster, Cluster(second.bootstrap)
@@ -47,7 +48,7 @@ def failover_and_back():
         standby.ottla("link", "failover", "dr", "--yes")
         write_at(first, topic, "cd", directory)
         topic.cluster = standby
-        topic.write("efg", now=None)
+        topic.write("efg")
         standby.ottla("cluster", "resume")
         write_at(second, topic, "h", directory)
 
@@ -79,11 +80,10 @@ def taking_a_table_back_by_hand():
         first.create("lake", lake.sink(first, "t", CONTINUE))
         wait_committed(first, "lake", 2)
 
-        # Its timestamp does not tell whether the copy's second record is the original's.
+        # Nothing tells which of the copy's records are the original's.
         copy.write("ax", now=NOON - 1)
-        copy.cluster.commit("connect-lake", "t", 1)
         second.create("lake", lake.sink(first, "t", CONTINUE))
-        equal(second.wait_trace("lake", "The offsets 1 to 1 of t, partition 0, are skipped")["state"], "RUNNING", "the task")
+        equal(second.wait_trace("lake", "read from offset 2. The records before that are skipped")["state"], "RUNNING", "the task")
         wait_committed(second, "lake", 2)
 
         topic.write("c")

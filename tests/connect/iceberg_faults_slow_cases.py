@@ -174,7 +174,7 @@ def answers_are_lost_and_a_version_comes_late():
 
 @case(seconds=600, needs=())
 def an_unclean_election_cuts_the_log_under_a_busy_task():
-    """By the task's next fetch the log has grown past its offset again, so only the election tells it."""
+    """By the task's next fetch the log has grown past its offset again, with the same timestamps. Only the leader epoch tells it."""
     with Nodes(BOTH, "broker", "broker", offsets_topic_replication_factor=3) as nodes, TrickyStore() as store:
         topic = Topic(nodes[1].bootstrap)
 
@@ -185,14 +185,14 @@ def an_unclean_election_cuts_the_log_under_a_busy_task():
         wait_for(lambda: sorted(nodes[1].partitions("t")[0]["isrNodes"]) == [2, 3], "the replicas", PATIENCE)
         with ConnectWeb(nodes[1].bootstrap) as web:
             web.create("lake", lake.sink(web, "t", store.settings | {"s3.request.timeout.ms": 3600000}))
-            topic.write("a", now=None)
+            topic.write("a")
             wait_committed(web, "lake", 1)
 
             nodes[3].kill()
             wait_for(lambda: nodes[1].partitions("t")[0]["isrNodes"] == [2], "node 3 to fall behind", PATIENCE)
             wait_leader(2)
             store.tricks = [delay := Delay()]
-            topic.write("bc", now=None)
+            topic.write("bc")
             delay.wait()
 
             nodes[2].kill()
@@ -200,7 +200,7 @@ def an_unclean_election_cuts_the_log_under_a_busy_task():
             nodes.complete(PATIENCE)
             topic.cluster.ask("ElectLeaders", 2, electionType=1, topicPartitions=[{"topic": "t", "partitions": [0]}], timeoutMs=30000)
             wait_leader(3)
-            topic.write("defg", now=None)
+            topic.write("defg")
             equal(topic.end(), 5, "the end of the log")
             nodes[2].start()
             delay.end()

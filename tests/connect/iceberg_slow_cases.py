@@ -160,15 +160,26 @@ def the_node_is_restored_from_an_older_disk():
         node.broker.stop()
         run(["cp", "-a", node.broker.data, node.path("older")])
 
-        for keys, now in (("bcd", NOON + 1), ("e", NOON + 2), ("fghij", None)):
+        def restore_and_write(keys, now):
             shutil.rmtree(node.broker.data)
             run(["cp", "-a", node.path("older"), node.broker.data])
             node.start()
             topic.write(keys, now=now)
             wait_for(lambda: node.ask("PUT", route("lake", "/resume"))[0] == 202, "the connector", PATIENCE)
+
+        for keys, now in (("bcd", NOON + 1), ("e", NOON + 2), ("fghij", NOON + 3)):
+            restore_and_write(keys, now)
             wait_records(node, topic.count)
             topic.check_rows(read(node))
             node.broker.stop()
+
+        # With old timestamps, nothing shows where the new records begin.
+        restore_and_write("klmnopq", NOON)
+        check("has other records than the table has read" in node.wait_failed("lake"), "the cause")
+        node.change("lake", {"iceberg.on-new-topic": "restart"})
+        topic.appended.append(1)
+        wait_records(node, len(topic.appended))
+        topic.check_rows(read(node))
 
 
 @case(seconds=300, needs=())

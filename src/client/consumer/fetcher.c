@@ -144,9 +144,10 @@ static void deliver_record(void *ctx, const struct record *record) {
     reader->fetch.to = record->offset;
 }
 
-static void tell_of_hole(void *ctx, const uint8_t *batch) {
+static void note_batch(void *ctx, const uint8_t *batch) {
     const struct partition_reader *reader = ctx;
-    if (batch_is_hole(batch))
+    reader->poll->batch_epoch = batch_magic(batch) >= 2 ? batch_leader_epoch(batch) : NO_LEADER_EPOCH;
+    if (reader->poll->add_hole && batch_is_hole(batch))
         reader->poll->add_hole(reader->poll, reader->position, batch_base_offset(batch),
                                batch_last_offset(batch));
 }
@@ -169,7 +170,7 @@ static bool read_partition(struct fetcher_poll *poll, struct position *at,
     struct admin_fetch *fetch = &reader.fetch;
     *fetch = (struct admin_fetch){
         .from = at->taken, .to = INT64_MAX, .each = deliver_record, .ctx = &reader, .passes_holes = true};
-    if (poll->add_hole) fetch->each_batch = tell_of_hole;
+    fetch->each_batch = note_batch;
     admin_fetch_read(fetch, data);
 
     int64_t next = fetch->next < fetch->to ? fetch->next : fetch->to;

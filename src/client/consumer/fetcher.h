@@ -42,6 +42,7 @@ struct fetcher_poll {
     /* The same for records that the cluster has given up (kafka/record/hole.h). May be NULL. */
     void (*add_hole)(struct fetcher_poll *poll, const struct position *at, int64_t offset,
                      int64_t last_offset);
+    int32_t batch_epoch; /* for add_record: the leader epoch of the record's batch */
     /* the result; zero at first */
     bool is_full;
     int16_t error; /* Kafka's code for a problem that waiting does not fix */

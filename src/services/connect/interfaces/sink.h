@@ -4,6 +4,7 @@
 #define OTTLA_SERVICES_CONNECT_INTERFACES_SINK_H
 
 #include "base/uuid.h"
+#include "services/connect/interfaces/bookmark.h"
 #include "services/connect/interfaces/task.h"
 
 struct sink_position {
@@ -14,7 +15,7 @@ struct sink_position {
 
     /* Only in the `assign` of a sink that owns topics. */
     struct uuid topic_id;
-    bool is_truncated; /* the log has just been found to end before the offset that was to be read */
+    int32_t leader_epoch;
 };
 
 /* What has become of a request with some records of the current put, which are in their order. */
@@ -27,7 +28,13 @@ struct sink_report {
     bool is_skipped, is_logged; /* after a failure: the task goes on without them; the log names them */
 };
 
-enum { SINK_LOG_END = -1, SINK_LOG_START = -2 };
+/* A topic of a sink that owns topics, as it was assigned. */
+struct sink_topic {
+    const char *name;
+    struct uuid id;
+    int partitions_n;
+    struct sink_bookmark *bookmarks; /* one for each */
+};
 
 struct sink_task {
     struct connect_task task;
@@ -52,16 +59,22 @@ struct sink_task {
      * has been left out for good. -1: not known yet. */
     int64_t (*next_offset)(struct sink_task *task, const char *topic, int32_t partition);
 
-    /* The rest is only for a sink that owns topics, in `assign` or in a put with n = 0. */
+    /* Only for a sink that owns topics: moves the bookmark past this record of the current put. */
+    void (*move_bookmark)(struct sink_task *task, const struct connect_record *record,
+                          struct sink_bookmark *bookmark);
+
+    /* The rest is only for such a sink, in `assign` or in a put with n = 0. */
     void (*seek)(struct sink_task *task, const char *topic, int32_t partition, int64_t offset);
     /* As `commit`, in one request. The positions are of one topic, in the order of its partitions. */
     int (*commit_topic)(struct sink_task *task, const struct sink_position *positions, int n,
                         struct connect_error *error);
-    /* Replaces a time for each of the topic's n partitions, in ms since 1970, with the first offset that has
-     * this timestamp or a later one; -1: none has, or the partition has no leader. The time may also be
-     * SINK_LOG_START or SINK_LOG_END, which need a leader. */
-    int (*find_offsets)(struct sink_task *task, const char *topic, int64_t *times, int n,
-                        struct connect_error *error);
+    /* Sets the bookmarks to the start or the end of their logs. */
+    int (*start_bookmarks)(struct sink_task *task, const struct sink_topic *topic, bool at_end,
+                           struct connect_error *error);
+    /* Gives a finding for each bookmark. has_new_id: they were made in a topic with another id. Unless so, a
+     * partition without a leader agrees, and must be checked after its election. */
+    int (*check_bookmarks)(struct sink_task *task, const struct sink_topic *topic, bool has_new_id,
+                           struct sink_finding *findings, struct connect_error *error);
     bool starts_at_end; /* auto.offset.reset is latest */
 };
 
@@ -80,12 +93,12 @@ struct connect_sink {
     /* Unless schemas.enable is set, JsonConverter takes JSON both with and without a schema. */
     bool detects_json_schemas;
     bool commits_itself;
-    /* With commits_itself: a task has all partitions of its topics, in their order. It keeps its positions in
+    /* With commits_itself: a task has all partitions of its topics, in their order. It keeps its bookmarks in
      * the target, and seeks to them in `assign`. Such a sink also
      *   - gets a put with n = 0 after each poll;
-     *   - gets the records that are left out, with a NULL topic and only their origin and timestamp;
+     *   - gets the records that are left out, with a NULL topic and only their origin;
      *   - is assigned its partitions again after each election, which may have cut a log;
-     *   - may write what it holds in `assign`, and for two seconds in `stop`. */
+     *   - may keep or write what it holds in `assign`, and write it for two seconds in `stop`. */
     bool owns_topics;
 
     /* After OE_AGAIN from any of these, the runtime stops the instance, shows the cause, waits, and starts

@@ -30,6 +30,7 @@ struct connect_input {
     const char *topic;
     int32_t partition;
     struct record record;
+    int32_t leader_epoch; /* of its batch; -1: not known */
 };
 
 /* Creates a pool of schemas, and sets task->schemas to it. After an error it is stopped. */

@@ -20,7 +20,6 @@ enum {
     REFRESH_MS = 2000,
     REFRESH_MS_LEAST = 100,
     LAG_MS = 2000,
-    LIST_ATTEMPTS = 5,
     AWAY_MS = 250, /* between two polls: a topic may have been deleted, created and filled meanwhile */
 };
 
@@ -121,7 +120,6 @@ void connect_sink_reader_close(struct connect_sink_reader *reader) {
     release_hold(reader->hold);
     vec_free(&reader->inputs);
     arena_free(&reader->memory);
-    free(reader->truncated_topic);
     free(reader->client_id);
     free(reader->group);
 }
@@ -180,12 +178,9 @@ static int reset_lost_positions(struct connect_sink_reader *reader, struct conne
         if (position->offset >= first && position->offset <= end) continue;
 
         /* Only the sink knows which records it has, so a new attempt leaves the choice to it. */
-        if (position->offset > end && run->connector->sink->owns_topics) {
-            free(reader->truncated_topic);
-            reader->truncated_topic = xstrdup(position->topic.s);
+        if (position->offset > end && run->connector->sink->owns_topics)
             return connect_fail(error, OE_AGAIN, "Partition %d of %s ends before offset %" PRId64,
                                 position->partition, position->topic.s, position->offset);
-        }
 
         int64_t next = position->offset < first || reader->reset == OFFSET_EARLIEST ? first : end;
         if (position->offset < first)
@@ -323,7 +318,7 @@ static bool add_record(struct fetcher_poll *fetching, const struct position *at,
         return false;
     }
 
-    struct connect_input input = {at->topic.s, at->partition, *record};
+    struct connect_input input = {at->topic.s, at->partition, *record, fetching->batch_epoch};
     input.record.key = move_bytes(record->key, record->key_len, &place);
     input.record.value = move_bytes(record->value, record->value_len, &place);
     input.record.headers = move_bytes(record->headers, (int64_t)record->headers_len, &place);
@@ -446,17 +441,18 @@ bool connect_sink_reader_has_new_leader(const struct connect_sink_reader *reader
     return all->n && sum_leader_epochs(all) != reader->leader_epochs;
 }
 
-static int16_t refresh_leaders(struct admin *admin, struct position *positions, int32_t n) {
+int16_t connect_sink_reader_refresh_leaders(struct connect_sink_reader *reader, struct position *positions,
+                                            int32_t n) {
     struct metadata_response metadata;
     for (int32_t i = 0; i < n; i++) positions[i].leader = -1;
-    return positions_ask_leaders(admin, positions, n, &metadata);
+    return positions_ask_leaders(&reader->run->admin, positions, n, &metadata);
 }
 
 /* Every position gets the id that the sink is told. So a poll notices a topic that is created again later. */
 static int identify_topics(struct connect_sink_reader *reader, struct sink_position *positions,
                            struct connect_error *error) {
     struct positions *all = &reader->consumer.positions;
-    int16_t code = refresh_leaders(&reader->run->admin, all->v, all->n);
+    int16_t code = connect_sink_reader_refresh_leaders(reader, all->v, all->n);
     if (code) return connect_run_fail_cluster(reader->run, code, "describe", "the topics", error);
     reader->leader_epochs = sum_leader_epochs(all);
 
@@ -468,7 +464,7 @@ static int identify_topics(struct connect_sink_reader *reader, struct sink_posit
 
         position->is_recreated = false;
         positions[i].topic_id = position->topic_id;
-        positions[i].is_truncated = kstr_is(position->topic, reader->truncated_topic);
+        positions[i].leader_epoch = position->leader_epoch;
     }
     return 0;
 }
@@ -495,42 +491,6 @@ int connect_sink_reader_rewind(struct connect_sink_reader *reader, struct sink_p
             (struct sink_position){list[i].topic.s, list[i].partition, list[i].committed, list[i].metadata};
     }
     return run->connector->sink->owns_topics ? identify_topics(reader, *positions, error) : 0;
-}
-
-/* After an error the times are unchanged. */
-static int16_t list_offsets(struct admin *admin, const struct position *positions, int64_t *times, int n) {
-    _Static_assert((int)SINK_LOG_END == OFFSET_LATEST && (int)SINK_LOG_START == OFFSET_EARLIEST,
-                   "as in Kafka");
-    struct offset_at *asked = xcalloc((size_t)n, sizeof *asked);
-    for (int i = 0; i < n; i++)
-        asked[i] = (struct offset_at){positions[i].topic, i, positions[i].leader, times[i]};
-
-    int16_t code = offsets_ask(admin, asked, n, false) ? KERR_NETWORK_EXCEPTION : 0;
-    for (int i = 0; !code && i < n; i++)
-        if (positions[i].leader >= 0 || times[i] < 0) code = asked[i].error;
-    for (int i = 0; !code && i < n; i++) times[i] = asked[i].error ? -1 : asked[i].offset;
-    free(asked);
-    return code;
-}
-
-/* It sits out an election, because a new attempt would cost the sink its caches. */
-int connect_sink_reader_find_offsets(struct connect_sink_reader *reader, const char *topic, int64_t *times,
-                                     int n, struct connect_error *error) {
-    struct connect_run *run = reader->run;
-    struct positions *all = &reader->consumer.positions;
-    struct position *first = positions_find(all->v, all->n, kstr_of(topic), 0);
-    ASSERT(first && first + n <= all->v + all->n && first[n - 1].partition == n - 1);
-
-    int16_t code = list_offsets(&run->admin, first, times, n);
-    for (int attempt = 1; code; attempt++) {
-        int err = connect_run_fail_cluster(run, code, "list the offsets of", topic, error);
-        if (err != OE_AGAIN || attempt == LIST_ATTEMPTS) return err;
-        if (!connect_run_wait(run, error)) return OE_CLOSED;
-
-        code = refresh_leaders(&run->admin, first, n);
-        if (!code) code = list_offsets(&run->admin, first, times, n);
-    }
-    return 0;
 }
 
 int connect_sink_reader_commit(struct connect_sink_reader *reader, const struct sink_position *positions,

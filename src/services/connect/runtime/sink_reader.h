@@ -19,9 +19,7 @@ struct connect_sink_reader {
     int64_t polled_ms, measured_ms; /* monotonic; the latter is of the lag */
     int64_t busy_ms;                /* likewise: when it last had records, or was not ready for them */
 
-    /* For a sink that owns topics. */
-    char *truncated_topic; /* for the next rewind; or NULL */
-    int64_t leader_epochs; /* their sum at the last rewind */
+    int64_t leader_epochs; /* for a sink that owns topics: their sum at the last rewind */
 
     /* The last poll's records. Those before `done` are in the target, or left out. */
     VEC(struct connect_input) inputs;
@@ -62,8 +60,8 @@ int connect_sink_reader_commit(struct connect_sink_reader *reader, const struct 
 
 /* For a sink that owns topics. Has a partition had an election since the last rewind? */
 bool connect_sink_reader_has_new_leader(const struct connect_sink_reader *reader);
-/* As find_offsets in interfaces/sink.h. */
-int connect_sink_reader_find_offsets(struct connect_sink_reader *reader, const char *topic, int64_t *times,
-                                     int n, struct connect_error *error);
+/* Looks up the leaders of some of its positions again. 0 or Kafka's error code. */
+int16_t connect_sink_reader_refresh_leaders(struct connect_sink_reader *reader, struct position *positions,
+                                            int32_t n);
 
 #endif

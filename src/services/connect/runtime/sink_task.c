@@ -7,6 +7,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "services/connect/data/memo.h"
+#include "services/connect/runtime/bookmarks.h"
 #include "services/connect/runtime/dead_letters.h"
 #include "services/connect/runtime/look_ahead.h"
 #include "services/connect/runtime/reports.h"
@@ -174,8 +175,7 @@ static int report_outcome(struct sink_task *task, const struct sink_report *repo
 
 static void add_left_out(struct sink_state *state, const struct connect_input *input) {
     vec_push(&state->records,
-             (struct connect_record){.timestamp = input->record.timestamp,
-                                     .origin = {input->topic, input->partition, input->record.offset}});
+             (struct connect_record){.origin = {input->topic, input->partition, input->record.offset}});
     state->refused_n++;
 }
 
@@ -300,9 +300,24 @@ static void seek_partition(struct sink_task *task, const char *topic, int32_t pa
     positions_seek(all, position, offset);
 }
 
-static int find_offsets(struct sink_task *task, const char *topic, int64_t *times, int n,
-                        struct connect_error *error) {
-    return connect_sink_reader_find_offsets(&state_of(task)->reader, topic, times, n, error);
+/* Such a sink gets a record for every input of the slice. */
+static void move_bookmark(struct sink_task *task, const struct connect_record *record,
+                          struct sink_bookmark *bookmark) {
+    const struct sink_state *state = state_of(task);
+    const struct connect_input *input =
+        &state->reader.inputs.at[state->reader.done + (record - state->records.at)];
+    ASSERT(input->record.offset == record->origin.offset);
+    connect_bookmark_move(bookmark, input);
+}
+
+static int start_bookmarks(struct sink_task *task, const struct sink_topic *topic, bool at_end,
+                           struct connect_error *error) {
+    return connect_bookmarks_start(&state_of(task)->reader, topic, at_end, error);
+}
+
+static int check_bookmarks(struct sink_task *task, const struct sink_topic *topic, bool has_new_id,
+                           struct sink_finding *findings, struct connect_error *error) {
+    return connect_bookmarks_check(&state_of(task)->reader, topic, has_new_id, findings, error);
 }
 
 static int follow_assignment(struct sink_state *state, struct connect_error *error) {
@@ -313,11 +328,7 @@ static int follow_assignment(struct sink_state *state, struct connect_error *err
     int err = connect_sink_reader_rewind(&state->reader, &positions, &n, error);
     if (!err) err = state->sink->assign(state->instance, positions, n, error);
     state->assigned_serial = state->reader.consumer.serial;
-    if (err) return err;
-
-    free(state->reader.truncated_topic);
-    state->reader.truncated_topic = NULL;
-    return 0;
+    return err;
 }
 
 static int tick_sink(struct sink_state *state, struct connect_error *error) {
@@ -438,7 +449,9 @@ int connect_sink_task_run(struct connect_run *run, struct connect_error *error) 
     run->offered.next_offset = find_next_offset;
     run->offered.commit_topic = commit_positions;
     run->offered.seek = seek_partition;
-    run->offered.find_offsets = find_offsets;
+    run->offered.move_bookmark = move_bookmark;
+    run->offered.start_bookmarks = start_bookmarks;
+    run->offered.check_bookmarks = check_bookmarks;
 
     int err = connect_sink_reader_open(&state.reader, run, error);
     run->offered.starts_at_end = state.reader.reset == OFFSET_LATEST;

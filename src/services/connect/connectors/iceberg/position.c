@@ -15,25 +15,27 @@ static const struct partition_array {
     size_t offset;
     int64_t least; /* also the value of an array that is left out */
 } arrays[] = {
-    {"offsets", offsetof(struct iceberg_partition, offset), 0},
-    {"timestamps", offsetof(struct iceberg_partition, newest_ms), -1},
-    {"read-times", offsetof(struct iceberg_partition, read_ms), 0},
-    {"first-offsets", offsetof(struct iceberg_partition, first_offset), 0},
-    {"overlap-ends", offsetof(struct iceberg_partition, overlap_end), 0},
+    {"offsets", offsetof(struct sink_bookmark, offset), 0},
+    {"timestamps", offsetof(struct sink_bookmark, newest_ms), -1},
+    {"first-offsets", offsetof(struct sink_bookmark, first_offset), 0},
+    {"gaps", offsetof(struct sink_bookmark, gap), 0},
+    {"epochs", offsetof(struct sink_bookmark, epoch), -1},
+    {"checksums", offsetof(struct sink_bookmark, checksum), -1},
     {0},
 };
 
-static int64_t *item_of(const struct partition_array *array, struct iceberg_partition *partition) {
+static int64_t *item_of(const struct partition_array *array, struct sink_bookmark *partition) {
     return (int64_t *)((char *)partition + array->offset);
 }
 
 static bool read_partitions(const struct jvalue *json, struct iceberg_position *position) {
     for (uint32_t i = 0; i < jvalue_count(jvalue_get(json, "offsets")); i++) {
-        struct iceberg_partition partition = {.newest_ms = -1};
+        struct sink_bookmark partition = sink_bookmark_at(0);
         for (const struct partition_array *array = arrays; array->name; array++)
             if (!read_optional(jvalue_item(jvalue_get(json, array->name), i), array->least,
                                item_of(array, &partition)))
                 return false;
+        if (partition.gap > partition.offset || partition.epoch > INT32_MAX) return false;
         vec_push(&position->partitions, partition);
     }
     return position->partitions.n > 0;
@@ -68,7 +70,7 @@ int iceberg_position_read(const struct iceberg_metadata *metadata, struct iceber
 }
 
 static void write_partitions(const struct iceberg_position *position, struct json *json) {
-    struct iceberg_partition *partitions = position->partitions.at;
+    struct sink_bookmark *partitions = position->partitions.at;
     int n = position->partitions.n;
 
     for (const struct partition_array *array = arrays; array->name; array++) {

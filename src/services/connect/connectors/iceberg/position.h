@@ -3,31 +3,22 @@
  *
  *     {"topic":"orders","topic-id":"…","upserts":false,"offsets":[7,9],"timestamps":[1767225600000,-1]}
  *
- * The arrays are by partition. The other members are left out while they are zero. */
+ * The arrays are by partition. Members are left out while they are zero or not known. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_POSITION_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_POSITION_H
 
 #include "base/uuid.h"
 #include "services/connect/connectors/iceberg/format/metadata.h"
+#include "services/connect/interfaces/bookmark.h"
 
 #define ICEBERG_POSITION_PROPERTY "ottla.position"
-
-struct iceberg_partition {
-    int64_t offset;       /* of the next record */
-    int64_t newest_ms;    /* the highest timestamp of its records so far; -1: none */
-    int64_t read_ms;      /* when the offset last advanced, since 1970 */
-    int64_t first_offset; /* where the table began to read */
-    /* After the log has lost its end (resume.c): the table has the records before this offset already, up to
-     * the first that is newer than newest_ms. Otherwise 0. */
-    int64_t overlap_end;
-};
 
 /* Zeroed, it is empty. */
 struct iceberg_position {
     char *topic;
     struct uuid topic_id, former_topic_id;
     bool upserts;
-    VEC(struct iceberg_partition) partitions;
+    VEC(struct sink_bookmark) partitions;
     int64_t misfits;   /* records that have needed the column _json */
     int64_t misfit_ms; /* when the last of them was committed, since 1970 */
     int64_t key_form;  /* with upserts: a checksum of the last key's schema (writer/change_event.c) */

@@ -104,7 +104,6 @@ static int put_records(struct iceberg_sink *sink, const struct connect_record *r
         if (!writer || record->origin.topic != record[-1].origin.topic) {
             writer = find_writer(&sink->writers, record->origin.topic);
             ASSERT(writer);
-            writer->now_ms = clock_wall_ms();
             if (record->topic && strcmp(record->topic, record->origin.topic) != 0)
                 sink->task->task.warn(&sink->task->task,
                                       "A transformation renames topics. That has no effect: a table is named "
@@ -181,7 +180,7 @@ static int put_into_sink(void *instance, const struct connect_record *records, i
     return err;
 }
 
-/* A topic that stays keeps its writer, and so its key index. */
+/* A topic that stays keeps its writer, and so its batch and its key index. */
 static void replace_writers(struct iceberg_sink *sink, const struct sink_position *positions, int n) {
     struct writers earlier = sink->writers;
     sink->writers = (struct writers){0};
@@ -210,13 +209,28 @@ static int check_whole_topics(const struct sink_position *positions, int n, stru
     return 0;
 }
 
+static int compare_position(const void *topic, const void *position) {
+    return strcmp(topic, ((const struct sink_position *)position)->topic);
+}
+
+/* Otherwise frequent rebalances would keep all records out, and a deleted topic would lose its last ones. It
+ * is safe even if a topic has a new owner by now. */
+static int commit_leaving_topics(struct iceberg_sink *sink, const struct sink_position *positions, int n,
+                                 struct connect_error *error) {
+    int err = 0;
+    for (int i = 0; !err && i < sink->writers.n; i++) {
+        struct iceberg_writer *writer = sink->writers.at[i];
+        if (!bsearch(writer->topic, positions, (size_t)n, sizeof *positions, compare_position))
+            err = commit_writer(sink, writer, error);
+    }
+    return err;
+}
+
 static int assign_topics(void *instance, const struct sink_position *positions, int n,
                          struct connect_error *error) {
     struct iceberg_sink *sink = instance;
 
-    /* Otherwise frequent rebalances would keep all records out, and a deleted topic would lose its last ones.
-     * It is safe even if a topic has a new owner by now. */
-    int err = commit_all(sink, error) ?: check_whole_topics(positions, n, error);
+    int err = check_whole_topics(positions, n, error) ?: commit_leaving_topics(sink, positions, n, error);
     if (!err) replace_writers(sink, positions, n);
 
     for (int first = 0, end; !err && first < n; first = end) {

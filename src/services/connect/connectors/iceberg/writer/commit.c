@@ -50,7 +50,7 @@ int iceberg_writer_read_position(struct iceberg_writer *writer, struct connect_e
                             position->upserts ? "true" : "false");
 
     while (position->partitions.n < writer->partitions_n)
-        vec_push(&position->partitions, (struct iceberg_partition){.newest_ms = -1});
+        vec_push(&position->partitions, sink_bookmark_at(0));
     return 0;
 }
 
@@ -178,7 +178,7 @@ static int follow_table(struct iceberg_writer *writer, const struct commit *comm
 
     int err = 0;
     if (!kstr_is(stored, commit->position))
-        writer->must_seek = true;
+        writer->must_seek = writer->must_align = true;
     else if (is_head && (commit->upserts.keys || commit->upserts.truncates))
         err = iceberg_key_index_follow_upserts(&writer->index, table, &commit->upserts, error);
 

@@ -35,40 +35,15 @@ void iceberg_writer_close(struct iceberg_writer *writer) {
 
 /* ---- records ---- */
 
-static void advance_partition(struct iceberg_writer *writer, struct iceberg_partition *partition,
-                              int64_t offset) {
-    ASSERT(offset > partition->offset);
-    partition->offset = offset;
-    partition->read_ms = writer->now_ms;
-    if (offset >= partition->overlap_end) partition->overlap_end = 0;
+static void note_progress(struct iceberg_writer *writer) {
     if (writer->due_ms == INT64_MAX) writer->due_ms = clock_mono_ms() + writer->table.settings->commit_ms;
     if (writer->show_at_ms == INT64_MAX) writer->show_at_ms = clock_mono_ms() + SHOW_READING_MS;
 }
 
-/* Leaves room to ask for a later one. */
-static int64_t timestamp_of(const struct connect_record *record) {
-    return record->timestamp < INT64_MAX ? record->timestamp : INT64_MAX - 1;
-}
-
 void iceberg_writer_pass(struct iceberg_writer *writer, const struct connect_record *record) {
-    struct iceberg_partition *partition = &writer->position.partitions.at[record->origin.partition];
-    advance_partition(writer, partition, record->origin.offset + 1);
-    if (timestamp_of(record) > partition->newest_ms) partition->newest_ms = timestamp_of(record);
-}
-
-/* resume.c explains the overlap. */
-static bool is_in_table(struct iceberg_writer *writer, const struct connect_record *record) {
-    struct iceberg_partition *partition = &writer->position.partitions.at[record->origin.partition];
-    if (record->origin.offset >= partition->overlap_end) return false;
-    if (timestamp_of(record) <= partition->newest_ms) return true;
-
-    partition->overlap_end = 0;
-    writer->task->task.warn(&writer->task->task,
-                            "From offset %" PRId64
-                            " on, partition %d of %s has newer records than its table has at those offsets. "
-                            "They are added too, so those values of _kafka_offset may occur twice.",
-                            record->origin.offset, record->origin.partition, writer->topic);
-    return false;
+    writer->task->move_bookmark(writer->task, record,
+                                &writer->position.partitions.at[record->origin.partition]);
+    note_progress(writer);
 }
 
 static void count_misfit(struct iceberg_writer *writer, const struct connect_record *record,
@@ -94,7 +69,7 @@ int iceberg_writer_add(struct iceberg_writer *writer, const struct connect_recor
                             record->origin.partition);
 
     bool is_left_out = !record->topic;
-    if (!is_in_table(writer, record) && !is_left_out) {
+    if (!is_left_out) {
         struct connect_error reason;
         struct iceberg_row row = {record, .misfit = &reason};
         int err;
@@ -111,22 +86,24 @@ int iceberg_writer_add(struct iceberg_writer *writer, const struct connect_recor
 
 /* ---- ticks ---- */
 
-/* Moves past what never reaches the sink: markers of transactions, and records that are dropped or bad. */
+/* Moves past what never reaches the sink: markers, and aborted or deleted records. */
 static void pass_gaps(struct iceberg_writer *writer) {
-    writer->now_ms = clock_wall_ms();
     for (int i = 0; i < writer->partitions_n; i++) {
-        struct iceberg_partition *partition = &writer->position.partitions.at[i];
+        struct sink_bookmark *partition = &writer->position.partitions.at[i];
         int64_t next = writer->task->next_offset(writer->task, writer->topic, i);
-        if (next > partition->offset) advance_partition(writer, partition, next);
+        if (next <= partition->offset) continue;
+
+        partition->gap += next - partition->offset;
+        partition->offset = next;
+        note_progress(writer);
     }
 }
 
 int iceberg_writer_tick(struct iceberg_writer *writer, struct connect_error *error) {
     if (!writer->must_seek) pass_gaps(writer);
-    if (clock_mono_ms() >= writer->due_ms) {
-        int err = iceberg_writer_commit(writer, error);
-        if (err) return err;
-    }
+    int err = clock_mono_ms() >= writer->due_ms ? iceberg_writer_commit(writer, error) : 0;
+    if (!err && writer->must_align) err = iceberg_writer_align(writer, false, error);
+    if (err) return err;
 
     for (int i = 0; writer->must_seek && i < writer->partitions_n; i++)
         writer->task->seek(writer->task, writer->topic, i, writer->position.partitions.at[i].offset);

@@ -14,11 +14,14 @@
 #include "services/connect/connectors/iceberg/writer/batch.h"
 #include "services/connect/interfaces/sink.h"
 
+#define ICEBERG_ON_NEW_TOPIC "iceberg.on-new-topic"
+
 struct iceberg_writer {
     struct sink_task *task;
     char *topic;
     struct uuid topic_id;
     int partitions_n;
+    int64_t leader_epochs; /* their sum, when the topic was last assigned */
 
     struct iceberg_table table;
     struct iceberg_key_index index;
@@ -33,9 +36,9 @@ struct iceberg_writer {
     struct iceberg_batch batch;
     struct iceberg_position position;
     int64_t due_ms; /* monotonic time of the next commit; INT64_MAX: there is nothing to commit */
-    int64_t now_ms; /* since 1970; the caller sets it before it adds the records of a poll */
     bool has_new_misfits;
-    bool must_seek; /* the task is not reading from `position`, so its records are ignored */
+    bool must_seek;  /* the task is not reading from `position`, so its records are ignored */
+    bool must_align; /* `position` has yet to be compared with the logs */
 
     /* What users are shown: the table as it was last loaded. */
     char *status;
@@ -80,9 +83,17 @@ int iceberg_writer_read_position(struct iceberg_writer *writer, struct connect_e
 
 /* ---- resume.c ---- */
 
-/* For each assignment, with the topic's n partitions: loads or creates the table, and finds out where to
- * read. The next tick seeks there. */
+/* For each assignment, with the topic's n partitions: loads or creates the table, unless the topic is as it
+ * was. The next tick seeks to the position. */
 int iceberg_writer_resume(struct iceberg_writer *writer, const struct sink_position *assigned, int n,
                           struct connect_error *error);
+
+/* ---- align.c ---- */
+
+/* Sets the position to the start or the end of the logs. */
+int iceberg_writer_start_position(struct iceberg_writer *writer, bool at_end, struct connect_error *error);
+/* Moves it back where a log has records before it that the table lacks, and then makes a commit due.
+ * has_new_id: the position was made in a topic with another id. */
+int iceberg_writer_align(struct iceberg_writer *writer, bool has_new_id, struct connect_error *error);
 
 #endif

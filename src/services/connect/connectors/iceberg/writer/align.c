@@ -1,0 +1,105 @@
+/* Fits a table's position to the logs of its topic. A log that has been cut gives offsets to new records that
+ * the table has passed. The table then keeps its rows, and gets those records too. */
+#include <inttypes.h>
+
+#include "base/mem.h"
+#include "services/connect/connectors/iceberg/writer/writer.h"
+
+static struct sink_topic topic_of(const struct iceberg_writer *writer) {
+    ASSERT(writer->position.partitions.n >= writer->partitions_n);
+    return (struct sink_topic){writer->topic, writer->topic_id, writer->partitions_n,
+                               writer->position.partitions.at};
+}
+
+int iceberg_writer_start_position(struct iceberg_writer *writer, bool at_end, struct connect_error *error) {
+    struct iceberg_position *position = &writer->position;
+    if (!position->topic) position->topic = xstrdup(writer->topic);
+    position->topic_id = writer->topic_id;
+    position->upserts = writer->table.settings->upserts;
+
+    position->partitions.n = 0;
+    for (int i = 0; i < writer->partitions_n; i++) vec_push(&position->partitions, sink_bookmark_at(0));
+    struct sink_topic topic = topic_of(writer);
+    return writer->task->start_bookmarks(writer->task, &topic, at_end, error);
+}
+
+/* ---- one partition ---- */
+
+static void warn_of_cut(const struct iceberg_writer *writer, int number, const struct sink_finding *finding) {
+    bool may_skip = finding->verdict == SINK_LOG_SEEMS_CUT && finding->next.offset > finding->log_start;
+    writer->task->task.warn(
+        &writer->task->task,
+        "Partition %d of %s has lost records that its table has. From offset %" PRId64
+        " on it is read again, so those values of _kafka_offset may occur twice.%s",
+        number, writer->topic, finding->next.offset,
+        may_skip ? " If producers set old timestamps, check that the records before that offset are not new."
+                 : "");
+}
+
+/* Nothing shows which of the log's records the table has, so the user decides. */
+static int follow_other_log(struct iceberg_writer *writer, int number, const struct sink_finding *finding,
+                            struct connect_error *error) {
+    struct sink_bookmark *bookmark = &writer->position.partitions.at[number];
+    enum iceberg_new_topic choice = writer->table.settings->on_new_topic;
+    if (choice == NEW_TOPIC_FAIL)
+        return connect_fail(error, OE_INVALID,
+                            "Before offset %" PRId64
+                            ", partition %d of %s has other records than the table has read, and it is "
+                            "unknown how many. Set " ICEBERG_ON_NEW_TOPIC
+                            "=restart to append the partition from its start, or " ICEBERG_ON_NEW_TOPIC
+                            "=continue to skip them.",
+                            bookmark->offset, number, writer->topic);
+
+    bool restarts = choice == NEW_TOPIC_RESTART;
+    int64_t kept = bookmark->offset < finding->log_end ? bookmark->offset : finding->log_end;
+    *bookmark = sink_bookmark_at(restarts ? finding->log_start : kept);
+    writer->task->task.warn(
+        &writer->task->task,
+        "As " ICEBERG_ON_NEW_TOPIC " asks, partition %d of %s is read from offset %" PRId64 ". %s", number,
+        writer->topic, bookmark->offset,
+        restarts ? "Its log has changed, and the table may have some of those records already."
+                 : "The records before that are skipped, although the table may lack some of them.");
+    return 0;
+}
+
+static int follow_finding(struct iceberg_writer *writer, int number, const struct sink_finding *finding,
+                          struct connect_error *error) {
+    struct sink_bookmark *bookmark = &writer->position.partitions.at[number];
+    if (finding->verdict != SINK_LOG_AGREES || finding->next.offset != bookmark->offset) writer->due_ms = 0;
+    if (finding->verdict == SINK_LOG_IS_UNKNOWN || finding->verdict == SINK_LOG_IS_DIFFERENT)
+        return follow_other_log(writer, number, finding, error);
+
+    if (finding->verdict != SINK_LOG_AGREES) warn_of_cut(writer, number, finding);
+    *bookmark = finding->next;
+    return 0;
+}
+
+/* ---- all ---- */
+
+/* A topic that a producer has filled again has only new timestamps, even if its values are the old ones. */
+static bool has_only_new_timestamps(const struct sink_topic *topic, const struct sink_finding *findings) {
+    for (int i = 0; i < topic->partitions_n; i++) {
+        int64_t next = findings[i].next.offset;
+        if (next > findings[i].log_start && next > topic->bookmarks[i].first_offset) return false;
+    }
+    return true;
+}
+
+int iceberg_writer_align(struct iceberg_writer *writer, bool has_new_id, struct connect_error *error) {
+    struct sink_topic topic = topic_of(writer);
+    struct sink_finding *findings = xcalloc((size_t)topic.partitions_n, sizeof *findings);
+    int err = writer->task->check_bookmarks(writer->task, &topic, has_new_id, findings, error);
+    bool is_refilled = !err && has_new_id && has_only_new_timestamps(&topic, findings);
+
+    for (int i = 0; !err && i < topic.partitions_n; i++) {
+        struct sink_finding *finding = &findings[i];
+        if (is_refilled && finding->verdict == SINK_LOG_SEEMS_CUT &&
+            finding->log_end >= topic.bookmarks[i].offset)
+            finding->verdict = SINK_LOG_IS_UNKNOWN;
+        err = follow_finding(writer, i, finding, error);
+    }
+
+    writer->must_align = false;
+    free(findings);
+    return err;
+}
