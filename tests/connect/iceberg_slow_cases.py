@@ -183,6 +183,35 @@ def the_node_is_restored_from_an_older_disk():
 
 
 @case(seconds=300, needs=())
+def a_partition_that_cannot_be_checked_waits_alone():
+    """On a restored disk, an open transaction hides the records that have taken the table's offsets."""
+    with ConnectNode() as node:
+        topic = Topic(node.bootstrap, 2)
+        node.create("lake", lake.sink(node, "t"), initial_state="STOPPED")
+        node.broker.stop()
+        run(["cp", "-a", node.broker.data, node.path("older")])
+        node.start()
+        topic.write("ab")
+        wait_for(lambda: node.ask("PUT", route("lake", "/resume"))[0] == 202, "the connector", PATIENCE)
+        wait_records(node, 2)
+
+        node.broker.stop()
+        shutil.rmtree(node.broker.data)
+        shutil.move(node.path("older"), node.broker.data)
+        node.start()
+        topic.cluster.transact("t", "open", b'{"n": -1}', None)
+        topic.write("cde", now=NOON + 1)
+        topic.write("f", partition=1)
+        wait_for(lambda: node.ask("PUT", route("lake", "/resume"))[0] == 202, "the connector", PATIENCE)
+        wait_records(node, 3)
+        node.wait_trace("lake", "Cannot find where to read in partition 0 of t")
+
+        topic.cluster.insist("InitProducerId", 2, transactionalId="open", transactionTimeoutMs=600000)  # aborts it
+        wait_records(node, topic.count)
+        topic.check_rows(read(node))
+
+
+@case(seconds=300, needs=())
 def timestamps_in_the_future_repeat_nothing():
     """Records that are no rows, because they are bad or before the table's start, must not look like those of another log."""
     with ConnectNode() as node:

@@ -12,6 +12,7 @@ import textwrap
 
 import hardening
 from lib.case import ROOT, case, check, equal, main, run, running, wait_for
+from shared import COMPILE_SECONDS
 
 TESTS = """
     import subprocess
@@ -141,7 +142,7 @@ class Environment:
         run([sys.executable, "-m", "venv", os.path.join(folder, "venv")], seconds=120)
 
     def install(self, *what: str) -> None:
-        self.do("-m", "pip", "install", "--quiet", "--disable-pip-version-check", *what, seconds=1500)
+        self.do("-m", "pip", "install", "--quiet", "--disable-pip-version-check", *what, seconds=COMPILE_SECONDS)
 
     def do(self, *words: str, seconds: int = 120, status: int = 0) -> str:
         got = subprocess.run(
@@ -192,7 +193,7 @@ def leaves_nothing(e: Environment) -> None:
     wait_for(lambda: not running(pid), "the end of its process", 10)
 
 
-@case(needs=(), seconds=1800)
+@case(needs=(), seconds=COMPILE_SECONDS + 300)
 def installs_and_tests() -> None:
     with tempfile.TemporaryDirectory(prefix="ottla-python-") as folder:
         e = Environment(folder)

@@ -22,7 +22,7 @@ from lib.certificates import Authority
 from lib.http_mock import HttpMock, response, server_context
 from lib.realm import REALM, Realm
 from lib.sasl import Guarded
-from shared import check_licences, job, release, sql_command
+from shared import COMPILE_SECONDS, check_licences, job, release, sql_command
 
 GLIBC = {"libc.so.6", "libm.so.6", "libpthread.so.0", "libdl.so.2"}
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -234,7 +234,7 @@ def contents(program: str) -> dict[str, dict[str, str]]:
     return packages
 
 
-@case(seconds=2400, needs=())
+@case(seconds=COMPILE_SECONDS + 1500, needs=())
 def another_architecture() -> None:
     """arm64, built here and run by an emulator, with the C library of that architecture."""
     machine = "aarch64"

@@ -13,6 +13,7 @@ from lib import pgwire
 from lib.case import ROOT, SKIPPED, check, equal, run, wait_for
 
 PACKAGING = os.path.join(ROOT, "packaging")
+COMPILE_SECONDS = 3600  # for the whole program, on a slow core that other tests share
 INSIDE = "OTTLA_PACKAGES_NETWORK"
 # Over the records of job(). It needs the parser, the engine, the system's time zones and its locale C.UTF-8.
 QUERY = """SELECT count(*), upper('é'), timestamptz '2026-07-01 12:00Z' AT TIME ZONE 'Europe/Oslo'
@@ -40,7 +41,7 @@ def release(machine: str = os.uname().machine) -> str:
         if older(program, os.environ["OTTLA"], tool, os.path.join(ROOT, "tools", "sql-libraries"),
                  *glob.glob(os.path.join(ROOT, "tools", "releasing", "*.*"))):
             gently = ["nice"] if machine != os.uname().machine else []  # it compiles everything, beside other tests
-            run([*gently, tool, "--build", os.environ["BUILD"], "--machine", machine], seconds=900)
+            run([*gently, tool, "--build", os.environ["BUILD"], "--machine", machine], seconds=COMPILE_SECONDS)
     return program
 
 

@@ -13,27 +13,31 @@ struct sink_bookmark {
     int64_t first_offset; /* where it began to read */
 
     /* -1: not known. */
-    int64_t epoch;     /* the leader epoch of the last record */
-    int64_t checksum;  /* of that record */
+    int64_t epoch;     /* no record that was read has a higher leader epoch */
+    int64_t checksum;  /* of the last record */
     int64_t newest_ms; /* the highest timestamp of all its records */
 };
 
-static inline struct sink_bookmark sink_bookmark_at(int64_t offset) {
-    return (struct sink_bookmark){offset, .first_offset = offset, .epoch = -1, .checksum = -1,
+/* One that has read nothing yet. leader_epoch: the partition's, or -1. */
+static inline struct sink_bookmark sink_bookmark_at(int64_t offset, int32_t leader_epoch) {
+    return (struct sink_bookmark){offset, .first_offset = offset, .epoch = leader_epoch, .checksum = -1,
                                   .newest_ms = -1};
 }
 
 /* What a partition's log says about a bookmark. */
 struct sink_finding {
     enum sink_verdict {
-        SINK_LOG_AGREES,      /* it has the last record, or its leader epochs vouch for it */
+        SINK_LOG_UNCHECKED,   /* no check was due, or it must be repeated later */
+        SINK_LOG_AGREES,      /* nothing shows that it has lost a record that was read */
         SINK_LOG_IS_UNKNOWN,  /* a topic with a new id has nothing to compare */
         SINK_LOG_WAS_CUT,     /* its leader epochs show where */
         SINK_LOG_SEEMS_CUT,   /* its end or newer timestamps show where at the latest */
         SINK_LOG_IS_DIFFERENT /* it has another record in place of the last, and nothing shows since when */
     } verdict;
     struct sink_bookmark next; /* at the first record that is known to be unread; never further than before */
-    int64_t log_start, log_end; /* -1: the partition has no leader */
+    int64_t log_start, log_end;
+    int32_t leader_epoch;
+    bool has_old_records; /* some are no newer than those that were read */
 };
 
 #endif

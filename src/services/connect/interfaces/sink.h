@@ -15,7 +15,7 @@ struct sink_position {
 
     /* Only in the `assign` of a sink that owns topics. */
     struct uuid topic_id;
-    int32_t leader_epoch;
+    bool needs_check; /* the log may have been cut since the last `assign` */
 };
 
 /* What has become of a request with some records of the current put, which are in their order. */
@@ -34,6 +34,7 @@ struct sink_topic {
     struct uuid id;
     int partitions_n;
     struct sink_bookmark *bookmarks; /* one for each */
+    const bool *needs_check;         /* likewise */
 };
 
 struct sink_task {
@@ -63,7 +64,8 @@ struct sink_task {
     void (*move_bookmark)(struct sink_task *task, const struct connect_record *record,
                           struct sink_bookmark *bookmark);
 
-    /* The rest is only for such a sink, in `assign` or in a put with n = 0. */
+    /* The rest is only for such a sink, in `assign` or in a put with n = 0. A seek to -1 pauses a
+     * partition. */
     void (*seek)(struct sink_task *task, const char *topic, int32_t partition, int64_t offset);
     /* As `commit`, in one request. The positions are of one topic, in the order of its partitions. */
     int (*commit_topic)(struct sink_task *task, const struct sink_position *positions, int n,
@@ -72,7 +74,7 @@ struct sink_task {
     int (*start_bookmarks)(struct sink_task *task, const struct sink_topic *topic, bool at_end,
                            struct connect_error *error);
     /* Gives a finding for each bookmark. has_new_id: they were made in a topic with another id. Unless so, a
-     * partition without a leader agrees, and must be checked after its election. */
+     * partition may stay unchecked, as while it has no leader. The sink must then pause it, and ask again. */
     int (*check_bookmarks)(struct sink_task *task, const struct sink_topic *topic, bool has_new_id,
                            struct sink_finding *findings, struct connect_error *error);
     bool starts_at_end; /* auto.offset.reset is latest */

@@ -1,5 +1,5 @@
-/* A log that has a bookmark's last record also has all before it. Otherwise the check searches for the first
- * record that cannot have been read, because it has
+/* A log that has a bookmark's last record has not been cut before it. Otherwise the check searches for the
+ * first record that cannot have been read, because it has
  *
  *   - a higher offset than the last record,
  *   - a higher leader epoch, or
@@ -17,7 +17,7 @@
 #include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
 
-enum { ATTEMPTS = 5, FETCH_BYTES_LEAST = 4 << 10, FETCH_BYTES_MOST = 1 << 20 };
+enum { ATTEMPTS = 5, THROTTLED_MS = 500, FETCH_BYTES_LEAST = 4 << 10, FETCH_BYTES_MOST = 1 << 20 };
 
 /* Leaves room to ask for a later one. */
 static int64_t timestamp_of(const struct record *record) {
@@ -51,6 +51,7 @@ struct search {
     enum { LAST_IS_ABSENT, LAST_IS_SAME, LAST_IS_OTHER } last;
     int64_t unread;    /* the offset from which all must be read */
     int64_t epoch_end; /* where a higher epoch than the bookmark's begins; INT64_MAX: not known */
+    bool has_old_records;
 };
 
 static void note_batch(void *context, const uint8_t *batch) {
@@ -91,10 +92,10 @@ static int16_t scan_log(struct search *search, int64_t from) {
         if (connect_run_is_stopping(run)) return KERR_REBALANCE_IN_PROGRESS;
 
         int16_t code = replay_fetch(&run->admin, fetch);
+        if (code == KERR_THROTTLING_QUOTA_EXCEEDED && connect_run_sleep(run, THROTTLED_MS)) continue;
         if (code) return code;
         if (fetch->unreadable) return KERR_KAFKA_STORAGE_ERROR;
-        if (fetch->last_stable <= fetch->from && search->reader->reads_committed)
-            return KERR_OFFSET_NOT_AVAILABLE;
+        if (fetch->last_stable <= fetch->from) return KERR_OFFSET_NOT_AVAILABLE;
         if (fetch->next == fetch->from) break; /* compaction has left no later batch */
         fetch->bytes = FETCH_BYTES_MOST;
     }
@@ -114,11 +115,14 @@ static int16_t search_earlier_records(struct search *search) {
         if (end >= 0) search->epoch_end = end;
     }
 
+    if (bookmark->newest_ms < 0) return scan_log(search, search->epoch_end);
+
     struct offset_at newer = {leader->topic, leader->partition, leader->node, bookmark->newest_ms + 1};
     if (offsets_ask(admin, &newer, 1, false)) return KERR_NETWORK_EXCEPTION;
     if (newer.error) return newer.error;
 
     int64_t from = newer.offset < 0 ? INT64_MAX : newer.offset;
+    search->has_old_records = from > search->log_start && search->unread > search->log_start;
     if (from < bookmark->first_offset) from = bookmark->first_offset;
     return scan_log(search, from < search->epoch_end ? from : search->epoch_end);
 }
@@ -136,9 +140,9 @@ static int16_t search_log(struct search *search) {
     int16_t code = search->unread < search->bookmark.offset ? confirm_leader(search) : 0;
     if (code) return code;
 
-    /* A record that was read long ago may be damaged by now, or in a tier that is down. That need not stop
-     * the sink. */
-    code = scan_log(search, search->last_offset);
+    /* A record that was read long ago may be damaged by now, or in a tier that is down. The epochs and
+     * timestamps then decide. */
+    code = scan_log(search, search->last_offset + (search->bookmark.checksum < 0));
     if (code && code != KERR_KAFKA_STORAGE_ERROR && code != KERR_REQUEST_TIMED_OUT) return code;
 
     bool has_expired = search->bookmark.offset <= search->log_start;
@@ -180,72 +184,110 @@ static int16_t check_partition(struct connect_sink_reader *reader, const struct 
     if (bookmark.first_offset > search.unread) bookmark.first_offset = search.unread;
     if (finding->verdict != SINK_LOG_AGREES) bookmark.checksum = -1;
     finding->next = bookmark;
+    finding->leader_epoch = at->leader_epoch;
+    finding->has_old_records = search.has_old_records || search.last == LAST_IS_SAME;
     return 0;
 }
 
 /* ---- a topic ---- */
 
-static int16_t ask_log_bounds(struct admin *admin, const struct position *positions, int n,
-                              bool needs_leaders, struct sink_finding *findings) {
-    struct offset_at *starts = xcalloc(2 * (size_t)n, sizeof *starts), *ends = starts + n;
-    for (int i = 0; i < n; i++) {
-        starts[i] = (struct offset_at){positions[i].topic, i, positions[i].leader, OFFSET_EARLIEST};
-        ends[i] = (struct offset_at){positions[i].topic, i, positions[i].leader, OFFSET_LATEST};
-    }
+struct topic_check {
+    struct connect_sink_reader *reader;
+    const struct sink_topic *topic;
+    bool has_new_id;
 
-    int16_t code = 0;
-    if (offsets_ask(admin, starts, n, false) || offsets_ask(admin, ends, n, false))
-        code = KERR_NETWORK_EXCEPTION;
-    for (int i = 0; !code && i < n; i++) {
-        if (positions[i].leader >= 0 || needs_leaders) code = starts[i].error ?: ends[i].error;
-        findings[i] = (struct sink_finding){.log_start = starts[i].offset, .log_end = ends[i].offset};
-    }
-    free(starts);
-    return code;
+    /* By partition. The task fetches from the same leaders, and is assigned the topic again if they
+     * change. */
+    struct position *positions;
+    struct offset_at *starts, *ends;
+    struct sink_finding *findings;
+};
+
+static bool is_due(const struct topic_check *check, int partition) {
+    return check->findings[partition].verdict == SINK_LOG_UNCHECKED &&
+           (check->has_new_id || check->topic->needs_check[partition]);
 }
 
-static int16_t check_topic(struct connect_sink_reader *reader, const struct sink_topic *topic,
-                           bool has_new_id, struct sink_finding *findings) {
-    struct admin *admin = &reader->run->admin;
+static bool ask_offsets(const struct topic_check *check, int64_t which, struct offset_at *out) {
+    const struct position *positions = check->positions;
+    int n = check->topic->partitions_n;
+    for (int i = 0; i < n; i++)
+        out[i] =
+            (struct offset_at){positions[i].topic, i, is_due(check, i) ? positions[i].leader : -1, which};
+    return !offsets_ask(&check->reader->run->admin, out, n, false);
+}
+
+static int16_t check_topic(const struct topic_check *check) {
+    struct connect_sink_reader *reader = check->reader;
+    const struct sink_topic *topic = check->topic;
+    if (!uuid_equal(&check->positions->topic_id, &topic->id)) return KERR_UNKNOWN_TOPIC_ID;
+    if (!ask_offsets(check, OFFSET_EARLIEST, check->starts) ||
+        !ask_offsets(check, OFFSET_LATEST, check->ends))
+        return KERR_NETWORK_EXCEPTION;
+
+    for (int i = 0; i < topic->partitions_n; i++) {
+        if (!is_due(check, i)) continue;
+
+        struct sink_finding *finding = &check->findings[i];
+        finding->log_start = check->starts[i].offset;
+        finding->log_end = check->ends[i].offset;
+        int16_t code = check->starts[i].error ?: check->ends[i].error;
+        if (!code)
+            code = check_partition(reader, &check->positions[i], topic->bookmarks[i], check->has_new_id,
+                                   finding);
+        if (!code) continue;
+        if (check->has_new_id || code == KERR_NETWORK_EXCEPTION || connect_cluster_is_refusal(code))
+            return code;
+
+        /* One partition must not hold up the others. */
+        check->positions[i].leader = -1;
+        connect_cluster_fail(&reader->run->admin, code, &reader->pause_cause,
+                             "Cannot find where to read in partition %d of %s", i, topic->name);
+    }
+    return 0;
+}
+
+/* It sits out an election, because a new attempt would cost the sink its caches. */
+static int check_with_retries(const struct topic_check *check, struct connect_error *error) {
+    struct connect_run *run = check->reader->run;
+    int16_t code = check_topic(check);
+
+    for (int attempt = 1; code; attempt++) {
+        int err = connect_run_fail_cluster(run, code, "find where to read in", check->topic->name, error);
+        if (err != OE_AGAIN || attempt == ATTEMPTS) return err;
+        if (!connect_run_wait(run, error)) return OE_CLOSED;
+
+        code =
+            connect_sink_reader_refresh_leaders(check->reader, check->positions, check->topic->partitions_n);
+        if (!code) code = check_topic(check);
+    }
+    return 0;
+}
+
+int connect_bookmarks_check(struct connect_sink_reader *reader, const struct sink_topic *topic,
+                            bool has_new_id, struct sink_finding *findings, struct connect_error *error) {
     struct positions *all = &reader->consumer.positions;
     struct position *first = positions_find(all->v, all->n, kstr_of(topic->name), 0);
     int n = topic->partitions_n;
     ASSERT(first && first + n <= all->v + all->n && first[n - 1].partition == n - 1);
 
-    /* These are the leaders that the task will fetch from. If they change, it is assigned the topic again. */
-    int16_t code = connect_sink_reader_refresh_leaders(reader, first, n);
-    if (!code && !uuid_equal(&first->topic_id, &topic->id)) code = KERR_UNKNOWN_TOPIC_ID;
-    if (!code) code = ask_log_bounds(admin, first, n, has_new_id, findings);
-
-    for (int i = 0; !code && i < n; i++) {
-        findings[i].next = topic->bookmarks[i];
-        if (first[i].leader >= 0)
-            code = check_partition(reader, &first[i], topic->bookmarks[i], has_new_id, &findings[i]);
-    }
-    return code;
-}
-
-/* It sits out an election, because a new attempt would cost the sink its caches. */
-int connect_bookmarks_check(struct connect_sink_reader *reader, const struct sink_topic *topic,
-                            bool has_new_id, struct sink_finding *findings, struct connect_error *error) {
-    for (int attempt = 1;; attempt++) {
-        int16_t code = check_topic(reader, topic, has_new_id, findings);
-        if (!code) return 0;
-
-        int err = connect_run_fail_cluster(reader->run, code, "find where to read in", topic->name, error);
-        if (err != OE_AGAIN || attempt == ATTEMPTS) return err;
-        if (!connect_run_wait(reader->run, error)) return OE_CLOSED;
-    }
+    struct offset_at *offsets = xcalloc(2 * (size_t)n, sizeof *offsets);
+    for (int i = 0; i < n; i++) findings[i] = (struct sink_finding){SINK_LOG_UNCHECKED};
+    int err = check_with_retries(
+        &(struct topic_check){reader, topic, has_new_id, first, offsets, offsets + n, findings}, error);
+    free(offsets);
+    return err;
 }
 
 int connect_bookmarks_start(struct connect_sink_reader *reader, const struct sink_topic *topic, bool at_end,
                             struct connect_error *error) {
     struct sink_finding *findings = xcalloc((size_t)topic->partitions_n, sizeof *findings);
-    for (int i = 0; i < topic->partitions_n; i++) topic->bookmarks[i] = sink_bookmark_at(0);
+    for (int i = 0; i < topic->partitions_n; i++) topic->bookmarks[i] = sink_bookmark_at(0, -1);
 
     int err = connect_bookmarks_check(reader, topic, true, findings, error);
     for (int i = 0; !err && i < topic->partitions_n; i++)
-        topic->bookmarks[i] = sink_bookmark_at(at_end ? findings[i].log_end : findings[i].log_start);
+        topic->bookmarks[i] =
+            sink_bookmark_at(at_end ? findings[i].log_end : findings[i].log_start, findings[i].leader_epoch);
     free(findings);
     return err;
 }

@@ -120,6 +120,7 @@ void connect_sink_reader_close(struct connect_sink_reader *reader) {
     release_hold(reader->hold);
     vec_free(&reader->inputs);
     arena_free(&reader->memory);
+    vec_free(&reader->leader_epochs);
     free(reader->client_id);
     free(reader->group);
 }
@@ -430,15 +431,11 @@ static int16_t commit_ends(struct connect_sink_reader *reader, struct position *
     return 0;
 }
 
-static int64_t sum_leader_epochs(const struct positions *all) {
-    int64_t sum = 0;
-    for (int32_t i = 0; i < all->n; i++) sum += all->v[i].leader_epoch;
-    return sum;
-}
-
 bool connect_sink_reader_has_new_leader(const struct connect_sink_reader *reader) {
     const struct positions *all = &reader->consumer.positions;
-    return all->n && sum_leader_epochs(all) != reader->leader_epochs;
+    for (int32_t i = 0; i < all->n && i < reader->leader_epochs.n; i++)
+        if (all->v[i].leader_epoch != reader->leader_epochs.at[i]) return true;
+    return false;
 }
 
 int16_t connect_sink_reader_refresh_leaders(struct connect_sink_reader *reader, struct position *positions,
@@ -454,7 +451,7 @@ static int identify_topics(struct connect_sink_reader *reader, struct sink_posit
     struct positions *all = &reader->consumer.positions;
     int16_t code = connect_sink_reader_refresh_leaders(reader, all->v, all->n);
     if (code) return connect_run_fail_cluster(reader->run, code, "describe", "the topics", error);
-    reader->leader_epochs = sum_leader_epochs(all);
+    while (reader->leader_epochs.n < all->n) vec_push(&reader->leader_epochs, INT32_MIN);
 
     for (int32_t i = 0; i < all->n; i++) {
         struct position *position = &all->v[i];
@@ -464,7 +461,8 @@ static int identify_topics(struct connect_sink_reader *reader, struct sink_posit
 
         position->is_recreated = false;
         positions[i].topic_id = position->topic_id;
-        positions[i].leader_epoch = position->leader_epoch;
+        positions[i].needs_check = reader->leader_epochs.at[i] != position->leader_epoch;
+        reader->leader_epochs.at[i] = position->leader_epoch;
     }
     return 0;
 }

@@ -19,7 +19,9 @@ struct connect_sink_reader {
     int64_t polled_ms, measured_ms; /* monotonic; the latter is of the lag */
     int64_t busy_ms;                /* likewise: when it last had records, or was not ready for them */
 
-    int64_t leader_epochs; /* for a sink that owns topics: their sum at the last rewind */
+    /* For a sink that owns topics. */
+    VEC(int32_t) leader_epochs;       /* of the positions, at the last rewind; empty: all need a check */
+    struct connect_error pause_cause; /* why the last partition was left unchecked */
 
     /* The last poll's records. Those before `done` are in the target, or left out. */
     VEC(struct connect_input) inputs;

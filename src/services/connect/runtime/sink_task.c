@@ -40,6 +40,7 @@ struct sink_state {
     /* Of the attempt. */
     void *instance;
     uint64_t assigned_serial; /* what a sink that commits by itself has been told */
+    bool has_new_leader;      /* since then */
     int64_t tick_ms;
 
     /* The slice: the inputs from reader.done to `end`, less those that are left out or dropped. */
@@ -296,8 +297,10 @@ static void seek_partition(struct sink_task *task, const char *topic, int32_t pa
     struct connect_sink_reader *reader = &state_of(task)->reader;
     struct positions *all = &reader->consumer.positions;
     struct position *position = positions_find(all->v, all->n, kstr_of(topic), partition);
-    ASSERT(position && !reader->inputs.n && offset >= 0);
-    positions_seek(all, position, offset);
+    ASSERT(position && !reader->inputs.n);
+
+    if (offset < 0) offset = OFFSET_NONE;
+    if (offset != position->offset) positions_seek(all, position, offset);
 }
 
 /* Such a sink gets a record for every input of the slice. */
@@ -321,7 +324,12 @@ static int check_bookmarks(struct sink_task *task, const struct sink_topic *topi
 }
 
 static int follow_assignment(struct sink_state *state, struct connect_error *error) {
-    if (state->assigned_serial == state->reader.consumer.serial) return 0;
+    bool is_rebalanced = state->assigned_serial != state->reader.consumer.serial;
+    if (!is_rebalanced && !state->has_new_leader) return 0;
+
+    /* A restored disk uses its leader epochs again, so it may show only as a rebalance. */
+    if (is_rebalanced) state->reader.leader_epochs.n = 0;
+    state->has_new_leader = false;
 
     struct sink_position *positions;
     int n;
@@ -335,7 +343,7 @@ static int tick_sink(struct sink_state *state, struct connect_error *error) {
     const struct consumer *consumer = &state->reader.consumer;
     bool is_assigned = consumer->may_read && state->assigned_serial == consumer->serial;
     bool is_due = clock_mono_ms() >= state->tick_ms || connect_chain_needs_restart(&state->run->chain);
-    if (!is_assigned || !is_due) return 0;
+    if (!is_assigned || state->has_new_leader || !is_due) return 0;
 
     if (!state->sink->owns_topics) state->tick_ms = clock_mono_ms() + TICK_MS;
     return state->sink->put(state->instance, NULL, 0, error);
@@ -348,6 +356,7 @@ static void show_health(struct sink_state *state, int16_t commit_error, bool has
     struct connect_run *run = state->run;
     if (!commit_error && connect_sink_reader_is_ready(&state->reader)) {
         state->well_ms = clock_mono_ms();
+        *state->reader.pause_cause.message = 0;
         if (!has_waited) connect_run_resume(run);
         return;
     }
@@ -360,6 +369,8 @@ static void show_health(struct sink_state *state, int16_t commit_error, bool has
     else if (!state->reader.consumer.may_read)
         connect_fail(&cause, OE_AGAIN, "The group %s is rebalancing, or its coordinator does not answer",
                      state->reader.group);
+    else if (*state->reader.pause_cause.message)
+        cause = state->reader.pause_cause;
     else
         connect_fail(&cause, OE_AGAIN, "A partition has no leader that answers");
     connect_run_show_cause(run, &cause);
@@ -376,10 +387,8 @@ static int pass_records(struct sink_state *state, struct connect_error *error) {
 
     struct connect_error cause;
     int stopped_by = connect_sink_reader_poll(&state->reader, &cause);
-    if (owns_topics && connect_sink_reader_has_new_leader(&state->reader)) {
-        connect_sink_reader_settle(&state->reader, false);
-        state->assigned_serial = UINT64_MAX;
-    }
+    state->has_new_leader = owns_topics && connect_sink_reader_has_new_leader(&state->reader);
+    if (state->has_new_leader) connect_sink_reader_settle(&state->reader, false);
 
     run->is_putting = true;
     err = put_inputs(state, error);
@@ -419,6 +428,9 @@ static int attempt_sink(struct connect_run *run, struct connect_error *error) {
 
     state->sink->stop(state->instance);
     run->is_putting = false;
+
+    /* An `assign` that fails comes before any poll, and may fail until the partitions change. */
+    if (err == OE_AGAIN && state->sink->owns_topics) connect_sink_reader_look_up(&state->reader);
     return err == OE_CLOSED && !connect_run_is_stopping(run) ? 0 : err;
 }
 

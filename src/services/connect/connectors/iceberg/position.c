@@ -28,14 +28,25 @@ static int64_t *item_of(const struct partition_array *array, struct sink_bookmar
     return (int64_t *)((char *)partition + array->offset);
 }
 
+/* An earlier version kept timestamps that cannot be compared with the log's, and its offset could lie before
+ * the table's end. */
+static struct sink_bookmark read_earlier_bookmark(const struct jvalue *json, uint32_t partition,
+                                                  int64_t offset) {
+    int64_t end = 0;
+    read_optional(jvalue_item(jvalue_get(json, "overlap-ends"), partition), 0, &end);
+    return sink_bookmark_at(end > offset ? end : offset, -1);
+}
+
 static bool read_partitions(const struct jvalue *json, struct iceberg_position *position) {
     for (uint32_t i = 0; i < jvalue_count(jvalue_get(json, "offsets")); i++) {
-        struct sink_bookmark partition = sink_bookmark_at(0);
+        struct sink_bookmark partition = sink_bookmark_at(0, -1);
         for (const struct partition_array *array = arrays; array->name; array++)
             if (!read_optional(jvalue_item(jvalue_get(json, array->name), i), array->least,
                                item_of(array, &partition)))
                 return false;
         if (partition.gap > partition.offset || partition.epoch > INT32_MAX) return false;
+
+        if (jvalue_get(json, "read-times")) partition = read_earlier_bookmark(json, i, partition.offset);
         vec_push(&position->partitions, partition);
     }
     return position->partitions.n > 0;

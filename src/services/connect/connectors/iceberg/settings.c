@@ -33,7 +33,7 @@ const struct connect_key iceberg_sink_keys[] = {
      "How often small files are merged and old snapshots expire; 0 is never. The default is 600000, and 0 "
      "with an outside catalog.", NULL, 0, INT32_MAX},
     {"iceberg.on-new-topic", CONNECT_KEY_STRING, 0, "fail",
-     "If a topic's id has changed: restart appends the topic from its start, and continue keeps the "
+     "If a topic has been replaced: restart appends the topic from its start, and continue keeps the "
      "offsets, as after a restore or a fail-over.", "fail,restart,continue"},
     OBJECT_MEMORY_KEYS,
     ICEBERG_REST_KEYS,

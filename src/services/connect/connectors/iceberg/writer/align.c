@@ -2,13 +2,16 @@
  * the table has passed. The table then keeps its rows, and gets those records too. */
 #include <inttypes.h>
 
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/writer/writer.h"
+
+enum { RETRY_MS = 1000, RETRY_FACTOR = 5 /* times as long as the check took is added */ };
 
 static struct sink_topic topic_of(const struct iceberg_writer *writer) {
     ASSERT(writer->position.partitions.n >= writer->partitions_n);
     return (struct sink_topic){writer->topic, writer->topic_id, writer->partitions_n,
-                               writer->position.partitions.at};
+                               writer->position.partitions.at, writer->needs_check.at};
 }
 
 int iceberg_writer_start_position(struct iceberg_writer *writer, bool at_end, struct connect_error *error) {
@@ -18,9 +21,16 @@ int iceberg_writer_start_position(struct iceberg_writer *writer, bool at_end, st
     position->upserts = writer->table.settings->upserts;
 
     position->partitions.n = 0;
-    for (int i = 0; i < writer->partitions_n; i++) vec_push(&position->partitions, sink_bookmark_at(0));
+    for (int i = 0; i < writer->partitions_n; i++) vec_push(&position->partitions, sink_bookmark_at(0, -1));
     struct sink_topic topic = topic_of(writer);
     return writer->task->start_bookmarks(writer->task, &topic, at_end, error);
+}
+
+void iceberg_writer_doubt_position(struct iceberg_writer *writer) {
+    writer->needs_check.n = 0;
+    for (int i = 0; i < writer->partitions_n; i++) vec_push(&writer->needs_check, true);
+    writer->align_at_ms = 0;
+    writer->must_seek = true;
 }
 
 /* ---- one partition ---- */
@@ -30,7 +40,7 @@ static void warn_of_cut(const struct iceberg_writer *writer, int number, const s
     writer->task->task.warn(
         &writer->task->task,
         "Partition %d of %s has lost records that its table has. From offset %" PRId64
-        " on it is read again, so those values of _kafka_offset may occur twice.%s",
+        " on it has new ones, so a value of _kafka_offset may occur twice.%s",
         number, writer->topic, finding->next.offset,
         may_skip ? " If producers set old timestamps, check that the records before that offset are not new."
                  : "");
@@ -52,7 +62,7 @@ static int follow_other_log(struct iceberg_writer *writer, int number, const str
 
     bool restarts = choice == NEW_TOPIC_RESTART;
     int64_t kept = bookmark->offset < finding->log_end ? bookmark->offset : finding->log_end;
-    *bookmark = sink_bookmark_at(restarts ? finding->log_start : kept);
+    *bookmark = sink_bookmark_at(restarts ? finding->log_start : kept, finding->leader_epoch);
     writer->task->task.warn(
         &writer->task->task,
         "As " ICEBERG_ON_NEW_TOPIC " asks, partition %d of %s is read from offset %" PRId64 ". %s", number,
@@ -69,7 +79,8 @@ static int follow_finding(struct iceberg_writer *writer, int number, const struc
     if (finding->verdict == SINK_LOG_IS_UNKNOWN || finding->verdict == SINK_LOG_IS_DIFFERENT)
         return follow_other_log(writer, number, finding, error);
 
-    if (finding->verdict != SINK_LOG_AGREES) warn_of_cut(writer, number, finding);
+    bool has_read_records = bookmark->offset - bookmark->gap > bookmark->first_offset;
+    if (finding->verdict != SINK_LOG_AGREES && has_read_records) warn_of_cut(writer, number, finding);
     *bookmark = finding->next;
     return 0;
 }
@@ -78,28 +89,35 @@ static int follow_finding(struct iceberg_writer *writer, int number, const struc
 
 /* A topic that a producer has filled again has only new timestamps, even if its values are the old ones. */
 static bool has_only_new_timestamps(const struct sink_topic *topic, const struct sink_finding *findings) {
-    for (int i = 0; i < topic->partitions_n; i++) {
-        int64_t next = findings[i].next.offset;
-        if (next > findings[i].log_start && next > topic->bookmarks[i].first_offset) return false;
-    }
+    for (int i = 0; i < topic->partitions_n; i++)
+        if (findings[i].has_old_records) return false;
     return true;
 }
 
 int iceberg_writer_align(struct iceberg_writer *writer, bool has_new_id, struct connect_error *error) {
     struct sink_topic topic = topic_of(writer);
     struct sink_finding *findings = xcalloc((size_t)topic.partitions_n, sizeof *findings);
+    int64_t began_ms = clock_mono_ms();
     int err = writer->task->check_bookmarks(writer->task, &topic, has_new_id, findings, error);
     bool is_refilled = !err && has_new_id && has_only_new_timestamps(&topic, findings);
 
     for (int i = 0; !err && i < topic.partitions_n; i++) {
         struct sink_finding *finding = &findings[i];
+        if (finding->verdict == SINK_LOG_UNCHECKED) continue;
+
         if (is_refilled && finding->verdict == SINK_LOG_SEEMS_CUT &&
             finding->log_end >= topic.bookmarks[i].offset)
             finding->verdict = SINK_LOG_IS_UNKNOWN;
         err = follow_finding(writer, i, finding, error);
+        writer->needs_check.at[i] = false;
+        writer->must_seek = true;
     }
 
-    writer->must_align = false;
+    int64_t now_ms = clock_mono_ms();
+    writer->align_at_ms = INT64_MAX;
+    vec_each (needs_check, &writer->needs_check)
+        if (*needs_check) writer->align_at_ms = now_ms + RETRY_MS + RETRY_FACTOR * (now_ms - began_ms);
+
     free(findings);
     return err;
 }

@@ -114,7 +114,6 @@ static int load_position(struct iceberg_writer *writer, const struct sink_positi
     if (err && err != OE_NOTFOUND) return err;
 
     bool has_new_position = err || !uuid_equal(&writer->position.topic_id, &writer->topic_id);
-    writer->must_align = !has_new_position;
     if (has_new_position) err = err ? adopt_table(writer, error) : follow_new_topic(writer, assigned, error);
     if (!err) err = iceberg_writer_begin_batch(writer, error);
     if (err) return err;
@@ -127,21 +126,21 @@ static int load_position(struct iceberg_writer *writer, const struct sink_positi
 
 int iceberg_writer_resume(struct iceberg_writer *writer, const struct sink_position *assigned, int n,
                           struct connect_error *error) {
-    int64_t leader_epochs = 0;
-    for (int i = 0; i < n; i++) leader_epochs += assigned[i].leader_epoch;
-
+    bool is_same_topic = uuid_equal(&writer->topic_id, &assigned->topic_id) && writer->partitions_n == n;
     writer->must_seek = true;
     writer->show_at_ms = 0;
-    if (uuid_equal(&writer->topic_id, &assigned->topic_id) && writer->partitions_n == n &&
-        writer->leader_epochs == leader_epochs)
-        return 0;
+
+    for (int i = 0; is_same_topic && i < n; i++) {
+        writer->needs_check.at[i] |= assigned[i].needs_check;
+        if (assigned[i].needs_check) writer->align_at_ms = 0;
+    }
 
     /* The batch may have records that the topic has lost. */
-    int err = iceberg_writer_commit(writer, error);
-    if (err) return err;
+    int err = !is_same_topic || !writer->align_at_ms ? iceberg_writer_commit(writer, error) : 0;
+    if (err || is_same_topic) return err;
 
     writer->topic_id = assigned->topic_id;
     writer->partitions_n = n;
-    writer->leader_epochs = leader_epochs;
+    iceberg_writer_doubt_position(writer);
     return load_position(writer, assigned, error);
 }

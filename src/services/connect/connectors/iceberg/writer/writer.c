@@ -20,6 +20,7 @@ struct iceberg_writer *iceberg_writer_create(struct sink_task *task, const struc
 void iceberg_writer_close(struct iceberg_writer *writer) {
     vec_free(&writer->stored_offsets);
     free(writer->status);
+    vec_free(&writer->needs_check);
     iceberg_position_free(&writer->position);
     iceberg_batch_free(&writer->batch);
     free(writer->base.position);
@@ -102,11 +103,12 @@ static void pass_gaps(struct iceberg_writer *writer) {
 int iceberg_writer_tick(struct iceberg_writer *writer, struct connect_error *error) {
     if (!writer->must_seek) pass_gaps(writer);
     int err = clock_mono_ms() >= writer->due_ms ? iceberg_writer_commit(writer, error) : 0;
-    if (!err && writer->must_align) err = iceberg_writer_align(writer, false, error);
+    if (!err && clock_mono_ms() >= writer->align_at_ms) err = iceberg_writer_align(writer, false, error);
     if (err) return err;
 
     for (int i = 0; writer->must_seek && i < writer->partitions_n; i++)
-        writer->task->seek(writer->task, writer->topic, i, writer->position.partitions.at[i].offset);
+        writer->task->seek(writer->task, writer->topic, i,
+                           writer->needs_check.at[i] ? -1 : writer->position.partitions.at[i].offset);
     writer->must_seek = false;
     return 0;
 }

@@ -21,7 +21,6 @@ struct iceberg_writer {
     char *topic;
     struct uuid topic_id;
     int partitions_n;
-    int64_t leader_epochs; /* their sum, when the topic was last assigned */
 
     struct iceberg_table table;
     struct iceberg_key_index index;
@@ -37,8 +36,11 @@ struct iceberg_writer {
     struct iceberg_position position;
     int64_t due_ms; /* monotonic time of the next commit; INT64_MAX: there is nothing to commit */
     bool has_new_misfits;
-    bool must_seek;  /* the task is not reading from `position`, so its records are ignored */
-    bool must_align; /* `position` has yet to be compared with the logs */
+    bool must_seek; /* the task is not reading from `position`, so its records are ignored */
+
+    /* A partition is not read while its position has yet to be compared with its log. */
+    VEC(bool) needs_check;
+    int64_t align_at_ms; /* monotonic time of the next comparison; INT64_MAX: none is needed */
 
     /* What users are shown: the table as it was last loaded. */
     char *status;
@@ -92,7 +94,9 @@ int iceberg_writer_resume(struct iceberg_writer *writer, const struct sink_posit
 
 /* Sets the position to the start or the end of the logs. */
 int iceberg_writer_start_position(struct iceberg_writer *writer, bool at_end, struct connect_error *error);
-/* Moves it back where a log has records before it that the table lacks, and then makes a commit due.
+/* Lets every partition need a check. */
+void iceberg_writer_doubt_position(struct iceberg_writer *writer);
+/* Moves the position back where a log has earlier records that the table lacks, and makes a commit due.
  * has_new_id: the position was made in a topic with another id. */
 int iceberg_writer_align(struct iceberg_writer *writer, bool has_new_id, struct connect_error *error);
 
