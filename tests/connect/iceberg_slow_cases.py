@@ -199,7 +199,7 @@ def a_partition_that_cannot_be_checked_waits_alone():
         shutil.rmtree(node.broker.data)
         shutil.move(node.path("older"), node.broker.data)
         node.start()
-        topic.cluster.transact("t", "open", b'{"n": -1}', None)
+        topic.cluster.transact("open", "t", b'{"n": -1}', None)
         topic.write("cde", now=NOON + 1)
         topic.write("f", partition=1)
         wait_for(lambda: node.ask("PUT", route("lake", "/resume"))[0] == 202, "the connector", PATIENCE)

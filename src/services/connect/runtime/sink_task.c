@@ -21,7 +21,8 @@ enum {
     SLICE_RECORDS_LEAST = 10,
     SLICE_RECORDS_FIRST = 500,
     SLICE_RECORDS = 20000,
-    COMMIT_MS = 5000, /* the rest of a poll that takes longer is fetched again */
+    SLICE_RECORDS_BUFFERED = 250, /* for a sink that only collects them: they stay in the processor's cache */
+    COMMIT_MS = 5000,             /* the rest of a poll that takes longer is fetched again */
     TICK_MS = 1000,
     TROUBLE_MS = 15000, /* a rebalance or an election may take this long before that is worth showing */
     WHERE_MAX = 340,
@@ -443,6 +444,8 @@ static bool look_after_pause(struct connect_run *run) {
 int connect_sink_task_run(struct connect_run *run, struct connect_error *error) {
     int64_t most = connect_config_number(&run->connector->common, "consumer.override.max.poll.records");
     if (most <= 0 || most > SLICE_RECORDS) most = SLICE_RECORDS;
+    if (run->connector->sink->owns_topics && most > SLICE_RECORDS_BUFFERED) most = SLICE_RECORDS_BUFFERED;
+
     struct sink_state state = {.run = run,
                                .sink = run->connector->sink,
                                .slice_records = most < SLICE_RECORDS_FIRST ? (int)most : SLICE_RECORDS_FIRST,

@@ -8,15 +8,17 @@
 
 enum {
     TEXT_MAX = 256 << 20,
-    READ_BYTES = 1 << 20,   /* of lines at a time, besides the longest */
+    READ_BYTES = 128 << 10, /* of lines at a time, besides the longest */
     GROUP_BYTES = 32 << 20, /* of a row group in memory */
     CHUNK_ROWS = 2048,      /* that DuckDB reads at once, if a row group has so many */
     CHUNK_BYTES_MAX = 128 << 20,
-    /* The most values in a column's dictionary. It takes time to find that a column has more, which pays off
-     * only for merged files, since those last. */
-    NEW_DICTIONARY = 4096,
-    MERGED_DICTIONARY = PARQUET_GROUP_ROWS / 5,
 };
+
+/* The most rows in a row group, and values in a column's dictionary. More of them take time and memory, which
+ * pays off only for merged files, since those last. */
+static const struct group_limits {
+    int rows, dictionary;
+} new_groups = {16 * CHUNK_ROWS, 4096}, merged_groups = {PARQUET_GROUP_ROWS, PARQUET_GROUP_ROWS / 5};
 
 /* ---- types ---- */
 
@@ -69,16 +71,16 @@ static struct strbuf begin_copy(void) {
     return statement;
 }
 
-static int finish_copy(struct parquet_process *process, struct iceberg_data_file *file, int dictionary,
-                       struct strbuf *statement, struct connect_error *error) {
+static int finish_copy(struct parquet_process *process, struct iceberg_data_file *file,
+                       struct group_limits most, struct strbuf *statement, struct connect_error *error) {
     int rows = (GROUP_BYTES / PARQUET_CELL_BYTES / file->schema->root->size / CHUNK_ROWS + 1) * CHUNK_ROWS;
     strbuf_adds(statement, ") TO ");
     parquet_quote(file->path, '\'', statement);
     strbuf_addf(statement,
                 " (FORMAT parquet, COMPRESSION '%s', USE_TMP_FILE false, RETURN_STATS, ROW_GROUP_SIZE %d, "
                 "ROW_GROUP_SIZE_BYTES %d, DICTIONARY_SIZE_LIMIT %d, WRITE_BLOOM_FILTER false, FIELD_IDS ",
-                file->codec, rows < PARQUET_GROUP_ROWS ? rows : PARQUET_GROUP_ROWS, GROUP_BYTES,
-                dictionary < rows / 5 ? dictionary : rows / 5);
+                file->codec, rows < most.rows ? rows : most.rows, GROUP_BYTES,
+                most.dictionary < rows / 5 ? most.dictionary : rows / 5);
     write_field_ids(file->schema->root, statement);
     strbuf_adds(statement, ")) SELECT json_array(count, column_statistics)::VARCHAR FROM written");
 
@@ -142,7 +144,7 @@ int iceberg_data_file_write(struct parquet_process *process, struct iceberg_data
     strbuf_adds(&statement, " FROM ");
     parquet_write_reader(lines_path, longest_line + READ_BYTES, &columns, &statement);
     strbuf_free(&columns);
-    return finish_copy(process, file, NEW_DICTIONARY, &statement, error);
+    return finish_copy(process, file, new_groups, &statement, error);
 }
 
 /* ---- merging ---- */
@@ -273,5 +275,5 @@ int iceberg_data_file_merge(struct parquet_process *process, struct iceberg_data
                     " WHERE (file_row_number * %d + file_index::BIGINT IN (SELECT d.pos::BIGINT * %d + "
                     "d.input::BIGINT FROM (%s) d)) IS NOT TRUE",
                     n, n, deleted);
-    return finish_copy(process, file, MERGED_DICTIONARY, &statement, error);
+    return finish_copy(process, file, merged_groups, &statement, error);
 }

@@ -29,6 +29,7 @@ struct row_writer {
     struct arena arena;
     int64_t item_fields;
     bool has_placeholder;
+    bool has_escapes; /* plain JSON has a backslash somewhere */
 };
 
 struct struct_writer {
@@ -97,14 +98,33 @@ static void write_label(const struct iceberg_field *field, struct strbuf *out) {
     strbuf_add(out, field->label.s, field->label.len);
 }
 
+/* For a few bytes, a call of memcpy takes longer than the copy. Returns the end of what it has written. */
+static inline char *copy_short(char *to, const char *from, size_t len) {
+    if (len > 16) return mempcpy(to, from, len);
+
+    if (len >= 8) {
+        memcpy(to, from, 8);
+        memcpy(to + len - 8, from + len - 8, 8);
+    } else if (len >= 4) {
+        memcpy(to, from, 4);
+        memcpy(to + len - 4, from + len - 4, 4);
+    } else if (len) {
+        to[0] = from[0];
+        to[len / 2] = from[len / 2];
+        to[len - 1] = from[len - 1];
+    }
+    return to + len;
+}
+
 /* Most cells take this way, so it asks for room only once. */
-static void write_cell_text(const struct iceberg_field *field, const char *text, size_t len,
-                            struct strbuf *out) {
-    char *room = strbuf_reserve(out, field->label.len + len);
+static inline void write_cell_text(const struct iceberg_field *field, const char *text, size_t len,
+                                   struct strbuf *out) {
+    size_t label_len = field->label.len;
+    char *room = strbuf_reserve(out, label_len + len);
     if (!room) return;
 
-    *(char *)mempcpy(mempcpy(room, field->label.s, field->label.len), text, len) = '\0';
-    out->len += field->label.len + len;
+    out->len += label_len + len;
+    *copy_short(copy_short(room, field->label.s, label_len), text, len) = '\0';
 }
 
 static void write_cell_integer(struct iceberg_field *field, int64_t number, struct strbuf *out) {
@@ -279,7 +299,7 @@ static void write_token(void *context, struct kstr name, const struct sql_token 
     if (writer->row->is_upsert && token_has_placeholder(writer, token)) writer->has_placeholder = true;
     if (writer->has_placeholder) return;
 
-    if (memchr(name.s, '\\', (size_t)name.len)) {
+    if (writer->has_escapes && memchr(name.s, '\\', (size_t)name.len)) {
         struct connect_value unescaped = {0};
         out->failed |= !parse_json(writer, (struct kstr){name.s - 1, name.len + 2}, &unescaped);
         name = unescaped.text;
@@ -312,6 +332,7 @@ static void write_value_columns(struct row_writer *writer, const struct connect_
     if (data->value.type == CONNECT_JSON && data->value.text.s[0] == '{') {
         size_t len = (size_t)data->value.text.len;
         const char *padded = sql_copy_padded(&writer->arena, data->value.text.s, len);
+        writer->has_escapes = memchr(data->value.text.s, '\\', len);
         if (!padded || !sql_members_each_raw(padded, len, write_token, &members)) writer->out->failed = true;
     } else {
         struct kstr name = KSTR(ICEBERG_VALUE_COLUMN);

@@ -34,16 +34,21 @@ static void stop_process(struct iceberg_workspace *workspace) {
     workspace->process = NULL;
 }
 
+/* The system may have cleaned the folder away since its last use. */
+static int make_folder(struct iceberg_workspace *workspace) {
+    int err = *workspace->dir.path ? 0 : private_dir_reserve(&workspace->dir, "ottla-parquet");
+    if (!err) err = fs_mkdir(fs_real(), workspace->dir.path);
+    return err == OE_EXISTS ? 0 : err;
+}
+
 int iceberg_workspace_prepare(struct iceberg_workspace *workspace, int64_t input_bytes,
                               struct connect_error *error) {
     workspace->used_ms = clock_mono_ms();
     if (workspace->process && input_bytes <= workspace->input_bytes) return 0;
     stop_process(workspace);
 
-    /* The system may have cleaned the folder away since the last job. */
-    int err = *workspace->dir.path ? 0 : private_dir_reserve(&workspace->dir, "ottla-parquet");
-    if (!err) err = fs_mkdir(fs_real(), workspace->dir.path);
-    if (err && err != OE_EXISTS) return fail_files(err, error);
+    int err = make_folder(workspace);
+    if (err) return fail_files(err, error);
 
     workspace->input_bytes = input_bytes + input_bytes / 8 + INPUT_BYTES_LEAST;
     workspace->started_ms = workspace->used_ms;
@@ -70,7 +75,7 @@ void iceberg_workspace_rest(struct iceberg_workspace *workspace) {
 
 char *iceberg_workspace_lasting_path(struct iceberg_workspace *workspace) {
     ASSERT(*workspace->dir.path);
-    return xasprintf("%s/keys-%" PRId64, workspace->dir.path, workspace->files++);
+    return xasprintf("%s/kept-%" PRId64, workspace->dir.path, workspace->files++);
 }
 
 const char *iceberg_workspace_temporary_path(struct iceberg_workspace *workspace) {
@@ -86,6 +91,22 @@ int iceberg_workspace_save(struct iceberg_workspace *workspace, struct strbuf *c
     *path = iceberg_workspace_temporary_path(workspace);
     int err = strbuf_ok(content) ? fs_replace(fs_real(), *path, strbuf_str(content), content->len) : OE_NOMEM;
     strbuf_free(content);
+    return err ? fail_files(err, error) : 0;
+}
+
+int iceberg_workspace_append(struct iceberg_workspace *workspace, struct strbuf *content, char **path,
+                             int64_t at, struct connect_error *error) {
+    bool is_new = !*path;
+    int err = is_new ? make_folder(workspace) : 0;
+    if (!err && is_new) *path = iceberg_workspace_lasting_path(workspace);
+
+    struct file *file = NULL;
+    if (!err) err = fs_open(fs_real(), *path, is_new ? FS_WRITE | FS_CREATE | FS_EXCL : FS_WRITE, &file);
+    if (!err && file_size(file) != at) err = OE_CORRUPT;
+    if (!err && content->len) err = file_pwrite(file, content->s, content->len, at);
+    file_unref(file);
+
+    strbuf_reset(content);
     return err ? fail_files(err, error) : 0;
 }
 

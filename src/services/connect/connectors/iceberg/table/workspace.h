@@ -38,6 +38,11 @@ const char *iceberg_workspace_temporary_path(struct iceberg_workspace *workspace
 int iceberg_workspace_save(struct iceberg_workspace *workspace, struct strbuf *content, const char **path,
                            struct connect_error *error);
 
+/* Writes the content at this place of a lasting file, and empties the buffer. If *path is NULL, it creates
+ * the file. It needs no job. */
+int iceberg_workspace_append(struct iceberg_workspace *workspace, struct strbuf *content, char **path,
+                             int64_t at, struct connect_error *error);
+
 /* A string literal for a statement. */
 const char *iceberg_workspace_quote(struct iceberg_workspace *workspace, const char *text);
 /* A list of n of them. */

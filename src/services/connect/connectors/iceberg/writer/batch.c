@@ -8,12 +8,15 @@
 
 enum {
     HOUR_MS = 3600000,
-    FILE_BYTES = 4096, /* what a file costs besides its lines, mostly for its entry in a manifest */
-    KEY_MAX = 8 << 20, /* bytes, for upserts: DuckDB limits a tombstone's line */
+    SAVE_BYTES = 256 << 10, /* of lines at a time, so that the same memory serves again */
+    FILE_BYTES = 4096,      /* what a file costs besides its lines, mostly for its entry in a manifest */
+    KEY_MAX = 8 << 20,      /* bytes, for upserts: DuckDB limits a tombstone's line */
 };
 
 struct pending_file {
     int64_t partition;
+    char *path; /* of its earlier lines; NULL: it has none */
+    int64_t saved_bytes;
     struct strbuf lines;
     size_t longest_line;
 };
@@ -26,19 +29,26 @@ struct keyed_row {
     uint32_t is_replaced : 1;
 };
 
-void iceberg_batch_init(struct iceberg_batch *batch, struct iceberg_schema *schema, enum object_period period,
-                        bool upserts) {
+void iceberg_batch_init(struct iceberg_batch *batch, struct iceberg_workspace *workspace,
+                        struct iceberg_schema *schema, enum object_period period, bool upserts) {
     ASSERT(!upserts || period == PERIOD_NONE);
-    *batch = (struct iceberg_batch){schema, .period = period, .upserts = upserts};
+    *batch = (struct iceberg_batch){schema, .workspace = workspace, .period = period, .upserts = upserts};
     hashmap_init(&batch->files, clock_entropy());
     arena_init(&batch->keys, SIZE_MAX);
     strbuf_init(&batch->key_text, OUTPUT_RECORD_MAX);
 }
 
+static void drop_lines(struct pending_file *file) {
+    if (file->path) fs_unlink(fs_real(), file->path);
+    free(file->path);
+    file->path = NULL;
+    strbuf_free(&file->lines);
+}
+
 void iceberg_batch_free(struct iceberg_batch *batch) {
     if (!batch->schema) return;
 
-    hashmap_each (struct pending_file, file, &batch->files) strbuf_free(&file->lines);
+    hashmap_each (struct pending_file, file, &batch->files) drop_lines(file);
     hashmap_free_with_values(&batch->files);
     vec_free(&batch->keyed_rows);
     arena_free(&batch->keys);
@@ -58,7 +68,7 @@ static struct pending_file *find_file(struct iceberg_batch *batch, int64_t times
     struct pending_file *file = hashmap_get(&batch->files, &partition, sizeof partition);
     if (!file) {
         file = xmalloc(sizeof *file);
-        *file = (struct pending_file){partition, {.limit = OBJECT_SIZE_MAX}};
+        *file = (struct pending_file){partition, .lines.limit = OBJECT_SIZE_MAX};
         hashmap_put(&batch->files, &file->partition, sizeof file->partition, file);
         if (batch->last_file) batch->bytes += FILE_BYTES;
     }
@@ -95,6 +105,13 @@ static int fail_memory(struct connect_error *error) {
                         "There is no memory for the next commit's rows. Lower file.max.bytes.");
 }
 
+static int save_lines(const struct iceberg_batch *batch, struct pending_file *file,
+                      struct connect_error *error) {
+    int64_t at = file->saved_bytes;
+    file->saved_bytes += (int64_t)file->lines.len;
+    return iceberg_workspace_append(batch->workspace, &file->lines, &file->path, at, error);
+}
+
 int iceberg_batch_add(struct iceberg_batch *batch, struct iceberg_row *row, struct connect_error *error) {
     const struct connect_record *record = row->record;
     row->is_upsert = batch->upserts;
@@ -114,8 +131,9 @@ int iceberg_batch_add(struct iceberg_batch *batch, struct iceberg_row *row, stru
     size_t len = file->lines.len - start;
     if (len > file->longest_line) file->longest_line = len;
     batch->bytes += len;
-    if (!batch->upserts) return 0;
+    if (!batch->upserts) return file->lines.len >= SAVE_BYTES ? save_lines(batch, file, error) : 0;
 
+    /* These lines stay in memory, because later rows may replace them. */
     struct kbytes key = {
         (const uint8_t *)arena_strndup(&batch->keys, (const char *)row->key.p, (size_t)row->key.len),
         row->key.len};
@@ -185,22 +203,22 @@ static int keep_latest_rows(struct iceberg_batch *batch, struct iceberg_workspac
 int iceberg_batch_write(struct iceberg_batch *batch, const struct iceberg_table *table,
                         struct iceberg_files *added, struct iceberg_upserts *upserts,
                         struct connect_error *error) {
-    struct iceberg_workspace *workspace = table->workspace;
+    struct iceberg_workspace *workspace = batch->workspace;
     if (!batch->bytes) return 0;
 
     int err = iceberg_workspace_prepare(workspace, (int64_t)batch->bytes, error);
     if (!err && batch->upserts) err = keep_latest_rows(batch, workspace, upserts, error);
 
     hashmap_each (struct pending_file, file, &batch->files) {
-        if (err || !file->lines.len) continue;
+        if (err || (!file->lines.len && !file->path)) continue;
 
-        const char *lines_path;
         struct iceberg_data_file data = iceberg_begin_data_file(table, batch->schema);
-        err = iceberg_workspace_save(workspace, &file->lines, &lines_path, error);
+        err = save_lines(batch, file, error);
+        strbuf_free(&file->lines);
         if (!err)
-            err = iceberg_data_file_write(workspace->process, &data, lines_path, file->longest_line, error);
+            err = iceberg_data_file_write(workspace->process, &data, file->path, file->longest_line, error);
         if (!err) err = iceberg_upload_data_file(table, &data, file->partition, added, error);
-        fs_unlink(fs_real(), lines_path);
+        drop_lines(file);
 
         if (!err && batch->upserts) {
             ASSERT(added->n == 1);

@@ -1,4 +1,5 @@
-/* The rows that wait in memory for a table's next commit. Threads and errors are as in table/table.h. */
+/* The rows that wait for a table's next commit, in memory or in the workspace's files.
+ * Threads and errors are as in table/table.h. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_WRITER_BATCH_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_WRITER_BATCH_H
 
@@ -8,9 +9,10 @@
 
 struct iceberg_batch {
     struct iceberg_schema *schema; /* the table's, with the columns that the rows have added */
-    size_t bytes;                  /* of memory; 0: it is empty */
+    size_t bytes;                  /* in both places; 0: it is empty */
 
     /* private */
+    struct iceberg_workspace *workspace;
     enum object_period period;
     bool upserts, truncates;
     struct hashmap files; /* by partition: the lines of a future data file */
@@ -21,8 +23,8 @@ struct iceberg_batch {
 };
 
 /* Takes over the schema. */
-void iceberg_batch_init(struct iceberg_batch *batch, struct iceberg_schema *schema, enum object_period period,
-                        bool upserts);
+void iceberg_batch_init(struct iceberg_batch *batch, struct iceberg_workspace *workspace,
+                        struct iceberg_schema *schema, enum object_period period, bool upserts);
 /* One that is all zeros is allowed, and it leaves one. */
 void iceberg_batch_free(struct iceberg_batch *batch);
 
