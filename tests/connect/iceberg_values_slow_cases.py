@@ -118,6 +118,29 @@ def plain_json_and_its_misfits():
 
 
 @case(seconds=300, needs=())
+def flat_and_nested_files_have_the_same_values():
+    """DuckDB parses a file's lines only if they have nested values, such as a header. Otherwise ottla does."""
+    columns = {
+        "n": ("int64", [-2**63, 2**63 - 1, 10**18 - 1]), "i": ("int32", [-2**31, 2**31 - 1]), "b": ("boolean", [True, False]),
+        "x": ("double", [-0.0, 5e-324, 1.7976931348623157e308, 0.1 + 0.2, 1e22, 123456.789, "NaN", "Infinity", "-Infinity"]),
+        "f": ("float", [0.1, 1e-45, 3.4028234e38, "NaN", "-Infinity"]), "d": (decimal(2), [-0.01, 10**35]),
+        "s": ("string", ["", "NaN", "null", "\0\n\\\"", "é\U0010ffff", "long" * 200000]), "y": ("bytes", ["", "AP8="]),
+        "day": (logical("int32", "Date"), [-719162, 2932896]), "time": (logical("int32", "Time"), [0, 86399999]),
+        "at": (logical("int64", "Timestamp"), [-1, 253402300799999]),
+    }  # fmt: skip
+    schema = struct(**{name: kind for name, (kind, _) in columns.items()})
+    payloads = [{name: value} for name, (_, values) in columns.items() for value in values]
+    with ConnectNode() as node:
+        table = Table(node, SCHEMAS)
+        for headers in [], [("h", b"")]:
+            table.send(*((None, {"schema": schema, "payload": payload}, headers) for payload in payloads))
+
+        cells = table.cells()
+        equal([list(row) for row in cells], [list(payload) for payload in payloads] * 2, "the columns that have values")
+        equal(repr(cells[: len(payloads)]), repr(cells[len(payloads) :]), "the values")
+
+
+@case(seconds=300, needs=())
 def odd_names():
     names = ["a.b", ".", "a b", "it's", 'say "a"', "`", "\\", "1", "größe", "a\u00a0b", "$1", "*", "select", "filename", "file_index",
              "file_row_number", "__duckdb_field_id", "__filename", "input", "pos", "d", "x" * 600]  # fmt: skip

@@ -13,6 +13,7 @@
 #include "base/io/process.h"
 #include "base/io/socket.h"
 #include "base/mem.h"
+#include "services/connect/connectors/parquet/flat_lines.h"
 #include "services/sql/engine/engine.h"
 #include "services/sql/libraries/confinement.h"
 #include "services/sql/libraries/libraries.h"
@@ -32,6 +33,7 @@ struct request {
     int64_t input_bytes;
     size_t len;
     bool wants_result;
+    bool has_lines; /* a struct flat_lines follows the statement */
 };
 
 struct response {
@@ -142,10 +144,15 @@ int parquet_process_run(void) {
 
     while (receive_bytes(&parent, &request, sizeof request) &&
            receive_text(&parent, request.len, &statement)) {
+        struct flat_lines lines;
+        if (request.has_lines && !receive_bytes(&parent, &lines, sizeof lines)) break;
+
         strbuf_reset(&result);
         if (!engine && !response.err)
             response.err = open_engine(folder, &spill, request.input_bytes, &engine, &response.error);
-        if (!response.err)
+        if (!response.err && request.has_lines)
+            response.err = flat_lines_query(engine, &lines, statement.s, &result, &response.error);
+        else if (!response.err)
             response.err =
                 sql_engine_run(engine, statement.s, request.wants_result ? &result : NULL, &response.error);
 
@@ -200,15 +207,22 @@ static int fail_statement(const struct sql_error *failure, struct connect_error 
 
 int parquet_process_query(struct parquet_process *process, const char *statement, struct strbuf *result,
                           struct connect_error *error) {
-    ASSERT(process->pid);
+    return parquet_process_query_lines(process, NULL, statement, result, error);
+}
+
+int parquet_process_query_lines(struct parquet_process *process, const struct flat_lines *lines,
+                                const char *statement, struct strbuf *result, struct connect_error *error) {
+    ASSERT(process->pid && (result || !lines));
     struct request request;
     memset(&request, 0, sizeof request); /* its padding is sent too */
     request.input_bytes = process->input_bytes;
     request.len = strlen(statement);
     request.wants_result = result != NULL;
+    request.has_lines = lines != NULL;
 
     struct response response;
     if (send_bytes(process, &request, sizeof request) && send_bytes(process, statement, request.len) &&
+        (!lines || send_bytes(process, lines, sizeof *lines)) &&
         receive_bytes(process, &response, sizeof response)) {
         if (response.err) return fail_statement(&response.error, error);
         if (!result || receive_text(process, response.len, result)) return 0;

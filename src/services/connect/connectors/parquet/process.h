@@ -7,6 +7,7 @@
 #include "base/strbuf.h"
 #include "services/connect/interfaces/task.h"
 
+struct flat_lines;
 struct parquet_process;
 
 /* With this option, `ottla web` calls parquet_process_run. */
@@ -25,6 +26,9 @@ int parquet_process_start(struct connect_task *task, const char *folder, int64_t
  * process can only be stopped. */
 int parquet_process_query(struct parquet_process *process, const char *statement, struct strbuf *result,
                           struct connect_error *error);
+/* The same for a statement that reads these lines (flat_lines.h), and has a result. NULL: it reads none. */
+int parquet_process_query_lines(struct parquet_process *process, const struct flat_lines *lines,
+                                const char *statement, struct strbuf *result, struct connect_error *error);
 /* Raises the memory limit, or lowers it again. Joins and sorts take what they may before they spill. A copy
  * takes only what its rows need, but cannot spill those. */
 int parquet_process_set_headroom(struct parquet_process *process, bool has_headroom,

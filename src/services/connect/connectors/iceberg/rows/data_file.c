@@ -2,13 +2,16 @@
  * the fields inside them by their names. */
 #include "services/connect/connectors/iceberg/rows/data_file.h"
 
+#include <stdio.h>
+
 #include "services/connect/connectors/iceberg/format/field.h"
 #include "services/connect/connectors/iceberg/rows/bounds.h"
+#include "services/connect/connectors/parquet/flat_lines.h"
 #include "services/connect/connectors/parquet/values.h"
 
 enum {
     TEXT_MAX = 256 << 20,
-    READ_BYTES = 128 << 10, /* of lines at a time, besides the longest */
+    READ_BYTES = 1 << 20,   /* of lines at a time, besides the longest */
     GROUP_BYTES = 32 << 20, /* of a row group in memory */
     CHUNK_ROWS = 2048,      /* that DuckDB reads at once, if a row group has so many */
     CHUNK_BYTES_MAX = 128 << 20,
@@ -53,11 +56,13 @@ static void write_field_ids(const struct iceberg_field *parent, struct strbuf *o
 
 /* ---- writing ---- */
 
-/* Runs a statement that gives JSON. */
-static int query_json(struct parquet_process *process, const struct strbuf *statement, struct arena *arena,
-                      const struct jvalue **out, struct connect_error *error) {
+/* Runs a statement that gives JSON. lines: those that it reads, or NULL. */
+static int query_json(struct parquet_process *process, const struct flat_lines *lines,
+                      const struct strbuf *statement, struct arena *arena, const struct jvalue **out,
+                      struct connect_error *error) {
     struct strbuf result = {.limit = TEXT_MAX};
-    int err = strbuf_ok(statement) ? parquet_process_query(process, statement->s, &result, error) : 0;
+    int err =
+        strbuf_ok(statement) ? parquet_process_query_lines(process, lines, statement->s, &result, error) : 0;
     *out = err ? NULL : jvalue_load(result.s, result.len, (struct jvalue_rules){0}, arena, NULL);
     if (!err && !*out) err = connect_fail(error, OE_AGAIN, "Cannot read the description of a Parquet file.");
 
@@ -71,8 +76,9 @@ static struct strbuf begin_copy(void) {
     return statement;
 }
 
-static int finish_copy(struct parquet_process *process, struct iceberg_data_file *file,
-                       struct group_limits most, struct strbuf *statement, struct connect_error *error) {
+static int finish_copy(struct parquet_process *process, const struct flat_lines *lines,
+                       struct iceberg_data_file *file, struct group_limits most, struct strbuf *statement,
+                       struct connect_error *error) {
     int rows = (GROUP_BYTES / PARQUET_CELL_BYTES / file->schema->root->size / CHUNK_ROWS + 1) * CHUNK_ROWS;
     strbuf_adds(statement, ") TO ");
     parquet_quote(file->path, '\'', statement);
@@ -88,7 +94,7 @@ static int finish_copy(struct parquet_process *process, struct iceberg_data_file
     const struct jvalue *written = NULL;
     arena_init(&arena, SIZE_MAX);
     int err = parquet_process_set_headroom(process, true, error);
-    if (!err) err = query_json(process, statement, &arena, &written, error);
+    if (!err) err = query_json(process, lines, statement, &arena, &written, error);
     if (!err) err = parquet_process_set_headroom(process, false, error);
     strbuf_free(statement);
 
@@ -131,6 +137,40 @@ static void select_column(const struct iceberg_schema *schema, const struct iceb
     strbuf_addf(out, " AS \"%s\"", field->stored.s);
 }
 
+static uint32_t flat_type_of(enum iceberg_type type) {
+    switch (type) {
+    case ICEBERG_BOOLEAN: return SQL_BOOL;
+    case ICEBERG_INT:
+    case ICEBERG_LONG:
+    case ICEBERG_TIMESTAMP:
+    case ICEBERG_TIMESTAMPTZ: return SQL_INT8;
+    case ICEBERG_FLOAT:
+    case ICEBERG_DOUBLE: return SQL_FLOAT8;
+    default: return SQL_TEXT;
+    }
+}
+
+/* false: they have nested values, or too many members. */
+static bool describe_flat_lines(const struct iceberg_field *root, const char *path,
+                                struct flat_lines *lines) {
+    for (int i = 0; i < root->children.n; i++) {
+        const struct iceberg_field *field = root->children.at[i];
+        if (!field->has_cells) continue;
+        if (iceberg_type_is_nested(field->type) || lines->members_n == FLAT_LINES_MEMBERS_MAX) return false;
+
+        struct flat_member *member = &lines->members[lines->members_n++];
+        snprintf(member->name, sizeof member->name, "%d", field->id);
+        member->type = flat_type_of(field->type);
+    }
+    return snprintf(lines->path, sizeof lines->path, "%s", path) < (int)sizeof lines->path;
+}
+
+static void write_flat_reader(const struct flat_lines *lines, struct strbuf *out) {
+    for (int i = 0; i < lines->members_n; i++)
+        strbuf_addf(out, "%s c%d AS \"%s\"", i ? "," : "(SELECT", i, lines->members[i].name);
+    strbuf_adds(out, " FROM " FLAT_LINES_TABLE ")");
+}
+
 int iceberg_data_file_write(struct parquet_process *process, struct iceberg_data_file *file,
                             const char *lines_path, size_t longest_line, struct connect_error *error) {
     const struct iceberg_field *root = file->schema->root;
@@ -142,9 +182,14 @@ int iceberg_data_file_write(struct parquet_process *process, struct iceberg_data
     }
 
     strbuf_adds(&statement, " FROM ");
-    parquet_write_reader(lines_path, longest_line + READ_BYTES, &columns, &statement);
+    struct flat_lines lines = {0};
+    bool is_flat = describe_flat_lines(root, lines_path, &lines);
+    if (is_flat)
+        write_flat_reader(&lines, &statement);
+    else
+        parquet_write_reader(lines_path, longest_line + READ_BYTES, &columns, &statement);
     strbuf_free(&columns);
-    return finish_copy(process, file, new_groups, &statement, error);
+    return finish_copy(process, is_flat ? &lines : NULL, file, new_groups, &statement, error);
 }
 
 /* ---- merging ---- */
@@ -237,7 +282,7 @@ int iceberg_data_file_can_merge(struct parquet_process *process, const struct ic
     struct arena arena;
     const struct jvalue *file;
     arena_init(&arena, SIZE_MAX);
-    int err = query_json(process, &statement, &arena, &file, error);
+    int err = query_json(process, NULL, &statement, &arena, &file, error);
     strbuf_free(&statement);
 
     struct comparison comparison = {jvalue_item(file, 0)};
@@ -275,5 +320,5 @@ int iceberg_data_file_merge(struct parquet_process *process, struct iceberg_data
                     " WHERE (file_row_number * %d + file_index::BIGINT IN (SELECT d.pos::BIGINT * %d + "
                     "d.input::BIGINT FROM (%s) d)) IS NOT TRUE",
                     n, n, deleted);
-    return finish_copy(process, file, merged_groups, &statement, error);
+    return finish_copy(process, NULL, file, merged_groups, &statement, error);
 }
