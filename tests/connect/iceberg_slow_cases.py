@@ -149,6 +149,14 @@ def a_topic_is_created_again():
         topic.check_rows(read(node))
         node.wait_trace("lake", "is read from offset 4")
 
+        # It ends before the offset at which the table began to read the last one.
+        stop(node)
+        create_again()
+        topic.write("jk", now=NOON + 4)
+        node.resume("lake")
+        wait_records(node, 11)
+        topic.check_rows(read(node))
+
 
 @case(seconds=300, needs=())
 def the_node_is_restored_from_an_older_disk():
@@ -224,7 +232,7 @@ def timestamps_in_the_future_repeat_nothing():
         topic.cluster.produce("t", b"{no JSON", partition=1, now=soon)
         node.wait_records("dead", 1)
 
-        # A rebalance commits what the task has.
+        # A new partition makes the task commit what it has.
         topic.cluster.insist("CreatePartitions", 1, topics=[{"name": "t", "count": 3, "assignments": None}], timeoutMs=30000)
         wait_records(node, 1)
         node.change("lake", {"iceberg.control.commit.interval-ms": 100})

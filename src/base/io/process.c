@@ -86,7 +86,7 @@ void process_keep_one_heap(void) {
     mallopt(M_ARENA_MAX, 1);
 
     /* glibc keeps twice the largest block that was freed. With less, each batch would fault its pages in
- * again. To set that limit with mallopt would stop it from growing. */
+     * again. To set that limit with mallopt would stop it from growing. */
     void *volatile block = malloc(4 << 20);
     free(block);
 #endif

@@ -31,7 +31,7 @@ double connect_json_read_real(struct kstr number) {
 }
 
 /* Would the real be written as the same number? */
-static bool keeps_json_exact(const struct jvalue *number, double real) {
+static bool keeps_digits(const struct jvalue *number, double real) {
     enum { DIGITS_ALWAYS_KEPT = 15, DIGITS_MAX = 17 };
     struct decimal written = decimal_of(number);
 
@@ -56,7 +56,7 @@ static struct connect_value read_number(const struct jvalue *number) {
 
     if (!jvalue_is_integer(number)) {
         double real = connect_json_read_real(text);
-        if (keeps_json_exact(number, real)) return (struct connect_value){CONNECT_FLOAT64, .real = real};
+        if (keeps_digits(number, real)) return (struct connect_value){CONNECT_FLOAT64, .real = real};
     }
     return (struct connect_value){CONNECT_NUMBER, .text = text};
 }

@@ -214,13 +214,12 @@ static bool ask_offsets(const struct topic_check *check, int64_t which, struct o
     for (int i = 0; i < n; i++)
         out[i] =
             (struct offset_at){positions[i].topic, i, is_due(check, i) ? positions[i].leader : -1, which};
-    return !offsets_ask(&check->reader->run->admin, out, n, false);
+    return !offsets_try(&check->reader->run->admin, out, n);
 }
 
 static int16_t check_topic(const struct topic_check *check) {
     struct connect_sink_reader *reader = check->reader;
     const struct sink_topic *topic = check->topic;
-    if (!uuid_equal(&check->positions->topic_id, &topic->id)) return KERR_UNKNOWN_TOPIC_ID;
     if (!ask_offsets(check, OFFSET_EARLIEST, check->starts) ||
         !ask_offsets(check, OFFSET_LATEST, check->ends))
         return KERR_NETWORK_EXCEPTION;
@@ -232,12 +231,12 @@ static int16_t check_topic(const struct topic_check *check) {
         finding->log_start = check->starts[i].offset;
         finding->log_end = check->ends[i].offset;
         int16_t code = check->starts[i].error ?: check->ends[i].error;
+        if (!uuid_equal(&check->positions[i].topic_id, &topic->id)) code = KERR_UNKNOWN_TOPIC_ID;
         if (!code)
             code = check_partition(reader, &check->positions[i], topic->bookmarks[i], check->has_new_id,
                                    finding);
         if (!code) continue;
-        if (check->has_new_id || code == KERR_NETWORK_EXCEPTION || connect_cluster_is_refusal(code))
-            return code;
+        if (check->has_new_id || connect_cluster_is_refusal(code)) return code;
 
         /* One partition must not hold up the others. */
         check->positions[i].leader = -1;

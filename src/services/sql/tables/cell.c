@@ -86,7 +86,7 @@ static bool is_zero(const struct sql_token *number) {
 
 /* Is the double right to the number's last digit? So it is for every number that was printed from a double,
  * but not for 99999999999999.99. */
-static bool keeps_json_exact(const struct sql_token *number, double value) {
+static bool keeps_digits(const struct sql_token *number, double value) {
     struct decimal decimal =
         decimal_of(&(struct jvalue){J_NUMBER, (uint32_t)number->len, .text = number->text});
     if (decimal.count <= DBL_DIG) return true;
@@ -125,7 +125,7 @@ static bool read_real(const struct sql_token *token, const struct sql_cell_form 
     }
 
     *out = is_single ? strtof(token->text, NULL) : strtod(token->text, NULL);
-    return isfinite(*out) && (*out != 0 || is_zero(token)) && (has_schema || keeps_json_exact(token, *out));
+    return isfinite(*out) && (*out != 0 || is_zero(token)) && (has_schema || keeps_digits(token, *out));
 }
 
 /* ---- texts and bytes ---- */

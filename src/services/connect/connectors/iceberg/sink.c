@@ -1,4 +1,4 @@
-/* IcebergSink. A task has a writer for each of its topics. It bounds their memory, and lets them take turns
+/* IcebergSink. A task has a writer for each of its topics. It bounds their buffers, and lets them take turns
  * at maintenance. */
 #include "base/io/clock.h"
 #include "base/mem.h"

@@ -110,6 +110,11 @@ int iceberg_workspace_append(struct iceberg_workspace *workspace, struct strbuf 
     return err ? fail_files(err, error) : 0;
 }
 
+bool iceberg_workspace_is_short_of_space(const struct iceberg_workspace *workspace) {
+    enum { FREE_BYTES_LEAST = 1 << 30 };
+    return private_dir_is_crowding(&workspace->dir, FREE_BYTES_LEAST);
+}
+
 /* ---- statements ---- */
 
 /* Frees the buffer. */

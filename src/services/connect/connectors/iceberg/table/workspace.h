@@ -1,5 +1,6 @@
 /* Where a task works on Parquet: a private folder, and DuckDB's process. The work comes in jobs, such as one
- * commit. Texts and temporary files last until their job ends. Threads and errors are as in table.h. */
+ * commit. Texts and temporary files last until their job ends. Lasting files hold waiting rows and key
+ * indexes. Threads and errors are as in table.h. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_TABLE_WORKSPACE_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_TABLE_WORKSPACE_H
 
@@ -42,6 +43,9 @@ int iceberg_workspace_save(struct iceberg_workspace *workspace, struct strbuf *c
  * the file. It needs no job. */
 int iceberg_workspace_append(struct iceberg_workspace *workspace, struct strbuf *content, char **path,
                              int64_t at, struct connect_error *error);
+
+/* Should what can wait in memory stay there, to leave room for the jobs' files? */
+bool iceberg_workspace_is_short_of_space(const struct iceberg_workspace *workspace);
 
 /* A string literal for a statement. */
 const char *iceberg_workspace_quote(struct iceberg_workspace *workspace, const char *text);

@@ -39,8 +39,8 @@ static void warn_of_cut(const struct iceberg_writer *writer, int number, const s
     bool may_skip = finding->verdict == SINK_LOG_SEEMS_CUT && finding->next.offset > finding->log_start;
     writer->task->task.warn(
         &writer->task->task,
-        "Partition %d of %s has lost records that its table has. From offset %" PRId64
-        " on it has new ones, so a value of _kafka_offset may occur twice.%s",
+        "Partition %d of %s has lost offsets that its table has passed. From offset %" PRId64
+        " on it has new records, so a value of _kafka_offset may occur twice.%s",
         number, writer->topic, finding->next.offset,
         may_skip ? " If producers set old timestamps, check that the records before that offset are not new."
                  : "");
@@ -72,43 +72,67 @@ static int follow_other_log(struct iceberg_writer *writer, int number, const str
     return 0;
 }
 
+static bool changes_bookmark(const struct sink_finding *finding, const struct sink_bookmark *bookmark) {
+    if (finding->verdict == SINK_LOG_AGREES) return finding->next.offset != bookmark->offset;
+    return finding->verdict != SINK_LOG_UNCHECKED;
+}
+
 static int follow_finding(struct iceberg_writer *writer, int number, const struct sink_finding *finding,
                           struct connect_error *error) {
     struct sink_bookmark *bookmark = &writer->position.partitions.at[number];
-    if (finding->verdict != SINK_LOG_AGREES || finding->next.offset != bookmark->offset) writer->due_ms = 0;
+    if (changes_bookmark(finding, bookmark)) writer->due_ms = 0;
     if (finding->verdict == SINK_LOG_IS_UNKNOWN || finding->verdict == SINK_LOG_IS_DIFFERENT)
         return follow_other_log(writer, number, finding, error);
 
-    bool has_read_records = bookmark->offset - bookmark->gap > bookmark->first_offset;
-    if (finding->verdict != SINK_LOG_AGREES && has_read_records) warn_of_cut(writer, number, finding);
+    if (finding->verdict != SINK_LOG_AGREES) warn_of_cut(writer, number, finding);
     *bookmark = finding->next;
     return 0;
 }
 
 /* ---- all ---- */
 
-/* A topic that a producer has filled again has only new timestamps, even if its values are the old ones. */
-static bool has_only_new_timestamps(const struct sink_topic *topic, const struct sink_finding *findings) {
+/* A topic that a producer has filled again has only new timestamps, even if its values are the old ones. A
+ * partition that reaches its bookmark may then be a copy. */
+static void allow_for_refill(const struct sink_topic *topic, struct sink_finding *findings) {
     for (int i = 0; i < topic->partitions_n; i++)
-        if (findings[i].has_old_records) return false;
-    return true;
+        if (findings[i].has_old_records) return;
+
+    for (int i = 0; i < topic->partitions_n; i++) {
+        struct sink_finding *finding = &findings[i];
+        if (finding->verdict != SINK_LOG_SEEMS_CUT) continue;
+
+        if (finding->log_end >= topic->bookmarks[i].offset)
+            finding->verdict = SINK_LOG_IS_UNKNOWN;
+        else if (topic->bookmarks[i].newest_ms >= 0)
+            finding->next = sink_bookmark_at(finding->log_start, finding->leader_epoch);
+    }
+}
+
+static int check_position(struct iceberg_writer *writer, bool has_new_id, struct sink_finding *findings,
+                          struct connect_error *error) {
+    struct sink_topic topic = topic_of(writer);
+    int err = writer->task->check_bookmarks(writer->task, &topic, has_new_id, findings, error);
+    if (!err && has_new_id) allow_for_refill(&topic, findings);
+    return err;
 }
 
 int iceberg_writer_align(struct iceberg_writer *writer, bool has_new_id, struct connect_error *error) {
-    struct sink_topic topic = topic_of(writer);
-    struct sink_finding *findings = xcalloc((size_t)topic.partitions_n, sizeof *findings);
+    int n = writer->partitions_n;
+    struct sink_finding *findings = xcalloc((size_t)n, sizeof *findings);
     int64_t began_ms = clock_mono_ms();
-    int err = writer->task->check_bookmarks(writer->task, &topic, has_new_id, findings, error);
-    bool is_refilled = !err && has_new_id && has_only_new_timestamps(&topic, findings);
+    int err = check_position(writer, has_new_id, findings, error);
 
-    for (int i = 0; !err && i < topic.partitions_n; i++) {
-        struct sink_finding *finding = &findings[i];
-        if (finding->verdict == SINK_LOG_UNCHECKED) continue;
+    /* A batch never goes backwards, or its rows could end at the position that they began at. */
+    bool has_changes = false;
+    for (int i = 0; !err && i < n; i++)
+        has_changes |= changes_bookmark(&findings[i], &writer->position.partitions.at[i]);
+    if (has_changes && writer->batch.bytes)
+        err = iceberg_writer_commit(writer, error) ?: check_position(writer, has_new_id, findings, error);
 
-        if (is_refilled && finding->verdict == SINK_LOG_SEEMS_CUT &&
-            finding->log_end >= topic.bookmarks[i].offset)
-            finding->verdict = SINK_LOG_IS_UNKNOWN;
-        err = follow_finding(writer, i, finding, error);
+    for (int i = 0; !err && i < n; i++) {
+        if (findings[i].verdict == SINK_LOG_UNCHECKED) continue;
+
+        err = follow_finding(writer, i, &findings[i], error);
         writer->needs_check.at[i] = false;
         writer->must_seek = true;
     }

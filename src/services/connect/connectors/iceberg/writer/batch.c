@@ -112,6 +112,13 @@ static int save_lines(const struct iceberg_batch *batch, struct pending_file *fi
     return iceberg_workspace_append(batch->workspace, &file->lines, &file->path, at, error);
 }
 
+static int save_lines_early(struct iceberg_batch *batch, struct pending_file *file,
+                            struct connect_error *error) {
+    if (!batch->stays_in_memory)
+        batch->stays_in_memory = iceberg_workspace_is_short_of_space(batch->workspace);
+    return batch->stays_in_memory ? 0 : save_lines(batch, file, error);
+}
+
 int iceberg_batch_add(struct iceberg_batch *batch, struct iceberg_row *row, struct connect_error *error) {
     const struct connect_record *record = row->record;
     row->is_upsert = batch->upserts;
@@ -131,7 +138,7 @@ int iceberg_batch_add(struct iceberg_batch *batch, struct iceberg_row *row, stru
     size_t len = file->lines.len - start;
     if (len > file->longest_line) file->longest_line = len;
     batch->bytes += len;
-    if (!batch->upserts) return file->lines.len >= SAVE_BYTES ? save_lines(batch, file, error) : 0;
+    if (!batch->upserts) return file->lines.len >= SAVE_BYTES ? save_lines_early(batch, file, error) : 0;
 
     /* These lines stay in memory, because later rows may replace them. */
     struct kbytes key = {

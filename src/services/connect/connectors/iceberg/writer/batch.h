@@ -14,7 +14,7 @@ struct iceberg_batch {
     /* private */
     struct iceberg_workspace *workspace;
     enum object_period period;
-    bool upserts, truncates;
+    bool upserts, truncates, stays_in_memory;
     struct hashmap files; /* by partition: the lines of a future data file */
     struct pending_file *last_file;
     VEC(struct keyed_row) keyed_rows; /* only for upserts */

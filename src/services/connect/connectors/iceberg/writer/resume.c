@@ -135,9 +135,10 @@ int iceberg_writer_resume(struct iceberg_writer *writer, const struct sink_posit
         if (assigned[i].needs_check) writer->align_at_ms = 0;
     }
 
-    /* The batch may have records that the topic has lost. */
-    int err = !is_same_topic || !writer->align_at_ms ? iceberg_writer_commit(writer, error) : 0;
-    if (err || is_same_topic) return err;
+    if (is_same_topic) return 0;
+
+    int err = iceberg_writer_commit(writer, error);
+    if (err) return err;
 
     writer->topic_id = assigned->topic_id;
     writer->partitions_n = n;
