@@ -16,6 +16,8 @@ from share import (
     summary,
 )
 
+PATIENCE = 60  # seconds
+
 
 def delete(peer, v, *groups):
     return peer.call("DeleteGroups", v, groupsNames=list(groups))
@@ -23,9 +25,7 @@ def delete(peer, v, *groups):
 
 def states(peer, group, n):
     """Waits until the group has states for this many topics."""
-    wait_for(
-        lambda: len(describe_all(peer, group)["groups"][0]["topics"]) == n, f"{peer.kind}: {n} topics with states"
-    )
+    wait_for(lambda: len(describe_all(peer, group)["groups"][0]["topics"]) == n, f"{peer.kind}: {n} topics with states", PATIENCE)
 
 
 def described(peer, group):
@@ -89,9 +89,11 @@ def of_several_kinds(peer):
     yield "none left", listed(peer)
 
 
-@exchange()
+@exchange(seconds=240)
 def after_their_topics(peer):
     """When a topic is deleted, its states are, too. The others are deleted with the group."""
+    # If a description meets a topic that has just been deleted, Kafka backs off for 15 seconds or more before it answers.
+    peer.connection = peer.connect(seconds=PATIENCE)
     for kept in (1, 0):
         group, one, other = (peer.name(f"{n}-{kept}") for n in ("g", "one", "other"))
         ids = [peer.topic_id(peer.create(t, 2)) for t in (one, other)]
