@@ -114,7 +114,8 @@ TIERING = {
         "return unknown ? KERR_OFFSET_OUT_OF_RANGE :", "T3"),
     "the store is called with the log's lock": (
         "src/node/server/tiering/copy.c", "    int err = check_store(t, view, offset, problem);",
-        "    log_lock(current.log);\n    int err = check_store(t, view, offset, problem);\n    log_unlock(current.log);", "T4"),
+        "    log_lock(current.log);\n    int err = check_store(t, view, offset, problem);\n    log_unlock(current.log);", "T4",
+        "src/base/io/sim/sim.c", "ASSERT(!holds_up_readers);", ""),  # this rule would end the run before T4
     "the objects of a deleted topic stay": (
         "src/node/server/tiering/sweep.c", "fate = topic ? TOPIC_STAYS : TOPIC_GONE;", "fate = TOPIC_STAYS;", "T5"),
 }
