@@ -1,6 +1,7 @@
 """The processes that a node or a web process has started, and the metrics that tell of them."""
 
 import contextlib
+import glob
 import os
 import pathlib
 import re
@@ -13,7 +14,7 @@ from lib.case import processor_seconds, running
 
 def children(pid: int) -> list[int]:
     found = []
-    for thread in pathlib.Path(f"/proc/{pid}/task").glob("*"):
+    for thread in map(pathlib.Path, glob.glob(f"/proc/{pid}/task/*")):  # Path.glob raises if the process ends meanwhile
         with contextlib.suppress(OSError):  # the thread has ended
             found += map(int, (thread / "children").read_text(encoding="ascii").split())
     return [child for child in found if running(child)]
