@@ -106,6 +106,7 @@ void node_publish(struct node *n, const struct image_delta *delta) {
     if (n->control->active) count_unclean_elections(n, delta);
     remember_changes(n, delta);
     warn_of_unsupported_settings(delta);
+    if (n->tiering) tiering_metadata_will_change(n->tiering);
     bool new_defaults = dynamic_config_apply(n, delta);
     isr_story_apply(n, partitions->replicas, delta);
     if (n->producer_ids) producer_ids_apply(n->producer_ids, delta);

@@ -183,6 +183,8 @@ struct tiering {
     _Atomic int64_t scan_at_ms;        /* when it looks for them again; monotonic */
     int64_t tidy_at_ms;                /* the sweep's; monotonic */
     _Atomic bool changed;              /* the metadata */
+    _Atomic bool is_publishing;        /* a change of the metadata */
+    _Atomic uint64_t changes_published;
 
     struct mutex lock;
     struct cond wake;         /* a call has its answer, or the part stops */

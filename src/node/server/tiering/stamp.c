@@ -211,6 +211,8 @@ int stamps_list(struct tiering *t, struct remote_partitions *partitions, struct 
 struct settings {
     struct stamp stamp;                    /* without a number */
     struct remote_decisions about_default; /* of the cluster */
+    /* They were read during a change, so a shorter retention may still lack its decision. */
+    bool may_be_torn;
 };
 
 static enum limit_source find_source(const struct image *image, const char *topic, const char *key) {
@@ -222,6 +224,7 @@ static enum limit_source find_source(const struct image *image, const char *topi
 
 /* A mirror's are those that will apply when it has ended. false: the topic is gone, or not tiered. */
 static bool read_settings(struct tiering *t, const struct tier *tier, struct settings *now) {
+    uint64_t changes_published = t->changes_published;
     struct image *image = node_image(t->node);
     struct config *config = node_config(t->node);
     const struct topic *topic = image_topic_by_id(image, &tier->stored.topic_id);
@@ -237,6 +240,7 @@ static bool read_settings(struct tiering *t, const struct tier *tier, struct set
             now->stamp.limits[i] = (struct retention_limit){
                 keys->cleanup_delete && values[i] >= 0 ? values[i] : -1,
                 find_source(image, topic->name, keys->cleanup_delete ? decision_names[i] : "cleanup.policy")};
+        now->may_be_torn = t->is_publishing || t->changes_published != changes_published;
     }
 
     free(keys);
@@ -488,7 +492,7 @@ static int update_as_leader(struct tiering *t, struct tier *tier, const struct t
     if (err) return err;
 
     tier->start_is_sure_in = view->leader_epoch;
-    report_kept_retention(tier, &stamp, keeps);
+    if (!now->may_be_torn) report_kept_retention(tier, &stamp, keeps);
     if (t->standing != STANDING_ALONE || (stamp.number && has_same_settings(&stamp, &tier->last_stamp)))
         return 0;
 

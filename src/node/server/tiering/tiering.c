@@ -438,8 +438,12 @@ void tiering_start(struct tiering *t, struct replicas *replicas) {
     ASSERT(!err);
 }
 
+void tiering_metadata_will_change(struct tiering *t) { t->is_publishing = true; }
+
 void tiering_metadata_changed(struct tiering *t, const struct image_delta *delta) {
     tiering_witness(t, delta);
+    t->changes_published++;
+    t->is_publishing = false;
     t->changed = true;
 }
 

@@ -25,6 +25,8 @@ int tiering_create(struct node *node, struct strbuf *error);
 void tiering_start(struct tiering *t, struct replicas *replicas);
 /* Control thread: the metadata has changed, and the replicas know. */
 void tiering_metadata_changed(struct tiering *t, const struct image_delta *delta);
+/* On the same thread, before any part of that change is published. */
+void tiering_metadata_will_change(struct tiering *t);
 /* A broker without tiered storage must not open the replicas of tiered topics: it could serve only a part of
  * their records. 0, or OE_INVALID with a line in *error. */
 int tiering_check_topics(const struct node *node, const struct image *image, struct strbuf *error);
