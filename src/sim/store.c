@@ -88,6 +88,12 @@ static const uint8_t *bytes_of(struct sim_store *s, const struct stored_segment 
     return sim_disk_bytes(s->disk, remote_name(segment->key, object, path), len);
 }
 
+/* A repair leaves a gap where the damaged records have been deleted already. */
+static bool may_follow(const struct sim_store *s, const struct stored_segment *segment, int64_t offset) {
+    if (offset <= segment->to || segment->topic < 0) return offset == segment->to;
+    return offset <= s->cluster->watch.partitions[segment->topic][segment->partition].deletable;
+}
+
 /* Notes their offsets. */
 static bool has_committed_batches(struct sim_store *s, struct stored_segment *segment, const uint8_t *p,
                                   size_t len) {
@@ -97,7 +103,7 @@ static bool has_committed_batches(struct sim_store *s, struct stored_segment *se
     for (int64_t size; len; p += size, len -= (size_t)size) {
         size = len >= BATCH_HEADER ? batch_peek(p, len) : 0;
         if (size <= 0 || (size_t)size > len || batch_check(p, (size_t)size)) return false;
-        if (batch_base_offset(p) != segment->to) return false;
+        if (!may_follow(s, segment, batch_base_offset(p))) return false;
         if (segment->topic >= 0 &&
             watch_contradicts(&s->cluster->watch, segment->topic, segment->partition, p, (size_t)size))
             return false;
