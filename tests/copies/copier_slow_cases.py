@@ -455,8 +455,9 @@ def a_reversal_cuts_records_whose_offsets_the_new_source_has_compacted():
 
 @case(200, needs=())
 def a_tail_that_was_written_again_and_compacted_is_noticed():
-    topics = "rewritten", "whole"
-    with cluster(SOURCE_ID, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID) as here:
+    """The line is so slow that the mirror's last batches, once verified, are no longer trusted when the source next answers."""
+    topics, line = ("rewritten", "uncompacted", "whole"), Line()
+    with cluster(SOURCE_ID, line=line, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID) as here:
         source, target = side_of(there), side_of(here)
         for topic in topics:
             source.create(topic, cleanup_policy="compact", segment_ms=50, min_cleanable_dirty_ratio=0)
@@ -464,8 +465,9 @@ def a_tail_that_was_written_again_and_compacted_is_noticed():
         source.write("whole", [(b"filler", b"x", ())])
         with frozen(there[1].process):
             shutil.copytree(there[1].data, there[1].data + ".saved")
-        source.write("rewritten", [(b"lost", b"x", ())])
-        target.link(CREATE, source=there[1].bootstrap)
+        for topic in "rewritten", "uncompacted":
+            source.write(topic, [(b"lost", b"x", ())])
+        target.link(CREATE, source=line.address)
         for topic in topics:
             follows(source, target, topic)
         kept = target.batches("rewritten")
@@ -479,10 +481,13 @@ def a_tail_that_was_written_again_and_compacted_is_noticed():
         shutil.rmtree(there[1].data)
         os.rename(there[1].data + ".saved", there[1].data)
         there[1].start()
-        for topic in topics:
+        for topic in "rewritten", "whole":
             wait_for(lambda t=topic: has_gap(t), "the cleaner to remove offset 1", 90, pause=0.1)
+        source.write("uncompacted", [(b"other", b"x", ())])
+        line.delay = 0.3
         here[1].start()
 
+        stops(target, "uncompacted", "source")
         stops(target, "rewritten", "source")
         check(target.batches("rewritten") == kept, "the stopped mirror has changed")
         wait_for(lambda: target.ends("whole") == source.ends("whole"), "the mirror of a source that has only compacted its tail", 60)

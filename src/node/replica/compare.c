@@ -60,6 +60,19 @@ int64_t compare_begin(const struct log *log, int64_t offset, int round) {
 
 /* ---- batches ---- */
 
+/* A caller that is told to try again asks its peer first, and that may take longer than verified bytes are
+ * trusted. So they are verified on the spot, and only a cold page cache or damage needs the repairer. */
+int compare_read_verified(struct log *log, int64_t offset, struct log_slice *slice) {
+    for (int64_t verified = -1;; verified = slice->offset) { /* after a gap, the next segment is needed too */
+        int err = log_read_verified(log, offset, 1, log_end_offset(log), true, NULL, slice);
+        if (err != OE_UNVERIFIED) return err;
+        if (slice->offset > verified && log_verify_cached(log, slice->offset, 1)) continue;
+
+        log_suspect(log, slice->offset);
+        return err;
+    }
+}
+
 /* Reads the header of the first batch that ends above the offset. OE_NOTFOUND: there is none. OE_CORRUPT: it
  * is damaged, or of an older format. `verified`: as log_read_verified. */
 static int read_header(struct log *log, int64_t offset, bool verified, uint8_t header[BATCH_HEADER]) {
@@ -112,10 +125,8 @@ static bool is_same_batch(const uint8_t *a, const uint8_t *b) {
 static int confirm_own_batch(struct log *log, int64_t offset) {
     struct log_slice slice;
     int64_t start = log_local_start_offset(log);
-    int err =
-        log_read_verified(log, offset < start ? start : offset, 1, log_end_offset(log), true, NULL, &slice);
+    int err = compare_read_verified(log, offset < start ? start : offset, &slice);
     if (!err) file_unref(slice.file);
-    if (err == OE_UNVERIFIED) log_suspect(log, slice.offset);
     return err;
 }
 

@@ -17,6 +17,7 @@
 #include "node/replica/mirror.h"
 
 struct log;
+struct log_slice;
 struct replica;
 
 /* A follower that only compares says so in its fetch, in the place of its log start. The fetch does not count
@@ -31,6 +32,9 @@ int64_t compare_epochs(const struct log *log, int32_t epoch, int64_t end);
 int32_t compare_last_epoch(const struct log *log);
 /* Where a comparison begins that covers some batches below `offset`; twice as many in each further round. */
 int64_t compare_begin(const struct log *log, int64_t offset, int round);
+/* As log_read_verified, for the first batch that ends above the offset. OE_UNVERIFIED: the repairer is about
+ * to verify it, so try again. */
+int compare_read_verified(struct log *log, int64_t offset, struct log_slice *slice);
 /* As mirror_compare. 0, OE_MALFORMED, or an error of the disk. OE_UNVERIFIED: what looks like a difference
  * may be damage to this log; it is verified soon, so try again. */
 int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mirror_match *match);

@@ -471,7 +471,6 @@ void copy_answered(struct copy *c) {
     /* ottla tells consumers that an epoch ends after the gap behind it. Only a fetch gets the real end. */
     if (c->diverging_end >= 0 && c->diverging_end < c->source_epoch_end)
         c->source_epoch_end = c->diverging_end;
-    c->diverging_end = -1;
 
     /* A start never goes back under one leader, so that offset was not below it: it was beyond the end. */
     c->refused_offset = -1;
@@ -499,6 +498,7 @@ void copy_answered(struct copy *c) {
     log_unlock(c->replica->log);
 
     c->has_common = false;
+    if (!err) c->diverging_end = -1; /* otherwise the next attempt needs it */
     if (err)
         retry_after_log_error(c, err);
     else if (lacks_from < c->end)

@@ -11,9 +11,9 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
+#include "node/replica/compare.h"
 #include "node/replica/replica.h"
 #include "node/server/links/copy/copying.h"
-#include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 
 enum { EVERY_MS = 1000, WAIT_MS = 100, FETCH_BY_NAME = 12, NO_SESSION = -1, MEMORY = 64 << 20 };
@@ -34,8 +34,7 @@ int tail_has_only_placeholders(const struct copy *c, int64_t offset, bool *only)
     while (offset < c->end) {
         uint8_t header[BATCH_HEADER], placeholder[BATCH_HEADER];
         struct log_slice slice;
-        int err = log_read_verified(log, offset, 1, c->end, true, NULL, &slice);
-        if (err == OE_UNVERIFIED) log_suspect(log, slice.offset);
+        int err = compare_read_verified(log, offset, &slice);
         if (err || !slice.file) return err == OE_UNVERIFIED ? err : 0;
 
         int64_t got = file_pread(slice.file, header, BATCH_HEADER, slice.position);
