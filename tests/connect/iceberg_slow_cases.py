@@ -3,11 +3,10 @@
 import json
 import os
 import pathlib
-import shutil
 import time
 
 from lib import lake, s3
-from lib.case import case, check, equal, main, run, wait_for
+from lib.case import case, check, equal, main, wait_for
 from lib.connect import PATIENCE, ConnectNode, route
 from lib.lake_tables import EXPIRING, MAINTAINED, UPSERTS, Topic, check_snapshots, check_unique_keys, stored_files, summary, wait_metadata
 from lib.sinks import DAY, DEAD_LETTERS, NOON, wait_committed
@@ -155,67 +154,6 @@ def a_topic_is_created_again():
         topic.write("jk", now=NOON + 4)
         node.resume("lake")
         wait_records(node, 11)
-        topic.check_rows(read(node))
-
-
-@case(seconds=300, needs=())
-def the_node_is_restored_from_an_older_disk():
-    """The topic keeps its id. Whether or not its log has grown past the table's position again, no record is skipped."""
-    with ConnectNode() as node:
-        topic = Topic(node.bootstrap)
-        topic.write("a")
-        node.create("lake", lake.sink(node, "t"), initial_state="STOPPED")
-        node.broker.stop()
-        run(["cp", "-a", node.broker.data, node.path("older")])
-
-        def restore_and_write(keys, now):
-            shutil.rmtree(node.broker.data)
-            run(["cp", "-a", node.path("older"), node.broker.data])
-            node.start()
-            topic.write(keys, now=now)
-            wait_for(lambda: node.ask("PUT", route("lake", "/resume"))[0] == 202, "the connector", PATIENCE)
-
-        for keys, now in (("bcd", NOON + 1), ("e", NOON + 2), ("fghij", NOON + 3)):
-            restore_and_write(keys, now)
-            wait_records(node, topic.count)
-            topic.check_rows(read(node))
-            node.broker.stop()
-
-        # With old timestamps, nothing shows where the new records begin.
-        restore_and_write("klmnopq", NOON)
-        check("has other records than the table has read" in node.wait_failed("lake"), "the cause")
-        node.change("lake", {"iceberg.on-new-topic": "restart"})
-        topic.appended.append(1)
-        wait_records(node, len(topic.appended))
-        topic.check_rows(read(node))
-
-
-@case(seconds=300, needs=())
-def a_partition_that_cannot_be_checked_waits_alone():
-    """On a restored disk, an open transaction hides the records that have taken the table's offsets."""
-    with ConnectNode() as node:
-        topic = Topic(node.bootstrap, 2)
-        node.create("lake", lake.sink(node, "t"), initial_state="STOPPED")
-        node.broker.stop()
-        run(["cp", "-a", node.broker.data, node.path("older")])
-        node.start()
-        topic.write("ab")
-        wait_for(lambda: node.ask("PUT", route("lake", "/resume"))[0] == 202, "the connector", PATIENCE)
-        wait_records(node, 2)
-
-        node.broker.stop()
-        shutil.rmtree(node.broker.data)
-        shutil.move(node.path("older"), node.broker.data)
-        node.start()
-        topic.cluster.transact("open", "t", b'{"n": -1}', None)
-        topic.write("cde", now=NOON + 1)
-        topic.write("f", partition=1)
-        wait_for(lambda: node.ask("PUT", route("lake", "/resume"))[0] == 202, "the connector", PATIENCE)
-        wait_records(node, 3)
-        node.wait_trace("lake", "Cannot find where to read in partition 0 of t")
-
-        topic.cluster.insist("InitProducerId", 2, transactionalId="open", transactionTimeoutMs=600000)  # aborts it
-        wait_records(node, topic.count)
         topic.check_rows(read(node))
 
 

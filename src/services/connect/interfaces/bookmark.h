@@ -30,7 +30,7 @@ struct sink_finding {
         SINK_LOG_UNCHECKED,   /* no check was due, or it must be repeated later */
         SINK_LOG_AGREES,      /* nothing shows that it has lost a record that was read */
         SINK_LOG_IS_UNKNOWN,  /* a topic with a new id has nothing to compare */
-        SINK_LOG_WAS_CUT,     /* its leader epochs show where */
+        SINK_LOG_WAS_CUT,     /* its leader epochs, or the sink's target, show where */
         SINK_LOG_SEEMS_CUT,   /* its end or newer timestamps show where at the latest */
         SINK_LOG_IS_DIFFERENT /* it has another record in place of the last, and nothing shows since when */
     } verdict;
@@ -38,6 +38,13 @@ struct sink_finding {
     int64_t log_start, log_end;
     int32_t leader_epoch;
     bool has_old_records; /* some are no newer than those that were read */
+};
+
+/* A part of a log that has just been checked. */
+struct sink_log_range {
+    const char *topic;
+    int32_t partition;
+    int64_t from, to; /* offsets; `to` is not in it */
 };
 
 #endif

@@ -7,6 +7,8 @@
 #include "services/connect/interfaces/bookmark.h"
 #include "services/connect/interfaces/task.h"
 
+struct record;
+
 struct sink_position {
     const char *topic;
     int32_t partition;
@@ -77,6 +79,11 @@ struct sink_task {
      * partition may stay unchecked, as while it has no leader. The sink must then pause it, and ask again. */
     int (*check_bookmarks)(struct sink_task *task, const struct sink_topic *topic, bool has_new_id,
                            struct sink_finding *findings, struct connect_error *error);
+    /* Gives `each` the committed records as they are stored. OE_INVALID: some cannot be read.
+     * OE_UNVERIFIED: they cannot be read yet, so the partition stays unchecked. */
+    int (*read_log)(struct sink_task *task, const struct sink_log_range *range,
+                    void (*each)(void *context, const struct record *record), void *context,
+                    struct connect_error *error);
     bool starts_at_end; /* auto.offset.reset is latest */
 };
 

@@ -35,6 +35,62 @@ void connect_bookmark_move(struct sink_bookmark *bookmark, const struct connect_
     if (timestamp_of(record) > bookmark->newest_ms) bookmark->newest_ms = timestamp_of(record);
 }
 
+/* ---- reading a log ---- */
+
+static struct leader leader_of(const struct position *at) {
+    struct leader leader = leader_unknown(at->topic, at->topic_id, at->partition);
+    leader.node = at->leader;
+    leader.epoch = at->leader_epoch;
+    return leader;
+}
+
+/* A record that was read long ago may be damaged by now, or in a tier that is down. */
+static bool is_unreadable(int16_t code) {
+    return code == KERR_KAFKA_STORAGE_ERROR || code == KERR_REQUEST_TIMED_OUT;
+}
+
+static int16_t fetch_range(struct connect_run *run, const struct leader *leader, struct admin_fetch *fetch) {
+    replay_aim(fetch, leader);
+
+    for (; fetch->from < fetch->to; fetch->from = fetch->next) {
+        if (connect_run_is_stopping(run)) return KERR_REBALANCE_IN_PROGRESS;
+
+        int16_t code = replay_fetch(&run->admin, fetch);
+        if (code == KERR_THROTTLING_QUOTA_EXCEEDED && connect_run_sleep(run, THROTTLED_MS)) continue;
+        if (code) return code;
+        if (fetch->unreadable) return KERR_KAFKA_STORAGE_ERROR;
+        if (fetch->last_stable <= fetch->from) return KERR_OFFSET_NOT_AVAILABLE;
+        if (fetch->next == fetch->from) break; /* compaction has left no later batch */
+        fetch->bytes = FETCH_BYTES_MOST;
+    }
+    return 0;
+}
+
+int connect_bookmarks_read_log(struct connect_sink_reader *reader, const struct sink_log_range *range,
+                               void (*each)(void *context, const struct record *record), void *context,
+                               struct connect_error *error) {
+    struct positions *all = &reader->consumer.positions;
+    struct position *at = positions_find(all->v, all->n, kstr_of(range->topic), range->partition);
+    ASSERT(at);
+
+    struct leader leader = leader_of(at);
+    struct admin_fetch fetch = {.from = range->from,
+                                .to = range->to,
+                                .bytes = FETCH_BYTES_MOST,
+                                .each = each,
+                                .ctx = context,
+                                .passes_holes = true};
+    int16_t code = fetch_range(reader->run, &leader, &fetch);
+    if (!code) return 0;
+
+    int err = connect_run_fail_cluster(reader->run, code, "read earlier records of", range->topic, error);
+    if (err == OE_INVALID || is_unreadable(code)) return OE_INVALID;
+
+    at->leader = -1;
+    reader->pause_cause = *error;
+    return OE_UNVERIFIED;
+}
+
 /* ---- one partition ---- */
 
 struct search {
@@ -77,7 +133,6 @@ static void note_record(void *context, const struct record *record) {
 
 /* Reads from this offset up to `unread`, and lowers that. */
 static int16_t scan_log(struct search *search, int64_t from) {
-    struct connect_run *run = search->reader->run;
     struct admin_fetch *fetch = &search->fetch;
     *fetch = (struct admin_fetch){.from = from > search->log_start ? from : search->log_start,
                                   .to = search->unread,
@@ -86,20 +141,7 @@ static int16_t scan_log(struct search *search, int64_t from) {
                                   .each_batch = note_batch,
                                   .ctx = search,
                                   .passes_holes = true};
-    replay_aim(fetch, &search->leader);
-
-    for (; fetch->from < fetch->to; fetch->from = fetch->next) {
-        if (connect_run_is_stopping(run)) return KERR_REBALANCE_IN_PROGRESS;
-
-        int16_t code = replay_fetch(&run->admin, fetch);
-        if (code == KERR_THROTTLING_QUOTA_EXCEEDED && connect_run_sleep(run, THROTTLED_MS)) continue;
-        if (code) return code;
-        if (fetch->unreadable) return KERR_KAFKA_STORAGE_ERROR;
-        if (fetch->last_stable <= fetch->from) return KERR_OFFSET_NOT_AVAILABLE;
-        if (fetch->next == fetch->from) break; /* compaction has left no later batch */
-        fetch->bytes = FETCH_BYTES_MOST;
-    }
-    return 0;
+    return fetch_range(search->reader->run, &search->leader, fetch);
 }
 
 /* The leader's answers only say where to begin, because they may point to a marker or an aborted record. */
@@ -140,10 +182,9 @@ static int16_t search_log(struct search *search) {
     int16_t code = search->unread < search->bookmark.offset ? confirm_leader(search) : 0;
     if (code) return code;
 
-    /* A record that was read long ago may be damaged by now, or in a tier that is down. The epochs and
-     * timestamps then decide. */
+    /* If the last record is unreadable, the epochs and timestamps decide. */
     code = scan_log(search, search->last_offset + (search->bookmark.checksum < 0));
-    if (code && code != KERR_KAFKA_STORAGE_ERROR && code != KERR_REQUEST_TIMED_OUT) return code;
+    if (code && !is_unreadable(code)) return code;
 
     bool has_expired = search->bookmark.offset <= search->log_start;
     return search->last == LAST_IS_SAME || has_expired ? 0 : search_earlier_records(search);
@@ -167,14 +208,12 @@ static int16_t check_partition(struct connect_sink_reader *reader, const struct 
     if (!shares_epochs) bookmark.epoch = -1;
 
     struct search search = {reader,
-                            leader_unknown(at->topic, at->topic_id, at->partition),
+                            leader_of(at),
                             bookmark,
                             .last_offset = bookmark.offset - bookmark.gap - 1,
                             .log_start = finding->log_start,
                             .unread = bookmark.offset < finding->log_end ? bookmark.offset : finding->log_end,
                             .epoch_end = INT64_MAX};
-    search.leader.node = at->leader;
-    search.leader.epoch = at->leader_epoch;
     int16_t code = search_log(&search);
     if (code) return code;
 

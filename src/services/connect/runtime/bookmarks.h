@@ -1,5 +1,5 @@
-/* The calls for bookmarks that interfaces/sink.h describes. They belong to the task's thread, and the last
- * two block. Errors are those of data/error.h. */
+/* The calls for bookmarks that interfaces/sink.h describes. They belong to the task's thread, and all but
+ * the first block. Errors are those of data/error.h. */
 #ifndef OTTLA_SERVICES_CONNECT_RUNTIME_BOOKMARKS_H
 #define OTTLA_SERVICES_CONNECT_RUNTIME_BOOKMARKS_H
 
@@ -10,5 +10,8 @@ int connect_bookmarks_start(struct connect_sink_reader *reader, const struct sin
                             struct connect_error *error);
 int connect_bookmarks_check(struct connect_sink_reader *reader, const struct sink_topic *topic,
                             bool has_new_id, struct sink_finding *findings, struct connect_error *error);
+int connect_bookmarks_read_log(struct connect_sink_reader *reader, const struct sink_log_range *range,
+                               void (*each)(void *context, const struct record *record), void *context,
+                               struct connect_error *error);
 
 #endif

@@ -324,6 +324,12 @@ static int check_bookmarks(struct sink_task *task, const struct sink_topic *topi
     return connect_bookmarks_check(&state_of(task)->reader, topic, has_new_id, findings, error);
 }
 
+static int read_log(struct sink_task *task, const struct sink_log_range *range,
+                    void (*each)(void *context, const struct record *record), void *context,
+                    struct connect_error *error) {
+    return connect_bookmarks_read_log(&state_of(task)->reader, range, each, context, error);
+}
+
 static int follow_assignment(struct sink_state *state, struct connect_error *error) {
     bool is_rebalanced = state->assigned_serial != state->reader.consumer.serial;
     if (!is_rebalanced && !state->has_new_leader) return 0;
@@ -467,6 +473,7 @@ int connect_sink_task_run(struct connect_run *run, struct connect_error *error) 
     run->offered.move_bookmark = move_bookmark;
     run->offered.start_bookmarks = start_bookmarks;
     run->offered.check_bookmarks = check_bookmarks;
+    run->offered.read_log = read_log;
 
     int err = connect_sink_reader_open(&state.reader, run, error);
     run->offered.starts_at_end = state.reader.reset == OFFSET_LATEST;

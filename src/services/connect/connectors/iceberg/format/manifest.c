@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/bytes.h"
 #include "data/formats/format.h"
 #include "services/connect/connectors/iceberg/rows/data_file.h"
 
@@ -167,6 +168,38 @@ void iceberg_file_set_metrics(struct iceberg_file *file, const struct iceberg_co
     file->nan_counts = finish_items(&nans, arena);
     file->lower_bounds = finish_items(&lower, arena);
     file->upper_bounds = finish_items(&upper, arena);
+}
+
+/* ---- bounds ---- */
+
+static int64_t take_long(struct kbytes *rest) {
+    int64_t number = 0;
+    int32_t len = get_varlong(rest->p, rest->p + rest->len, &number);
+    *rest = (struct kbytes){rest->p + len, rest->len - len};
+    return number;
+}
+
+/* The map is well-formed, because this file or avro_fields.c has encoded it. */
+static int64_t find_long_bound(struct kbytes map, int32_t column_id, int64_t otherwise) {
+    while (map.len > 0)
+        for (int64_t entries = take_long(&map); entries > 0; entries--) {
+            int64_t id = take_long(&map);
+            int32_t len = (int32_t)take_long(&map);
+            ASSERT(len >= 0 && len <= map.len);
+
+            uint64_t bound;
+            if (id == column_id && len == sizeof bound) {
+                memcpy(&bound, map.p, sizeof bound);
+                return (int64_t)le64toh(bound);
+            }
+            map = (struct kbytes){map.p + len, map.len - len};
+        }
+    return otherwise;
+}
+
+bool iceberg_file_may_hold(const struct iceberg_file *file, int32_t column_id, struct iceberg_range range) {
+    return find_long_bound(file->lower_bounds, column_id, INT64_MIN) <= range.highest &&
+           find_long_bound(file->upper_bounds, column_id, INT64_MAX) >= range.lowest;
 }
 
 /* ---- writing ---- */

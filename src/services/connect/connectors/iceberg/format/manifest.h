@@ -23,7 +23,7 @@ struct iceberg_file {
     int64_t partition; /* days or hours since 1970, or null; only for the table's own spec */
     int64_t rows, bytes;
 
-    /* The sink only passes these on. */
+    /* The sink passes these on as they are. */
     struct kbytes column_sizes, value_counts, null_counts, nan_counts, lower_bounds, upper_bounds;
     struct kbytes key_metadata, split_offsets, equality_ids;
     int64_t sort_order_id;
@@ -57,6 +57,13 @@ static inline int64_t iceberg_count_live(const int64_t counts[ICEBERG_STATUSES])
 struct iceberg_file iceberg_file_new(enum iceberg_content content, const char *url, int64_t rows);
 void iceberg_file_set_metrics(struct iceberg_file *file, const struct iceberg_column_metrics *metrics, int n,
                               struct arena *arena);
+
+struct iceberg_range {
+    int64_t lowest, highest; /* both belong to it */
+};
+
+/* Do the file's bounds allow a value of this range in a column of longs or timestamps? Missing bounds do. */
+bool iceberg_file_may_hold(const struct iceberg_file *file, int32_t column_id, struct iceberg_range range);
 
 /* The schema and the spec of the snapshot that is being written. */
 struct iceberg_manifest_header {

@@ -29,7 +29,7 @@ static const struct own_field {
 
 static const struct own_field own_columns[OWN_COLUMNS] = {
     [OWN_PARTITION] = {ICEBERG_PARTITION_COLUMN, ICEBERG_INT},
-    [OWN_OFFSET] = {"_kafka_offset", ICEBERG_LONG},
+    [OWN_OFFSET] = {ICEBERG_OFFSET_COLUMN, ICEBERG_LONG},
     [OWN_TIMESTAMP] = {ICEBERG_TIMESTAMP_COLUMN, ICEBERG_TIMESTAMPTZ},
     [OWN_KEY] = {ICEBERG_KEY_COLUMN, ICEBERG_BINARY},
     [OWN_HEADERS] = {"_kafka_headers", ICEBERG_LIST, 1, &header},

@@ -7,6 +7,7 @@
 #include "services/connect/data/error.h"
 
 #define ICEBERG_PARTITION_COLUMN "_kafka_partition"
+#define ICEBERG_OFFSET_COLUMN "_kafka_offset"
 #define ICEBERG_TIMESTAMP_COLUMN "_kafka_timestamp"
 #define ICEBERG_KEY_COLUMN "_kafka_key"
 

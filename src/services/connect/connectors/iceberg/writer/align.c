@@ -6,7 +6,11 @@
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/writer/writer.h"
 
-enum { RETRY_MS = 1000, RETRY_FACTOR = 5 /* times as long as the check took is added */ };
+enum {
+    RETRY_MS = 1000,
+    RETRY_AFTER_COMMIT_MS = 20000, /* a partition that waits must not give the others many small files */
+    RETRY_FACTOR = 5,              /* times as long as the check took is added */
+};
 
 static struct sink_topic topic_of(const struct iceberg_writer *writer) {
     ASSERT(writer->position.partitions.n >= writer->partitions_n);
@@ -72,6 +76,52 @@ static int follow_other_log(struct iceberg_writer *writer, int number, const str
     return 0;
 }
 
+/* Only a conflict moves the position. Reading a tombstone or a truncate again without need would delete rows
+ * whose records the log has lost. */
+static void correct_finding(const struct iceberg_writer *writer, const struct iceberg_comparison *comparison,
+                            struct sink_finding *finding) {
+    bool has_match = comparison->last_match >= 0;
+
+    if (has_match && comparison->has_conflict) {
+        ASSERT(comparison->last_match < finding->next.offset);
+        finding->verdict = SINK_LOG_WAS_CUT;
+        finding->next.offset = comparison->last_match + 1;
+        finding->next.gap = 0;
+    } else if (comparison->has_conflict) {
+        bool may_skip = writer->table.settings->on_new_topic == NEW_TOPIC_CONTINUE;
+        finding->verdict = may_skip ? SINK_LOG_SEEMS_CUT : SINK_LOG_IS_DIFFERENT;
+    } else if (has_match && !comparison->has_later_records) {
+        finding->verdict = SINK_LOG_WAS_CUT;
+    }
+}
+
+/* Epochs and timestamps can miss the first new records: a restored disk uses its epochs again, and producers
+ * may set old timestamps. So the table's rows must confirm where the log was cut. That needs a topic with its
+ * old id, because a copy may have the same records at other offsets. */
+static int confirm_cut(struct iceberg_writer *writer, int number, struct sink_finding *finding,
+                       struct connect_error *error) {
+    struct sink_log_range range = {writer->topic, number, finding->log_start, finding->next.offset};
+    if (range.from < finding->next.first_offset) range.from = finding->next.first_offset;
+
+    int err = iceberg_table_reload(&writer->table, error);
+    if (err) return err;
+
+    struct iceberg_comparison comparison;
+    err = iceberg_writer_compare(writer, range, &comparison, error);
+    iceberg_writer_unload(writer);
+    if (err == OE_UNVERIFIED) {
+        finding->verdict = SINK_LOG_UNCHECKED;
+        return 0;
+    }
+    if (err && err != OE_INVALID) return err;
+
+    if (err)
+        writer->task->task.warn(&writer->task->task, "Cannot compare partition %d of %s with its table. %s",
+                                number, writer->topic, error->message);
+    correct_finding(writer, &comparison, finding);
+    return 0;
+}
+
 static bool changes_bookmark(const struct sink_finding *finding, const struct sink_bookmark *bookmark) {
     if (finding->verdict == SINK_LOG_AGREES) return finding->next.offset != bookmark->offset;
     return finding->verdict != SINK_LOG_UNCHECKED;
@@ -126,11 +176,14 @@ int iceberg_writer_align(struct iceberg_writer *writer, bool has_new_id, struct 
     bool has_changes = false;
     for (int i = 0; !err && i < n; i++)
         has_changes |= changes_bookmark(&findings[i], &writer->position.partitions.at[i]);
-    if (has_changes && writer->batch.bytes)
+    bool commits = has_changes && writer->batch.bytes;
+    if (commits)
         err = iceberg_writer_commit(writer, error) ?: check_position(writer, has_new_id, findings, error);
 
     for (int i = 0; !err && i < n; i++) {
-        if (findings[i].verdict == SINK_LOG_UNCHECKED) continue;
+        bool is_cut = findings[i].verdict == SINK_LOG_WAS_CUT || findings[i].verdict == SINK_LOG_SEEMS_CUT;
+        if (is_cut && !has_new_id) err = confirm_cut(writer, i, &findings[i], error);
+        if (err || findings[i].verdict == SINK_LOG_UNCHECKED) continue;
 
         err = follow_finding(writer, i, &findings[i], error);
         writer->needs_check.at[i] = false;
@@ -138,9 +191,10 @@ int iceberg_writer_align(struct iceberg_writer *writer, bool has_new_id, struct 
     }
 
     int64_t now_ms = clock_mono_ms();
+    int64_t pause_ms = (commits ? RETRY_AFTER_COMMIT_MS : RETRY_MS) + RETRY_FACTOR * (now_ms - began_ms);
     writer->align_at_ms = INT64_MAX;
     vec_each (needs_check, &writer->needs_check)
-        if (*needs_check) writer->align_at_ms = now_ms + RETRY_MS + RETRY_FACTOR * (now_ms - began_ms);
+        if (*needs_check) writer->align_at_ms = now_ms + pause_ms;
 
     free(findings);
     return err;

@@ -100,4 +100,17 @@ void iceberg_writer_doubt_position(struct iceberg_writer *writer);
  * has_new_id: the position was made in a topic with another id. */
 int iceberg_writer_align(struct iceberg_writer *writer, bool has_new_id, struct connect_error *error);
 
+/* ---- compare.c ---- */
+
+struct iceberg_comparison {
+    int64_t last_match;     /* the offset of the last record that is a row; -1: none was found */
+    bool has_later_records; /* they are new, or were read and have left no row */
+    bool has_conflict;      /* the table has another record at the offset of one of those, so it is new */
+};
+
+/* The table must be loaded, and the batch empty. The writer can still be used after OE_UNVERIFIED (ask again
+ * later) and after OE_INVALID (the search cannot be finished, and *result has what it has shown). */
+int iceberg_writer_compare(struct iceberg_writer *writer, struct sink_log_range range,
+                           struct iceberg_comparison *result, struct connect_error *error);
+
 #endif

@@ -1,0 +1,206 @@
+"""IcebergSink on a node whose disk is restored. The topic keeps its id and its epochs, and new records get offsets that the table has passed."""
+
+import shutil
+import time
+
+from lib import lake
+from lib.case import case, check, equal, main, run, wait_for
+from lib.connect import PATIENCE, ConnectNode, route
+from lib.lake_tables import UPSERTS, Topic, summary, wait_metadata
+from lib.sinks import DAY, NOON
+
+EARLIER, LATER = NOON - 3 * DAY, NOON + DAY
+
+
+def save_disk(node, settings=None):
+    """On that disk the sink is stopped, so that a test can write before it reads."""
+    node.create("lake", lake.sink(node, "t", settings or {}), initial_state="STOPPED")
+    node.broker.stop()
+    run(["cp", "-a", node.broker.data, node.path("older")])
+    node.start()
+
+
+def restore_disk(node):
+    node.broker.stop()
+    shutil.rmtree(node.broker.data)
+    run(["cp", "-a", node.path("older"), node.broker.data])
+    node.start()
+
+
+def resume(node):
+    wait_for(lambda: node.ask("PUT", route("lake", "/resume"))[0] == 202, "the connector", PATIENCE)
+
+
+def wait_records(node, count):
+    wait_metadata(node.path("lake"), lambda metadata: summary(metadata).get("total-records", 0) >= count, f"{count} rows")
+
+
+def check_table(node, topic, upserts=False):
+    """Waits until the table has read all."""
+    ends = [topic.cluster.offset("t", partition) for partition in range(topic.partitions)]
+    wait_records(node, len(topic.latest if upserts else topic.appended))
+    wait_metadata(node.path("lake"), lambda metadata: lake.position(metadata)["offsets"] == ends, f"the offsets {ends}")
+    topic.check_rows(lake.rows(lake.load_from(node.path("lake"), "t")), upserts)
+
+
+def keys(prefix, count):
+    return [f"{prefix}{number}" for number in range(count)]
+
+
+@case(seconds=300, needs=())
+def the_same_disk_again_and_again():
+    """Whether or not the log has grown past the table's position again, no record is skipped."""
+    with ConnectNode() as node:
+        topic = Topic(node.bootstrap)
+        topic.write("a")
+        save_disk(node)
+
+        for written, now in (("bcd", NOON + 1), ("e", NOON + 2), ("fghij", NOON + 3)):
+            topic.write(written, now=now)
+            resume(node)
+            check_table(node, topic)
+            restore_disk(node)
+
+        # Only the last record's checksum shows that this is another log.
+        topic.write("klmnopq")
+        resume(node)
+        check("has other records than the table has read" in node.wait_failed("lake"), "the cause")
+        node.change("lake", {"iceberg.on-new-topic": "restart"})
+        topic.appended.append(1)
+        check_table(node, topic)
+
+
+def check_old_timestamps(settings):
+    # For each partition: the time of the records that stay, the number of lost ones, and the new batches as (records, time).
+    histories = [
+        (NOON, 5, [(2, EARLIER)]),
+        (NOON, 5, [(2, EARLIER), (9, LATER)]),
+        (NOON, 5, []),
+        (NOON, 2500, [(1200, EARLIER), (1, LATER)]),
+        (-1, 5, [(3, EARLIER)]),
+    ]
+    if "transforms" not in settings:
+        histories += [(NOON, 5, [(3, NOON)]), (-1, 5, [(3, -1)])]  # only their keys differ
+    upserts = UPSERTS.items() <= settings.items()
+
+    with ConnectNode() as node:
+        topic = Topic(node.bootstrap, len(histories))
+        for partition, (now, _, _) in enumerate(histories):
+            topic.write(keys(f"kept-{partition}-", 3), partition=partition, now=now)
+        save_disk(node, settings)
+
+        for partition, (now, lost, _) in enumerate(histories):
+            topic.write(keys(f"lost-{partition}-", lost), partition=partition, now=now)
+        resume(node)
+        check_table(node, topic, upserts)
+
+        restore_disk(node)
+        for partition, (_, _, batches) in enumerate(histories):
+            for count, now in batches:
+                topic.write(keys(f"new-{topic.count}-", count), partition=partition, now=now)
+        resume(node)
+        check_table(node, topic, upserts)
+
+
+@case(seconds=300, needs=())
+def old_timestamps_hide_no_record():
+    check_old_timestamps({})
+
+
+@case(seconds=300, needs=())
+def old_timestamps_hide_no_upsert():
+    check_old_timestamps(UPSERTS)
+
+
+@case(seconds=300, needs=())
+def old_timestamps_with_transformed_keys():
+    check_old_timestamps({"transforms": "key", "transforms.key.type": "ValueToKey", "transforms.key.fields": "n"})
+
+
+@case(seconds=300, needs=())
+def an_epoch_that_is_used_again_hides_no_record():
+    with ConnectNode() as node:
+        topic = Topic(node.bootstrap)
+        topic.write("a")
+        save_disk(node)
+        topic.write("bcde")
+        resume(node)
+        check_table(node, topic)
+
+        restore_disk(node)
+        topic.write("f")
+        node.broker.stop()
+        node.start()
+        topic.write("ghijk")
+        resume(node)
+        check_table(node, topic)
+
+
+@case(seconds=300, needs=())
+def a_tombstone_before_the_cut_is_not_applied_again():
+    with ConnectNode() as node:
+        topic = Topic(node.bootstrap)
+        topic.write("ab", deleted="b")
+        save_disk(node, UPSERTS)
+        topic.write("bcd")
+        resume(node)
+        check_table(node, topic, upserts=True)
+
+        restore_disk(node)
+        topic.write("e", now=LATER)
+        resume(node)
+        check_table(node, topic, upserts=True)
+
+
+@case(seconds=300, needs=())
+def without_a_common_record_the_user_decides():
+    with ConnectNode() as node:
+        topic = Topic(node.bootstrap)
+        save_disk(node)
+        topic.write("abc")
+        resume(node)
+        check_table(node, topic)
+
+        restore_disk(node)
+        topic.write("d", now=EARLIER)
+        resume(node)
+        check("iceberg.on-new-topic=restart" in node.wait_failed("lake"), "the advice")
+        equal(lake.position(lake.metadata_in(node.path("lake"), "t"))["offsets"], [3], "the position of the failed task")
+        node.change("lake", {"iceberg.on-new-topic": "restart"})
+        check_table(node, topic)
+
+
+def check_waiting_alone(lost, now, cause):
+    """An open transaction hides the records that have taken the table's offsets."""
+    with ConnectNode() as node:
+        topic = Topic(node.bootstrap, 2)
+        topic.write("a", now=now)
+        save_disk(node)
+        topic.write(keys("lost", lost), now=now)
+        resume(node)
+        check_table(node, topic)
+
+        restore_disk(node)
+        topic.cluster.transact("open", "t", b'{"n": -1}', None)
+        topic.write("cde", now=NOON + 1)
+        topic.write("f", partition=1)
+        resume(node)
+        wait_records(node, lost + 2)
+        node.wait_trace("lake", cause)
+
+        topic.cluster.insist("InitProducerId", 2, transactionalId="open", transactionTimeoutMs=600000)  # aborts it
+        check_table(node, topic)
+
+
+@case(seconds=300, needs=())
+def a_partition_that_cannot_be_checked_waits_alone():
+    check_waiting_alone(2, NOON, "Cannot find where to read in partition 0 of t")
+
+
+@case(seconds=300, needs=())
+def a_partition_that_cannot_be_compared_waits_alone():
+    check_waiting_alone(9, int(time.time() + 1800) * 1000, "Cannot read earlier records of t")
+
+
+if __name__ == "__main__":
+    main()
