@@ -63,14 +63,9 @@ int64_t compare_begin(const struct log *log, int64_t offset, int round) {
 /* A caller that is told to try again asks its peer first, and that may take longer than verified bytes are
  * trusted. So they are verified on the spot, and only a cold page cache or damage needs the repairer. */
 int compare_read_verified(struct log *log, int64_t offset, struct log_slice *slice) {
-    for (int64_t verified = -1;; verified = slice->offset) { /* after a gap, the next segment is needed too */
-        int err = log_read_verified(log, offset, 1, log_end_offset(log), true, NULL, slice);
-        if (err != OE_UNVERIFIED) return err;
-        if (slice->offset > verified && log_verify_cached(log, slice->offset, 1)) continue;
-
-        log_suspect(log, slice->offset);
-        return err;
-    }
+    int err = log_verify_and_read(log, offset, 1, log_end_offset(log), true, NULL, slice);
+    if (err == OE_UNVERIFIED) log_suspect(log, slice->offset);
+    return err;
 }
 
 /* Reads the header of the first batch that ends above the offset. OE_NOTFOUND: there is none. OE_CORRUPT: it

@@ -221,12 +221,9 @@ static void run_verification(struct job *j) { /* on a worker */
 
 int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
                  struct arena *aborted_to, struct log_slice *s) {
-    int err = log_read_verified(p->log, offset, max_bytes, bound, min_one, aborted_to, s);
-
     /* Trust may have ended while the request waited. If its time is up now, it would get nothing, every
      * time. */
-    if (err == OE_UNVERIFIED && log_verify_cached(p->log, s->offset, max_bytes))
-        err = log_read_verified(p->log, offset, max_bytes, bound, min_one, aborted_to, s);
+    int err = log_verify_and_read(p->log, offset, max_bytes, bound, min_one, aborted_to, s);
 
     /* The read needs more than a lent lock allows. The job waits for the lender, and wakes the reader. */
     if (err == OE_AGAIN && log_is_lent(p->log)) err = OE_UNVERIFIED;

@@ -69,11 +69,13 @@ static int find_batch(struct cursor *c, int64_t offset, struct log_slice *slice)
 
 static int find_verified_batch(struct cursor *c, int64_t offset, struct log_slice *slice) {
     struct log *log = c->replica->log;
-    for (bool has_verified = false;; has_verified = true) {
+
+    /* A read across a gap needs more than one segment. */
+    for (int64_t verified = -1;; verified = slice->offset) {
         log_lock(log);
         int err = find_batch(c, offset, slice);
         log_unlock(log);
-        if (err != OE_UNVERIFIED || has_verified) return err;
+        if (err != OE_UNVERIFIED || slice->offset <= verified) return err;
 
         err = log_verify_slice(log, slice->offset, 1);
         if (err) return err;

@@ -54,12 +54,13 @@ void log_suspect(struct log *l, int64_t offset);
  * [locked] */
 int log_read_verified(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
                       struct arena *aborted_to, struct log_slice *s);
+/* The same for a reader whose next attempt may come after verified bytes have lost their trust. It verifies
+ * them itself, so OE_UNVERIFIED means that they are not in the page cache, or seem damaged. [locked] */
+int log_verify_and_read(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
+                        struct arena *aborted_to, struct log_slice *s);
 /* Verifies what such a read would return, and notes any damage. Blocks, but does not hold the lock while it
  * reads. 0 or an error of the log. [free] */
 int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes);
-/* The same with the lock held, and without waiting for the disk. False: it takes log_verify_slice.
- * [locked] */
-bool log_verify_cached(struct log *l, int64_t offset, uint32_t max_bytes);
 /* As log_verify_slice, for everything from this offset on. [free] */
 int log_verify_from(struct log *l, int64_t offset);
 /* The same for what log_suspect was told. [free] */

@@ -294,7 +294,8 @@ int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes) {
     return err == OE_RANGE ? 0 : err;
 }
 
-bool log_verify_cached(struct log *l, int64_t offset, uint32_t max_bytes) {
+/* With the lock, and without waiting for the disk. False: it takes log_verify_slice. */
+static bool verify_cached(struct log *l, int64_t offset, uint32_t max_bytes) {
     struct verification_run r = {.damage = {0}};
     bool hurried = this_thread.hurries;
     ASSERT(log_is_locked(l) && l->open);
@@ -307,6 +308,16 @@ bool log_verify_cached(struct log *l, int64_t offset, uint32_t max_bytes) {
     segment_view_close(&r.view);
     vec_free(&r.damage);
     return is_whole;
+}
+
+int log_verify_and_read(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
+                        struct arena *aborted_to, struct log_slice *s) {
+    /* A read across a gap needs more than one segment. */
+    for (int64_t verified = -1;; verified = s->offset) {
+        int err = log_read_verified(l, offset, max_bytes, bound, min_one, aborted_to, s);
+        if (err != OE_UNVERIFIED || s->offset <= verified || !verify_cached(l, s->offset, max_bytes))
+            return err;
+    }
 }
 
 int log_verify_segment(struct log *l, int64_t base) {

@@ -592,6 +592,28 @@ static void a_gap_that_a_follower_has_copied_is_no_damage(void **state) {
     copy_destroy(leader);
 }
 
+static void one_read_verifies_both_sides_of_a_gap(void **state) {
+    struct copy *leader = filled(), *c = copy_create(SEGMENT);
+    size_t size;
+    uint8_t batch[BATCH_BYTES];
+    memcpy(batch, sim_disk_bytes(leader->disk, copy_path(40, ".log"), &size), sizeof batch);
+    copy_append(c, 3, SEGMENT);
+    append_batch(c, batch, sizeof batch);
+    copy_let_time_pass(c);
+
+    struct log_slice slice;
+    log_lock(c->l);
+    assert_int_equal(log_read_verified(c->l, SEGMENT, 1, 41, true, NULL, &slice), OE_UNVERIFIED);
+    assert_int_equal(slice.offset, SEGMENT);
+    assert_int_equal(log_verify_and_read(c->l, SEGMENT, 1, 41, true, NULL, &slice), 0);
+    log_unlock(c->l);
+    assert_int_equal(slice.offset, 40);
+
+    file_unref(slice.file);
+    copy_destroy(c);
+    copy_destroy(leader);
+}
+
 /* ---- transaction markers ---- */
 
 static struct batch_options transactional(struct copy *c, int producer, int epoch) {
@@ -1133,6 +1155,7 @@ int main(void) {
         cmocka_unit_test(bytes_that_are_no_batch_are_put_aside),
         cmocka_unit_test(a_raised_offset_of_an_old_message_does_not_condemn_the_next),
         cmocka_unit_test(a_gap_that_a_follower_has_copied_is_no_damage),
+        cmocka_unit_test(one_read_verifies_both_sides_of_a_gap),
         cmocka_unit_test(a_transaction_that_commits_in_a_later_segment_takes_no_place),
         cmocka_unit_test(a_commit_stays_before_its_producers_abort),
         cmocka_unit_test(a_repaired_record_does_not_make_its_transaction_look_ended),
