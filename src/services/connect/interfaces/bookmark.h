@@ -30,7 +30,7 @@ struct sink_finding {
         SINK_LOG_UNCHECKED,   /* no check was due, or it must be repeated later */
         SINK_LOG_AGREES,      /* nothing shows that it has lost a record that was read */
         SINK_LOG_IS_UNKNOWN,  /* a topic with a new id has nothing to compare */
-        SINK_LOG_WAS_CUT,     /* its leader epochs, or the sink's target, show where */
+        SINK_LOG_WAS_CUT,     /* its leader epochs show where */
         SINK_LOG_SEEMS_CUT,   /* its end or newer timestamps show where at the latest */
         SINK_LOG_IS_DIFFERENT /* it has another record in place of the last, and nothing shows since when */
     } verdict;

@@ -44,11 +44,6 @@ static struct leader leader_of(const struct position *at) {
     return leader;
 }
 
-/* A record that was read long ago may be damaged by now, or in a tier that is down. */
-static bool is_unreadable(int16_t code) {
-    return code == KERR_KAFKA_STORAGE_ERROR || code == KERR_REQUEST_TIMED_OUT;
-}
-
 static int16_t fetch_range(struct connect_run *run, const struct leader *leader, struct admin_fetch *fetch) {
     replay_aim(fetch, leader);
 
@@ -84,7 +79,7 @@ int connect_bookmarks_read_log(struct connect_sink_reader *reader, const struct 
     if (!code) return 0;
 
     int err = connect_run_fail_cluster(reader->run, code, "read earlier records of", range->topic, error);
-    if (err == OE_INVALID || is_unreadable(code)) return OE_INVALID;
+    if (err == OE_INVALID || code == KERR_KAFKA_STORAGE_ERROR) return OE_INVALID;
 
     at->leader = -1;
     reader->pause_cause = *error;
@@ -182,9 +177,10 @@ static int16_t search_log(struct search *search) {
     int16_t code = search->unread < search->bookmark.offset ? confirm_leader(search) : 0;
     if (code) return code;
 
-    /* If the last record is unreadable, the epochs and timestamps decide. */
+    /* A record that was read long ago may be damaged by now, or in a tier that is down. The epochs and
+     * timestamps then decide. */
     code = scan_log(search, search->last_offset + (search->bookmark.checksum < 0));
-    if (code && !is_unreadable(code)) return code;
+    if (code && code != KERR_KAFKA_STORAGE_ERROR && code != KERR_REQUEST_TIMED_OUT) return code;
 
     bool has_expired = search->bookmark.offset <= search->log_start;
     return search->last == LAST_IS_SAME || has_expired ? 0 : search_earlier_records(search);

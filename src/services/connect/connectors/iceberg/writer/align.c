@@ -80,18 +80,15 @@ static int follow_other_log(struct iceberg_writer *writer, int number, const str
  * whose records the log has lost. */
 static void correct_finding(const struct iceberg_writer *writer, const struct iceberg_comparison *comparison,
                             struct sink_finding *finding) {
-    bool has_match = comparison->last_match >= 0;
+    if (!comparison->has_conflict) return;
 
-    if (has_match && comparison->has_conflict) {
+    if (comparison->last_match >= 0) {
         ASSERT(comparison->last_match < finding->next.offset);
-        finding->verdict = SINK_LOG_WAS_CUT;
         finding->next.offset = comparison->last_match + 1;
         finding->next.gap = 0;
-    } else if (comparison->has_conflict) {
+    } else {
         bool may_skip = writer->table.settings->on_new_topic == NEW_TOPIC_CONTINUE;
         finding->verdict = may_skip ? SINK_LOG_SEEMS_CUT : SINK_LOG_IS_DIFFERENT;
-    } else if (has_match && !comparison->has_later_records) {
-        finding->verdict = SINK_LOG_WAS_CUT;
     }
 }
 

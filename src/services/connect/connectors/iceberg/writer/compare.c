@@ -169,9 +169,8 @@ static int compare_window(struct search *search, const struct sink_log_range *ra
     if (!err && window->offsets.highest >= 0) err = search_table(search, error);
     strbuf_free(&window->lines);
 
-    if (err) search->result->last_match = -1; /* the files that are left may have a later one */
+    if (err) search->result->last_match = -1; /* an unsearched file may have a later match */
     ASSERT(search->result->last_match <= window->offsets.highest);
-    search->result->has_later_records |= search->result->last_match < window->offsets.highest;
     return err;
 }
 

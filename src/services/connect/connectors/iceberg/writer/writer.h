@@ -103,9 +103,8 @@ int iceberg_writer_align(struct iceberg_writer *writer, bool has_new_id, struct 
 /* ---- compare.c ---- */
 
 struct iceberg_comparison {
-    int64_t last_match;     /* the offset of the last record that is a row; -1: none was found */
-    bool has_later_records; /* they are new, or were read and have left no row */
-    bool has_conflict;      /* the table has another record at the offset of one of those, so it is new */
+    int64_t last_match; /* the offset of the last record that is a row; -1: none was found */
+    bool has_conflict;  /* a later record differs from a row with its offset */
 };
 
 /* The table must be loaded, and the batch empty. The writer can still be used after OE_UNVERIFIED (ask again
