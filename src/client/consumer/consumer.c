@@ -79,7 +79,7 @@ void consumer_follow_member(struct consumer *c, struct arena *arena) {
 }
 
 struct committer consumer_committer(const struct consumer *c) {
-    return (struct committer){c->group, c->member_id ? c->member_id : "", c->generation};
+    return (struct committer){c->group, c->member_id ? c->member_id : "", c->generation, c->stores_positions};
 }
 
 /* ---- polling ---- */

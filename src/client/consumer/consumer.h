@@ -11,6 +11,7 @@
 struct consumer {
     const char *group;     /* borrowed */
     struct member *member; /* the owner sets it, from member_begin; NULL: the owner assigns the partitions */
+    bool stores_positions; /* the owner may set it; see struct committer */
     struct positions positions;
     struct fetcher fetcher;
 
@@ -50,9 +51,8 @@ void consumer_set_idle(struct consumer *c, bool is_idle);
  * error code:
  *   KERR_REBALANCE_IN_PROGRESS  The assignment has changed, so another member may be given the records of
  *                               earlier polls that are not committed. The next poll goes on.
- *   KERR_OFFSET_OUT_OF_RANGE    Records have been deleted before they were read, or a former leader lacks
- *                               them, and no broker has told of a newer one. The position stays: poll again,
- *                               or seek. */
+ *   KERR_OFFSET_OUT_OF_RANGE    Records have been deleted before they were read, or the log was cut at an
+ *                               unknown offset and there is no poll->may_go_back. The position stays: seek. */
 int16_t consumer_poll(struct consumer *c, struct fetcher_poll *poll, struct waiting *waiting, int timeout_ms);
 
 #endif

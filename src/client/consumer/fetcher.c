@@ -4,7 +4,9 @@
 
 #include "api/fetch.h"
 #include "base/io/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
+#include "client/fetch/divergence.h"
 #include "client/fetch/fetch.h"
 #include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
@@ -122,8 +124,11 @@ static void forget_leader(struct fetcher_poll *poll, struct source *s) {
     uplink_close(&s->link);
     s->is_awaited = false;
     s->address.port = 0;
-    for (int32_t i = 0; i < all->n; i++)
-        if (all->v[i].leader == s->node) all->v[i].leader = -1;
+    for (struct position *at = all->v; at && at < all->v + all->n; at++) {
+        if (at->leader != s->node) continue;
+        at->leader = -1;
+        at->read.is_checked = false; /* it may come back with a restored disk */
+    }
 
     /* After an earlier poll's fetch, the broker has only closed an idle connection: no need to back off. */
     if (s->is_fresh) poll->look_up_ms = clock_mono_ms() + RETRY_MS;
@@ -146,31 +151,78 @@ static void deliver_record(void *ctx, const struct record *record) {
 
 static void note_batch(void *ctx, const uint8_t *batch) {
     const struct partition_reader *reader = ctx;
-    reader->poll->batch_epoch = batch_magic(batch) >= 2 ? batch_leader_epoch(batch) : NO_LEADER_EPOCH;
     if (reader->poll->add_hole && batch_is_hole(batch))
         reader->poll->add_hole(reader->poll, reader->position, batch_base_offset(batch),
                                batch_last_offset(batch));
 }
 
+/* Returns 0 if the position has moved or stays on purpose, and otherwise KERR_OFFSET_OUT_OF_RANGE. */
+static int16_t handle_cut(struct fetcher_poll *poll, struct position *at,
+                          const struct position_check *check) {
+    if (poll->may_go_back && !poll->may_go_back(poll, at, check)) {
+        poll->is_full = true;
+        return 0;
+    }
+
+    if (!poll->may_go_back) {
+        char text[DIVERGENCE_TEXT_MAX];
+        if (at->is_recreated && check->verdict == POSITION_UNRELATED) return KERR_OFFSET_OUT_OF_RANGE;
+        LOG_LIMITED(LOG_WARN, "consumer", "group %s: %s", poll->group,
+                    divergence_describe(text, at->topic, at->partition, at->offset, check));
+        if (check->verdict == POSITION_UNKNOWN || poll->reset == OFFSET_NONE) return KERR_OFFSET_OUT_OF_RANGE;
+    }
+
+    divergence_go_back(&at->read, check);
+    at->offset = at->taken = check->offset;
+    at->committed = -1; /* the same offset names another record now */
+    return 0;
+}
+
+/* Returns 0 or Kafka's error code. *may_read: the answer's records follow what was read. */
+static int16_t check_position(struct fetcher_poll *poll, struct position *at,
+                              const struct fetch_response_partition_data *data, bool *may_read) {
+    struct leader leader = leader_unknown(at->topic, at->topic_id, at->partition);
+    leader.node = at->leader;
+    leader.epoch = at->leader_epoch;
+
+    struct position_check check;
+    int16_t code = divergence_check(poll->admin, &leader, &at->read, data, &check);
+    *may_read = !code && check.verdict == POSITION_SAME && at->read.is_checked;
+    if (code || check.verdict == POSITION_SAME) return code;
+
+    /* Records that the client has yet to get come first. The next poll finds the cut again. */
+    poll->is_full |= at->taken != at->offset;
+    return poll->is_full ? 0 : handle_cut(poll, at, &check);
+}
+
 /* Returns whether the partition has more. */
 static bool read_partition(struct fetcher_poll *poll, struct position *at,
                            const struct fetch_response_partition_data *data) {
-    if (data->error_code == KERR_OFFSET_OUT_OF_RANGE && !poll->reports_out_of_range) {
-        if (at->taken == at->offset) at->offset = at->taken = poll->reset; /* else in the next poll */
+    bool may_read;
+    int16_t code = check_position(poll, at, data, &may_read);
+    if (code == KERR_OFFSET_OUT_OF_RANGE && !poll->reports_out_of_range) {
+        if (at->taken == at->offset) { /* else in the next poll */
+            at->offset = at->taken = poll->reset;
+            at->read = reader_position_at(poll->reset, -1);
+            at->is_recreated = false;
+        }
         return at->taken < 0;
     }
-    if (data->error_code) {
+    if (code) {
         at->leader = -1;
+        at->read.is_checked = false;
         poll->look_up_ms = clock_mono_ms() + RETRY_MS;
-        if (!client_retriable(data->error_code)) poll->error = data->error_code;
+        if (!client_retriable(code)) poll->error = code;
         return false;
     }
+    if (!may_read) return true;
 
     struct partition_reader reader = {poll, at};
     struct admin_fetch *fetch = &reader.fetch;
     *fetch = (struct admin_fetch){
         .from = at->taken, .to = INT64_MAX, .each = deliver_record, .ctx = &reader, .passes_holes = true};
     fetch->each_batch = note_batch;
+    fetch->position = &at->read;
     admin_fetch_read(fetch, data);
 
     int64_t next = fetch->next < fetch->to ? fetch->next : fetch->to;
@@ -241,7 +293,8 @@ static bool add_partitions(struct fetcher_poll *poll, int32_t leader, struct fet
         fetch_request_fetch_partition_init(partition);
         partition->partition = at->partition;
         partition->current_leader_epoch = at->leader_epoch;
-        partition->fetch_offset = at->taken;
+        ASSERT(at->read.offset == at->taken);
+        divergence_aim(partition, &at->read);
         partition->partition_max_bytes = PARTITION_BYTES;
         partition++;
         topic->partitions_n++;

@@ -4,8 +4,9 @@
 
 #include "api/offset_commit.h"
 #include "api/offset_fetch.h"
-#include "kafka/wire/kerr.h"
 #include "client/consumer/uplink.h"
+#include "client/fetch/leaders.h"
+#include "kafka/wire/kerr.h"
 
 enum { COMMIT_BY_NAME = 9, FETCH_ONE_GROUP = 7 }; /* the last versions of that kind */
 
@@ -32,6 +33,19 @@ static bool begins_topic(const struct position *v, int32_t i) {
     return !i || !kstr_equal(v[i - 1].topic, v[i].topic);
 }
 
+struct reader_position position_read_to(const struct position *one, int64_t offset) {
+    if (offset < 0 || offset > one->read.offset) return reader_position_at(offset, -1);
+
+    struct reader_position read = one->read;
+    reader_position_move(&read, offset);
+    return read;
+}
+
+static void set_offset(struct position *one, int64_t offset) {
+    one->offset = one->taken = offset;
+    one->read = position_read_to(one, offset);
+}
+
 bool positions_assign(struct positions *p, struct position *v, int32_t n, bool keep) {
     struct arena memory;
     arena_init(&memory, p->memory.limit);
@@ -52,7 +66,7 @@ bool positions_assign(struct positions *p, struct position *v, int32_t n, bool k
         if (old) next[i] = *old;
         next[i].topic = (struct kstr){name, v[i].topic.len};
         next[i].leader = -1;
-        next[i].taken = next[i].offset;
+        set_offset(&next[i], next[i].offset);
     }
     arena_free(&p->memory);
     *p = (struct positions){memory, next, n, p->epoch + 1};
@@ -60,8 +74,14 @@ bool positions_assign(struct positions *p, struct position *v, int32_t n, bool k
 }
 
 void positions_seek(struct positions *p, struct position *one, int64_t offset) {
-    one->offset = one->taken = offset;
+    set_offset(one, offset);
     p->epoch++;
+}
+
+void positions_resume(struct positions *p, struct position *one, const struct reader_position *read) {
+    one->read = *read;
+    one->read.is_checked = false;
+    positions_seek(p, one, read->offset);
 }
 
 void positions_settle(struct positions *p, bool is_delivered) {
@@ -88,6 +108,25 @@ static bool note_leader(struct position *one, const struct uuid *topic_id,
     return true;
 }
 
+/* A broker that reports an older epoch is behind, unless a restored controller has taken the epochs back. The
+ * partitions' followers know which. */
+static void confirm_older_epochs(struct admin *a, struct position *v, int32_t n) {
+    struct leaders leaders = {a, arena_calloc(&a->arena, (size_t)n, sizeof *leaders.at), .is_hasty = true};
+    for (const struct position *one = v; leaders.at && one < v + n; one++) {
+        if (one->leader >= 0 || uuid_is_zero(&one->topic_id)) continue;
+        leaders.at[leaders.n] = leader_unknown(one->topic, one->topic_id, one->partition);
+        leaders.at[leaders.n++].epoch = one->leader_epoch;
+    }
+    if (leaders_find(&leaders)) return;
+
+    for (const struct leader *found = leaders.at; found < leaders.at + leaders.n; found++) {
+        if (found->node < 0 || found->is_unconfirmed) continue;
+        struct position *one = positions_find(v, n, found->topic, found->partition);
+        one->leader = found->node;
+        one->leader_epoch = found->epoch;
+    }
+}
+
 int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, struct metadata_response *r) {
     struct kstr *names = arena_calloc(&a->arena, (size_t)n + 1, sizeof *names);
     int32_t names_n = 0;
@@ -108,6 +147,7 @@ int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, st
         }
     }
     if (is_behind) client_move_on(a->client);
+    if (is_behind && !code) confirm_older_epochs(a, v, n);
     return code;
 }
 
@@ -153,6 +193,7 @@ int16_t positions_ask_committed(struct admin *a, const char *group, struct posit
             if (!one || got->error_code) continue;
             one->committed = got->committed_offset;
             one->metadata = got->metadata;
+            one->read = reader_position_of_commit(one->committed, got->committed_leader_epoch, got->metadata);
         }
     return code;
 }
@@ -170,7 +211,8 @@ static int16_t resolve_committed(struct positions *p, struct admin *a, const cha
     for (int32_t i = 0; i < n && !code; i++) {
         struct position *one = positions_find(p->v, p->n, asked[i].topic, asked[i].partition);
         one->committed = asked[i].committed;
-        one->offset = one->taken = one->committed >= 0 ? one->committed : reset;
+        one->read = asked[i].read;
+        set_offset(one, one->committed >= 0 ? one->committed : reset);
     }
     return code;
 }
@@ -189,7 +231,7 @@ int16_t positions_resolve(struct positions *p, struct admin *a, const char *grou
     for (int i = 0; i < n; i++) {
         struct position *one = positions_find(p->v, p->n, asked[i].topic, asked[i].partition);
         if (!asked[i].error && asked[i].offset >= 0)
-            one->offset = one->taken = asked[i].offset;
+            set_offset(one, asked[i].offset);
         else
             one->leader = -1;
         if (asked[i].error && !client_retriable(asked[i].error)) code = asked[i].error;
@@ -234,7 +276,7 @@ int16_t positions_commit_list(struct admin *a, const struct committer *who, cons
         to[i] = (struct offset_commit_request_offset_commit_request_partition){
             .partition_index = v[i].partition,
             .committed_offset = v[i].offset,
-            .committed_leader_epoch = -1,
+            .committed_leader_epoch = reader_position_last_epoch(&v[i].read).epoch,
             .committed_metadata = v[i].metadata};
     }
     int16_t code = ask_briefly(a, &(struct client_call){.key = API_OFFSET_COMMIT,
@@ -251,8 +293,19 @@ int16_t positions_commit(struct positions *p, struct admin *a, const struct comm
     struct position *moved = arena_calloc(&a->arena, (size_t)p->n + 1, sizeof *moved);
     int32_t n = 0;
     if (!moved) return KERR_UNKNOWN_SERVER_ERROR;
-    for (int32_t i = 0; i < p->n; i++)
-        if (position_has_moved(&p->v[i])) moved[n++] = p->v[i];
+    for (int32_t i = 0; i < p->n; i++) {
+        if (!position_has_moved(&p->v[i])) continue;
+
+        struct position *one = &moved[n++];
+        *one = p->v[i];
+        one->read = position_read_to(one, one->offset);
+        if (!who->stores_positions) continue;
+
+        char *text = arena_alloc(&a->arena, POSITION_TEXT_MAX);
+        if (!text) return KERR_UNKNOWN_SERVER_ERROR;
+        one->metadata = reader_position_format(&one->read, text);
+    }
+
     int16_t code = positions_commit_list(a, who, moved, n);
     for (int32_t i = 0; i < p->n && !code; i++)
         if (position_has_moved(&p->v[i])) p->v[i].committed = p->v[i].offset;

@@ -5,6 +5,7 @@
 
 #include "base/uuid.h"
 #include "client/admin/offsets.h"
+#include "kafka/record/reader_position.h"
 
 /* An offset that is yet to be looked up is this one, OFFSET_EARLIEST or OFFSET_LATEST. */
 enum { OFFSET_COMMITTED = -4, OFFSET_NONE = -5 };
@@ -21,7 +22,13 @@ struct position {
     int32_t leader_epoch;
     struct uuid topic_id;
     bool is_recreated; /* the id has changed, so `offset` is of a deleted topic; the owner clears it */
+    /* What has been read up to `taken`. In a list of a request: up to `committed`, or to the `offset` that is to be
+     * committed; all zeros if nothing is known of that. */
+    struct reader_position read;
 };
+
+/* What has been read up to this offset, as far as the position knows. */
+struct reader_position position_read_to(const struct position *one, int64_t offset);
 
 static inline bool position_has_moved(const struct position *one) {
     return one->offset >= 0 && one->offset != one->committed;
@@ -38,6 +45,9 @@ struct positions {
 struct committer {
     const char *group, *member; /* member "": none */
     int32_t generation;         /* -1: none */
+    /* The group is ottla's own, so positions_commit puts the whole position into the metadata. A user's group gets
+     * only the leader epoch. */
+    bool stores_positions;
 };
 
 /* Sorts the list, and drops repeated partitions. Returns how many are left. */
@@ -48,20 +58,23 @@ struct position *positions_find(struct position *v, int32_t n, struct kstr topic
 /* The partitions are now those of the list. keep: those that stay keep their positions. false: no memory;
  * nothing has changed. */
 bool positions_assign(struct positions *p, struct position *v, int32_t n, bool keep);
+/* Going back, it remembers what was read before that offset. */
 void positions_seek(struct positions *p, struct position *one, int64_t offset);
+/* Continues where a reader has been before. The log is checked against that before a record is taken. */
+void positions_resume(struct positions *p, struct position *one, const struct reader_position *read);
 /* The answer that was under way has reached the client, or will not. */
 void positions_settle(struct positions *p, bool is_delivered);
 
 /* Sets `leader` in a sorted list; *r has the brokers' addresses. An error is one that waiting does not
  * mend. */
 int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, struct metadata_response *r);
-/* Sets `committed` and `metadata` in a sorted list. */
+/* Sets `committed`, `metadata` and `read` in a sorted list. */
 int16_t positions_ask_committed(struct admin *a, const char *group, struct position *v, int32_t n);
 /* Looks up the offsets that are not known yet, as far as their leaders answer. reset: for a partition without
  * a committed offset: OFFSET_EARLIEST, OFFSET_LATEST, or OFFSET_NONE, which stays. */
 int16_t positions_resolve(struct positions *p, struct admin *a, const char *group, int64_t reset);
 
-/* Commits `offset` and `metadata` of each in a sorted list. */
+/* Commits `offset`, `metadata` and the last epoch of `read` of each in a sorted list. */
 int16_t positions_commit_list(struct admin *a, const struct committer *who, const struct position *v,
                               int32_t n);
 /* Commits the positions that have moved. */

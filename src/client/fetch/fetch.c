@@ -4,13 +4,15 @@
 #include "client/fetch/fetch.h"
 
 #include "api/fetch.h"
+#include "base/assert.h"
 #include "client/admin/damage.h"
 #include "client/admin/offsets.h"
 #include "client/admin/sort.h"
+#include "client/fetch/divergence.h"
 #include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
 
-enum { BY_NAME = 12, MEMORY_MAX = 1 << 30, PLAIN_MAX = 256 << 20, PATIENCE_MS = 2000 };
+enum { BY_NAME = 12, MEMORY_MAX = 1 << 30, PLAIN_MAX = 256 << 20, PATIENCE_MS = 2000, CHECK_ATTEMPTS = 3 };
 
 typedef struct fetch_response_aborted_transaction aborted;
 
@@ -30,9 +32,14 @@ static bool read_batch(struct admin_fetch *f, struct codec *c, const uint8_t *ba
     struct record_iter it;
     struct record r;
     int more = record_iter_start(&it, c, batch, n, PLAIN_MAX);
-    if (!more)
-        while ((more = record_iter_next(&it, &r)) == 1)
-            if (r.offset >= f->from && r.offset < f->to) f->each(f->ctx, &r);
+    int64_t last_offset = batch_last_offset(batch);
+    while (more >= 0 && (more = record_iter_next(&it, &r)) == 1) {
+        if (r.offset < f->from || r.offset >= f->to) continue;
+
+        f->each(f->ctx, &r);
+        if (f->position && r.offset == last_offset && r.offset < f->to)
+            reader_position_note_record(f->position, &r);
+    }
     record_iter_end(&it);
     return more >= 0;
 }
@@ -74,6 +81,8 @@ void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partiti
     sort_by(p->aborted_transactions, aborted_n, first_offset);
     f->next = f->from;
     f->unreadable = f->withheld = false;
+    struct log_history history;
+    log_history_parse(&history, p->history);
 
     for (int64_t at = 0, n; at < p->records.len && f->next < f->to && !f->unreadable; at += n) {
         const uint8_t *batch = p->records.p + at;
@@ -92,6 +101,8 @@ void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partiti
         }
 
         bool is_control = batch_magic(batch) >= 2 && batch_is_control(batch);
+        int32_t epoch = batch_magic(batch) >= 2 ? batch_leader_epoch(batch) : NO_LEADER_EPOCH;
+        if (f->position) reader_position_enter(f->position, &history, epoch, batch_base_offset(batch));
         if (f->each_batch) f->each_batch(f->ctx, batch);
         if (!is_aborted(p->aborted_transactions, aborted_n, batch) && !is_control &&
             !read_batch(f, c, batch, (size_t)n))
@@ -100,7 +111,20 @@ void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partiti
             note_damage(f, batch_base_offset(batch));
         f->next = batch_last_offset(batch) + 1;
     }
+    if (f->position && f->next > f->from)
+        reader_position_move(f->position, f->next < f->to ? f->next : f->to);
     if (c) codec_destroy(c);
+}
+
+static int16_t check_position(struct admin *a, struct admin_fetch *f,
+                              const struct fetch_response_partition_data *answer) {
+    struct leader leader = leader_unknown(f->topic, f->topic_id, f->partition);
+    leader.node = f->leader;
+    leader.epoch = uuid_is_zero(&f->topic_id) ? NO_LEADER_EPOCH : f->leader_epoch;
+
+    int16_t code = divergence_check(a, &leader, f->position, answer, &f->check);
+    if (code) f->check.verdict = POSITION_SAME;
+    return f->check.verdict == POSITION_SAME ? code : KERR_OFFSET_OUT_OF_RANGE;
 }
 
 static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
@@ -114,6 +138,7 @@ static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
     fetch_request_fetch_partition_init(&partition);
     partition.partition = f->partition;
     partition.fetch_offset = f->from;
+    if (f->position) divergence_aim(&partition, f->position);
     partition.partition_max_bytes = request.max_bytes = f->bytes;
     bool is_pinned = !uuid_is_zero(&f->topic_id);
     if (is_pinned) partition.current_leader_epoch = f->leader_epoch;
@@ -124,7 +149,7 @@ static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
     topic.partitions_n = request.topics_n = 1;
     request.min_bytes = 1;
     request.max_wait_ms = wait_ms;
-    request.isolation_level = 1;
+    request.isolation_level = !f->reads_uncommitted;
     f->next = f->from;
     arena_init(&memory, MEMORY_MAX);
     int err = client_do(a->client, &(struct client_call){.key = API_FETCH,
@@ -141,6 +166,7 @@ static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
                    : p            ? p->error_code
                                   : KERR_UNKNOWN_SERVER_ERROR;
     f->throttled = !err && r.throttle_time_ms > 0;
+    if (f->position && p && !r.error_code) code = check_position(a, f, p);
     if (!code) {
         f->received = p->records.len > 0 ? p->records.len : 0;
         f->log_start = p->log_start_offset;
@@ -156,9 +182,22 @@ static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
     return code;
 }
 
+/* A refused position is fetched again with the whole history, and once more if the log turns out to be the same. */
+static int16_t fetch_checked(struct admin *a, struct admin_fetch *f, int wait_ms) {
+    ASSERT(!f->position || f->position->offset == f->from);
+    f->check = (struct position_check){POSITION_SAME, f->from};
+
+    for (int attempt = 0; attempt < CHECK_ATTEMPTS; attempt++) {
+        int16_t code = fetch_once(a, f, wait_ms);
+        if (code || !f->position || f->position->is_checked || f->received) return code;
+    }
+    return KERR_OFFSET_NOT_AVAILABLE;
+}
+
 /* Has the answer no records, although the partition has some there? */
 static bool is_empty_too_early(const struct admin_fetch *f) {
-    return !f->received && !f->throttled && f->from < f->to && f->from < f->last_stable;
+    int64_t end = f->reads_uncommitted ? f->high_watermark : f->last_stable;
+    return !f->received && !f->throttled && f->from < f->to && f->from < end;
 }
 
 /* 0, or a retriable error. A broker that knows no remote storage refuses the question, or takes it for one
@@ -180,14 +219,14 @@ static int16_t ask_whether_remote(const struct admin *a, const struct admin_fetc
  *   - ottla lets a consumer wait at a damaged batch;
  *   - on Apache Kafka's own disk, compaction has left no later batch. Only then the log does end there. */
 int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
-    int16_t code = fetch_once(a, f, f->wait_ms);
+    int16_t code = fetch_checked(a, f, f->wait_ms);
     if (code || !is_empty_too_early(f)) return code;
 
     bool is_remote;
     if ((code = ask_whether_remote(a, f, &is_remote))) return code;
     if (!is_remote && !damage_is_withheld(a, f->leader)) return 0;
 
-    code = fetch_once(a, f, a->timeout_ms / 2 < PATIENCE_MS ? a->timeout_ms / 2 : PATIENCE_MS);
+    code = fetch_checked(a, f, a->timeout_ms / 2 < PATIENCE_MS ? a->timeout_ms / 2 : PATIENCE_MS);
     if (code || !is_empty_too_early(f)) return code;
     if (is_remote) return KERR_REQUEST_TIMED_OUT;
 

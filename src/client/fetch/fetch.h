@@ -3,6 +3,7 @@
 #define OTTLA_CLIENT_FETCH_FETCH_H
 
 #include "client/admin/admin.h"
+#include "kafka/record/reader_position.h"
 #include "kafka/record/record.h"
 
 struct admin_fetch {
@@ -22,7 +23,14 @@ struct admin_fetch {
     int32_t leader_epoch;
     /* In silence, as consumers do. Otherwise lost records (kafka/record/hole.h) count as damage. */
     bool passes_holes;
+    bool reads_uncommitted;
+    /* May be NULL. What the reader has read before; its offset is `from`. The log is checked against it
+     * (divergence.h), and it moves on with `next`, or to `to` if that is lower. */
+    struct reader_position *position;
     /* the result */
+    /* With a position. Unless its verdict is POSITION_SAME, nothing was read, and the result is
+     * KERR_OFFSET_OUT_OF_RANGE. */
+    struct position_check check;
     int64_t next;     /* where to go on */
     int32_t received; /* bytes */
     /* Reading has stopped at a damaged batch. `next` lies behind its beginning, unless not even its size can
@@ -40,7 +48,8 @@ struct admin_fetch {
  * KERR_REQUEST_TIMED_OUT. */
 int16_t admin_fetch(struct admin *a, struct admin_fetch *f);
 /* For callers that fetch by themselves: reads a partition's answer, and sets `next` and the damage. `each`
- * may lower `to`; `next` may then lie beyond it. */
+ * may lower `to`; `next` may then lie beyond it. With a position, call divergence_check first. While `each` runs,
+ * the position's last epoch is the record's. */
 struct fetch_response_partition_data;
 void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partition_data *p);
 

@@ -1,4 +1,4 @@
 sources += files(
-  'batch.c', 'compress.c', 'control.c', 'legacy.c', 'murmur2.c', 'record.c', 'shard_topics.c',
-  'validate.c',
+  'batch.c', 'compress.c', 'control.c', 'legacy.c', 'log_history.c', 'murmur2.c', 'reader_position.c', 'record.c',
+  'shard_topics.c', 'validate.c',
 )

@@ -190,13 +190,15 @@ bool compare_has_mirrored_tail(const struct replica *p, int32_t epoch) {
 }
 
 /* R-227. A comparison reads from the leader's disk, and a broker that returns has mostly idle partitions.
- * Their records are all committed. Only an unclean election takes those back, and proven epochs show that. */
+ * Their records are all committed. Only an unclean election or a restore takes those back, and proven
+ * epochs with tags show that. */
 static bool must_compare_to_join(const struct comparison *c, const struct replica *p,
                                  bool leader_proves_epochs) {
     if (p->in_isr) return false;
 
     bool has_uncommitted = log_high_watermark(p->log) < log_end_offset(p->log);
-    return has_uncommitted || c->round > 0 || !leader_proves_epochs;
+    bool has_tag = log_find_epoch(p->log, compare_last_epoch(p->log)).tag != NO_TAG;
+    return has_uncommitted || c->round > 0 || !leader_proves_epochs || !has_tag;
 }
 
 bool comparison_update(struct comparison *c, const struct replica *p, int32_t epoch,

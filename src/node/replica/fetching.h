@@ -50,6 +50,7 @@ struct follow {
     int32_t epoch;                /* the leader's */
     int64_t offset, log_start;    /* where the next fetch begins */
     int32_t last_epoch;           /* epoch of the record before offset; -1: there is none */
+    uint64_t last_tag;            /* of that epoch */
     struct comparison comparison; /* while it runs, the fetches are for that */
     struct purge_evidence evidence;
     bool knows_rebuild_end; /* this leader has told its end to a log that lacks files */

@@ -2,7 +2,7 @@
  *
  * The log may end with records that the leader does not have, if this node was the leader before or followed
  * another one. They are found by epochs: a fetch names the epoch of the last record, and the answer says
- * where the leader's log diverges from ours. The high watermark decides nothing, except for a log without any
+ * where the leader's log diverges from ours. The epoch's tag shows that even after a restore. The high watermark decides nothing, except for a log without any
  * epochs. Epochs do not show everything, so a follower that is not in the ISR first compares batches, and so
  * does every follower of a mirror (compare.h). One that has missed a tombstone starts over (purges.h).
  *
@@ -149,18 +149,33 @@ static bool await_flush_if_needed(struct follow *f) {
 
 /* ---- where to fetch from ---- */
 
+/* With the log's lock held. An epoch in which this replica has led without a record proves nothing about the
+ * records before it. A closed log has not changed since its tag was looked up. */
+static void find_last_epoch(struct follow *f) {
+    const struct log *log = f->replica->log;
+    if (!log_is_open(log)) {
+        if (f->last_tag == NO_TAG) f->last_epoch = log_latest_epoch(log);
+        return;
+    }
+
+    struct epoch_start last = log_find_epoch(log, compare_last_epoch(log));
+    f->last_epoch = last.tag == NO_TAG ? log_latest_epoch(log) : last.epoch;
+    f->last_tag = last.tag;
+}
+
 /* With the log's lock held. */
 static void find_position(struct follow *f) {
     const struct log *log = f->replica->log;
     f->offset = log_end_offset(log);
     f->log_start = log_start_offset(log);
-    f->last_epoch = log_latest_epoch(log);
+    find_last_epoch(f);
     ASSERT(f->log_start <= f->offset);
     if (!comparison_update(&f->comparison, f->replica, f->epoch, f->link->proves_epochs)) return;
 
     f->offset = f->comparison.offset;
     f->log_start = FOLLOWER_COMPARES;
     f->last_epoch = log_is_open(log) ? comparison_last_epoch(&f->comparison, log) : -1;
+    f->last_tag = f->last_epoch < 0 ? NO_TAG : log_find_epoch(log, f->last_epoch).tag;
 }
 
 static void mark_failed(struct follow *f, const char *doing, int err) {
@@ -405,7 +420,7 @@ static bool has_false_end(struct log *log, const struct krecords *records) {
 }
 
 /* With the log's lock held. OE_INVALID: the records are invalid; a retry may succeed. */
-static int append_records(struct follow *f, const struct krecords *records) {
+static int append_records(struct follow *f, const struct krecords *records, struct kbytes history) {
     struct log *log = f->replica->log;
     int64_t now_ms = loop_wall(f->fetcher->loop);
     ASSERT(still_follows(f) && f->offset == log_end_offset(log));
@@ -416,6 +431,7 @@ static int append_records(struct follow *f, const struct krecords *records) {
                                    .leader_epoch = f->epoch,
                                    .origin = APPEND_REPLICATION,
                                    .now_ms = now_ms};
+    if (history.len > 0) log_history_parse(&args.history, history);
     log_admit_readers(log);
     int err = begin_at_batch(f, records);
     if (!err) err = log_append_follower(log, &args, &result);
@@ -548,7 +564,7 @@ static int apply_to_log(struct follow *f, const struct fetch_response_partition_
         if (purges_judge(&f->evidence, f->replica, r, f->link->losses) == GAPS_HARMFUL)
             return handle_missed_purge(f, "the leader may have removed tombstones or markers that it lacks");
         if (role_may_have_missed_marker(f->replica, r->log_start_offset)) err = empty_log(f, f->offset);
-        if (!err) err = append_records(f, &r->records);
+        if (!err) err = append_records(f, &r->records, r->history);
 
         /* DeleteRecords must also free a disk that is too full for new records. */
         if (err == OE_INVALID && logdir_is_full(log_dir(f->replica->log)))

@@ -150,6 +150,7 @@ static void add_partition(struct link *l, struct follow *f, struct fetch_request
     p->current_leader_epoch = f->epoch;
     p->fetch_offset = f->offset;
     p->last_fetched_epoch = f->last_epoch;
+    p->last_fetched_tag = (int64_t)f->last_tag;
     p->log_start_offset = f->log_start;
     p->partition_max_bytes = l->fetcher->all->settings.partition_bytes;
     f->session = l->session;

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/replica/internal.h"
@@ -77,6 +78,33 @@ void replica_epoch_end(const struct replica *p, int32_t epoch, int32_t *found_ep
 
     *found_epoch = latest < 0 ? epoch : latest;
     *end_offset = log_end_offset(p->log);
+}
+
+int replica_find_divergence(const struct replica *p, const struct fetched_end *fetched, int32_t *epoch,
+                            int64_t *end) {
+    const struct log *log = p->log;
+    int64_t log_start = log_start_offset(log), found_end;
+    int32_t found_epoch;
+    replica_epoch_end(p, fetched->epoch, &found_epoch, &found_end);
+
+    /* A restored controller has handed out the fetcher's epoch again, or has not come that far yet. */
+    if (fetched->tag != NO_TAG && fetched->offset > log_start) {
+        struct epoch_start own = log_find_epoch(log, fetched->epoch);
+        if (tags_contradict(own.tag, fetched->tag)) {
+            found_epoch = own.epoch ? own.epoch - 1 : 0;
+            found_end = own.offset;
+        } else if (found_epoch < 0 && log_latest_epoch(log) >= 0) {
+            found_epoch = log_latest_epoch(log);
+            found_end = log_end_offset(log);
+        }
+    }
+
+    if (found_end < 0 || found_epoch < 0 || fetched->offset < log_start) return OE_RANGE;
+    if (found_epoch < fetched->epoch || found_end < fetched->offset) {
+        *epoch = found_epoch;
+        *end = found_end;
+    }
+    return 0;
 }
 
 int32_t replica_latest_epoch(const struct replica *p) {

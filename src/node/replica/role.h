@@ -24,6 +24,19 @@ static inline bool replica_is_being_restored(const struct replica *p) {
  * source's newest ones: for all of those, its last epoch ends at the log end (R-403). The log is open. */
 void replica_epoch_end(const struct replica *p, int32_t epoch, int32_t *found_epoch, int64_t *end_offset);
 
+/* Where a fetcher's records end, as its request says. */
+struct fetched_end {
+    int64_t offset;
+    int32_t epoch; /* of its last record; -1: not said */
+    uint64_t tag;  /* of that epoch */
+};
+
+/* Are the fetcher's records a prefix of the log (KIP-320, KIP-595)? If not, *epoch and *end say where the next
+ * lower epoch, or its own, ends here. Otherwise they stay as they are. An epoch with another tag counts as one
+ * that the log lacks. OE_RANGE: the log can say nothing about that end. The log is open. */
+int replica_find_divergence(const struct replica *p, const struct fetched_end *fetched, int32_t *epoch,
+                            int64_t *end);
+
 /* The epoch that ListOffsets gives with the latest offset: on a mirror one that its log has, or -1. */
 int32_t replica_latest_epoch(const struct replica *p);
 

@@ -32,21 +32,24 @@ static int16_t check_follower(const struct replica *p, const struct serve_reques
     return KERR_NOT_LEADER_OR_FOLLOWER;
 }
 
-/* The follower's log is a prefix of ours if we have its last epoch, at least up to its fetch offset.
- * Otherwise the answer says where that epoch, or the next lower one, ends here. */
 static int16_t check_divergence(const struct replica *p, const struct serve_request *q,
                                 struct serve_answer *a) {
     if (q->last_epoch < 0) return KERR_NONE;
 
-    int32_t epoch = -1;
-    int64_t end = -1;
-    replica_epoch_end(p, q->last_epoch, &epoch, &end);
-    if (end < 0 || epoch < 0 || q->from.offset < a->log_start) return KERR_OFFSET_OUT_OF_RANGE;
-    if (epoch >= q->last_epoch && end >= q->from.offset) return KERR_NONE;
+    struct fetched_end fetched = {q->from.offset, q->last_epoch, q->last_tag};
+    return error_of(replica_find_divergence(p, &fetched, &a->diverging_epoch, &a->diverging_end));
+}
 
-    a->diverging_epoch = epoch;
-    a->diverging_end = end;
-    return KERR_NONE;
+/* The follower stores an epoch's tag before its first batch. One that is at the log start may have another tag for
+ * its last epoch. */
+static int add_history(const struct replica *p, const struct serve_request *q, struct serve_answer *a) {
+    bool has_news = q->last_epoch < log_latest_epoch(p->log) || q->from.offset == a->log_start;
+    if (!has_news || !q->arena) return 0;
+
+    struct log_history history;
+    int err = log_get_history(p->log, q->last_epoch, q->arena, &history);
+    if (!err) a->history = history.bytes;
+    return err;
 }
 
 static bool is_throttled(const struct replica *p) {
@@ -131,7 +134,9 @@ static int16_t serve_partition(struct replica *p, const struct serve_request *q,
     /* R-404 can make a follower cut committed records while it is counted on. No cleaner has overtaken it. */
     bool was_mirror = p->mirror || era_of(p->leader_epoch);
     if (a->tells_purges && was_mirror && leading_counts_on(p, q->from.id)) a->purges.end = 0;
-    return error_of(replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice));
+
+    int err = q->max_bytes || q->min_one ? add_history(p, q, a) : 0;
+    return error_of(err ? err : replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice));
 }
 
 void serve_follower(struct replica *p, const struct serve_request *q, struct serve_answer *a) {

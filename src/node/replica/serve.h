@@ -9,6 +9,8 @@
 struct serve_request {
     struct follower_fetch from;
     int32_t leader_epoch, last_epoch; /* -1: not said */
+    uint64_t last_tag;
+    struct arena *arena; /* for the history in the answer; NULL: the request's version has no room for one */
     uint32_t max_bytes;
     bool min_one; /* one batch even if it is larger */
     bool heard;   /* the leader has recorded `from` already: this is another look at the same request */
@@ -22,6 +24,7 @@ struct serve_answer {
     int64_t diverging_end;
     bool more;              /* there are records at the offset */
     struct log_slice slice; /* the records to send */
+    struct kbytes history;  /* for those records, if the follower lacks some of it */
     bool tells_purges;      /* the follower lacks records that a cleaner may have been at */
     struct purges purges;   /* as they were when the slice was read */
 };

@@ -23,6 +23,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/io/memory_file.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
@@ -492,6 +493,12 @@ static int save_new_epoch(struct log *l) { return l->open->epochs.saved ? 0 : ch
 
 /* ---- append as leader ---- */
 
+/* For an epoch's first batch. The randomness is the kernel's, so a restored disk does not repeat it. */
+static void draw_tag(struct epochs *epochs) {
+    uint64_t tag = clock_entropy();
+    epochs_tag_latest(epochs, tag == NO_TAG ? 1 : tag);
+}
+
 static int reject_batch(struct log_append_result *r, enum append_fault fault, const char *message) {
     r->fault = fault;
     r->message = message;
@@ -692,7 +699,7 @@ int log_append(struct log *l, const struct log_append_args *args, struct log_app
     err = make_room(l, v.bytes, v.len, v.offset, last_offset, args->now_ms);
     if (err) return io_fault(l, result, err, "rolling");
     ASSERT(v.offset == o->next_offset && v.next_offset > v.offset);
-    epochs_assign(&o->epochs, args->leader_epoch, v.offset);
+    if (epochs_assign(&o->epochs, args->leader_epoch, v.offset)) draw_tag(&o->epochs);
     err = save_new_epoch(l);
     if (err) return io_fault(l, result, err, "saving epochs");
 
@@ -734,10 +741,21 @@ static int check_replicated_batch(const struct log_append_args *args, const uint
     return 0;
 }
 
+/* An epoch that has begun without a tag gets none: nothing proves that its earlier records are the other log's.
+ * One with another tag can go on only if the other log no longer has those records, which are then due here, too. */
+static void adopt_tag(struct epochs *epochs, const struct log_history *history, bool begins) {
+    const struct epoch_start *latest = &epochs->at[epochs->n - 1];
+    uint64_t tag = log_history_tag_of(history, latest->epoch);
+    if (begins || tags_contradict(latest->tag, tag)) epochs_tag_latest(epochs, tag);
+    if (history->first_tag != NO_TAG) epochs_set_first_tag(epochs, history->first_tag);
+}
+
 /* an epoch may begin before its first batch. */
-static int adopt_batch_epoch(struct log *l, const uint8_t *batch) {
+static int adopt_batch_epoch(struct log *l, const uint8_t *batch, const struct log_history *history) {
     struct log_open *o = l->open;
-    if (batch_leader_epoch(batch) >= 0) epochs_assign(&o->epochs, batch_leader_epoch(batch), o->next_offset);
+    int32_t epoch = batch_leader_epoch(batch);
+    bool begins = epoch >= 0 && epochs_assign(&o->epochs, epoch, o->next_offset);
+    if (history->epochs_n && epoch >= 0) adopt_tag(&o->epochs, history, begins);
 
     int err = save_new_epoch(l);
     return !err && o->epochs.taken ? log_flush_index(l, NULL) : err;
@@ -765,7 +783,7 @@ static int append_replicated_batch(struct log *l, const struct log_append_args *
     if (err) return io_fault(l, result, err, "rolling");
 
     if (v2) {
-        err = adopt_batch_epoch(l, batch);
+        err = adopt_batch_epoch(l, batch, &args->history);
         if (err) return io_fault(l, result, err, "saving epochs");
 
         struct txn_end end;

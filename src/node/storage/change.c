@@ -298,6 +298,8 @@ static int announce_cut(struct log *l, int64_t offset) {
     l->edits++;
     if (l->keys) key_index_revisit(l->keys, offset);
     l->oldest = -1;
+    epochs_forget_tags(&l->open->epochs,
+                       offset); /* after a power cut, they would vouch for the next records */
     if (!l->on_disk) return 0;
     ASSERT(offset >= 0 && !l->open->flushing && !l->open->queued);
     int64_t lowest = l->cut_offset >= 0 && l->cut_offset < offset ? l->cut_offset : offset;

@@ -34,11 +34,11 @@ static void check(const struct epochs *e) {
     }
 }
 
-void epochs_assign(struct epochs *e, int32_t epoch, int64_t offset) {
+bool epochs_assign(struct epochs *e, int32_t epoch, int64_t offset) {
     ASSERT(epoch >= 0 && offset >= 0);
     if (e->n) {
         const struct epoch_start *last = &e->at[e->n - 1];
-        if (last->epoch == epoch && last->offset <= offset) return;
+        if (last->epoch == epoch && last->offset <= offset) return last->offset == offset;
     }
     int64_t from = offset;
     while (e->n && (e->at[e->n - 1].epoch >= epoch || e->at[e->n - 1].offset >= offset))
@@ -46,6 +46,42 @@ void epochs_assign(struct epochs *e, int32_t epoch, int64_t offset) {
     vec_push(e, (struct epoch_start){offset, epoch});
     touch(e, from);
     check(e);
+    return true;
+}
+
+static void set_tag(struct epochs *e, uint64_t *place, uint64_t tag) {
+    if (*place != tag) e->saved = false;
+    *place = tag;
+}
+
+void epochs_set_first_tag(struct epochs *e, uint64_t tag) { set_tag(e, &e->first_tag, tag); }
+
+void epochs_tag_latest(struct epochs *e, uint64_t tag) {
+    ASSERT(e->n);
+    struct epoch_start *latest = &e->at[e->n - 1];
+    set_tag(e, &latest->tag, tag);
+    if (!latest->offset) epochs_set_first_tag(e, tag);
+}
+
+int epochs_find(const struct epochs *e, int32_t epoch) {
+    return lower_bound(i, e->n, e->at[i].epoch < epoch);
+}
+
+void epochs_restore_tags(struct epochs *e, const struct epochs *earlier) {
+    vec_each (entry, e) {
+        int place = epochs_find(earlier, entry->epoch);
+        if (place == earlier->n || earlier->at[place].epoch != entry->epoch) continue;
+
+        /* The first entry moves with the log start. */
+        int64_t offset = earlier->at[place].offset;
+        if (offset == entry->offset || (entry == e->at && offset < entry->offset))
+            set_tag(e, &entry->tag, earlier->at[place].tag);
+    }
+}
+
+void epochs_forget_tags(struct epochs *e, int64_t offset) {
+    for (int i = e->n - 1; i >= 0 && e->at[i].offset >= offset; i--) set_tag(e, &e->at[i].tag, NO_TAG);
+    if (!offset) epochs_set_first_tag(e, NO_TAG);
 }
 
 void epochs_truncate_end(struct epochs *e, int64_t end) {
@@ -200,6 +236,8 @@ bool epochs_correct(struct epochs *e, const struct epochs *proven, int64_t start
     }
 
     for (int i = same; i < right.n; i++) epochs_assign(e, right.at[i].epoch, right.at[i].offset);
+    epochs_restore_tags(e, &right);
+    e->first_tag = proven->first_tag;
     e->saved = true;
     epochs_free(&right);
     return contradicted;

@@ -2,7 +2,8 @@
  * leader-epoch-checkpoint).
  *
  * The list is kept in memory, ascending in both. Each change goes into the log's checksums, from which a
- * recovery takes it. Kafka's file is written by a flush, for programs that know nothing of those.
+ * recovery takes it. Kafka's file is written by a flush, for programs that know nothing of those. It has no
+ * room for the epochs' tags (kafka/record/log_history.h), so they are only in the checksums.
  *
  * If compaction has left a gap between two epochs, the later one begins at the start of the gap (R-225).
  *
@@ -16,25 +17,23 @@
 
 #include "base/io/file.h"
 #include "base/vec.h"
+#include "kafka/record/log_history.h"
 
-struct epoch_start {
-    int64_t offset;
-    int32_t epoch;
-};
 struct epochs {
     VEC_OF(struct epoch_start);
-    int32_t filed; /* the latest epoch in the checkpoint; -1: none */
-    int32_t begun; /* the latest in the one that is being written */
-    int64_t same;  /* while dirty: below this offset they do not */
-    bool dirty;    /* memory and checkpoint differ */
-    bool noted;    /* the note has what memory has */
-    bool note;     /* there is one */
-    bool taken;    /* some were taken away, and the files may still have them */
-    bool unsynced; /* the checkpoint was written but may not be on disk */
-    bool exists;   /* there is one that a power cut may not take away */
-    bool writing;  /* between epochs_begin and epochs_end; */
-    bool changed;  /* since it began */
-    bool saved;    /* the checksum file has what memory has (checksums.h) */
+    uint64_t first_tag; /* as in struct log_history */
+    int32_t filed;      /* the latest epoch in the checkpoint; -1: none */
+    int32_t begun;      /* the latest in the one that is being written */
+    int64_t same;       /* while dirty: below this offset they do not */
+    bool dirty;         /* memory and checkpoint differ */
+    bool noted;         /* the note has what memory has */
+    bool note;          /* there is one */
+    bool taken;         /* some were taken away, and the files may still have them */
+    bool unsynced;      /* the checkpoint was written but may not be on disk */
+    bool exists;        /* there is one that a power cut may not take away */
+    bool writing;       /* between epochs_begin and epochs_end; */
+    bool changed;       /* since it began */
+    bool saved;         /* the checksum file has what memory has (checksums.h) */
 };
 
 /* noted: what was noted counts, too. A missing or empty checkpoint has no epochs; OE_CORRUPT. */
@@ -66,12 +65,21 @@ static inline bool epochs_are_noted(const struct epochs *e, int64_t end) {
     return !e->dirty || e->noted || e->same >= end;
 }
 static inline int32_t epochs_latest(const struct epochs *e) { return e->n ? e->at[e->n - 1].epoch : -1; }
-/* Entries that contradict it are dropped. */
-void epochs_assign(struct epochs *e, int32_t epoch, int64_t offset);
+/* Entries that contradict it are dropped. Returns whether the epoch begins at this offset. */
+bool epochs_assign(struct epochs *e, int32_t epoch, int64_t offset);
+/* Gives the latest epoch this tag. If that epoch begins at offset 0, it is the first tag too. */
+void epochs_tag_latest(struct epochs *e, uint64_t tag);
+void epochs_set_first_tag(struct epochs *e, uint64_t tag);
+/* After the list was derived from batches: entries that are as in the earlier list get their tags back. */
+void epochs_restore_tags(struct epochs *e, const struct epochs *earlier);
+/* The epochs that begin at or above the offset lose their tags. */
+void epochs_forget_tags(struct epochs *e, int64_t offset);
 void epochs_truncate_end(struct epochs *e, int64_t end);
 void epochs_truncate_start(struct epochs *e, int64_t start);
 void epochs_clear(struct epochs *e);
 void epochs_end_of(const struct epochs *e, int32_t epoch, int64_t log_end, int32_t *found, int64_t *end);
 int32_t epochs_for_offset(const struct epochs *e, int64_t offset); /* -1: none */
+/* The place of the first entry with this epoch or a higher one; e->n: there is none. */
+int epochs_find(const struct epochs *e, int32_t epoch);
 
 #endif

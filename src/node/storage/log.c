@@ -384,6 +384,30 @@ int32_t log_epoch_for_offset(const struct log *l, int64_t offset) {
     return epochs_for_offset(&l->open->epochs, offset);
 }
 
+struct epoch_start log_find_epoch(const struct log *l, int32_t epoch) {
+    ASSERT(l->open && log_is_locked(l));
+    const struct epochs *epochs = &l->open->epochs;
+    int place = epochs_find(epochs, epoch);
+    if (place < epochs->n && epochs->at[place].epoch == epoch) return epochs->at[place];
+    return (struct epoch_start){.offset = -1, .epoch = epoch};
+}
+
+int log_get_history(const struct log *l, int32_t from_epoch, struct arena *arena,
+                    struct log_history *history) {
+    ASSERT(l->open && log_is_locked(l));
+    const struct epochs *epochs = &l->open->epochs;
+    int first = epochs_find(epochs, from_epoch), n = epochs->n - first;
+    while (n && epochs->at[first + n - 1].offset >= l->end) n--; /* it has no record yet */
+
+    uint8_t *bytes = arena_alloc(arena, log_history_size(n));
+    if (!bytes) return OE_NOMEM;
+
+    int64_t start = log_start_offset(l);
+    if (first) start = n ? epochs->at[first].offset : l->end;
+    *history = log_history_write(bytes, epochs->first_tag, start, l->end, n ? epochs->at + first : NULL, n);
+    return 0;
+}
+
 int log_assign_epoch(struct log *l, int32_t epoch) {
     int err = log_open(l, l->last_used);
     if (err) return err;

@@ -22,6 +22,7 @@
 #include "base/io/thread.h"
 #include "base/kstr.h"
 #include "base/uuid.h"
+#include "kafka/record/log_history.h"
 #include "kafka/record/validate.h"
 #include "node/storage/log_config.h"
 
@@ -111,6 +112,7 @@ struct log_append_args {
     struct arena *arena;          /* lives until log_write_queue returns */
     struct codec *codec;
     const struct validation *checked; /* by record_check, if the caller has taken that step; or NULL */
+    struct log_history history;       /* for log_append_follower: of the log that the batches come from */
 };
 
 struct log_append_result {
@@ -207,6 +209,11 @@ int log_max_timestamp(struct log *l, struct codec *codec, struct log_position *p
 /* Where the epoch ended (LeaderEpochFileCache.endOffsetFor): epoch −1 and offset −1 when unknown. */
 void log_epoch_end(const struct log *l, int32_t epoch, int32_t *found_epoch, int64_t *end_offset);
 int32_t log_epoch_for_offset(const struct log *l, int64_t offset);
+/* The entry of this epoch. Its tag is NO_TAG, and its offset -1, if the log lacks the epoch. */
+struct epoch_start log_find_epoch(const struct log *l, int32_t epoch);
+/* The log's history from this epoch on; -1: all of it. The bytes are the arena's. 0 or OE_NOMEM. */
+int log_get_history(const struct log *l, int32_t from_epoch, struct arena *arena,
+                    struct log_history *history);
 
 /* ---- change; [locked] ---- */
 /* Truncations wait until no flush runs, and release the lock while they wait. In the meantime the log may

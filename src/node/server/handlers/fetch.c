@@ -130,12 +130,14 @@ static bool is_attached(const struct fetched *p) {
     return p->watched && p->replica && p->watched->replica == p->replica;
 }
 
-/* Must the client fetch elsewhere: from an earlier offset, or from another replica? */
-static bool sends_elsewhere(const struct fetched *p) { return p->diverging_epoch >= 0 || p->preferred >= 0; }
+/* Has the answer more than offsets and records: where the client must fetch instead, or the log's history? */
+static bool has_directions(const struct fetched *p) {
+    return p->diverging_epoch >= 0 || p->preferred >= 0 || p->history.len;
+}
 
 /* Will the part get the same empty answer until its replica changes? */
 static bool may_rest(const struct fetch *f, const struct fetched *p) {
-    if (!is_attached(p) || p->error || p->remote || sends_elsewhere(p)) return false;
+    if (!is_attached(p) || p->error || p->remote || has_directions(p)) return false;
     return p->item->fetch_offset == (f->read.read_committed ? p->last_stable : p->high_watermark);
 }
 
@@ -201,6 +203,7 @@ static void answer_part(struct fetch *f, struct fetched *p, struct fetch_respons
     a->diverging_epoch.epoch = p->diverging_epoch;
     a->diverging_epoch.end_offset = p->diverging_epoch >= 0 ? p->diverging_end : -1;
     a->preferred_read_replica = p->preferred;
+    if (p->history.len) a->history = p->history;
     answer_aborted(f, p, a);
 
     p->answered_from = p->slice.file;
@@ -251,7 +254,7 @@ static void record_answer(struct fetch *f) {
     for (int32_t i = 0; i < f->read.parts_n; i++) {
         struct fetched *p = &f->read.parts[i];
         fetch_item_answer(&f->context, p->item, p->error, p->high_watermark, p->log_start, p->slice.len > 0,
-                          sends_elsewhere(p));
+                          has_directions(p));
         if (p->remote && p->slice.len && p->replica)
             remote_count_sent(p->replica, p->answered_from, (uint32_t)p->slice.position, p->slice.len);
         if (m) measure_part(f->request, p, f->read.replica_id >= 0);
@@ -325,7 +328,7 @@ static void add_parts(struct fetch *f, struct filling *to, bool unlisted) {
         struct fetched *p = &f->read.parts[i];
         if (p->unlisted != unlisted) continue;
         if (fetch_item_says(&f->context, p->item, p->error, p->high_watermark, p->log_start, p->slice.len > 0,
-                            sends_elsewhere(p)))
+                            has_directions(p)))
             answer_part(f, p, add_answer(f, to, p->item));
     }
 }

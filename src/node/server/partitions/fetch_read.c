@@ -57,19 +57,30 @@ void fetch_read_identify(struct fetch_read *f) {
     f->client = (struct fetching_client){c->consumer_key, (uint16_t)c->peer.port, c->consumer_style};
 }
 
-/* KIP-320/595: the reader says in which epoch its last record was; where its log diverges from ours, it must
- * truncate. */
 static int16_t check_divergence(struct fetched *p) {
-    int32_t epoch = -1;
-    int64_t end = -1;
-    replica_epoch_end(p->replica, p->item->last_fetched_epoch, &epoch, &end);
-    if (end < 0 || epoch < 0 || p->item->fetch_offset < p->log_start) return KERR_OFFSET_OUT_OF_RANGE;
+    const struct fetch_item *item = p->item;
+    struct fetched_end fetched = {item->fetch_offset, item->last_fetched_epoch,
+                                  (uint64_t)item->last_fetched_tag};
+    int err = replica_find_divergence(p->replica, &fetched, &p->diverging_epoch, &p->diverging_end);
+    return err ? KERR_OFFSET_OUT_OF_RANGE : KERR_NONE;
+}
 
-    if (epoch < p->item->last_fetched_epoch || end < p->item->fetch_offset) {
-        p->diverging_epoch = epoch;
-        p->diverging_end = end;
-    }
-    return 0;
+/* It is read under the same lock as the records, so it describes exactly those. */
+static int16_t add_history(struct fetch_read *f, struct fetched *p) {
+    const struct fetch_item *item = p->item;
+    const struct log *log = p->replica->log;
+    bool is_whole = item->wants_history == HISTORY_ALWAYS;
+    int64_t bound = f->read_committed ? p->last_stable : p->high_watermark;
+    bool has_news = item->fetch_offset < bound && item->last_fetched_epoch < log_latest_epoch(log);
+    p->history = (struct kbytes){NULL, 0};
+    if (!is_whole && !has_news) return KERR_NONE;
+
+    struct log_history history;
+    if (log_get_history(log, is_whole ? -1 : item->last_fetched_epoch, &f->request->arena, &history))
+        return KERR_UNKNOWN_SERVER_ERROR;
+    p->history = history.bytes;
+    f->at_once |= is_whole;
+    return KERR_NONE;
 }
 
 /* May this node serve the partition to this client? With the log's lock held. */
@@ -94,6 +105,7 @@ static int16_t read_for_follower(struct fetch_read *f, struct fetched *p, uint32
                                        .now_ms = loop_now(f->request->net->loop)},
                               .leader_epoch = p->item->leader_epoch,
                               .last_epoch = p->item->last_fetched_epoch,
+                              .last_tag = (uint64_t)p->item->last_fetched_tag,
                               .max_bytes = limit,
                               .min_one = min_one,
                               .heard = f->heard,
@@ -198,6 +210,7 @@ static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t lim
         p->preferred = leading_closest(p->replica, p->item->fetch_offset, is_in_consumers_rack, f);
     if (p->preferred >= 0) return KERR_NONE;
 
+    if (p->item->wants_history && (error = add_history(f, p))) return error;
     if (p->item->last_fetched_epoch >= 0) error = check_divergence(p);
     if (error || p->diverging_epoch >= 0) return error;
     if (p->item->fetch_offset > log_end_offset(log) || p->item->fetch_offset < p->log_start) {

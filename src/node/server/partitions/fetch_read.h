@@ -35,10 +35,11 @@ struct fetched {
     int64_t high_watermark, last_stable, log_start;
     int32_t diverging_epoch; /* −1: it does not diverge */
     int64_t diverging_end;
-    bool unverified;   /* the records at slice.offset must be verified first */
-    bool remote;       /* it was read from remote storage, or is waited for there */
-    bool restoring;    /* this request has met it in a restore */
-    int32_t preferred; /* the replica to read from instead; −1: this one */
+    struct kbytes history; /* in the request's arena; empty: the answer has none */
+    bool unverified;       /* the records at slice.offset must be verified first */
+    bool remote;           /* it was read from remote storage, or is waited for there */
+    bool restoring;        /* this request has met it in a restore */
+    int32_t preferred;     /* the replica to read from instead; −1: this one */
 };
 
 struct fetch_read {

@@ -71,12 +71,15 @@ void fetch_item_set(struct fetch_item *i, const struct fetch_request_fetch_parti
     i->follower_log_start = p->log_start_offset;
     i->leader_epoch = p->current_leader_epoch;
     i->last_fetched_epoch = p->last_fetched_epoch;
+    i->last_fetched_tag = p->last_fetched_tag;
+    i->wants_history = p->wants_history;
 }
 
 bool fetch_item_matches(const struct fetch_item *i, const struct fetch_request_fetch_partition *p) {
     return i->max_bytes == p->partition_max_bytes && i->fetch_offset == p->fetch_offset &&
            i->follower_log_start == p->log_start_offset && i->leader_epoch == p->current_leader_epoch &&
-           i->last_fetched_epoch == p->last_fetched_epoch;
+           i->last_fetched_epoch == p->last_fetched_epoch && i->last_fetched_tag == p->last_fetched_tag &&
+           i->wants_history == p->wants_history;
 }
 
 struct fetch_item *fetch_session_item(const struct fetch_session *s, struct kstr topic, const struct uuid *id,
@@ -267,6 +270,8 @@ static int drop_repeated(struct arena *a, struct fetch_context *c) {
         kept->follower_log_start = again->follower_log_start;
         kept->leader_epoch = again->leader_epoch;
         kept->last_fetched_epoch = again->last_fetched_epoch;
+        kept->last_fetched_tag = again->last_fetched_tag;
+        kept->wants_history = again->wants_history;
         again->repeated = true;
     }
     struct fetch_item *item = c->first;

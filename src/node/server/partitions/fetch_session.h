@@ -31,12 +31,13 @@ struct fetch_item {
     struct kstr topic;              /* len 0: only the id is known */
     struct uuid topic_id;
     int32_t partition, max_bytes, leader_epoch, last_fetched_epoch;
-    int64_t fetch_offset, follower_log_start;
+    int64_t fetch_offset, follower_log_start, last_fetched_tag;
     int64_t order;                     /* grows in reading order */
     int64_t high_watermark, log_start; /* as in the last answer */
     uint32_t key_len;
-    bool repeated; /* while a request is read: it names the partition in another place, too */
-    bool known;    /* the topic id was known before; if it is unknown now, the topic was deleted */
+    int8_t wants_history; /* enum history_request */
+    bool repeated;        /* while a request is read: it names the partition in another place, too */
+    bool known;           /* the topic id was known before; if it is unknown now, the topic was deleted */
     const char *key;
 };
 

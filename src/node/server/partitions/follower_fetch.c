@@ -55,6 +55,8 @@ static void read_replica(struct follower_request *q, struct followed *f, int64_t
                                              .now_ms = loop_now(loop)},
                                     .leader_epoch = f->leader_epoch,
                                     .last_epoch = f->last_epoch,
+                                    .last_tag = f->last_tag,
+                                    .arena = &q->request->arena,
                                     .max_bytes = limit > 0 ? (uint32_t)limit : 0,
                                     .min_one = min_one,
                                     .heard = !f->asked,
@@ -138,6 +140,8 @@ static void answer_partition(struct follower_request *q, struct followed *f,
     o->log_start_offset = a->log_start;
     o->diverging_epoch.epoch = a->diverging_epoch;
     o->diverging_epoch.end_offset = a->diverging_end;
+
+    if (a->slice.len && a->history.len) o->history = a->history;
 
     o->aborted_transactions_n = -1;
     if (a->tells_purges && a->slice.len) {

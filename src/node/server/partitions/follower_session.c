@@ -238,6 +238,7 @@ static void update_partition(struct follower_session *s, const struct uuid *topi
     f->max_bytes = p->partition_max_bytes;
     f->leader_epoch = p->current_leader_epoch;
     f->last_epoch = p->last_fetched_epoch;
+    f->last_tag = (uint64_t)p->last_fetched_tag;
     f->offset = p->fetch_offset;
     f->log_start = p->log_start_offset;
 

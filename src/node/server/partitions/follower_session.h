@@ -52,6 +52,7 @@ struct followed {
     struct replica *replica;       /* a reference; NULL: this node has no replica */
     struct waiter at_end, at_mark; /* its entries in the replica */
     int32_t max_bytes, leader_epoch, last_epoch;
+    uint64_t last_tag;
     int64_t offset, log_start;     /* of the follower */
     int64_t said_mark, said_start; /* as in the last answer; -1: not answered yet */
     struct serve_answer found;     /* as of the last look */

@@ -12,7 +12,7 @@
 enum entry_kind { HEADER = 1, SEGMENT, ABORTS, FORGET, EPOCHS, OFFSETS, COMMIT, SUCCESSOR };
 enum { AT_LENGTH = 4, AT_KIND = 8, AT_FIELDS = 9 };
 enum { HEADER_BYTES = 12, SEGMENT_BYTES = 57, RANGE_BYTES = 28, ABORTS_BYTES = 16, FORGET_BYTES = 16 };
-enum { EPOCH_BYTES = 12, OFFSETS_BYTES = 25, SUCCESSOR_BYTES = 12 };
+enum { EPOCH_BYTES = 12, TAG_BYTES = 8, OFFSETS_BYTES = 25, SUCCESSOR_BYTES = 12 };
 enum { SEARCH_BYTES = 64 << 10 }; /* after a bad entry, for a whole one */
 enum { SECTOR = 512 };            /* what a disk writes whole, or not at all */
 
@@ -127,7 +127,19 @@ void checksum_file_add_offsets(struct strbuf *out, const struct offsets_record *
     end_entry(out, p);
 }
 
-void checksum_file_add_commit(struct strbuf *out) { end_entry(out, begin_entry(out, COMMIT, 0)); }
+static bool has_tags(const struct epochs *epochs) {
+    for (int i = 0; i < epochs->n; i++)
+        if (epochs->at[i].tag != NO_TAG) return true;
+    return epochs->first_tag != NO_TAG;
+}
+
+void checksum_file_add_commit(struct strbuf *out, const struct epochs *epochs) {
+    size_t tags = epochs && has_tags(epochs) ? (size_t)epochs->n + 1 : 0;
+    uint8_t *p = begin_entry(out, COMMIT, tags * TAG_BYTES);
+    for (size_t i = 0; i < tags; i++)
+        put_u64(p + i * TAG_BYTES, i ? epochs->at[i - 1].tag : epochs->first_tag);
+    end_entry(out, p);
+}
 
 /* ---- reading; each returns false for fields that this version cannot have written ---- */
 
@@ -235,11 +247,22 @@ static bool read_epochs(struct checksum_file *file, const uint8_t *p, size_t n) 
     if (n % EPOCH_BYTES) return false;
 
     epochs_clear(&file->epochs);
+    file->epochs.first_tag = NO_TAG;
     for (const uint8_t *e = p; e < p + n; e += EPOCH_BYTES) {
         if (get_i32(e) < 0 || get_i64(e + 4) < 0) return false;
         epochs_assign(&file->epochs, get_i32(e), get_i64(e + 4));
     }
     return true;
+}
+
+/* Fields of another size are left to the version that has written them. */
+static void read_commit(struct checksum_file *file, const uint8_t *p, size_t n) {
+    struct epochs *epochs = &file->epochs;
+    file->sequence++;
+    if (n != ((size_t)epochs->n + 1) * TAG_BYTES) return;
+
+    epochs->first_tag = get_u64(p);
+    for (size_t i = 0; i < (size_t)epochs->n; i++) epochs->at[i].tag = get_u64(p + (i + 1) * TAG_BYTES);
 }
 
 static bool read_offsets(struct offsets_record *offsets, const uint8_t *p, size_t n) {
@@ -264,7 +287,7 @@ static bool read_entry(struct checksum_file *file, enum entry_kind kind, const u
     if (kind == EPOCHS) return read_epochs(file, p, n);
     if (kind == OFFSETS) return read_offsets(&file->offsets, p, n);
     if (kind == COMMIT) {
-        file->sequence++;
+        read_commit(file, p, n);
     } else if (kind == ABORTS && n == ABORTS_BYTES) {
         read_aborts(file, p);
     } else if (kind == FORGET && n == FORGET_BYTES) {

@@ -12,10 +12,14 @@
  *   FORGET    from 8 | to 8                                              segments with such bases
  *   EPOCHS    epoch 4 | offset 8, for each                               the whole list
  *   OFFSETS   log start 8 | clean point 8 | recovery point 8 | gaps ahead 1 | unchecked end 8, if any
- *   COMMIT                                                               ends each write
+ *   COMMIT    first tag 8 | tag 8, for each epoch                        ends each write
  *   SUCCESSOR to 8 | CRC-32C of its file 4 | the fields of a SEGMENT     until a FORGET touches [base, to)
  *
- * An index is its size 4 and its CRC-32C 4. The *sequence* counts the COMMITs that were ever written. */
+ * An index is its size 4 and its CRC-32C 4. The *sequence* counts the COMMITs that were ever written.
+ *
+ * A COMMIT has fields only if its write has EPOCHS with tags (kafka/record/log_history.h). They are no entry of
+ * their own, because format 4 takes an unknown entry for damage, but ignores the fields of a COMMIT. The EPOCHS
+ * that it writes then have no tags, so none is ever out of date. */
 #ifndef OTTLA_NODE_STORAGE_CHECKSUM_FILE_H
 #define OTTLA_NODE_STORAGE_CHECKSUM_FILE_H
 
@@ -87,7 +91,8 @@ void checksum_file_add_aborts(struct strbuf *out, int64_t base, struct index_sum
 void checksum_file_add_forget(struct strbuf *out, int64_t from, int64_t to);
 void checksum_file_add_epochs(struct strbuf *out, const struct epochs *epochs);
 void checksum_file_add_offsets(struct strbuf *out, const struct offsets_record *offsets);
-void checksum_file_add_commit(struct strbuf *out);
+/* epochs: those that this write has; NULL: it has none. */
+void checksum_file_add_commit(struct strbuf *out, const struct epochs *epochs);
 
 /* Takes any bytes. The caller calls checksum_file_free. */
 void checksum_file_parse(struct checksum_file *file, const uint8_t *bytes, size_t n);

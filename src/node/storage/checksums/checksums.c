@@ -90,7 +90,7 @@ static void add_everything(struct strbuf *out, const struct log *l) {
         if (!o->segments[i].is_changing) add_segment(out, l, &o->segments[i]);
     checksum_file_add_epochs(out, &o->epochs);
     checksum_file_add_offsets(out, &now);
-    checksum_file_add_commit(out);
+    checksum_file_add_commit(out, &o->epochs);
 }
 
 static void note_saved(struct log *l) {
@@ -127,7 +127,7 @@ static int append_entries(struct log *l, struct strbuf *entries) {
     char path[LOG_PATH];
     struct file *file = NULL;
     identity_checksums_path(l, path);
-    checksum_file_add_commit(entries);
+    checksum_file_add_commit(entries, l->open->epochs.saved ? NULL : &l->open->epochs);
 
     bool lent = !start_is_unsaved(l) && log_lend(l);
     int err = fs_open(log_fs(l), path, FS_WRITE, &file);

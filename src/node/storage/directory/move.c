@@ -78,8 +78,8 @@ static bool agrees(const struct log *l, int64_t end, int32_t epoch) {
     return epoch >= 0 && end <= l->end && log_epoch_for_offset(l, end - 1) == epoch;
 }
 
-static int append(struct log *f, uint8_t *bytes, const struct log_slice *s, struct codec *codec,
-                  int64_t now_ms) {
+static int append(struct log *f, uint8_t *bytes, const struct log_slice *s, struct log_history history,
+                  struct codec *codec, int64_t now_ms) {
     struct arena a;
     struct log_append_result r;
     arena_init(&a, ARENA_MAX);
@@ -90,7 +90,8 @@ static int append(struct log *f, uint8_t *bytes, const struct log_slice *s, stru
                                    .now_ms = now_ms,
                                    .ignore_size = true,
                                    .arena = &a,
-                                   .codec = codec};
+                                   .codec = codec,
+                                   .history = history};
     log_admit_readers(f);
     int err = log_append_follower(f, &args, &r);
     if (!err) err = log_write_queue(f, now_ms);
@@ -153,6 +154,10 @@ int log_move_some(struct log *l, struct log *f, uint32_t max_bytes, struct codec
     int64_t start = l->start, high = l->high_watermark;
     struct prologue prologue = {.snapshot = NULL};
     if (!err && log_has_remote(l) && from <= start) err = read_prologue(l, &prologue);
+    struct arena arena;
+    struct log_history history;
+    arena_init(&arena, ARENA_MAX);
+    if (!err) err = log_get_history(l, log_epoch_for_offset(l, from), &arena, &history);
     if (err) file_unref(s.file);
     log_unlock(l);
     if (err == OE_UNVERIFIED && !(err = log_verify_slice(l, s.offset, max_bytes)))
@@ -168,11 +173,12 @@ int log_move_some(struct log *l, struct log *f, uint32_t max_bytes, struct codec
         err = restart_copy(f, at, &prologue, now_ms);
     if (!err) f->followed = truncations;
     if (!err) f->resumed = false;
-    if (!err && s.len) err = append(f, bytes, &s, codec, now_ms);
+    if (!err && s.len) err = append(f, bytes, &s, history, codec, now_ms);
     if (!err) log_set_high_watermark(f, high);
     if (!err) *moved = s.len;
     log_unlock(f);
     free(bytes);
+    arena_free(&arena);
     free(prologue.snapshot);
     vec_free(&prologue.lineage);
     return err;

@@ -191,6 +191,8 @@ static int recover_segments(struct recovery *c) {
     }
     if (l->remote_start >= l->start) l->remote_start = -1;
     epochs_truncate_start(&o->epochs, log_start_offset(l));
+    epochs_restore_tags(&o->epochs, &c->found.checksums.epochs);
+    if (!l->end) epochs_forget_tags(&o->epochs, 0);
 
     l->size = 0;
     for (int i = 0; i < o->count; i++) l->size += o->segments[i].size;

@@ -91,14 +91,17 @@ bool repair_is_full(const struct repair *r) {
 /* Later offsets keep their epochs, unless those are lower. */
 static void set_epoch(struct epochs *epochs, const struct epoch_span *span) {
     ASSERT(span->from < span->to && epochs_for_offset(epochs, span->from - 1) <= span->epoch);
-    struct epochs later;
+    struct epochs later, all;
     epochs_copy(&later, epochs, span->to, INT64_MAX);
+    epochs_copy(&all, epochs, 0, INT64_MAX);
 
     epochs_truncate_end(epochs, span->from);
     epochs_assign(epochs, span->epoch, span->from);
     vec_each (e, &later)
         if (e->epoch > span->epoch)
             epochs_assign(epochs, e->epoch, e->offset > span->to ? e->offset : span->to);
+    epochs_restore_tags(epochs, &all);
+    epochs_free(&all);
     epochs_free(&later);
 }
 

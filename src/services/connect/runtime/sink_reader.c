@@ -319,7 +319,8 @@ static bool add_record(struct fetcher_poll *fetching, const struct position *at,
         return false;
     }
 
-    struct connect_input input = {at->topic.s, at->partition, *record, fetching->batch_epoch};
+    struct connect_input input = {at->topic.s, at->partition, *record,
+                                  reader_position_last_epoch(&at->read).epoch};
     input.record.key = move_bytes(record->key, record->key_len, &place);
     input.record.value = move_bytes(record->value, record->value_len, &place);
     input.record.headers = move_bytes(record->headers, (int64_t)record->headers_len, &place);
