@@ -133,6 +133,7 @@ void connector_add_state(struct state_batch *batch, const struct service_copy *c
 
     begin_object(&note);
     print_hold(&note, connector);
+    if (connector->resumed_on) json_text(&note, "resumed", connector->resumed_on);
     json_close(&note, '}');
     state_batch_add(batch, xasprintf(TARGET "%s", connector->name), &value, &note);
 }

@@ -54,6 +54,26 @@ static int check_secrets(struct resuming *resuming, const struct service_copy *c
                       shell_word(resuming, connector->name));
 }
 
+static bool release_connector(void *topic_ids, struct service_copy *stored) {
+    stored->resumed_on = topic_ids;
+    return service_release(NULL, stored);
+}
+
+/* A connector that keeps a topic's id with its position continues in a copy only if somebody has meant it to. */
+static int resume_connector(struct resuming *resuming, const struct service_copy *connector) {
+    struct strbuf ids = {.limit = SIZE_MAX};
+    service_each(name, &connector->topics) {
+        const struct service_topic *topic = service_cluster_topic(resuming->cluster, *name);
+        char id[UUID_TEXT];
+        if (topic)
+            strbuf_addf(&ids, "%s%s", ids.len ? " " : "", uuid_format(&topic->described->topic_id, id));
+    }
+
+    int status = service_edit_state(resuming->cluster, connector, release_connector, ids.s);
+    strbuf_free(&ids);
+    return status;
+}
+
 /* ---- queries ---- */
 
 static bool is_trusted(const struct resuming *resuming, const struct service_copy *query) {
@@ -215,8 +235,7 @@ static int resume_service(struct resuming *resuming, struct service_copy *servic
     if (service->kind == SERVICE_QUERY) return resume_query(resuming, service);
 
     if (check_secrets(resuming, service)) return ADMIN_FAILED;
-    return resuming->options->dry_run ? 0
-                                      : service_edit_state(resuming->cluster, service, service_release, NULL);
+    return resuming->options->dry_run ? 0 : resume_connector(resuming, service);
 }
 
 static void resume_and_report(struct resuming *resuming, struct service_copy *service) {

@@ -86,7 +86,8 @@ struct service_copy {
 
     /* These are about the cluster that it was read from, and are not printed. */
     struct service_hold hold;
-    bool is_stored; /* it waits in that cluster's store (store.h), and has come from another one */
+    const char *resumed_on; /* only to write a connector's state: as in services/connect/store/configs.h */
+    bool is_stored;         /* it waits in that cluster's store (store.h), and has come from another one */
 };
 
 /* Owns all texts and lists of its services. */

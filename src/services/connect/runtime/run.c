@@ -233,6 +233,12 @@ static void release_registry(struct connect_task *task) {
     connect_worker_release_schemas(container_of(task, struct connect_run, offered.task)->worker);
 }
 
+static bool is_resumed_on(struct connect_task *task, const struct uuid *topic_id) {
+    const struct connect_run *run = container_of(task, struct connect_run, offered.task);
+    char id[UUID_TEXT];
+    return run->resumed_on && strstr(run->resumed_on, uuid_format(topic_id, id));
+}
+
 struct connect_run *connect_run_create(struct connect_worker *worker,
                                        const struct connect_definition *definition, int number) {
     struct connect_run *run = xmalloc(sizeof *run);
@@ -243,6 +249,7 @@ struct connect_run *connect_run_create(struct connect_worker *worker,
                                               .wait = wait_at_least,
                                               .resume = resume_task,
                                               .warn = add_warning,
+                                              .is_resumed_on = is_resumed_on,
                                               .hold_registry = hold_registry,
                                               .release_registry = release_registry,
                                               .behind_bytes = -1,
@@ -254,6 +261,7 @@ struct connect_run *connect_run_create(struct connect_worker *worker,
                              .worker = worker,
                              .settings = xcalloc((size_t)definition->settings_n + 1, sizeof *run->settings),
                              .settings_n = definition->settings_n,
+                             .resumed_on = definition->resumed_on ? xstrdup(definition->resumed_on) : NULL,
                              .has_host = definition->pinned_host != NULL,
                              .target = definition->target,
                              .lag = -1};
@@ -274,6 +282,7 @@ void connect_run_free(struct connect_run *run) {
         free((char *)run->settings[i].value);
     }
     free(run->settings);
+    free(run->resumed_on);
     vec_each (name, &run->new_topics) free(*name);
     vec_free(&run->new_topics);
     hashmap_free_with_values(&run->topics);

@@ -17,6 +17,7 @@ struct connect_run {
     struct connect_worker *worker;
     struct connect_setting *settings;
     int settings_n;
+    char *resumed_on;           /* as in struct connect_definition */
     bool has_host;              /* the connector is pinned */
     enum connect_target target; /* when the run began */
     int stop_ends[2];           /* the first can be read once the run is to stop; -1: there is none */

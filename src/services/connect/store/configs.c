@@ -55,8 +55,9 @@ static bool read_settings(const struct state_entry *entry, struct arena *arena,
 
 static bool read_target(const struct state_entry *entry, struct arena *arena,
                         struct connect_definition *out) {
-    struct jvalue value;
-    if (!parse_text(entry->value, arena, &value)) return false;
+    struct jvalue value, note;
+    if (!parse_text(entry->value, arena, &value) || !parse_text(entry->note, arena, &note)) return false;
+    out->resumed_on = jvalue_text(jvalue_get(&note, "resumed"));
 
     const struct jvalue *state = jvalue_get(&value, "state.v2");
     if (jvalue_is_absent(state)) state = jvalue_get(&value, "state");
@@ -173,13 +174,21 @@ void connect_configs_add_tasks(struct state_batch *records, const struct connect
 
 /* Workers before Kafka 3.5 read only "state", and know no STOPPED. */
 void connect_configs_add_target(struct state_batch *records, const struct connect_definition *definition) {
-    struct json value;
+    struct json value, note;
     connect_json_init(&value);
     json_open(&value, '{');
     json_text(&value, "state", definition->target == CONNECT_TARGET_STARTED ? "STARTED" : "PAUSED");
     json_text(&value, "state.v2", target_names[definition->target]);
     json_close(&value, '}');
-    state_batch_add(records, xasprintf(TARGET "%s", definition->name), &value, NULL);
+
+    if (definition->resumed_on) {
+        connect_json_init(&note);
+        json_open(&note, '{');
+        json_text(&note, "resumed", definition->resumed_on);
+        json_close(&note, '}');
+    }
+    state_batch_add(records, xasprintf(TARGET "%s", definition->name), &value,
+                    definition->resumed_on ? &note : NULL);
 }
 
 /* The note repeats the earlier restarts, because a reader sees only the newest record of a key. */

@@ -3,7 +3,7 @@
  *   connector-N          {"properties":{…}}                        note: {"host":…,"origin":…}
  *   task-N-I             the same, with task.class
  *   commit-N             {"tasks":1}
- *   target-state-N       {"state":"PAUSED","state.v2":"STOPPED"}
+ *   target-state-N       {"state":"PAUSED","state.v2":"STOPPED"}    note: {"resumed":"ID ID …"}
  *   restart-connector-N  {"include-tasks":true,"only-failed":true}  note: {"restarts":[offset for each task]}
  *
  * The records of tasks are only written, for Kafka Connect: ottla runs a task by its connector's record. Keys
@@ -23,6 +23,8 @@ struct connect_definition {
     enum connect_target target;
     const char *pinned_host; /* or NULL */
     const char *origin; /* of one that another cluster has created (client/services/service.h), or NULL */
+    const char
+        *resumed_on; /* the ids of its topics at `ottla cluster resume`, with spaces between; or NULL */
     /* For each task, where the topic ended when it was last told to restart. */
     const int64_t *restarts;
     int restarts_n;
