@@ -23,7 +23,7 @@ def register(name):
     case(seconds=60 * minutes + 900, needs=())(sweep)
 
 
-for each in runner.NAMES:
+for each in SHARES:
     register(each)
 
 if __name__ == "__main__":
