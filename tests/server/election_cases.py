@@ -80,6 +80,10 @@ def cut_power(*nodes):
         os.unlink(f"/dev/shm/ottla-{pathlib.Path(node.data, '.ottla-boot').read_text(encoding='ascii').split()[1]}")
 
 
+def wait_for_flush_notes(*nodes):
+    wait_for(lambda: all(pathlib.Path(node.data, ".ottla-flushed").exists() for node in nodes), "the notes that writes are flushed")
+
+
 def boot_in_order(nodes, *numbers):
     """The last one starts when the others have registered, but before the controller would miss it."""
     for number in numbers[:-1]:
@@ -150,6 +154,7 @@ def one_machine_stays_down():
     with Nodes(BOTH, BOTH, BOTH, **FLUSHED) as nodes:
         create(nodes, (3, 1, 2))
         write(nodes, nodes[1], VALUES)
+        wait_for_flush_notes(*nodes.all)
         cut_power(*nodes.all)
 
         nodes[1].start()
@@ -163,6 +168,7 @@ def reports_need_no_more_than_a_brokers_rights():
         keep_only_broker_rights(nodes[1])
         create(nodes, (3, 1, 2))
         write(nodes, nodes[1], VALUES)
+        wait_for_flush_notes(nodes[1], nodes[2])
         cut_power(*nodes.all)
 
         for id in 4, 1, 2:

@@ -177,6 +177,10 @@ static struct loss loss_of(const struct log_summary *log, const struct log_summa
     if (!leader || !log_summary_has_log(leader) || !log_summary_has_log(log)) return (struct loss){0};
     if (leader->state != SUMMARY_INTACT && leader->size_bytes == 0)
         return (struct loss){0, log->reached_offset};
+    if (!log->epochs_n || !leader->epochs_n) { /* only their offsets can be compared */
+        int64_t end = log->end_offset < leader->end_offset ? log->end_offset : leader->end_offset;
+        return (struct loss){end, log->reached_offset};
+    }
     return (struct loss){log_summary_common_end(log, leader), log->reached_offset};
 }
 

@@ -12,6 +12,7 @@
 
 #include "api/inspect_replica.h"
 #include "api/report_replicas.h"
+#include "kafka/record/log_history.h"
 
 const char *const summary_state_names[SUMMARY_STATES] = {"intact", "damaged", "lost", "unavailable",
                                                          "recovering"};
@@ -36,19 +37,22 @@ void log_summary_to_report(struct log_summary *s, struct report_replicas_request
     COPY_FIELDS(to, s);
     to->epochs = s->epochs;
     to->epoch_starts = s->epoch_starts;
-    to->epoch_starts_n = s->epochs_n;
+    to->epoch_tags = s->epoch_tags;
+    to->epoch_starts_n = to->epoch_tags_n = s->epochs_n;
+    to->has_flushed_all = s->flushes;
 }
 
 void log_summary_to_response(struct log_summary *s, struct inspect_replica_response *to) {
     COPY_FIELDS(to, s);
     to->epochs = s->epochs;
     to->epoch_starts = s->epoch_starts;
-    to->epoch_starts_n = s->epochs_n;
+    to->epoch_tags = s->epoch_tags;
+    to->epoch_starts_n = to->epoch_tags_n = s->epochs_n;
 }
 
 /* Checks the fields that were copied, and adds the epochs. */
 static bool finish_reading(struct log_summary *s, const int32_t *epochs, const int64_t *starts,
-                           int32_t starts_n) {
+                           int32_t starts_n, const int64_t *tags, int32_t tags_n) {
     if ((unsigned)s->state >= SUMMARY_STATES || s->size_bytes < 0) return false;
     if (s->start_offset < 0 || s->end_offset < s->start_offset || s->reached_offset < s->end_offset)
         return false;
@@ -58,6 +62,7 @@ static bool finish_reading(struct log_summary *s, const int32_t *epochs, const i
         if (epochs[i] < 0 || starts[i] < 0) return false;
         s->epochs[i] = epochs[i];
         s->epoch_starts[i] = starts[i];
+        if (tags_n == starts_n) s->epoch_tags[i] = tags[i];
     }
     return true;
 }
@@ -65,42 +70,39 @@ static bool finish_reading(struct log_summary *s, const int32_t *epochs, const i
 bool log_summary_from_report(struct log_summary *s, const struct report_replicas_request_replica *from) {
     *s = (struct log_summary){0};
     COPY_FIELDS(s, from);
-    return finish_reading(s, from->epochs, from->epoch_starts, from->epoch_starts_n);
+    s->flushes = from->has_flushed_all;
+    return finish_reading(s, from->epochs, from->epoch_starts, from->epoch_starts_n, from->epoch_tags,
+                          from->epoch_tags_n);
 }
 
 bool log_summary_from_response(struct log_summary *s, const struct inspect_replica_response *from) {
     *s = (struct log_summary){0};
     COPY_FIELDS(s, from);
-    return finish_reading(s, from->epochs, from->epoch_starts, from->epoch_starts_n);
+    return finish_reading(s, from->epochs, from->epoch_starts, from->epoch_starts_n, from->epoch_tags,
+                          from->epoch_tags_n);
 }
 
 /* ---- comparing ---- */
 
-/* -1: the offset is below the epochs that the summary has. */
-static int32_t epoch_at(const struct log_summary *s, int64_t offset) {
-    for (int32_t i = 0; i < s->epochs_n; i++)
-        if (s->epoch_starts[i] <= offset) return s->epochs[i];
-    return -1;
-}
+static int64_t lower(int64_t a, int64_t b) { return a < b ? a : b; }
 
-/* Lowers *first to the lowest offset at which an epoch of `a` begins while `b` has another one there. */
-static void find_divergence(const struct log_summary *a, const struct log_summary *b, int64_t *first) {
-    for (int32_t i = 0; i < a->epochs_n; i++) {
-        int32_t other = epoch_at(b, a->epoch_starts[i]);
-        if (other >= 0 && other != a->epochs[i] && a->epoch_starts[i] < *first) *first = a->epoch_starts[i];
-    }
+static int64_t end_of_epoch(const struct log_summary *s, int32_t i) {
+    return i ? s->epoch_starts[i - 1] : s->end_offset;
 }
 
 int64_t log_summary_common_end(const struct log_summary *a, const struct log_summary *b) {
-    int64_t end = a->end_offset < b->end_offset ? a->end_offset : b->end_offset;
+    int64_t common = a->start_offset > b->start_offset ? a->start_offset : b->start_offset;
 
-    /* One leader wrote the record at an offset in an epoch, so all records before it agree. */
-    int32_t last = epoch_at(a, end - 1);
-    if (last >= 0 && last == epoch_at(b, end - 1)) return end;
+    /* One leader wrote an epoch's records, so all agree up to where the first of the logs leaves it. */
+    for (int32_t i = 0; i < a->epochs_n; i++)
+        for (int32_t k = 0; k < b->epochs_n; k++) {
+            bool is_same = a->epochs[i] == b->epochs[k] &&
+                           !tags_contradict((uint64_t)a->epoch_tags[i], (uint64_t)b->epoch_tags[k]);
+            int64_t end = lower(end_of_epoch(a, i), end_of_epoch(b, k));
+            if (is_same && end > common) common = end;
+        }
 
-    find_divergence(a, b, &end);
-    find_divergence(b, a, &end);
-    return end;
+    return lower(common, lower(a->end_offset, b->end_offset));
 }
 
 bool log_summary_is_ahead(const struct log_summary *a, const struct log_summary *b, int32_t leader_epoch) {

@@ -29,7 +29,7 @@ enum { SUMMARY_EPOCHS = 4 };
 
 struct log_summary {
     enum summary_state state;
-    bool flushes; /* it has acknowledged only what was on its disk (flush.messages=1) */
+    bool flushes; /* no power cut can have taken a committed record from it (log_has_flushed_all) */
     /* This cluster's leaders wrote its last records. Otherwise it is or was a mirror, whose replicas can have
      * different records under the same epoch (R-404). */
     bool has_own_epochs;
@@ -40,6 +40,7 @@ struct log_summary {
     /* The epochs of its last records, newest first, and the offsets at which they begin. */
     int32_t epochs_n, epochs[SUMMARY_EPOCHS];
     int64_t epoch_starts[SUMMARY_EPOCHS];
+    int64_t epoch_tags[SUMMARY_EPOCHS]; /* kafka/record/log_history.h */
 
     /* The receiver fills in these two. */
     int32_t broker;
@@ -60,7 +61,8 @@ static inline bool log_summary_has_log(const struct log_summary *s) { return s->
 static inline int32_t log_summary_epoch(const struct log_summary *s) {
     return s->epochs_n ? s->epochs[0] : -1;
 }
-/* The offset up to which the two logs have the same records, as far as their epochs tell. */
+/* The offset up to which the two logs are known to have the same records, or one has deleted them. Epochs
+ * that a summary leaves out prove nothing. */
 int64_t log_summary_common_end(const struct log_summary *a, const struct log_summary *b);
 /* Is a ahead of b by (epoch, end)? leader_epoch is the partition's. No record should have a higher epoch, and
  * no checksum covers epochs: if one of the logs has such a record, only their ends are compared. */

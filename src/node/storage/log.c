@@ -70,6 +70,7 @@ struct log *log_new(struct logdir *d, const char *name, const struct log_config 
     l->clean_point = l->oldest = l->remote_start = l->copied_to = -1;
     l->flush_asked = INT64_MAX;
     l->cut_offset = l->clean_seen_end = -1;
+    l->flushed_since = -1;
     l->future = name[topic_len] && strchr(name + topic_len, '.') != NULL;
     memcpy(l->name, name, n + 1);
     return l;
@@ -144,6 +145,7 @@ const struct log_config *log_config(const struct log *l) { return l->config; }
 
 bool log_set_config(struct log *l, const struct log_config *c) {
     bool locked = !l->must_be_read && log_lock_within(l, HELD_MS);
+    if (c->flush_messages != 1) l->flushed_since = -1;
     l->config = c;
     if (!c->remote_storage) {
         l->all_local = true;

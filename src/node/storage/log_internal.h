@@ -153,10 +153,11 @@ struct log {
     int64_t decided;         /* a killed process had no transaction open that began below it; or 0 */
     int64_t closed_unsynced; /* logdir_next_sync when a file with unsynced bytes was closed; 0: none */
     int64_t cut_offset;      /* of the .ottla-cut file; −1: there is none */
-    _Atomic int64_t clean_point; /* below it the log is compacted; −1: nothing is known */
-    struct heap_node flush_at;   /* logdir_work.c; with the directory's lock */
-    int64_t flush_asked;         /* its key, INT64_MAX or FLUSH_TAKEN */
-    int64_t retain_at;           /* while it is closed, retention has nothing to do before this time */
+    _Atomic int64_t flushed_since; /* log_flushed_since */
+    _Atomic int64_t clean_point;   /* below it the log is compacted; −1: nothing is known */
+    struct heap_node flush_at;     /* logdir_work.c; with the directory's lock */
+    int64_t flush_asked;           /* its key, INT64_MAX or FLUSH_TAKEN */
+    int64_t retain_at;             /* while it is closed, retention has nothing to do before this time */
     int64_t oldest; /* the largest timestamp in the first segment, or a lower one; −1: not known */
     int64_t clean_seen_end, clean_again_ms; /* cleaner.c: when it was looked at, when to look again */
     int32_t latest_epoch;

@@ -28,6 +28,7 @@
 #include "node/server/partitions/assignments.h"
 #include "node/server/partitions/dead_letters.h"
 #include "node/server/partitions/fetch_watch.h"
+#include "node/server/partitions/flush_notes.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
@@ -128,6 +129,7 @@ void node_publish(struct node *n, const struct image_delta *delta) {
     deleted_users_apply(n->network, delta);
     if (partitions->replicas) replicas_leave(partitions->replicas, delta);
     if (partitions->reporter) reporter_apply(partitions->reporter, delta);
+    if (partitions->flush_notes) flush_notes_apply(partitions->flush_notes, delta);
     if (n->coordinators) coordinators_apply(n->coordinators, delta);
     if (n->shares) shares_apply(n->shares, delta);
     validator_apply(n->validator, delta);

@@ -39,6 +39,7 @@
 #include "node/server/partitions/disk_watch.h"
 #include "node/server/partitions/fetch_session.h"
 #include "node/server/partitions/fetch_watch.h"
+#include "node/server/partitions/flush_notes.h"
 #include "node/server/partitions/follower_session.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/key_indexer.h"
@@ -127,6 +128,7 @@ static void free_node(struct node *n) {
     for (int i = 0; i < n->endpoints_n; i++) free((char *)(uintptr_t)n->endpoints[i].host);
     free(n->endpoints);
     assignments_destroy(n->partitions->assignments);
+    flush_notes_destroy(n->partitions->flush_notes);
     reporter_destroy(n->partitions->reporter);
     free(n->dirs->logdirs);
     free(n->dirs->directory_ids);

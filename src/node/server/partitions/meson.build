@@ -5,4 +5,4 @@ sources += files(
   'key_indexer.c', 'lookup.c', 'mover.c', 'node_replicas.c', 'own_append.c', 'redirect.c', 'repairer.c',
   'repair_check.c', 'replica_repair.c', 'replica_summary.c', 'reporter.c', 'scrubber.c',
 )
-sources += files('disk_watch.c', 'flushers.c', 'handover.c', 'symptom_report.c', 'waiting_clients.c', 'write_outcomes.c')
+sources += files('disk_watch.c', 'flush_notes.c', 'flushers.c', 'handover.c', 'symptom_report.c', 'waiting_clients.c', 'write_outcomes.c')

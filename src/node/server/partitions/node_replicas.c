@@ -30,6 +30,7 @@
 #include "node/server/node.h"
 #include "node/server/observe/events/event_log.h"
 #include "node/server/partitions/assignments.h"
+#include "node/server/partitions/flush_notes.h"
 #include "node/server/partitions/follower_session.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/mover.h"
@@ -128,6 +129,7 @@ static struct log *open_log(void *arg, const struct replica_topic *t, int32_t in
     if (log) {
         log_set_topic_id(log, &t->id);
         log_set_config(log, t->config);
+        flush_notes_restore(n->partitions->flush_notes, &t->id, log);
         return log;
     }
     if (!may_begin) {
@@ -143,6 +145,7 @@ static struct log *open_log(void *arg, const struct replica_topic *t, int32_t in
     if (!d || logdir_is_offline(d)) d = choose_directory(n, directory);
     int err = d ? logdir_create_log(d, t->name, index, &t->id, t->config, &log) : OE_OFFLINE;
     if (err) LOG_ERROR("storage", "%s: no log: %s", name, oerr_text(err));
+    if (!err) flush_notes_restore(n->partitions->flush_notes, &t->id, log);
     return err ? NULL : log;
 }
 
@@ -154,7 +157,8 @@ static void logs_deleted(void *arg) {
 /* ---- settings ---- */
 
 static struct log_config *config_of(void *arg, const char *topic, const struct image *image) {
-    struct config *config = node_config(arg);
+    struct node *n = arg;
+    struct config *config = node_config(n);
     struct log_config *settings = topic_settings(config, image, topic);
     config_unref(config);
 
@@ -165,6 +169,9 @@ static struct log_config *config_of(void *arg, const char *topic, const struct i
 
     /* A restore that tiers needs the room of its uploaded segments at once. */
     if (state == MIRROR_RESTORING && settings->remote_storage) settings->file_delete_delay_ms = 0;
+
+    if (t && !flush_notes_configure(n->partitions->flush_notes, &t->id, settings->flush_messages == 1))
+        settings->flush_messages = 1;
     return settings;
 }
 
@@ -339,6 +346,7 @@ void node_replicas_open(struct node *n, struct remote_reader *remote) {
                                .throttled_of = throttled_of,
                                .logs_deleted = logs_deleted,
                                .quiesce = quiesce};
+    n->partitions->flush_notes = flush_notes_create(n);
     n->partitions->replicas = replicas_create(n->id, &ops, n->workers);
     throttle_replicas(n, now);
     n->partitions->mover = mover_create(n);

@@ -11,6 +11,7 @@ struct assignments;
 struct cleaners;
 struct fetch_sessions;
 struct fetch_watches;
+struct flush_notes;
 struct follower_sessions;
 struct housekeeping;
 struct key_indexer;
@@ -26,6 +27,7 @@ struct partitions {
     struct assignments *assignments;
     struct fetch_sessions *fetch_sessions;
     struct fetch_watches *fetch_watches;
+    struct flush_notes *flush_notes;
     struct follower_sessions *follower_sessions;
     struct housekeeping *housekeeping;
     struct cleaners *cleaners; /* NULL: log.cleaner.enable=false */

@@ -19,6 +19,7 @@ static void add_epochs(struct log_summary *s, const struct log *log) {
         end = start > s->start_offset ? start : s->start_offset;
 
         s->epochs[s->epochs_n] = epoch;
+        s->epoch_tags[s->epochs_n] = (int64_t)log_find_epoch(log, epoch).tag;
         s->epoch_starts[s->epochs_n++] = end;
     }
 }
@@ -38,7 +39,7 @@ struct log_summary replica_summary(const struct replica *p) {
     if (!log_is_open(log)) return (struct log_summary){.state = SUMMARY_RECOVERING};
 
     struct log_summary s = {.state = state_of(log),
-                            .flushes = log_config(log)->flush_messages <= 1,
+                            .flushes = log_has_flushed_all(log),
                             .start_offset = log_start_offset(log),
                             .end_offset = log_end_offset(log),
                             .reached_offset = log_reached_offset(log),

@@ -30,6 +30,19 @@ int64_t log_reached_offset(const struct log *l) {
     return l->lacks_files && l->reached > l->end ? l->reached : l->end;
 }
 
+/* The records before that offset may have been only in the page cache. */
+bool log_has_flushed_all(const struct log *l) { return l->flushed_since >= 0 && l->end >= l->flushed_since; }
+int64_t log_flushed_since(const struct log *l) { return l->flushed_since; }
+
+void log_set_flushed_since(struct log *l, int64_t offset) {
+    if (l->config->flush_messages == 1) l->flushed_since = offset;
+}
+
+void log_note_in_sync(struct log *l) {
+    bool is_intact = (l->open || l->known) && !log_may_lack_records(l);
+    if (is_intact && !log_has_flushed_all(l)) log_set_flushed_since(l, l->end);
+}
+
 static const char *mark_path(const struct log *l, const char *name, char path[MARK_PATH]) {
     snprintf(path, MARK_PATH, "%s/%s/%s", l->dir->path, l->name, name);
     return path;

@@ -24,6 +24,17 @@ bool log_must_rebuild(const struct log *l);
  * and it is open. */
 int64_t log_reached_offset(const struct log *l);
 
+/* A power cut takes unflushed records without a trace. Can it have taken none that this log had confirmed,
+ * and that were committed? [locked], and it is open. */
+bool log_has_flushed_all(const struct log *l);
+/* The offset since which every write was flushed before it was confirmed; -1: there is none. A configuration
+ * without flush.messages=1 ends that. The log's owner keeps the offset from one run to the next. [free] */
+int64_t log_flushed_since(const struct log *l);
+void log_set_flushed_since(struct log *l, int64_t offset);
+/* The log has all committed records. If it flushes and is intact, that offset is at most its end from now on.
+ * [locked] */
+void log_note_in_sync(struct log *l);
+
 /* The log lacks files from now on, also for the next process. `why` is for the node's log. [locked] */
 void loss_note(struct log *l, const char *why);
 

@@ -188,6 +188,28 @@ static void a_higher_epoch_does_not_outweigh_committed_records(void **state) {
     assert_int_equal(report_all(w, with_epoch(upto(120), 1, 90), upto(100), upto(100)), 3);
 }
 
+/* Broker 2 has left epoch 0 at offset 90, but reports only its last four epochs. */
+static void epochs_that_a_report_leaves_out_are_no_agreement(void **state) {
+    struct world *w = *state;
+    struct log_summary forked = upto(150);
+    forked.epochs_n = SUMMARY_EPOCHS;
+    for (int i = 0; i < SUMMARY_EPOCHS; i++) {
+        forked.epochs[i] = 5 - i;
+        forked.epoch_starts[i] = 140 - 10 * i;
+    }
+    cut_power_of_all(w);
+    assert_int_equal(report_all(w, forked, upto(100), upto(100)), 3);
+}
+
+static void an_epoch_with_another_tag_is_no_agreement(void **state) {
+    struct world *w = *state;
+    struct log_summary other = upto(120), own = upto(100);
+    other.epoch_tags[0] = 1;
+    own.epoch_tags[0] = 2;
+    cut_power_of_all(w);
+    assert_int_equal(report_all(w, other, own, own), 3);
+}
+
 static void a_mirror_believes_only_eligible_replicas(void **state) {
     struct world *w = *state;
     struct log_summary missed_a_rewind = upto(120);
@@ -502,6 +524,8 @@ int main(void) {
         RECOVERY(the_furthest_log_is_elected_not_the_last_to_boot),
         RECOVERY(a_replica_that_continues_the_eligible_logs_is_better),
         RECOVERY(a_higher_epoch_does_not_outweigh_committed_records),
+        RECOVERY(epochs_that_a_report_leaves_out_are_no_agreement),
+        RECOVERY(an_epoch_with_another_tag_is_no_agreement),
         RECOVERY(a_mirror_believes_only_eligible_replicas),
         RECOVERY(a_damaged_log_is_passed_over),
         RECOVERY(a_repair_that_brings_more_records_is_awaited),
