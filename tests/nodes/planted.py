@@ -143,7 +143,7 @@ LINKS = {
     "a promotion aborts a committed transaction": (
         "src/node/server/links/transactions.c", "    if (producer->committing)\n", "    if (0)\n", "L2: the transaction"),
     "a mirror grows while it rewinds": (
-        "src/node/server/links/copy/copy.c", "records->len > 0 && !rewinds(c)", "records->len > 0", "L7",
+        "src/node/server/links/copy/copy.c", "records.len > 0 && !rewinds(c)", "records.len > 0", "L7",
         "src/node/server/links/copy/copy.c", "bool is_held = rewinds(c) &&", "bool is_held = false &&"),
     "a compacted mirror is only cut back": (
         "src/node/replica/mirror.c", "if (offset > start && log_config(log)->cleanup_compact) {", "if (0) {", "L6",

@@ -5,6 +5,7 @@
 #include "base/io/clock.h"
 #include "client/admin/damage.h"
 #include "client/admin/offsets.h"
+#include "client/fetch/divergence.h"
 #include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
 
@@ -30,29 +31,68 @@ static void put_placeholder(const struct copy *copy, struct fetched *fetched) {
     fetched->len = BATCH_HEADER;
 }
 
-int copy_fetch(struct backup_worker *worker, struct copy *copy, int64_t offset, int32_t size,
+struct log_history copy_history(const struct copy *copy, struct arena *arena) {
+    const struct epoch_start *epochs = copy->epochs.at;
+    int n = copy->epochs.n;
+    while (n && epochs[n - 1].offset >= copy->next) n--;
+    for (; n > 1 && epochs[1].offset <= copy->log.start; n--) epochs++;
+
+    bool has_tag = copy->first_tag != NO_TAG;
+    for (int i = 0; i < n; i++) has_tag |= epochs[i].tag != NO_TAG;
+    if (!has_tag || !n) return (struct log_history){0};
+
+    uint8_t *bytes = arena_alloc(arena, log_history_size(n));
+    ASSERT(bytes);
+    int64_t start = epochs->offset < copy->log.start ? epochs->offset : copy->log.start;
+    return log_history_write(bytes, copy->first_tag, start, copy->next, epochs, n);
+}
+
+static struct reader_position saved_position(const struct copy *copy, bool of_base) {
+    if (of_base) return reader_position_in(&copy->base->history, copy->base->end);
+
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX / 2);
+    struct log_history history = copy_history(copy, &arena);
+    struct reader_position position = reader_position_in(&history, copy->next);
+    arena_free(&arena);
+    return position;
+}
+
+int copy_fetch(struct backup_worker *worker, struct copy *copy, int64_t offset, int32_t size, bool of_base,
                struct fetched *fetched) {
+    struct reader_position saved = saved_position(copy, of_base);
+    bool has_tag = reader_position_last_epoch(&saved).tag != NO_TAG;
     arena_init_with(&fetched->arena, backup_buffer(worker, 0), BACKUP_BUFFER_SIZE,
                     2 * (size_t)POINT_OBJECT_MAX);
     fetched->len = 0;
+    fetched->has_forked = false;
 
     for (struct leaders leaders = backup_leaders(worker, &copy->leader, 1);;) {
         if (leaders.lookup_error == KERR_UNKNOWN_TOPIC_OR_PARTITION) *copy->is_deleted = true;
         if (*copy->is_deleted) return 0;
 
-        /* A new leader is asked whether it has what the old one has sent. */
+        /* A fetch that names no epoch gets the whole history. Without tags, a new leader is asked instead
+         * whether it has what the old one has sent. */
         struct fetch_request_fetch_partition asked;
         fetch_request_fetch_partition_init(&asked);
         asked.fetch_offset = offset;
         asked.partition_max_bytes = size;
+        asked.wants_history = HISTORY_IF_NEW;
         bool may_be_new = leaders.attempts || copy->is_resumed;
-        if (may_be_new && offset == copy->next) asked.last_fetched_epoch = copy->fetched_epoch;
+        if (may_be_new && !has_tag && offset == copy->next) asked.last_fetched_epoch = copy->fetched_epoch;
 
         const struct fetch_response_partition_data *answer = NULL;
         arena_reset(&fetched->arena);
         int16_t code = backup_fetch(worker, &copy->leader, &asked, &fetched->arena, &answer);
         if (code == KERR_OFFSET_OUT_OF_RANGE || (!code && answer->diverging_epoch.epoch >= 0)) return 0;
         if (code == KERR_THROTTLING_QUOTA_EXCEEDED && !worker->backup->failed) continue;
+
+        struct position_check check = {POSITION_SAME};
+        if (!code && has_tag) code = divergence_check(&worker->admin, &copy->leader, &saved, answer, &check);
+        fetched->has_forked = !code && check.verdict != POSITION_SAME;
+        if (fetched->has_forked) return 0;
+        saved.is_checked = false; /* another leader may answer the next attempt */
+        if (!code) log_history_parse(&fetched->history, answer->history);
 
         for (int64_t left = code ? 0 : answer->records.len; left > 0;) {
             int64_t batch = batch_peek(answer->records.p + fetched->len, (size_t)left);
@@ -124,6 +164,8 @@ static void start_over(struct backup *backup, struct copy *copy, int64_t start) 
     backup->total += copy->next - start;
     copy->next = start;
     copy->fetched_epoch = -1;
+    copy->epochs.n = 0;
+    copy->first_tag = NO_TAG;
     copy->is_whole = true;
     copy->has_gap = false;
     copy->records = copy->doubt.end = 0;
@@ -182,6 +224,16 @@ int copy_note_high_watermark(struct backup_worker *worker, struct copy *copy) {
 
 /* ---- reading ---- */
 
+/* An epoch that has begun without a tag gets none: its earlier records may be of another log. */
+static void note_epoch(struct copy *copy, int32_t epoch, const struct log_history *source) {
+    if (source->first_tag != NO_TAG) copy->first_tag = source->first_tag;
+
+    const struct epoch_start *last = copy->epochs.n ? &copy->epochs.at[copy->epochs.n - 1] : NULL;
+    bool begins = last ? epoch > last->epoch && copy->next > last->offset : epoch > copy->log.last.epoch;
+    if (begins)
+        vec_push(&copy->epochs, (struct epoch_start){copy->next, epoch, log_history_tag_of(source, epoch)});
+}
+
 /* *gap_end: the end of the last batch that lacks records, or that has a gap before it; or 0. */
 static int take_batches(struct backup *backup, struct copy *copy, const struct fetched *fetched,
                         struct point_object *object, int64_t *gap_end) {
@@ -209,6 +261,7 @@ static int take_batches(struct backup *backup, struct copy *copy, const struct f
         int64_t end = batch_last_offset(batch) + 1;
         if (base > copy->next || (batch_count(batch) < end - base && !batch_is_hole(batch))) *gap_end = end;
 
+        note_epoch(copy, batch_leader_epoch(batch), &fetched->history);
         log->last =
             (struct point_batch){base, batch_leader_epoch(batch), batch_count(batch), batch_crc(batch)};
         copy->fetched_epoch = batch == fetched->placeholder ? -1 : log->last.epoch;
@@ -231,7 +284,7 @@ int copy_read_object(struct backup_worker *worker, struct copy *copy, struct fet
     int64_t offset = copy->next, records = copy->records, gap_end = 0;
     if (!records) copy->first_read_ms = clock_mono_ms();
 
-    if (copy_fetch(worker, copy, offset, BACKUP_OBJECT_SIZE, fetched)) return BACKUP_FAILED;
+    if (copy_fetch(worker, copy, offset, BACKUP_OBJECT_SIZE, false, fetched)) return BACKUP_FAILED;
     if (*copy->is_deleted) return 0;
     if (!fetched->len) return follow_start(worker, copy);
     copy->is_resumed = false;
@@ -265,7 +318,7 @@ static int count_records_in_doubt(struct backup_worker *worker, struct copy *cop
     for (int64_t offset = copy->log.start; offset < copy->doubt.end && !status;) {
         struct fetched fetched;
         int64_t before = offset;
-        status = copy_fetch(worker, copy, offset, BACKUP_OBJECT_SIZE, &fetched);
+        status = copy_fetch(worker, copy, offset, BACKUP_OBJECT_SIZE, false, &fetched);
 
         for (int64_t at = 0; at < fetched.len; at += batch_size(fetched.bytes + at)) {
             const uint8_t *batch = fetched.bytes + at;

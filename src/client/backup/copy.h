@@ -35,6 +35,8 @@ struct copy {
     /* ---- what is saved ---- */
     /* Its objects are changed under the backup's lock, since workers add the checksums later. */
     struct point_partition log;
+    VEC(struct epoch_start) epochs; /* of its batches, but for those that an older ottla has saved */
+    uint64_t first_tag;
     int64_t next;          /* the offset to fetch */
     int32_t fetched_epoch; /* of the batch before it, if this run has fetched that; or -1 */
     int64_t needed_end;    /* the log must reach it */
@@ -61,15 +63,20 @@ struct copy {
 struct fetched {
     struct arena arena;
     const uint8_t *bytes;
-    int64_t len; /* 0: the offset is out of range, or the topic is deleted */
+    int64_t len; /* 0: the offset is out of range, the log has forked, or the topic is deleted */
+    bool has_forked;
+    struct log_history history; /* the source's; all zeros: it has sent none */
     uint8_t placeholder[BATCH_HEADER];
 };
 
 /* Those that return an int return a status (backup.h). Any worker. */
 
-/* Reads about `size` bytes from an offset on, without changing what is saved. */
-int copy_fetch(struct backup_worker *worker, struct copy *copy, int64_t offset, int32_t size,
+/* Reads about `size` bytes from an offset on, without changing what is saved. The source must still have
+ * what was saved before: the base, if `of_base`, or else the copy's own objects. */
+int copy_fetch(struct backup_worker *worker, struct copy *copy, int64_t offset, int32_t size, bool of_base,
                struct fetched *fetched);
+/* The history of what is saved, in the arena. All zeros: it has no tag. */
+struct log_history copy_history(const struct copy *copy, struct arena *arena);
 /* Reads the next batches, and describes them in *object, but for its id and checksum. Its size stays 0 if
  * there is nothing to write this time. */
 int copy_read_object(struct backup_worker *worker, struct copy *copy, struct fetched *fetched,

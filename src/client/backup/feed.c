@@ -3,6 +3,7 @@
 #include "client/backup/feed.h"
 
 #include "api/feed_mirror.h"
+#include "base/io/clock.h"
 #include "client/backup/uploads.h"
 #include "kafka/link/state.h"
 #include "kafka/record/batch.h"
@@ -32,7 +33,7 @@ int feed_check(struct backup *backup, const struct plan *plan) {
 
 /* Sends the batches up to the offset `end`, or only the log's start. */
 static int send_batches(struct backup_worker *worker, struct plan_log *log, uint8_t *bytes, int64_t len,
-                        int64_t end) {
+                        int64_t end, struct kbytes history) {
     struct feed_mirror_response response;
     struct feed_mirror_request request = {.topic = log->leader.topic,
                                           .topic_id = log->leader.topic_id,
@@ -41,7 +42,8 @@ static int send_batches(struct backup_worker *worker, struct plan_log *log, uint
     typeof(*request.partitions) fed = {.partition_index = log->partition,
                                        .from_offset = log->fed_end,
                                        .log_start_offset = log->start,
-                                       .records = {.len = len ? (int32_t)len : -1, .file = bytes}};
+                                       .records = {.len = len ? (int32_t)len : -1, .file = bytes},
+                                       .history = history};
     request.partitions = &fed;
 
     struct upload_wait uploads = {0};
@@ -86,7 +88,7 @@ static void feed_piece(struct backup_worker *worker, const struct plan *plan, st
         at += batch_size(batch);
         if (at < piece->len && at + batch_size(bytes + at) - sent <= FEED_SIZE) continue;
 
-        send_batches(worker, log, bytes + sent, at - sent, batch_last_offset(batch) + 1);
+        send_batches(worker, log, bytes + sent, at - sent, batch_last_offset(batch) + 1, piece->history);
         sent = at;
     }
 
@@ -98,7 +100,7 @@ static void feed_piece(struct backup_worker *worker, const struct plan *plan, st
 
 static void feed_empty_log(struct backup_worker *worker, void *arg, int index) {
     struct plan_log *log = &((struct plan_log *)arg)[index];
-    if (!log->pieces.n && log->start > 0) send_batches(worker, log, NULL, 0, log->start);
+    if (!log->pieces.n && log->start > 0) send_batches(worker, log, NULL, 0, log->start, (struct kbytes){0});
     worker->backup->done++;
 }
 
@@ -107,10 +109,18 @@ static void feed_markers(struct backup_worker *worker, void *arg, int index) {
     worker->backup->done++;
     if (!log->pieces.n) return; /* their records have been deleted */
 
+    /* This restore is their author, so it draws the tag. */
+    struct epoch_start own = {log->fed_end, plan_marker_epoch(log), clock_entropy() | 1};
+    struct kbytes history = {0};
+    if (own.epoch != log->last_epoch)
+        history = log_history_write(backup_buffer(worker, 0), NO_TAG, own.offset, own.offset + log->markers.n,
+                                    &own, 1)
+                      .bytes;
+
     point_each (marker, &log->markers) {
         uint8_t batch[TXN_MARKER_BYTES];
-        size_t size = txn_marker_write(batch, marker, log->fed_end, log->last_epoch);
-        if (send_batches(worker, log, batch, (int64_t)size, log->fed_end + 1)) return;
+        size_t size = txn_marker_write(batch, marker, log->fed_end, own.epoch);
+        if (send_batches(worker, log, batch, (int64_t)size, log->fed_end + 1, history)) return;
     }
 }
 

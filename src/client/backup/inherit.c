@@ -1,6 +1,7 @@
 /* A partition takes over the objects of the base point, as far as this table allows:
  *
  *   the topic is new, or has another id                nothing
+ *   the source's history forks from the base's         nothing: it was cut, and filled again
  *   the source ends earlier, or has another last batch nothing: it has lost its tail
  *   compaction has removed the last batch              nothing: the source cannot be recognized
  *   compacted, and grown to several times its size     nothing, or dead records would pile up forever
@@ -40,9 +41,10 @@ static enum likeness compare_with_base(struct backup_worker *worker, struct copy
 
     struct fetched fetched;
     enum likeness likeness = NOT_COMPARABLE;
-    bool has_batch = !copy_fetch(worker, copy, base->end - 1, 1, &fetched) && fetched.len &&
+    bool has_batch = !copy_fetch(worker, copy, base->end - 1, 1, true, &fetched) && fetched.len &&
                      fetched.bytes != fetched.placeholder;
     if (has_batch) likeness = compare_last_batch(copy, fetched.bytes);
+    if (fetched.has_forked) likeness = OTHER_LOG;
     arena_free(&fetched.arena);
     return likeness;
 }
@@ -70,6 +72,9 @@ static void inherit_objects(struct copy *copy) {
     if (first == end) return;
 
     for (int i = first; i < end; i++) vec_push(&partition->objects, base->objects.at[i]);
+    for (int32_t i = 0; i < base->history.epochs_n; i++)
+        vec_push(&copy->epochs, log_history_at(&base->history, i));
+    copy->first_tag = base->history.first_tag;
     partition->last = base->last;
     partition->whole_bytes = base->whole_bytes;
     if (partition->leader_epoch < base->last.epoch) partition->leader_epoch = base->last.epoch;

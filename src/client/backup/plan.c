@@ -136,8 +136,9 @@ static void add_pieces(struct plan_log *log, const struct point_partition *saved
                        bool may_cut) {
     point_each (object, &saved->objects) {
         if (object->end <= from) continue;
-        vec_push(&log->pieces, (struct plan_piece){log, object, log->pieces.n, from, INT64_MAX, may_cut,
-                                                   .producer_id = -1, .first_ms = -1});
+        vec_push(&log->pieces,
+                 (struct plan_piece){log, object, log->pieces.n, from, INT64_MAX, may_cut, .producer_id = -1,
+                                     .first_ms = -1, .history = saved->history.bytes});
     }
     if (log->leader_epoch < saved->leader_epoch) log->leader_epoch = saved->leader_epoch;
 }
@@ -153,6 +154,7 @@ static void plan_log(const struct plan *plan, struct plan_log *log) {
 
     const struct point_partition *next = find_partition(find_later_topic(plan, log->saved), log->partition);
     if (before && next && (next->history_ms != before->history_ms || next->start > before->end)) next = NULL;
+    if (before && next && tags_contradict(before->history.first_tag, next->history.first_tag)) next = NULL;
     ASSERT(before || next);
 
     log->before = before;

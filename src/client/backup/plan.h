@@ -7,6 +7,7 @@
 #include "client/backup/leader.h"
 #include "client/backup/time_cut.h"
 #include "client/backup/verbs.h"
+#include "kafka/link/state.h"
 
 /* All restores use this as their link's id, so that one can delete what another has left. */
 #define RESTORE_LINK_ID ((struct uuid){{'o', 't', 't', 'l', 'a', ' ', 'r', 'e', 's', 't', 'o', 'r', 'e'}})
@@ -24,12 +25,13 @@ struct plan_piece {
     /* Of the headers of the batches that are used. They have the CRCs of the rest, which the leader
      * checks, so the second pass needs no SHA-256. */
     uint32_t crc;
-    int64_t at, len;      /* bytes of the object */
-    int64_t end;          /* the offset after its last batch, if it has one */
-    int32_t epoch;        /* the highest of its batches */
-    int64_t producer_id;  /* the largest; -1: none */
-    int64_t first_ms;     /* the timestamp of its first batch; -1: none */
-    struct time_cut *cut; /* only while until.c reads the pieces */
+    int64_t at, len;       /* bytes of the object */
+    int64_t end;           /* the offset after its last batch, if it has one */
+    int32_t epoch;         /* the highest of its batches */
+    int64_t producer_id;   /* the largest; -1: none */
+    int64_t first_ms;      /* the timestamp of its first batch; -1: none */
+    struct time_cut *cut;  /* only while until.c reads the pieces */
+    struct kbytes history; /* of the point that has the object */
 };
 
 struct plan_log {
@@ -87,6 +89,13 @@ int plan_drop_unused_logs(struct backup *backup, struct plan *plan);
 void plan_take_later_point_alone(struct plan_log *log);
 /* The size of the records below its end. An object that has not been read counts in full. */
 int64_t plan_log_bytes(const struct plan_log *log);
+
+/* The epoch of the commit markers. The source may have other records at their offsets, so they begin an epoch
+ * of their own, unless that would begin an era. */
+static inline int32_t plan_marker_epoch(const struct plan_log *log) {
+    int32_t own = log->leader_epoch + 1;
+    return log->markers.n && era_of(own) == era_of(log->last_epoch) ? own : log->last_epoch;
+}
 
 /* Are all objects there, with their sizes? A missing one should not take hours of reading to be noticed. */
 int plan_check_inventory(struct backup *backup, const struct plan *plan);

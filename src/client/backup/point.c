@@ -6,6 +6,7 @@
 #include <openssl/sha.h>
 #include <stdio.h>
 
+#include "base/base64.h"
 #include "base/charset.h"
 #include "base/json/value.h"
 
@@ -171,6 +172,13 @@ static void print_markers(struct json *j, const struct point_partition *partitio
     json_close(j, ']');
 }
 
+static void print_history(struct json *j, struct kbytes history) {
+    struct strbuf *out = json_begin_value(j, "history");
+    strbuf_adds(out, "\"");
+    base64_add(out, history.p, (size_t)history.len);
+    strbuf_adds(out, "\"");
+}
+
 static void print_partition(struct json *j, const struct point_partition *partition) {
     json_open(j, '{');
     json_int(j, "start", partition->start);
@@ -183,6 +191,7 @@ static void print_partition(struct json *j, const struct point_partition *partit
     if (partition->exact_from >= 0) json_int(j, "exact_from", partition->exact_from);
     if (partition->may_have_deleted_keys) json_bool(j, "may_have_deleted_keys", true);
     if (partition->markers.n) print_markers(j, partition);
+    if (partition->history.bytes.len) print_history(j, partition->history.bytes);
 
     json_open_member(j, "last_batch", '[');
     json_int(j, NULL, partition->last.base);
@@ -384,6 +393,22 @@ static struct txn_marker read_marker(struct parser *parser, const struct jvalue 
     };
 }
 
+static void read_history(struct parser *parser, const struct jvalue *value, struct log_history *history) {
+    struct kstr text = jvalue_kstr(value);
+    struct strbuf decoded;
+    strbuf_init(&decoded, POINT_TEXT_MAX);
+
+    bool is_valid = text.len > 0 && !base64_decode(text.s, (size_t)text.len, &decoded) && strbuf_ok(&decoded);
+    if (is_valid) {
+        uint8_t *bytes = arena_alloc(&parser->point->texts, decoded.len);
+        ASSERT(bytes);
+        is_valid = log_history_parse(
+            history, (struct kbytes){memcpy(bytes, decoded.s, decoded.len), (int32_t)decoded.len});
+    }
+    require(parser, is_valid, "a partition's history cannot be read");
+    strbuf_free(&decoded);
+}
+
 static struct point_partition read_partition(struct parser *parser, const struct jvalue *value) {
     struct point_partition partition = {0};
     partition.start = read_number(parser, jvalue_get(value, "start"), 0, OFFSET_MAX);
@@ -404,6 +429,7 @@ static struct point_partition read_partition(struct parser *parser, const struct
     partition.last.count = (int32_t)read_number(parser, jvalue_item(last, 2), 0, INT32_MAX);
     partition.last.crc = (uint32_t)read_number(parser, jvalue_item(last, 3), 0, UINT32_MAX);
 
+    if (jvalue_get(value, "history")) read_history(parser, jvalue_get(value, "history"), &partition.history);
     if (jvalue_get(value, "commit_markers")) {
         each_item(item, parser, value, "commit_markers")
             vec_push(&partition.markers, read_marker(parser, item));

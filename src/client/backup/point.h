@@ -11,6 +11,7 @@
 #include "base/uuid.h"
 #include "base/vec.h"
 #include "kafka/link/txn_parts.h"
+#include "kafka/record/log_history.h"
 #include "kafka/remote/segment.h"
 #include "kafka/wire/acl.h"
 
@@ -51,6 +52,7 @@ struct point_partition {
     int64_t exact_from;
     bool may_have_deleted_keys; /* the cleaner removed tombstones faster than the log could be read */
     struct point_batch last;
+    struct log_history history;       /* in the point's texts; all zeros: its records have no tags */
     VEC(struct point_object) objects; /* in order; the last one ends at `end` */
     VEC(struct txn_marker) markers;   /* of transactions that are committed, but still open at `end` */
 };

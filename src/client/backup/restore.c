@@ -46,7 +46,8 @@ static void describe_topic(struct backup_worker *worker, const struct plan *plan
     BACKUP_ALLOC(worker, to->epochs, to->epochs_n);
     for (int32_t i = 0; i < to->epochs_n; i++) {
         to->epochs[i].partition_index = i;
-        to->epochs[i].leader_epoch = topic->logs[i].leader_epoch;
+        const struct plan_log *log = &topic->logs[i];
+        to->epochs[i].leader_epoch = log->leader_epoch + (plan_marker_epoch(log) > log->leader_epoch);
     }
     if (operation == MIRRORS_END) return;
 

@@ -209,7 +209,10 @@ static struct saved_topic *find_topic(const struct save *save, const char *name)
 }
 
 static void free_topic(struct saved_topic *topic) {
-    vec_each (copy, &topic->copies) vec_free(&copy->log.objects);
+    vec_each (copy, &topic->copies) {
+        vec_free(&copy->log.objects);
+        vec_free(&copy->epochs);
+    }
     vec_free(&topic->copies);
     free(topic->name);
     free(topic);
@@ -445,6 +448,7 @@ void save_finish(struct save *save, struct point *point, struct backup_created *
             struct copy *copy = &saved->copies.at[k];
             struct point_partition *partition = &topic->partitions.at[k];
             if (copy->log.end != partition->end) note_moved_end(save->backup, copy, point, partition);
+            partition->history = copy_history(copy, &point->texts);
             move_into_point(save->backup, copy, point->time_ms, partition);
         }
     }

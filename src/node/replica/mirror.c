@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "kafka/record/batch.h"
+#include "kafka/record/reader_position.h"
 #include "node/replica/compare.h"
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
@@ -172,14 +173,15 @@ static int start_over(struct replica *p, const struct mirror_feed *feed, int64_t
     return log_truncate_fully(p->log, at, now_ms);
 }
 
-static int append_batches(struct replica *p, const uint8_t *bytes, size_t len, int64_t now_ms,
-                          struct mirror_fed *fed) {
+static int append_batches(struct replica *p, const struct mirror_feed *feed, const struct plan *plan,
+                          int64_t now_ms, struct mirror_fed *fed) {
     struct log_append_result result;
-    struct log_append_args args = {.bytes = (uint8_t *)(uintptr_t)bytes,
-                                   .len = len,
+    struct log_append_args args = {.bytes = (uint8_t *)(uintptr_t)feed->bytes + plan->skipped,
+                                   .len = plan->usable - plan->skipped,
                                    .leader_epoch = p->leader_epoch,
                                    .origin = APPEND_REPLICATION,
                                    .now_ms = now_ms};
+    log_history_parse(&args.history, feed->history);
     int err = log_append_follower(p->log, &args, &result);
     if (err == OE_INVALID) {
         fed->halt = MIRROR_HALT_CORRUPT;
@@ -224,8 +226,7 @@ int mirror_append(struct replica *p, const struct mirror_feed *feed, int64_t now
         feed->log_start > old_start && feed->log_start < OFFSET_LIMIT ? feed->log_start : old_start;
     log_admit_readers(log); /* unless it starts over: truncations keep the lock */
     if (plan.start_over_at >= 0) err = start_over(p, feed, plan.start_over_at, now_ms);
-    if (!err && plan.usable > plan.skipped)
-        err = append_batches(p, feed->bytes + plan.skipped, plan.usable - plan.skipped, now_ms, fed);
+    if (!err && plan.usable > plan.skipped) err = append_batches(p, feed, &plan, now_ms, fed);
     if (!err && start > log_start_offset(log)) err = follow_start(p, start);
 
     /* Also after an error: some of it may have happened. */
@@ -262,6 +263,25 @@ int mirror_compare(struct replica *p, const uint8_t *bytes, size_t len, int64_t 
                    struct mirror_match *match) {
     int err = open_mirror(p, now_ms);
     return err ? err : compare_batches(p->log, bytes, len, match);
+}
+
+int64_t mirror_find_fork(const struct replica *p, const struct log_history *source) {
+    struct arena arena;
+    struct log_history own;
+    arena_init(&arena, SIZE_MAX / 2);
+    int err = log_get_history(p->log, -1, &arena, &own);
+    ASSERT(!err);
+    struct reader_position position = reader_position_in(&own, own.end);
+    arena_free(&arena);
+
+    /* An epoch that the source lacks may have been compacted away, so batches decide about that. */
+    struct epoch_start last = reader_position_last_epoch(&position);
+    bool contradicts = tags_contradict(last.tag, log_history_tag_of(source, last.epoch)) ||
+                       tags_contradict(position.first_tag, source->first_tag);
+    if (own.start == own.end || !contradicts) return -1;
+
+    struct position_check check = reader_position_compare(&position, source);
+    return check.verdict == POSITION_SAME ? -1 : check.offset;
 }
 
 int64_t mirror_divergence(const struct replica *p, int32_t epoch, int64_t end_offset) {

@@ -19,6 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "kafka/record/log_history.h"
+
 struct lineage;
 struct replica;
 
@@ -46,9 +48,10 @@ struct mirror_feed {
     uint32_t turn;
     /* The source has no record between this offset and the first batch: the offset of the fetch. */
     int64_t from;
-    int64_t log_start;    /* the source's; -1: not known */
-    const uint8_t *bytes; /* batches, of which the last may be incomplete; not needed after the call */
-    size_t len;           /* may be 0: then only the start moves */
+    int64_t log_start;     /* the source's; -1: not known */
+    const uint8_t *bytes;  /* batches, of which the last may be incomplete; not needed after the call */
+    size_t len;            /* may be 0: then only the start moves */
+    struct kbytes history; /* the source's, from which epochs that begin get their tags; may be empty */
 };
 
 /* Why a feed was not taken to its end. The batches before that one are in the log. */
@@ -101,6 +104,10 @@ struct mirror_match {
  * either side, is no difference. Changes nothing. OE_MALFORMED: the bytes are not batches. */
 int mirror_compare(struct replica *p, const uint8_t *bytes, size_t len, int64_t now_ms,
                    struct mirror_match *match);
+
+/* Do the tags in the source's whole history show that it has other records than the log? Returns the first
+ * offset that may differ, or -1. An empty log, and one without tags, contradict nothing. The log is open. */
+int64_t mirror_find_fork(const struct replica *p, const struct log_history *source);
 
 /* Where the log must be cut if the source answers a fetch with this diverging epoch and end offset. The log
  * is open. Fetch again after the cut: it may take several rounds. */

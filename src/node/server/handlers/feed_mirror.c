@@ -1,5 +1,5 @@
 /* FeedMirror, a request of ottla's own: a restore hands batches to the leader of a topic that it is filling.
- * They keep their offsets, epochs and bytes (replica/mirror.h), and are written straight from the
+ * They keep their offsets, epochs, tags and bytes (replica/mirror.h), and are written straight from the
  * connection's buffer.
  *
  * Requests may be pipelined. Each names the offset where the one before it ended, so none can overtake one
@@ -131,7 +131,8 @@ static int16_t append(struct feeding *feeding, struct replica *p,
                                .from = in->from_offset,
                                .log_start = in->log_start_offset,
                                .bytes = in->records.p,
-                               .len = in->records.len > 0 ? (size_t)in->records.len : 0};
+                               .len = in->records.len > 0 ? (size_t)in->records.len : 0,
+                               .history = in->history};
     int err = mirror_position(p, now_ms, &position);
     if (!err && hold_for_uploads(p))
         return refuse(slot, KERR_THROTTLING_QUOTA_EXCEEDED, "earlier segments wait for their upload");

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "kafka/link/state.h"
 #include "kafka/record/control.h"
 #include "node/storage/log_internal.h"
@@ -76,6 +77,11 @@ int log_abort_former_transactions(struct log *l, int32_t epoch, int64_t now_ms) 
      * transaction open, because consumers would never get past it. */
     while (producers_have_former_txn(&l->open->producers)) {
         log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
+
+        /* This leader is the author of these batches, so it draws the tag if they begin its epoch. */
+        if (log_find_epoch(l, epoch).offset == l->end)
+            epochs_tag_latest(&l->open->epochs, clock_entropy() | 1);
+
         struct log_append_result result;
         struct log_append_args args = {.bytes = markers,
                                        .len = build_markers(l, epoch, now_ms, markers),

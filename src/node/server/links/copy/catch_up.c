@@ -38,7 +38,7 @@ struct lane {
 
     bool arrived;
     struct fetch_response_partition_data answer;
-    uint8_t *kept; /* the records of an answer that has to wait for its turn */
+    uint8_t *kept; /* the records and the history of an answer that has to wait for its turn */
 };
 
 struct catch_up {
@@ -115,6 +115,7 @@ static void fetch_chunk(struct catch_up *k, struct lane *lane, int64_t offset, i
     lane->partition.current_leader_epoch = c->leader_epoch;
     lane->partition.fetch_offset = offset;
     lane->partition.partition_max_bytes = bytes;
+    lane->partition.wants_history = HISTORY_IF_NEW;
 
     fetch_request_fetch_topic_init(&lane->topic);
     lane->topic.topic = kstr_of(k->topic);
@@ -199,6 +200,16 @@ static bool read_chunk(struct lane *lane, struct reader *body) {
     return ok && !lane->answer.error_code && lane->answer.records.len > 0;
 }
 
+static void keep_answer(struct lane *lane) {
+    struct krecords *records = &lane->answer.records;
+    struct kbytes *history = &lane->answer.history;
+    size_t history_len = history->len > 0 ? (size_t)history->len : 0;
+
+    lane->kept = xmalloc((size_t)records->len + history_len);
+    records->p = memcpy(lane->kept, records->p, (size_t)records->len);
+    if (history_len) history->p = memcpy(lane->kept + records->len, history->p, history_len);
+}
+
 static void on_chunk(struct channel_call *call, int err, struct reader *body) {
     struct lane *lane = container_of(call, struct lane, call);
     struct catch_up *k = lane->owner;
@@ -209,11 +220,7 @@ static void on_chunk(struct channel_call *call, int err, struct reader *body) {
     }
 
     lane->arrived = true;
-    if (lane != lane_at(k, 0)) {
-        struct krecords *records = &lane->answer.records;
-        lane->kept = memcpy(xmalloc((size_t)records->len), records->p, (size_t)records->len);
-        records->p = lane->kept;
-    }
+    if (lane != lane_at(k, 0)) keep_answer(lane);
     while (k->copy && lane_at(k, 0)->arrived) take_first(k);
 }
 

@@ -13,6 +13,7 @@
  *     the epoch ends below the mirror's end       it has lost its tail
  *     an offset above its start is out of range   the same
  *     a hole where the mirror has records         the same: ottla keeps the offsets of what it has lost
+ *     another tag for the mirror's last epoch     it was restored, and has handed out that epoch again
  *     another batch at the same offsets           it has lost its tail, and was written again
  *     a gap at the end of a mirror that rewinds   perhaps the same, and then compacted
  *     a gap at the end of one that follows        a loss only if a fetch says that the epoch ends earlier
@@ -153,6 +154,7 @@ static int read_position(struct copy *c) {
     c->turn = position.turn;
     c->start = position.start;
     c->end = position.end;
+    c->last_tag = log_find_epoch(c->replica->log, c->last_epoch).tag;
     c->compacted = log_config(c->replica->log)->cleanup_compact;
     return 0;
 }
@@ -315,12 +317,13 @@ static int32_t credible_bytes(const struct copy *c, const struct fetch_response_
 }
 
 /* With the log's lock held. */
-static int feed(struct copy *c, int64_t source_start, const struct krecords *records,
+static int feed(struct copy *c, int64_t source_start, const struct fetch_response_partition_data *answer,
                 struct mirror_fed *fed) {
     struct mirror_feed feed = {.turn = c->turn, .from = c->end, .log_start = source_start};
-    if (records && records->len > 0 && !rewinds(c)) {
-        feed.bytes = records->p;
-        feed.len = (size_t)records->len;
+    if (answer && answer->records.len > 0 && !rewinds(c)) {
+        feed.bytes = answer->records.p;
+        feed.len = (size_t)answer->records.len;
+        feed.history = answer->history;
     }
 
     int err = mirror_append(c->replica, &feed, wall_ms(c), fed);
@@ -368,7 +371,7 @@ bool copy_append(struct copy *c, const struct fetch_response_partition_data *ans
     int err = lock_log(c);
     if (!err) {
         missed = tombstones_missed(c, &credible, wall_ms(c));
-        if (!missed) err = feed(c, answer->log_start_offset, &credible.records, &fed);
+        if (!missed) err = feed(c, answer->log_start_offset, &credible, &fed);
         log_unlock(c->replica->log);
     }
     if (!fed.halt && credible.records.len < answer->records.len) fed.halt = MIRROR_HALT_CORRUPT;
@@ -538,9 +541,26 @@ bool copy_agrees(struct copy *c, const struct fetch_response_partition_data *ans
     return match.differs < 0;
 }
 
+/* A fetch that compares names no epoch, so it gets the whole history. False: it has left its state. */
+static bool compare_tags(struct copy *c, const struct fetch_response_partition_data *answer) {
+    struct log_history source;
+    if (!log_history_parse(&source, answer->history)) return true;
+
+    int err = lock_log(c);
+    if (err) {
+        retry_after_log_error(c, err);
+        return false;
+    }
+    int64_t fork = mirror_find_fork(c->replica, &source);
+    log_unlock(c->replica->log);
+
+    if (fork >= 0) diverge(c, MIRROR_SOURCE_DIFFERS, fork);
+    return fork < 0;
+}
+
 static void take_comparison(struct copy *c, const struct fetch_response_partition_data *answer) {
     struct mirror_match match;
-    if (!compare(c, &answer->records, &match)) return;
+    if (!compare_tags(c, answer) || !compare(c, &answer->records, &match)) return;
     c->has_common |= match.agreed >= 0;
 
     if (match.lost >= 0) {

@@ -18,6 +18,7 @@
 #include "base/vec.h"
 #include "client/channel.h"
 #include "kafka/link/state.h"
+#include "kafka/record/log_history.h"
 #include "node/quota/pace.h"
 #include "node/server/links/copy/copier.h"
 #include "node/server/links/copy/lag_clock.h"
@@ -66,6 +67,7 @@ struct copy {
     uint32_t turn;
     int64_t start, end;
     int32_t last_epoch; /* of its last batch, also once that is deleted; -1: not known */
+    uint64_t last_tag;  /* of that epoch */
 
     /* The source's partition; -1: not known. */
     int32_t leader, leader_epoch;

@@ -434,10 +434,13 @@ static void add_partition(struct request *r, const struct copy *c, const struct 
     p->current_leader_epoch = c->leader_epoch;
     p->fetch_offset = c->offset;
     p->partition_max_bytes = r->session->round_trip_ms < 2 ? NEAR_PARTITION_BYTES : PARTITION_BYTES;
+    p->wants_history = HISTORY_IF_NEW;
 
     /* A source that cannot place an epoch would say that the offset is out of range. */
-    if (c->state == COPY_FETCHES && c->source_epoch >= 0 && c->start < c->end)
+    if (c->state == COPY_FETCHES && c->source_epoch >= 0 && c->start < c->end) {
         p->last_fetched_epoch = c->last_epoch;
+        p->last_fetched_tag = (int64_t)c->last_tag;
+    }
 }
 
 /* The next request names every member, and ends the session that the broker may still have. */

@@ -1,0 +1,114 @@
+"""Mirrors and backups carry a log's history, and use it where a restored source has equal batches."""
+
+import os
+import shutil
+import struct
+
+from lib import backups
+from lib.case import case, check, equal, main, wait_for
+from lib.mirrors import CREATE, FAILOVER, PAUSE, RESUME, SOURCE_ID, TARGET_ID, Side, becomes_equal, cluster, rewinds, side_of, stops
+
+HISTORY_ALWAYS = 2
+
+
+def history_of(side, topic):
+    """The first tag, and the offset and the tag of each epoch."""
+    asked = [{"topic": topic, "partitions": [{"partition": 0, "fetchOffset": side.ends(topic)[1] or 0, "wantsHistory": HISTORY_ALWAYS}]}]
+
+    def answered():
+        answer = side.ask_leader(topic, 0, "Fetch", 12, topics=asked)
+        return answer and answer["responses"][0]["partitions"][0].get("history")
+
+    history = wait_for(answered, f"the history of {topic}")
+    return history[:8], [(offset, tag) for _, offset, tag in struct.iter_unpack(">iqQ", history[24:])]
+
+
+def keep_disk(node):
+    node.kill()
+    shutil.copytree(node.data, f"{node.data}.old")
+    node.start()
+
+
+def restore_disk(node):
+    node.kill()
+    shutil.rmtree(node.data)
+    os.rename(f"{node.data}.old", node.data)
+    node.start()
+
+
+def write_equal_tail(side, first):
+    """Only the first batch tells two such tails apart, and it is further back than batches are compared."""
+    for value in [first] + [b"=" * 50000] * 6:
+        side.write("orders", [value], now=1)
+
+
+@case(120, needs=())
+def a_mirror_has_the_tags_of_its_source_and_a_failover_draws_its_own():
+    with cluster(SOURCE_ID, transaction_state_log_replication_factor=1, transaction_state_log_min_isr=1) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders")
+        source.write("orders", [b"before the link"])
+        target.link(CREATE, source=there[1].bootstrap)
+        becomes_equal(source, target, "orders")
+        there[1].kill()
+        there[1].start()
+        source.transact("orders", [b"stays open"], None)
+        becomes_equal(source, target, "orders")
+
+        first, epochs = history_of(source, "orders")
+        check(len(epochs) == 2 and all(tag for _, tag in epochs), f"the source has {epochs}")
+        equal(history_of(target, "orders"), (first, epochs), "the mirror's history")
+
+        there[1].kill()
+        target.link(FAILOVER, force=True)
+        target.write("orders", [b"after the abort marker"])
+        *copied, (offset, tag) = history_of(target, "orders")[1]
+        equal((copied, offset, bool(tag)), (epochs, 2, True), "the history after the failover")
+
+
+@case(120, needs=())
+def a_mirror_stops_when_a_restored_source_ends_in_equal_batches():
+    with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders")
+        source.write("orders", [b"kept"])
+        keep_disk(there[1])
+        write_equal_tail(source, b"lost")
+        target.link(CREATE, source=there[1].bootstrap)
+        becomes_equal(source, target, "orders")
+
+        target.link(PAUSE)
+        restore_disk(there[1])
+        write_equal_tail(source, b"else")
+        target.link(RESUME)
+        stops(target, "orders", "")
+        rewinds(source, target, "orders")
+        equal(history_of(target, "orders"), history_of(source, "orders"), "the mirror's history")
+
+
+@case(120, needs=())
+def a_backup_does_not_splice_histories_that_end_in_equal_batches():
+    with backups.cluster() as source, backups.folder_backup() as backup:
+        side = Side(source.bootstrap)
+        side.create("orders")
+        side.write("orders", [b"kept"])
+        keep_disk(source.nodes[1])
+        backup.create(source)
+        write_equal_tail(side, b"lost")
+        backup.create(source)
+
+        restore_disk(source.nodes[1])
+        write_equal_tail(side, b"else")
+        side.write("orders", [b"more"])
+        backup.create(source)
+        backup.said("has lost records")
+
+        side.write("orders", [b"continued"])
+        equal(backup.create(source)["new_objects"], 1, "the objects of the next run")
+        backup.restore(source, "--prefix", "new.")
+        check(source.log("new.orders") == source.log("orders"), "the restored log has other batches")
+        equal(history_of(side, "new.orders"), history_of(side, "orders"), "the restored history")
+
+
+if __name__ == "__main__":
+    main()
