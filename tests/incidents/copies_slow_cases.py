@@ -3,16 +3,19 @@
 import contextlib
 import json
 import os
+import pathlib
+import re
 import shutil
 import tempfile
 from collections.abc import Iterator
 
 from copies.backup_slow_cases import URL, Stall, passes
 from lib import backups, links, s3, tiering
-from lib.case import case, check, equal, main, wait_for
+from lib.case import ROOT, case, check, equal, main, wait_for
 from lib.disks import Disk
 from lib.family import frozen_family
 from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, incident
+from lib.subjects import avro
 
 
 @contextlib.contextmanager
@@ -248,6 +251,67 @@ def the_nightly_backup_has_not_run() -> None:
         age_the_backup(scene)
         (forget,) = commands_in(scene.all_name("BackupOld", backup=url)["advice"])
         scene.shell(forget)
+        scene.all_clear()
+
+
+def delete_as_admin_client(scene: Scene, topic: str) -> None:
+    answer = scene.nodes[1].ask("DeleteTopics", 5, topicNames=[topic], timeoutMs=10000)
+    equal(answer["responses"][0]["errorCode"], 0, "the deletion")
+
+
+def register(scene: Scene, subject: str, *fields: str) -> int:
+    """Each command is a registry that has just started, and remembers nothing."""
+    said = scene.ottla("schema", "register", subject, "--type", "avro", "--json", stdin=avro("R", *fields).encode())
+    return int(json.loads(said)["id"])
+
+
+@incident("StateLost")
+def an_admin_client_deletes_the_schemas() -> None:
+    with tempfile.TemporaryDirectory(prefix="ottla-backup-") as folder, Scene() as scene:
+        equal(register(scene, "payments-value", "id", "cents"), 1, "the first id")
+        scene.ottla("backup", "create", "--to", folder)
+        equal(register(scene, "refunds-value", "id"), 2, "the id that the backup lacks")
+
+        delete_as_admin_client(scene, "_schemas")
+        scene.all_name("StateLost", saying="backup restore --from URL --topics _schemas", topic="_schemas")
+        scene.ottla("backup", "restore", "--from", folder, "--topics", "_schemas")
+        scene.all_clear()
+        equal(register(scene, "payments-value", "id", "cents"), 1, "the id of a restored schema")
+        equal(register(scene, "visits-value", "age", "visits"), 100_000_001, "the next id")
+
+        delete_as_admin_client(scene, "_schemas")
+        equal(register(scene, "clicks-value", "page"), 100_100_001, "the first id of the new topic")
+        scene.follow(scene.all_name("StateLost", saying="import the missing ones", topic="_schemas"))
+        scene.all_clear()
+        equal(register(scene, "views-value", "user"), 100_100_002, "the id after the loss was accepted")
+
+
+@incident("StateLost")
+def the_oldest_schemas_are_deleted() -> None:
+    with Scene() as scene:
+        equal([register(scene, "a", "x"), register(scene, "b", "y")], [1, 2], "the ids")
+        scene.ottla("config", "set", "topic", "_schemas", "cleanup.policy=compact,delete", "--force")
+        node = backups.Cluster(scene.bootstrap)
+        node.delete_records("_schemas", node.offset("_schemas"))
+
+        scene.follow(scene.all_name("StateLost", saying="oldest records", topic="_schemas"))
+        scene.all_clear()
+        check(register(scene, "c", "z") > 2, "an id was given again")
+
+
+@incident("StateLost")
+def every_state_topic_is_missed() -> None:
+    table = pathlib.Path(ROOT, "src/client/state")
+    names = set(re.findall(r'"(__ottla_\w+)"', (table / "topics.h").read_text() + (table / "topics.c").read_text()))
+    check(len(names) >= 9, names)
+    with Scene() as scene:
+        mark = [{"name": "segment.jitter.ms", "value": "68852"}]  # of a topic for connectors that an operator has named
+        for name, configs in [*((name, []) for name in names), ("connect-configs", mark), ("orders", [])]:
+            scene.nodes[1].ask("CreateTopics", 7, topics=[{"name": name, "numPartitions": 1, "replicationFactor": 1, "configs": configs}])
+            delete_as_admin_client(scene, name)
+
+        for name in *names, "connect-configs":
+            scene.follow(scene.all_name("StateLost", topic=name))
         scene.all_clear()
 
 

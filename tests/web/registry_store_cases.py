@@ -157,10 +157,24 @@ def a_wrong_topic_is_reported_and_a_new_one_is_read():
         says(50001, "cleanup.policy=delete")
         equal(r.get("/subjects"), ["old"], "what it has is served")
         delete()
-        equal(r.register("s", ONE), 1, "the first id of a new topic")
+        first = 100_100_001
+        equal(r.register("s", ONE), first, "the first id after two deletions")
         broker.stop()
-        r.expect(("GET /schemas/ids/1", {"schema": ONE}), ("GET /subjects", ["s"]), ("POST /subjects/s/versions", {"schema": ONE}, {"id": 1}))
+        r.expect((f"GET /schemas/ids/{first}", {"schema": ONE}), ("GET /subjects", ["s"]))
+        r.expect(("POST /subjects/s/versions", {"schema": ONE}, {"id": first}))
         check(r.get("/schemas/ids/2") in AWAY, "without the cluster, an unknown id is not said to be missing")
+
+
+@case(seconds=120, needs=())
+def a_running_registry_gives_no_id_again_without_the_controllers_note():
+    """As on Apache Kafka."""
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        r = Registry(web.address)
+        equal([r.register("s", ONE), r.register("t", TWO)], [1, 2], "the ids")
+        equal(web.v3("topics/_schemas?force=true", "DELETE")[0], 204, "delete the topic")
+        run([ottla_binary(), "config", "unset", "broker", "default", "ottla.schemas.min.id", "-b", broker.bootstrap])
+        wait_for(lambda: r.get("/subjects") == [], "an empty registry")
+        equal(r.register("u", '"string"'), 3, "the next id")
 
 
 @case(seconds=120, needs=())

@@ -10,9 +10,11 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cli/output.h"
+#include "client/admin/configs.h"
 #include "client/admin/groups/groups.h"
 #include "client/admin/send.h"
 #include "client/admin/transactions.h"
+#include "kafka/config/state_keys.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 
@@ -121,6 +123,24 @@ static int delete_topics(struct admin *a, const struct metadata_response *all, s
     return status;
 }
 
+/* The next test starts with schema id 1, in a healthy cluster. */
+static int accept_lost_state(struct admin *a, const struct metadata_response *deleted) {
+    config_change *changes = arena_calloc(&a->arena, (size_t)deleted->topics_n + 1, sizeof *changes);
+    int32_t n = 0;
+    if (!changes) return admin_fail(a, "there are too many topics");
+
+    for (int32_t i = 0; i < deleted->topics_n; i++) {
+        struct kstr name = deleted->topics[i].name;
+        if (!topic_is_own(name.s, name.len)) continue;
+        const char *key = arena_printf(&a->arena, LOST_TOPIC_KEY "%.*s", name.len, name.s);
+        changes[n++] = (config_change){kstr_of(key), CONFIG_DELETE, KSTR_NULL};
+    }
+    if (!n) return 0;
+
+    changes[n++] = (config_change){KSTR(MIN_SCHEMA_ID_KEY), CONFIG_DELETE, KSTR_NULL};
+    return config_send_changes(a, "the cluster", &(config_resource){CONFIG_BROKER, KSTR(""), changes, n}, 1);
+}
+
 /* ---- all of it ---- */
 
 /* A transaction may hold a group's offsets. */
@@ -168,6 +188,7 @@ char *test_clear(const struct test_clear *options, struct json *deleted) {
         status = complete_step(&c, &steps[i]);
     if (!status) status = admin_metadata(a, NULL, 0, &all);
     if (!status) status = delete_topics(a, &all, deleted);
+    if (!status) status = accept_lost_state(a, &all);
 
     c.has_deleted_topics = true;
     if (!status && c.has_waiting_letters) status = complete_step(&c, &(struct step){"groups", delete_groups});

@@ -72,8 +72,14 @@ int16_t schema_reader_catch_up(struct schema_reader *r) {
     if (code) return schema_explain(&r->client, code);
 
     r->is_unconfirmed = topic->unconfirmed && !r->trusts_leader;
+    struct state_place at = topic->exists ? state_reader_place(topic) : (struct state_place){0};
+    bool is_same_topic = topic->exists && uuid_equal(&at.leader.topic_id, &r->place.at.leader.topic_id);
+    if (!is_same_topic || topic->deleted_below > r->place.deleted_below) r->place.lost_id = r->highest_id;
+    if (registry_highest_id(r->registry) > r->highest_id) r->highest_id = registry_highest_id(r->registry);
+
     r->place.exists = topic->exists;
-    r->place.at = topic->exists ? state_reader_place(topic) : (struct state_place){0};
+    r->place.at = at;
+    r->place.deleted_below = topic->deleted_below;
     r->place.is_damaged = topic->is_damaged;
     r->place.damaged_offset = topic->damaged_offset;
     return 0;

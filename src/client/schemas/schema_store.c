@@ -276,7 +276,8 @@ struct attempt {
     struct registry_answer *answer;
     int64_t deadline;
     struct view view;
-    struct registry *decided; /* the snapshot that the answer rests on */
+    struct registry *decided; /* the snapshot that the answer rests on, */
+    int64_t min_id;           /* and the lowest id that it may give */
     int losses;
     int64_t yields_until;
 };
@@ -286,13 +287,17 @@ static bool read_again(struct attempt *t) {
 }
 
 /* false: there is nothing to write, and the answer is final. */
-static bool decide(struct attempt *t) {
-    if (t->decided != t->view.snapshot) {
+static bool decide(struct attempt *t, int64_t min_id) {
+    if (t->decided != t->view.snapshot || min_id != t->min_id) {
         registry_release(t->decided);
         t->decided = registry_hold(t->view.snapshot);
+        t->min_id = min_id;
         registry_answer_free(t->answer);
         registry_answer_init(t->answer);
-        registry_decide(t->decided, t->change, t->answer);
+
+        struct registry *limited = registry_with_min_id(t->decided, min_id);
+        registry_decide(limited, t->change, t->answer);
+        registry_release(limited);
     }
     return t->answer->records != NULL;
 }
@@ -367,7 +372,7 @@ static int16_t step(struct attempt *t, bool *is_done) {
     int64_t offset = -1, end = t->view.place.at.end;
     if (yields(t))
         return state_say(&s->writer.why, KERR_REQUEST_TIMED_OUT, "another web process is about to write");
-    if ((*is_done = !decide(t))) return 0;
+    if ((*is_done = !decide(t, t->min_id))) return 0;
     if (!t->view.place.exists) return create_topic(&s->writer);
     if (t->view.place.is_damaged)
         return state_say(
@@ -379,6 +384,10 @@ static int16_t step(struct attempt *t, bool *is_done) {
     int16_t code = check_topic(s);
     if (code) return code;
     if (!t->view.place.at.chain.producer_id || t->losses >= LOSSES) return announce(t);
+
+    int64_t min_id;
+    if ((code = schema_writer_find_min_id(&s->writer, &t->view.place, &min_id))) return code;
+    if ((*is_done = !decide(t, min_id))) return 0;
     code = schema_writer_append(&s->writer, &t->view.place.at, t->answer->records, t->deadline, &offset);
     t->losses += code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     *is_done = !code && confirm(t, offset == end);
@@ -411,14 +420,15 @@ static void write_in_turn(struct attempt *t) {
 
 bool schema_store_change(struct schema_store *s, const struct registry_change *c, const char *visitor,
                          struct registry_answer *a) {
-    struct attempt t = {s, c, a, clock_mono_ms() + s->timeout_ms};
-    bool is_fresh = read_view(s, t.deadline, true, &t.view, a), must_write = t.view.snapshot && decide(&t);
+    struct attempt t = {s, c, a, clock_mono_ms() + s->timeout_ms, .min_id = 1};
+    bool is_fresh = read_view(s, t.deadline, true, &t.view, a),
+         must_write = t.view.snapshot && decide(&t, t.min_id);
     /* While the cluster is away, producers still get the ids of known schemas. All else needs a fresh
      * view. */
     if (t.view.snapshot && !is_fresh && (must_write || a->code || c->verb != CHANGE_REGISTER)) {
         registry_release(t.decided);
         t.decided = NULL;
-        must_write = wait_for_view(s, t.deadline, &t.view, a) && decide(&t);
+        must_write = wait_for_view(s, t.deadline, &t.view, a) && decide(&t, t.min_id);
     }
     if (must_write && take_turn(s, t.deadline, a)) {
         client_set_origin(s->writer.admin.client, visitor);

@@ -20,6 +20,8 @@ struct schema_place {
     bool ends_in_noop;      /* a store has announced a change */
     bool is_damaged;        /* a batch could not be read */
     int64_t damaged_offset; /* of the first such batch */
+    int64_t deleted_below;  /* as in struct state_reader */
+    int32_t lost_id;        /* the highest id that the reader had seen when records were deleted; 0: none */
 };
 
 /* Returns the code. Where the registry can say more about it than client/state has, it replaces `why`. */
@@ -33,6 +35,7 @@ struct schema_reader {
     struct registry *registry; /* of the records before place.at.end; NULL at first */
     struct schema_place place;
     bool is_unconfirmed; /* the leader may have been replaced, so records may be missing; see client.why */
+    int32_t highest_id;  /* that it has ever read */
     uint64_t changes;    /* grows whenever `registry` changes */
     struct state_reader topic; /* the owner frees it */
 };
@@ -44,6 +47,8 @@ int16_t schema_reader_catch_up(struct schema_reader *r);
 
 /* KERR_NON_EMPTY_GROUP: another kind of registry is running. */
 int16_t schema_writer_check_alone(struct schema_client *c);
+/* The lowest id that no deleted record can have given, for a topic that exists. */
+int16_t schema_writer_find_min_id(struct schema_client *c, const struct schema_place *place, int64_t *min_id);
 /* Appends a NOOP at *offset, after which a place has a chain. */
 int16_t schema_writer_announce(struct schema_client *c, struct state_place at, int64_t deadline_ms,
                                int64_t *offset);

@@ -4,7 +4,9 @@
  * If the last batch is not a store's, a NOOP goes first, which Confluent's registry ignores. */
 #include <string.h>
 
+#include "api/describe_causes.h"
 #include "api/describe_groups.h"
+#include "base/err.h"
 #include "client/admin/send.h"
 #include "client/schemas/schema_topic.h"
 #include "data/subjects/records.h"
@@ -52,6 +54,27 @@ int16_t schema_writer_check_alone(struct schema_client *c) {
                      "Another registry still writes " SCHEMAS_TOPIC " (the group " OTHER_REGISTRY
                      " has members), so this one only "
                      "follows it. Send the change to that one, or stop it");
+}
+
+/* ---- ids that deleted records have given ---- */
+
+/* The leader knows this topic, so it also knows of the deletion of an earlier one. Apache Kafka keeps no note
+ * of that. */
+int16_t schema_writer_find_min_id(struct schema_client *c, const struct schema_place *place,
+                                  int64_t *min_id) {
+    struct describe_causes_request request;
+    struct describe_causes_response response;
+    describe_causes_request_init(&request);
+    request.wants_lost_state = true;
+    int err = admin_send_node(&c->admin, place->at.leader.node, 0, API_DESCRIBE_CAUSES, &request, &response);
+    if (err && err != OE_UNSUPPORTED)
+        return state_fail(&c->why, &c->admin, KERR_NETWORK_EXCEPTION, "check", SCHEMAS_TOPIC);
+
+    /* Each deleted record may have given one id. */
+    int64_t first = !err && response.min_schema_id > 0 ? response.min_schema_id : 1;
+    *min_id = first + place->deleted_below;
+    if (*min_id <= place->lost_id) *min_id = (int64_t)place->lost_id + 1;
+    return 0;
 }
 
 /* ---- batches ---- */

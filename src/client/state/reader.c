@@ -193,7 +193,7 @@ static void take_record(void *context, const struct record *record) {
 static void skip_to_log_start(void *context, int64_t offset) {
     struct reading *reading = context;
     if (reading->progress->last_batch >= 0) reading->reader->is_valid = false;
-    reading->progress->next = offset;
+    reading->progress->next = reading->reader->deleted_below = offset;
 }
 
 static void pass_damage(struct reading *reading, const struct admin_fetch *fetch) {
@@ -289,6 +289,7 @@ static void start_over(struct state_reader *reader) {
     reader->partitions.n = 0;
     reader->chain = (struct state_chain){0};
     reader->is_damaged = reader->is_mirror = false;
+    reader->deleted_below = 0;
     reader->is_valid = true;
     reader->start_over(reader->ctx);
 }

@@ -55,6 +55,7 @@ struct state_reader {
     bool has_open_transaction;        /* transaction_wait_ms was not enough */
     bool is_damaged;                  /* a batch has been left out since the reader started over */
     int64_t damaged_offset;           /* of the first such batch */
+    int64_t deleted_below;            /* retention or a client has deleted records below this offset; or 0 */
     struct state_chain chain;         /* of partition 0; callbacks see that of their batch */
     VEC(struct leader) leaders;       /* by partition */
 

@@ -14,16 +14,7 @@
 #include "api/create_topics.h"
 #include "client/state/message.h"
 #include "client/state/topics.h"
-
-/* The *mark* of a state topic whose name an operator has chosen, by which backups and links recognize it.
- * Apache Kafka refuses keys that it does not know, so the mark is an unlikely value of a harmless one. A
- * topic has it from its first moment, and whoever copies a topic can see it. */
-#define STATE_MARK_KEY "segment.jitter.ms"
-#define STATE_MARK_VALUE "68852"
-
-static inline bool state_config_is_mark(struct kstr key, struct kstr value) {
-    return kstr_is(key, STATE_MARK_KEY) && kstr_is(value, STATE_MARK_VALUE);
-}
+#include "kafka/config/state_keys.h"
 
 /* What CreateTopics needs. `topic` points into `configs`, so it must not be copied. */
 struct state_creation {

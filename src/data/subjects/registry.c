@@ -79,6 +79,8 @@ struct registry {
     uint64_t references; /* changes when a reference may resolve to something else */
     size_t count, live;  /* of all versions */
     int64_t lost;        /* records */
+    int64_t min_id;      /* registry_with_min_id */
+    int32_t highest_id;  /* in any context */
     struct pmap maps[MAPS];
     struct parsed_cache *cache;
 };
@@ -153,6 +155,8 @@ static struct registry *share(const struct registry *r, uint64_t generation) {
                            .count = r->count,
                            .live = r->live,
                            .lost = r->lost,
+                           .min_id = r->min_id,
+                           .highest_id = r->highest_id,
                            .cache = parsed_cache_hold(r->cache)};
     for (int i = 0; i < MAPS; i++) s->maps[i] = pmap_share(&r->maps[i]);
     return s;
@@ -364,7 +368,16 @@ int32_t registry_max_id(const struct registry *r, const char *subject) {
 
 int64_t registry_next_id(const struct registry *r, const char *subject) {
     const struct entry *e = context_of(r, subject);
-    return (e ? e->max_id - e->lost_before : 0) + r->lost + 1;
+    int64_t next = (e ? e->max_id - e->lost_before : 0) + r->lost + 1;
+    return next > r->min_id ? next : r->min_id;
+}
+
+int32_t registry_highest_id(const struct registry *r) { return r->highest_id; }
+
+struct registry *registry_with_min_id(const struct registry *snapshot, int64_t min_id) {
+    struct registry *r = share(snapshot, snapshot->generation);
+    r->min_id = min_id;
+    return r;
 }
 
 void registry_replay_loss(struct registry *r, int64_t records) { r->lost += records; }
@@ -530,6 +543,7 @@ static void index_version(struct registry *r, struct entry *subject, struct vers
     context->live += (uint32_t)live;
     subject->live += (uint32_t)live;
     if (v->v.id > context->max_id) context->max_id = v->v.id;
+    if (v->v.id > r->highest_id) r->highest_id = v->v.id;
 
     struct key k;
     index_in(r, IDS, key_in_context(&k, v->subject, &v->v.id, sizeof v->v.id), v, adds);
@@ -754,6 +768,7 @@ static int replay_noop(struct replay *p) {
     if (!context || !records_read_int(jvalue_get(p->value, "maxId"), &id)) return 0;
 
     if (id > context->max_id) context->max_id = id;
+    if (id > p->registry->highest_id) p->registry->highest_id = id;
     context->lost_before = p->registry->lost; /* its writer has counted them in */
     return 0;
 }

@@ -83,6 +83,10 @@ bool registry_has(const struct registry *r, const char *subject, bool deleted);
 int32_t registry_max_id(const struct registry *r, const char *subject);
 /* The id for a new schema there. It skips one for each lost record that may have given one. */
 int64_t registry_next_id(const struct registry *r, const char *subject);
+/* The highest id that was ever given in any context; 0: none. */
+int32_t registry_highest_id(const struct registry *r);
+/* The same snapshot, except that it gives no id below this one. The caller's to release. */
+struct registry *registry_with_min_id(const struct registry *snapshot, int64_t min_id);
 /* Replays a hole: this many records are lost here (kafka/record/hole.h). */
 void registry_replay_loss(struct registry *r, int64_t records);
 

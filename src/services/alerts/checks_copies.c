@@ -1,6 +1,9 @@
 /* The rules about copies of the cluster's records: links, tiered storage and backups. See checks.h. */
 #include <string.h>
 
+#include "data/subjects/registry.h"
+#include "kafka/config/state_keys.h"
+#include "kafka/security/own_names.h"
 #include "kafka/wire/tier_finding.h"
 #include "services/alerts/checks.h"
 #include "services/alerts/judge.h"
@@ -283,4 +286,38 @@ void check_backup_old(struct look *l) {
                    look_text(l, "the last backup to %.200s is %s old", b->url, look_duration(l, age_ms)),
                    "no later run has finished, so a restore would lack all that was written since", NULL);
     }
+}
+
+/* ---- state that only a copy can bring back ---- */
+
+static void report_lost_state(struct look *l, const struct seen_lost_state *lost) {
+    const char *topic = look_word(l, lost->topic);
+    const char *holds = internal_topic_holds(lost->topic, (int32_t)strlen(lost->topic));
+    const char *way_back =
+        "create again what is missing; a backup that is restored into a spare cluster shows it";
+    if (!strcmp(lost->topic, SCHEMAS_TOPIC) && !has_topic(l->survey, lost->topic))
+        way_back = "to bring them back, run `ottla backup restore --from URL --topics " SCHEMAS_TOPIC "`";
+    else if (!strcmp(lost->topic, SCHEMAS_TOPIC))
+        way_back =
+            "import the missing ones with their ids, from a backup that is restored into a spare cluster";
+
+    const char *summary = look_text(l, "the oldest records of %s have been deleted", lost->topic);
+    const char *command =
+        look_text(l, "ottla config set topic %s cleanup.policy=compact --force  # keeps the rest", topic);
+    if (lost->is_deleted) {
+        summary = look_text(l, "the topic %s has been deleted", lost->topic);
+        command =
+            look_text(l, "ottla config unset broker default " LOST_TOPIC_KEY "%s  # accepts the loss", topic);
+    }
+    look_found(l, &(struct subject){.labels[LABEL_TOPIC] = lost->topic}, summary,
+               look_text(l, "it held %s; %s", holds ? holds : "the state of connectors", way_back), command);
+}
+
+void check_state_lost(struct look *l) {
+    const struct survey *survey = l->survey;
+    l->is_blind = !survey->lost_states_n;
+    for (int i = 0; i < survey->brokers_n; i++)
+        if (survey->brokers[i].up && !survey->brokers[i].hides_events) l->is_blind = false;
+
+    for (int i = 0; i < survey->lost_states_n; i++) report_lost_state(l, &survey->lost_states[i]);
 }

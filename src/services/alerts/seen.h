@@ -346,6 +346,13 @@ struct seen_missing_topic {
 };
 enum { MISSING_TOPICS_MAX = 3 }; /* of groups, of transactions and of share groups */
 
+/* A topic with the services' state that has lost records. */
+struct seen_lost_state {
+    const char *topic;
+    bool is_deleted; /* else retention or a client has deleted its oldest records */
+};
+enum { LOST_STATES_MAX = 16 };
+
 /* A continuous query that no process runs, although it is neither paused nor has failed. */
 struct seen_idle_query {
     const char *name, *group;
@@ -402,6 +409,8 @@ struct survey {
     bool has_all_transactions;
     struct seen_missing_topic missing_topics[MISSING_TOPICS_MAX];
     int missing_topics_n;
+    struct seen_lost_state lost_states[LOST_STATES_MAX];
+    int lost_states_n;
     struct seen_queries queries;
     struct seen_moves moves;
     struct node_set abstaining;   /* controllers */

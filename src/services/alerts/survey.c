@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "client/admin/offsets.h"
 #include "client/diagnosis/events.h"
+#include "client/fetch/leaders.h"
 #include "client/state/topic.h"
 #include "client/text/words.h"
 #include "kafka/security/own_names.h"
@@ -321,6 +322,14 @@ static void see_missing_topic(struct taking *w, const struct describe_causes_res
             (struct seen_missing_topic){admin_cstr(w->a, e->resource), admin_cstr(w->a, e->text)};
 }
 
+static void see_lost_state(struct taking *w, struct kstr name, bool is_deleted) {
+    struct survey *out = w->out;
+    for (int i = 0; i < out->lost_states_n; i++)
+        if (kstr_is(name, out->lost_states[i].topic)) return;
+    if (out->lost_states_n < LOST_STATES_MAX && name.len > 0 && name.len <= LABEL_MAX)
+        out->lost_states[out->lost_states_n++] = (struct seen_lost_state){admin_cstr(w->a, name), is_deleted};
+}
+
 /* From the broker's recent events; Apache Kafka has none. */
 static void see_events(struct taking *w, struct seen_broker *b) {
     struct survey *out = w->out;
@@ -328,8 +337,10 @@ static void see_events(struct taking *w, struct seen_broker *b) {
     struct describe_causes_response r;
     describe_causes_request_init(&q);
     q.chapters = 1 << EVENTS_REFUSAL | 1 << EVENTS_ADDRESS | 1 << EVENTS_REPLICA;
+    q.wants_lost_state = true;
     b->hides_events = b->up && !survey_ask(w->s, w->a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r);
     if (!b->up || b->hides_events) return;
+    for (int32_t i = 0; i < r.lost_topics_n; i++) see_lost_state(w, r.lost_topics[i], true);
 
     struct seen_invalid *all = survey_extend(w->a, out->invalid, out->invalid_n, r.events_n, sizeof *all);
     if (!all) return;
@@ -353,12 +364,21 @@ static void see_events(struct taking *w, struct seen_broker *b) {
 
 /* ---- the topics with the services' state ---- */
 
+static bool has_deleted_records(struct admin *a, const struct state_topic *state) {
+    struct leader leader = leader_unknown(kstr_of(state->name), (struct uuid){0}, 0);
+    struct leaders leaders = {a, &leader, 1, .is_hasty = true};
+    struct offset_at start = {.timestamp = OFFSET_EARLIEST};
+    return !leaders_find(&leaders) && !leaders_ask_offsets(&leaders, &start, false) && start.offset > 0;
+}
+
 /* Somebody else may have created one, such as a consumer that has only named it. Its writers notice that too,
  * but only when they write, and only if they may see its configuration. The manual gives the users of
  * continuous queries no such right, so lesser weaknesses of their topic are reported here as well. */
-static void see_state_topics(struct surveyor *s, struct admin *a) {
+static void see_state_topics(struct taking *w) {
+    struct surveyor *s = w->s;
+    struct admin *a = w->a;
     struct state_message found = {""};
-    for (enum state_topic_id id = 0; id < STATE_TOPICS && !*found.text; id++) {
+    for (enum state_topic_id id = 0; id < STATE_TOPICS; id++) {
         const struct state_topic *state = &state_topics[id];
         if (!hashmap_get(&s->topics, state->name, strlen(state->name))) continue;
         if (s->end && atomic_load(s->end)) return;
@@ -366,6 +386,10 @@ static void see_state_topics(struct surveyor *s, struct admin *a) {
         struct state_message message;
         int16_t code = state_topic_inspect(state, a, &message);
         if (code == KERR_NETWORK_EXCEPTION) return; /* the last word holds */
+
+        if (code == KERR_INVALID_CONFIG && !state->survives_retention && has_deleted_records(a, state))
+            see_lost_state(w, kstr_of(state->name), false);
+        if (*found.text) continue;
 
         if (code == KERR_INVALID_CONFIG && id == STATE_ALERTS)
             state_say(&found, 0, "Silences and changed rules will be lost: %s", message.text);
@@ -405,7 +429,7 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
     if (see_topics(&w)) return ADMIN_FAILED;
 
     see_elections(&w);
-    see_state_topics(s, a);
+    see_state_topics(&w);
     survey_disks(s, a, probe, out);
     survey_replicas(s, a, &w.meta, out);
     for (int i = 0; i < out->brokers_n; i++) see_events(&w, &out->brokers[i]);

@@ -4,9 +4,16 @@
 #include "api/delete_topics.h"
 #include "base/assert.h"
 #include "base/hashmap.h"
+#include "base/number.h"
+#include "kafka/config/state_keys.h"
+#include "kafka/security/own_names.h"
 #include "node/cluster/controller/state.h"
 #include "node/cluster/controller/tiered.h"
+#include "node/cluster/image/links.h"
 #include "records/metadata.h"
+
+/* Only `_schemas` knew which ids were given. So those after its deletion begin in a range of their own. */
+enum { FIRST_ID_RANGE = 100000001, IDS_IN_RANGE = 100000 };
 
 /* One topic as the request names it, in all versions. */
 struct wanted {
@@ -33,9 +40,34 @@ static void answer(struct work *w, struct kstr name, const struct uuid *id, stru
     to->error_message = kstr_of(e.message);
 }
 
+static void set_for_all_brokers(struct work *w, const char *key, const char *value) {
+    w->records->failed |= !key || !value;
+    if (!key || !value) return;
+    record_add_config(w->records, 0,
+                      &(struct config_record){CONFIG_BROKER, KSTR(""), kstr_of(key), kstr_of(value)});
+}
+
+/* The services would take a state topic that is gone for one that they have never written. A mirror's records
+ * are still at its source. */
+static void note_lost_state(struct work *w, const struct topic *t) {
+    const struct image *image = w->c->image;
+    struct kstr mark = kstr_of(image_config(image, CONFIG_TOPIC, t->name, STATE_MARK_KEY));
+    if (!topic_is_own(t->name, t->name_len) && !kstr_is(mark, STATE_MARK_VALUE)) return;
+    if (mirror_state_is_mirror(image_mirror(image, t).state)) return;
+
+    set_for_all_brokers(w, arena_printf(w->x->arena, LOST_TOPIC_KEY "%s", t->name), "deleted");
+    if (strcmp(t->name, "_schemas") != 0) return;
+
+    int64_t min_id = FIRST_ID_RANGE - IDS_IN_RANGE;
+    number_parse(kstr_of(image_config(image, CONFIG_BROKER, "", MIN_SCHEMA_ID_KEY)), 1, INT32_MAX, &min_id);
+    min_id = min_id > INT32_MAX - IDS_IN_RANGE ? INT32_MAX : min_id + IDS_IN_RANGE;
+    set_for_all_brokers(w, MIN_SCHEMA_ID_KEY, arena_printf(w->x->arena, "%d", (int32_t)min_id));
+}
+
 static struct api_error remove_topic(struct work *w, const struct topic *t) {
     if (w->x->mutate && !w->x->mutate(w->x->ctx, t->partitions_n))
         return (struct api_error){KERR_THROTTLING_QUOTA_EXCEEDED, NULL};
+    note_lost_state(w, t);
     tiered_note_deletion(w->c, w->x, t, w->records);
     record_add_remove_topic(w->records, 0, &(struct remove_topic_record){.topic_id = t->id});
     return API_OK;

@@ -28,6 +28,7 @@
 #include "node/cluster/controller/links.h"
 
 #include "base/strbuf.h"
+#include "kafka/config/state_keys.h"
 #include "kafka/link/losses.h"
 #include "kafka/link/operations.h"
 #include "node/cluster/controller/tiered.h"
@@ -420,6 +421,14 @@ static struct api_error follow(struct topic_step *t) {
     return t->mirror.rewound_ms ? write_epochs(t, NEW_EPOCH) : API_OK;
 }
 
+/* A restore or a link has brought a deleted state topic back. */
+static void forget_lost_state(struct topic_step *t) {
+    const char *key = arena_printf(t->s->x->arena, LOST_TOPIC_KEY "%s", t->topic->name);
+    if (!key || !image_config(t->s->c->image, CONFIG_BROKER, "", key)) return;
+    record_add_config(t->s->records, 0,
+                      &(struct config_record){CONFIG_BROKER, KSTR(""), kstr_of(key), KSTR_NULL});
+}
+
 static struct api_error end(struct topic_step *t) {
     /* A restored topic keeps no trace, so a repeat finds an ordinary one. */
     bool restore = t->s->request->link.len == 0;
@@ -430,6 +439,7 @@ static struct api_error end(struct topic_step *t) {
     if (!api_failed(e)) e = write_epochs(t, NEW_ERA);
     if (api_failed(e)) return e;
 
+    forget_lost_state(t);
     set_reason(&t->mirror, MIRROR_REASON_NONE, -1, -1);
     if (restore)
         write_key(t->s, t->asked->name, NULL);

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/strbuf.h"
 #include "kafka/config/own.h"
+#include "kafka/config/state_keys.h"
 #include "kafka/link/state.h"
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/tiering.h"
@@ -58,7 +59,8 @@ static void warn_of_stored_keys(const struct config_pair *pairs, int32_t n, cons
     struct strbuf unshown;
     strbuf_init(&unshown, SENTENCE_MAX);
     for (const struct config_pair *pair = pairs; pair < pairs + n; pair++)
-        if (own_check(pair->name, pair->value, OWN_AT_RUN_TIME, &unshown))
+        if (!config_key_notes_loss(pair->name) &&
+            own_check(pair->name, pair->value, OWN_AT_RUN_TIME, &unshown))
             LOG_WARN(
                 "config",
                 "%s was stored at run time, and has no effect; remove it with `ottla config unset broker "

@@ -12,6 +12,8 @@
  *   wantsServices    how this node sets up its web process: the connectors' topics of configurations, offsets
  *                    and statuses, the user who renews the queries' tokens, and the keys that set receivers
  *                    of alerts, without their values; likewise, or for the topics DESCRIBE on the first
+ *   wantsLostState   the deleted state topics, and the lowest schema id; a topic needs DESCRIBE on it or
+ *                    on the cluster
  *   signatures       which of these queries a token of their owner has signed, so that a backup need not read
  *                    the tokens' secrets (client/services/resume.h); needs READ on the queries' topic
  *   rightsOn         what the sender itself may do with a resource, or without a name with at least one of
@@ -23,6 +25,8 @@
  * they are about the sender's own user; and the resource that they name is left out without DESCRIBE on it.
  * `partial` says that the sender may not describe the cluster, whether or not anything was hidden. */
 #include "kafka/wire/cause.h"
+#include "base/number.h"
+#include "kafka/config/state_keys.h"
 #include "node/server/handlers/handlers.h"
 
 #include <openssl/crypto.h>
@@ -237,6 +241,28 @@ static bool add_services(struct request *r, struct describe_causes_response *out
     return true;
 }
 
+/* A topic is left out while a restore or a link brings it back. */
+static bool add_lost_state(struct request *r, struct describe_causes_response *out) {
+    const struct image *image = request_image(r);
+    const struct config_set *keys = image_configs(image, CONFIG_BROKER, "", 0);
+    if (!keys) return true;
+
+    int64_t min_id = 0;
+    number_parse(kstr_of(config_set_get(keys, MIN_SCHEMA_ID_KEY)), 1, INT32_MAX, &min_id);
+    out->min_schema_id = (int32_t)min_id;
+
+    out->lost_topics = request_array(r, (size_t)keys->n + 1, sizeof *out->lost_topics);
+    for (int32_t i = 0; out->lost_topics && i < keys->n; i++) {
+        struct kstr name = kstr_of(lost_topic_of(keys->entries[i].name));
+        if (name.len <= 0 || (out->partial && !sees(r, ACL_TOPIC, name))) continue;
+
+        const struct topic *topic = image_topic_by_name(image, name.s, (size_t)name.len);
+        if (topic && mirror_state_is_mirror(image_mirror(image, topic).state)) continue;
+        out->lost_topics[out->lost_topics_n++] = name;
+    }
+    return out->lost_topics;
+}
+
 static bool is_valid_signature(struct request *r, const char *secret_key,
                                const struct describe_causes_request_signature *asked) {
     pmap_each (const struct delegation_token, token, &request_image(r)->tokens) {
@@ -401,6 +427,7 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     if (fits && in->wants_certificates && !out->partial) fits = add_certificates(r, out);
     if (fits && in->wants_open_directories && !out->partial) fits = add_open_directories(r, out);
     if (fits && in->wants_services) fits = add_services(r, out);
+    if (fits && in->wants_lost_state) fits = add_lost_state(r, out);
     if (fits && in->signatures_n > 0) fits = add_valid_signatures(r, in, out);
     if (fits && in->wants_layout && !out->partial) fits = layout_describe(r, request_image(r), &out->layout);
     out->now_ms = clock_wall_ms();
