@@ -4,6 +4,7 @@ import base64
 import json
 import os
 import pathlib
+import re
 import tempfile
 import threading
 
@@ -31,6 +32,13 @@ def sent(mock, prefix):
     return [r for r in mock.requests if r.target.startswith(prefix)]
 
 
+def offsets_in_key(request):
+    """The Idempotency-Key without its tag, which is random."""
+    found = re.fullmatch(r"(.*)\+[0-9a-f]{16}", request.headers["Idempotency-Key"])
+    check(found, f"no tag in {request.headers['Idempotency-Key']}")
+    return found[1]
+
+
 @case(seconds=240, needs=())
 def requests():
     with ConnectNode({"log.retention.ms": -1}) as node, HttpMock(lambda _: response(204)) as mock:
@@ -52,14 +60,14 @@ def requests():
             wait_committed(node, name, 3)
 
         one = sent(mock, "/one")
-        equal([(r.method, r.target, r.body, r.headers["Idempotency-Key"]) for r in one],
+        equal([(r.method, r.target, r.body, offsets_in_key(r)) for r in one],
               [("PUT", "/one/t/a%2Fb%20%C3%BC?x=1", b'{"n":1.50}', "t+0+0-0"), ("PUT", "/one/t/7?x=1", b'"two"', "t+0+1-1"),
                ("PUT", "/one/t/7?x=1", b"null", "t+0+2-2")], "a request for each record")  # fmt: skip
         equal([one[0].headers[h] for h in ("Authorization", "X-A", "X-B", "Content-Type")],
               ["Basic " + base64.b64encode(b"u:p:w").decode(), "1:2", "b", "application/json"], "its headers")  # fmt: skip
         equal(len({r.connection for r in one}), 1, "connections")
 
-        equal([(r.body, r.headers["Idempotency-Key"], r.headers["Authorization"]) for r in sent(mock, "/array")],
+        equal([(r.body, offsets_in_key(r), r.headers["Authorization"]) for r in sent(mock, "/array")],
               [(b'[{"n":1.50},"two"]', "t+0+0-1", "Bearer t0k"), (b"[null]", "t+0+2-2", "Bearer t0k")], "arrays")  # fmt: skip
         equal([(r.body.decode(), r.headers["Content-Type"]) for r in sent(mock, "/lines")],
               [('{"topic":"t","partition":0,"offset":0,"timestamp":"2023-11-14T22:13:20.000Z","key":"a/b ü","value":{"n":1.50},'
@@ -97,7 +105,7 @@ def a_server_that_is_away():
         wait_committed(node, "out", 2)
         is_over.set()
 
-        got = [(r.body, r.headers["Idempotency-Key"]) for r in mock.requests]
+        got = [(r.body, offsets_in_key(r)) for r in mock.requests]
         equal(got, [(b"1", "t+0+0-0")] * (len(got) - 1) + [(b"2", "t+0+1-1")], "the requests")
         times = [r.time for r in mock.requests]
         check(len(got) >= first + 5 and times[-5] - times[-6] >= 2, f"Retry-After was not obeyed: {times}")

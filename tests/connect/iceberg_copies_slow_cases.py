@@ -34,11 +34,11 @@ def write_at(node, topic, keys, directory):
 
 @case(seconds=600, needs=())
 def failover_and_back():
-    """All records have the same timestamp, so only leader epochs tell the new ones."""
+    """All records have the same timestamp, so only the logs' histories tell the new ones. No setting lets the sink continue."""
     with two_clusters() as (first, second):
         directory, topic = first.path("lake"), Topic(first.bootstrap)
         original, standby = topic.cluster, Cluster(second.bootstrap)
-        first.create("lake", lake.sink(first, "t", CONTINUE))
+        first.create("lake", lake.sink(first, "t", {}))
         write_at(first, topic, "ab", directory)
         standby.ottla("link", "create", "dr", "--from", first.bootstrap)
         second.wait_records("t", 2)
@@ -53,7 +53,7 @@ def failover_and_back():
         write_at(second, topic, "h", directory)
 
         original.produce("t", b'{"n": -1}')
-        check("has taken it over" in first.wait_failed("lake"), "the reason why the old cluster may not write")
+        check("but that topic now has the id" in first.wait_failed("lake"), "the reason why the old cluster may not write")
 
         standby.ottla("link", "reverse", "dr", "--yes")
         write_at(second, topic, "i", directory)

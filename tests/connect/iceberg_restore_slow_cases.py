@@ -1,7 +1,6 @@
 """IcebergSink on a node whose disk is restored. The topic keeps its id and its epochs, and new records get offsets that the table has passed."""
 
 import shutil
-import time
 
 from lib import lake
 from lib.case import case, check, equal, main, run, wait_for
@@ -61,13 +60,12 @@ def the_same_disk_again_and_again():
             check_table(node, topic)
             restore_disk(node)
 
-        # Only the last record's checksum shows that this is another log.
-        topic.write("klmnopq")
+        # Only the tag shows that this is another log: its last record is the one that the table has read last.
+        topic.count -= 5
+        topic.write("fghij", now=NOON + 3)
         resume(node)
-        check("has other records than the table has read" in node.wait_failed("lake"), "the cause")
-        node.change("lake", {"iceberg.on-new-topic": "restart"})
-        topic.appended.append(1)
         check_table(node, topic)
+        node.wait_trace("lake", "was truncated at offset 1: the records that were read at offsets 1 to 5 no longer exist")
 
 
 def check_old_timestamps(settings):
@@ -153,7 +151,7 @@ def a_tombstone_before_the_cut_is_not_applied_again():
 
 
 @case(seconds=300, needs=())
-def without_a_common_record_the_user_decides():
+def a_log_that_was_empty_is_read_again():
     with ConnectNode() as node:
         topic = Topic(node.bootstrap)
         save_disk(node)
@@ -164,42 +162,51 @@ def without_a_common_record_the_user_decides():
         restore_disk(node)
         topic.write("d", now=EARLIER)
         resume(node)
-        check("iceberg.on-new-topic=restart" in node.wait_failed("lake"), "the advice")
-        equal(lake.position(lake.metadata_in(node.path("lake"), "t"))["offsets"], [3], "the position of the failed task")
-        node.change("lake", {"iceberg.on-new-topic": "restart"})
         check_table(node, topic)
 
 
-def check_waiting_alone(lost, now, cause):
-    """An open transaction hides the records that have taken the table's offsets."""
+@case(seconds=300, needs=())
+def before_the_oldest_known_epoch_the_user_decides():
+    with ConnectNode() as node:
+        topic = Topic(node.bootstrap)
+        topic.write("a")
+        save_disk(node)
+        for key in "bcdefghij":  # a position knows eight epochs
+            topic.write(key)
+            node.broker.stop()
+            node.start()
+        resume(node)
+        check_table(node, topic)
+
+        restore_disk(node)
+        topic.write(keys("new", 20))
+        resume(node)
+        check("iceberg.on-new-topic=restart" in node.wait_failed("lake"), "the advice")
+        equal(lake.position(lake.metadata_in(node.path("lake"), "t"))["offsets"], [10], "the position of the failed task")
+        node.change("lake", {"iceberg.on-new-topic": "restart"})
+        topic.appended.append(1)
+        check_table(node, topic)
+
+
+@case(seconds=300, needs=())
+def an_open_transaction_holds_up_only_its_partition():
     with ConnectNode() as node:
         topic = Topic(node.bootstrap, 2)
-        topic.write("a", now=now)
+        topic.write("a")
         save_disk(node)
-        topic.write(keys("lost", lost), now=now)
+        topic.write(keys("lost", 9))
         resume(node)
         check_table(node, topic)
 
         restore_disk(node)
         topic.cluster.transact("open", "t", b'{"n": -1}', None)
-        topic.write("cde", now=NOON + 1)
+        topic.write("cde")
         topic.write("f", partition=1)
         resume(node)
-        wait_records(node, lost + 2)
-        node.wait_trace("lake", cause)
+        wait_records(node, 11)
 
         topic.cluster.insist("InitProducerId", 2, transactionalId="open", transactionTimeoutMs=600000)  # aborts it
         check_table(node, topic)
-
-
-@case(seconds=300, needs=())
-def a_partition_that_cannot_be_checked_waits_alone():
-    check_waiting_alone(2, NOON, "Cannot find where to read in partition 0 of t")
-
-
-@case(seconds=300, needs=())
-def a_partition_that_cannot_be_compared_waits_alone():
-    check_waiting_alone(9, int(time.time() + 1800) * 1000, "Cannot read earlier records of t")
 
 
 if __name__ == "__main__":

@@ -127,28 +127,18 @@ def a_topic_is_created_again():
         wait_records(node, 5)
         topic.check_rows(read(node))
 
-        # A copy has the first of these three records, and new ones at the offsets of the others.
+        # Another tool has copied these three records. Nothing proves that, so the task says what it skips.
         stop(node)
         create_again()
-        topic.cluster.produce("t", b'{"n": 3}', now=NOON + 1)
-        topic.write("fgh", now=NOON + 2)
+        topic.cluster.produce("t", *[b'{"n": 0}'] * 3, now=NOON + 1)
+        topic.write("fghi", now=NOON + 2)
         node.change("lake", {"iceberg.on-new-topic": "continue"})
-        node.resume("lake")
-        wait_records(node, 8)
-        topic.check_rows(read(node))
-        node.wait_trace("lake", "From offset 1 on")
-
-        # A topic that is filled again has only new timestamps.
-        stop(node)
-        create_again()
-        topic.cluster.produce("t", *[b'{"n": 0}'] * 4, now=NOON + 3)
-        topic.write("i", now=NOON + 3)
         node.resume("lake")
         wait_records(node, 9)
         topic.check_rows(read(node))
-        node.wait_trace("lake", "is read from offset 4")
+        node.wait_trace("lake", "is read from offset 3. The records before that are skipped")
 
-        # It ends before the offset at which the table began to read the last one.
+        # A topic that ends before the table's offset is no such copy.
         stop(node)
         create_again()
         topic.write("jk", now=NOON + 4)

@@ -9,6 +9,7 @@ import os
 import pathlib
 import tempfile
 import threading
+import unittest.mock
 
 from lib import s3, wire
 from lib.broker import Broker, ottla_binary
@@ -27,11 +28,11 @@ def sink(topic, target, more=None):
 
 
 def read_commit(bootstrap, name):
-    """Of the partition t-0: the offset and its metadata."""
+    """Of the partition t-0: the offset, and its metadata without the position at the end."""
     with wire.Connection(bootstrap) as connection:
         answer = connection.call("OffsetFetch", 5, groupId=f"connect-{name}", topics=[{"name": "t", "partitionIndexes": [0]}])
     found = answer["topics"][0]["partitions"][0]
-    return found["committedOffset"], found["metadata"]
+    return found["committedOffset"], found["metadata"].rpartition(" ")[0]
 
 
 def read_folder(folder):
@@ -136,7 +137,9 @@ def s3_that_is_away():
         node.create("out", sink("t", mock.settings, {"s3.request.timeout.ms": 5000, "topics.dir": "a b/ü", **DEAD_LETTERS}))
 
         node.wait_trace("out", "answers 500")
-        equal(read_commit(node.bootstrap, "out"), (0, '{"first":0,"last":2,"records":3,"type":"jsonl.gz","period":"day"}'), "the intent")
+        offset, intent = read_commit(node.bootstrap, "out")
+        wanted = {"first": 0, "last": 2, "records": 3, "type": "jsonl.gz", "period": "day", "epoch": 0, "tag": unittest.mock.ANY}
+        equal((offset, json.loads(intent)), (0, wanted), "the intent")
         is_shown.set()
         wait_committed(node, "out", 3)
 

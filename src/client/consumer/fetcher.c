@@ -195,6 +195,19 @@ static int16_t check_position(struct fetcher_poll *poll, struct position *at,
     return poll->is_full ? 0 : handle_cut(poll, at, &check);
 }
 
+static bool may_pass_gap(struct fetcher_poll *poll, struct position *at) {
+    bool has_missed = false;
+    if (tombstone_watch_judge(&at->watch, poll->admin, at->topic, &has_missed)) {
+        at->leader = -1;
+        poll->look_up_ms = clock_mono_ms() + RETRY_MS;
+        return false;
+    }
+
+    if (has_missed) poll->missed_tombstones(poll, at);
+    poll->is_full |= has_missed;
+    return !has_missed;
+}
+
 /* Returns whether the partition has more. */
 static bool read_partition(struct fetcher_poll *poll, struct position *at,
                            const struct fetch_response_partition_data *data) {
@@ -223,12 +236,15 @@ static bool read_partition(struct fetcher_poll *poll, struct position *at,
         .from = at->taken, .to = INT64_MAX, .each = deliver_record, .ctx = &reader, .passes_holes = true};
     fetch->each_batch = note_batch;
     fetch->position = &at->read;
+    if (poll->missed_tombstones) fetch->watch = &at->watch;
     admin_fetch_read(fetch, data);
 
     int64_t next = fetch->next < fetch->to ? fetch->next : fetch->to;
     if (fetch->unreadable && !poll->is_full) poll->add_damage(poll, at, fetch->damaged_offset, next - 1);
-    if (next <= at->taken) return false;
-    at->taken = next;
+    bool has_moved = next > at->taken;
+    if (has_moved) at->taken = next;
+    if (fetch->doubts_gap) return may_pass_gap(poll, at);
+    if (!has_moved) return false;
     return next < (poll->read_committed ? data->last_stable_offset : data->high_watermark);
 }
 

@@ -47,6 +47,9 @@ struct fetcher_poll {
      * is out of range. */
     bool (*may_go_back)(struct fetcher_poll *poll, const struct position *at,
                         const struct position_check *check);
+    /* NULL, unless the reader applies deletes. Some may be missing at at->taken (client/fetch/tombstones.h). The
+     * position stays, and the poll is full. */
+    void (*missed_tombstones)(struct fetcher_poll *poll, const struct position *at);
     /* the result; zero at first */
     bool is_full;
     int16_t error; /* Kafka's code for a problem that waiting does not fix */

@@ -1,9 +1,12 @@
 #include "client/consumer/positions.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "api/offset_commit.h"
 #include "api/offset_fetch.h"
+#include "base/log.h"
+#include "base/number.h"
 #include "client/consumer/uplink.h"
 #include "client/fetch/leaders.h"
 #include "kafka/wire/kerr.h"
@@ -151,6 +154,30 @@ int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, st
     return code;
 }
 
+/* The last word of the text, if it begins with the key: *text loses it, and the result is what follows the key. */
+static struct kstr take_last_word(struct kstr *text, const char *key) {
+    int32_t from = text->len > 0 ? text->len : 0, key_len = (int32_t)strlen(key);
+    while (from > 0 && text->s[from - 1] != ' ') from--;
+    if (text->len - from < key_len || memcmp(text->s + from, key, (size_t)key_len) != 0) return KSTR("");
+
+    struct kstr value = {text->s + from + key_len, text->len - from - key_len};
+    text->len = from ? from - 1 : 0;
+    return value;
+}
+
+struct kstr position_own_metadata(struct kstr metadata) {
+    take_last_word(&metadata, "at:");
+    take_last_word(&metadata, TOMBSTONES_TIME_KEY);
+    return metadata;
+}
+
+static struct tombstone_watch read_watch(struct kstr metadata) {
+    struct tombstone_watch watch = {0};
+    take_last_word(&metadata, "at:");
+    number_parse(take_last_word(&metadata, TOMBSTONES_TIME_KEY), 0, INT64_MAX, &watch.touched_ms);
+    return watch;
+}
+
 static int16_t fetch_error(const void *response) {
     const struct offset_fetch_response *r = response;
     for (int32_t t = 0; !r->error_code && t < r->topics_n; t++)
@@ -194,6 +221,7 @@ int16_t positions_ask_committed(struct admin *a, const char *group, struct posit
             one->committed = got->committed_offset;
             one->metadata = got->metadata;
             one->read = reader_position_of_commit(one->committed, got->committed_leader_epoch, got->metadata);
+            one->watch = read_watch(got->metadata);
         }
     return code;
 }
@@ -212,6 +240,7 @@ static int16_t resolve_committed(struct positions *p, struct admin *a, const cha
         struct position *one = positions_find(p->v, p->n, asked[i].topic, asked[i].partition);
         one->committed = asked[i].committed;
         one->read = asked[i].read;
+        one->watch = asked[i].watch;
         set_offset(one, one->committed >= 0 ? one->committed : reset);
     }
     return code;
@@ -255,8 +284,20 @@ static int16_t coordinator_error(const void *response) {
     return code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : code;
 }
 
-int16_t positions_commit_list(struct admin *a, const struct committer *who, const struct position *v,
-                              int32_t n) {
+/* KSTR_NULL: the arena is full. */
+static struct kstr add_position(struct arena *arena, const struct position *one) {
+    char text[POSITION_TEXT_MAX];
+    int64_t touched_ms = tombstone_watch_time(&one->watch, one->offset);
+    const char *time = touched_ms ? arena_printf(arena, TOMBSTONES_TIME_KEY "%" PRId64 " ", touched_ms) : "";
+    struct reader_position read = position_read_to(one, one->offset);
+    struct kstr own = one->metadata.len > 0 ? one->metadata : KSTR("");
+
+    return kstr_of(arena_printf(arena, "%.*s%s%s%s", own.len, own.s, own.len ? " " : "", time ?: "",
+                                reader_position_format(&read, text).s));
+}
+
+static int16_t commit_list(struct admin *a, const struct committer *who, const struct position *v,
+                           int32_t n) {
     struct offset_commit_request request;
     struct offset_commit_response r;
     if (!n) return 0;
@@ -273,11 +314,16 @@ int16_t positions_commit_list(struct admin *a, const struct committer *who, cons
             request.topics[request.topics_n++] = (struct offset_commit_request_offset_commit_request_topic){
                 .name = v[i].topic, .partitions = &to[i]};
         request.topics[request.topics_n - 1].partitions_n++;
+        struct reader_position read = position_read_to(&v[i], v[i].offset);
         to[i] = (struct offset_commit_request_offset_commit_request_partition){
             .partition_index = v[i].partition,
             .committed_offset = v[i].offset,
-            .committed_leader_epoch = reader_position_last_epoch(&v[i].read).epoch,
+            .committed_leader_epoch = reader_position_last_epoch(&read).epoch,
             .committed_metadata = v[i].metadata};
+        if (!who->stores_positions) continue;
+
+        to[i].committed_metadata = add_position(&a->arena, &v[i]);
+        if (!to[i].committed_metadata.s) return KERR_UNKNOWN_SERVER_ERROR;
     }
     int16_t code = ask_briefly(a, &(struct client_call){.key = API_OFFSET_COMMIT,
                                                         .at_most = COMMIT_BY_NAME,
@@ -289,23 +335,25 @@ int16_t positions_commit_list(struct admin *a, const struct committer *who, cons
     return code ? code : commit_error(&r);
 }
 
+int16_t positions_commit_list(struct admin *a, const struct committer *who, const struct position *v,
+                              int32_t n) {
+    int16_t code = commit_list(a, who, v, n);
+    if (code != KERR_OFFSET_METADATA_TOO_LARGE || !who->stores_positions) return code;
+
+    LOG_LIMITED(
+        LOG_WARN, "consumer",
+        "group %s: offset.metadata.max.bytes leaves no room for its positions, so it may not notice a "
+        "restored disk. Raise that to 4096",
+        who->group);
+    return commit_list(a, &(struct committer){who->group, who->member, who->generation}, v, n);
+}
+
 int16_t positions_commit(struct positions *p, struct admin *a, const struct committer *who) {
     struct position *moved = arena_calloc(&a->arena, (size_t)p->n + 1, sizeof *moved);
     int32_t n = 0;
     if (!moved) return KERR_UNKNOWN_SERVER_ERROR;
-    for (int32_t i = 0; i < p->n; i++) {
-        if (!position_has_moved(&p->v[i])) continue;
-
-        struct position *one = &moved[n++];
-        *one = p->v[i];
-        one->read = position_read_to(one, one->offset);
-        if (!who->stores_positions) continue;
-
-        char *text = arena_alloc(&a->arena, POSITION_TEXT_MAX);
-        if (!text) return KERR_UNKNOWN_SERVER_ERROR;
-        one->metadata = reader_position_format(&one->read, text);
-    }
-
+    for (int32_t i = 0; i < p->n; i++)
+        if (position_has_moved(&p->v[i])) moved[n++] = p->v[i];
     int16_t code = positions_commit_list(a, who, moved, n);
     for (int32_t i = 0; i < p->n && !code; i++)
         if (position_has_moved(&p->v[i])) p->v[i].committed = p->v[i].offset;

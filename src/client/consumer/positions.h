@@ -5,6 +5,7 @@
 
 #include "base/uuid.h"
 #include "client/admin/offsets.h"
+#include "client/fetch/tombstones.h"
 #include "kafka/record/reader_position.h"
 
 /* An offset that is yet to be looked up is this one, OFFSET_EARLIEST or OFFSET_LATEST. */
@@ -25,6 +26,7 @@ struct position {
     /* What has been read up to `taken`. In a list of a request: up to `committed`, or to the `offset` that is to be
      * committed; all zeros if nothing is known of that. */
     struct reader_position read;
+    struct tombstone_watch watch; /* only for a poll with missed_tombstones */
 };
 
 /* What has been read up to this offset, as far as the position knows. */
@@ -45,8 +47,8 @@ struct positions {
 struct committer {
     const char *group, *member; /* member "": none */
     int32_t generation;         /* -1: none */
-    /* The group is ottla's own, so positions_commit puts the whole position into the metadata. A user's group gets
-     * only the leader epoch. */
+    /* The group is ottla's own, so the time of `watch` and all of `read` go into the metadata, after what the list
+     * has there. A user's group gets only the leader epoch. */
     bool stores_positions;
 };
 
@@ -68,13 +70,15 @@ void positions_settle(struct positions *p, bool is_delivered);
 /* Sets `leader` in a sorted list; *r has the brokers' addresses. An error is one that waiting does not
  * mend. */
 int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, struct metadata_response *r);
-/* Sets `committed`, `metadata` and `read` in a sorted list. */
+/* The part of a commit's metadata that its list had. */
+struct kstr position_own_metadata(struct kstr metadata);
+/* Sets `committed`, `metadata`, `read` and `watch` in a sorted list. */
 int16_t positions_ask_committed(struct admin *a, const char *group, struct position *v, int32_t n);
 /* Looks up the offsets that are not known yet, as far as their leaders answer. reset: for a partition without
  * a committed offset: OFFSET_EARLIEST, OFFSET_LATEST, or OFFSET_NONE, which stays. */
 int16_t positions_resolve(struct positions *p, struct admin *a, const char *group, int64_t reset);
 
-/* Commits `offset`, `metadata` and the last epoch of `read` of each in a sorted list. */
+/* Commits `offset` and `metadata` of each in a sorted list, with what `read` knows of that offset. */
 int16_t positions_commit_list(struct admin *a, const struct committer *who, const struct position *v,
                               int32_t n);
 /* Commits the positions that have moved. */

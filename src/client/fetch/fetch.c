@@ -5,6 +5,7 @@
 
 #include "api/fetch.h"
 #include "base/assert.h"
+#include "base/io/clock.h"
 #include "client/admin/damage.h"
 #include "client/admin/offsets.h"
 #include "client/admin/sort.h"
@@ -75,12 +76,25 @@ static void step_over(struct admin_fetch *f, const uint8_t *batch, int64_t base)
     if (f->next <= INT64_MAX - left) f->next += left;
 }
 
+static void enter_batch(struct reader_position *position, const struct log_history *history,
+                        const uint8_t *batch) {
+    int32_t epoch = batch_magic(batch) >= 2 ? batch_leader_epoch(batch) : NO_LEADER_EPOCH;
+    if (history->first_tag != NO_TAG) position->first_tag = history->first_tag;
+    reader_position_enter(
+        position, (struct epoch_start){batch_base_offset(batch), epoch, log_history_tag_of(history, epoch)});
+}
+
 void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partition_data *p) {
     struct codec *c = p->records.len > 0 ? codec_create() : NULL;
     int32_t aborted_n = p->aborted_transactions_n > 0 ? p->aborted_transactions_n : 0;
     sort_by(p->aborted_transactions, aborted_n, first_offset);
     f->next = f->from;
-    f->unreadable = f->withheld = false;
+    f->unreadable = f->withheld = f->doubts_gap = false;
+    if (f->watch) {
+        int64_t end = p->last_stable_offset >= 0 ? p->last_stable_offset : p->high_watermark;
+        tombstone_watch_touch(f->watch, f->from, p->log_start_offset, end, clock_wall_ms());
+    }
+
     struct log_history history;
     log_history_parse(&history, p->history);
 
@@ -100,9 +114,11 @@ void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partiti
             break;
         }
 
+        f->doubts_gap = f->watch && tombstone_watch_doubts(f->watch, f->next, batch);
+        if (f->doubts_gap) break;
+
         bool is_control = batch_magic(batch) >= 2 && batch_is_control(batch);
-        int32_t epoch = batch_magic(batch) >= 2 ? batch_leader_epoch(batch) : NO_LEADER_EPOCH;
-        if (f->position) reader_position_enter(f->position, &history, epoch, batch_base_offset(batch));
+        if (f->position) enter_batch(f->position, &history, batch);
         if (f->each_batch) f->each_batch(f->ctx, batch);
         if (!is_aborted(p->aborted_transactions, aborted_n, batch) && !is_control &&
             !read_batch(f, c, batch, (size_t)n))
@@ -174,7 +190,7 @@ static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
         f->high_watermark = p->high_watermark;
         admin_fetch_read(f, p);
         /* The first batch of an answer is whole, however large it is (KIP-74), unless its length is wrong. */
-        if (f->received && f->next == f->from && f->from < f->to &&
+        if (f->received && f->next == f->from && f->from < f->to && !f->doubts_gap &&
             batch_peek(p->records.p, (size_t)f->received) > f->received)
             note_damage(f, f->from);
     }

@@ -3,6 +3,7 @@
 #define OTTLA_CLIENT_FETCH_FETCH_H
 
 #include "client/admin/admin.h"
+#include "client/fetch/tombstones.h"
 #include "kafka/record/reader_position.h"
 #include "kafka/record/record.h"
 
@@ -27,7 +28,9 @@ struct admin_fetch {
     /* May be NULL. What the reader has read before; its offset is `from`. The log is checked against it
      * (divergence.h), and it moves on with `next`, or to `to` if that is lower. */
     struct reader_position *position;
+    struct tombstone_watch *watch; /* may be NULL */
     /* the result */
+    bool doubts_gap; /* reading has stopped before a gap that tombstone_watch_judge must allow */
     /* With a position. Unless its verdict is POSITION_SAME, nothing was read, and the result is
      * KERR_OFFSET_OUT_OF_RANGE. */
     struct position_check check;

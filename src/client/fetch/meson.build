@@ -1,1 +1,1 @@
-sources += files('batches.c', 'divergence.c', 'fetch.c', 'leaders.c', 'log_view.c', 'replay.c')
+sources += files('batches.c', 'divergence.c', 'fetch.c', 'leaders.c', 'log_view.c', 'replay.c', 'tombstones.c')

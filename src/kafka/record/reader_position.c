@@ -34,21 +34,18 @@ struct epoch_start reader_position_last_epoch(const struct reader_position *posi
     return position->epochs[position->epochs_n - 1];
 }
 
-void reader_position_enter(struct reader_position *position, const struct log_history *history, int32_t epoch,
-                           int64_t base_offset) {
-    if (history->first_tag != NO_TAG) position->first_tag = history->first_tag;
+void reader_position_enter(struct reader_position *position, struct epoch_start at) {
     struct epoch_start last = reader_position_last_epoch(position);
-    if (epoch == last.epoch) return;
+    if (at.epoch == last.epoch) return;
 
     /* Epochs go back after a seek, or in batches of an older format, which have none. */
-    if (epoch < last.epoch || base_offset <= last.offset) position->epochs_n = 0;
-    if (epoch < 0) return;
+    if (at.epoch < last.epoch || at.offset <= last.offset) position->epochs_n = 0;
+    if (at.epoch < 0) return;
 
     if (position->epochs_n == POSITION_EPOCHS)
         memmove(position->epochs, position->epochs + 1,
                 (size_t)--position->epochs_n * sizeof *position->epochs);
-    position->epochs[position->epochs_n++] =
-        (struct epoch_start){base_offset, epoch, log_history_tag_of(history, epoch)};
+    position->epochs[position->epochs_n++] = at;
 }
 
 void reader_position_note_record(struct reader_position *position, const struct record *record) {
@@ -226,7 +223,12 @@ bool reader_position_parse(struct reader_position *position, struct kstr text) {
 }
 
 struct reader_position reader_position_of_commit(int64_t offset, int32_t epoch, struct kstr metadata) {
+    const char *space = metadata.len > 0 ? memrchr(metadata.s, ' ', (size_t)metadata.len) : NULL;
+    if (space) metadata = (struct kstr){space + 1, metadata.len - (int32_t)(space + 1 - metadata.s)};
+
     struct reader_position stored;
-    if (reader_position_parse(&stored, metadata) && stored.offset == offset) return stored;
-    return reader_position_at(offset, epoch);
+    if (!reader_position_parse(&stored, metadata) || stored.offset < offset)
+        return reader_position_at(offset, epoch);
+    reader_position_move(&stored, offset);
+    return stored;
 }

@@ -56,9 +56,8 @@ struct reader_position reader_position_in(const struct log_history *history, int
 /* The epoch of the record before it. Its number is -1 if that is not known. */
 struct epoch_start reader_position_last_epoch(const struct reader_position *position);
 
-/* The reader enters a batch of this epoch. history: what came with the batch; it may be all zeros. */
-void reader_position_enter(struct reader_position *position, const struct log_history *history, int32_t epoch,
-                           int64_t base_offset);
+/* The reader enters a batch, or takes a record, with this offset, epoch and tag. */
+void reader_position_enter(struct reader_position *position, struct epoch_start at);
 /* The reader has taken this record. Calling it for the last one of a batch is enough. */
 void reader_position_note_record(struct reader_position *position, const struct record *record);
 /* Forward, past batches that it has entered, or back. It forgets what lies at or above the offset. */
@@ -83,8 +82,8 @@ struct position_check reader_position_compare(const struct reader_position *posi
 struct kstr reader_position_format(const struct reader_position *position, char text[POSITION_TEXT_MAX]);
 /* Takes any text. false: it is no position, and *position is unchanged. */
 bool reader_position_parse(struct reader_position *position, struct kstr text);
-/* The position of a group's commit. Its metadata counts if that is the text of a position at this offset: a tool
- * may have changed the offset alone. */
+/* The position of a group's commit. The metadata counts if its last word is a position at this offset or beyond: a
+ * restore, a failover or a tool may have moved the offset alone. */
 struct reader_position reader_position_of_commit(int64_t offset, int32_t epoch, struct kstr metadata);
 
 #endif

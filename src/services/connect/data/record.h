@@ -49,6 +49,8 @@ struct connect_record {
         const char *topic;
         int32_t partition;
         int64_t offset;
+        int32_t leader_epoch; /* of its batch; -1: not known */
+        uint64_t tag;         /* of that epoch (kafka/record/log_history.h) */
     } origin;
 };
 

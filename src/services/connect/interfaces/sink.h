@@ -4,10 +4,8 @@
 #define OTTLA_SERVICES_CONNECT_INTERFACES_SINK_H
 
 #include "base/uuid.h"
-#include "services/connect/interfaces/bookmark.h"
+#include "kafka/record/reader_position.h"
 #include "services/connect/interfaces/task.h"
-
-struct record;
 
 struct sink_position {
     const char *topic;
@@ -15,9 +13,7 @@ struct sink_position {
     int64_t offset;       /* of the next record; -1: none is committed */
     struct kstr metadata; /* committed with it */
 
-    /* Only in the `assign` of a sink that owns topics. */
-    struct uuid topic_id;
-    bool needs_check; /* the log may have been cut since the last `assign` */
+    struct uuid topic_id; /* only in the `assign` of a sink that owns topics */
 };
 
 /* What has become of a request with some records of the current put, which are in their order. */
@@ -28,15 +24,6 @@ struct sink_report {
     const char *response;       /* its body, or "" */
     const char *failure;        /* the cause; NULL: the records are delivered */
     bool is_skipped, is_logged; /* after a failure: the task goes on without them; the log names them */
-};
-
-/* A topic of a sink that owns topics, as it was assigned. */
-struct sink_topic {
-    const char *name;
-    struct uuid id;
-    int partitions_n;
-    struct sink_bookmark *bookmarks; /* one for each */
-    const bool *needs_check;         /* likewise */
 };
 
 struct sink_task {
@@ -62,28 +49,23 @@ struct sink_task {
      * has been left out for good. -1: not known yet. */
     int64_t (*next_offset)(struct sink_task *task, const char *topic, int32_t partition);
 
-    /* Only for a sink that owns topics: moves the bookmark past this record of the current put. */
-    void (*move_bookmark)(struct sink_task *task, const struct connect_record *record,
-                          struct sink_bookmark *bookmark);
-
-    /* The rest is only for such a sink, in `assign` or in a put with n = 0. A seek to -1 pauses a
-     * partition. */
-    void (*seek)(struct sink_task *task, const char *topic, int32_t partition, int64_t offset);
+    /* The rest is only for a sink that owns topics, in `assign`, `follow_cut` or a put with n = 0. This continues
+     * at a position. The log is checked against it before a record is put. */
+    void (*seek)(struct sink_task *task, const char *topic, int32_t partition,
+                 const struct reader_position *position);
+    /* As next_offset, with what has been read before it. It lives until the next call. NULL: not known yet. */
+    const struct reader_position *(*next_position)(struct sink_task *task, const char *topic,
+                                                   int32_t partition);
     /* As `commit`, in one request. The positions are of one topic, in the order of its partitions. */
     int (*commit_topic)(struct sink_task *task, const struct sink_position *positions, int n,
                         struct connect_error *error);
-    /* Sets the bookmarks to the start or the end of their logs. */
-    int (*start_bookmarks)(struct sink_task *task, const struct sink_topic *topic, bool at_end,
-                           struct connect_error *error);
-    /* Gives a finding for each bookmark. has_new_id: they were made in a topic with another id. Unless so, a
-     * partition may stay unchecked, as while it has no leader. The sink must then pause it, and ask again. */
-    int (*check_bookmarks)(struct sink_task *task, const struct sink_topic *topic, bool has_new_id,
-                           struct sink_finding *findings, struct connect_error *error);
-    /* Gives `each` the committed records as they are stored. OE_INVALID: some cannot be read.
-     * OE_UNVERIFIED: they cannot be read yet, so the partition stays unchecked. */
-    int (*read_log)(struct sink_task *task, const struct sink_log_range *range,
-                    void (*each)(void *context, const struct record *record), void *context,
-                    struct connect_error *error);
+    /* Gets the start or the end of each of the topic's n partitions. */
+    int (*ask_edges)(struct sink_task *task, const char *topic, bool at_end, int64_t *offsets, int n,
+                     struct connect_error *error);
+    /* Checks the log against a position at once. */
+    int (*check_position)(struct sink_task *task, const char *topic, int32_t partition,
+                          const struct reader_position *position, struct position_check *check,
+                          struct connect_error *error);
     bool starts_at_end; /* auto.offset.reset is latest */
 };
 
@@ -93,6 +75,8 @@ struct connect_sink {
     bool (*is_pinned)(const struct connect_config *config); /* as in source.h */
     /* Does its target keep the current rows, and go wrong without deletes and truncates? May be NULL. */
     bool (*needs_deletes)(const struct connect_config *config);
+    /* Does a tombstone delete something in its target? Then the task fails if it may have missed one. May be NULL. */
+    bool (*applies_tombstones)(const struct connect_config *config);
     bool takes_json;     /* it understands CONNECT_JSON, which spares the parsing */
     bool takes_raw_keys; /* keys and headers are bytes, as they are stored: their converters are not used */
     bool keeps_nulls;    /* a null does not become its default, unless replace.null.with.default is set */
@@ -102,11 +86,11 @@ struct connect_sink {
     /* Unless schemas.enable is set, JsonConverter takes JSON both with and without a schema. */
     bool detects_json_schemas;
     bool commits_itself;
-    /* With commits_itself: a task has all partitions of its topics, in their order. It keeps its bookmarks in
+    /* With commits_itself: a task has all partitions of its topics, in their order. It keeps its positions in
      * the target, and seeks to them in `assign`. Such a sink also
      *   - gets a put with n = 0 after each poll;
      *   - gets the records that are left out, with a NULL topic and only their origin;
-     *   - is assigned its partitions again after each election, which may have cut a log;
+     *   - decides in `follow_cut` where to go on in a log that was cut;
      *   - may keep or write what it holds in `assign`, and write it for two seconds in `stop`. */
     bool owns_topics;
 
@@ -121,6 +105,10 @@ struct connect_sink {
      * target, unless the sink commits by itself. Such a sink also gets a call each second with n = 0. It
      * commits what it holds once task.schemas is crowded, since a new instance is about to replace it. */
     int (*put)(void *instance, const struct connect_record *records, int n, struct connect_error *error);
+    /* Only for a sink that owns topics: the log no longer has all that was read up to the partition's next offset.
+     * It seeks, at the latest in the next put with n = 0. */
+    int (*follow_cut)(void *instance, const char *topic, int32_t partition,
+                      const struct position_check *check, struct connect_error *error);
     void (*stop)(void *instance);
 };
 

@@ -22,11 +22,6 @@ static bool leaves_fields_alone(const struct connect_plugin *transform) {
     return strstr(transform->class_name, "$Key");
 }
 
-static bool changes_keys(const struct connect_plugin *transform) {
-    return strstr(transform->class_name, "$Key") || has_class(transform, "ValueToKey") ||
-           has_class(transform, "ByLogicalTableRouter") || has_class(transform, "EventRouter");
-}
-
 static bool keeps_schemas(const struct connect_conversion *values) {
     const struct connect_plugin *converter = &values->converter->plugin;
     if (has_class(converter, "JsonConverter")) return connect_config_bool(&values->config, "schemas.enable");
@@ -51,7 +46,6 @@ struct connect_pipeline connect_pipeline_of(const struct connect_connector *conn
     for (int i = 0; i < connector->stages_n; i++) {
         const struct connect_plugin *transform = &connector->stages[i].transform->plugin;
         pipeline.keeps_fields &= leaves_fields_alone(transform);
-        pipeline.changes_keys |= changes_keys(transform);
         pipeline.is_outbox |= has_class(transform, "EventRouter");
     }
     return pipeline;

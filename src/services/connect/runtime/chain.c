@@ -176,7 +176,7 @@ int connect_chain_decode(const struct connect_chain *chain, const struct connect
     *out = (struct connect_record){.topic = input->topic,
                                    .partition = input->partition,
                                    .timestamp = raw->timestamp < 0 ? -1 : raw->timestamp,
-                                   .origin = {input->topic, input->partition, raw->offset}};
+                                   .origin = connect_input_origin(input)};
     *is_dropped = false;
 
     int err = read_part(chain, CONVERTS_KEYS, input->topic, key, arena, &out->key, fault);

@@ -31,7 +31,13 @@ struct connect_input {
     int32_t partition;
     struct record record;
     int32_t leader_epoch; /* of its batch; -1: not known */
+    uint64_t tag;         /* of that epoch */
 };
+
+static inline struct connect_origin connect_input_origin(const struct connect_input *input) {
+    return (struct connect_origin){input->topic, input->partition, input->record.offset, input->leader_epoch,
+                                   input->tag};
+}
 
 /* Creates a pool of schemas, and sets task->schemas to it. After an error it is stopped. */
 int connect_chain_start(struct connect_chain *chain, struct connect_task *task,

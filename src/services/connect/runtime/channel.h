@@ -14,7 +14,7 @@
 enum connect_message_kind {
     /* to the connector's process */
     CONNECT_MESSAGE_SETUP, /* the bootstrap list, the worker's id, then the settings' names and values */
-    CONNECT_MESSAGE_START, /* the connector's name, then its settings' names and values */
+    CONNECT_MESSAGE_START, /* the connector's name and `resumed_on`, then its settings' names and values */
     CONNECT_MESSAGE_STOP,
     CONNECT_MESSAGE_PULSE,
     /* from it */

@@ -56,6 +56,7 @@ struct connect_handle *connect_process_add(struct connect_process *process,
 
     struct connect_texts texts = {0};
     vec_push(&texts, definition->name);
+    vec_push(&texts, definition->resumed_on ?: "");
     for (int i = 0; i < definition->settings_n; i++) {
         vec_push(&texts, definition->settings[i].name);
         vec_push(&texts, definition->settings[i].value);

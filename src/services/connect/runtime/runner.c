@@ -137,13 +137,17 @@ static void pass_on_pulse(const struct runner *runner, struct connect_run *run) 
 
 static void start_task(struct runner *runner, const struct connect_message *message) {
     const struct connect_texts *texts = &runner->texts;
-    int n = texts->n / 2;
+    int n = texts->n / 2 - 1;
     struct connect_setting *settings = xcalloc((size_t)n, sizeof *settings);
     for (int i = 0; i < n; i++)
-        settings[i] = (struct connect_setting){texts->at[2 * i + 1], texts->at[2 * i + 2]};
+        settings[i] = (struct connect_setting){texts->at[2 * i + 2], texts->at[2 * i + 3]};
 
-    struct connect_definition definition = {texts->at[0], settings, n, .target = message->start.target,
-                                            .pinned_host = message->start.has_host ? "" : NULL};
+    struct connect_definition definition = {texts->at[0],
+                                            settings,
+                                            n,
+                                            .target = message->start.target,
+                                            .pinned_host = message->start.has_host ? "" : NULL,
+                                            .resumed_on = texts->at[1]};
     connect_offsets_keep_only(&runner->worker.store.offsets, definition.name);
     struct running_task task = {connect_run_create(&runner->worker, &definition, message->task)};
     free(settings);

@@ -7,6 +7,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/consumer/assignor.h"
+#include "client/fetch/divergence.h"
+#include "client/fetch/fetch.h"
 #include "kafka/wire/kerr.h"
 
 enum {
@@ -89,6 +91,11 @@ int connect_sink_reader_open(struct connect_sink_reader *reader, struct connect_
     reader->hold->holders = 1;
     consumer_init(&reader->consumer, reader->group, PARTITIONS_BYTES_MAX, NULL);
     reader->consumer.stop_fd = run->stop_ends[0];
+    reader->consumer.stores_positions = true;
+    const struct connect_sink *sink = run->connector->sink;
+    reader->watches_tombstones =
+        sink->applies_tombstones && sink->applies_tombstones(&run->connector->config);
+    reader->renewed_ms = reader->busy_ms;
     arena_init(&reader->memory, POLL_BYTES_MAX);
 
     struct member_options options = {.workers = worker->host->workers,
@@ -120,7 +127,6 @@ void connect_sink_reader_close(struct connect_sink_reader *reader) {
     release_hold(reader->hold);
     vec_free(&reader->inputs);
     arena_free(&reader->memory);
-    vec_free(&reader->leader_epochs);
     free(reader->client_id);
     free(reader->group);
 }
@@ -168,31 +174,16 @@ static int reset_lost_positions(struct connect_sink_reader *reader, struct conne
     struct connect_run *run = reader->run;
     struct positions *all = &reader->consumer.positions;
     const struct offset_at *firsts = ask_offsets(reader, &run->admin, OFFSET_EARLIEST, false);
-    const struct offset_at *ends = firsts ? ask_offsets(reader, &run->admin, OFFSET_LATEST, false) : NULL;
-    if (!ends) return connect_run_fail_cluster(run, KERR_NETWORK_EXCEPTION, "read", "the topics", error);
+    if (!firsts) return connect_run_fail_cluster(run, KERR_NETWORK_EXCEPTION, "read", "the topics", error);
 
     for (int32_t i = 0; i < all->n; i++) {
         struct position *position = &all->v[i];
-        int64_t first = firsts[i].offset, end = ends[i].offset;
+        int64_t first = firsts[i].offset;
         /* A fetch that fails forgets its leader. Other positions are right, whatever a former leader says. */
-        if (position->leader >= 0 || position->offset < 0 || first < 0 || end < 0) continue;
-        if (position->offset >= first && position->offset <= end) continue;
+        if (position->leader >= 0 || position->offset < 0 || position->offset >= first) continue;
 
-        /* Only the sink knows which records it has, so a new attempt leaves the choice to it. */
-        if (position->offset > end && run->connector->sink->owns_topics)
-            return connect_fail(error, OE_AGAIN, "Partition %d of %s ends before offset %" PRId64,
-                                position->partition, position->topic.s, position->offset);
-
-        int64_t next = position->offset < first || reader->reset == OFFSET_EARLIEST ? first : end;
-        if (position->offset < first)
-            report_loss(run, position, position->offset, first, "were deleted");
-        else
-            LOG_WARN("connect",
-                     "task %d of %s: partition %d of %s has the offsets %" PRId64 " to %" PRId64
-                     ", and not %" PRId64 "; continuing at %" PRId64,
-                     run->offered.task.number, run->offered.task.connector, position->partition,
-                     position->topic.s, first, end, position->offset, next);
-        positions_seek(all, position, next);
+        report_loss(run, position, position->offset, first, "were deleted");
+        positions_seek(all, position, first);
     }
     return 0;
 }
@@ -227,6 +218,7 @@ int connect_sink_reader_restart_topics(struct connect_sink_reader *reader, struc
 
         positions_seek(all, position, 0);
         position->committed = 0;
+        position->watch = (struct tombstone_watch){0};
         position->is_recreated = false;
     }
     return 0;
@@ -272,6 +264,7 @@ struct sink_poll {
     struct position *stuck;
     int64_t stuck_offset;
     const char *obstacle;
+    const struct position *lacks_tombstones;
 };
 
 static void note_obstacle(struct sink_poll *poll, const struct position *at, int64_t offset,
@@ -293,6 +286,34 @@ static void add_hole(struct fetcher_poll *poll, const struct position *at, int64
     struct connect_run *run = container_of(poll, struct sink_poll, poll)->reader->run;
     report_loss(run, at, offset > at->taken ? offset : at->taken, last_offset + 1,
                 "were damaged in every replica");
+}
+
+/* The task decides after the poll. A topic that was created again is no cut: check_same_topics sees to that. */
+static bool note_cut(struct fetcher_poll *poll, const struct position *at,
+                     const struct position_check *check) {
+    struct connect_sink_reader *reader = container_of(poll, struct sink_poll, poll)->reader;
+    if (at->is_recreated) return false;
+
+    reader->cut = positions_find(poll->positions->v, poll->positions->n, at->topic, at->partition);
+    reader->cut_check = *check;
+    return false;
+}
+
+static void note_missed_tombstones(struct fetcher_poll *poll, const struct position *at) {
+    container_of(poll, struct sink_poll, poll)->lacks_tombstones = at;
+}
+
+static int fail_missed_tombstones(const struct connect_run *run, const struct position *at,
+                                  struct connect_error *error) {
+    return connect_fail(
+        error, OE_INVALID,
+        "The " TOMBSTONES_MISSED
+        ", which the target would never get. For a correct copy, %s. To go on all the same, stop the "
+        "connector, %s, and resume it",
+        at->partition, at->topic.s, (long long)at->taken,
+        run->connector->sink->owns_topics ? "drop the table, and restart the task"
+                                          : "empty the target, and reset the connector's offsets",
+        run->connector->sink->owns_topics ? "reset its offsets" : "set the partition to that offset");
 }
 
 /* Copies the bytes to *place, and moves that on. NULL stays NULL. */
@@ -319,8 +340,8 @@ static bool add_record(struct fetcher_poll *fetching, const struct position *at,
         return false;
     }
 
-    struct connect_input input = {at->topic.s, at->partition, *record,
-                                  reader_position_last_epoch(&at->read).epoch};
+    struct epoch_start epoch = reader_position_last_epoch(&at->read);
+    struct connect_input input = {at->topic.s, at->partition, *record, epoch.epoch, epoch.tag};
     input.record.key = move_bytes(record->key, record->key_len, &place);
     input.record.value = move_bytes(record->value, record->value_len, &place);
     input.record.headers = move_bytes(record->headers, (int64_t)record->headers_len, &place);
@@ -349,8 +370,11 @@ int connect_sink_reader_poll(struct connect_sink_reader *reader, struct connect_
                                       .read_committed = reader->reads_committed,
                                       .add_record = add_record,
                                       .add_damage = add_damage,
-                                      .add_hole = add_hole},
+                                      .add_hole = add_hole,
+                                      .may_go_back = note_cut},
                              .reader = reader};
+    if (reader->watches_tombstones) poll.poll.missed_tombstones = note_missed_tombstones;
+    reader->cut = NULL;
 
     /* A fetch names its topic. The answer about the leaders also has the topic's id. */
     struct positions *all = &reader->consumer.positions;
@@ -364,6 +388,7 @@ int connect_sink_reader_poll(struct connect_sink_reader *reader, struct connect_
     if (poll.stuck) positions_seek(all, poll.stuck, poll.stuck_offset);
     if (check_same_topics(reader, error)) return OE_AGAIN;
 
+    if (poll.lacks_tombstones) return fail_missed_tombstones(run, poll.lacks_tombstones, error);
     if (poll.stuck) {
         const char *advice = run->connector->sink->owns_topics
                                  ? "delete the partition's records up to the end of it, and restart the task"
@@ -412,6 +437,79 @@ bool connect_sink_reader_is_ready(const struct connect_sink_reader *reader) {
     return reader->consumer.may_read;
 }
 
+/* ---- a log that was cut ---- */
+
+/* Nothing shows which records the target lacks, so only a setting can decide. */
+static int choose_offset_by_setting(struct connect_sink_reader *reader, const char *what, int64_t *offset,
+                                    struct connect_error *error) {
+    const struct position *at = reader->cut;
+    if (!connect_config_has(&reader->run->connector->common, "consumer.override.auto.offset.reset"))
+        return connect_fail(error, OE_INVALID,
+                            "The %s. Stop the connector and change its offsets, or set "
+                            "consumer.override.auto.offset.reset=earliest to send the partition again",
+                            what);
+
+    struct offset_at edge = {at->topic, at->partition, at->leader, reader->reset};
+    offsets_try_within(&reader->run->admin, &edge, 1, reader->reads_committed, CONNECT_CALL_MS);
+    *offset = edge.offset;
+    return edge.error ? connect_run_fail_cluster(reader->run, edge.error, "read", at->topic.s, error) : 0;
+}
+
+int connect_sink_reader_follow_cut(struct connect_sink_reader *reader, struct connect_error *error) {
+    struct connect_run *run = reader->run;
+    struct position *at = reader->cut;
+    struct position_check check = reader->cut_check;
+    ASSERT(!reader->inputs.n && !run->connector->sink->owns_topics);
+
+    /* Such a sink may hold records that it has not delivered. The cut is judged again from its commit. */
+    if (run->connector->sink->commits_itself && at->offset != at->committed) return 0;
+
+    char what[DIVERGENCE_TEXT_MAX];
+    divergence_describe(what, at->topic, at->partition, at->offset, &check);
+    int err =
+        check.verdict == POSITION_UNKNOWN ? choose_offset_by_setting(reader, what, &check.offset, error) : 0;
+    if (err) return err;
+
+    /* The warning comes first: once the commit has moved, a successor would know nothing of the cut. */
+    run->offered.task.warn(&run->offered.task,
+                           "The %s. The target keeps them, and the task reads on from offset %" PRId64 ".",
+                           what, check.offset);
+    struct position forked = *at;
+    divergence_go_back(&forked.read, &check);
+    forked.offset = check.offset;
+    struct committer committer = consumer_committer(&reader->consumer);
+    int16_t code = positions_commit_list(&run->admin, &committer, &forked, 1);
+    if (code)
+        return connect_run_fail_cluster(run, code, "commit an offset of the group", reader->group, error);
+
+    positions_resume(&reader->consumer.positions, at, &forked.read);
+    at->committed = at->offset;
+    return 0;
+}
+
+/* The commits stay as they are, apart from their times. A failure is made up for by the next call. */
+void connect_sink_reader_renew_commits(struct connect_sink_reader *reader) {
+    const struct positions *all = &reader->consumer.positions;
+    struct admin *admin = &reader->run->admin;
+    bool is_due = reader->watches_tombstones && clock_mono_ms() - reader->renewed_ms >= TOMBSTONES_STORE_MS;
+    if (!is_due || !all->n || !reader->consumer.may_read) return;
+    reader->renewed_ms = clock_mono_ms();
+
+    struct position *list = arena_memdup(&admin->arena, all->v, (size_t)all->n * sizeof *list);
+    if (!list || positions_ask_committed(admin, reader->group, list, all->n)) return;
+
+    int32_t n = 0;
+    for (int32_t i = 0; i < all->n; i++) {
+        if (list[i].committed < 0) continue;
+        list[n] = list[i];
+        list[n].offset = list[n].committed;
+        list[n].metadata = position_own_metadata(list[n].metadata);
+        list[n++].watch = all->v[i].watch;
+    }
+    struct committer committer = consumer_committer(&reader->consumer);
+    positions_commit_list(admin, &committer, list, n);
+}
+
 /* ---- for a sink that commits by itself ---- */
 
 /* A partition that begins at its end must do so only once, or a restart would skip what has come since. */
@@ -426,33 +524,21 @@ static int16_t commit_ends(struct connect_sink_reader *reader, struct position *
         if (!ends || ends[i].offset < 0) return KERR_LEADER_NOT_AVAILABLE;
 
         list[i].offset = list[i].committed = ends[i].offset;
+        list[i].read = reader_position_at(ends[i].offset, -1);
         int16_t code = positions_commit_list(admin, &committer, &list[i], 1);
         if (code) return code;
     }
     return 0;
 }
 
-bool connect_sink_reader_has_new_leader(const struct connect_sink_reader *reader) {
-    const struct positions *all = &reader->consumer.positions;
-    for (int32_t i = 0; i < all->n && i < reader->leader_epochs.n; i++)
-        if (all->v[i].leader_epoch != reader->leader_epochs.at[i]) return true;
-    return false;
-}
-
-int16_t connect_sink_reader_refresh_leaders(struct connect_sink_reader *reader, struct position *positions,
-                                            int32_t n) {
-    struct metadata_response metadata;
-    for (int32_t i = 0; i < n; i++) positions[i].leader = -1;
-    return positions_ask_leaders(&reader->run->admin, positions, n, &metadata);
-}
-
 /* Every position gets the id that the sink is told. So a poll notices a topic that is created again later. */
 static int identify_topics(struct connect_sink_reader *reader, struct sink_position *positions,
                            struct connect_error *error) {
     struct positions *all = &reader->consumer.positions;
-    int16_t code = connect_sink_reader_refresh_leaders(reader, all->v, all->n);
+    struct metadata_response metadata;
+    for (int32_t i = 0; i < all->n; i++) all->v[i].leader = -1;
+    int16_t code = positions_ask_leaders(&reader->run->admin, all->v, all->n, &metadata);
     if (code) return connect_run_fail_cluster(reader->run, code, "describe", "the topics", error);
-    while (reader->leader_epochs.n < all->n) vec_push(&reader->leader_epochs, INT32_MIN);
 
     for (int32_t i = 0; i < all->n; i++) {
         struct position *position = &all->v[i];
@@ -462,8 +548,6 @@ static int identify_topics(struct connect_sink_reader *reader, struct sink_posit
 
         position->is_recreated = false;
         positions[i].topic_id = position->topic_id;
-        positions[i].needs_check = reader->leader_epochs.at[i] != position->leader_epoch;
-        reader->leader_epochs.at[i] = position->leader_epoch;
     }
     return 0;
 }
@@ -485,9 +569,12 @@ int connect_sink_reader_rewind(struct connect_sink_reader *reader, struct sink_p
         return connect_run_fail_cluster(run, code, "read the offsets of the group", reader->group, error);
 
     for (int32_t i = 0; i < all->n; i++) {
-        positions_seek(all, &all->v[i], list[i].committed >= 0 ? list[i].committed : OFFSET_EARLIEST);
-        (*positions)[i] =
-            (struct sink_position){list[i].topic.s, list[i].partition, list[i].committed, list[i].metadata};
+        if (list[i].committed < 0) list[i].read = reader_position_at(OFFSET_EARLIEST, -1);
+        positions_resume(all, &all->v[i], &list[i].read);
+        all->v[i].committed = list[i].committed;
+        if (!all->v[i].watch.touched_ms) all->v[i].watch = list[i].watch;
+        (*positions)[i] = (struct sink_position){list[i].topic.s, list[i].partition, list[i].committed,
+                                                 position_own_metadata(list[i].metadata)};
     }
     return run->connector->sink->owns_topics ? identify_topics(reader, *positions, error) : 0;
 }
@@ -500,17 +587,65 @@ int connect_sink_reader_commit(struct connect_sink_reader *reader, const struct 
     struct position *list = xcalloc((size_t)n, sizeof *list);
     int16_t code = 0;
 
-    for (int i = 0; i < n; i++) {
-        list[i] = (struct position){.topic = kstr_of(positions[i].topic),
-                                    .partition = positions[i].partition,
-                                    .offset = positions[i].offset,
-                                    .metadata = positions[i].metadata};
-        if (!positions_find(all->v, all->n, list[i].topic, list[i].partition))
-            code = KERR_REBALANCE_IN_PROGRESS;
+    for (int i = 0; !code && i < n; i++) {
+        const struct position *own =
+            positions_find(all->v, all->n, kstr_of(positions[i].topic), positions[i].partition);
+        if (own) list[i] = *own;
+        list[i].offset = positions[i].offset;
+        list[i].metadata = positions[i].metadata;
+        if (!own) code = KERR_REBALANCE_IN_PROGRESS;
     }
 
     if (!code) code = positions_commit_list(&run->admin, &committer, list, n);
+    for (int i = 0; !code && i < n; i++)
+        positions_find(all->v, all->n, list[i].topic, list[i].partition)->committed = list[i].offset;
     free(list);
     return code ? connect_run_fail_cluster(run, code, "commit an offset of the group", reader->group, error)
                 : 0;
+}
+
+/* ---- for a sink that owns topics ---- */
+
+int connect_sink_reader_ask_edges(struct connect_sink_reader *reader, const char *topic, bool at_end,
+                                  int64_t *offsets, int n, struct connect_error *error) {
+    const struct positions *all = &reader->consumer.positions;
+    const struct position *first = positions_find(all->v, all->n, kstr_of(topic), 0);
+    ASSERT(first && first + n <= all->v + all->n && first[n - 1].partition == n - 1);
+
+    struct leader *leaders = xcalloc((size_t)n, sizeof *leaders);
+    struct offset_at *edges = xcalloc((size_t)n, sizeof *edges);
+    for (int i = 0; i < n; i++) {
+        leaders[i] = leader_unknown(first->topic, first->topic_id, i);
+        edges[i].timestamp = at_end ? OFFSET_LATEST : OFFSET_EARLIEST;
+    }
+
+    struct leaders asked = {&reader->run->admin, leaders, n, .retry_ms = CONNECT_CALL_MS};
+    int16_t code = leaders_find(&asked) ?: leaders_ask_offsets(&asked, edges, false);
+    for (int i = 0; i < n; i++) offsets[i] = edges[i].offset;
+    free(edges);
+    free(leaders);
+    return code ? connect_run_fail_cluster(reader->run, code, "find where to read in", topic, error) : 0;
+}
+
+int connect_sink_reader_check(struct connect_sink_reader *reader, const char *topic, int32_t partition,
+                              struct reader_position position, struct position_check *check,
+                              struct connect_error *error) {
+    const struct positions *all = &reader->consumer.positions;
+    const struct position *at = positions_find(all->v, all->n, kstr_of(topic), partition);
+    ASSERT(at);
+
+    position.is_checked = false;
+    struct admin_fetch fetch = {.topic = at->topic,
+                                .topic_id = at->topic_id,
+                                .partition = partition,
+                                .leader = at->leader,
+                                .leader_epoch = at->leader_epoch,
+                                .from = position.offset,
+                                .to = position.offset,
+                                .bytes = 1,
+                                .position = &position};
+    int16_t code = at->leader < 0 ? KERR_LEADER_NOT_AVAILABLE : admin_fetch(&reader->run->admin, &fetch);
+    *check = fetch.check;
+    if (!code || code == KERR_OFFSET_OUT_OF_RANGE) return 0;
+    return connect_run_fail_cluster(reader->run, code, "find where to read in", topic, error);
 }

@@ -19,9 +19,12 @@ struct connect_sink_reader {
     int64_t polled_ms, measured_ms; /* monotonic; the latter is of the lag */
     int64_t busy_ms;                /* likewise: when it last had records, or was not ready for them */
 
-    /* For a sink that owns topics. */
-    VEC(int32_t) leader_epochs;       /* of the positions, at the last rewind; empty: all need a check */
-    struct connect_error pause_cause; /* why the last partition was left unchecked */
+    bool watches_tombstones;
+    int64_t renewed_ms; /* monotonic: when it last stored the times of its watches */
+
+    /* The last poll has found this partition's log cut; NULL: none. */
+    struct position *cut;
+    struct position_check cut_check;
 
     /* The last poll's records. Those before `done` are in the target, or left out. */
     VEC(struct connect_input) inputs;
@@ -60,10 +63,17 @@ int connect_sink_reader_rewind(struct connect_sink_reader *reader, struct sink_p
 int connect_sink_reader_commit(struct connect_sink_reader *reader, const struct sink_position *positions,
                                int n, struct connect_error *error);
 
-/* For a sink that owns topics. Has a partition had an election since the last rewind? */
-bool connect_sink_reader_has_new_leader(const struct connect_sink_reader *reader);
-/* Looks up the leaders of some of its positions again. 0 or Kafka's error code. */
-int16_t connect_sink_reader_refresh_leaders(struct connect_sink_reader *reader, struct position *positions,
-                                            int32_t n);
+/* After a poll has set `cut`, and its records are settled: goes back to the fork, or as auto.offset.reset says, and
+ * commits that. A sink that commits by itself must then be rewound. Not for a sink that owns topics. */
+int connect_sink_reader_follow_cut(struct connect_sink_reader *reader, struct connect_error *error);
+/* Stores that the task is still reading, if that is due (client/fetch/tombstones.h). Its records are settled. */
+void connect_sink_reader_renew_commits(struct connect_sink_reader *reader);
+
+/* For a sink that owns topics, as in struct sink_task. */
+int connect_sink_reader_ask_edges(struct connect_sink_reader *reader, const char *topic, bool at_end,
+                                  int64_t *offsets, int n, struct connect_error *error);
+int connect_sink_reader_check(struct connect_sink_reader *reader, const char *topic, int32_t partition,
+                              struct reader_position position, struct position_check *check,
+                              struct connect_error *error);
 
 #endif

@@ -7,7 +7,6 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "services/connect/data/memo.h"
-#include "services/connect/runtime/bookmarks.h"
 #include "services/connect/runtime/dead_letters.h"
 #include "services/connect/runtime/look_ahead.h"
 #include "services/connect/runtime/reports.h"
@@ -41,7 +40,6 @@ struct sink_state {
     /* Of the attempt. */
     void *instance;
     uint64_t assigned_serial; /* what a sink that commits by itself has been told */
-    bool has_new_leader;      /* since then */
     int64_t tick_ms;
 
     /* The slice: the inputs from reader.done to `end`, less those that are left out or dropped. */
@@ -176,8 +174,7 @@ static int report_outcome(struct sink_task *task, const struct sink_report *repo
 /* ---- a poll's records ---- */
 
 static void add_left_out(struct sink_state *state, const struct connect_input *input) {
-    vec_push(&state->records,
-             (struct connect_record){.origin = {input->topic, input->partition, input->record.offset}});
+    vec_push(&state->records, (struct connect_record){.origin = connect_input_origin(input)});
     state->refused_n++;
 }
 
@@ -288,55 +285,40 @@ static int commit_position(struct sink_task *task, const struct sink_position *p
     return commit_positions(task, position, 1, error);
 }
 
-static int64_t find_next_offset(struct sink_task *task, const char *topic, int32_t partition) {
+static const struct reader_position *find_next_position(struct sink_task *task, const char *topic,
+                                                        int32_t partition) {
     struct positions *all = &state_of(task)->reader.consumer.positions;
     const struct position *position = positions_find(all->v, all->n, kstr_of(topic), partition);
-    return position && position->offset >= 0 ? position->offset : -1;
+    return position && position->offset >= 0 ? &position->read : NULL;
 }
 
-static void seek_partition(struct sink_task *task, const char *topic, int32_t partition, int64_t offset) {
+static int64_t find_next_offset(struct sink_task *task, const char *topic, int32_t partition) {
+    const struct reader_position *next = find_next_position(task, topic, partition);
+    return next ? next->offset : -1;
+}
+
+static void seek_partition(struct sink_task *task, const char *topic, int32_t partition,
+                           const struct reader_position *to) {
     struct connect_sink_reader *reader = &state_of(task)->reader;
     struct positions *all = &reader->consumer.positions;
     struct position *position = positions_find(all->v, all->n, kstr_of(topic), partition);
     ASSERT(position && !reader->inputs.n);
-
-    if (offset < 0) offset = OFFSET_NONE;
-    if (offset != position->offset) positions_seek(all, position, offset);
+    positions_resume(all, position, to);
 }
 
-/* Such a sink gets a record for every input of the slice. */
-static void move_bookmark(struct sink_task *task, const struct connect_record *record,
-                          struct sink_bookmark *bookmark) {
-    const struct sink_state *state = state_of(task);
-    const struct connect_input *input =
-        &state->reader.inputs.at[state->reader.done + (record - state->records.at)];
-    ASSERT(input->record.offset == record->origin.offset);
-    connect_bookmark_move(bookmark, input);
+static int ask_edges(struct sink_task *task, const char *topic, bool at_end, int64_t *offsets, int n,
+                     struct connect_error *error) {
+    return connect_sink_reader_ask_edges(&state_of(task)->reader, topic, at_end, offsets, n, error);
 }
 
-static int start_bookmarks(struct sink_task *task, const struct sink_topic *topic, bool at_end,
-                           struct connect_error *error) {
-    return connect_bookmarks_start(&state_of(task)->reader, topic, at_end, error);
-}
-
-static int check_bookmarks(struct sink_task *task, const struct sink_topic *topic, bool has_new_id,
-                           struct sink_finding *findings, struct connect_error *error) {
-    return connect_bookmarks_check(&state_of(task)->reader, topic, has_new_id, findings, error);
-}
-
-static int read_log(struct sink_task *task, const struct sink_log_range *range,
-                    void (*each)(void *context, const struct record *record), void *context,
-                    struct connect_error *error) {
-    return connect_bookmarks_read_log(&state_of(task)->reader, range, each, context, error);
+static int check_position(struct sink_task *task, const char *topic, int32_t partition,
+                          const struct reader_position *position, struct position_check *check,
+                          struct connect_error *error) {
+    return connect_sink_reader_check(&state_of(task)->reader, topic, partition, *position, check, error);
 }
 
 static int follow_assignment(struct sink_state *state, struct connect_error *error) {
-    bool is_rebalanced = state->assigned_serial != state->reader.consumer.serial;
-    if (!is_rebalanced && !state->has_new_leader) return 0;
-
-    /* A restored disk uses its leader epochs again, so it may show only as a rebalance. */
-    if (is_rebalanced) state->reader.leader_epochs.n = 0;
-    state->has_new_leader = false;
+    if (state->assigned_serial == state->reader.consumer.serial) return 0;
 
     struct sink_position *positions;
     int n;
@@ -346,11 +328,21 @@ static int follow_assignment(struct sink_state *state, struct connect_error *err
     return err;
 }
 
+static int follow_cut(struct sink_state *state, struct connect_error *error) {
+    const struct position *at = state->reader.cut;
+    if (state->sink->owns_topics)
+        return state->sink->follow_cut(state->instance, at->topic.s, at->partition, &state->reader.cut_check,
+                                       error);
+
+    state->assigned_serial = UINT64_MAX; /* a sink that commits by itself forgets what it holds */
+    return connect_sink_reader_follow_cut(&state->reader, error);
+}
+
 static int tick_sink(struct sink_state *state, struct connect_error *error) {
     const struct consumer *consumer = &state->reader.consumer;
     bool is_assigned = consumer->may_read && state->assigned_serial == consumer->serial;
     bool is_due = clock_mono_ms() >= state->tick_ms || connect_chain_needs_restart(&state->run->chain);
-    if (!is_assigned || state->has_new_leader || !is_due) return 0;
+    if (!is_assigned || !is_due) return 0;
 
     if (!state->sink->owns_topics) state->tick_ms = clock_mono_ms() + TICK_MS;
     return state->sink->put(state->instance, NULL, 0, error);
@@ -363,7 +355,6 @@ static void show_health(struct sink_state *state, int16_t commit_error, bool has
     struct connect_run *run = state->run;
     if (!commit_error && connect_sink_reader_is_ready(&state->reader)) {
         state->well_ms = clock_mono_ms();
-        *state->reader.pause_cause.message = 0;
         if (!has_waited) connect_run_resume(run);
         return;
     }
@@ -376,8 +367,6 @@ static void show_health(struct sink_state *state, int16_t commit_error, bool has
     else if (!state->reader.consumer.may_read)
         connect_fail(&cause, OE_AGAIN, "The group %s is rebalancing, or its coordinator does not answer",
                      state->reader.group);
-    else if (*state->reader.pause_cause.message)
-        cause = state->reader.pause_cause;
     else
         connect_fail(&cause, OE_AGAIN, "A partition has no leader that answers");
     connect_run_show_cause(run, &cause);
@@ -394,8 +383,6 @@ static int pass_records(struct sink_state *state, struct connect_error *error) {
 
     struct connect_error cause;
     int stopped_by = connect_sink_reader_poll(&state->reader, &cause);
-    state->has_new_leader = owns_topics && connect_sink_reader_has_new_leader(&state->reader);
-    if (state->has_new_leader) connect_sink_reader_settle(&state->reader, false);
 
     run->is_putting = true;
     err = put_inputs(state, error);
@@ -404,6 +391,7 @@ static int pass_records(struct sink_state *state, struct connect_error *error) {
     if (state->reader.consumer.is_idle) vec_free(&state->records);
 
     int16_t code = connect_sink_reader_settle(&state->reader, !commits_itself);
+    if (!err && !stopped_by && state->reader.cut) err = follow_cut(state, error);
     if (!err && commits_itself) err = tick_sink(state, error);
     if (err) return err;
     if (stopped_by) return connect_fail(error, stopped_by, "%s", cause.message);
@@ -411,6 +399,7 @@ static int pass_records(struct sink_state *state, struct connect_error *error) {
         return connect_run_fail_cluster(run, code, "commit the offsets of the group", state->reader.group,
                                         error);
 
+    connect_sink_reader_renew_commits(&state->reader);
     connect_sink_reader_measure_lag(&state->reader);
     show_health(state, code, run->waits != waits);
     return 0;
@@ -470,10 +459,9 @@ int connect_sink_task_run(struct connect_run *run, struct connect_error *error) 
     run->offered.next_offset = find_next_offset;
     run->offered.commit_topic = commit_positions;
     run->offered.seek = seek_partition;
-    run->offered.move_bookmark = move_bookmark;
-    run->offered.start_bookmarks = start_bookmarks;
-    run->offered.check_bookmarks = check_bookmarks;
-    run->offered.read_log = read_log;
+    run->offered.next_position = find_next_position;
+    run->offered.ask_edges = ask_edges;
+    run->offered.check_position = check_position;
 
     int err = connect_sink_reader_open(&state.reader, run, error);
     run->offered.starts_at_end = state.reader.reset == OFFSET_LATEST;

@@ -321,7 +321,13 @@ static bool is_about_membership(int16_t code) {
 /* A list names the last records that the client has dealt with, so the offsets after them are committed. */
 static int16_t commit_list(struct web_request *q, struct instance *in, struct position *v, int32_t n) {
     struct committer who = consumer_committer(&in->consumer);
-    for (int32_t i = 0; i < n; i++) v[i].offset++;
+    for (int32_t i = 0; i < n; i++) {
+        const struct position *own =
+            positions_find(in->consumer.positions.v, in->consumer.positions.n, v[i].topic, v[i].partition);
+        if (own) v[i].read = own->read;
+        v[i].offset++;
+    }
+
     int16_t code = positions_commit_list(&q->admin, &who, v, n);
     for (int32_t i = 0; i < n && !code; i++) {
         struct position *own =

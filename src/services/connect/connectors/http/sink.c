@@ -1,4 +1,4 @@
-/* HttpSink. A task has one request at a time, with consecutive records of one partition, so they arrive in
+/* HttpSink. A task has one request at a time, with consecutive records of one partition and epoch, so they arrive in
  * their order. Delivery is at least once, and Idempotency-Key names the records of each request.
  *
  *   2xx                              They are delivered.
@@ -21,7 +21,7 @@
 #include "services/connect/connectors/output/outbound.h"
 #include "services/connect/interfaces/sink.h"
 
-enum { IDEMPOTENCY_KEY_MAX = 320, BUFFER_KEPT = 16 << 10 };
+enum { IDEMPOTENCY_KEY_MAX = 340, BUFFER_KEPT = 16 << 10 };
 
 struct item {
     const struct connect_record *record;
@@ -80,6 +80,17 @@ static int write_body(struct http_sink *sink, const struct item *items, int n, s
     return strbuf_ok(body) ? 0 : connect_fail(error, OE_AGAIN, "There is no memory for a request.");
 }
 
+/* After a cut, other records have the same offsets. The tag tells them apart, even if the group's offsets have
+ * been restored with the log, so that the task has seen no cut. */
+static void format_idempotency_key(char key[IDEMPOTENCY_KEY_MAX], const struct connect_origin *first,
+                                   const struct connect_origin *last) {
+    ASSERT(first->tag == last->tag);
+    int len = snprintf(key, IDEMPOTENCY_KEY_MAX, "%s+%d+%" PRId64 "-%" PRId64, first->topic, first->partition,
+                       first->offset, last->offset);
+    if (first->tag != NO_TAG)
+        snprintf(key + len, (size_t)(IDEMPOTENCY_KEY_MAX - len), "+%016" PRIx64, first->tag);
+}
+
 /* 0: *response has a status. The caller frees it in any case. */
 static int send_request(struct http_sink *sink, const struct item *items, int n,
                         struct http_response *response, struct connect_error *error) {
@@ -99,9 +110,7 @@ static int send_request(struct http_sink *sink, const struct item *items, int n,
 
     /* A second _bulk may lack documents from the middle, and each has its own id. */
     char key[IDEMPOTENCY_KEY_MAX];
-    const struct connect_origin *first = &items[0].record->origin;
-    snprintf(key, sizeof key, "%s+%d+%" PRId64 "-%" PRId64, first->topic, first->partition, first->offset,
-             items[n - 1].record->origin.offset);
+    format_idempotency_key(key, &items[0].record->origin, &items[n - 1].record->origin);
     if (!is_bulk) request.headers[settings->headers.n] = (struct http_header){"Idempotency-Key", key};
 
     int err = outbound_send(&sink->outbound, &request, "The server", response, error);
@@ -214,6 +223,7 @@ static bool fits_batch(const struct http_sink *sink, const struct connect_record
     return sink->items.n < sink->settings.batch_records &&
            sink->texts.len + sink->record_text.len <= sink->settings.batch_bytes &&
            record->origin.partition == first->partition && !strcmp(record->origin.topic, first->topic) &&
+           record->origin.leader_epoch == first->leader_epoch && record->origin.tag == first->tag &&
            !strcmp(sink->record_url.s, sink->url.s);
 }
 

@@ -9,44 +9,38 @@ static bool read_optional(const struct jvalue *value, int64_t least, int64_t *ou
     return !value || jvalue_integer(value, least, INT64_MAX - 1, out);
 }
 
-/* The arrays with an item for each partition. */
-static const struct partition_array {
-    const char *name;
-    size_t offset;
-    int64_t least; /* also the value of an array that is left out */
-} arrays[] = {
-    {"offsets", offsetof(struct sink_bookmark, offset), 0},
-    {"timestamps", offsetof(struct sink_bookmark, newest_ms), -1},
-    {"first-offsets", offsetof(struct sink_bookmark, first_offset), 0},
-    {"gaps", offsetof(struct sink_bookmark, gap), 0},
-    {"epochs", offsetof(struct sink_bookmark, epoch), -1},
-    {"checksums", offsetof(struct sink_bookmark, checksum), -1},
-    {0},
-};
-
-static int64_t *item_of(const struct partition_array *array, struct sink_bookmark *partition) {
-    return (int64_t *)((char *)partition + array->offset);
+static bool read_item(const struct jvalue *json, const char *array, uint32_t partition, int64_t least,
+                      int64_t *out) {
+    return read_optional(jvalue_item(jvalue_get(json, array), partition), least, out);
 }
 
-/* An earlier version kept timestamps that cannot be compared with the log's, and its offset could lie before
- * the table's end. */
-static struct sink_bookmark read_earlier_bookmark(const struct jvalue *json, uint32_t partition,
-                                                  int64_t offset) {
-    int64_t end = 0;
-    read_optional(jvalue_item(jvalue_get(json, "overlap-ends"), partition), 0, &end);
-    return sink_bookmark_at(end > offset ? end : offset, -1);
+/* Format 4 has the epoch and the checksum of the last record, which may lie before a gap of markers. Before that, the
+ * offset could lie before the table's end. */
+static bool read_earlier_position(const struct jvalue *json, uint32_t partition, int64_t offset,
+                                  struct reader_position *out) {
+    int64_t gap = 0, epoch = -1, checksum = -1, end = 0;
+    if (!read_item(json, "gaps", partition, 0, &gap) || !read_item(json, "epochs", partition, -1, &epoch) ||
+        !read_item(json, "checksums", partition, -1, &checksum) || gap > offset || epoch > INT32_MAX)
+        return false;
+
+    if (jvalue_get(json, "read-times")) read_item(json, "overlap-ends", partition, 0, &end);
+    bool has_record = checksum >= 0 && gap < offset && end <= offset;
+    *out = reader_position_at(end > offset ? end : offset, has_record && !gap ? (int32_t)epoch : -1);
+    out->has_checksum = has_record;
+    out->checksum = (uint32_t)checksum;
+    out->checksum_offset = offset - gap - 1;
+    return true;
 }
 
+/* Whoever sets the property by hand may change only the offsets. */
 static bool read_partitions(const struct jvalue *json, struct iceberg_position *position) {
     for (uint32_t i = 0; i < jvalue_count(jvalue_get(json, "offsets")); i++) {
-        struct sink_bookmark partition = sink_bookmark_at(0, -1);
-        for (const struct partition_array *array = arrays; array->name; array++)
-            if (!read_optional(jvalue_item(jvalue_get(json, array->name), i), array->least,
-                               item_of(array, &partition)))
-                return false;
-        if (partition.gap > partition.offset || partition.epoch > INT32_MAX) return false;
+        int64_t offset = 0;
+        const struct jvalue *text = jvalue_item(jvalue_get(json, "positions"), i);
+        if (!read_item(json, "offsets", i, 0, &offset)) return false;
 
-        if (jvalue_get(json, "read-times")) partition = read_earlier_bookmark(json, i, partition.offset);
+        struct reader_position partition = reader_position_of_commit(offset, -1, jvalue_kstr(text));
+        if (!text && !read_earlier_position(json, i, offset, &partition)) return false;
         vec_push(&position->partitions, partition);
     }
     return position->partitions.n > 0;
@@ -81,18 +75,15 @@ int iceberg_position_read(const struct iceberg_metadata *metadata, struct iceber
 }
 
 static void write_partitions(const struct iceberg_position *position, struct json *json) {
-    struct sink_bookmark *partitions = position->partitions.at;
-    int n = position->partitions.n;
+    json_open_member(json, "offsets", '[');
+    for (int i = 0; i < position->partitions.n; i++) json_int(json, NULL, position->partitions.at[i].offset);
+    json_close(json, ']');
 
-    for (const struct partition_array *array = arrays; array->name; array++) {
-        bool is_needed = array == arrays;
-        for (int i = 0; i < n; i++) is_needed |= *item_of(array, &partitions[i]) != array->least;
-        if (!is_needed) continue;
-
-        json_open_member(json, array->name, '[');
-        for (int i = 0; i < n; i++) json_int(json, NULL, *item_of(array, &partitions[i]));
-        json_close(json, ']');
-    }
+    char text[POSITION_TEXT_MAX];
+    json_open_member(json, "positions", '[');
+    for (int i = 0; i < position->partitions.n; i++)
+        json_text(json, NULL, reader_position_format(&position->partitions.at[i], text).s);
+    json_close(json, ']');
 }
 
 char *iceberg_position_print(const struct iceberg_position *position) {

@@ -245,6 +245,14 @@ static int assign_topics(void *instance, const struct sink_position *positions, 
     return err;
 }
 
+static int follow_cut(void *instance, const char *topic, int32_t partition,
+                      const struct position_check *check, struct connect_error *error) {
+    struct iceberg_sink *sink = instance;
+    struct iceberg_writer *writer = find_writer(&sink->writers, topic);
+    ASSERT(writer);
+    return note_result(sink, writer, iceberg_writer_follow_cut(writer, partition, check, error), error);
+}
+
 static void stop_sink(void *instance) {
     struct iceberg_sink *sink = instance;
 
@@ -294,6 +302,7 @@ const struct connect_sink connect_iceberg_sink = {
     .task_class = ICEBERG_SINK_CLASS "Task",
     .is_pinned = object_sink_is_pinned,
     .needs_deletes = has_upserts,
+    .applies_tombstones = has_upserts,
     .takes_json = true,
     .detects_json_schemas = true,
     .takes_raw_keys = true,
@@ -304,5 +313,6 @@ const struct connect_sink connect_iceberg_sink = {
     .start = start_sink,
     .assign = assign_topics,
     .put = put_into_sink,
+    .follow_cut = follow_cut,
     .stop = stop_sink,
 };

@@ -27,10 +27,11 @@ static bool is_table_name(const char *name) {
 }
 
 bool iceberg_status_parse(struct kstr text, struct arena *arena, struct iceberg_status *status) {
-    /* "seen=N " may come first (writer/writer.c). */
+    /* "seen=N " may come first (writer/show.c), and the runtime's position last. */
     const char *start = text.len > 0 ? memchr(text.s, '{', (size_t)text.len) : NULL;
-    if (!start) return false;
-    text = (struct kstr){start, text.len - (int32_t)(start - text.s)};
+    const char *last = start ? memrchr(start, '}', (size_t)(text.s + text.len - start)) : NULL;
+    if (!last) return false;
+    text = (struct kstr){start, (int32_t)(last + 1 - start)};
 
     const struct jvalue *json = jvalue_load(text.s, (size_t)text.len, (struct jvalue_rules){0}, arena, NULL);
     status->table = jvalue_text(jvalue_get(json, "table"));

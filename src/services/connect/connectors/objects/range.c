@@ -1,6 +1,7 @@
 #include "services/connect/connectors/objects/range.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "base/io/objects/store.h"
 #include "base/json/value.h"
@@ -71,6 +72,7 @@ char *range_intent_print(const struct range *range) {
                 ",\"type\":\"%s\",\"period\":\"%s\"",
                 intent->first, intent->last, intent->records, extensions[intent->layout.type],
                 period_names[intent->layout.period]);
+    strbuf_addf(&text, ",\"epoch\":%" PRId32 ",\"tag\":\"%" PRIx64 "\"", intent->leader_epoch, intent->tag);
 
     if (intent->layout.type == OBJECT_CONFLUENT) {
         strbuf_addf(&text, ",\"time\":%" PRId64 ",\"starts\":[", intent->time_ms);
@@ -112,6 +114,11 @@ static bool read_intent(const struct jvalue *json, struct range_intent *intent) 
     int period = find_name(period_names, jvalue_get(json, "period"));
     if (type < 0 || period < 0) return false;
     if (type == OBJECT_CONFLUENT && !read_starts(json, intent)) return false;
+
+    int64_t epoch = -1;
+    jvalue_integer(jvalue_get(json, "epoch"), -1, INT32_MAX, &epoch);
+    intent->leader_epoch = (int32_t)epoch;
+    intent->tag = strtoull(jvalue_text(jvalue_get(json, "tag")) ?: "", NULL, 16);
 
     intent->layout = (struct object_layout){(enum object_type)type, (enum object_period)period};
     return jvalue_integer(jvalue_get(json, "first"), 0, INT64_MAX, &intent->first) &&

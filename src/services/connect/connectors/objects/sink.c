@@ -11,9 +11,10 @@
  *   - A task that has lost the partition fails at step 2. If it has passed that step, it writes what its
  *     successor writes too.
  *   - The objects that a successor finds are the range's own, because of step 1, and it keeps them. Retention
- *     or compaction may have removed some of their records since.
- *   - A name that is taken at step 1 belongs to other records: the offsets have been reset, or the topic has
- *     been created again. The task fails, and no object is replaced. */
+ *     or compaction may have removed some of their records since. If the log has been cut within the range, the
+ *     intent's epoch shows it, and the successor begins at step 1.
+ *   - A name that is taken at step 1 belongs to other records: the offsets have been reset, the log has been
+ *     cut, or the topic has been created again. The task fails, and no object is replaced. */
 #include <inttypes.h>
 
 #include "base/io/clock.h"
@@ -61,10 +62,11 @@ static int fail_name_taken(struct object_sink *sink, struct partition *partition
                            struct connect_error *error) {
     int err = commit(sink, partition, partition->range.held.first, "", error);
     if (err) return err;
-    return connect_fail(error, OE_INVALID,
-                        "An object is never replaced. After a reset of the offsets, or for a topic that was "
-                        "created again, set another topics.dir or move the earlier objects away: %s",
-                        why);
+    return connect_fail(
+        error, OE_INVALID,
+        "An object is never replaced. After a reset of the offsets, or for a topic that was "
+        "truncated or created again, set another topics.dir or move the earlier objects away: %s",
+        why);
 }
 
 static int upload_object(struct object_sink *sink, struct object *object, struct strbuf *why) {
@@ -127,9 +129,18 @@ static int commit_intent(struct object_sink *sink, struct partition *partition, 
     return err;
 }
 
+/* Has the range other records than those for which the predecessor has committed the intent? */
+static bool is_of_other_history(const struct range_intent *held, const struct range_intent *intent) {
+    if (!held->records || held->leader_epoch < 0 || intent->leader_epoch < 0) return false;
+    if (held->leader_epoch == intent->leader_epoch) return tags_contradict(held->tag, intent->tag);
+    return held->leader_epoch > intent->leader_epoch || held->last == intent->last;
+}
+
 static int close_range(struct object_sink *sink, struct partition *partition, struct connect_error *error) {
     struct range *range = &partition->range;
     int err = 0;
+    if (partition->has_intent && is_of_other_history(&range->held, &partition->intent))
+        partition->has_intent = false;
 
     /* Before the intent, which would hold a user to a range that is too large to be encoded. */
     for (int i = 0; !err && i < range->objects.n; i++)
@@ -224,6 +235,8 @@ static int append_record(struct object_sink *sink, struct partition *partition,
     if (!sink->writer->append(sink->writer, staged))
         return connect_fail(error, OE_AGAIN, "There is no memory for an object.");
     held->last = offset;
+    held->leader_epoch = staged->record->origin.leader_epoch;
+    held->tag = staged->record->origin.tag;
     held->records++;
     sink->buffered += staged->bytes;
     return 0;

@@ -295,11 +295,16 @@ static int start_sink(struct sink_task *task, const struct connect_config *confi
     return 0;
 }
 
+static bool sends_deletes(const struct connect_config *config) {
+    return connect_config_choice(config, "behavior.on.null.values") == HTTP_NULLS_DELETE;
+}
+
 const struct connect_sink confluent_http_sink = {
     .plugin = {CONNECT_SINK, "io.confluent.connect.http.HttpSinkConnector",
                "Sends records to an HTTP server, with the keys of Confluent's sink", confluent_http_keys,
                confluent_http_validate, .review = confluent_http_review},
     .task_class = "io.confluent.connect.http.HttpSinkTask",
+    .applies_tombstones = sends_deletes,
     .commits_itself = true,
     .start = start_sink,
     .assign = assign_partitions,

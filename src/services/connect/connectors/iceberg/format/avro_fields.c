@@ -13,15 +13,15 @@ enum { PLAN_MAX = 16 << 20, LIST_MAX = 16 << 20 };
 
 #define MEMBER(type, record, field) (*(type *)((char *)(record) + (field)->offset))
 
-static bool is_number(const struct avro_field *field) { return field->kind <= FIELD_LONG; }
+static bool is_number(const struct avro_field *field) { return field->kind <= KIND_LONG; }
 
 void avro_fields_clear(const struct avro_field *fields, void *record) {
     for (const struct avro_field *field = fields; field->name; field++) {
         if (is_number(field))
             MEMBER(int64_t, record, field) = ICEBERG_NULL;
-        else if (field->kind == FIELD_STRING)
+        else if (field->kind == KIND_STRING)
             MEMBER(const char *, record, field) = NULL;
-        else if (field->kind == FIELD_RECORD)
+        else if (field->kind == KIND_RECORD)
             avro_fields_clear(field->fields, record);
         else
             MEMBER(struct kbytes, record, field) = KBYTES_NULL;
@@ -49,22 +49,22 @@ static void write_field_types(const struct avro_field *fields, struct strbuf *ou
 static void write_type(const struct avro_field *field, struct strbuf *out) {
     const struct avro_field *inner = field->fields;
     switch (field->kind) {
-    case FIELD_BOOLEAN: strbuf_adds(out, "\"boolean\""); break;
-    case FIELD_INT: strbuf_adds(out, "\"int\""); break;
-    case FIELD_DATE: strbuf_adds(out, "{\"type\":\"int\",\"logicalType\":\"date\"}"); break;
-    case FIELD_LONG: strbuf_adds(out, "\"long\""); break;
-    case FIELD_STRING: strbuf_adds(out, "\"string\""); break;
-    case FIELD_BYTES: strbuf_adds(out, "\"bytes\""); break;
-    case FIELD_RECORD:
+    case KIND_BOOLEAN: strbuf_adds(out, "\"boolean\""); break;
+    case KIND_INT: strbuf_adds(out, "\"int\""); break;
+    case KIND_DATE: strbuf_adds(out, "{\"type\":\"int\",\"logicalType\":\"date\"}"); break;
+    case KIND_LONG: strbuf_adds(out, "\"long\""); break;
+    case KIND_STRING: strbuf_adds(out, "\"string\""); break;
+    case KIND_BYTES: strbuf_adds(out, "\"bytes\""); break;
+    case KIND_RECORD:
         strbuf_addf(out, "{\"name\":\"r%d\"", field->id);
         write_field_types(inner, out);
         break;
-    case FIELD_LIST:
+    case KIND_LIST:
         strbuf_addf(out, "{\"type\":\"array\",\"element-id\":%d,\"items\":", inner->id);
         write_type(inner, out);
         strbuf_adds(out, "}");
         break;
-    case FIELD_MAP:
+    case KIND_MAP:
         strbuf_addf(out, "{\"type\":\"array\",\"logicalType\":\"map\",\"items\":{\"name\":\"k%d_v%d\"",
                     inner[0].id, inner[1].id);
         write_field_types(inner, out);
@@ -79,23 +79,23 @@ static bool begin_value(const struct avro_field *field, bool is_null, struct str
 }
 
 static void write_field(const struct avro_field *field, const void *record, struct strbuf *out) {
-    if (field->kind == FIELD_RECORD) {
+    if (field->kind == KIND_RECORD) {
         avro_fields_write(field->fields, record, out);
     } else if (is_number(field)) {
         int64_t number = MEMBER(int64_t, record, field);
         if (!begin_value(field, number == ICEBERG_NULL, out)) return;
-        if (field->kind == FIELD_BOOLEAN)
+        if (field->kind == KIND_BOOLEAN)
             strbuf_add(out, &(uint8_t){number != 0}, 1);
         else
             avro_add_long(out, number == ICEBERG_NULL ? 0 : number);
-    } else if (field->kind == FIELD_STRING) {
+    } else if (field->kind == KIND_STRING) {
         const char *text = MEMBER(const char *, record, field);
         if (begin_value(field, !text, out)) avro_add_bytes(out, text, strlen(text ?: ""));
     } else {
         struct kbytes bytes = MEMBER(struct kbytes, record, field);
         if (!begin_value(field, bytes.len < 0, out)) return;
         ASSERT(bytes.len >= 0);
-        if (field->kind == FIELD_BYTES) avro_add_long(out, bytes.len);
+        if (field->kind == KIND_BYTES) avro_add_long(out, bytes.len);
         if (bytes.len) strbuf_add(out, bytes.p, (size_t)bytes.len);
     }
 }
@@ -148,12 +148,12 @@ static const struct avro_type *without_null(const struct avro_type *type) {
 
 static bool has_type(const struct avro_field *field, const struct avro_type *type) {
     switch (field->kind) {
-    case FIELD_BOOLEAN: return type->kind == AVRO_BOOLEAN;
-    case FIELD_STRING: return type->kind == AVRO_STRING;
-    case FIELD_BYTES: return type->kind == AVRO_BYTES;
-    case FIELD_RECORD: return type->kind == AVRO_RECORD;
-    case FIELD_LIST:
-    case FIELD_MAP: return type->kind == AVRO_ARRAY;
+    case KIND_BOOLEAN: return type->kind == AVRO_BOOLEAN;
+    case KIND_STRING: return type->kind == AVRO_STRING;
+    case KIND_BYTES: return type->kind == AVRO_BYTES;
+    case KIND_RECORD: return type->kind == AVRO_RECORD;
+    case KIND_LIST:
+    case KIND_MAP: return type->kind == AVRO_ARRAY;
     default: return type->kind == AVRO_INT || type->kind == AVRO_LONG;
     }
 }
@@ -169,7 +169,7 @@ static bool find_field(struct decoder *decoder, const struct avro_member *member
         return false;
 
     while (fields->name && fields->id != id) fields++;
-    bool is_wanted = fields->name && !(decoder->reading->skips_lists && fields->kind >= FIELD_LIST);
+    bool is_wanted = fields->name && !(decoder->reading->skips_lists && fields->kind >= KIND_LIST);
     *found = is_wanted ? fields : NULL;
     return true;
 }
@@ -185,9 +185,9 @@ static bool make_plan(struct decoder *decoder, const struct avro_member *stored,
 
     plan->inner = arena_calloc(&decoder->plans, type->count + 1, sizeof *plan->inner);
     if (!plan->inner) return false;
-    if (field->kind == FIELD_LIST) return make_plan(decoder, type->members, field->fields, plan->inner);
-    if (field->kind == FIELD_MAP) {
-        const struct avro_field entry = {.kind = FIELD_RECORD, .fields = field->fields};
+    if (field->kind == KIND_LIST) return make_plan(decoder, type->members, field->fields, plan->inner);
+    if (field->kind == KIND_MAP) {
+        const struct avro_field entry = {.kind = KIND_RECORD, .fields = field->fields};
         const struct avro_field *kept = arena_memdup(&decoder->plans, &entry, sizeof entry);
         return kept && make_plan(decoder, type->members, kept, plan->inner);
     }
@@ -235,8 +235,8 @@ static bool is_complete(const struct avro_field *fields, const struct avro_item 
     for (const struct avro_field *field = fields; field->name; field++) {
         if (field->is_optional) continue;
         if (is_number(field) && MEMBER(int64_t, item, field) == ICEBERG_NULL) return false;
-        if (field->kind == FIELD_BYTES && MEMBER(struct kbytes, item, field).len < 0) return false;
-        if (field->kind == FIELD_RECORD && !is_complete(field->fields, item)) return false;
+        if (field->kind == KIND_BYTES && MEMBER(struct kbytes, item, field).len < 0) return false;
+        if (field->kind == KIND_RECORD && !is_complete(field->fields, item)) return false;
     }
     return true;
 }
@@ -277,15 +277,15 @@ static void read_value(struct decoder *decoder, const struct plan *plan, void *r
     if (stored->kind == AVRO_UNION && stored->members[read_long(decoder)].kind == AVRO_NULL) return;
 
     switch (field->kind) {
-    case FIELD_BOOLEAN: MEMBER(int64_t, record, field) = *decoder->at++; break;
-    case FIELD_STRING: MEMBER(const char *, record, field) = (const char *)read_bytes(decoder).p; break;
-    case FIELD_BYTES: MEMBER(struct kbytes, record, field) = read_bytes(decoder); break;
-    case FIELD_LIST:
-    case FIELD_MAP: MEMBER(struct kbytes, record, field) = read_items(decoder, plan); break;
-    case FIELD_RECORD:
+    case KIND_BOOLEAN: MEMBER(int64_t, record, field) = *decoder->at++; break;
+    case KIND_STRING: MEMBER(const char *, record, field) = (const char *)read_bytes(decoder).p; break;
+    case KIND_BYTES: MEMBER(struct kbytes, record, field) = read_bytes(decoder); break;
+    case KIND_LIST:
+    case KIND_MAP: MEMBER(struct kbytes, record, field) = read_items(decoder, plan); break;
+    case KIND_RECORD:
         for (uint32_t i = 0; i < plan->type->count; i++) read_value(decoder, &plan->inner[i], record);
         break;
-    case FIELD_LONG: MEMBER(int64_t, record, field) = read_long(decoder); break;
+    case KIND_LONG: MEMBER(int64_t, record, field) = read_long(decoder); break;
     default: MEMBER(int64_t, record, field) = read_int(decoder);
     }
 }
@@ -293,7 +293,7 @@ static void read_value(struct decoder *decoder, const struct plan *plan, void *r
 static int read_records(struct decoder *decoder, struct avro_container_reader *reader,
                         struct schema_problem *why) {
     const struct avro_fields_reading *reading = decoder->reading;
-    const struct avro_field root = {.kind = FIELD_RECORD, .fields = reading->fields};
+    const struct avro_field root = {.kind = KIND_RECORD, .fields = reading->fields};
     struct plan plan;
     if (!make_plan(decoder, &avro_of(reader->schema)->root, &root, &plan))
         return schema_refuse(why, OE_MALFORMED, "its fields do not have Iceberg's ids and types");

@@ -11,18 +11,18 @@
 
 enum avro_field_kind {
     /* The member is an int64_t, or ICEBERG_NULL. */
-    FIELD_BOOLEAN,
-    FIELD_INT,
-    FIELD_DATE,
-    FIELD_LONG,
+    KIND_BOOLEAN,
+    KIND_INT,
+    KIND_DATE,
+    KIND_LONG,
 
-    FIELD_STRING, /* a const char *, or NULL */
-    FIELD_RECORD, /* no member: its fields are in the same struct */
+    KIND_STRING, /* a const char *, or NULL */
+    KIND_RECORD, /* no member: its fields are in the same struct */
 
     /* A struct kbytes. Lists and maps stay encoded, since the sink only passes them on. */
-    FIELD_BYTES,
-    FIELD_LIST, /* `fields` has the element */
-    FIELD_MAP,  /* `fields` has the key and the value */
+    KIND_BYTES,
+    KIND_LIST, /* `fields` has the element */
+    KIND_MAP,  /* `fields` has the key and the value */
 };
 
 /* The struct for the fields beneath a list or a map. */

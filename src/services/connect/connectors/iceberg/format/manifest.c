@@ -22,69 +22,69 @@ enum { REQUIRED, OPTIONAL };
 #define FIELDS(...) (const struct avro_field[]){__VA_ARGS__, {0}}
 
 #define BY_COLUMN(key_id, kind, member) \
-    FIELDS({key_id, "key", FIELD_INT, REQUIRED, IN_ITEM(numbers[0])}, \
+    FIELDS({key_id, "key", KIND_INT, REQUIRED, IN_ITEM(numbers[0])}, \
            {(key_id) + 1, "value", kind, REQUIRED, IN_ITEM(member)})
-#define COUNTS(key_id) BY_COLUMN(key_id, FIELD_LONG, numbers[1])
-#define BOUNDS(key_id) BY_COLUMN(key_id, FIELD_BYTES, bytes[0])
+#define COUNTS(key_id) BY_COLUMN(key_id, KIND_LONG, numbers[1])
+#define BOUNDS(key_id) BY_COLUMN(key_id, KIND_BYTES, bytes[0])
 #define NUMBERS(id, kind) FIELDS({id, "element", kind, REQUIRED, IN_ITEM(numbers[0])})
 
 enum { PARTITION_ROW = 3, FILE_ROW = 4 };
 
 static const struct avro_field file_fields[] = {
-    {134, "content",              FIELD_INT,    REQUIRED, IN_FILE(content)},
-    {100, "file_path",            FIELD_STRING, REQUIRED, IN_FILE(url)},
-    {101, "file_format",          FIELD_STRING, REQUIRED, IN_FILE(format)},
-    [PARTITION_ROW] = {102, "partition", FIELD_RECORD},
-    {103, "record_count",         FIELD_LONG,   REQUIRED, IN_FILE(rows)},
-    {104, "file_size_in_bytes",   FIELD_LONG,   REQUIRED, IN_FILE(bytes)},
-    {108, "column_sizes",         FIELD_MAP,    OPTIONAL, IN_FILE(column_sizes), COUNTS(117)},
-    {109, "value_counts",         FIELD_MAP,    OPTIONAL, IN_FILE(value_counts), COUNTS(119)},
-    {110, "null_value_counts",    FIELD_MAP,    OPTIONAL, IN_FILE(null_counts), COUNTS(121)},
-    {137, "nan_value_counts",     FIELD_MAP,    OPTIONAL, IN_FILE(nan_counts), COUNTS(138)},
-    {125, "lower_bounds",         FIELD_MAP,    OPTIONAL, IN_FILE(lower_bounds), BOUNDS(126)},
-    {128, "upper_bounds",         FIELD_MAP,    OPTIONAL, IN_FILE(upper_bounds), BOUNDS(129)},
-    {131, "key_metadata",         FIELD_BYTES,  OPTIONAL, IN_FILE(key_metadata)},
-    {132, "split_offsets",        FIELD_LIST,   OPTIONAL, IN_FILE(split_offsets), NUMBERS(133, FIELD_LONG)},
-    {135, "equality_ids",         FIELD_LIST,   OPTIONAL, IN_FILE(equality_ids), NUMBERS(136, FIELD_INT)},
-    {140, "sort_order_id",        FIELD_INT,    OPTIONAL, IN_FILE(sort_order_id)},
-    {143, "referenced_data_file", FIELD_STRING, OPTIONAL, IN_FILE(referenced_file)},
+    {134, "content",              KIND_INT,    REQUIRED, IN_FILE(content)},
+    {100, "file_path",            KIND_STRING, REQUIRED, IN_FILE(url)},
+    {101, "file_format",          KIND_STRING, REQUIRED, IN_FILE(format)},
+    [PARTITION_ROW] = {102, "partition", KIND_RECORD},
+    {103, "record_count",         KIND_LONG,   REQUIRED, IN_FILE(rows)},
+    {104, "file_size_in_bytes",   KIND_LONG,   REQUIRED, IN_FILE(bytes)},
+    {108, "column_sizes",         KIND_MAP,    OPTIONAL, IN_FILE(column_sizes), COUNTS(117)},
+    {109, "value_counts",         KIND_MAP,    OPTIONAL, IN_FILE(value_counts), COUNTS(119)},
+    {110, "null_value_counts",    KIND_MAP,    OPTIONAL, IN_FILE(null_counts), COUNTS(121)},
+    {137, "nan_value_counts",     KIND_MAP,    OPTIONAL, IN_FILE(nan_counts), COUNTS(138)},
+    {125, "lower_bounds",         KIND_MAP,    OPTIONAL, IN_FILE(lower_bounds), BOUNDS(126)},
+    {128, "upper_bounds",         KIND_MAP,    OPTIONAL, IN_FILE(upper_bounds), BOUNDS(129)},
+    {131, "key_metadata",         KIND_BYTES,  OPTIONAL, IN_FILE(key_metadata)},
+    {132, "split_offsets",        KIND_LIST,   OPTIONAL, IN_FILE(split_offsets), NUMBERS(133, KIND_LONG)},
+    {135, "equality_ids",         KIND_LIST,   OPTIONAL, IN_FILE(equality_ids), NUMBERS(136, KIND_INT)},
+    {140, "sort_order_id",        KIND_INT,    OPTIONAL, IN_FILE(sort_order_id)},
+    {143, "referenced_data_file", KIND_STRING, OPTIONAL, IN_FILE(referenced_file)},
     {0},
 };
 
 static const struct avro_field entry_fields[] = {
-    {0, "status",               FIELD_INT,  REQUIRED, IN_FILE(status)},
-    {1, "snapshot_id",          FIELD_LONG, OPTIONAL, IN_FILE(snapshot_id)},
-    {3, "sequence_number",      FIELD_LONG, OPTIONAL, IN_FILE(sequence)},
-    {4, "file_sequence_number", FIELD_LONG, OPTIONAL, IN_FILE(file_sequence)},
-    [FILE_ROW] = {2, "data_file", FIELD_RECORD},
+    {0, "status",               KIND_INT,  REQUIRED, IN_FILE(status)},
+    {1, "snapshot_id",          KIND_LONG, OPTIONAL, IN_FILE(snapshot_id)},
+    {3, "sequence_number",      KIND_LONG, OPTIONAL, IN_FILE(sequence)},
+    {4, "file_sequence_number", KIND_LONG, OPTIONAL, IN_FILE(file_sequence)},
+    [FILE_ROW] = {2, "data_file", KIND_RECORD},
     {0},
 };
 
 static const struct avro_field summary_fields[] = {
-    {509, "contains_null", FIELD_BOOLEAN, REQUIRED, IN_ITEM(numbers[0])},
-    {518, "contains_nan",  FIELD_BOOLEAN, OPTIONAL, IN_ITEM(numbers[1])},
-    {510, "lower_bound",   FIELD_BYTES,   OPTIONAL, IN_ITEM(bytes[0])},
-    {511, "upper_bound",   FIELD_BYTES,   OPTIONAL, IN_ITEM(bytes[1])},
+    {509, "contains_null", KIND_BOOLEAN, REQUIRED, IN_ITEM(numbers[0])},
+    {518, "contains_nan",  KIND_BOOLEAN, OPTIONAL, IN_ITEM(numbers[1])},
+    {510, "lower_bound",   KIND_BYTES,   OPTIONAL, IN_ITEM(bytes[0])},
+    {511, "upper_bound",   KIND_BYTES,   OPTIONAL, IN_ITEM(bytes[1])},
     {0},
 };
 
 static const struct avro_field list_fields[] = {
-    {500, "manifest_path",        FIELD_STRING, REQUIRED, IN_LIST(url)},
-    {501, "manifest_length",      FIELD_LONG,   REQUIRED, IN_LIST(bytes)},
-    {502, "partition_spec_id",    FIELD_INT,    REQUIRED, IN_LIST(spec_id)},
-    {517, "content",              FIELD_INT,    REQUIRED, IN_LIST(has_deletes)},
-    {515, "sequence_number",      FIELD_LONG,   REQUIRED, IN_LIST(sequence)},
-    {516, "min_sequence_number",  FIELD_LONG,   REQUIRED, IN_LIST(min_sequence)},
-    {503, "added_snapshot_id",    FIELD_LONG,   REQUIRED, IN_LIST(snapshot_id)},
-    {504, "added_files_count",    FIELD_INT,    REQUIRED, IN_LIST(files[ICEBERG_ADDED])},
-    {505, "existing_files_count", FIELD_INT,    REQUIRED, IN_LIST(files[ICEBERG_EXISTING])},
-    {506, "deleted_files_count",  FIELD_INT,    REQUIRED, IN_LIST(files[ICEBERG_DELETED])},
-    {512, "added_rows_count",     FIELD_LONG,   REQUIRED, IN_LIST(rows[ICEBERG_ADDED])},
-    {513, "existing_rows_count",  FIELD_LONG,   REQUIRED, IN_LIST(rows[ICEBERG_EXISTING])},
-    {514, "deleted_rows_count",   FIELD_LONG,   REQUIRED, IN_LIST(rows[ICEBERG_DELETED])},
-    {507, "partitions",           FIELD_LIST,   OPTIONAL, IN_LIST(partitions),
-     FIELDS({508, "element", FIELD_RECORD, .fields = summary_fields})},
-    {519, "key_metadata",         FIELD_BYTES,  OPTIONAL, IN_LIST(key_metadata)},
+    {500, "manifest_path",        KIND_STRING, REQUIRED, IN_LIST(url)},
+    {501, "manifest_length",      KIND_LONG,   REQUIRED, IN_LIST(bytes)},
+    {502, "partition_spec_id",    KIND_INT,    REQUIRED, IN_LIST(spec_id)},
+    {517, "content",              KIND_INT,    REQUIRED, IN_LIST(has_deletes)},
+    {515, "sequence_number",      KIND_LONG,   REQUIRED, IN_LIST(sequence)},
+    {516, "min_sequence_number",  KIND_LONG,   REQUIRED, IN_LIST(min_sequence)},
+    {503, "added_snapshot_id",    KIND_LONG,   REQUIRED, IN_LIST(snapshot_id)},
+    {504, "added_files_count",    KIND_INT,    REQUIRED, IN_LIST(files[ICEBERG_ADDED])},
+    {505, "existing_files_count", KIND_INT,    REQUIRED, IN_LIST(files[ICEBERG_EXISTING])},
+    {506, "deleted_files_count",  KIND_INT,    REQUIRED, IN_LIST(files[ICEBERG_DELETED])},
+    {512, "added_rows_count",     KIND_LONG,   REQUIRED, IN_LIST(rows[ICEBERG_ADDED])},
+    {513, "existing_rows_count",  KIND_LONG,   REQUIRED, IN_LIST(rows[ICEBERG_EXISTING])},
+    {514, "deleted_rows_count",   KIND_LONG,   REQUIRED, IN_LIST(rows[ICEBERG_DELETED])},
+    {507, "partitions",           KIND_LIST,   OPTIONAL, IN_LIST(partitions),
+     FIELDS({508, "element", KIND_RECORD, .fields = summary_fields})},
+    {519, "key_metadata",         KIND_BYTES,  OPTIONAL, IN_LIST(key_metadata)},
     {0},
 };
 /* clang-format on */
@@ -109,7 +109,7 @@ static void lay_out_entries(const struct iceberg_spec *spec, struct entry_layout
     bool is_day = spec->period == PERIOD_DAY;
     layout->partition[0] = (struct avro_field){
         spec->field_id, is_day ? ICEBERG_TIMESTAMP_COLUMN "_day" : ICEBERG_TIMESTAMP_COLUMN "_hour",
-        is_day ? FIELD_DATE : FIELD_INT, OPTIONAL, IN_FILE(partition)};
+        is_day ? KIND_DATE : KIND_INT, OPTIONAL, IN_FILE(partition)};
 }
 
 /* ---- new files ---- */
@@ -168,38 +168,6 @@ void iceberg_file_set_metrics(struct iceberg_file *file, const struct iceberg_co
     file->nan_counts = finish_items(&nans, arena);
     file->lower_bounds = finish_items(&lower, arena);
     file->upper_bounds = finish_items(&upper, arena);
-}
-
-/* ---- bounds ---- */
-
-static int64_t take_long(struct kbytes *rest) {
-    int64_t number = 0;
-    int32_t len = get_varlong(rest->p, rest->p + rest->len, &number);
-    *rest = (struct kbytes){rest->p + len, rest->len - len};
-    return number;
-}
-
-/* The map is well-formed, because this file or avro_fields.c has encoded it. */
-static int64_t find_long_bound(struct kbytes map, int32_t column_id, int64_t otherwise) {
-    while (map.len > 0)
-        for (int64_t entries = take_long(&map); entries > 0; entries--) {
-            int64_t id = take_long(&map);
-            int32_t len = (int32_t)take_long(&map);
-            ASSERT(len >= 0 && len <= map.len);
-
-            uint64_t bound;
-            if (id == column_id && len == sizeof bound) {
-                memcpy(&bound, map.p, sizeof bound);
-                return (int64_t)le64toh(bound);
-            }
-            map = (struct kbytes){map.p + len, map.len - len};
-        }
-    return otherwise;
-}
-
-bool iceberg_file_may_hold(const struct iceberg_file *file, int32_t column_id, struct iceberg_range range) {
-    return find_long_bound(file->lower_bounds, column_id, INT64_MIN) <= range.highest &&
-           find_long_bound(file->upper_bounds, column_id, INT64_MAX) >= range.lowest;
 }
 
 /* ---- writing ---- */

@@ -58,13 +58,6 @@ struct iceberg_file iceberg_file_new(enum iceberg_content content, const char *u
 void iceberg_file_set_metrics(struct iceberg_file *file, const struct iceberg_column_metrics *metrics, int n,
                               struct arena *arena);
 
-struct iceberg_range {
-    int64_t lowest, highest; /* both belong to it */
-};
-
-/* Do the file's bounds allow a value of this range in a column of longs or timestamps? Missing bounds do. */
-bool iceberg_file_may_hold(const struct iceberg_file *file, int32_t column_id, struct iceberg_range range);
-
 /* The schema and the spec of the snapshot that is being written. */
 struct iceberg_manifest_header {
     const char *schema; /* JSON */

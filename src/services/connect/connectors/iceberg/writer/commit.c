@@ -50,7 +50,7 @@ int iceberg_writer_read_position(struct iceberg_writer *writer, struct connect_e
                             position->upserts ? "true" : "false");
 
     while (position->partitions.n < writer->partitions_n)
-        vec_push(&position->partitions, sink_bookmark_at(0, -1));
+        vec_push(&position->partitions, reader_position_at(0, -1));
     return 0;
 }
 
@@ -178,7 +178,7 @@ static int follow_table(struct iceberg_writer *writer, const struct commit *comm
 
     int err = 0;
     if (!kstr_is(stored, commit->position))
-        iceberg_writer_doubt_position(writer);
+        writer->must_seek = true;
     else if (is_head && (commit->upserts.keys || commit->upserts.truncates))
         err = iceberg_key_index_follow_upserts(&writer->index, table, &commit->upserts, error);
 

@@ -3,7 +3,8 @@
  *   the table                       the writer
  *   is missing, or has no position  begins where auto.offset.reset says
  *   has this topic's id             goes on at the table's offsets, unless a log has been cut (align.c)
- *   has another id                  does what iceberg.on-new-topic says
+ *   has another id                  does what iceberg.on-new-topic says. After `ottla cluster resume`, it goes on
+ *                                   if the topic is a copy
  */
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/status.h"
@@ -70,7 +71,8 @@ static int follow_new_topic(struct iceberg_writer *writer, const struct sink_pos
     uuid_format(&position->topic_id, old_id);
     uuid_format(&writer->topic_id, new_id);
 
-    if (choice == NEW_TOPIC_FAIL)
+    struct connect_task *task = writer->table.task;
+    if (choice == NEW_TOPIC_FAIL && !task->is_resumed_on(task, &writer->topic_id))
         return connect_fail(error, OE_INVALID,
                             "It was written from a topic %s with the id %s, but that topic now has the id "
                             "%s. Set " ICEBERG_ON_NEW_TOPIC
@@ -92,7 +94,7 @@ static int follow_new_topic(struct iceberg_writer *writer, const struct sink_pos
     position->topic_id = writer->topic_id;
     position->partitions.n = writer->partitions_n;
     if (choice == NEW_TOPIC_RESTART) return iceberg_writer_start_position(writer, false, error);
-    return iceberg_writer_align(writer, true, error);
+    return iceberg_writer_follow_copy(writer, error);
 }
 
 /* ---- the whole ---- */
@@ -129,12 +131,6 @@ int iceberg_writer_resume(struct iceberg_writer *writer, const struct sink_posit
     bool is_same_topic = uuid_equal(&writer->topic_id, &assigned->topic_id) && writer->partitions_n == n;
     writer->must_seek = true;
     writer->show_at_ms = 0;
-
-    for (int i = 0; is_same_topic && i < n; i++) {
-        writer->needs_check.at[i] |= assigned[i].needs_check;
-        if (assigned[i].needs_check) writer->align_at_ms = 0;
-    }
-
     if (is_same_topic) return 0;
 
     int err = iceberg_writer_commit(writer, error);
@@ -142,6 +138,5 @@ int iceberg_writer_resume(struct iceberg_writer *writer, const struct sink_posit
 
     writer->topic_id = assigned->topic_id;
     writer->partitions_n = n;
-    iceberg_writer_doubt_position(writer);
     return load_position(writer, assigned, error);
 }

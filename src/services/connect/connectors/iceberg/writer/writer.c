@@ -20,7 +20,6 @@ struct iceberg_writer *iceberg_writer_create(struct sink_task *task, const struc
 void iceberg_writer_close(struct iceberg_writer *writer) {
     vec_free(&writer->stored_offsets);
     free(writer->status);
-    vec_free(&writer->needs_check);
     iceberg_position_free(&writer->position);
     iceberg_batch_free(&writer->batch);
     free(writer->base.position);
@@ -42,8 +41,12 @@ static void note_progress(struct iceberg_writer *writer) {
 }
 
 void iceberg_writer_pass(struct iceberg_writer *writer, const struct connect_record *record) {
-    writer->task->move_bookmark(writer->task, record,
-                                &writer->position.partitions.at[record->origin.partition]);
+    const struct connect_origin *origin = &record->origin;
+    struct reader_position *position = &writer->position.partitions.at[origin->partition];
+    ASSERT(origin->offset >= position->offset);
+
+    reader_position_enter(position, (struct epoch_start){origin->offset, origin->leader_epoch, origin->tag});
+    position->offset = origin->offset + 1;
     note_progress(writer);
 }
 
@@ -65,9 +68,6 @@ int iceberg_writer_add(struct iceberg_writer *writer, const struct connect_recor
                        struct connect_error *error) {
     ASSERT(record->origin.partition < writer->partitions_n);
     if (writer->must_seek) return 0;
-    if (record->origin.offset < writer->position.partitions.at[record->origin.partition].offset)
-        return connect_fail(error, OE_AGAIN, "Partition %d of its topic has been truncated.",
-                            record->origin.partition);
 
     bool is_left_out = !record->topic;
     if (!is_left_out) {
@@ -87,28 +87,26 @@ int iceberg_writer_add(struct iceberg_writer *writer, const struct connect_recor
 
 /* ---- ticks ---- */
 
-/* Moves past what never reaches the sink: markers, and aborted or deleted records. */
-static void pass_gaps(struct iceberg_writer *writer) {
+/* The task's positions know more than records tell, and have passed what never reaches the sink: markers, and
+ * aborted or deleted records. */
+static void take_task_positions(struct iceberg_writer *writer) {
     for (int i = 0; i < writer->partitions_n; i++) {
-        struct sink_bookmark *partition = &writer->position.partitions.at[i];
-        int64_t next = writer->task->next_offset(writer->task, writer->topic, i);
-        if (next <= partition->offset) continue;
+        struct reader_position *partition = &writer->position.partitions.at[i];
+        const struct reader_position *next = writer->task->next_position(writer->task, writer->topic, i);
+        if (!next || next->offset < partition->offset) continue;
 
-        partition->gap += next - partition->offset;
-        partition->offset = next;
-        note_progress(writer);
+        if (next->offset > partition->offset) note_progress(writer);
+        *partition = *next;
     }
 }
 
 int iceberg_writer_tick(struct iceberg_writer *writer, struct connect_error *error) {
-    if (!writer->must_seek) pass_gaps(writer);
+    if (!writer->must_seek) take_task_positions(writer);
     int err = clock_mono_ms() >= writer->due_ms ? iceberg_writer_commit(writer, error) : 0;
-    if (!err && clock_mono_ms() >= writer->align_at_ms) err = iceberg_writer_align(writer, false, error);
     if (err) return err;
 
     for (int i = 0; writer->must_seek && i < writer->partitions_n; i++)
-        writer->task->seek(writer->task, writer->topic, i,
-                           writer->needs_check.at[i] ? -1 : writer->position.partitions.at[i].offset);
+        writer->task->seek(writer->task, writer->topic, i, &writer->position.partitions.at[i]);
     writer->must_seek = false;
     return 0;
 }

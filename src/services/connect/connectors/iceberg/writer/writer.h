@@ -38,10 +38,6 @@ struct iceberg_writer {
     bool has_new_misfits;
     bool must_seek; /* the task is not reading from `position`, so its records are ignored */
 
-    /* A partition is not read while its position has yet to be compared with its log. */
-    VEC(bool) needs_check;
-    int64_t align_at_ms; /* monotonic time of the next comparison; INT64_MAX: none is needed */
-
     /* What users are shown: the table as it was last loaded. */
     char *status;
     VEC(int64_t) stored_offsets;
@@ -94,22 +90,11 @@ int iceberg_writer_resume(struct iceberg_writer *writer, const struct sink_posit
 
 /* Sets the position to the start or the end of the logs. */
 int iceberg_writer_start_position(struct iceberg_writer *writer, bool at_end, struct connect_error *error);
-/* Lets every partition need a check. */
-void iceberg_writer_doubt_position(struct iceberg_writer *writer);
-/* Moves the position back where a log has earlier records that the table lacks, and makes a commit due.
- * has_new_id: the position was made in a topic with another id. */
-int iceberg_writer_align(struct iceberg_writer *writer, bool has_new_id, struct connect_error *error);
-
-/* ---- compare.c ---- */
-
-struct iceberg_comparison {
-    int64_t last_match; /* the offset of the last record that is a row; -1: none was found */
-    bool has_conflict;  /* a later record differs from a row with its offset */
-};
-
-/* The table must be loaded, and the batch empty. The writer can still be used after OE_UNVERIFIED (ask again
- * later) and after OE_INVALID (the search cannot be finished, and *result has what it has shown). */
-int iceberg_writer_compare(struct iceberg_writer *writer, struct sink_log_range range,
-                           struct iceberg_comparison *result, struct connect_error *error);
+/* As follow_cut of struct connect_sink. It commits the batch, and then the position that it goes back to. */
+int iceberg_writer_follow_cut(struct iceberg_writer *writer, int partition,
+                              const struct position_check *check, struct connect_error *error);
+/* The position was made in a topic with another id. It stays where this topic has the same history, and goes back
+ * where that is known to end. Otherwise iceberg.on-new-topic decides. */
+int iceberg_writer_follow_copy(struct iceberg_writer *writer, struct connect_error *error);
 
 #endif

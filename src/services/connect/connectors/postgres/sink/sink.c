@@ -378,6 +378,10 @@ static void sink_validate(const struct connect_config *config, const struct conn
     pgsink_settings_free(&settings);
 }
 
+static bool applies_tombstones(const struct connect_config *config) {
+    return connect_config_bool(config, "delete.enabled");
+}
+
 const struct connect_sink postgres_sink = {
     .plugin = {.kind = CONNECT_SINK,
                .class_name = "io.debezium.connector.jdbc.JdbcSinkConnector",
@@ -386,6 +390,7 @@ const struct connect_sink postgres_sink = {
                .validate = sink_validate,
                .review = pgsink_settings_review},
     .task_class = "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
+    .applies_tombstones = applies_tombstones,
     .start = sink_start,
     .put = sink_put,
     .stop = sink_stop,
@@ -399,6 +404,7 @@ const struct connect_sink confluent_jdbc_sink = {
                .validate = sink_validate,
                .review = pgsink_settings_review},
     .task_class = "io.confluent.connect.jdbc.sink.JdbcSinkTask",
+    .applies_tombstones = applies_tombstones,
     .start = sink_start,
     .put = sink_put,
     .stop = sink_stop,

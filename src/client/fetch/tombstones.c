@@ -1,0 +1,55 @@
+#include "client/fetch/tombstones.h"
+
+#include "base/number.h"
+#include "client/admin/configs.h"
+#include "kafka/record/hole.h"
+#include "kafka/wire/kerr.h"
+
+enum {
+    AWAY_MIN_MS = 1000,      /* a fetch may wait that long */
+    BEHIND_MIN_MS = 3600000, /* so that a first reading can finish, however short the retention */
+    DEFAULT_RETENTION_MS = 86400000,
+};
+
+void tombstone_watch_touch(struct tombstone_watch *watch, int64_t next, int64_t start, int64_t end,
+                           int64_t now_ms) {
+    /* Before its first record, a reader has nothing that a tombstone would delete. */
+    if (next <= start || next >= end || !watch->behind_ms) watch->behind_ms = now_ms;
+    if (next <= start || next >= watch->suspect_end) watch->suspect_end = watch->away_ms = 0;
+
+    int64_t away_ms = watch->touched_ms && next > start ? now_ms - watch->touched_ms : 0;
+    if (now_ms - watch->behind_ms > BEHIND_MIN_MS && now_ms - watch->behind_ms > away_ms)
+        away_ms = now_ms - watch->behind_ms;
+    watch->touched_ms = now_ms;
+    if (away_ms <= AWAY_MIN_MS) return;
+
+    watch->suspect_end = end;
+    if (away_ms > watch->away_ms) watch->away_ms = away_ms;
+}
+
+bool tombstone_watch_doubts(const struct tombstone_watch *watch, int64_t next, const uint8_t *batch) {
+    if (next >= watch->suspect_end || batch_magic(batch) < 2 || batch_is_hole(batch)) return false;
+    return batch_base_offset(batch) > next || batch_count(batch) <= batch_last_offset_delta(batch);
+}
+
+/* A reader without the right to ask takes a topic with gaps for a compacted one, with the default retention. */
+int16_t tombstone_watch_judge(struct tombstone_watch *watch, struct admin *admin, struct kstr topic,
+                              bool *has_missed) {
+    struct describe_configs_response response;
+    if (config_try(admin, CONFIG_TOPIC, &topic, 1, false, &response)) return KERR_NETWORK_EXCEPTION;
+    if (response.results_n != 1) return KERR_UNKNOWN_SERVER_ERROR;
+    if (client_retriable(response.results->error_code)) return response.results->error_code;
+
+    int64_t retention_ms = DEFAULT_RETENTION_MS;
+    for (int32_t i = 0; i < response.results->configs_n; i++)
+        if (kstr_is(response.results->configs[i].name, "delete.retention.ms"))
+            number_parse(response.results->configs[i].value, 0, INT64_MAX, &retention_ms);
+
+    *has_missed = watch->away_ms > retention_ms;
+    if (!*has_missed) watch->suspect_end = watch->away_ms = 0;
+    return 0;
+}
+
+int64_t tombstone_watch_time(const struct tombstone_watch *watch, int64_t offset) {
+    return offset < watch->suspect_end ? watch->touched_ms - watch->away_ms : watch->touched_ms;
+}
