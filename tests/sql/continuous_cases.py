@@ -441,17 +441,21 @@ def an_unclean_election():
     settings = {**BROKER, "transaction.state.log.min.isr": 1, "broker.session.timeout.ms": 3000, "broker.heartbeat.interval.ms": 500}
     with Nodes(BOTH, "broker", "broker", **settings) as nodes, sql.Sql(nodes[1].bootstrap, *WEB) as service, service.connect() as c:
         ottla(service.bootstrap, "topic", "create", "t", "--assignment", "2:3")
-        ottla(service.bootstrap, "topic", "create", "o", "--assignment", "1")
+        ottla(service.bootstrap, "topic", "create", "o", "w", "--assignment", "1")
         nodes.in_sync(nodes[1], "t", 2)
         c.rows("insert into t (n) values (1)")
         c.rows("create continuous query q with (start = 'earliest') as insert into o select n from t left join latest.t l using (n)")
+        c.rows("create continuous query counts with (start = 'earliest') as "
+               "insert into w select count(*) as n from t, date_bin('1 hour', _timestamp, 'epoch') w group by w")  # fmt: skip
         wait_for_rows(c, "o", 1)
 
         nodes[3].signal(signal.SIGTERM)
         nodes[3].ended()
         c.rows("insert into t (n) values (2)")
         wait_for_rows(c, "o", 2)
+        wait_until(c, "counts", "records_in", "2")
         c.rows("alter continuous query q pause")
+        c.rows("alter continuous query counts pause")
         nodes[2].signal(signal.SIGTERM)
         nodes[2].ended()
 
@@ -461,8 +465,13 @@ def an_unclean_election():
         nodes.in_sync(nodes[1], "t", 1)
         c.rows("insert into t (n) values (3), (4)")
         c.rows("alter continuous query q resume")
-        error = '72000: topic "t" has lost records that the query has read. Partition 0 was truncated at offset 1, after it had reached 2.'
-        wait_until(c, "q", "state, error, records_out", f"failed|{error}|2")
+        c.rows("alter continuous query counts resume")
+        wait_for_rows(c, "o", 4)
+        equal(c.rows("select n from o order by _offset"), [["1"], ["2"], ["3"], ["4"]], "the rows")
+        wait_until(c, "q", "state, odd_records, warning like '%log was cut: 1. The first in partition 0 is at offset 1%'", "running|1|t")
+
+        # A window cannot give records back.
+        wait_until(c, "counts", "state, error like '72000: %was truncated at offset 1: % 1 to 1 no longer exist.'", "failed|t")
 
 
 @case(needs=())

@@ -29,7 +29,7 @@ struct entry {
 /* What has been read of a partition. */
 struct progress {
     int64_t from, to;
-    struct sql_batch_end last_batch;
+    struct sql_read read;
 };
 
 struct sql_lookup {
@@ -297,7 +297,7 @@ static int read_partition(struct update *update, int32_t partition, struct sql_e
                                 SQL_KEEP_ALL,
                                 .next = read->to,
                                 .to = table->topic->partitions[partition].end};
-    int err = 0;
+    int err = sql_check_truncation(&reader, &read->read, read->to, error);
 
     while (!err && reader.next < reader.to) {
         err = sql_reader_fetch(&reader, error);
@@ -305,7 +305,6 @@ static int read_partition(struct update *update, int32_t partition, struct sql_e
             if (reader.records[i].key) err = keep_record(update, &reader.records[i], partition, error);
         if (!err) read->to = reader.next;
     }
-    if (!err) err = sql_check_truncation(&reader, &read->last_batch, error);
     sql_reader_free(&reader);
 
     /* Records that are gone do a table no lasting harm: a query that starts over loads it again. */

@@ -182,9 +182,8 @@ static const char *print_types(struct sql_stream *stream, const char *mark, stru
 /* NULL: the arena is full. */
 static const char *print_mark(const struct sql_stream *stream, const struct sql_place *place,
                               struct arena *arena) {
-    const char *counts = arena_printf(
-        arena, "seen=%" PRId64 " epoch=%" PRId64 " batch=%" PRId64 " in=%" PRId64 " out=%" PRId64,
-        place->seen, place->last_batch.epoch, place->last_batch.offset, place->counts.in, place->counts.out);
+    const char *counts = arena_printf(arena, "seen=%" PRId64 " in=%" PRId64 " out=%" PRId64, place->seen,
+                                      place->counts.in, place->counts.out);
 
     for (int i = 0; i < SQL_PROBLEMS && counts; i++) {
         const struct sql_tally *tally = &place->counts.problems[i];
@@ -208,6 +207,16 @@ static const char *print_mark(const struct sql_stream *stream, const struct sql_
         " hold=%" PRId64 " hold_left=%" PRId64 " hold_age=%" PRId64 " lag=%" PRId64 " lag_until=%" PRId64,
         counts, place->checked, stream->origin_us, stream->kept_us, stream->open_us, delay.contact_us,
         delay.hold.at_us, delay.hold.left_us, delay.hold.age_us, delay.lag.us, delay.lag.until_second);
+}
+
+/* Returns the mark with what has been read. */
+static const char *print_position(const struct sql_place *place, const char *mark, struct arena *arena) {
+    if (mark && place->stored_ms)
+        mark = arena_printf(arena, "%s " TOMBSTONES_TIME_KEY "%" PRId64, mark, place->stored_ms);
+    if (!mark || place->read.position.offset != place->seen) return mark;
+
+    char text[POSITION_TEXT_MAX];
+    return arena_printf(arena, "%s %s", mark, reader_position_format(&place->read.position, text).s);
 }
 
 /* Leaves *out unless the metadata has a number from `least` to `most` under this key. */
@@ -234,8 +243,6 @@ static void read_natural(struct kstr metadata, const char *key, int64_t *out) {
 void sql_mark_read(struct kstr metadata, int32_t partition, struct sql_mark *mark) {
     read_natural(metadata, "seen", &mark->seen);
     read_natural(metadata, "checked", &mark->checked);
-    read_natural(metadata, "epoch", &mark->last_batch.epoch);
-    read_natural(metadata, "batch", &mark->last_batch.offset);
     read_natural(metadata, "in", &mark->counts.in);
     read_natural(metadata, "out", &mark->counts.out);
     read_number(metadata, "origin", -INT64_MAX, INT64_MAX, &mark->origin_us);
@@ -273,7 +280,9 @@ int sql_stream_commit(struct sql_stream *stream, struct processor *processor, st
         struct sql_place *place = &stream->places.at[i];
         if (!place->has_changed) continue;
 
-        const char *mark = print_types(stream, print_mark(stream, place, &arena), &arena);
+        place->stored_ms = tombstone_watch_time(&place->watch, place->seen);
+        const char *mark =
+            print_position(place, print_types(stream, print_mark(stream, place, &arena), &arena), &arena);
         fits &= mark != NULL;
         vec_push(&positions,
                  (struct producer_offset){kstr_of(stream->topic->name), i, place->needed, kstr_of(mark)});
@@ -298,6 +307,14 @@ static void restore_types(struct sql_stream *stream, struct kstr metadata) {
     }
 }
 
+/* Format 4 has only the epoch of the last batch, and the offset after that batch. */
+static struct reader_position restore_position(struct kstr metadata, int64_t seen) {
+    int64_t epoch = -1, batch_end = 0;
+    read_number(metadata, "epoch", 0, INT32_MAX, &epoch);
+    read_natural(metadata, "batch", &batch_end);
+    return reader_position_of_commit(seen, batch_end == seen ? (int32_t)epoch : -1, metadata);
+}
+
 /* A commit has only the places that have changed, so the newest says which windows are open. */
 static void restore_place(struct sql_stream *stream, const struct position *position) {
     struct sql_mark mark = {
@@ -309,7 +326,9 @@ static void restore_place(struct sql_stream *stream, const struct position *posi
     place->needed = place->next = position->committed < 0 ? 0 : position->committed;
     place->seen = stream->has_windows && mark.seen > place->next ? mark.seen : place->next;
     place->checked = mark.checked;
-    place->last_batch = mark.last_batch;
+    place->read.position = restore_position(position->metadata, place->seen);
+    place->watch = position->watch;
+    place->stored_ms = position->watch.touched_ms;
     place->counts = mark.counts;
 
     stream->origin_us = mark.origin_us;

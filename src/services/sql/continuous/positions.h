@@ -1,9 +1,10 @@
 /* Where a stream begins, and how its places are kept as the offsets of a group. The offset is the place's
  * `needed`, and its metadata has the rest:
  *
- *   seen=120 epoch=3 batch=120 in=118 out=40 late=2 late_at=17 origin=1700000000000000 kept=… open=… …
+ *   seen=120 in=118 out=40 late=2 late_at=17 origin=1700000000000000 kept=… open=… … at:120:…
  *
- * `seen` comes first, because the group's coordinator reads it there to judge the query's progress.
+ * `seen` comes first, because the group's coordinator reads it there to judge the query's progress. The
+ * position at that offset comes last (kafka/record/reader_position.h).
  *
  * One thread; blocks. */
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_POSITIONS_H
@@ -30,7 +31,6 @@ int sql_stream_restore(struct sql_stream *stream, const char *group, const struc
 /* What it lacks, as after somebody has reset the offset, is left as it is. */
 struct sql_mark {
     int64_t seen, checked;
-    struct sql_batch_end last_batch;
     struct sql_counts counts;
     int64_t origin_us, kept_us, open_us;
     struct sql_delay_mark delay;

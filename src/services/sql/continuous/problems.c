@@ -15,6 +15,9 @@ const struct sql_problem_words sql_problem_words[SQL_PROBLEMS] = {
     [SQL_LOST_DELETE] =
         {"undeleted", "tombstones could not be passed on",
          "A delete arrives only if the query writes a _key that it makes from the record's _key."},
+    [SQL_TRUNCATED] =
+        {"truncated", "records that the query had read no longer exist, because their log was cut",
+         "The target keeps their rows. The query has read the records that took their offsets."},
 };
 
 /* Whoever may use a query's group can write its counts, so a sum may be too large. */

@@ -5,7 +5,15 @@
 
 #include "services/sql/tables/warnings.h"
 
-enum sql_problem { SQL_LATE, SQL_MISFIT, SQL_LOOKUP_MISFIT, SQL_NO_TIME, SQL_LOST_DELETE, SQL_PROBLEMS };
+enum sql_problem {
+    SQL_LATE,
+    SQL_MISFIT,
+    SQL_LOOKUP_MISFIT,
+    SQL_NO_TIME,
+    SQL_LOST_DELETE,
+    SQL_TRUNCATED,
+    SQL_PROBLEMS
+};
 
 struct sql_problem_words {
     const char *key; /* in the metadata of an offset */

@@ -197,6 +197,15 @@ static bool makes_rows_of_tombstones(const struct sql_plan *plan, const char *co
     return names_record;
 }
 
+bool sql_sink_writes_key(const struct sql_sink *sink, const struct sql_plan *plan) {
+    const struct jvalue *list = jvalue_get(sink->insert, "cols");
+    for (int i = 0; i < (list ? node_count(list) : plan->columns_n); i++) {
+        const char *name = list ? node_text(node_fields(node_at(list, i)), "name") : plan->columns[i].name;
+        if (kstr_is(kstr_of(name), "_key")) return true;
+    }
+    return false;
+}
+
 int sql_sink_prepare(struct sql_sink *sink, struct sql_step *step, struct sql_error *error) {
     int n = step->plan.columns_n;
     const char **names = (const char **)arena_calloc(&step->arena, (size_t)n + 1, sizeof(const char *));

@@ -41,6 +41,8 @@ struct sql_sink {
 int sql_sink_init(struct sql_sink *sink, const struct jvalue *insert, struct sql_stream_query *query,
                   struct arena *arena, struct sql_error *error);
 void sql_sink_free(struct sql_sink *sink);
+/* Does the query with this plan write a _key? Then it passes tombstones on, unless it has windows. */
+bool sql_sink_writes_key(const struct sql_sink *sink, const struct sql_plan *plan);
 /* Finds the relation and its columns for a step that has been compiled, and compiles it again for those. */
 int sql_sink_prepare(struct sql_sink *sink, struct sql_step *step, struct sql_error *error);
 

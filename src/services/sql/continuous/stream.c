@@ -5,13 +5,13 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "client/fetch/divergence.h"
 #include "base/number.h"
 #include "client/admin/configs.h"
 #include "kafka/wire/kerr.h"
 #include "services/sql/catalog/catalog.h"
 #include "services/sql/continuous/attempt.h"
 #include "services/sql/continuous/lookup.h"
-#include "services/sql/continuous/truncation.h"
 #include "services/sql/tables/cell.h"
 #include "services/sql/tables/guesses.h"
 
@@ -195,18 +195,46 @@ static bool note_record(void *context, const struct record *record) {
 }
 
 /* The reader has not fetched yet. */
-static int check_extent(const struct sql_reader *reader, struct sql_place *place, struct sql_error *error) {
+static int check_extent(struct sql_reader *reader, struct sql_place *place, struct sql_error *error) {
     const struct sql_topic *topic = reader->topic;
     const struct sql_partition *extent = &topic->partitions[reader->partition];
     if (place->needed < extent->start)
         return sql_fail_overtaken(error, topic->name, reader->partition, place->needed);
+    if (sql_check_truncation(reader, &place->read, place->seen, error)) return OE_INVALID;
     if (place->seen <= extent->end) return 0;
 
-    if (sql_check_truncation(reader, &place->last_batch, error)) return OE_INVALID;
     return sql_fail(
         error, "58030",
         "partition %d of topic \"%s\" ends at offset %lld, but the query has already reached %lld",
         reader->partition, topic->name, (long long)extent->end, (long long)place->seen);
+}
+
+/* The target keeps the rows of the records that are gone. false: the query cannot go back, or does not know how
+ * far. */
+static bool go_back_to_fork(struct sql_attempt *attempt, const struct sql_reader *reader) {
+    const struct position_check *check = &reader->check;
+    struct sql_place *place = &attempt->stream->places.at[reader->partition];
+    bool knows_fork = check->verdict == POSITION_FORKED || check->verdict == POSITION_UNRELATED;
+    if (!knows_fork || !attempt->stream->may_go_back || place->needed < place->seen) return false;
+
+    sql_tally_add(&place->counts.problems[SQL_TRUNCATED],
+                  (struct sql_tally){place->seen - check->offset, reader->partition, check->offset});
+    divergence_go_back(&place->read.position, check);
+    place->needed = place->next = place->seen = check->offset;
+    if (place->checked > check->offset) place->checked = check->offset;
+    place->has_changed = attempt->has_more = true;
+    attempt->ranges[reader->partition] =
+        (struct sql_offset_range){reader->partition, place->next, place->next};
+    return true;
+}
+
+/* An idle query makes no fetch that would keep the watch. */
+static void watch_tombstones(struct sql_reader *reader, struct sql_place *place) {
+    const struct sql_partition *extent = &reader->topic->partitions[reader->partition];
+    reader->watch = &place->watch;
+    tombstone_watch_touch(&place->watch, place->next, extent->start, extent->end, clock_wall_ms());
+    place->has_changed |=
+        tombstone_watch_time(&place->watch, place->next) - place->stored_ms >= TOMBSTONES_STORE_MS;
 }
 
 /* Reads up to `share` offsets, and makes them the attempt's range. */
@@ -221,12 +249,12 @@ static int read_ahead(struct sql_attempt *attempt, int32_t partition, int64_t sh
     struct sql_reader reader = {
         table->cluster,       table->topic,     partition,    table->cluster->is_cancelled,
         .wants = note_record, .context = &pass, .next = from, .to = to - from > share ? from + share : to};
+    if (attempt->stream->applies_deletes) watch_tombstones(&reader, place);
     int err = check_extent(&reader, place, error);
     while (!err && reader.next < reader.to && pass.bytes <= SQL_STEP_BYTES / attempt->owned)
         err = sql_reader_fetch(&reader, error);
-    if (!err) err = sql_check_truncation(&reader, &place->last_batch, error);
     sql_reader_free(&reader);
-    if (err) return err;
+    if (err) return go_back_to_fork(attempt, &reader) ? 0 : err;
 
     place->next = reader.next;
     if (place->seen < place->next) place->seen = place->next;

@@ -7,6 +7,7 @@
 #include "services/sql/continuous/delay.h"
 #include "services/sql/continuous/problems.h"
 #include "services/sql/continuous/step.h"
+#include "services/sql/continuous/truncation.h"
 #include "services/sql/continuous/windows.h"
 #include "services/sql/engine/engine.h"
 #include "services/sql/tables/reader.h"
@@ -34,12 +35,14 @@ struct sql_counts {
 /* How far a stream has come in one partition: needed <= next. */
 struct sql_place {
     bool is_owned;
-    bool has_changed; /* the owner clears it */
-    int64_t needed;   /* the first offset that a later step will read */
-    int64_t next;     /* the first offset that the panes do not know */
-    int64_t seen;     /* the first offset that has not been counted; beyond `next` during a replay */
-    int64_t checked;  /* the misfits before this offset have been counted */
-    struct sql_batch_end last_batch;
+    bool has_changed;     /* the owner clears it */
+    int64_t needed;       /* the first offset that a later step will read */
+    int64_t next;         /* the first offset that the panes do not know */
+    int64_t seen;         /* the first offset that has not been counted; beyond `next` during a replay */
+    int64_t checked;      /* the misfits before this offset have been counted */
+    struct sql_read read; /* up to `seen` */
+    struct tombstone_watch watch;
+    int64_t stored_ms; /* the watch's time in the last commit */
     struct sql_counts counts;
 
     /* With windows. */
@@ -68,6 +71,9 @@ struct sql_stream {
 
     VEC(struct sql_place) places; /* by partition */
     bool owns_new_partitions;
+    /* The owner sets these for a query without windows: it reads a log that was cut again from the fork; it passes
+     * tombstones on. */
+    bool may_go_back, applies_deletes;
     /* The first window that it has ever had, that it could compute again, and that is open; in this order. */
     int64_t origin_us, kept_us, open_us;
     struct sql_delay delay;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
+#include "client/fetch/divergence.h"
 #include "client/fetch/fetch.h"
 #include "kafka/wire/kerr.h"
 #include "services/sql/tables/members.h"
@@ -100,12 +101,6 @@ static void keep_record(void *context, const struct record *record) {
         attempt->fetch.to = record->offset + 1;
 }
 
-static void note_batch(void *context, const uint8_t *batch) {
-    struct sql_reader *reader = ((struct attempt *)context)->reader;
-    if (batch_magic(batch) >= 2 && batch_leader_epoch(batch) >= 0)
-        reader->last_batch = (struct sql_batch_end){batch_leader_epoch(batch), batch_last_offset(batch) + 1};
-}
-
 /* ---- fetching ---- */
 
 /* Takes over a broker's answer. 0; or a retriable code of Kafka's, if it has brought nothing. */
@@ -164,6 +159,20 @@ static int fail_fetch(const struct sql_reader *reader, struct pooled_client *poo
                         "With a lower bound on _timestamp or _offset, a query reads only newer records.");
 }
 
+static int fail_cut(const struct sql_reader *reader, struct sql_error *error) {
+    char text[DIVERGENCE_TEXT_MAX];
+    sql_fail(error, "72000", "topic \"%s\" has lost records that the query has read", reader->topic->name);
+    return sql_add_detail(error, "The %s.",
+                          divergence_describe(text, kstr_of(reader->topic->name), reader->partition,
+                                              reader->position->offset, &reader->check));
+}
+
+static int fail_missed_tombstones(const struct sql_reader *reader, struct sql_error *error) {
+    sql_fail(error, "72000", "the query may have missed deletes of topic \"%s\"", reader->topic->name);
+    return sql_add_detail(error, "The " TOMBSTONES_MISSED ".", reader->partition, reader->topic->name,
+                          (long long)reader->next);
+}
+
 static int fetch_with(struct sql_reader *reader, struct pooled_client *pooled, struct sql_error *error) {
     const struct sql_topic *topic = reader->topic;
     struct leaders leaders = sql_leaders(reader->cluster, pooled, reader->is_cancelled, &reader->leader, 1);
@@ -181,20 +190,30 @@ static int fetch_with(struct sql_reader *reader, struct pooled_client *pooled, s
                                              .bytes = reader->fetch_bytes,
                                              .each = keep_record,
                                              .ctx = &attempt,
-                                             .each_batch = note_batch,
                                              .topic_id = topic->id,
                                              .leader_epoch = NO_LEADER_EPOCH};
+        if (reader->position && reader->position->offset == reader->next)
+            attempt.fetch.position = reader->position;
+        attempt.fetch.watch = reader->watch;
         const struct admin_fetch *fetch = &attempt.fetch;
         int16_t code = KERR_LEADER_NOT_AVAILABLE;
         if (reader->leader.node >= 0) code = admin_fetch(&pooled->admin, &attempt.fetch);
 
         if (attempt.lacks_memory) return sql_fail_memory(error);
+        reader->check = fetch->check;
+        if (reader->check.verdict != POSITION_SAME) return fail_cut(reader, error);
         if (code == KERR_OFFSET_OUT_OF_RANGE)
             return sql_fail_overtaken(error, topic->name, reader->partition, reader->next);
         if (!code && fetch->unreadable)
             return sql_fail(error, "XX001", ADMIN_DAMAGED, topic->name, reader->partition,
                             (long long)fetch->damaged_offset);
-        if (!code) code = advance(reader, fetch);
+
+        bool has_missed = false, stands_at_gap = !code && fetch->doubts_gap && fetch->next == fetch->from;
+        if (stands_at_gap)
+            code = tombstone_watch_judge(reader->watch, &pooled->admin, kstr_of(topic->name), &has_missed);
+        else if (!code && reader->next < reader->to)
+            code = advance(reader, fetch);
+        if (has_missed) return fail_missed_tombstones(reader, error);
         if (!code) return 0;
 
         if (is_storage_failure(code) && skip_remote_records(reader, pooled)) {
@@ -216,5 +235,16 @@ int sql_reader_fetch(struct sql_reader *reader, struct sql_error *error) {
     struct pooled_client *pooled = pooled_client_take(&reader->cluster->pool);
     int err = fetch_with(reader, pooled, error);
     pooled_client_return(pooled);
+    return err;
+}
+
+int sql_reader_check(struct sql_reader *reader, struct sql_error *error) {
+    int64_t offset = reader->position->offset;
+    struct sql_reader probe = {
+        reader->cluster, reader->topic, reader->partition, reader->is_cancelled, .position = reader->position,
+        .next = offset,  .to = offset};
+    int err = sql_reader_fetch(&probe, error);
+    reader->check = probe.check;
+    sql_reader_free(&probe);
     return err;
 }

@@ -6,6 +6,8 @@
 #ifndef OTTLA_SERVICES_SQL_TABLES_READER_H
 #define OTTLA_SERVICES_SQL_TABLES_READER_H
 
+#include "client/fetch/tombstones.h"
+#include "kafka/record/reader_position.h"
 #include "kafka/record/record.h"
 #include "services/sql/tables/cluster.h"
 
@@ -13,11 +15,6 @@
 enum { SQL_KEEP_KEY = 1, SQL_KEEP_VALUE = 2, SQL_KEEP_HEADERS = 4, SQL_KEEP_ALL = 7 };
 
 enum { SQL_STORE_RETRY_MS = 30000 }; /* how long samples do without a remote store that has failed */
-
-/* A batch's leader epoch, and the offset after it. {0}: there is none. */
-struct sql_batch_end {
-    int64_t epoch, offset;
-};
 
 struct sql_reader {
     /* set by the owner, who zeroes the rest */
@@ -32,13 +29,16 @@ struct sql_reader {
     /* NULL, except for a sample. Records in a remote store that fails are then passed over, and this is
      * set. */
     bool *lacks_remote;
+    /* May be NULL. What has been read before: a fetch at its offset checks the log against it, and moves it on. */
+    struct reader_position *position;
+    struct tombstone_watch *watch; /* NULL, unless the owner applies deletes */
 
     int64_t next, to; /* the offsets that are left to read; the owner sets them, also again */
 
     /* What the last fetch has kept, until the next. Each value is padded for members.h. */
     struct record *records;
     int records_n;
-    struct sql_batch_end last_batch; /* of all fetches */
+    struct position_check check; /* unless that is POSITION_SAME, the last call has failed for it */
 
     /* private */
     int records_cap;
@@ -51,6 +51,8 @@ struct sql_reader {
 
 /* One fetch from `next`, which is below `to`. It raises `next`, and may keep no record. */
 int sql_reader_fetch(struct sql_reader *reader, struct sql_error *error);
+/* Checks the log against `position`, and reads nothing. */
+int sql_reader_check(struct sql_reader *reader, struct sql_error *error);
 /* Frees its memory. It may be used again. */
 void sql_reader_free(struct sql_reader *reader);
 

@@ -149,6 +149,9 @@ static int open_query(struct worker *worker, struct sql_error *error) {
     worker->sink.limits = &worker->process.limits;
     if (sql_stream_open(&worker->stream, &query, error)) return OE_INVALID;
     list_untyped_fields(worker);
+    worker->stream.may_go_back = !worker->stream.has_windows;
+    worker->stream.applies_deletes =
+        !worker->stream.has_windows && sql_sink_writes_key(&worker->sink, &worker->stream.first.plan);
 
     /* Offsets name their topic only by its name. */
     return sql_stream_check_topic(&worker->stream, &worker->body.source_id, error);
