@@ -167,6 +167,12 @@ static void await_following(struct director *d) {
 
     await_in_sync(d, mirror);
     watch_begin_anew(&mirror->watch);
+
+    /* Until then, the keys of the records that were cut may lack their earlier values. */
+    for (int i = 0; i < mirror->brokers_n; i++) mirror->members[i].may_refill = true;
+    for (int i = 0; i < mirror->brokers_n; i++)
+        for (director_begin_wait(d); mirror->members[i].may_refill && !has_stopped(d->l);)
+            director_wait(d, "L6", "a compacted topic to be copied again");
 }
 
 static void rewind_mirrors(struct director *d) {

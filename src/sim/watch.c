@@ -18,6 +18,7 @@
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
+#include "node/storage/rewinds.h"
 #include "sim/cluster.h"
 
 enum { CHUNK = 64 << 10 };
@@ -329,6 +330,7 @@ void watch_look(struct member *m, struct watch_place *at) {
     at->beginnings = c->watch.beginnings;
 
     check_image(&l);
+    bool refills = false, may_refill = m->may_refill;
     for (int t = 0; m->node->is_broker && t < WATCH_TOPICS; t++)
         for (int32_t p = 0; p < HISTORY_PARTITIONS; p++) {
             struct replica *r =
@@ -336,8 +338,10 @@ void watch_look(struct member *m, struct watch_place *at) {
             if (!r) continue;
             log_lock(r->log);
             if (log_is_open(r->log) && !log_is_offline(r->log)) check_log(&l, t, p, r->log);
+            if (may_refill && t == WATCH_TABLE) refills |= log_is_offline(r->log) || log_needs_refill(r->log);
             log_unlock(r->log);
             replica_unref(r);
         }
+    if (may_refill) m->may_refill = refills;
     image_unref(l.image);
 }

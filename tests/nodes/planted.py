@@ -146,7 +146,7 @@ LINKS = {
         "src/node/server/links/copy/copy.c", "records.len > 0 && !rewinds(c)", "records.len > 0", "L7",
         "src/node/server/links/copy/copy.c", "bool is_held = rewinds(c) &&", "bool is_held = false &&"),
     "a compacted mirror is only cut back": (
-        "src/node/replica/mirror.c", "if (offset > start && log_config(log)->cleanup_compact) {", "if (0) {", "L6",
+        "src/node/replica/mirror.c", "if (offset > start && log_config(log)->cleanup_compact)", "if (0)", "L6",
         "src/node/replica/follow.c", "if (realigns && cut_may_lose_keys(f, to))", "if (0)"),
 }
 

@@ -20,6 +20,7 @@
 #include "kafka/wire/kerr.h"
 #include "node/replica/fetching.h"
 #include "node/replica/internal.h"
+#include "node/replica/mirror.h"
 #include "node/replica/role.h"
 #include "node/storage/repair/aside.h"
 #include "node/storage/repair/damage.h"
@@ -367,7 +368,12 @@ static int truncate_confirmed(struct follow *f, int64_t to, int64_t confirmed, i
                  (long long)log_end_offset(log), (long long)to, why);
 
     if (loses_keys) return fetch_again(f, "the records that it cuts may have replaced older ones");
-    if (realigns && cut_may_lose_keys(f, to)) to = log_start_offset(log);
+    if (realigns && cut_may_lose_keys(f, to)) {
+        /* A replica that may be elected keeps its log until it has a replacement. */
+        bool keeps_log = replica_is_mirror(f->replica) && !f->out_of_sync && to > log_start_offset(log);
+        if (!keeps_log) to = log_start_offset(log);
+        if (keeps_log && mirror_request_refill(f->replica)) return OE_INVALID;
+    }
 
     /* Below the cut, the log may still differ within an epoch. */
     if (cuts || !f->comparison.running)
@@ -432,6 +438,7 @@ static int append_records(struct follow *f, const struct krecords *records, stru
                                    .origin = APPEND_REPLICATION,
                                    .now_ms = now_ms};
     if (history.len > 0) log_history_parse(&args.history, history);
+    bool was_empty = log_start_offset(log) == log_end_offset(log);
     log_admit_readers(log);
     int err = begin_at_batch(f, records);
     if (!err) err = log_append_follower(log, &args, &result);
@@ -444,6 +451,9 @@ static int append_records(struct follow *f, const struct krecords *records, stru
     /* The batches before an invalid one are good, and are written. */
     int write_err = log_write_queue(log, now_ms);
     if (write_err) err = write_err;
+
+    /* The leader's log may still wait for its own refill. */
+    if (!write_err && was_empty && role_may_copy_truncated_log(f->replica)) mirror_request_refill(f->replica);
     return err == OE_NOSPC && !log_is_offline(log) ? OE_INVALID : err; /* there may be room later */
 }
 

@@ -36,6 +36,7 @@ struct replicas {
         _Atomic int32_t followers_failed;
     } counts;                      /* for replicas_view */
     _Atomic bool quiet;            /* the node stops: nothing waits for followers any more */
+    _Atomic bool has_refill_news;  /* mirror_take_refill_news */
     _Atomic bool can_leave_isr;    /* the metadata version lets a follower do so by itself */
     _Atomic int64_t news_until_ms; /* replicas_news_until_ms */
     struct laggards {
@@ -83,6 +84,8 @@ bool role_update(struct replica *p, const struct mirror_config *mirror);
 void role_learn_rewind(struct replica *p, const struct mirror_config *mirror, bool counted_on);
 /* Is it compacted, and may it have been away while its leader started over? Then it may lack keys. */
 bool role_missed_rewind(const struct replica *p);
+/* Is it a compacted mirror whose leader may lack keys since a rewind? With the log's lock held. */
+bool role_may_copy_truncated_log(const struct replica *p);
 /* R-411. Has its source or leader, whose log starts there, deleted all that could confirm an open transaction
  * of this copy? Then the log must start over at its end. The log is open. */
 bool role_may_have_missed_marker(const struct replica *p, int64_t upstream_start);

@@ -22,6 +22,7 @@
 #include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/log_lock.h"
+#include "node/storage/rewinds.h"
 #include "node/storage/tiered.h"
 
 /* No log gets there, and offsets below it can be added to without an overflow. */
@@ -302,6 +303,16 @@ static void set_store_duty(struct replica *p, int64_t cut_to, bool is_cut) {
     p->store.is_cut = is_cut;
 }
 
+int mirror_request_refill(struct replica *p) {
+    int err = log_note_refill(p->log);
+    atomic_store(&p->all->has_refill_news, true);
+    return err;
+}
+
+bool mirror_take_refill_news(struct replicas *replicas) {
+    return atomic_exchange(&replicas->has_refill_news, false);
+}
+
 int mirror_cut(struct replica *p, uint32_t turn, int64_t offset, const char *why, int64_t now_ms) {
     struct log *log = p->log;
     ASSERT(offset >= 0);
@@ -319,17 +330,15 @@ int mirror_cut(struct replica *p, uint32_t turn, int64_t offset, const char *why
     p->mirror_turn++;
     if (offset >= end) return 0;
 
+    /* The records that go may have replaced older ones, which the source still has. */
     offset = compare_cut_offset(log, offset);
+    if (offset > start && log_config(log)->cleanup_compact) err = mirror_request_refill(p);
+    if (err) return err;
+
     LOG_WARN("replica", "%s: the mirror is truncated from offset %lld to %lld: %s", log_name(log),
              (long long)end, (long long)offset, why);
     log_put_aside(log, offset > start ? offset : start, now_ms, why);
 
-    /* The records that go may have replaced older ones, which the source still has. */
-    if (offset > start && log_config(log)->cleanup_compact) {
-        LOG_WARN("replica", "%s: is compacted, so it is copied again from offset %lld", log_name(log),
-                 (long long)start);
-        offset = start;
-    }
     err = offset <= start ? log_truncate_fully(log, offset, now_ms) : log_truncate_to(log, offset, now_ms);
     announce_cut(p);
     return err;

@@ -23,6 +23,7 @@
 
 struct lineage;
 struct replica;
+struct replicas;
 
 /* ---- feeding ---- */
 
@@ -116,10 +117,16 @@ int64_t mirror_divergence(const struct replica *p, int32_t epoch, int64_t end_of
 /* Removes the batch that holds `offset` and all later ones, also if they are committed, here and then on the
  * followers. The high watermark goes back. The removed bytes are put aside (storage/repair/aside.h), with
  * `why` in the log line. A gap before that batch goes, too, so ask for the position afterwards. At or below
- * the log start, the log starts over at `offset`; a compacted one starts over in any case. Begins a new
+ * the log start, the log starts over at `offset`; otherwise a compacted one needs a refill. Begins a new
  * turn. OE_AGAIN: the offset is only in remote storage, so tiering makes the cut, and the position says
  * `awaits_store` until then. */
 int mirror_cut(struct replica *p, uint32_t turn, int64_t offset, const char *why, int64_t now_ms);
+
+/* The log, leader's or follower's, may lack keys until it is copied again from the source. Notes that on the
+ * disk (storage/rewinds.h). */
+int mirror_request_refill(struct replica *p);
+/* Has any replica done that since the last call? Needs no lock. */
+bool mirror_take_refill_news(struct replicas *replicas);
 
 /* ---- for tiering, while a mirror rewinds (R-410) ---- */
 

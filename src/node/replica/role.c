@@ -37,6 +37,16 @@ bool role_update(struct replica *p, const struct mirror_config *mirror) {
 void role_learn_rewind(struct replica *p, const struct mirror_config *mirror, bool counted_on) {
     p->last_rewind = mirror ? mirror->rewound_ms : era_of(p->leader_epoch) ? REWIND_UNKNOWN : 0;
     if (counted_on && role_missed_rewind(p)) log_note_rewind(p->log, p->last_rewind);
+
+    /* The mirror has ended before this replica was refilled, so only its leader can have all keys. */
+    bool is_too_late = !counted_on && p->last_rewind && !replica_is_mirror(p);
+    if (is_too_late && log_config(p->log)->cleanup_compact && log_needs_refill(p->log))
+        log_note_rewind(p->log, 0);
+}
+
+bool role_may_copy_truncated_log(const struct replica *p) {
+    bool has_rewound = p->last_rewind > 0 || p->mirror == MIRROR_REWINDING;
+    return replica_is_mirror(p) && has_rewound && log_config(p->log)->cleanup_compact;
 }
 
 static bool has_own_records(const struct replica *p) {

@@ -169,6 +169,7 @@ struct log {
     _Atomic uint32_t untiered; /* how often it got a configuration without remote storage */
     uint32_t followed;         /* of a future log: the truncations that the first log had then */
     bool resumed;              /* of a future log: an earlier run began it, and nothing was compared yet */
+    bool is_side;              /* of a future log: it is in the first one's directory (move.h) */
     int copied;                /* moves that copy it: it is not cleaned meanwhile */
     uint16_t topic_len;
     uint8_t trust;             /* enum log_trust, of what is on disk, until it has been opened */

@@ -5,6 +5,7 @@
 #ifndef OTTLA_NODE_STORAGE_REWINDS_H
 #define OTTLA_NODE_STORAGE_REWINDS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct log;
@@ -13,5 +14,12 @@ struct log;
 int64_t log_noted_rewind(const struct log *l);
 /* Does not wait for the disk. A log that has no folder yet notes nothing. */
 void log_note_rewind(struct log *l, int64_t rewind);
+
+/* A second note says that the log may lack keys, because it was truncated after they were compacted. It stays
+ * until a copy from the source takes the log's place (node/server/links/refill.c). */
+bool log_needs_refill(const struct log *l);
+/* Waits for the disk. A log that has no folder yet notes nothing. 0, or an error of the disk. */
+int log_note_refill(struct log *l);
+void log_end_refill(struct log *l);
 
 #endif

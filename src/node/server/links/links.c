@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "node/cluster/image/delta.h"
+#include "node/server/links/refill.h"
 #include "node/server/links/work.h"
 #include "node/server/node.h"
 
@@ -16,6 +17,7 @@ struct links *links_create(struct node *n) {
 void links_load(struct links *links, const struct image *image) {
     links->loaded = true;
     drivers_start(links, image);
+    refills_start(links, image);
 }
 
 void links_apply(struct links *links, const struct image_delta *delta) {
@@ -24,6 +26,7 @@ void links_apply(struct links *links, const struct image_delta *delta) {
         concerns_drivers |= delta->configs[i].type == CONFIG_BROKER;
 
     if (links->loaded && concerns_drivers) drivers_start(links, delta->after);
+    if (links->loaded && delta->configs_n) refills_start(links, delta->after);
 }
 
 void links_stop(struct links *links) {

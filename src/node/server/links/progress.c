@@ -3,6 +3,7 @@
 #include "base/id_list.h"
 #include "kafka/link/losses.h"
 #include "kafka/link/verbs.h"
+#include "node/server/links/refill.h"
 #include "node/server/links/work.h"
 #include "node/server/node.h"
 
@@ -45,8 +46,15 @@ static bool take_topic(struct work *w, int32_t broker, const topic_report *from)
     topic_report *to = hashmap_get(&w->reports, from->name.s, (size_t)from->name.len);
     for (int32_t i = 0; i < from->partitions_n; i++) {
         int32_t p = from->partitions[i].partition_index;
-        if (p >= 0 && p < to->partitions_n && to->partitions[p].leader == broker)
-            to->partitions[p] = from->partitions[i];
+        if (p < 0 || p >= to->partitions_n) continue;
+
+        /* Any replica may be the next leader, so a promotion waits for all of them. */
+        partition_report *report = &to->partitions[p];
+        bool refills = report->refills || from->partitions[i].refills;
+        if (report->leader == broker && from->partitions[i].leader == broker) *report = from->partitions[i];
+        report->refills = refills;
+        if (refills) report->complete_to = -1;
+        if (refills && report->problem.len <= 0) report->problem = KSTR(REFILL_PROBLEM);
     }
     return true;
 }

@@ -6,6 +6,7 @@
 #include "node/replica/replicas.h"
 #include "node/server/links/acls.h"
 #include "node/server/links/copy/copier.h"
+#include "node/server/links/refill.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
@@ -81,6 +82,16 @@ static void report_partition(struct reporter *r, const struct linked_topic *t, i
     if (is_mirror || r->in->with_epochs) read_log(r, t, out);
 }
 
+static bool awaits_refill(struct reporter *r, const struct linked_topic *t, int32_t index) {
+    if (t->mirror.state != MIRROR_FOLLOWING || !t->mirror.rewound_ms) return false;
+
+    struct replica *p =
+        replicas_get(r->node->partitions->replicas, t->topic->name, (size_t)t->topic->name_len, index);
+    bool is_due = p && refill_is_due(p);
+    if (p) replica_unref(p);
+    return is_due;
+}
+
 static void report_topic(struct reporter *r, const struct linked_topic *t, topic_report *out) {
     describe_links_response_topic_init(out);
     out->name = copy_text(r, t->topic->name);
@@ -88,9 +99,18 @@ static void report_topic(struct reporter *r, const struct linked_topic *t, topic
     if (!r->in->with_partitions) return;
 
     out->partitions = work_array(r->arena, t->topic->partitions_n, sizeof *out->partitions);
-    for (int32_t p = 0; p < t->topic->partitions_n; p++)
-        if (topic_leader(t->topic, p) == r->node->id)
-            report_partition(r, t, p, &out->partitions[out->partitions_n++]);
+    for (int32_t p = 0; p < t->topic->partitions_n; p++) {
+        partition_report *partition = &out->partitions[out->partitions_n];
+        bool leads = topic_leader(t->topic, p) == r->node->id, refills = awaits_refill(r, t, p);
+        if (leads) {
+            report_partition(r, t, p, partition);
+        } else {
+            describe_links_response_partition_init(partition);
+            partition->partition_index = p;
+        }
+        partition->refills = refills;
+        out->partitions_n += leads || refills;
+    }
 }
 
 static void report_link(struct reporter *r, const struct link_config *link,

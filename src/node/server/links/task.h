@@ -23,7 +23,9 @@ enum task_kind { TASK_DRIVER, TASK_VERB, TASK_DESCRIPTION, TASK_KINDS };
 
 struct links {
     struct node *node;
-    bool loaded; /* control thread */
+    bool loaded;                 /* control thread */
+    bool refills;                /* control thread: that task runs (refill.h) */
+    atomic_bool mirrors_changed; /* since it has looked */
     atomic_bool stopping;
     struct mutex lock; /* for the rest, and for what drivers report; never held during I/O */
     struct random random;

@@ -327,28 +327,31 @@ static void take_over(struct log *l, struct log *f) {
     l->clean_again_ms = 0;
 }
 
-/* The names on the disk: the new directory first, so that one of them is always there. */
-static int replace_directories(struct log *l, struct log *f, int64_t due) {
-    struct logdir *from = l->dir, *to = f->dir;
-    char old[LOG_PATH], future[LOG_PATH], new[LOG_PATH];
-    log_path(l, old);
+static int name_future(struct log *l, struct log *f) {
+    struct logdir *to = f->dir;
+    char future[LOG_PATH], new[LOG_PATH];
     log_path(f, future);
     int err = logdir_begin_changes(to);
-    if (!err && f->on_disk && logdir_has_gone(to, l->name)) err = log_begin_anew(f);
+    if (!err && f->on_disk && (f->is_side || logdir_has_gone(to, l->name))) err = log_begin_anew(f);
     if (!err && f->on_disk) {
         int n = snprintf(new, sizeof new, "%s/%s", to->path, l->name);
         ASSERT(n > 0 && n < LOG_PATH);
         err = fs_rename(to->fs, future, new);
         if (!err) err = fs_sync_dir(to->fs, to->path);
     }
-    if (err) {
-        logdir_fail(to, err);
-        return err;
-    }
+    if (err) logdir_fail(to, err);
+    return err;
+}
+
+static int rename_replaced(struct log *l, int64_t due) {
+    struct logdir *from = l->dir;
+    char old[LOG_PATH];
+    log_path(l, old);
     write_marks_remove(l);
     if (!l->on_disk) return 0;
+
     char *away = unique_name(from, l, "-delete");
-    err = logdir_begin_changes(from);
+    int err = logdir_begin_changes(from);
     if (!err) err = fs_rename(from->fs, old, away);
     if (!err) err = fs_sync_dir(from->fs, from->path);
     journal_forget_log(l);
@@ -357,8 +360,21 @@ static int replace_directories(struct log *l, struct log *f, int64_t due) {
         logdir_doom(from, away, due, true);
     else
         free(away);
-    if (err) logdir_fail(from, err); /* the log has left it in time */
-    return 0;
+    if (err) logdir_fail(from, err);
+    return err;
+}
+
+/* The names on the disk: the new directory first, so that one of them is always there. A side log needs the
+ * very name that the old one has. */
+static int replace_directories(struct log *l, struct log *f, int64_t due) {
+    if (f->is_side) {
+        int err = rename_replaced(l, due);
+        return err ? err : name_future(l, f);
+    }
+
+    int err = name_future(l, f);
+    if (!err) rename_replaced(l, due); /* if that fails, the log has left the directory in time */
+    return err;
 }
 
 /* The names in memory: l is f's directory's now. */
@@ -383,7 +399,7 @@ static void change_sets(struct log *l, struct log *f) {
 int logdir_replace(struct log *l, struct log *f, int64_t now_ms) {
     struct logdir *from = l->dir, *to = f->dir;
     int64_t due;
-    ASSERT(!l->open && !f->open && !l->deleted && !f->deleted && f->future && from != to);
+    ASSERT(!l->open && !f->open && !l->deleted && !f->deleted && f->future && (from == to) == f->is_side);
     ASSERT(f->end == l->end && f->start >= l->start);
     if (__builtin_add_overflow(now_ms, l->config->file_delete_delay_ms, &due)) due = INT64_MAX;
     int err = take_free_name(to, l);

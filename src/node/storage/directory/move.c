@@ -10,7 +10,8 @@
  *      shows that, so the copy of a compacted log starts again in each run.
  *
  * Then the directories are renamed, the new one first: at every moment one of the two is complete on the disk
- * under the log's name. */
+ * under the log's name. A side log needs the old one's name, so that goes first. After a crash in between, the
+ * complete side log is promoted like the copy of a log that is gone. */
 #include "node/storage/directory/move.h"
 
 #include <stdlib.h>
@@ -18,11 +19,13 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "kafka/record/batch.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/rewinds.h"
 #include "node/storage/tiered.h"
 
 enum { FUTURE_SUFFIX = 1 + 32 + 7, NAME_MAX_BYTES = 255, ARENA_MAX = 256 << 20 };
@@ -49,6 +52,18 @@ int log_move_begin(struct log *l, struct logdir *to, struct log_config *own, str
     int err = logdir_create_future(to, l, future);
     if (!err) hold(l, *future, own);
     return err;
+}
+
+int log_side_begin(struct log *l, struct log_config *own, struct log **side) {
+    log_lock(l);
+    struct logdir *dir = l->dir;
+    log_unlock(l);
+
+    int err = logdir_create_future(dir, l, side);
+    if (err) return err;
+    (*side)->is_side = true;
+    hold(l, *side, own);
+    return 0;
 }
 
 void log_move_resume(struct log *l, struct log *f, struct log_config *own) {
@@ -101,6 +116,24 @@ static int append(struct log *f, uint8_t *bytes, const struct log_slice *s, stru
         err = OE_CORRUPT;
     }
     arena_free(&a);
+    return err;
+}
+
+int log_side_append(struct log *f, const uint8_t *batches, size_t len, struct log_history history,
+                    int64_t *next, int64_t now_ms) {
+    ASSERT(f->is_side);
+    if (len < BATCH_HEADER || batch_base_offset(batches) < 0) return OE_CORRUPT;
+
+    /* It begins at the log start, or with the batch that holds it. */
+    struct log_slice s = {.offset = batch_base_offset(batches), .len = (uint32_t)len};
+    int64_t start = s.offset < *next ? s.offset : *next;
+    log_lock(f);
+    int err = f->deleted ? OE_OFFLINE : log_open(f, now_ms);
+    if (!err && !f->open->count && f->end != start) err = log_truncate_fully(f, start, now_ms);
+    if (!err) err = append(f, (uint8_t *)(uintptr_t)batches, &s, history, NULL, now_ms);
+    if (!err && f->end <= *next) err = OE_CORRUPT;
+    if (!err) *next = f->end;
+    log_unlock(f);
     return err;
 }
 
@@ -170,7 +203,7 @@ int log_move_some(struct log *l, struct log *f, uint32_t max_bytes, struct codec
     int64_t at = from < start ? start : from;
     if (s.len && s.offset < at) at = s.offset;
     if (!err && (restarts || (empty ? at != f->end : at < f->end || from < start)))
-        err = restart_copy(f, at, &prologue, now_ms);
+        err = f->is_side ? OE_RANGE : restart_copy(f, at, &prologue, now_ms);
     if (!err) f->followed = truncations;
     if (!err) f->resumed = false;
     if (!err && s.len) err = append(f, bytes, &s, history, codec, now_ms);
@@ -193,7 +226,8 @@ static bool is_busy(const struct log *l) {
  * [both locks] */
 static int ready(struct log *l, struct log *f, int64_t now_ms) {
     if (l->deleted || f->deleted) return OE_OFFLINE;
-    if (l->dir == f->dir) return OE_EXISTS; /* another move was faster */
+    if (f->is_side && (l->dir != f->dir || logdir_is_offline(l->dir))) return OE_RANGE;
+    if (!f->is_side && l->dir == f->dir) return OE_EXISTS; /* another move was faster */
     int err = !logdir_is_offline(l->dir) ? log_open(l, now_ms) : l->known ? 0 : OE_OFFLINE;
     if (!err) err = log_open(f, now_ms);
     if (err) return err;
@@ -230,6 +264,15 @@ static void trim_creation(struct log *l, int64_t now_ms) {
     if (d) logdir_trim_journal(d, now_ms); /* `ready` sees whether that has worked */
 }
 
+/* [both locks] */
+static int pass_notes_on(const struct log *l, struct log *f) {
+    if (logdir_is_offline(l->dir)) return 0;
+
+    int64_t rewind = log_noted_rewind(l);
+    if (rewind) log_note_rewind(f, rewind);
+    return !f->is_side && log_needs_refill(l) ? log_note_refill(f) : 0;
+}
+
 int log_move_finish(struct log *l, struct log *f, bool eager, int64_t now_ms) {
     trim_creation(l, now_ms);
     int err = log_flush(f, now_ms);
@@ -240,10 +283,12 @@ int log_move_finish(struct log *l, struct log *f, bool eager, int64_t now_ms) {
     log_lock(f);
     log_keep_lock(f, KEEP_TO_RENAME_FOLDER);
     if (!err) err = ready(l, f, now_ms);
+    if (!err) err = pass_notes_on(l, f);
     if (!err) {
         int32_t epoch = log_latest_epoch(l);
         int64_t high = l->high_watermark;
         ASSERT(l->end == f->end && f->recovery_point >= l->recovery_point && !l->cleaning);
+        l->truncations += f->is_side; /* a move that copies it must start again */
         err = close_both(l, f, now_ms);
         if (!err) err = logdir_replace(l, f, now_ms);
         if (!err) f = NULL;

@@ -25,6 +25,13 @@ int log_move_begin(struct log *l, struct logdir *to, struct log_config *own, str
  * directories must be whole (logdir_is_whole). Its content is kept if the first log agrees about its end, and
  * is not compacted. */
 void log_move_resume(struct log *l, struct log *future, struct log_config *own);
+/* A *side log* is a future log in the first one's own directory, which begins with another cluster's batches
+ * for the same offsets. Call log_side_append until it has reached a point that the first log has, too, and then
+ * continue as with a move. The next run deletes it. Where a move would start again, it fails with OE_RANGE. */
+int log_side_begin(struct log *l, struct log_config *own, struct log **side);
+/* *next: the offset that the batches were fetched at, and afterwards the side log's end. */
+int log_side_append(struct log *side, const uint8_t *batches, size_t len, struct log_history history,
+                    int64_t *next, int64_t now_ms);
 /* Can a log be moved whose topic has a name of this length? The directory's name may have 255 bytes. */
 bool log_move_name_fits(size_t topic_len, int32_t partition);
 /* Copies up to about max_bytes (at least one batch); *moved: how many. 0 with *moved 0: there is nothing more

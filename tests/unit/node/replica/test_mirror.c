@@ -5,6 +5,7 @@
 #include "node/cluster/image/snapshot.h"
 #include "node/replica/mirror.h"
 #include "node/replica/role.h"
+#include "node/storage/rewinds.h"
 
 enum { SOURCE_EPOCH = 5, MIRROR_EPOCH = 70, PRODUCER = 7, FEED_MAX = 1 << 20 };
 
@@ -377,7 +378,7 @@ static void bring_node_3_back(struct world *w) {
 }
 
 /* The records that are cut may have replaced older ones, which only the source still has. */
-static void a_compacted_mirror_starts_over(void **state) { /* */
+static void a_compacted_mirror_keeps_its_log_until_it_is_refilled(void **state) { /* */
     struct world *w = *state;
     for (int i = 0; i < NODES; i++) w->peers[i].config.cleanup_compact = true;
     begin(w);
@@ -385,12 +386,16 @@ static void a_compacted_mirror_starts_over(void **state) { /* R-405 */
     settle(w);
     stop(w, 3, false);
     cut(w, 10);
-    assert_int_equal(end_at(w, 1), 0);
+    assert_int_equal(end_at(w, 1), 10);
 
-    copy_range(w, 0, 10, 1, "same");
     copy_range(w, 10, 15, 1, "new");
     bring_node_3_back(w);
-    assert_all_hold(w, 0, 15);
+    for (int32_t id = 1; id <= 2; id++) {
+        assert_int_equal(end_at(w, id), 15);
+        log_lock(replica_at(w, id)->log);
+        assert_true(log_needs_refill(replica_at(w, id)->log));
+        log_unlock(replica_at(w, id)->log);
+    }
 }
 
 static void a_compacted_replica_starts_over_whatever_its_checkpoints_say(void **state) { /* */
@@ -401,6 +406,7 @@ static void a_compacted_replica_starts_over_whatever_its_checkpoints_say(void **
     char same[500] = {0};
     copy_range(w, 5, 1000, 1, memset(same, 's', sizeof same - 1));
     cut_without_node_3(w, 990);
+    cut(w, 0); /* stands in for the refill */
     change_partition(w, -2, all, 2);
     copy_range(w, 0, 990, 1, same);
     copy_range(w, 990, 995, 1, "new");
@@ -425,7 +431,7 @@ static void miss_a_rewind(struct world *w, enum mirror_state state, int32_t epoc
     stop(w, 3, false);
     change_partition(w, -2, all, 2);
     copy_range(w, 1000, 1020, 1, same);
-    cut(w, 1010);
+    cut(w, 0); /* stands in for a cut at 1010 and the refill */
     copy_range(w, 0, 1010, 1, same);
     settle(w);
     set_key(w, state, WALL_MS, epoch);
@@ -715,7 +721,7 @@ int main(void) {
         TEST(the_start_follows_the_source),
         TEST(clients_keep_the_epochs_of_the_source),
         TEST(followers_follow_a_cut),
-        TEST(a_compacted_mirror_starts_over),
+        TEST(a_compacted_mirror_keeps_its_log_until_it_is_refilled),
         TEST(a_compacted_replica_starts_over_whatever_its_checkpoints_say),
         TEST(a_compacted_replica_that_missed_a_rewind_starts_over),
         TEST(a_missed_rewind_outlasts_the_link),

@@ -36,6 +36,7 @@
 #include "node/replica/mirror.h"
 #include "node/replica/replica.h"
 #include "node/server/links/copy/copying.h"
+#include "node/server/links/refill.h"
 #include "node/storage/log.h"
 
 enum { FIRST_BACKOFF_MS = 20, LONGEST_BACKOFF_MS = 1000, FIRST_REACH = 64 };
@@ -575,9 +576,12 @@ static void take_comparison(struct copy *c, const struct fetch_response_partitio
     }
 
     /* The source's cleaner has left a gap where the mirror ends. It may have removed other records than the
-     * mirror has there, and epochs do not show that (R-225). Either way the mirror's are not needed. */
-    if (rewinds(c) && match.next >= c->end && match.agreed < c->end && !match.damaged) {
-        diverge(c, MIRROR_SOURCE_TRUNCATED, match.agreed > c->offset ? match.agreed : c->offset);
+     * mirror has there, and epochs do not show that (R-225). Either way the mirror's are not needed. A
+     * compacted one keeps them until it has their replacements: one cut makes all its replicas fetch those. */
+    bool ends_in_gap = rewinds(c) && match.next >= c->end && match.agreed < c->end && !match.damaged;
+    if (ends_in_gap && !refill_is_due(c->replica)) {
+        int64_t unconfirmed = match.agreed > c->offset ? match.agreed : c->offset;
+        diverge(c, MIRROR_SOURCE_TRUNCATED, c->compacted ? c->end - 1 : unconfirmed);
         return;
     }
     if (match.next >= c->end) {

@@ -1,0 +1,99 @@
+"""A compacted mirror that is truncated keeps its log until a copy from the source can take its place."""
+
+import glob
+import os
+import pathlib
+
+from lib import records
+from lib.case import case, check, equal, main, wait_for
+from lib.mirrors import ALTER, CREATE, FAILOVER, LINK, PROMOTE, REVERSE, SOURCE_ID, TARGET_ID, cluster, follows, side_of
+
+KEYS = [b"key %d" % number for number in range(3000)]
+SLOW, FAST = 20000, 1 << 30  # bytes a second
+
+
+def values_in(batches):
+    return {key: value for _, key, value, _ in records.records_of(batches) if key != b"filler"}
+
+
+def table_of(side):
+    return values_in(b"".join(side.batches("table")))
+
+
+def bytes_on_disk(node):
+    """None: the cleaner or the copy has just replaced a file."""
+    try:
+        return b"".join(path.read_bytes() for path in sorted(pathlib.Path(node.data).glob("table-0/*.log"))) or None
+    except FileNotFoundError:
+        return None
+
+
+def table_on_disk(node):
+    return values_in(bytes_on_disk(node) or b"")
+
+
+def reverse_slowly(there, here):
+    """The old source has overwritten the first key, and has lost its earlier value to the cleaner. Returns the true table."""
+    old, new = side_of(there), side_of(here)
+    old.create("table", 1, len(there.all), cleanup_policy="compact", segment_ms=50, min_cleanable_dirty_ratio=0)
+    for first in range(0, len(KEYS), 50):
+        old.write("table", [(key, os.urandom(300), ()) for key in KEYS[first : first + 50]])
+    new.link(CREATE, source=there[1].bootstrap)
+    follows(old, new, "table")
+    table = table_of(new)
+    new.link(ALTER, throttle=SLOW)
+    new.link(FAILOVER, force=True)
+
+    def is_cleaned():
+        old.write("table", [(b"filler", b"x", ())])
+        return all((log := bytes_on_disk(node)) and table[KEYS[0]] not in log for node in there.all)
+
+    old.write("table", [(KEYS[0], b"stranded", ())])
+    wait_for(is_cleaned, "the cleaner to remove the earlier value", 90, pause=0.1)
+
+    new.link(REVERSE, force=True)
+    wait_for(lambda: old.mirror("table").get("state") == "following", "the old source to follow", 60)
+    return table
+
+
+@case(200, needs=())
+def a_failover_during_the_copy_keeps_the_other_keys():
+    with cluster(SOURCE_ID, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID) as here:
+        table, old = reverse_slowly(there, here), side_of(there)
+        here[1].kill()
+        old.link(FAILOVER, force=True)
+
+        kept = table_of(old)
+        equal(sum(kept.get(key) != table[key] for key in KEYS[1:]), 0, "the keys that are lost")
+        wait_for(lambda: not glob.glob(os.path.join(there[1].data, "*-future")), "the side log to be deleted", 60)
+
+
+@case(300, needs=())
+def every_replica_gets_the_earlier_value_back_before_a_promotion():
+    with cluster(SOURCE_ID, 3, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID, default_replication_factor=1) as here:
+        table, old, new = reverse_slowly(there, here), side_of(there), side_of(here)
+        for node in there.all:
+            wait_for(lambda n=node: len(table_on_disk(n)) == len(KEYS) - 1, f"node {node.id} to have the other keys", 60)
+
+        answer = old.ask("AlterLink", 0, name=LINK, verb=PROMOTE, timeoutMs=2000)
+        check("copies the compacted log again" in (answer["errorMessage"] or ""), f"the promotion answers {answer}")
+
+        there[1].kill()
+        there[1].start()
+        new.write("table", [(b"later", b"x", ())])
+        there.in_sync(there[2], "table", 3)
+        old.link(ALTER, throttle=FAST)
+        old.link(PROMOTE)
+
+        for node in there.all:
+            wait_for(lambda n=node: table_on_disk(n) == table | {b"later": b"x"}, f"node {node.id} to have the table", 60)
+        for node in there.all:
+            node.kill()
+        for node in there.all:
+            node.start()
+        old.write("table", [(b"filler", b"x", ())])
+        check(table_of(old) == table | {b"later": b"x"}, "the table differs after a restart")
+
+
+if __name__ == "__main__":
+    main()
