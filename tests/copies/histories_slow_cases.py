@@ -2,25 +2,10 @@
 
 import os
 import shutil
-import struct
 
 from lib import backups
-from lib.case import case, check, equal, main, wait_for
-from lib.mirrors import CREATE, FAILOVER, PAUSE, RESUME, SOURCE_ID, TARGET_ID, Side, becomes_equal, cluster, rewinds, side_of, stops
-
-HISTORY_ALWAYS = 2
-
-
-def history_of(side, topic):
-    """The first tag, and the offset and the tag of each epoch."""
-    asked = [{"topic": topic, "partitions": [{"partition": 0, "fetchOffset": side.ends(topic)[1] or 0, "wantsHistory": HISTORY_ALWAYS}]}]
-
-    def answered():
-        answer = side.ask_leader(topic, 0, "Fetch", 12, topics=asked)
-        return answer and answer["responses"][0]["partitions"][0].get("history")
-
-    history = wait_for(answered, f"the history of {topic}")
-    return history[:8], [(offset, tag) for _, offset, tag in struct.iter_unpack(">iqQ", history[24:])]
+from lib.case import case, check, equal, main
+from lib.mirrors import CREATE, FAILOVER, PAUSE, RESUME, SOURCE_ID, TARGET_ID, Side, becomes_equal, cluster, history_of, rewinds, side_of, stops
 
 
 def keep_disk(node):

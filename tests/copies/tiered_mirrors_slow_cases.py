@@ -4,6 +4,7 @@
 import contextlib
 import glob
 import os
+import pathlib
 import re
 import tempfile
 
@@ -125,6 +126,9 @@ def the_cut_of_a_fail_back_lies_in_the_store():
         comes_to_have(original, values)
         check(b"lost" not in stored_bytes(original), "the store still has records that were cut")
         check(all(map(os.path.exists, kept)), "segments below the cut were deleted")
+        cuts = [path for node in source.all for path in pathlib.Path(node.data).glob(".ottla-cut-*")]
+        saved = b"".join(path.read_bytes() for path in cuts)
+        equal([i for i in range(6) if b"lost %d" % i not in saved], [], "the cut records that are not put aside")
 
         start(absent)
         source.in_sync(source[1], "t", 3)

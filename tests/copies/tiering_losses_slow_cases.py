@@ -6,6 +6,7 @@ import glob
 import json
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import sys
@@ -15,6 +16,7 @@ from unittest import mock
 from lib import records, tiering, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
+from lib.mirrors import Side, history_of
 from lib.nodes import BOTH, Nodes
 from lib.tiering import BATCH_BYTES, Partition, configure, objects, restore_snapshot, start, stop, take_snapshot, tiered, value_of
 from link_cli import command
@@ -828,25 +830,54 @@ def wrong_times_destroy_neither_history():
         equal(configure(node, "slow", remote_storage_enable="true"), 0, "turning on")
         for p in (slow, copied):
             leave_only_later_records(p)
-        before = objects(nodes.store)
+        before, history = objects(nodes.store), history_of(Side(node.bootstrap), "copied")
 
         with stopped(nodes):
             restore_snapshot(node, snapshot)
             for path in copied.files(node):
                 os.utime(path)
-        await_finding(nodes, "TierForgotten", "than copied:0")
+        has_records(copied, range(6, 10))
+        equal(history_of(Side(node.bootstrap), "copied"), history, "the history that the store has given back")
 
         slow.produce(records.batch([b"%-400s" % b"other"], now=1000))
+        slow.delete_records(3)
         for path in slow.files(node):
             os.utime(path, (1, 1))
         equal(configure(node, "slow", remote_storage_enable="true"), 0, "turning on")
-        has_records(slow, range(6, 10))
+        check_keeps_new_records(nodes, slow, 4)
+        check(set(before) <= set(objects(nodes.store)), "objects were deleted")
 
-        advice = await_finding(nodes, "RecordsLost", "slow:0")["mend"]
-        saved = {offset: value for offset, _, value, *_ in records.records_of(pathlib.Path(advice.split()[-1]).read_bytes())}
-        equal(saved.get(3), b"%-400s" % b"other", "the acknowledged record in the file that health names")
-        check("ottla log dump" in advice, advice)
-        run([ottla_binary(), "log", "dump", advice.split()[-1]])
+
+@case(needs=(), seconds=300)
+def without_a_proof_the_operator_chooses_between_the_log_and_the_store():
+    """The manifests have no tags, as those of earlier versions, and the store has deleted where the logs end."""
+    with tiered() as nodes:
+        node, partitions = nodes[1], [filled(nodes, topic, 3) for topic in ("store", "log")]
+        with stopped(nodes):
+            snapshot = take_snapshot(node)
+        for p in partitions:
+            leave_only_later_records(p)
+        before = objects(nodes.store)
+
+        with stopped(nodes):
+            restore_snapshot(node, snapshot)
+            for path in pathlib.Path(nodes.store).rglob("*.rsm-manifest"):
+                path.write_text(path.read_text().replace("ottlaHistory", "unknown"))
+        for p in partitions:
+            await_finding(nodes, "TierAwaited", f"{p.topic}:0 serves no client until you choose")
+            equal(try_write(node, p.topic)["errorCode"], NOT_LEADER, "a write")
+
+        def advice(topic, pattern):
+            found = wait_for(lambda: re.search(pattern, command(node, "topic", "describe", topic).stdout), "the advice", 60, 0.5)
+            return found[0].split()
+
+        run(advice("store", r"touch \S+"))
+        has_records(partitions[0], range(6, 10))
+        saved = await_finding(nodes, "RecordsLost", "store:0")["mend"].split()[-1]
+        check(value_of(2) in pathlib.Path(saved).read_bytes(), "the log's last record is not put aside")
+
+        command(node, *advice("log", r"config set .*=true"))
+        wait_for(lambda: try_write(node, "log")["baseOffset"] == 3, "a write", 60)
         check(set(before) <= set(objects(nodes.store)), "objects were deleted")
 
 

@@ -4,6 +4,7 @@ import glob
 import os
 import re
 import shutil
+import struct
 import urllib.request
 
 from lib import records, wire
@@ -12,6 +13,7 @@ from lib.case import check, equal, wait_for
 from lib.nodes import BOTH, Nodes
 
 LINK = "dr"
+HISTORY_ALWAYS = 2
 SOURCE_ID, TARGET_ID, STRANGER_ID = "c291cmNlLWNsdXN0ZXItMQ", "dGFyZ2V0LWNsdXN0ZXItMQ", "c3RyYW5nZXItY2x1c3Rlcg"
 CREATE, ALTER, PAUSE, RESUME, PROMOTE, FAILOVER, REVERSE = range(7)
 
@@ -146,6 +148,18 @@ class Side:
         """What DescribeLinks says of it; {} if nothing."""
         answer = self.ask("DescribeLinks", 0, name=LINK, withPartitions=True)
         return next((t for link in (answer or {}).get("links", []) for t in link["topics"] if t["name"] == topic), {})
+
+
+def history_of(side, topic):
+    """The first tag, and the offset and the tag of each epoch."""
+    asked = [{"topic": topic, "partitions": [{"partition": 0, "fetchOffset": side.ends(topic)[1] or 0, "wantsHistory": HISTORY_ALWAYS}]}]
+
+    def answered():
+        answer = side.ask_leader(topic, 0, "Fetch", 12, topics=asked)
+        return answer and answer["responses"][0]["partitions"][0].get("history")
+
+    history = wait_for(answered, f"the history of {topic}")
+    return history[:8], [(offset, tag) for _, offset, tag in struct.iter_unpack(">iqQ", history[24:])]
 
 
 def side_of(nodes):

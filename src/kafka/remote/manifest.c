@@ -2,17 +2,21 @@
  * either, the object is the segment's file, and the chunks are only the pieces in which the plug-in reads.
  *
  * The plug-in refuses members that it does not know, but never reads remoteLogSegmentMetadata. So ottla's own
- * member, the checksums of the indexes, is in there. */
+ * members are in there: the checksums of the indexes, and the log's history in base64 with its checksum. */
 #include "kafka/remote/manifest.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/base64.h"
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/json/value.h"
 #include "base/number.h"
 
 #define CHECKSUMS "ottlaIndexCrc32c"
+#define HISTORY "ottlaHistory"
+#define HISTORY_CHECKSUM "ottlaHistoryCrc32c"
 
 enum { CHUNK_BYTES = 4 << 20 };
 
@@ -46,6 +50,17 @@ static void print_segment(struct json *j, const struct remote_segment *segment) 
     json_close(j, '}');
 }
 
+/* A history that would fill the manifest is left out: a missing tag contradicts nothing. */
+static void print_history(struct json *j, struct kbytes history) {
+    if (history.len <= 0 || history.len > REMOTE_MANIFEST_MAX / 4) return;
+
+    struct strbuf *out = json_begin_value(j, HISTORY);
+    strbuf_adds(out, "\"");
+    base64_add(out, history.p, (size_t)history.len);
+    strbuf_adds(out, "\"");
+    json_int(j, HISTORY_CHECKSUM, crc32c(0, history.p, (size_t)history.len));
+}
+
 void remote_manifest_print(const struct remote_manifest *manifest, const struct remote_segment *segment,
                            struct strbuf *out) {
     struct json j = {.out = *out};
@@ -77,6 +92,7 @@ void remote_manifest_print(const struct remote_manifest *manifest, const struct 
     json_bool(&j, "compression", false);
     json_open_member(&j, "remoteLogSegmentMetadata", '{');
     print_segment(&j, segment);
+    print_history(&j, segment->history);
     if (manifest->has_checksums) {
         json_open_member(&j, CHECKSUMS, '{');
         for (int i = 0; i < REMOTE_INDEX_KINDS; i++) json_int(&j, index_names[i], manifest->checksums[i]);
@@ -176,11 +192,28 @@ static bool read_epochs(const struct jvalue *object, struct arena *arena, struct
     return true;
 }
 
+/* A damaged one counts as missing. */
+static struct kbytes read_history(const struct jvalue *metadata, struct arena *arena) {
+    struct kstr text = jvalue_kstr(jvalue_get(metadata, HISTORY));
+    struct kbytes history = {NULL, 0};
+    struct strbuf bytes;
+    int64_t crc;
+    strbuf_init(&bytes, REMOTE_MANIFEST_MAX);
+
+    bool is_intact = text.len > 0 && !base64_decode(text.s, (size_t)text.len, &bytes) && bytes.len &&
+                     jvalue_integer(jvalue_get(metadata, HISTORY_CHECKSUM), 0, UINT32_MAX, &crc) &&
+                     crc == crc32c(0, bytes.s, bytes.len);
+    if (is_intact && (history.p = arena_memdup(arena, bytes.s, bytes.len))) history.len = (int32_t)bytes.len;
+    strbuf_free(&bytes);
+    return history;
+}
+
 int remote_manifest_read_segment(const char *text, size_t len, struct arena *arena,
                                  struct remote_segment *segment) {
     const struct jvalue *root = jvalue_load(text, len, (struct jvalue_rules){0}, arena, NULL);
     const struct jvalue *metadata = jvalue_get(root, "remoteLogSegmentMetadata");
     int64_t start = segment->start_offset;
+    segment->history = read_history(metadata, arena);
     segment->no_aborts =
         jvalue_is_absent(jvalue_get(jvalue_get(root, "segmentIndexes"), index_names[REMOTE_TXN_INDEX]));
 

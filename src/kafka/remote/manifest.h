@@ -39,8 +39,8 @@ int remote_manifest_parse(const char *text, size_t len, struct remote_manifest *
                           struct strbuf *error);
 
 /* Reads what a manifest repeats of its segment's metadata: the end offset, timestamp, size, epochs, no_aborts
- * and event_ms (0 if it has none). The epochs are in the arena. The caller has set the start offset, from the
- * object's name. 0, or OE_MALFORMED. */
+ * and event_ms (0 if it has none); and the history. That and the epochs are in the arena. The caller has set
+ * the start offset, from the object's name. 0, or OE_MALFORMED. */
 int remote_manifest_read_segment(const char *text, size_t len, struct arena *arena,
                                  struct remote_segment *segment);
 

@@ -26,6 +26,7 @@ enum remote_state {
 struct remote_epoch {
     int64_t offset; /* where it begins */
     int32_t epoch;
+    uint64_t tag; /* only in a log's lineage (kafka/record/log_history.h) */
 };
 
 /* It borrows what it points at. */
@@ -43,6 +44,8 @@ struct remote_segment {
     bool no_aborts; /* its transaction index is known to be empty */
     enum remote_state state;
     const char *key; /* the name of its objects without a suffix, if it is not the usual one; or NULL */
+    /* The log's history up to the segment's end. Only a manifest that ottla has written has it. */
+    struct kbytes history;
 };
 
 enum remote_object { REMOTE_LOG, REMOTE_INDEXES, REMOTE_MANIFEST, REMOTE_OBJECTS };

@@ -18,6 +18,7 @@ enum tier_finding_kind {
     FINDING_CLONE,           /* another process writes to the store as this broker of this cluster */
     FINDING_OTHER_OWNER,     /* the last one that did ran elsewhere; the folder is that of its heartbeat */
     FINDING_RETENTION_WAITS, /* expired records stay until the store has confirmed their retention */
+    FINDING_UNPROVEN,        /* a leader serves nobody until the operator chooses its log or the store */
     FINDING_KINDS
 };
 

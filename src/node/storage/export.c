@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/io/checked_file.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/repair/scrub_indexes.h"
@@ -40,7 +41,7 @@ struct exporting {
 
 /* ---- with the lock ---- */
 
-static void note_epochs(struct exporting *e, const struct epochs *all) {
+static void note_epochs(struct exporting *e, const struct epochs *all, int64_t log_start) {
     struct segment_export *x = e->out;
     struct strbuf *text = &e->parts[REMOTE_LEADER_EPOCHS];
     int count = 0;
@@ -53,6 +54,12 @@ static void note_epochs(struct exporting *e, const struct epochs *all) {
         if (i + 1 < count && start[1].offset <= x->base) continue;
         vec_push(&x->epochs, (struct remote_epoch){x->epochs.n ? start->offset : x->base, start->epoch});
     }
+
+    /* A log that has rebuilt its epochs from its disk knows none before those. */
+    int64_t known_from = count && all->at[0].offset > log_start ? all->at[0].offset : log_start;
+    if (!count || known_from > x->end) known_from = x->end;
+    uint8_t *bytes = xmalloc(log_history_size(count));
+    x->history = log_history_write(bytes, all->first_tag, known_from, x->end, all->at, count).bytes;
 
     /* Messages from before Kafka 0.11 have none, but a remote segment needs one. */
     if (!x->epochs.n) vec_push(&x->epochs, (struct remote_epoch){x->base, 0});
@@ -75,7 +82,7 @@ static int begin(struct exporting *e, struct log *l, int64_t offset) {
     e->written_ms = log_segment_written_ms(l, s->base);
     log_path(l, e->dir);
     log_file_path(l, s[1].base, ".snapshot", e->snapshot_path);
-    note_epochs(e, &l->open->epochs);
+    note_epochs(e, &l->open->epochs, log_start_offset(l));
 
     err = segment_read_aborts(l, s, &e->aborts.aborts, &e->aborts.abort_count);
     if (!err) err = segment_view_open(l, s, FS_READ, &e->view);
@@ -264,4 +271,6 @@ void segment_export_free(struct segment_export *x) {
     file_unref(x->file);
     strbuf_free(&x->indexes);
     vec_free(&x->epochs);
+    free((void *)(uintptr_t)x->history.p);
+    x->history.p = NULL;
 }

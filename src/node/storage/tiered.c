@@ -8,7 +8,8 @@
  * 3. Before the local start moves, .ottla-remote says which records are left to the store. So they are missed
  *    even if all else that tells of them is lost. It holds the first offset and the end, with 8 bytes each,
  *    and their CRC-32C. A log without records has it too, with an empty range.
- * 4. .ottla-unchecked has the same layout, with the offsets that a leader may have used a second time. */
+ * 4. .ottla-unchecked has the same layout, with the offsets that a leader may have used a second time.
+ * 5. .ottla-use-store is the operator's decision about this log, so it goes when the log starts over. */
 #include "node/storage/tiered.h"
 
 #include <stdio.h>
@@ -23,6 +24,7 @@
 #include "node/storage/directory/logdir.h"
 
 #define UNCHECKED_FILE ".ottla-unchecked"
+#define USE_STORE_FILE ".ottla-use-store"
 
 enum { DROP_SLICE = 16 }; /* segments that go while the log's lock is held */
 enum { NOTE_AT_END = 8, NOTE_AT_CRC = 16, NOTE_BYTES = 20, NOTE_PATH = LOG_PATH + sizeof UNCHECKED_FILE };
@@ -34,8 +36,9 @@ void log_lineage(const struct log *l, struct lineage *lineage) {
                                 .start = log_start_offset(l),
                                 .local_start = l->start,
                                 .end = l->end,
+                                .first_tag = l->open->epochs.first_tag,
                                 .untiered = l->untiered};
-    vec_each (e, &l->open->epochs) vec_push(lineage, (struct remote_epoch){e->offset, e->epoch});
+    vec_each (e, &l->open->epochs) vec_push(lineage, (struct remote_epoch){e->offset, e->epoch, e->tag});
 }
 
 static void move_local_start(struct log *l, int64_t log_start, int64_t local_start) {
@@ -180,6 +183,14 @@ void log_forget_unchecked(struct log *l) {
     fs_unlink(log_fs(l), path);
 }
 
+bool log_yields_to_store(const struct log *l, struct strbuf *path) {
+    char name[NOTE_PATH];
+    struct fs_stat st;
+    note_path(l, USE_STORE_FILE, name);
+    strbuf_adds(path, name);
+    return !fs_stat(log_fs(l), name, &st);
+}
+
 /* ---- snapshots of the producers ---- */
 
 /* An offset and its epoch identify a record, and all records before it. */
@@ -287,8 +298,10 @@ static int skip_to_local_start(struct log *l, const struct lineage *lineage, con
     producers_found_snapshot(&o->producers, offset);
 
     for (const struct remote_epoch *e = lineage->at; e && e < lineage->at + lineage->n; e++)
-        if (e->epoch >= 0 && e->offset >= 0 && e->offset < offset)
-            epochs_assign(&o->epochs, e->epoch, e->offset);
+        if (e->epoch >= 0 && e->offset >= 0 && e->offset < offset &&
+            epochs_assign(&o->epochs, e->epoch, e->offset))
+            epochs_tag_latest(&o->epochs, e->tag);
+    epochs_set_first_tag(&o->epochs, lineage->first_tag);
     epochs_truncate_start(&o->epochs, lineage->start);
     err = checksums_save_durably(l);
     if (!err) err = epochs_write(&o->epochs, log_fs(l), dir);
@@ -317,7 +330,10 @@ int log_start_over(struct log *l, const struct lineage *lineage, const uint8_t *
     ASSERT(0 <= lineage->start && lineage->start <= lineage->local_start);
     if (len && !producers_snapshot_is_whole(snapshot, len)) return OE_CORRUPT;
 
+    char decision[NOTE_PATH];
     int err = log_truncate_fully(l, lineage->start, now_ms);
+    note_path(l, USE_STORE_FILE, decision);
+    if (!err && l->on_disk) fs_unlink(log_fs(l), decision);
     if (err || lineage->start == lineage->local_start) return err;
 
     /* Without a file, a recovery would take the snapshot for lost. */

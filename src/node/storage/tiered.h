@@ -20,14 +20,15 @@ struct lineage {
     struct uuid topic_id;
     int32_t partition;
     int64_t start, local_start, end;
+    uint64_t first_tag;
     uint32_t untiered; /* changes when tiering is turned off */
 };
 /* Overwrites *lineage with a copy. [locked], and the log is open. */
 void log_lineage(const struct log *l, struct lineage *lineage);
 
-/* Throws the log away, and begins an empty one at lineage->local_start, with its start and epochs. The
- * snapshot has the producers at that offset; len 0: there are none. OE_CORRUPT: the snapshot is damaged, and
- * nothing was changed. It truncates: see log_await_flush. [locked] */
+/* Throws the log away, and begins an empty one at lineage->local_start, with its start, epochs and tags.
+ * The snapshot has the producers at that offset; len 0: there are none. OE_CORRUPT: the snapshot is damaged,
+ * and nothing was changed. It truncates: see log_await_flush. [locked] */
 int log_start_over(struct log *l, const struct lineage *lineage, const uint8_t *snapshot, size_t len,
                    int64_t now_ms);
 
@@ -52,6 +53,9 @@ int64_t log_unchecked_from(const struct log *l);
 /* The store has turned out to agree with the log. */
 void log_forget_unchecked(struct log *l);
 
+/* Has the operator chosen the store's records over this log's, by creating a file? *path gets its name. */
+bool log_yields_to_store(const struct log *l, struct strbuf *path);
+
 /* ---- copying ---- */
 
 /* A closed segment, with everything that goes into remote storage. */
@@ -62,6 +66,7 @@ struct segment_export {
     struct strbuf indexes;
     struct remote_manifest manifest;
     VEC(struct remote_epoch) epochs; /* its own */
+    struct kbytes history;           /* the log's, up to its end */
 };
 /* Reads the closed segment with this offset, verifies every batch, and makes its indexes from them. It gives
  * up soon after *cancelled is set. Call segment_export_free in any case. Blocks. [free]

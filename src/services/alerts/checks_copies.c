@@ -223,6 +223,17 @@ static void report_waiting_retention(struct look *l, const struct seen_tier_find
                          look_word(l, f->topic)));
 }
 
+static void report_unproven_history(struct look *l, const struct seen_tier_finding *f) {
+    look_found(
+        l, &(struct subject){.labels[LABEL_TOPIC] = f->topic},
+        look_text(l, "%s:%d serves no client until you choose between its log and tiered storage", f->topic,
+                  f->partition),
+        look_text(l,
+                  "the store has later records, and nothing shows whether they continue the log of broker %d",
+                  f->node),
+        look_text(l, "ottla topic describe %s  # shows the command for each choice", f->topic));
+}
+
 void check_tier_awaited(struct look *l) {
     const struct seen_copies *copies = &l->survey->copies;
     l->is_blind = !copies->has_tiers;
@@ -231,6 +242,7 @@ void check_tier_awaited(struct look *l) {
         const struct seen_tier_finding *f = &copies->tier_findings[i];
         if (f->kind == FINDING_RETENTION_WAITS && !awaits_store(copies, f->topic))
             report_waiting_retention(l, f);
+        if (f->kind == FINDING_UNPROVEN) report_unproven_history(l, f);
         if (f->kind != FINDING_AWAITS_STORE) continue;
 
         look_found(

@@ -257,6 +257,27 @@ static bool parse_epochs(const char *text, struct lineage *lineage) {
     return !at[strspn(at, " \r\n")] && lineage->n > 0;
 }
 
+static int load_tags(struct object_store *store, const struct remote_found *found, struct lineage *lineage,
+                     struct strbuf *error) {
+    char name[REMOTE_NAME_MAX];
+    struct remote_segment segment = {.start_offset = found->start_offset};
+    struct log_history history;
+    struct strbuf text;
+    struct arena arena;
+    strbuf_init(&text, REMOTE_MANIFEST_MAX);
+    arena_init(&arena, REMOTE_MANIFEST_TREE_MAX);
+
+    int err = object_store_get_all(store, remote_name(found->key, REMOTE_MANIFEST, name), &text, error);
+    if (!err) remote_manifest_read_segment(strbuf_str(&text), text.len, &arena, &segment);
+    log_history_parse(&history, segment.history);
+    lineage->first_tag = history.first_tag;
+    vec_each (epoch, lineage) epoch->tag = log_history_tag_of(&history, epoch->epoch);
+
+    arena_free(&arena);
+    strbuf_free(&text);
+    return err;
+}
+
 int load_beginning(struct object_store *store, const struct remote_found *segment, int32_t leader_epoch,
                    struct lineage *lineage, struct file **producers, struct strbuf *error) {
     struct file *epochs;
@@ -271,5 +292,5 @@ int load_beginning(struct object_store *store, const struct remote_found *segmen
         free(text);
     }
     file_unref(epochs);
-    return err;
+    return err ? err : load_tags(store, segment, lineage, error);
 }

@@ -143,7 +143,7 @@ static const struct fetch_response_partition_data *fetch_chunk(struct refill *r,
     return code ? NULL : response->responses->partitions;
 }
 
-/* A source that has lost records stops the mirror soon. Until then, its loss must not replace the mirror's copy. */
+/* A source that has lost records stops the mirror soon. Until then, it must not replace the mirror's copy. */
 static bool has_same_history(struct refill *r, const struct fetch_response_partition_data *answer,
                              const struct log_history *history) {
     struct log *log = r->replica->log;

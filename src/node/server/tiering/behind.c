@@ -6,14 +6,17 @@
  *   nothing, or only earlier leader epochs     serves
  *   records that continue the log              lists them in the metadata, starts over after them in a new
  *                                              era, and reports that its tail is lost
- *   records that contradict its last batch     serves, because clients were told of its own records too. The
+ *   records of another history                 serves, because clients were told of its own records too. The
  *                                              others stay in the store, and are reported
+ *   records that may be either                 serves nobody until the operator has chosen
+ *
+ * Each manifest has the log's history, so tags tell the first two apart. Without tags, only a segment that
+ * has the log's last batch and goes on after it shows that the log is continued.
  *
  * A store that is away must not stop every partition after a restart. So a leader waits for it only if there
  * is a sign of a loss: its log is blank, or the metadata lists later records. Otherwise it serves after a
- * moment, and compares when the store is back. What it has acknowledged by then is kept, whoever leads, even
- * if the store has nothing left at those offsets to compare it with (age.c). It also notes where its log
- * ended, which depends on no clock. */
+ * moment, and compares when the store is back. It notes where its log ended, so what it has acknowledged by
+ * then is kept even if the store has nothing left to compare it with. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -24,10 +27,13 @@
 #include "base/log.h"
 #include "base/search.h"
 #include "kafka/record/batch.h"
+#include "kafka/record/reader_position.h"
 #include "kafka/remote/record.h"
 #include "node/replica/remote/cache.h"
 #include "node/replica/replica.h"
+#include "node/replica/replicas.h"
 #include "node/replica/tiered.h"
+#include "node/server/node.h"
 #include "node/server/tiering/internal.h"
 #include "node/storage/repair/aside.h"
 #include "node/storage/repair/loss.h"
@@ -43,7 +49,8 @@ struct check {
     bool is_suspect;        /* by the log alone, it may have lost records */
     bool was_out_of_sync;   /* when it was elected */
     bool keeps_its_log;     /* whatever the store has */
-    bool is_judged_by_age;  /* the store has nothing to compare its last batch with */
+    bool is_unproven;       /* the store has later records, and nothing to compare the log with */
+    struct reader_position position; /* at the log end */
 
     struct stored_segment_ids stored;
     struct remote_list listed; /* by the metadata, as far as this node has read it */
@@ -80,6 +87,13 @@ static void look_at_log(struct check *c) {
     c->has_to = has_lost_all ? c->view.log.start : c->view.log.end;
     c->last_epoch = log_epoch_for_offset(p->log, c->view.log.end - 1);
     c->unchecked_from = log_unchecked_from(p->log);
+
+    struct arena arena;
+    struct log_history history = {0};
+    arena_init(&arena, SIZE_MAX / 2);
+    log_get_history(p->log, -1, &arena, &history);
+    c->position = reader_position_in(&history, c->view.log.end);
+    arena_free(&arena);
 
     /* As in Apache Kafka: the topic prefers a replica that lags to none, and that needs no store. */
     c->was_out_of_sync = p->store.elected_uncleanly;
@@ -233,21 +247,41 @@ static int has_same_batch(struct check *c, struct remote_found *segment, int64_t
     return err;
 }
 
-/* A mirror's source has its records, however new they are. */
-static int is_newer_than(struct check *c, const struct remote_found *later,
-                         const struct remote_found *own_copy, bool *is_newer) {
-    *is_newer = false;
-    if (mirror_state_is_mirror(c->view.mirror) || c->view.log.start == c->view.log.end) return 0;
-    return tier_is_newer_than(c->tiering, c->tier, later, own_copy, is_newer, c->problem);
+enum relation { CONTINUES_LOG, CONTRADICTS_LOG, RELATION_UNKNOWN };
+
+/* A history begins where the log did when its segment was copied. That may be beyond this log's end. */
+static enum relation relate_histories(const struct reader_position *own, const struct log_history *stored) {
+    struct position_check check = reader_position_compare(own, stored);
+    struct epoch_start last = reader_position_last_epoch(own);
+    if (check.verdict == POSITION_SAME && check.is_proven) return CONTINUES_LOG;
+    if (check.verdict != POSITION_SAME && (check.is_proven || last.tag != NO_TAG)) return CONTRADICTS_LOG;
+
+    uint64_t stored_tag = log_history_tag_of(stored, last.epoch);
+    if (last.tag == NO_TAG || stored_tag == NO_TAG) return RELATION_UNKNOWN;
+    return last.tag == stored_tag ? CONTINUES_LOG : CONTRADICTS_LOG;
 }
 
-/* Are the store's later records of another history than the log's last batch? A segment that ends with that
- * batch may be the log's own copy, and so does not show that they continue it. */
-static int contradicts_log(struct check *c, const struct remote_found *later, bool *contradicts) {
+static int compare_tags(struct check *c, const struct remote_found *found, const struct reader_position *own,
+                        enum relation *relation) {
+    struct remote_segment segment =
+        stored_segment(&c->tier->stored, &(struct stored_segment_id){found->start_offset, found->id});
+    struct log_history stored;
+    struct arena arena;
+    arena_init(&arena, REMOTE_MANIFEST_TREE_MAX);
+
+    int err = tiering_read_manifest(c->tiering, &segment, &arena, c->problem);
+    *relation =
+        log_history_parse(&stored, segment.history) ? relate_histories(own, &stored) : RELATION_UNKNOWN;
+    arena_free(&arena);
+    return err;
+}
+
+/* Where tags are missing. A segment that ends with the log's last batch may be the log's own copy, and so
+ * does not show that later ones continue it. */
+static int compare_last_batch(struct check *c, enum relation *relation) {
     int64_t last = c->view.log.end - 1;
-    struct remote_found own_copy;
     bool has_own_copy = false, listed_differs = false, unlisted_differs = false;
-    *contradicts = false;
+    *relation = CONTINUES_LOG;
 
     for (int at = lower_bound(i, c->stored.n, c->stored.at[i].start_offset <= last); at-- > 0;) {
         struct remote_found segment;
@@ -259,17 +293,33 @@ static int contradicts_log(struct check *c, const struct remote_found *later, bo
 
         err = has_same_batch(c, &segment, last, &same);
         if (err || (same && segment.end_offset > last)) return err;
-        if (same && !is_listed) return is_newer_than(c, later, &segment, contradicts);
 
-        if (same) own_copy = segment;
         has_own_copy |= same;
         listed_differs |= !same && is_listed;
         unlisted_differs |= !same && !is_listed;
     }
 
-    *contradicts = unlisted_differs || (listed_differs && !has_own_copy) || last >= c->unchecked_from;
-    c->is_judged_by_age = !*contradicts && !has_own_copy;
-    return *contradicts ? 0 : is_newer_than(c, later, has_own_copy ? &own_copy : NULL, contradicts);
+    bool contradicts = unlisted_differs || (listed_differs && !has_own_copy) || last >= c->unchecked_from;
+    *relation = contradicts ? CONTRADICTS_LOG : RELATION_UNKNOWN;
+    return 0;
+}
+
+/* Are the store's later records of another history than the log? An empty log has nothing to lose, and a
+ * mirror's source has its records, so those need no proof. */
+static int contradicts_log(struct check *c, const struct remote_found *later, bool *contradicts) {
+    enum relation relation;
+    int err = compare_tags(c, later, &c->position, &relation);
+    bool is_empty = c->view.log.start == c->view.log.end;
+    if (!err && (relation == RELATION_UNKNOWN || is_empty)) err = compare_last_batch(c, &relation);
+
+    *contradicts = !err && relation == CONTRADICTS_LOG;
+    c->is_unproven =
+        !err && relation == RELATION_UNKNOWN && !is_empty && !mirror_state_is_mirror(c->view.mirror);
+
+    /* The topic prefers the log that it has to none. */
+    *contradicts |= c->is_unproven && c->view.config.unclean_leader_election;
+    c->is_unproven &= !*contradicts;
+    return err;
 }
 
 /* Lists the store. *behind: the log has to start over after it. */
@@ -363,8 +413,8 @@ static int give_up_tail(const struct check *c, int64_t offset, int64_t stored_to
     /* A mirror's source still has it, and a log that knows its end may have lost nothing. */
     bool has_lost = !mirror_state_is_mirror(c->view.mirror) && offset != end;
 
-    /* Wrong clocks make new records look old, so those stay with the report, whatever their size. */
-    bool may_be_new = has_lost && c->is_judged_by_age;
+    /* The operator may have chosen wrongly, so the records stay with the report, whatever their size. */
+    bool may_be_new = has_lost && c->is_unproven;
     int64_t lost_to = end > offset ? end : offset + 1;
     int err = has_lost ? log_note_lost_tail(log, offset, lost_to, may_be_new ? stored_to : end, now_ms) : 0;
     if (err) return err;
@@ -455,6 +505,27 @@ static int confirm_nothing_is_later(struct check *c) {
     return err || c->tiering->store_answered ? err : tiering_check_store(c->tiering, c->problem);
 }
 
+/* 0: the operator has chosen the store. */
+static int await_decision(struct check *c) {
+    struct log *log = c->tier->replica->log;
+    struct strbuf path;
+    strbuf_init(&path, TIER_PROBLEM_MAX);
+    log_lock(log);
+    bool is_decided = log_yields_to_store(log, &path);
+    log_unlock(log);
+
+    if (!is_decided)
+        strbuf_addf(
+            c->problem,
+            "the log ends at offset %lld, and nothing shows whether the store's later records continue it. "
+            "To serve the store's, run on broker %d: touch %s  To serve the log's, run: ottla config set "
+            "topic %s unclean.leader.election.enable=true",
+            (long long)c->view.log.end, c->tiering->node->id, strbuf_str(&path),
+            c->tier->replica->topic->name);
+    strbuf_free(&path);
+    return is_decided ? 0 : OE_INVALID;
+}
+
 static int check_leader(struct check *c) {
     const struct lineage *log = &c->view.log;
     bool behind = false;
@@ -467,6 +538,8 @@ static int check_leader(struct check *c) {
     if (c->keeps_its_log) c->tier->is_compared = false; /* for the report of what it lacks */
     if (!err && !c->keeps_its_log) err = find_later_records(c, &behind);
     if (!err) c->tier->is_behind = behind;
+    if (!err && c->is_unproven) err = await_decision(c);
+    c->tier->is_unproven = err && c->is_unproven;
     if (!err && behind) return go_on_after_store(c);
 
     if (!err && !c->keeps_its_log && (c->is_suspect || lists_later_records(c)))
@@ -547,6 +620,14 @@ static int agrees_with_log(struct check *c, struct remote_found *segment, bool *
     *agrees = segment->end_offset < log->end && (!begun || log->at[begun - 1].epoch == segment->last_epoch);
     if (!*agrees || !*may_download) return 0;
     *may_download = false;
+
+    struct reader_position own =
+        reader_position_at(segment->end_offset + 1, begun ? segment->last_epoch : -1);
+    if (begun) own.epochs[0].tag = log->at[begun - 1].tag;
+    enum relation relation;
+    int err = compare_tags(c, segment, &own, &relation);
+    *agrees = relation == CONTINUES_LOG;
+    if (err || relation != RELATION_UNKNOWN) return err;
     return has_same_batch(c, segment, segment->end_offset, agrees);
 }
 

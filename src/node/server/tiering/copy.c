@@ -105,6 +105,7 @@ static int upload(struct tiering *t, struct tier *tier, const struct tier_view *
                                      .size = x->manifest.log_size,
                                      .epochs = x->epochs.at,
                                      .epochs_n = x->epochs.n,
+                                     .history = x->history,
                                      .no_aborts = !x->manifest.indexes[REMOTE_TXN_INDEX].size};
     mutex_lock(&t->lock);
     segment.id = uuid_random(&t->random);

@@ -106,11 +106,13 @@ struct tier {
     _Atomic bool needs_store; /* there is a sign that the log lacks records, so it does not lead unchecked */
     _Atomic bool has_remote_part; /* by its own note; not kept up once the store has answered */
     _Atomic bool is_behind;       /* the store has shown that it lacks records */
+    _Atomic bool is_unproven;     /* nothing shows whether the store's later records continue the log */
     _Atomic bool check_failed;    /* the last attempt to check it has */
     int64_t waits_since_ms;       /* the expire job's: for that check; monotonic, 0: it does not */
     bool is_noted_empty;          /* the expire job's */
 
     /* The reconcile job's. */
+    int64_t saved_cut;                  /* 1 + the mirror's turn in which rewind.c has put records aside */
     bool is_compared;                   /* with the store, as a leader */
     char other_history[REMOTE_KEY_MAX]; /* the key of a segment there that contradicts the log; or "" */
     _Atomic bool has_other_history;
@@ -351,13 +353,6 @@ int tier_check_leader(struct tiering *t, struct tier *tier, struct strbuf *probl
 /* The same for a leader that already serves; it also looks for other histories. */
 int tier_compare_with_store(struct tiering *t, struct tier *tier, const struct tier_view *view,
                             struct strbuf *problem);
-
-/* ---- age.c ---- */
-
-/* Was the log's last record written after `later`, a segment beyond its end, had been copied? Then that is of
- * another history. own_copy: the segment in the store that ends with that record, or NULL. */
-int tier_is_newer_than(struct tiering *t, struct tier *tier, const struct remote_found *later,
-                       const struct remote_found *own_copy, bool *is_newer, struct strbuf *problem);
 
 /* ---- gaps.c ---- */
 

@@ -76,7 +76,8 @@ static void add_findings_of_tier(struct tier_findings *findings, const struct ti
     } states[] = {{FINDING_FORGOTTEN_RETENTION, tier->keeps_retention},
                   {FINDING_OTHER_HISTORY, tier->has_other_history},
                   {FINDING_RETENTION_WAITS, tier->retention_waits},
-                  {FINDING_AWAITS_STORE, tier->needs_store && tier->check_failed}};
+                  {FINDING_UNPROVEN, tier->is_unproven && tier->check_failed},
+                  {FINDING_AWAITS_STORE, tier->needs_store && tier->check_failed && !tier->is_unproven}};
 
     for (size_t i = 0; i < sizeof states / sizeof *states; i++)
         if (states[i].holds && !tier->dropped)

@@ -7,7 +7,7 @@
  *   2. downloads the last segment if no record is left on the disk: the copier has to compare it with the
  *      source, which may show that the logs part even earlier
  *   3. waits until the followers have truncated too, so that none relies on a segment beyond the end
- *   4. deletes those segments
+ *   4. puts their records aside, as those of a local truncation are, and deletes the segments
  *
  * The copier waits meanwhile, and nothing is copied to the store or dropped from the disk. Each step follows
  * from the log and the metadata alone, so another leader can take over at any point. */
@@ -20,6 +20,7 @@
 #include "node/replica/replica.h"
 #include "node/server/tiering/internal.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/repair/aside.h"
 
 struct rewinding {
     struct tiering *tiering;
@@ -139,6 +140,58 @@ static bool have_followers_cut(const struct rewinding *r) {
     return have;
 }
 
+struct saving {
+    struct rewinding *rewinding;
+    struct remote_list *segments;
+    struct file *file;
+    int64_t size, most;
+};
+
+static int save_batches(void *arg, const uint8_t *batches, size_t len) {
+    struct saving *s = arg;
+    if (s->size + (int64_t)len > s->most) return OE_LIMIT;
+
+    int err = file_pwrite(s->file, batches, len, s->size);
+    s->size += (int64_t)len;
+    return err;
+}
+
+/* What is damaged or gone cannot be saved, and must not keep the mirror from following. */
+static int save_segments(void *arg, struct file *file, int64_t most, int64_t *size) {
+    struct saving *s = arg;
+    struct rewinding *r = s->rewinding;
+    int err = 0;
+    s->file = file;
+    s->most = most;
+
+    for (struct remote_found *at = s->segments->at; !err && at < s->segments->at + s->segments->n; at++) {
+        if (at->state == REMOTE_COPY_FINISHED)
+            err = tiering_download(r->tiering, at, at->start_offset, at->end_offset + 1, save_batches, s,
+                                   r->problem);
+        if (err == OE_CORRUPT || err == OE_NOTFOUND) err = 0;
+        if (!err) strbuf_reset(r->problem);
+    }
+    *size = s->size;
+    return err == OE_LIMIT ? 0 : err;
+}
+
+static int put_aside(struct rewinding *r, struct remote_list *beyond) {
+    struct log *log = r->tier->replica->log;
+    if (r->tier->saved_cut == r->turn + INT64_C(1)) return 0;
+    if (!have_followers_cut(r)) return OE_AGAIN;
+
+    log_lock(log);
+    int err = log_put_remote_aside(log, beyond->at[0].start_offset, beyond->at[beyond->n - 1].end_offset + 1,
+                                   save_segments, &(struct saving){r, beyond}, clock_wall_ms());
+    log_unlock(log);
+
+    if (!err) r->tier->saved_cut = r->turn + INT64_C(1);
+    if (err && !r->problem->len)
+        strbuf_addf(r->problem, "the remote records that are truncated cannot be put aside: %s",
+                    oerr_text(err));
+    return err;
+}
+
 /* The last goes first, so that what is left at any moment has no gap. */
 static int delete_beyond_end(struct rewinding *r) {
     struct tiering *t = r->tiering;
@@ -146,7 +199,8 @@ static int delete_beyond_end(struct rewinding *r) {
     struct remote_list beyond = {0};
     remote_segments_from(t->segments, &partition.topic_id, partition.partition, r->view->log.end, &beyond);
 
-    int err = beyond.n ? tiering_await_controller(t, r->problem) : 0;
+    int err = beyond.n ? put_aside(r, &beyond) : 0;
+    if (!err && beyond.n) err = tiering_await_controller(t, r->problem);
     for (int i = beyond.n; !err && i-- > 0;)
         err = have_followers_cut(r) ? tiering_delete_segment(t, &partition, &beyond.at[i], r->problem)
                                     : OE_AGAIN;

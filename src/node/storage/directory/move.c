@@ -10,8 +10,8 @@
  *      shows that, so the copy of a compacted log starts again in each run.
  *
  * Then the directories are renamed, the new one first: at every moment one of the two is complete on the disk
- * under the log's name. A side log needs the old one's name, so that goes first. After a crash in between, the
- * complete side log is promoted like the copy of a log that is gone. */
+ * under the log's name. A side log needs the old one's name, so that goes first. After a crash in between,
+ * the complete side log is promoted like the copy of a log that is gone. */
 #include "node/storage/directory/move.h"
 
 #include <stdlib.h>

@@ -174,8 +174,7 @@ static int begin_file(struct log *l, struct aside_file *f, struct file **file) {
 }
 
 /* Keeps the file, durably, or deletes it after an error. Takes the path. */
-static int end_file(struct log *l, struct aside_file *f, struct file *file, int err) {
-    struct logdir *d = l->dir;
+static int end_file(struct logdir *d, struct aside_file *f, struct file *file, int err) {
     if (!err) err = file_datasync(file);
     if (!err) err = fs_sync_dir(d->fs, d->path);
     file_unref(file);
@@ -210,7 +209,7 @@ int aside_keep_lost(struct log *l, const struct aside_bytes *bytes, int64_t from
     if (!err) err = copy_bytes(bytes, file, INT64_MAX, &f.size);
 
     char *path = xstrdup(f.records.path);
-    err = end_file(l, &f, file, err);
+    err = end_file(l->dir, &f, file, err);
     if (!err)
         LOG_ERROR("storage",
                   "%s: offsets %lld to %lld are lost: no replica has an intact copy. The damaged bytes are "
@@ -247,7 +246,7 @@ int aside_keep_stray(struct log *l, const struct aside_bytes *bytes, int64_t off
     struct file *file = NULL;
     int err = begin_file(l, &f, &file);
     if (!err) err = copy_bytes(bytes, file, room_for_cut(l->dir), &f.size);
-    return end_file(l, &f, file, err);
+    return end_file(l->dir, &f, file, err);
 }
 
 static int64_t size_of_cut(const struct aside_cut *cut) {
@@ -270,7 +269,7 @@ static int save_cut(struct log *l, const struct aside_cut *cut, int64_t most, st
     }
 
     *path = xstrdup(f->records.path);
-    return end_file(l, f, file, err);
+    return end_file(l->dir, f, file, err);
 }
 
 void aside_keep_cut(struct log *l, const struct aside_cut *cut, int64_t now_ms, const char *why) {
@@ -309,6 +308,27 @@ void log_put_aside(struct log *l, int64_t offset, int64_t now_ms, const char *wh
 
     struct aside_cut cut = find_tail(l, offset);
     aside_keep_cut(l, &cut, now_ms, why);
+}
+
+int log_put_remote_aside(struct log *l, int64_t from, int64_t to, aside_fetcher *fetch, void *arg,
+                         int64_t now_ms) {
+    struct aside_file f = {.records = {.from = from, .to = to, .time_ms = now_ms}};
+    struct logdir *dir = l->dir;
+    struct file *file = NULL;
+    int err = begin_file(l, &f, &file);
+    char *path = xstrdup(f.records.path);
+
+    log_unlock(l);
+    if (!err) err = fetch(arg, file, room_for_cut(dir), &f.size);
+    err = end_file(dir, &f, file, err);
+    log_lock(l);
+
+    if (!err)
+        LOG_WARN("storage",
+                 "%s: remote records from offset %lld on are cut off; %lld bytes are put aside in %s",
+                 l->name, (long long)from, (long long)f.size, path);
+    free(path);
+    return err;
 }
 
 /* The other logs need room, too: as much again must stay free, up to CUT_BYTES. */
@@ -351,7 +371,7 @@ int log_note_lost_tail(struct log *l, int64_t from, int64_t to, int64_t keep_fro
     if (keep_from >= l->end || !l->open->count) {
         struct file *file = NULL;
         int err = begin_file(l, &f, &file);
-        return end_file(l, &f, file, err);
+        return end_file(l->dir, &f, file, err);
     }
 
     struct aside_cut cut = find_tail(l, keep_from);

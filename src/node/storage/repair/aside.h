@@ -20,6 +20,8 @@
 #include "base/uuid.h"
 #include "node/storage/repair/damage.h"
 
+struct file;
+
 /* Puts aside the records from this offset on, because the log is about to be truncated there. `why` is for
  * the node's log. A failure is logged, and stops nothing. [locked], and the log is open. */
 void log_put_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why);
@@ -34,6 +36,12 @@ int log_put_committed_aside(struct log *l, int64_t offset, int64_t now_ms, const
  * `keep_from` on, and is empty if there are none. After an error, such as OE_NOSPC, the log must stay as it
  * is. [locked], and the log is open. */
 int log_note_lost_tail(struct log *l, int64_t from, int64_t to, int64_t keep_from, int64_t now_ms);
+
+/* Puts aside records that only remote storage has, as log_put_aside does. `fetch` runs without the lock. It
+ * writes at most `most` bytes to the file, and sets *size. Returns its error, or the disk's. [locked] */
+typedef int aside_fetcher(void *arg, struct file *file, int64_t most, int64_t *size);
+int log_put_remote_aside(struct log *l, int64_t from, int64_t to, aside_fetcher *fetch, void *arg,
+                         int64_t now_ms);
 
 struct lost_records {
     struct uuid topic_id;

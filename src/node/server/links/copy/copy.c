@@ -577,7 +577,7 @@ static void take_comparison(struct copy *c, const struct fetch_response_partitio
 
     /* The source's cleaner has left a gap where the mirror ends. It may have removed other records than the
      * mirror has there, and epochs do not show that (R-225). Either way the mirror's are not needed. A
-     * compacted one keeps them until it has their replacements: one cut makes all its replicas fetch those. */
+     * compacted one keeps them for now: one cut makes all its replicas fetch replacements. */
     bool ends_in_gap = rewinds(c) && match.next >= c->end && match.agreed < c->end && !match.damaged;
     if (ends_in_gap && !refill_is_due(c->replica)) {
         int64_t unconfirmed = match.agreed > c->offset ? match.agreed : c->offset;
