@@ -12,7 +12,7 @@ from lib.broker import Broker
 from lib.case import case, check, equal, frozen, main, wait_for
 from lib.line import Line
 from lib.mirrors import ALTER, CREATE, FAILOVER, PAUSE, RESUME, REVERSE, SOURCE_ID, STRANGER_ID, TARGET_ID, Side
-from lib.mirrors import becomes_equal, cluster, compact, follows, lose_tail, metric, rewinds, side_of, stops
+from lib.mirrors import becomes_equal, cluster, compact, follows, follows_again, lose_tail, metric, rewinds, side_of, stops
 from lib.old_kafka import OldKafka
 
 COMPACTED = {"cleanup_policy": "compact", "segment_ms": 50, "min_cleanable_dirty_ratio": 0, "delete_retention_ms": 1000}
@@ -364,6 +364,7 @@ def a_mirror_that_has_missed_tombstones_stops_and_a_quiet_one_does_not():
 
         # It is copied afresh, with its holes.
         target.link(RESUME, topics=["busy"], force=True)
+        follows_again(target, "busy")
         follows(source, target, "busy")
         equal(set(target.keys("busy")), {b"kept", b"filler"}, "the keys")
 
@@ -448,7 +449,7 @@ def a_reversal_cuts_records_whose_offsets_the_new_source_has_compacted():
         wait_for(has_gap, "the cleaner to remove offset 1", 90, pause=0.1)
 
         new.link(REVERSE, force=True)
-        wait_for(lambda: old.mirror("state").get("state") == "following", "the old source to follow", 60)
+        follows_again(old, "state")
         follows(new, old, "state")
         equal(set(old.keys("state")), {b"kept", b"filler"}, "the old source's keys")
 

@@ -8,17 +8,21 @@ from lib.case import case, check, equal, main
 from lib.mirrors import CREATE, FAILOVER, PAUSE, RESUME, SOURCE_ID, TARGET_ID, Side, becomes_equal, cluster, history_of, rewinds, side_of, stops
 
 
-def keep_disk(node):
+def keep_disk(nodes):
+    node = nodes[1]
     node.kill()
     shutil.copytree(node.data, f"{node.data}.old")
     node.start()
+    nodes.complete()
 
 
-def restore_disk(node):
+def restore_disk(nodes):
+    node = nodes[1]
     node.kill()
     shutil.rmtree(node.data)
     os.rename(f"{node.data}.old", node.data)
     node.start()
+    nodes.complete()
 
 
 def write_equal_tail(side, first):
@@ -57,13 +61,13 @@ def a_mirror_stops_when_a_restored_source_ends_in_equal_batches():
         source, target = side_of(there), side_of(here)
         source.create("orders")
         source.write("orders", [b"kept"])
-        keep_disk(there[1])
+        keep_disk(there)
         write_equal_tail(source, b"lost")
         target.link(CREATE, source=there[1].bootstrap)
         becomes_equal(source, target, "orders")
 
         target.link(PAUSE)
-        restore_disk(there[1])
+        restore_disk(there)
         write_equal_tail(source, b"else")
         target.link(RESUME)
         stops(target, "orders", "")
@@ -77,12 +81,12 @@ def a_backup_does_not_splice_histories_that_end_in_equal_batches():
         side = Side(source.bootstrap)
         side.create("orders")
         side.write("orders", [b"kept"])
-        keep_disk(source.nodes[1])
+        keep_disk(source.nodes)
         backup.create(source)
         write_equal_tail(side, b"lost")
         backup.create(source)
 
-        restore_disk(source.nodes[1])
+        restore_disk(source.nodes)
         write_equal_tail(side, b"else")
         side.write("orders", [b"more"])
         backup.create(source)

@@ -6,7 +6,7 @@ import pathlib
 
 from lib import records
 from lib.case import case, check, equal, main, wait_for
-from lib.mirrors import ALTER, CREATE, FAILOVER, LINK, PROMOTE, REVERSE, SOURCE_ID, TARGET_ID, cluster, follows, side_of
+from lib.mirrors import ALTER, CREATE, FAILOVER, LINK, PROMOTE, REVERSE, SOURCE_ID, TARGET_ID, cluster, compact, follows, follows_again, side_of
 
 KEYS = [b"key %d" % number for number in range(3000)]
 SLOW, FAST = 20000, 1 << 30  # bytes a second
@@ -61,11 +61,37 @@ def a_failover_during_the_copy_keeps_the_other_keys():
     with cluster(SOURCE_ID, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID) as here:
         table, old = reverse_slowly(there, here), side_of(there)
         here[1].kill()
-        old.link(FAILOVER, force=True)
+        answer = old.ask("AlterLink", 0, name=LINK, verb=FAILOVER, force=True, timeoutMs=25000)
+        equal(answer["errorCode"], 0, "the failover")
 
         kept = table_of(old)
         equal(sum(kept.get(key) != table[key] for key in KEYS[1:]), 0, "the keys that are lost")
+        check("still being copied again" in str(answer["warnings"]), f"the failover answers {answer}")
         wait_for(lambda: not glob.glob(os.path.join(there[1].data, "*-future")), "the side log to be deleted", 60)
+
+
+@case(200, needs=())
+def an_old_source_that_has_missed_tombstones_keeps_its_keys_until_it_is_copied():
+    with cluster(SOURCE_ID, log_cleaner_enable="false") as there, cluster(TARGET_ID, log_cleaner_backoff_ms=100) as here:
+        old, new = side_of(there), side_of(here)
+        old.create("table", cleanup_policy="compact", segment_ms=50, min_cleanable_dirty_ratio=0, delete_retention_ms=1000)
+        for first in range(0, len(KEYS), 50):
+            old.write("table", [(key, os.urandom(300), ()) for key in [*KEYS[first : first + 50], b"gone"]])
+        old.write("table", [(b"filler", b"x", ())])
+        new.link(CREATE, source=there[1].bootstrap)
+        follows(old, new, "table")
+        new.link(ALTER, throttle=SLOW)
+        new.link(FAILOVER, force=True)
+        new.write("table", [(b"gone", None, ())])
+        compact(new, "table")
+
+        new.link(REVERSE, force=True)
+        follows(new, old, "table")
+        check(set(KEYS) <= set(table_of(old)), "keys are missing during the copy")
+
+        old.link(ALTER, throttle=FAST)
+        follows_again(old, "table")
+        check(table_of(old) == table_of(new), "the tables differ")
 
 
 @case(300, needs=())
@@ -80,6 +106,7 @@ def every_replica_gets_the_earlier_value_back_before_a_promotion():
 
         there[1].kill()
         there[1].start()
+        there.complete()
         new.write("table", [(b"later", b"x", ())])
         there.in_sync(there[2], "table", 3)
         old.link(ALTER, throttle=FAST)

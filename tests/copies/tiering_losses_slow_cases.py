@@ -14,7 +14,7 @@ import tempfile
 from unittest import mock
 
 from lib import records, tiering, wire
-from lib.broker import free_port, ottla_binary
+from lib.broker import free_port
 from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.mirrors import Side, history_of
 from lib.nodes import BOTH, Nodes

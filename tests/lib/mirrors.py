@@ -197,9 +197,19 @@ def stops(target, topic, words):
     check(words in mirror["reason"], f"the reason is: {mirror['reason']}")
 
 
+def follows_again(target, topic):
+    """After a rewind. A compacted mirror has been copied again by then."""
+
+    def is_complete():
+        mirror = target.mirror(topic)
+        return mirror.get("state") == "following" and not any(p.get("refills") for p in mirror["partitions"])
+
+    wait_for(is_complete, f"the mirror of {topic} to follow again", 60)
+
+
 def rewinds(source, target, topic):
     target.link(RESUME, topics=[topic], force=True)
-    wait_for(lambda: target.mirror(topic).get("state") == "following", f"the mirror of {topic} to follow again", 60)
+    follows_again(target, topic)
     becomes_equal(source, target, topic)
 
 

@@ -208,6 +208,20 @@ void ending_preview_acls(struct verb *v) {
     if (!report.is_known) verb_preview_acls(v, true);
 }
 
+static void warn_of_refills(struct verb *v) {
+    struct work *w = &v->work;
+    for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++) {
+        bool refills = false;
+        for (int32_t p = 0; p < t->topic->partitions_n; p++) refills |= progress_of(w, t, p)->refills;
+        if (refills && is_ending(v, t))
+            verb_warn(
+                v,
+                "'%s' was truncated, and is still being copied again. The keys of the removed records may "
+                "lack their earlier values, and deleted keys may remain.",
+                t->topic->name);
+    }
+}
+
 bool verb_failover(struct verb *v) {
     struct work *w = &v->work;
     bool has_acls = w->link.acls && w->link.state != LINK_ENDED;
@@ -215,6 +229,7 @@ bool verb_failover(struct verb *v) {
     w->wants_acl_report = has_acls;
     ending_preview(v);
     w->wants_acl_report = false;
+    warn_of_refills(v);
     if (has_acls) take_drivers_acl_report(v);
     services_warn_of_state(v, true);
     if (w->link.state != LINK_ENDED) missing_warn_of_topics(v);

@@ -36,6 +36,7 @@ enum {
     LOOK_MS = 500,
     PAUSE_MS = 50,
     CALL_MS = 10000,
+    STALL_MIN_MS = 1000,
     CHUNK_BYTES = 1 << 20,
     EAGER_AFTER = 3,          /* attempts to change places */
     READING_MIN_MS = 3600000, /* as for a first copy (copy/tombstones.c) */
@@ -185,8 +186,13 @@ static bool copy_chunk(struct refill *r, const struct linked_topic *t) {
     return true;
 }
 
-/* The source keeps a tombstone for delete.retention.ms. If it goes while the log is read, its key would come
- * back. */
+/* The source keeps a tombstone for delete.retention.ms. If it goes during the copy, its key would come back.
+ * So neither log may stand still for that long. */
+static bool has_stalled(const struct refill *r, int64_t since_ms) {
+    int64_t still_ms = clock_mono_ms() - since_ms;
+    return still_ms > STALL_MIN_MS && (still_ms > CALL_MS || still_ms > r->config.delete_retention_ms);
+}
+
 static bool copy_from_source(struct refill *r) {
     struct work *w = r->work;
     int64_t tombstone_ms = r->config.delete_retention_ms, began_ms = clock_mono_ms(), read_ms = began_ms;
@@ -203,9 +209,7 @@ static bool copy_from_source(struct refill *r) {
         }
 
         /* The source may have a new leader. */
-        int64_t silent_ms = clock_mono_ms() - read_ms + LOOK_MS;
-        bool may_retry = r->source_end >= 0 && silent_ms < CALL_MS && silent_ms < tombstone_ms;
-        if (!may_retry || !task_sleep(w->task, LOOK_MS)) return false;
+        if (r->source_end < 0 || !task_sleep(w->task, LOOK_MS) || has_stalled(r, read_ms)) return false;
         work_clear(w);
         work_read_source(w);
     }
@@ -220,12 +224,20 @@ static bool copy_from_source(struct refill *r) {
 static bool change_places(struct refill *r) {
     struct log *log = r->replica->log;
     struct codec *codec = codec_create();
+    int64_t end = -1, grown_ms = 0;
     int err = OE_AGAIN;
 
     for (int tries = 0; err == OE_AGAIN && find_following(r);) {
         log_lock(log);
-        bool has_caught_up = log_end_offset(log) >= r->source_end && log_end_offset(log) >= r->next;
+        if (log_end_offset(log) != end) grown_ms = clock_mono_ms();
+        end = log_end_offset(log);
         log_unlock(log);
+
+        bool has_caught_up = end >= r->source_end && end >= r->next;
+        if (!has_caught_up && has_stalled(r, grown_ms)) {
+            work_fail(r->work, KERR_REQUEST_TIMED_OUT, "The mirror does not catch up with its source.");
+            break;
+        }
 
         int64_t moved = 0;
         if (has_caught_up) err = log_move_some(log, r->side, CHUNK_BYTES, codec, clock_wall_ms(), &moved);

@@ -270,8 +270,12 @@ static void cut_back(struct copy *c, int64_t offset, const char *why) {
 }
 
 static void start_over(struct copy *c, enum mirror_reason reason) {
+    int64_t offset = c->source_start < c->start ? c->source_start : c->start;
+
+    /* Its other keys are still right. One cut makes all its replicas fetch a replacement (links/refill.c). */
+    if (reason == MIRROR_MISSED_TOMBSTONES && c->compacted && c->start < c->end) offset = c->end - 1;
     c->suspect_end = 0;
-    cut_back(c, c->source_start < c->start ? c->source_start : c->start, mirror_reason_text(reason));
+    cut_back(c, offset, mirror_reason_text(reason));
 }
 
 /* The source does not have what the mirror has from this offset on. */

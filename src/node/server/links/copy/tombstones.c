@@ -12,6 +12,7 @@
 #include "node/replica/replica.h"
 #include "node/server/links/copy/copying.h"
 #include "node/storage/log.h"
+#include "node/storage/rewinds.h"
 
 enum {
     AWAY_MIN_MS = 1000,      /* a check of the source takes some round trips, and is no absence */
@@ -94,5 +95,7 @@ bool tombstones_missed(struct copy *c, const struct fetch_response_partition_dat
         c->source_end > c->end && behind_ms > BEHIND_MIN_MS && behind_ms > config->delete_retention_ms;
     if ((was_away || far_behind) && answer->high_watermark > c->suspect_end)
         c->suspect_end = answer->high_watermark;
-    return has_hole(&answer->records, c->end, c->suspect_end);
+
+    /* A log that is about to be replaced keeps no key for long. */
+    return has_hole(&answer->records, c->end, c->suspect_end) && !log_needs_refill(c->replica->log);
 }
