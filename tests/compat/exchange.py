@@ -36,6 +36,8 @@ DROPPED = {
     "lastCaughtUpTimestamp": "clock",
     "logDir": "path",
     "groupEpoch": "heartbeat-dependent",
+    "history": "a tagged field that only ottla has, in Fetch",
+    "logPosition": "the same in ReadShareGroupState",
 }
 # Identifiers that a broker chooses: replaced by what they stand for.
 IDENTIFIERS = {

@@ -7,7 +7,9 @@
  *  2. snapshots holds each share partition by the offset of its last snapshot. `redundant` is the lowest of
  *     these offsets, as of the last snapshot: the log is not needed before it.
  *  3. The highest leader and state epochs ever seen fence off older ones; a snapshot may hold lower ones
- *     (Initialize begins at leader epoch 0). */
+ *     (Initialize begins at leader epoch 0).
+ *  4. Every record has the log position, so one of another version removes it. An update that does not change
+ *     it has SAME_POSITION. */
 #include "node/coordinator/share/state.h"
 
 #include <stdlib.h>
@@ -33,16 +35,20 @@ enum {
     COMPLETE_UNKNOWN = -1,
 };
 
+#define SAME_POSITION KSTR("=")
+
 /* What is known, as a snapshot says it. */
 struct known {
     int32_t snapshot_epoch, state_epoch, leader_epoch, delivery_complete;
     int64_t start_offset, created_ms, written_ms;
     struct state_batches batches; /* sorted */
+    struct kstr log_position;     /* an entry's is its `position_text` */
 };
 
 struct entry {
     struct heap_node snapshot; /* key: offset of the last one */
     struct known known;
+    char *position_text;
     int32_t updates; /* records since a snapshot was due */
     int32_t top_leader_epoch, top_state_epoch;
     bool counted; /* in `snapshots`: there was a snapshot */
@@ -85,6 +91,7 @@ struct share_state *share_state_create(const struct share_state_config *config,
 static void entry_free(struct share_state *s, struct entry *e) {
     if (heap_has(&e->snapshot)) heap_remove(&s->snapshots, &e->snapshot);
     vec_free(&e->known.batches);
+    free(e->position_text);
     free(e);
 }
 
@@ -169,6 +176,14 @@ static void end_entry(struct share_state *s, struct entry *e) {
     entry_free(s, e);
 }
 
+static void replay_position(struct entry *e, struct kstr text) {
+    if (kstr_equal(text, SAME_POSITION)) return;
+
+    free(e->position_text);
+    e->position_text = text.len > 0 ? xstrndup(text.s, (size_t)text.len) : NULL;
+    e->known.log_position = kstr_of(e->position_text ? e->position_text : "");
+}
+
 static void replay_snapshot(struct share_state *s, struct entry *e, const struct share_snapshot_value *v,
                             int64_t offset) {
     struct known *k = &e->known;
@@ -181,6 +196,7 @@ static void replay_snapshot(struct share_state *s, struct entry *e, const struct
     k->start_offset = v->start_offset;
     k->created_ms = v->create_timestamp;
     k->written_ms = v->write_timestamp;
+    replay_position(e, v->log_position);
     k->batches.n = 0;
     for (int32_t i = 0; i < v->state_batches_n; i++) {
         const struct share_snapshot_value_state_batch *b = &v->state_batches[i];
@@ -203,6 +219,7 @@ static void replay_update(struct share_state *s, struct entry *e, const struct s
     if (v->start_offset != START_UNKNOWN) k->start_offset = v->start_offset;
     if (v->leader_epoch != -1) k->leader_epoch = v->leader_epoch;
     k->delivery_complete = v->delivery_complete_count;
+    replay_position(e, v->log_position);
     state_batches_update(&k->batches, more.at, more.n, k->start_offset);
     e->updates++;
     vec_free(&more);
@@ -314,6 +331,7 @@ static bool write_snapshot(struct share_state *s, struct kstr group, const struc
         .delivery_complete_count = k->delivery_complete,
         .create_timestamp = k->created_ms,
         .write_timestamp = k->written_ms,
+        .log_position = k->log_position,
         .state_batches_n = (int32_t)k->batches.n,
     };
     v.state_batches = arena_calloc(&s->scratch, k->batches.n + 1, sizeof *v.state_batches);
@@ -337,7 +355,10 @@ static bool write_update(struct share_state *s, const struct entry *e, const str
         .start_offset = k->start_offset,
         .delivery_complete_count = k->delivery_complete,
         .state_batches_n = (int32_t)k->batches.n,
+        .log_position = k->log_position,
     };
+    if (v.log_position.len > 0 && kstr_equal(v.log_position, e->known.log_position))
+        v.log_position = SAME_POSITION;
     v.state_batches = arena_calloc(&s->scratch, k->batches.n + 1, sizeof *v.state_batches);
     if (!v.state_batches) return false;
     for (int i = 0; i < k->batches.n; i++)
@@ -351,6 +372,16 @@ static bool write_update(struct share_state *s, const struct entry *e, const str
     return encode_key(s, &r->key, SHARE_SHARE_UPDATE, e->group, &e->topic, e->partition);
 }
 
+static void drop_ranges_from(struct known *k, int64_t offset) {
+    while (k->batches.n && k->batches.at[k->batches.n - 1].first >= offset) k->batches.n--;
+
+    k->delivery_complete = 0;
+    for (struct state_batch *b = k->batches.at; b < k->batches.at + k->batches.n; b++) {
+        if (b->last >= offset) b->last = offset - 1;
+        if (record_state_final(b->state)) k->delivery_complete += (int32_t)(b->last - b->first + 1);
+    }
+}
+
 /* The next record of a share partition: an update, or the snapshot that is due. */
 static bool write_change(struct share_state *s, const struct entry *e, const struct share_state_request *in,
                          int32_t leader_epoch, struct shard_now now) {
@@ -359,14 +390,16 @@ static bool write_change(struct share_state *s, const struct entry *e, const str
                       .state_epoch = had->state_epoch,
                       .leader_epoch = leader_epoch,
                       .start_offset = in->start_offset,
-                      .delivery_complete = in->delivery_complete};
+                      .delivery_complete = in->delivery_complete,
+                      .log_position = in->log_position};
     bool ok;
-    if (e->updates >= s->config->snapshot_updates) {
+    if (e->updates >= s->config->snapshot_updates || in->is_truncated) {
         k.snapshot_epoch++;
         k.created_ms = k.written_ms = now.wall;
         if (k.start_offset == START_UNKNOWN) k.start_offset = had->start_offset;
         state_batches_combine(had->batches.at, had->batches.n, in->batches, in->batches_n, k.start_offset,
                               &k.batches);
+        if (in->is_truncated) drop_ranges_from(&k, in->truncated_at);
         ok = write_snapshot(s, e->group, &e->topic, e->partition, &k);
     } else {
         state_batches_combine(NULL, 0, in->batches, in->batches_n, k.start_offset, &k.batches);
@@ -456,9 +489,15 @@ static bool read_state(struct share_state *s, const struct share_state_request *
         out->batches = arena_memdup(arena, k->batches.at, k->batches.n * sizeof *k->batches.at);
         if (!out->batches) return false;
     }
+    if (e->position_text) {
+        out->log_position = kstr_of(arena_strndup(arena, k->log_position.s, (size_t)k->log_position.len));
+        if (!out->log_position.s) return false;
+    }
+
     if (in->leader_epoch == -1 || e->top_leader_epoch == in->leader_epoch) return true;
     struct share_state_request same = {.start_offset = k->start_offset,
-                                       .delivery_complete = k->delivery_complete};
+                                       .delivery_complete = k->delivery_complete,
+                                       .log_position = k->log_position};
     return write_change(s, e, &same, in->leader_epoch, now);
 }
 

@@ -39,6 +39,12 @@ struct share_state_request {
     int64_t start_offset; /* -1 in a write: unchanged */
     const struct state_batch *batches;
     size_t batches_n;
+
+    /* Only in a write. The text of a reader_position, which says of which log the state speaks. Leaders of
+     * other versions send none, so a write without one removes it. */
+    struct kstr log_position;
+    bool is_truncated; /* the stored ranges end before truncated_at; the request has none of its own */
+    int64_t truncated_at;
 };
 
 struct share_state_response {
@@ -48,6 +54,7 @@ struct share_state_response {
     int64_t start_offset;
     const struct state_batch *batches;
     size_t batches_n;
+    struct kstr log_position; /* as in the last write */
 };
 
 /* The server functions that it calls, on the coordinator's thread. */

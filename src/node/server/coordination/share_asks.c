@@ -51,6 +51,8 @@ static const void *build(struct gather_list *waiting, struct gather_list *taken,
         p->leader_epoch = s->leader_epoch;
         p->start_offset = s->start_offset;
         p->delivery_complete_count = s->delivery_complete;
+        p->log_position = s->log_position;
+        p->truncated_at = s->is_truncated ? s->truncated_at : -1;
         if (!give_batches(s, p, a)) return NULL;
     }
     return q;
@@ -119,7 +121,10 @@ static bool read_partition_result(const struct share_group_state_response_partit
                                     .state = p->state_batches[i].delivery_state};
     out->batches = b;
     out->batches_n = (size_t)p->state_batches_n;
-    return b;
+    if (p->log_position.len <= 0) return b;
+
+    out->log_position = kstr_of(arena_strndup(a, p->log_position.s, (size_t)p->log_position.len));
+    return b && out->log_position.s;
 }
 
 /* NULL: no memory. */

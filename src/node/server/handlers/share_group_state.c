@@ -49,6 +49,7 @@ static bool fill_partition_result(struct request *r, const struct share_state_an
     p->leader_epoch = s->leader_epoch;
     p->start_offset = s->start_offset;
     p->delivery_complete_count = s->delivery_complete;
+    p->log_position = s->log_position;
     return give_batches(r, s, p);
 }
 
@@ -139,6 +140,9 @@ void handle_share_group_state(struct request *r, const struct share_group_state_
             s->leader_epoch = p->leader_epoch;
             s->start_offset = p->start_offset;
             s->delivery_complete = p->delivery_complete_count;
+            s->log_position = p->log_position;
+            s->is_truncated = api == SHARE_STATE_WRITE && p->truncated_at >= 0;
+            s->truncated_at = p->truncated_at;
             if (!take_batches(r, p, s)) {
                 request_fail(r, "out of memory");
                 return;

@@ -3,6 +3,8 @@
  * find where to start. While the coordinator is not available (its topic is being created, its partition
  * loads), the job waits on the home loop and tries again.
  *
+ * If a load finds that the log was truncated (share_history.h), its job writes that, and then reads again.
+ *
  * A share partition makes its writes one after the other. If a repeated write came after a later one, it
  * would take back that one's start offset, and with it the acknowledgements below. */
 #include "node/server/share_fetch/share_persist.h"
@@ -46,6 +48,7 @@ struct persist {
     struct share_state_request in;
     struct arena arena;
     struct share_write write; /* SHARE_STATE_WRITE */
+    struct share_log_mark mark;
     void (*done)(void *arg, int16_t error);
     void *arg;
     struct timer timer;
@@ -204,6 +207,7 @@ static int16_t load(struct persist *j, const struct share_state_response *from) 
     int16_t error = start == START_UNKNOWN ? find_start(j, &start) : 0;
     if (error) return error;
     shared_lock(p);
+    p->mark = j->mark;
     int err = p->state == SHARED_LOADING
                   ? share_partition_load(p->core, start, from->state_epoch, from->batches, from->batches_n)
                   : 0;
@@ -212,9 +216,42 @@ static int16_t load(struct persist *j, const struct share_state_response *from) 
     return err ? KERR_UNKNOWN_SERVER_ERROR : KERR_NONE;
 }
 
+/* Makes the job the write that takes the stored state back to the offset. */
+static void begin_truncation(struct persist *j, const struct share_state_response *stored, int64_t offset) {
+    j->op.api = SHARE_STATE_WRITE;
+    j->in.is_truncated = true;
+    j->in.truncated_at = offset;
+    j->in.state_epoch = stored->state_epoch;
+    j->in.start_offset = stored->start_offset < offset ? stored->start_offset : offset;
+    j->in.log_position = kstr_of(j->mark.text);
+    submit(j);
+}
+
+static void end_truncation(struct persist *j) {
+    shared_lock(j->p);
+    j->p->truncations++;
+    shared_unlock(j->p);
+
+    j->op.api = SHARE_STATE_READ;
+    j->in.is_truncated = false;
+    submit(j);
+}
+
 static void end_load(struct persist *j) {
     const struct share_state_response *from = j->op.response;
     int16_t error = from ? for_client(from->error) : KERR_UNKNOWN_SERVER_ERROR;
+    if (!error && j->in.is_truncated) {
+        end_truncation(j);
+        return;
+    }
+
+    int64_t fork = -1;
+    if (!error) error = share_history_check(j->p, from, &j->mark, &fork);
+    if (!error && fork >= 0) {
+        begin_truncation(j, from, fork);
+        return;
+    }
+
     j->waits_for_store = false;
     if (!error) error = load(j, from);
     if (j->waits_for_store && try_again(j, KERR_COORDINATOR_LOAD_IN_PROGRESS)) return;
@@ -346,12 +383,16 @@ static void on_written(struct persist *j, int16_t error) { /* coordinator's thre
 
 /* ---- both ---- */
 
+static bool is_queued_write(const struct persist *j) {
+    return j->op.api == SHARE_STATE_WRITE && !j->in.is_truncated;
+}
+
 static void on_done(struct coord_op *op) { /* coordinator's thread */
     struct persist *j = op->owner;
     const struct share_state_response *r = op->response;
     int16_t error = r ? r->error : KERR_UNKNOWN_SERVER_ERROR;
     if (try_again(j, error)) return;
-    if (op->api == SHARE_STATE_WRITE) {
+    if (is_queued_write(j)) {
         on_written(j, for_client(error));
         return;
     }
@@ -416,6 +457,8 @@ void shared_write(struct shared_partition *p, struct share_write *w, void (*done
     j->in.delivery_complete = j->write.delivery_complete;
     j->in.batches = j->write.batches.at;
     j->in.batches_n = j->write.batches.n;
+    j->mark = p->mark;
+    j->in.log_position = kstr_of(j->mark.text);
     if (p->writes) {
         p->last_write->after = j;
         p->last_write = j;
@@ -427,7 +470,7 @@ void shared_write(struct shared_partition *p, struct share_write *w, void (*done
 
 void share_persist_end_all(struct shares *s) {
     for (struct persist *j; (j = list_pop(s));) {
-        if (j->op.api == SHARE_STATE_WRITE)
+        if (is_queued_write(j))
             on_written(j, KERR_COORDINATOR_NOT_AVAILABLE);
         else
             end_read(j); /* with the answer that made it wait */

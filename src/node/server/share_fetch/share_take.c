@@ -254,6 +254,7 @@ static bool acquire_at(struct share_take *t, struct share_part *p, const struct 
     if (s->state == SHARED_ACTIVE) {
         same = share_partition_can_acquire(s->core, &s->limits) &&
                share_partition_next_fetch(s->core) == p->offset;
+        if (same && b->n) same = share_history_pass(s, b->v[b->n - 1].last);
         if (same) *count = share_partition_acquire(s->core, &what, &s->limits, shares_now(), &p->acquired);
         shared_arm(s);
     }

@@ -556,6 +556,7 @@ static void see_one(struct shared_partition *p, const void *arg) {
     }
     v.letters = p->letters.stored;
     v.dropped = p->dropped;
+    v.truncations = p->truncations;
     v.locks_ended = p->locks_ended;
     shared_unlock(p);
     by->see(by->arg, &v);

@@ -17,6 +17,7 @@
 #include "base/uuid.h"
 #include "node/coordinator/share/partition.h"
 #include "node/replica/offset_times.h"
+#include "node/server/share_fetch/share_history.h"
 #include "node/server/share_fetch/share_letters.h"
 #include "node/server/share_fetch/share_settings.h"
 
@@ -65,6 +66,8 @@ struct shared_partition {
     enum shared_state state;
     int16_t error; /* of SHARED_FAILED */
     struct share_partition *core;
+    struct share_log_mark mark; /* behind all that was delivered */
+    int64_t truncations;        /* that its load has found */
     struct share_limits limits; /* as last used */
     int64_t policy_offset;      /* of the metadata that the core's policy comes from */
     bool wants_letters;         /* by that policy */
@@ -155,6 +158,7 @@ struct shared_view {
     int64_t in_flight, batches, locks_ended; /* offsets; batches; offsets since it was opened */
     int64_t backing_off, archiving;          /* offsets */
     int64_t letters, dropped;                /* records since it was opened */
+    int64_t truncations;
 };
 void shares_each(struct shares *s, void (*see)(void *arg, const struct shared_view *v), void *arg);
 

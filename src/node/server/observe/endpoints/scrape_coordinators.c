@@ -112,7 +112,7 @@ bool scrape_coordinators(struct scrape *s) {
 static const enum metric_id of_shares[] = {METRIC_SHARE_IN_FLIGHT,       METRIC_SHARE_IN_FLIGHT_BATCHES,
                                            METRIC_SHARE_LOCKS_ENDED,     METRIC_SHARE_BACKING_OFF,
                                            METRIC_SHARE_LETTERS_WAITING, METRIC_SHARE_LETTERS,
-                                           METRIC_SHARE_DROPPED};
+                                           METRIC_SHARE_DROPPED,         METRIC_SHARE_TRUNCATIONS};
 enum { OF_SHARES = sizeof of_shares / sizeof *of_shares };
 
 static void add_share_partition(void *arg, const struct shared_view *v) {
@@ -124,7 +124,7 @@ static void add_share_partition(void *arg, const struct shared_view *v) {
     const struct metric_label labels[] = {
         {"group", v->group}, {"topic", v->topic}, {"partition", kstr_of(number)}, {0}};
     const int64_t values[OF_SHARES] = {v->in_flight, v->batches, v->locks_ended, v->backing_off,
-                                       v->archiving, v->letters, v->dropped};
+                                       v->archiving, v->letters, v->dropped,     v->truncations};
     metric_int(&s->out, id, labels, values[s->family]);
 }
 

@@ -316,12 +316,50 @@ static void test_bad_records(void **state) {
     end(w);
 }
 
+static void test_a_truncation_drops_later_ranges_and_only_a_write_keeps_the_position(void **state) {
+    static const struct state_batch done[] = {{10, 19, 1, RECORD_ACKNOWLEDGED},
+                                              {25, 29, 1, RECORD_ACKNOWLEDGED}};
+    struct world *w = begin();
+    ask(w, SHARE_STATE_INITIALIZE, (struct share_state_request){.start_offset = 5});
+    struct share_state_request write = {
+        .start_offset = 5, .batches = done, .batches_n = 2, .log_position = KSTR("at:30")};
+
+    /* Through updates, snapshots, and the records of reads. */
+    for (int epoch = 0; epoch < 2 * UPDATES; epoch++) {
+        write.leader_epoch = epoch;
+        assert_int_equal(ask(w, SHARE_STATE_WRITE, write)->error, 0);
+        struct share_state_request read = {.leader_epoch = epoch + 1};
+        ask(w, SHARE_STATE_READ, read);
+        assert_true(kstr_is(ask(w, SHARE_STATE_READ, read)->log_position, "at:30"));
+    }
+
+    struct share_state_request any_leader = {.leader_epoch = -1, .start_offset = 5}, cut = any_leader;
+    cut.is_truncated = true;
+    cut.truncated_at = 15;
+    cut.log_position = KSTR("at:15");
+    assert_int_equal(ask(w, SHARE_STATE_WRITE, cut)->error, 0);
+    const struct share_state_response *stored = ask(w, SHARE_STATE_READ, any_leader);
+    assert_int_equal(stored->batches_n, 1);
+    assert_int_equal(stored->batches->last, 14);
+    assert_true(kstr_is(stored->log_position, "at:15"));
+    assert_int_equal(ask(w, SHARE_STATE_SUMMARY, any_leader)->delivery_complete, 5);
+
+    ask(w, SHARE_STATE_WRITE, any_leader); /* as a leader of another version does */
+    assert_int_equal(ask(w, SHARE_STATE_READ, any_leader)->log_position.len, 0);
+    end(w);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_snapshots),       cmocka_unit_test(test_epochs),
-        cmocka_unit_test(test_cold_and_pruned), cmocka_unit_test(test_many_cold),
-        cmocka_unit_test(test_topic_deleted),   cmocka_unit_test(test_prefixes),
-        cmocka_unit_test(test_bad_records),     cmocka_unit_test(test_cold_while_the_clock_was_set_back),
+        cmocka_unit_test(test_a_truncation_drops_later_ranges_and_only_a_write_keeps_the_position),
+        cmocka_unit_test(test_snapshots),
+        cmocka_unit_test(test_epochs),
+        cmocka_unit_test(test_cold_and_pruned),
+        cmocka_unit_test(test_many_cold),
+        cmocka_unit_test(test_topic_deleted),
+        cmocka_unit_test(test_prefixes),
+        cmocka_unit_test(test_bad_records),
+        cmocka_unit_test(test_cold_while_the_clock_was_set_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,109 @@
+#include "node/server/share_fetch/share_history.h"
+
+#include "base/arena.h"
+#include "base/io/file.h"
+#include "base/log.h"
+#include "kafka/link/state.h"
+#include "kafka/wire/kerr.h"
+#include "node/coordinator/share/state.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/network/error_map.h"
+#include "node/server/network/net.h"
+#include "node/server/share_fetch/share_read.h"
+#include "node/server/share_fetch/shares.h"
+#include "node/storage/log.h"
+
+enum { ARENA_MAX = 64 << 20 };
+
+/* The functions before the public ones need the log's lock. */
+
+static int16_t check_leader(const struct shared_partition *p) {
+    if (!replica_leads(p->replica)) return replica_refusal(p->replica);
+    return p->replica->leader_epoch == p->leader_epoch ? KERR_NONE : KERR_NOT_LEADER_OR_FOLLOWER;
+}
+
+static void set_mark(struct share_log_mark *mark, const struct log_history *history, int64_t end) {
+    /* An administrator may have set the group's offset beyond the end of the log. */
+    struct reader_position position = reader_position_in(history, end < history->end ? end : history->end);
+    mark->end = position.offset;
+    mark->epoch = reader_position_last_epoch(&position).epoch;
+    reader_position_format(&position, mark->text);
+}
+
+/* A replica that has copied a compacted log lets an epoch begin where the gap before it does. */
+static bool is_gap(struct log *log, int64_t from, int64_t to, struct arena *arena) {
+    struct log_slice slice = {0};
+    struct share_batches batches = {0};
+    bool is_read = !log_read(log, from, 1, log_end_offset(log), true, NULL, &slice) && slice.file &&
+                   !share_batches_read(&slice, from, arena, &batches);
+    file_unref(slice.file);
+    return is_read && batches.n && batches.v[0].base >= to;
+}
+
+static int64_t find_fork(struct log *log, const struct log_history *history, struct kstr text,
+                         int64_t delivered_to, struct arena *arena) {
+    struct reader_position position;
+    if (!reader_position_parse(&position, text)) return -1;
+
+    reader_position_move(&position, delivered_to);
+    struct position_check check = reader_position_compare(&position, history);
+    if (check.verdict == POSITION_SAME) return -1;
+    if (check.verdict != POSITION_UNRELATED && is_gap(log, check.offset, delivered_to, arena)) return -1;
+
+    int64_t fork = check.verdict == POSITION_FORKED ? check.offset : history->start;
+    return fork < delivered_to ? fork : -1;
+}
+
+int16_t share_history_check(struct shared_partition *p, const struct share_state_response *stored,
+                            struct share_log_mark *mark, int64_t *fork) {
+    int64_t delivered_to =
+        stored->batches_n ? stored->batches[stored->batches_n - 1].last + 1 : stored->start_offset;
+    *fork = -1;
+    if (delivered_to <= 0) return 0;
+
+    struct log *log = p->replica->log;
+    struct log_history history;
+    struct arena arena;
+    arena_init(&arena, ARENA_MAX);
+    uint32_t left = loop_leave(p->home->loop);
+    log_lock(log);
+    int16_t error = check_leader(p);
+    if (!error) error = kerr_of_storage(replica_open(p->replica, loop_wall(p->home->loop)));
+    if (!error) error = kerr_of_storage(log_get_history(log, -1, &arena, &history));
+    if (!error && p->replica->mirror != MIRROR_REWINDING) { /* then the link moves the group */
+        *fork = find_fork(log, &history, stored->log_position, delivered_to, &arena);
+        set_mark(mark, &history, *fork < 0 ? delivered_to : *fork);
+    }
+    log_unlock(log);
+    loop_return(p->home->loop, left);
+    arena_free(&arena);
+
+    if (*fork >= 0)
+        LOG_WARN("share",
+                 "group %.*s, partition %d of %s: the log was truncated, and has lost records that the group "
+                 "got at offsets %lld to %lld. The group continues at offset %lld",
+                 (int)p->group.len, p->group.s, p->index, p->replica->topic->name, (long long)*fork,
+                 (long long)delivered_to - 1, (long long)*fork);
+    return error;
+}
+
+bool share_history_pass(struct shared_partition *p, int64_t last_offset) {
+    if (last_offset < p->mark.end) return true;
+
+    struct log *log = p->replica->log;
+    log_lock(log);
+    bool is_known = !check_leader(p) && log_is_open(log);
+    if (is_known && p->mark.end && log_epoch_for_offset(log, last_offset) == p->mark.epoch) {
+        p->mark.end = last_offset + 1;
+    } else if (is_known) {
+        struct log_history history;
+        struct arena arena;
+        arena_init(&arena, ARENA_MAX);
+        is_known = !log_get_history(log, -1, &arena, &history);
+        if (is_known) set_mark(&p->mark, &history, last_offset + 1);
+        arena_free(&arena);
+    }
+    log_unlock(log);
+    return is_known;
+}

@@ -1,0 +1,30 @@
+/* Ties a share partition's stored state to the history of its log. Offsets alone would make the group skip
+ * the new records of a log that was cut and filled again.
+ *
+ * Each write of the state carries a reader_position. A log is cut only between two leader epochs, so the
+ * position is compared once, when the state is loaded. The group then goes back to the fork. If nothing shows
+ * where that is, it goes back to the log start, since a share group may get a record twice in any case. */
+#ifndef OTTLA_NODE_SERVER_SHARE_FETCH_SHARE_HISTORY_H
+#define OTTLA_NODE_SERVER_SHARE_FETCH_SHARE_HISTORY_H
+
+#include "kafka/record/reader_position.h"
+
+struct share_state_response;
+struct shared_partition;
+
+/* All zeros: nothing is known. */
+struct share_log_mark {
+    int64_t end;                  /* the text describes the records before this offset */
+    int32_t epoch;                /* of the last of them */
+    char text[POSITION_TEXT_MAX]; /* changes only with the epoch, so its own offset may be lower */
+};
+
+/* Home loop, without locks. Sets *fork to the offset from which the stored state speaks of records that the
+ * log no longer has, and logs that; -1: there is none. *mark is for what remains. 0 or Kafka's error code. */
+int16_t share_history_check(struct shared_partition *p, const struct share_state_response *stored,
+                            struct share_log_mark *mark, int64_t *fork);
+/* [locked] Records up to this offset are about to be acquired. It may wait for the log's lock. false: they
+ * must not be, because the log may have changed since they were read. */
+bool share_history_pass(struct shared_partition *p, int64_t last_offset);
+
+#endif
