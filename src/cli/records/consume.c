@@ -1,7 +1,7 @@
 /* ottla consume: prints records of topics to stdout. Without a group, it reads the partitions itself,
  * beginning at --from, by librdkafka's simple consumer: the other one needs a right on some group. With a
  * group, the coordinator assigns partitions, and an offset is committed only after its record has been
- * printed. */
+ * printed. consume_positions.h notices when a log has lost records that were printed. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -15,20 +15,14 @@
 #include "cli/cli.h"
 #include "cli/client_config.h"
 #include "cli/output.h"
+#include "cli/records/consume_positions.h"
 #include "cli/records/consume_print.h"
 #include "cli/records/kafka.h"
 #include "cli/text.h"
 #include "cli/time_options.h"
 #include "client/diagnosis/held_back.h"
 
-enum {
-    POLL_MS = 100,
-    METADATA_MS = 1000,
-    LEADERS_MS = 3000,
-    QUIET_MS = 3000,
-    WRITE_AT = 1 << 16,
-    BUFFER_MAX = 1 << 30
-};
+enum { POLL_MS = 100, LEADERS_MS = 3000, QUIET_MS = 3000, WRITE_AT = 1 << 16, BUFFER_MAX = 1 << 30 };
 
 struct consumer {
     struct cli *c;
@@ -47,7 +41,11 @@ struct consumer {
     int64_t patience_ms;     /* how long to wait for the next record; -1: forever */
     rd_kafka_queue_t *queue; /* this and the next: without a group */
     rd_kafka_topic_partition_list_t *started;
-    rd_kafka_topic_partition_list_t *ends, *stored;
+    struct consume_positions *positions;
+    bool begins_at_from; /* a group without a commit; otherwise auto.offset.reset decides */
+    bool is_closing;
+    int rebalance_status;
+    int64_t commit_every_ms, committed_ms;
     struct record_schemas *schemas; /* NULL: records are not decoded */
     struct strbuf out;
     struct progress progress;
@@ -66,11 +64,7 @@ static int write_out(struct consumer *k) {
         return cli_fail("cannot write the output: %s", strerror(errno));
     }
     strbuf_reset(&k->out);
-    if (k->group && k->stored->cnt) {
-        rdk()->offsets_store(k->rk, k->stored);
-        rdk()->topic_partition_list_destroy(k->stored);
-        k->stored = rdk()->topic_partition_list_new(8);
-    }
+    consume_positions_written(k->positions);
     return 0;
 }
 
@@ -78,13 +72,6 @@ static int write_out(struct consumer *k) {
 static bool reader_has_exited(void) {
     struct pollfd out = {.fd = STDOUT_FILENO};
     return poll(&out, 1, 0) == 1 && out.revents & POLLERR;
-}
-
-static void note_offset(struct consumer *k, const rd_kafka_message_t *m) {
-    const char *topic = rdk()->topic_name(m->rkt);
-    rd_kafka_topic_partition_t *p = rdk()->topic_partition_list_find(k->stored, topic, m->partition);
-    if (!p) p = rdk()->topic_partition_list_add(k->stored, topic, m->partition);
-    p->offset = m->offset + 1;
 }
 
 static void show(struct consumer *k) {
@@ -185,6 +172,7 @@ static int assign(struct consumer *k) {
     if (!status && k->from_time >= 0) err = rdk()->offsets_for_times(k->rk, list, k->timeout_ms);
     for (int i = 0; i < list->cnt && !err; i++) err = list->elems[i].err; /* or it would begin at the end */
     if (!status && k->from > 0) err = find_offsets(k, list);
+    if (!status && !err) status = consume_positions_add(k->positions, list);
     k->queue = rdk()->queue_get_main(k->rk);
     for (int i = 0; i < list->cnt && !status && !err; i++) err = start_partition(k, &list->elems[i]);
     if (!status && err) status = cli_fail("cannot start consuming: %s", rdk()->err2str(err));
@@ -192,21 +180,28 @@ static int assign(struct consumer *k) {
     return status;
 }
 
-/* A new group begins at --from. librdkafka would too, but waits 100 ms when it finds no committed
- * offset. Only before the first record: later, commits may still be on their way. */
-static void begin(struct consumer *k, rd_kafka_topic_partition_list_t *list) {
-    if (k->records || rdk()->committed(k->rk, list, METADATA_MS)) return;
+/* A new group begins at --from. librdkafka would too, but waits 100 ms when it finds no committed offset. */
+static int begin_partitions(struct consumer *k, rd_kafka_topic_partition_list_t *list) {
+    bool has_commits = list->cnt && !rdk()->committed(k->rk, list, k->timeout_ms);
     for (int i = 0; i < list->cnt; i++) {
         rd_kafka_topic_partition_t *p = &list->elems[i];
-        p->offset = !p->err && p->offset == RD_KAFKA_OFFSET_INVALID ? k->from : RD_KAFKA_OFFSET_INVALID;
+        if (!has_commits || p->err)
+            p->offset = RD_KAFKA_OFFSET_INVALID;
+        else if (p->offset == RD_KAFKA_OFFSET_INVALID && k->begins_at_from)
+            p->offset = k->from;
     }
+    return consume_positions_add(k->positions, list);
 }
 
 static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *list,
                          void *opaque) {
+    struct consumer *k = opaque;
     bool add = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+    if (!k->is_closing && !k->rebalance_status) k->rebalance_status = write_out(k);
+    if (!k->is_closing && !k->rebalance_status && add) k->rebalance_status = begin_partitions(k, list);
+    if (!add) consume_positions_remove(k->positions, list);
+
     const char *protocol = rdk()->rebalance_protocol(rk); /* NULL: the client is being destroyed */
-    if (add) begin(opaque, list);
     if (protocol && !strcmp(protocol, "COOPERATIVE"))
         rdk()->error_destroy(add ? rdk()->incremental_assign(rk, list)
                                  : rdk()->incremental_unassign(rk, list));
@@ -258,23 +253,12 @@ static void tell_held_back(struct consumer *k) {
 
 /* ---- reading ---- */
 
-/* One partition has reached its end. Have all assigned ones? */
-static bool at_end(struct consumer *k, const rd_kafka_message_t *m) {
-    add_once(k->ends, rdk()->topic_name(m->rkt), m->partition);
-    if (!k->group) return k->ends->cnt >= k->started->cnt;
-    rd_kafka_topic_partition_list_t *mine;
-    int there = 0;
-    if (rdk()->assignment(k->rk, &mine)) return false;
-    for (int i = 0; i < mine->cnt; i++)
-        there += !!rdk()->topic_partition_list_find(k->ends, mine->elems[i].topic, mine->elems[i].partition);
-    bool all = there == mine->cnt && mine->cnt > 0;
-    rdk()->topic_partition_list_destroy(mine);
-    return all;
-}
-
 /* 0: continue; 1: finished; 2: failed. */
 static int handle_message(struct consumer *k, const rd_kafka_message_t *m) {
-    if (m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) return k->until_end && at_end(k, m);
+    if (m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+        consume_positions_take(k->positions, m);
+        return k->until_end && consume_positions_have_ended(k->positions);
+    }
     if (m->err) {
         bool passing = m->err == RD_KAFKA_RESP_ERR__TRANSPORT ||
                        m->err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
@@ -292,14 +276,17 @@ static int handle_message(struct consumer *k, const rd_kafka_message_t *m) {
             cli_fail("reading: %s", rdk()->message_errstr(m));
         return 2;
     }
-    if (m->offset < k->from) return 0; /* a partition that has not reached --from OFFSET yet */
+    if (m->offset < k->from) { /* a partition that has not reached --from OFFSET yet */
+        consume_positions_take(k->positions, m);
+        return 0;
+    }
     size_t printed = k->out.len;
     consume_print(&k->out, m, k->format, k->delimiter, k->delimiter_len, k->schemas);
     if (k->insists && record_schemas_has_failed(k->schemas)) {
         k->out.len = printed;
         return 2;
     }
-    if (k->group) note_offset(k, m);
+    consume_positions_take(k->positions, m);
     k->records++;
     k->bytes += (int64_t)(m->len + m->key_len);
     return k->limit && k->records >= k->limit;
@@ -328,17 +315,51 @@ static bool is_news(const rd_kafka_message_t *m) {
     return !m->err || m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
 }
 
+/* m may be NULL. */
+static int check_logs(struct consumer *k, const rd_kafka_message_t *m, bool *is_outdated) {
+    int status = write_out(k);
+    return status ? status : consume_positions_check(k->positions, m, is_outdated);
+}
+
+/* *state: as handle_message returns it. */
+static int check_and_handle(struct consumer *k, const rd_kafka_message_t *m, int *state) {
+    bool is_outdated = false;
+    int status = 0;
+    if (is_news(m) && consume_positions_doubt(k->positions, m)) status = check_logs(k, m, &is_outdated);
+    if (status || is_outdated) return status;
+
+    *state = handle_message(k, m);
+    if (*state != 1 || !m->err) return 0;
+
+    /* A log may have been cut while it was read to its end. */
+    status = check_logs(k, NULL, &is_outdated);
+    *state = consume_positions_have_ended(k->positions);
+    return status;
+}
+
+/* All that was taken has been written. */
+static int do_periodic_work(struct consumer *k) {
+    int64_t now_ms = clock_mono_ms();
+    if (k->commit_every_ms && now_ms - k->committed_ms >= k->commit_every_ms) {
+        k->committed_ms = now_ms;
+        consume_positions_commit(k->positions);
+    }
+    return consume_positions_are_stale(k->positions, now_ms) ? check_logs(k, NULL, &(bool){false}) : 0;
+}
+
 static int read_all(struct consumer *k) {
     int state = 0, status = 0;
-    int64_t heard_ms = k->started_ms = clock_mono_ms();
+    int64_t heard_ms = k->committed_ms = k->started_ms = clock_mono_ms();
     int64_t explained_ms = -1; /* `heard_ms` of the last silence that was looked into */
     while (!state && !status && !kafka_interrupted()) {
         bool is_waiting = !k->out.len;
         int wait_ms = is_waiting ? POLL_MS : 0;
         rd_kafka_message_t *m =
             k->group ? rdk()->consumer_poll(k->rk, wait_ms) : rdk()->consume_queue(k->queue, wait_ms);
-        if (m) state = handle_message(k, m);
-        if (!m || state || k->out.len >= WRITE_AT) status = write_out(k);
+        status = k->rebalance_status;
+        if (m && !status) status = check_and_handle(k, m, &state);
+        if (!status && (!m || state || k->out.len >= WRITE_AT)) status = write_out(k);
+        if (!status && !state && !k->out.len) status = do_periodic_work(k);
         if (m ? is_news(m) : !is_waiting) heard_ms = clock_mono_ms(); /* writing takes time, too */
         if (!m && !status && reader_has_exited()) status = SEEN_ENOUGH;
         if (m) rdk()->message_destroy(m);
@@ -393,7 +414,7 @@ static int start(struct consumer *k) {
     int status = kafka_conf(k->c, &conf);
     if (status) return status;
     status = kafka_set(conf, "group.id", k->group ? k->group : "");
-    if (!status) status = kafka_set(conf, "enable.auto.commit", k->group ? "true" : "false");
+    if (!status) status = kafka_set(conf, "enable.auto.commit", "false"); /* it would omit the metadata */
     if (!status) status = kafka_set(conf, "enable.auto.offset.store", "false");
     if (!status) status = kafka_set(conf, "enable.partition.eof", k->until_end ? "true" : "false");
     if (!status) status = kafka_option(k->c, conf, "isolation", "isolation.level", "read_uncommitted");
@@ -407,7 +428,11 @@ static int start(struct consumer *k) {
         rdk()->conf_destroy(conf);
         return status;
     }
-    if (k->group && resets) {
+    if (k->group) {
+        char interval[sizeof "86400000"] = "";
+        rdk()->conf_get(conf, "auto.commit.interval.ms", interval, &(size_t){sizeof interval});
+        cli_parse_number(interval, 0, INT32_MAX, &k->commit_every_ms);
+        k->begins_at_from = resets;
         rdk()->conf_set_opaque(conf, k);
         rdk()->conf_set_rebalance_cb(conf, on_rebalance);
     }
@@ -419,14 +444,13 @@ static int start(struct consumer *k) {
     k->rk = kafka_create(RD_KAFKA_CONSUMER, conf);
     if (!k->rk) return CLI_FAILED;
     if (k->group) rdk()->poll_set_consumer(k->rk);
+    k->positions = consume_positions_create(k->c, k->rk, k->reads_committed);
     return 0;
 }
 
 static int consume(struct cli *c) {
     struct consumer k = {.c = c};
     strbuf_init(&k.out, BUFFER_MAX);
-    k.ends = rdk()->topic_partition_list_new(8);
-    k.stored = rdk()->topic_partition_list_new(8);
     k.started = rdk()->topic_partition_list_new(8);
     int status = parse_options(&k);
     if (!status) status = kafka_check(c, k.group);
@@ -437,14 +461,15 @@ static int consume(struct cli *c) {
     k.progress.on = k.progress.on && !isatty(STDOUT_FILENO);
     status = k.group ? subscribe(&k) : assign(&k);
     if (!status) status = read_all(&k);
+    k.is_closing = true;
+    consume_positions_remove(k.positions, NULL);
     if (k.group)
-        rdk()->consumer_close(k.rk); /* also commits the stored offsets */
+        rdk()->consumer_close(k.rk);
     else
         stop_partitions(&k);
 out:
     if (k.rk) rdk()->destroy(k.rk);
-    rdk()->topic_partition_list_destroy(k.ends);
-    rdk()->topic_partition_list_destroy(k.stored);
+    consume_positions_free(k.positions);
     rdk()->topic_partition_list_destroy(k.started);
     record_schemas_free(k.schemas);
     strbuf_free(&k.out);

@@ -64,7 +64,6 @@
     F(metadata_destroy)                                                                                      \
     F(new)                                                                                                   \
     F(offsets_for_times)                                                                                     \
-    F(offsets_store)                                                                                         \
     F(outq_len)                                                                                              \
     F(poll)                                                                                                  \
     F(poll_set_consumer)                                                                                     \
@@ -77,6 +76,7 @@
     F(queue_get_main)                                                                                        \
     F(queue_poll)                                                                                            \
     F(rebalance_protocol)                                                                                    \
+    F(seek_partitions)                                                                                       \
     F(subscribe)                                                                                             \
     F(topic_destroy)                                                                                         \
     F(topic_name)                                                                                            \

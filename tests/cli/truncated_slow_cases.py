@@ -1,0 +1,99 @@
+"""`ottla consume --group` and share groups, when their log has lost records. tests/sweeps/readers has all ways to lose them."""
+
+import contextlib
+import subprocess
+import tempfile
+
+from lib.broker import Broker, ottla_binary
+from lib.case import case, check, equal, main, run
+from lib.wire import Connection, errors_in
+from sweeps.dice import Dice
+from sweeps.readers.sweep import run_case
+from sweeps.runner import Trial
+
+
+def play(readers, choices):
+    with tempfile.TemporaryDirectory() as folder:
+        trial = Trial(Dice(1, {"readers": readers, "upgraded": "no", **dict(choice.split("=") for choice in choices.split())}), folder)
+        run_case(None, trial)
+    equal(trial.findings, [], f"the findings of {choices}")
+
+
+@case(seconds=400, needs=())
+def they_go_back_after_an_unclean_election():
+    play("share_group,consume,consume_group", "story=unclean-election mode=running refill=shorter")
+    play("share_group,consume,consume_group", "story=unclean-election mode=paused refill=longer equal=yes")
+
+
+@case(seconds=400, needs=())
+def they_go_back_when_epochs_are_used_again():
+    play("share_group,consume,consume_group", "story=restored-disk positions=kept mode=stopped refill=longer equal=yes")
+
+
+@case(seconds=400, needs=())
+def they_repeat_nothing_after_harmless_events():
+    play("share_group,consume,consume_group", "story=harmless mode=running event=elections next-event=compaction")
+
+
+class Group:
+    """Of a node whose topic t has the values 0 to 9."""
+
+    def __init__(self, broker):
+        self.bootstrap = broker.bootstrap
+        run([ottla_binary(), "topic", "create", "t", "-p", "1", "-b", self.bootstrap])
+        run([ottla_binary(), "produce", "t", "-b", self.bootstrap], stdin="\n".join("0123456789").encode())
+
+    def consume(self, *options):
+        """The exit status, the values as one word, and the warnings."""
+        command = [ottla_binary(), "consume", "t", "-g", "g", "-e", "-b", self.bootstrap, *options]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=100, check=False)
+        return done.returncode, done.stdout.replace("\n", ""), done.stderr
+
+    def committed(self):
+        with Connection(self.bootstrap) as connection:
+            (partition,) = connection.call("OffsetFetch", 7, groupId="g", topics=None)["topics"][0]["partitions"]
+        return partition["committedOffset"], partition["metadata"]
+
+    def commit(self, offset, metadata=""):
+        topics = [{"name": "t", "partitions": [{"partitionIndex": 0, "committedOffset": offset, "committedMetadata": metadata}]}]
+        with Connection(self.bootstrap) as connection:
+            equal(errors_in(connection.call("OffsetCommit", 8, groupId="g", generationIdOrMemberEpoch=-1, topics=topics)), {0}, "a commit")
+
+
+@contextlib.contextmanager
+def group(**settings):
+    with Broker("ottla", extra={"group.initial.rebalance.delay.ms": 0, **settings}) as broker:
+        yield Group(broker.start())
+
+
+@case(needs=())
+def consume_names_the_lost_offsets_or_exits():
+    with group() as g:
+        equal(g.consume()[:2], (0, "0123456789"), "the first run")
+        equal(g.consume(), (0, "", ""), "the second")
+
+        g.commit(10, g.committed()[1] + ":7.6.abc")  # an epoch that the log does not have
+        status, values, warning = g.consume()
+        equal((status, values), (0, "6789"), "after a fork")
+        check("offsets 6 to 9 no longer exist; continuing at offset 6" in warning, warning)
+        equal(g.consume(), (0, "", ""), "the next run")
+
+        g.commit(99)
+        status, values, warning = g.consume()
+        equal((status, values, g.committed()[0]), (1, "", 99), "beyond the end")
+        check("ottla group reset" in warning, warning)
+        equal(g.consume("-X", "auto.offset.reset=earliest")[:2], (0, "0123456789"), "a setting decides")
+
+        g.commit(8, "an application's own")
+        equal(g.consume(), (0, "89", ""), "after another client's commit")
+
+
+@case(needs=())
+def consume_commits_where_metadata_does_not_fit():
+    with group(**{"offset.metadata.max.bytes": 5}) as g:
+        equal(g.consume()[:2], (0, "0123456789"), "the values")
+        equal(g.committed(), (10, ""), "the commit")
+
+
+if __name__ == "__main__":
+    main()
