@@ -78,7 +78,7 @@ def restore(world, readers, replicas):
     world.move(*replicas)
     cut, has_positions = Cut(world, readers), world.dice.pick("positions", ["kept", "kept", "restored"]) == "kept"
     nodes = world.stop_cluster()
-    folders = [world.controller.metadata, world.keeper.metadata, world.first.metadata, world.first.data]
+    folders = [world.first.data, *(node.metadata for node in nodes)]  # a broker refuses a controller whose metadata is older
     disks = Snapshot(*folders, *([] if has_positions else [world.keeper.data]))
     for node in nodes:
         node.start()
