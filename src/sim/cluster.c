@@ -33,6 +33,7 @@ void cluster_init(struct cluster *c, struct sim *s, const struct cluster_options
                           .partitions = o->partitions,
                           .flushes = o->flushes,
                           .linked = o->linked,
+                          .is_restored = o->is_restored,
                           .dynamic_voters = o->dynamic_voters};
     snprintf(c->name, sizeof c->name, "%s", o->name);
     history_init(&c->history, c->name, o->partitions);
@@ -159,7 +160,7 @@ static void watch(struct member *m) {
             tiered_look(m);
             next_tiered = clock_mono_ms() + TIERED_MS;
         }
-        if (m->cluster->members_n == 1) continue;
+        if (m->cluster->members_n == 1 || m->cluster->is_restored) continue;
         watch_quorum(m);
         if (clock_mono_ms() < next) continue;
         damage_watch_scrub(m, &spots);

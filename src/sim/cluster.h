@@ -76,6 +76,7 @@ struct cluster {
     int dirs_n;          /* log directories of a node */
     bool dynamic_voters; /* controllers are added and removed */
     bool flushes;        /* appends wait for the disk, so any number of nodes may lose power */
+    bool is_restored;    /* disks go back, so the promises of watch.h do not hold */
     struct history history;
     struct watch watch;
     struct damage damage;
@@ -100,7 +101,7 @@ struct cluster_options {
     bool flushes, dynamic_voters;
     bool secured; /* everybody speaks TLS */
     bool tiered;  /* at most one cluster of a simulation */
-    bool has_victim;
+    bool has_victim, is_restored;
     struct linked *linked;
 };
 

@@ -77,6 +77,7 @@ struct history {
     int32_t owned_in[HISTORY_PARTITIONS];
     int64_t given[HISTORY_PARTITIONS], covered[HISTORY_PARTITIONS];
     int64_t acknowledged, read, commits, topics, transactions, operations, scans; /* counters */
+    int forks;        /* that readers have found */
     int32_t counted;  /* transactions that are certainly committed */
     bool counted_all; /* there are no others, and there will be none */
     bool replicated;  /* several nodes have each committed record */

@@ -76,6 +76,10 @@ static void start_group(struct run *r, struct cluster *c) {
 }
 
 static void start_clients(struct run *r, struct cluster *c) {
+    if (c->is_restored) {
+        start_client(r, c, "restorer", 0, sim_restorer);
+        return;
+    }
     if (c->linked && c != c->linked->home) {
         c->ready = true;
         start_client(r, c, "operator", 0, sim_operator);
@@ -183,12 +187,16 @@ static void check_linked(struct run *r, struct linked *l) {
 static void *conduct(void *arg) {
     struct run *r = arg;
     int64_t until = clock_mono_ms() + (int64_t)r->options->seconds * 1000;
-    if (r->options->files)
+    if (r->options->restores)
+        clock_sleep_ms(r->options->seconds * 1000);
+    else if (r->options->files)
         episodes_until(&r->trouble, until);
     else
         trouble_until(&r->trouble, until);
 
-    if (r->options->links)
+    if (r->options->restores)
+        finish(r, r->clusters);
+    else if (r->options->links)
         check_linked(r, &r->linked);
     else
         for (int i = 0; i < r->clusters_n; i++) check_cluster(r, &r->clusters[i]);
@@ -234,6 +242,9 @@ static void build(struct run *r) {
             .name = name, .partitions = 2, .tiered = r->options->tiering, .has_victim = r->options->files};
         choose_world(r, &o);
         if (r->options->links) choose_linked_world(r, c, &o);
+        if (r->options->restores)
+            o = (struct cluster_options){name,      .brokers = 3,         .controllers = 1,   .partitions = 1,
+                                         .dirs = 1, .flushes = o.flushes, .is_restored = true};
         cluster_init(c, r->sim, &o);
         for (int k = 0; k < c->members_n; k++) {
             sim_disk_forget(c->members[k].disk);
@@ -274,6 +285,7 @@ static const char *describe_copies(const struct run *r, char text[COPIES_TEXT]) 
             "%d promotions, %d failovers, %d reversals, %d lost tails, %d stopped mirrors, %d broken lines; ",
             r->linked.promotions, r->linked.failovers, r->linked.reversals, r->linked.lost_tails,
             r->linked.stops, r->trouble.counts.broken_lines);
+    if (r->options->restores) snprintf(text, COPIES_TEXT, "%d forks found; ", r->clusters->history.forks);
     if (r->options->files)
         snprintf(text, COPIES_TEXT, "%d harmed files, %d long absences, %lld compacted replicas read; ",
                  r->trouble.counts.harms, r->trouble.counts.absences, (long long)r->clusters->history.scans);

@@ -9,15 +9,16 @@
 
 struct sim_run_options {
     uint64_t seed;
-    int seconds;  /* how long there are faults, in the simulation's time */
-    int nodes;    /* in a cluster, each being broker and controller; 0: the seed decides */
-    int clusters; /* independent of each other */
-    bool tiering; /* one cluster, with tiered storage */
-    bool links;   /* two clusters of at least three nodes, with a link */
-    bool files;   /* one cluster of at least three nodes, with the faults of sim/episodes.h */
-    bool calm;    /* without faults */
-    bool trace;   /* log everything to stderr */
-    bool lie;     /* the disks lie about syncs, so the run must break a promise */
+    int seconds;   /* how long there are faults, in the simulation's time */
+    int nodes;     /* in a cluster, each being broker and controller; 0: the seed decides */
+    int clusters;  /* independent of each other */
+    bool tiering;  /* one cluster, with tiered storage */
+    bool links;    /* two clusters of at least three nodes, with a link */
+    bool files;    /* one cluster of at least three nodes, with the faults of sim/episodes.h */
+    bool restores; /* one cluster, with the faults and promises of sim/restorer.c */
+    bool calm;     /* without faults */
+    bool trace;    /* log everything to stderr */
+    bool lie;      /* the disks lie about syncs, so the run must break a promise */
 };
 
 enum { SIM_LINE = 1024 };

@@ -92,6 +92,7 @@ static void configure_cluster(struct member *m, struct random *r) {
     override(m, "share.coordinator.state.topic.prune.interval.ms=2000");
     override(m, "share.coordinator.snapshot.update.records.per.snapshot=10");
     override(m, "num.replica.fetchers=%d", 1 + (int)random_below(r, 3));
+    if (m->cluster->is_restored) override(m, "unclean.leader.election.interval.ms=2000");
     override(m, "replica.lag.time.max.ms=5000");
     override(m, "broker.session.timeout.ms=4000");
     override(m, "broker.heartbeat.interval.ms=500");

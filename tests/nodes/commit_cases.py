@@ -32,6 +32,11 @@ def damaged_files():
 
 
 @case(seconds=600, needs=())
+def restored_disks():
+    play(20, "--restores")
+
+
+@case(seconds=600, needs=())
 def tiering():
     play(8, "--tiering")
 

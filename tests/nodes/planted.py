@@ -35,8 +35,8 @@ PLANTED = {
     "a transaction's offsets are in force before its end": (
         "src/node/coordinator/group/record.c", "    if (producer_id >= 0) {", "    if (!k) {", "H10"),
     "a reader of committed records is given those of open transactions": (
-        "src/node/server/partitions/fetch_read.c", "bound = f->read_committed ? p->last_stable : p->high_watermark;",
-        "bound = p->high_watermark;", "H10"),
+        "src/node/server/partitions/fetch_read.c", "f->read_committed ? p->last_stable : p->high_watermark;\n    if (f->for_repair)",
+        "p->high_watermark;\n    if (f->for_repair)", "H10"),
     "the cleaner drops the newest record of a key, too": (
         "src/node/storage/cleaner/clean_batch.c", "if (r->offset < offset_map_get(", "if (r->offset <= offset_map_get(", ""),
     "what a failed sync gave up is read from the cache": (
@@ -57,7 +57,7 @@ CLUSTER = {
     "a follower truncates to its high watermark": (
         "src/node/replica/follow.c", "if (!err && log_latest_epoch(log) < 0 && log_end_offset", "if (!err && log_end_offset", ""),
     "the leader does not look at the epoch that a follower has": (
-        "src/node/replica/serve.c", "    if (epoch >= q->last_epoch && end >= q->from.offset) return KERR_NONE;",
+        "src/node/replica/serve.c", "    if (q->last_epoch < 0) return KERR_NONE;",
         "    if (q) return KERR_NONE;", "C"),
     "those that are not in sync are counted, too": (
         "src/node/replica/replica.c", "{ return p->isr_n >= least_isr(p); }", "{ return p->replicas_n >= least_isr(p); }", ""),
@@ -162,6 +162,16 @@ FILES = {
         "src/node/storage/change.c", "    err = l->config->flush_messages == 1 ? save_start_durably(l) : checksums_save(l);", "", "F2",
         "src/node/storage/change.c", "    move_start(l, new_start);\n    logdir_update_manifest_soon(l->dir);", "    move_start(l, new_start);"),
 }
+
+# the same for a cluster whose disks are restored
+RESTORES = {
+    "a reader does not look at tags": (
+        "src/kafka/record/reader_position.c", " && !tags_contradict(found.tag, read->tag)", "", "P1"),
+    "a leader does not look at a follower's tag": (
+        "src/node/replica/role.c", "if (tags_contradict(own.tag, fetched->tag))", "if (0)", "P3"),
+    "a tag is a counter": (
+        "src/node/storage/append.c", "uint64_t tag = clock_entropy();", "uint64_t tag = (uint64_t)epochs->n;", "P4"),
+}
 # For a node's storage alone: tests/crash, with a disk that drops out. 1,000 seeds of the cluster's simulator do not find
 # this one; why is not known.
 STORAGE = {
@@ -170,7 +180,7 @@ STORAGE = {
         "src/node/storage/directory/write_marks.c", "st.size < e->active_bytes", "0"),
 }
 
-EVERY = PLANTED | CLUSTER | STORAGE | TIERING | LINKS | FILES
+EVERY = PLANTED | CLUSTER | STORAGE | TIERING | LINKS | FILES | RESTORES
 
 
 def commands(build):
@@ -230,6 +240,8 @@ def plant(build, name, number):
 def options_of(name):
     if name in PLANTED:
         return ["--nodes", "1"]
+    if name in RESTORES:
+        return ["--restores"]
     worlds = {"--tiering": TIERING, "--links": LINKS, "--files": FILES}
     return ["--nodes", "3", *(option for option, bugs in worlds.items() if name in bugs)]
 

@@ -88,6 +88,7 @@ static int run_seeds(struct cli *c) {
     s->options.tiering = cli_has(c, "tiering");
     s->options.links = cli_has(c, "links");
     s->options.files = cli_has(c, "files");
+    s->options.restores = cli_has(c, "restores");
     s->options.calm = cli_has(c, "calm");
     s->options.trace = cli_has(c, "trace");
     s->options.lie = cli_has(c, "lie");
@@ -103,6 +104,9 @@ static int run_seeds(struct cli *c) {
         status = cli_wrong_usage("--files works on one cluster, without --links");
     if (!status && s->options.files && s->options.nodes && s->options.nodes < 3)
         status = cli_wrong_usage("--files needs at least three nodes");
+    bool has_other_world = s->options.tiering || s->options.links || s->options.files || s->options.calm;
+    if (!status && s->options.restores && (has_other_world || s->options.nodes || s->options.clusters > 1))
+        status = cli_wrong_usage("--restores has its own cluster and faults, so no option may choose them");
     while (!status && (s->left || s->running)) {
         if (s->left && s->running < s->jobs)
             status = start_one(s);
@@ -125,6 +129,8 @@ static const struct cli_option options[] = {
     {0, "tiering", NULL, "with tiered storage, and a store that fails"},
     {0, "links", NULL, "two clusters with a link, which is promoted, failed over and reversed"},
     {0, "files", NULL, "damage, remove or roll back any file of one node, or keep that node offline"},
+    {0, "restores", NULL,
+     "restore the disks of brokers and the controller from snapshots, and check readers"},
     {'j', "jobs", "N", "seeds to run in parallel (default: 1)"},
     {0, "trace", NULL, "print every node's log to standard error"},
     {0, "calm", NULL, "inject no faults"},
