@@ -21,6 +21,7 @@
 #include "node/storage/directory/move.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/repair/damage_internal.h"
+#include "node/storage/rewinds.h"
 #include "ticking.h"
 
 static const int64_t start = INT64_C(1700000000000);
@@ -487,6 +488,72 @@ static void faults(enum sim_fault fault) {
     }
 }
 
+/* ---- a side log ---- */
+
+/* The log's own first batches stand in for the source's. */
+static int replace_by_side_log(struct env *e, const uint8_t *batches, size_t len) {
+    struct log *side;
+    int64_t next = 0, moved = 1;
+    int err = log_side_begin(e->l, &e->own, &side);
+    if (err) return err;
+
+    err = log_side_append(side, batches, len, (struct log_history){0}, &next, e->now);
+    while (!err && moved) err = log_move_some(e->l, side, 500, e->codec, e->now, &moved);
+    if (!err) err = log_move_finish(e->l, side, true, e->now);
+    if (err) log_move_cancel(e->l, side, e->now);
+    return err;
+}
+
+/* One of the two is complete: the old log, or the new one under either name. */
+static void check_side_log_after_cut(struct env *e) {
+    logdir_abandon(e->a);
+    logdir_abandon(e->b);
+    sim_disk_restart(e->disk);
+    assert_int_equal(open_dirs(e), 0);
+
+    struct log *l = logdir_find(e->a, "t-0");
+    if (!l) {
+        logdir_each(e->a, see_future, &l);
+        assert_non_null(l);
+        assert_int_equal(log_move_promote(l), 0);
+    }
+    check_log(e, l, e->flushed);
+    assert_int_equal(log_start_offset(l), 0);
+}
+
+static void a_side_log_meets_a_fault_at_every_point(void **state) {
+    const enum sim_fault faults[] = {SIM_POWER_CUT, SIM_KILL, SIM_EIO, SIM_NOSPC};
+    for (size_t i = 0; i < sizeof faults / sizeof *faults; i++)
+        for (int64_t n = 1, done = 0; !done; n++) {
+            struct env e;
+            uint8_t *batch;
+            size_t len;
+            begin(&e, (uint64_t)n);
+            assert_int_equal(append(&e, 8), 0);
+            assert_int_equal(flush(&e), 0);
+            log_lock(e.l);
+            assert_int_equal(log_read_batch(e.l, 0, &batch, &len), 0);
+            assert_int_equal(log_note_refill(e.l), 0);
+            log_unlock(e.l);
+
+            sim_disk_fault_at(e.disk, n, faults[i]);
+            int err = replace_by_side_log(&e, batch, len);
+            done = !sim_disk_faulted(e.disk);
+            sim_disk_fault_at(e.disk, 0, SIM_NONE);
+            if (done) {
+                assert_int_equal(err, 0);
+                assert_false(log_needs_refill(e.l));
+                assert_int_equal(append(&e, 2), 0);
+                assert_int_equal(flush(&e), 0);
+            }
+
+            if (done || faults[i] < SIM_KILL) sim_disk_cut(e.disk);
+            check_side_log_after_cut(&e);
+            free(batch);
+            end(&e);
+        }
+}
+
 /* ---- a topic is deleted while its log moves; on a real disk, which two threads may use ---- */
 
 struct mover {
@@ -596,6 +663,7 @@ int main(void) {
                                        cmocka_unit_test(power_is_cut_at_every_point),
                                        cmocka_unit_test(it_is_killed_at_every_point),
                                        cmocka_unit_test(every_write_fails),
+                                       cmocka_unit_test(a_side_log_meets_a_fault_at_every_point),
                                        cmocka_unit_test(the_disk_is_full_at_every_point),
                                        cmocka_unit_test(a_log_is_deleted_while_it_changes_places)};
     return cmocka_run_group_tests(tests, NULL, NULL);
