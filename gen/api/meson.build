@@ -35,6 +35,7 @@ names += 'feed_mirror'
 names += 'wake_fetch'
 names += 'describe_audit'
 names += 'digest_logs'
+names += 'flush_transaction'
 names += ['inspect_replica', 'report_replicas']
 shapes = ['group_describe', 'share_group_state'] # like= in spec/api: structs that several APIs share
 inputs = []

@@ -665,7 +665,8 @@ int client_do(struct client *c, const struct client_call *call) {
     bool found_no_coordinator = false;
     char why_closed[CLIENT_WHY_MAX] = "";
 
-    for (int pause = PAUSE_FIRST_MS;; pause = pause * 2 < PAUSE_LAST_MS ? pause * 2 : PAUSE_LAST_MS) {
+    for (int pause = call->first_pause_ms ?: PAUSE_FIRST_MS;;
+         pause = pause * 2 < PAUSE_LAST_MS ? pause * 2 : PAUSE_LAST_MS) {
         struct client_connection *k;
         bool is_late = deadline - clock_mono_ms() < timeout_ms / 4;
         bool had_connection = client_connection_is_open(&c->first) || c->relay.exchange;

@@ -36,6 +36,7 @@ struct client_call {
     /* Kafka's error code of the response as a whole, which decides whether to try again; NULL: there is none.
      */
     int16_t (*error)(const void *response);
+    int first_pause_ms; /* before the second attempt; 0: 50 ms */
 };
 
 /* 0; OE_MALFORMED when bootstrap is not an address list (client_why names the bad one). Does not connect. */

@@ -6,6 +6,7 @@ import errno
 import itertools
 import json
 import os
+import re
 import subprocess
 import tempfile
 import urllib.error
@@ -24,6 +25,12 @@ STORAGE_ERROR = 56  # KAFKA_STORAGE_ERROR, which clients retry
 
 def system(*command: str) -> str:
     return subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()
+
+
+def write_marks_of(broker: Any) -> set[str]:
+    """The files in shared memory by which a running node would later know that its machine has not lost power."""
+    with open(f"/proc/{broker.process.pid}/maps", encoding="utf-8") as maps:
+        return set(re.findall(r"/dev/shm/ottla-[\w-]+$", maps.read(), re.MULTILINE))
 
 
 class Disk:

@@ -7,7 +7,7 @@ from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run
 
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
-GROUP_AUTHORIZATION_FAILED = 30
+GROUP_AUTHORIZATION_FAILED, TRANSACTIONAL_ID_AUTHORIZATION_FAILED = 30, 53
 TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED = 29, 31
 
 # For each API: the fields of a request, and the errors in its answer to a user without any right.
@@ -24,6 +24,7 @@ WITHOUT_RIGHTS = {
     "WakeFetch": ({"idleWaitMs": 1000}, {CLUSTER_AUTHORIZATION_FAILED}),
     "ScrubLogs": ({"start": False}, {CLUSTER_AUTHORIZATION_FAILED}),
     "DigestLogs": ({"partitions": None}, {CLUSTER_AUTHORIZATION_FAILED}),
+    "FlushTransaction": ({"transactionalId": "x"}, {TRANSACTIONAL_ID_AUTHORIZATION_FAILED}),
     "InspectReplica": ({"topic": "t", "acceptLoss": True}, {CLUSTER_AUTHORIZATION_FAILED}),
     "MeasureLags": ({"positions": [{"offset": 1}]}, {CLUSTER_AUTHORIZATION_FAILED}),
     "DescribeCauses": ({"chapters": -1, "groupId": "g", "positions": [{"topic": "t"}]}, {TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED}),

@@ -31,7 +31,8 @@ void processor_free(struct processor *p) {
 int16_t processor_claim(struct processor *p, int32_t partition) {
     char *id = xasprintf("%s-%d", p->consumer.group, partition);
     producer_destroy(p->producer);
-    p->producer = producer_create(p->admin.client, &(struct producer_options){id, p->transaction_timeout_ms});
+    p->producer = producer_create(
+        p->admin.client, &(struct producer_options){id, p->transaction_timeout_ms, .is_durable = true});
     free(id);
 
     /* The first begin fences. To end a transaction without records takes no request. */

@@ -1,1 +1,1 @@
-sources += files('append.c', 'producer.c', 'write.c')
+sources += files('append.c', 'flush.c', 'producer.c', 'write.c')

@@ -23,6 +23,7 @@ enum {
     OPTIONAL_ID_WAIT_MS = 3000,       /* for a producer id, if the records can go without one */
     OPTIONAL_ID_RETRY_MS = 60000,     /* until the cluster is asked again after it has given none */
     RESPONSE_MEMORY = 64 << 20,       /* bytes */
+    FLUSH_PAUSE_MS = 2,               /* the end of a durable transaction takes only a few flushes */
     ADD_PARTITIONS_FROM_CLIENTS = 3,  /* later versions are for brokers */
     COMMIT_WITH_ADDED_OFFSETS = 4,    /* later versions mean KIP-890 */
     END_TXN_WITHOUT_EPOCH_CHANGE = 4, /* later versions mean KIP-890 */
@@ -51,6 +52,7 @@ static void forget_topics(struct producer *p) {
 void producer_destroy(struct producer *p) {
     if (!p) return;
     forget_topics(p);
+    free(p->group);
     free((char *)p->options.transactional_id);
     free(p);
 }
@@ -66,8 +68,7 @@ struct producer *producer_of_client(struct client *client) {
     return attachment->state;
 }
 
-/* Returns the code of the response, or one for having none. */
-static int16_t call_cluster(struct producer *p, const struct client_call *call) {
+int16_t producer_call(struct producer *p, const struct client_call *call) {
     int err = client_do(p->client, call);
     if (!err) return call->error ? call->error(call->response) : 0;
     if (client_refusal(p->client)) return client_refusal(p->client);
@@ -134,11 +135,11 @@ int16_t producer_refresh_topic(struct producer *p, struct producer_topic *topic,
     struct arena arena;
 
     arena_init(&arena, RESPONSE_MEMORY);
-    int16_t code = call_cluster(p, &(struct client_call){.key = API_METADATA,
-                                                         .request = &request,
-                                                         .response = &response,
-                                                         .timeout_ms = timeout_ms,
-                                                         .arena = &arena});
+    int16_t code = producer_call(p, &(struct client_call){.key = API_METADATA,
+                                                          .request = &request,
+                                                          .response = &response,
+                                                          .timeout_ms = timeout_ms,
+                                                          .arena = &arena});
     if (!code) code = producer_update_topic(p, topic, &response);
     arena_free(&arena);
     return code;
@@ -146,8 +147,7 @@ int16_t producer_refresh_topic(struct producer *p, struct producer_topic *topic,
 
 /* ---- the producer id ---- */
 
-/* The coordinator is still writing the markers of the last transaction. client_do must wait for that. */
-static int16_t as_retriable(int16_t code) {
+int16_t producer_as_retriable(int16_t code) {
     return code == KERR_CONCURRENT_TRANSACTIONS ? KERR_COORDINATOR_LOAD_IN_PROGRESS : code;
 }
 
@@ -157,6 +157,7 @@ static int16_t call_coordinator(struct producer *p, struct client_call call) {
     struct arena arena;
     arena_init(&arena, RESPONSE_MEMORY);
     call.arena = &arena;
+    if (p->is_flushing) call.first_pause_ms = FLUSH_PAUSE_MS;
     if (call.name) {
         call.target = CLIENT_GROUP;
     } else if (p->options.transactional_id) {
@@ -165,7 +166,7 @@ static int16_t call_coordinator(struct producer *p, struct client_call call) {
     }
 
     uint64_t unanswered = client_unanswered(p->client);
-    int16_t code = call_cluster(p, &call);
+    int16_t code = producer_call(p, &call);
     arena_free(&arena);
 
     /* Requests do not name their transaction, so one that arrives late would act on the next: a commit would
@@ -191,7 +192,7 @@ void producer_drop_id(struct producer *p) {
 }
 
 static int16_t init_error(const void *response) {
-    return as_retriable(((const struct init_producer_id_response *)response)->error_code);
+    return producer_as_retriable(((const struct init_producer_id_response *)response)->error_code);
 }
 
 int16_t producer_ensure_id(struct producer *p) {
@@ -219,11 +220,13 @@ int16_t producer_ensure_id(struct producer *p) {
 
     if (code) {
         producer_drop_id(p);
-    } else {
-        set_id(p, response.producer_id, response.producer_epoch);
-        p->needs_id = false;
+        return 0;
     }
-    return 0;
+
+    set_id(p, response.producer_id, response.producer_epoch);
+    if (p->options.is_durable) code = producer_flush_epoch(p);
+    p->needs_id = code != 0;
+    return code;
 }
 
 /* ---- transactions ---- */
@@ -246,7 +249,7 @@ static int16_t add_partitions_error(const void *response) {
         int16_t own = r->results_by_topic_v3_and_below->results_by_partition[i].partition_error_code;
         if (own && (!code || code == KERR_OPERATION_NOT_ATTEMPTED)) code = own;
     }
-    return as_retriable(code);
+    return producer_as_retriable(code);
 }
 
 int16_t producer_add_to_transaction(struct producer *p, struct producer_topic *topic, int32_t *partitions,
@@ -269,12 +272,17 @@ int16_t producer_add_to_transaction(struct producer *p, struct producer_topic *t
     if (!code || client_retriable(code)) p->may_have_begun = true;
     if (code) return code;
 
-    for (int32_t i = 0; i < n; i++) topic->partitions.at[partitions[i]].is_in_transaction = true;
+    for (int32_t i = 0; i < n; i++) {
+        struct producer_partition *partition = &topic->partitions.at[partitions[i]];
+        partition->is_in_transaction = true;
+        partition->first_sequence = partition->sequence;
+        partition->first_offset = -1;
+    }
     return 0;
 }
 
 static int16_t add_offsets_error(const void *response) {
-    return as_retriable(((const struct add_offsets_to_txn_response *)response)->error_code);
+    return producer_as_retriable(((const struct add_offsets_to_txn_response *)response)->error_code);
 }
 
 static int16_t add_group_to_transaction(struct producer *p, const char *group) {
@@ -295,7 +303,7 @@ static int16_t offsets_error(const void *response) {
     for (int32_t t = 0; t < r->topics_n; t++) {
         for (int32_t i = 0; i < r->topics[t].partitions_n; i++)
             if (r->topics[t].partitions[i].error_code)
-                return as_retriable(r->topics[t].partitions[i].error_code);
+                return producer_as_retriable(r->topics[t].partitions[i].error_code);
     }
     return 0;
 }
@@ -340,13 +348,15 @@ int16_t producer_commit_offsets(struct producer *p, const struct producer_offset
     if (p->transaction != TRANSACTION_OPEN) return KERR_INVALID_TXN_STATE;
     if (offsets->n == 0) return p->transaction_error;
 
+    free(p->group);
+    p->group = xstrdup(offsets->group);
     if (!p->transaction_error) p->transaction_error = add_group_to_transaction(p, offsets->group);
     if (!p->transaction_error) p->transaction_error = send_offsets(p, offsets);
     return p->transaction_error;
 }
 
 static int16_t end_error(const void *response) {
-    return as_retriable(((const struct end_txn_response *)response)->error_code);
+    return producer_as_retriable(((const struct end_txn_response *)response)->error_code);
 }
 
 static int16_t end_transaction(struct producer *p, bool commits) {
@@ -367,6 +377,10 @@ static int16_t end_transaction(struct producer *p, bool commits) {
 
     /* A failed batch may still be on its way. A new epoch keeps it out of the next transaction. */
     if (p->transaction_error) p->needs_id = true;
+    /* An abort is not flushed. Its markers, if sent again after a power cut, must not reach the next one. */
+    if (!commits && p->may_have_begun && p->is_flushing) p->needs_id = true;
+    free(p->group);
+    p->group = NULL;
     p->transaction = TRANSACTION_NONE;
     p->may_have_begun = false;
     p->transaction_error = 0;
@@ -378,7 +392,11 @@ static int16_t end_transaction(struct producer *p, bool commits) {
 
 int16_t producer_commit(struct producer *p) {
     if (p->transaction == TRANSACTION_NONE) return KERR_INVALID_TXN_STATE;
-    return p->transaction_error ? p->transaction_error : end_transaction(p, true);
+    if (p->transaction_error) return p->transaction_error;
+
+    bool must_flush = p->options.is_durable && p->may_have_begun && p->transaction == TRANSACTION_OPEN;
+    int16_t code = must_flush ? producer_flush_transaction(p) : 0;
+    return code ? code : end_transaction(p, true);
 }
 
 int16_t producer_abort(struct producer *p) {

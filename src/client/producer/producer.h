@@ -22,6 +22,9 @@ struct producer_options {
      * 2.8), the topic has an old message format, or the controllers are down. A retry may then store records
      * twice. Not with a transactional id. */
     bool allows_duplicates;
+    /* With a transactional id: a power cut cannot tear a transaction, or lose one whose commit has succeeded
+     * (R-309). So the caller may then release its input. It has no effect on Apache Kafka. */
+    bool is_durable;
 };
 
 struct producer_record {
@@ -99,7 +102,8 @@ int16_t producer_begin(struct producer *p);
 int16_t producer_commit_offsets(struct producer *p, const struct producer_offsets *offsets);
 /* If a record or an offset of the transaction has failed, this returns its error, and the caller must abort.
  * After a retriable error of the commit itself the outcome is not known: commit again. After
- * KERR_PRODUCER_FENCED or KERR_INVALID_PRODUCER_EPOCH the producer is of no more use. */
+ * KERR_PRODUCER_FENCED, KERR_INVALID_PRODUCER_EPOCH or KERR_INVALID_TXN_STATE the producer is of no more
+ * use. */
 int16_t producer_commit(struct producer *p);
 int16_t producer_abort(struct producer *p);
 

@@ -14,6 +14,10 @@ struct producer_partition {
     int32_t sequence; /* of the next batch */
     bool has_gap;     /* a batch has failed, so the leader may expect an earlier sequence */
     bool is_in_transaction;
+    /* Of the open transaction's first record here. The offset is -1 until it is known. */
+    int32_t first_sequence;
+    int64_t first_offset;
+    int64_t needless_until_ms; /* monotonic; until then it counts as needing no flush */
 };
 
 struct producer_topic {
@@ -39,10 +43,17 @@ struct producer {
     enum { TRANSACTION_NONE, TRANSACTION_OPEN, TRANSACTION_ENDING } transaction;
     bool may_have_begun;       /* at the coordinator, which must then be told of its end */
     int16_t transaction_error; /* of its first record or offset that has failed */
+    char *group;               /* whose offsets it has; NULL: none */
+    int64_t needless_until_ms; /* as of a partition, for the logs of its coordinators */
+    bool is_flushing;          /* by the brokers' last answer */
 };
 
 /* These return 0 or Kafka's error code. */
 
+/* Returns the code of the response, or one for having none. */
+int16_t producer_call(struct producer *p, const struct client_call *call);
+/* The coordinator is still writing the markers of the last transaction. client_do must wait for that. */
+int16_t producer_as_retriable(int16_t code);
 /* Finds the topic's state or creates it. The pointer is valid until the next call. */
 struct producer_topic *producer_find_topic(struct producer *p, struct kstr name);
 /* Takes over the leaders. A topic without a leader is no error. */
@@ -57,5 +68,13 @@ void producer_drop_id(struct producer *p);
 /* Tells the coordinator that the open transaction writes to these partitions. */
 int16_t producer_add_to_transaction(struct producer *p, struct producer_topic *topic, int32_t *partitions,
                                     int32_t n);
+
+/* ---- flush.c ---- */
+
+/* After a new epoch: waits until that is on the disk, and has forgotten transactions aborted. */
+int16_t producer_flush_epoch(struct producer *p);
+/* Before a commit: waits until the transaction's records, offsets and state are on the disk.
+ * KERR_INVALID_TXN_STATE: some of them are gone. */
+int16_t producer_flush_transaction(struct producer *p);
 
 #endif

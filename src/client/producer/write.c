@@ -493,10 +493,13 @@ static bool settle_failure(struct job *job, struct queue *queue) {
 
 static void settle_queue(struct job *job, struct queue *queue) {
     while (queue->window_n > 0 && queue->window[0].error != PENDING) {
-        if (!queue->window[0].error)
+        if (!queue->window[0].error) {
+            struct producer_partition *partition = partition_of(job, queue);
+            if (partition->first_offset < 0) partition->first_offset = queue->window[0].records[0]->offset;
             queue->is_acknowledged = true;
-        else if (!settle_failure(job, queue))
+        } else if (!settle_failure(job, queue)) {
             return;
+        }
         memmove(queue->window, queue->window + 1, (size_t)--queue->window_n * sizeof *queue->window);
     }
 }

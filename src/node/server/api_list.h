@@ -99,6 +99,7 @@ API(ALTER_LINK, alter_link, 0)
 API(DESCRIBE_LINKS, describe_links, 0)
 API(MIRROR_COMMITS, mirror_commits, 0)
 API(WAKE_FETCH, wake_fetch, 0)
+API(FLUSH_TRANSACTION, flush_transaction, 0)
 ASKED(ALTER_MIRRORS)
 API(INSPECT_REPLICA, inspect_replica, 0)
 

@@ -295,6 +295,7 @@ int log_close_idle(struct log *l, int64_t now_ms) {
     l->written = l->end;
     l->epochs_noted = true;
     l->unsynced = o->dir_unsynced || o->epochs.unsynced;
+    l->had_open_txns = o->producers.ongoing.n > 0;
     log_free_open(l);
     return offline ? OE_OFFLINE : err;
 }

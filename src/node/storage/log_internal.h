@@ -183,6 +183,7 @@ struct log {
     bool written_is_least;     /* `written` is from the journal: flushed records may follow */
     bool journal_is_current;   /* with that: no other program has used the directory since */
     bool epochs_unproven;      /* its checksums were damaged, and not all batches have been read since */
+    bool had_open_txns;        /* when it was closed */
     bool epochs_noted;         /* the files have the epochs of all records below `written` */
     bool has_gaps;             /* log_keep_gap */
     bool metadata;             /* partition.metadata is known to be there */

@@ -216,9 +216,10 @@ static int16_t begin_with_new_producer(struct delivery *d, const struct agent_ba
     for (;;) {
         d->transaction_ms =
             stretch_timeout(d, batch->wire_bytes, TRANSACTION_TIMEOUT_MS, d->transaction_max_ms);
-        d->producer = producer_create(
-            d->admin.client, &(struct producer_options){.transactional_id = d->id,
-                                                        .transaction_timeout_ms = d->transaction_ms});
+        d->producer = producer_create(d->admin.client,
+                                      &(struct producer_options){.transactional_id = d->id,
+                                                                 .transaction_timeout_ms = d->transaction_ms,
+                                                                 .is_durable = true});
         int16_t code = producer_begin(d->producer);
         if (code != KERR_INVALID_TRANSACTION_TIMEOUT || !is_stretched(d)) return code;
 

@@ -16,7 +16,7 @@ static int16_t add(struct txn_shard *s, const struct txn_add *in, struct shard_n
                    struct shard_result *r) {
     struct txn_entry *e = txn_find(s, in->id);
     /* First: a producer whose epoch was used up may have its new id already, while that is pending here. */
-    if (e && txn_busy(e)) return KERR_CONCURRENT_TRANSACTIONS;
+    if (e && (txn_busy(e) || e->awaits_disk)) return KERR_CONCURRENT_TRANSACTIONS;
     int16_t error = check(e, in);
     if (error) return error;
     if (e->now.state == TXN_ONGOING && txn_partitions_include(&e->now.partitions, in->partitions))
@@ -29,9 +29,11 @@ static int16_t add(struct txn_shard *s, const struct txn_add *in, struct shard_n
 /* What is pending does not matter: the log checks again when the records are appended. */
 static int16_t verify(const struct txn_shard *s, const struct txn_add *in, struct arena *a,
                       struct txn_added *out) {
-    const struct txn_entry *e = txn_find(s, in->id);
+    struct txn_entry *e = txn_find(s, in->id);
     int16_t error = check(e, in);
     if (error) return error;
+    if (in->makes_durable && e->now.state == TXN_ONGOING) e->is_durable = true;
+
     const struct txn_partitions *asked = in->partitions;
     out->missing.at = arena_calloc(a, (size_t)asked->n, sizeof *out->missing.at);
     for (int32_t i = 0; out->missing.at && i < asked->n; i++) {

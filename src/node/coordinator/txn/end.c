@@ -102,6 +102,7 @@ void txn_step_end(struct txn_shard *s, const struct txn_event *event, struct sha
         out->error = KERR_INVALID_REQUEST;
     else
         out->error = bumps ? end_v2(s, e, in, now, r) : end_v1(s, e, in, now, r);
+    out->is_durable = !out->error && e->is_durable;
     if (out->error || !bumps) return;
     bool overflow = r->records_n && e->next.next_producer_id != TXN_NO_ID;
     const struct txn_values *v = r->records_n ? &e->next : &e->now;

@@ -195,5 +195,6 @@ void txn_settle(struct txn_entry *e) {
     ASSERT(e->pending);
     txn_partitions_free(&e->next.partitions);
     e->pending = e->replayed = false;
+    if (e->now.state != TXN_ONGOING && !txn_preparing(e)) e->is_durable = false;
     txn_entry_check(e);
 }

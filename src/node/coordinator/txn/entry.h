@@ -44,6 +44,8 @@ struct txn_entry {
     bool pending;      /* `next` is under way; once it is replayed, it is what `now` was before */
     bool replayed;     /* its record is in the log and not committed yet */
     bool failed_fence; /* an epoch was bumped in memory, and its record could not be written */
+    bool is_durable;  /* its transaction is. Not recorded, so one that was loaded counts as durable */
+    bool awaits_disk; /* a completion is not on the disk yet, so no transaction may begin */
     struct txn_entry *queue_next;
     bool queued;
     int64_t retry_at;      /* of a completion, monotonic */

@@ -14,6 +14,7 @@ static void send(struct txn_shard *s, struct txn_entry *e) {
         .coordinator_epoch = s->coordinator_epoch,
         .commit = e->now.state == TXN_PREPARE_COMMIT,
         .partitions = &e->now.partitions,
+        .is_durable = e->is_durable,
     };
     e->markers_epoch = s->coordinator_epoch;
     s->env->send_markers(s->env->arg, &m);
@@ -44,6 +45,11 @@ void txn_step_marked(struct txn_shard *s, const struct txn_event *event, struct 
     const struct txn_marked *in = event->request;
     struct txn_entry *e = txn_find(s, in->id);
     r->answer = true;
+    if (in->stage == TXN_COMPLETED_DURABLY) {
+        if (e) e->awaits_disk = false;
+        return;
+    }
+
     bool ours = e && waits_for_markers(e) && e->now.producer_id == in->producer_id &&
                 e->now.epoch == in->epoch && e->markers_epoch == in->coordinator_epoch;
     /* They were sent in an epoch before: those of this one are still on their way, and a transaction of
@@ -53,6 +59,7 @@ void txn_step_marked(struct txn_shard *s, const struct txn_event *event, struct 
         LOG_WARN("txn", "%.*s: another coordinator has taken over the transaction", (int)e->id.len, e->id.s);
         return;
     }
+    e->awaits_disk = in->stage == TXN_MARKED_DURABLY;
     if (!txn_write(s, e, TXN_AFTER_COMPLETE, r)) {
         txn_prepare_complete(e, now.wall);
         e->retry_at = now.mono;

@@ -127,6 +127,8 @@ int txn_shard_replay(struct txn_shard *s, struct kbytes key, struct kbytes value
 }
 
 void txn_shard_loaded(struct txn_shard *s, struct shard_now now) {
+    hashmap_each (struct txn_entry, e, &s->ids)
+        e->is_durable = e->now.state == TXN_ONGOING || txn_preparing(e);
     arena_reset(&s->scratch);
     s->next_abort = now.mono + s->config->transaction_abort_timed_out_transaction_cleanup_interval_ms;
     s->next_expiry = now.mono + s->config->transaction_remove_expired_transaction_cleanup_interval_ms;

@@ -30,6 +30,7 @@ struct txn_markers {
     int32_t coordinator_epoch;
     bool commit;
     const struct txn_partitions *partitions; /* not empty */
+    bool is_durable;                         /* */
 };
 
 struct txn_env {
@@ -58,6 +59,7 @@ struct txn_add {
     int16_t epoch, client_version;
     bool verify_only;
     const struct txn_partitions *partitions;
+    bool makes_durable; /* with verify_only: the open transaction ends as R-309 says */
 };
 
 /* error: for all. missing: partitions that verify_only did not find (TRANSACTION_ABORTABLE). */
@@ -76,6 +78,7 @@ struct txn_end {
 struct txn_ended {
     int16_t error, epoch;
     int64_t producer_id; /* −1 and −1: not given */
+    bool is_durable;     /* the answer must wait until the outcome is on the disk */
 };
 
 struct txn_list {
@@ -92,6 +95,9 @@ struct txn_marked {
     int16_t epoch;
     int32_t coordinator_epoch;
     bool fenced;
+    /* The markers of a durable transaction are reported twice: when they are on their disks, and again when
+     * the completion is. */
+    enum { TXN_MARKED, TXN_MARKED_DURABLY, TXN_COMPLETED_DURABLY } stage;
 };
 
 /* A request. All of it is borrowed until the answer. */

@@ -8,6 +8,9 @@
  * belongs to this transaction. If another broker is the coordinator by now, the job ends: the new coordinator
  * writes the markers (R-304).
  *
+ * A durable transaction's job waits for the disk three times (R-309): for the outcome, then for the markers,
+ * and after its report for the completion.
+ *
  * A job never leaves the thread of its transaction's shard. So all markers of one transactional id reach a
  * broker over one connection, and none can overtake another on the way. */
 #include "node/server/coordination/markers.h"
@@ -57,6 +60,13 @@ static void on_committed(void *arg, int64_t next, int err) { /* any thread */
     settle(s->write);
 }
 
+/* Call it after the append, and before the slot is settled. */
+static void await_disk(struct marker_slot *s) {
+    if (!s->write->is_durable) return;
+    s->write->left++;
+    own_await_disk(s->write->node, s->topic, s->partition, on_committed, s);
+}
+
 /* Returns a reference; NULL: s->error says why. After a power cut a worker reads the log, not the caller:
  * otherwise all coordinators, or a network loop, would wait for the end of that. */
 static struct replica *find(struct marker_slot *s) {
@@ -92,10 +102,13 @@ static void to_log(struct marker_slot *s) {
         .arg = s,
     };
     ASSERT(a.n <= sizeof bytes);
+    w->left++; /* the commit may settle the slot before await_disk */
     int16_t error = own_append(w->node, p, &a, &next, &waits);
     replica_unref(p);
     if (error) s->error = error; /* else it is what comes of the waiting, which may be over by now */
+    if (!error) await_disk(s);
     if (error || !waits) settle(w);
+    settle(w);
 }
 
 static void on_group_done(struct coord_op *op) { /* the thread of the groups' partition */
@@ -106,6 +119,7 @@ static void on_group_done(struct coord_op *op) { /* the thread of the groups' pa
     case KERR_NOT_COORDINATOR: s->error = KERR_NOT_LEADER_OR_FOLLOWER; break;
     default: s->error = op->error; break;
     }
+    if (!s->error) await_disk(s);
     settle(s->write);
 }
 
@@ -202,6 +216,7 @@ static const void *build(struct gather_list *waiting, struct gather_list *taken,
                            .transaction_result = w->commit,
                            .coordinator_epoch = w->coordinator_epoch,
                            .transaction_version = (int8_t)w->transaction_version,
+                           .is_durable = w->is_durable,
                            .topics = t + 1};
             q->markers_n++;
         }
@@ -288,6 +303,7 @@ struct marker_job {
     struct mail mail;
     struct timer timer;
     int64_t retry_ms;
+    bool is_outcome_on_disk;
     struct coord_op op;
     struct txn_marked marked;
     struct kstr id;
@@ -323,10 +339,33 @@ static void to_leaders(struct marker_job *j) {
     settle(w);
 }
 
+static void await_state_on_disk(struct marker_job *j, void (*done)(void *job, int64_t next, int err)) {
+    struct node *n = j->all->node;
+    own_await_disk(n, coordinators_topic(n->coordinators, COORDINATOR_TXN),
+                   coord_partition_of(j->all->txn, j->id), done, j);
+}
+
+static void on_begin(struct mail *m);
+
+static void on_outcome_flushed(void *job, int64_t next, int err) { /* any thread */
+    struct marker_job *j = job;
+    if (err) {
+        for (int32_t i = 0; i < j->write.n; i++) j->write.slots[i].error = KERR_NOT_COORDINATOR;
+        j->write.done(&j->write);
+        return;
+    }
+
+    j->is_outcome_on_disk = true;
+    j->mail.deliver = on_begin;
+    loop_post(j->all->loop, &j->mail);
+}
+
 /* Not in the middle of a shard's step: others may run the loop while a marker waits for its disk. */
 static void run(struct marker_job *j) {
     struct loop *loop = j->all->loop;
-    if (coordinators_alone(j->write.node->coordinators)) {
+    if (j->write.is_durable && !j->is_outcome_on_disk) {
+        await_state_on_disk(j, on_outcome_flushed);
+    } else if (coordinators_alone(j->write.node->coordinators)) {
         uint32_t left = loop_leave(loop);
         marker_write_begin(&j->write);
         loop_return(loop, left);
@@ -336,8 +375,30 @@ static void run(struct marker_job *j) {
 
 static void on_begin(struct mail *m) { run(container_of(m, struct marker_job, mail)); }
 
+static void on_told(struct coord_op *op);
+
+static void send_report(struct marker_job *j) {
+    j->op = (struct coord_op){.api = TXN_API_MARKED, .request = &j->marked, .done = on_told, .owner = j};
+    coord_submit_here(j->all->txn, &j->op);
+}
+
+static void report_completion(struct mail *m) { send_report(container_of(m, struct marker_job, mail)); }
+
+/* Any thread. After an error this node does not stay the coordinator. */
+static void on_completion_flushed(void *job, int64_t next, int err) {
+    struct marker_job *j = job;
+    j->marked.stage = TXN_COMPLETED_DURABLY;
+    j->mail.deliver = report_completion;
+    loop_post(j->all->loop, &j->mail);
+}
+
 static void on_told(struct coord_op *op) {
     struct marker_job *j = op->owner;
+    if (j->marked.stage == TXN_MARKED_DURABLY) {
+        await_state_on_disk(j, on_completion_flushed);
+        return;
+    }
+
     j->all->running--;
     free_job(j);
 }
@@ -347,9 +408,9 @@ static void report_to_txn_coordinator(struct marker_job *j, bool fenced) {
                                     .producer_id = j->write.producer_id,
                                     .epoch = j->write.epoch,
                                     .coordinator_epoch = j->write.coordinator_epoch,
-                                    .fenced = fenced};
-    j->op = (struct coord_op){.api = TXN_API_MARKED, .request = &j->marked, .done = on_told, .owner = j};
-    coord_submit_here(j->all->txn, &j->op);
+                                    .fenced = fenced,
+                                    .stage = j->write.is_durable ? TXN_MARKED_DURABLY : TXN_MARKED};
+    send_report(j);
 }
 
 /* Does the partition exist? This node may write to its replica a moment before the image has the partition
@@ -455,6 +516,7 @@ void markers_send(struct markers *m, const struct txn_markers *what) {
         .epoch = what->epoch,
         .transaction_version = what->version,
         .commit = what->commit,
+        .is_durable = what->is_durable,
         .slots = xcalloc((size_t)txn_partitions_count(p), sizeof *j->write.slots),
         .done = on_done,
     };

@@ -20,7 +20,7 @@ struct txn_markers;
 struct marker_slot {
     struct kstr topic;
     int32_t partition;
-    int16_t error; /* a Kafka error code, once done */
+    _Atomic int16_t error; /* a Kafka error code, once done */
     /* private */
     struct marker_write *write;
     struct gathered link;
@@ -34,6 +34,7 @@ struct marker_write {
     int32_t coordinator_epoch;
     int16_t epoch, transaction_version;
     bool commit;
+    bool is_durable; /* a marker counts only when it is on the disk */
     int32_t n;
     struct marker_slot *slots;
     void (*done)(struct marker_write *w);

@@ -2,15 +2,24 @@
  */
 #include "node/server/handlers/handlers.h"
 
+#include <stdlib.h>
+
 #include "api/describe_producers.h"
+#include "base/io/loop_turns.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/topic_name.h"
 #include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/replica/role.h"
 #include "node/server/network/access.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
 #include "node/server/partitions/lookup.h"
+#include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
+#include "node/storage/producers/open_txns.h"
+
+enum { LOCK_WAIT_MS = 5 };
 
 static int16_t fill(struct request *r, struct replica *p,
                     struct describe_producers_response_partition_response *o) {
@@ -56,9 +65,66 @@ static void describe(struct request *r, struct kstr topic, int32_t partition, in
     log_unlock(p->log);
 }
 
+/* ---- listsOpenTransactions, a field of ottla's own ---- */
+
+static bool has_open_transactions(struct replica *p) {
+    if (replica_recovers(p) || !log_lock_within(p->log, LOCK_WAIT_MS)) return false;
+    bool has_some = replica_leads(p) && !replica_is_mirror(p) && log_has_open_txns(p->log);
+    log_unlock(p->log);
+    return has_some;
+}
+
+/* Each partition is a topic of its own in the response, and has only the producers with a transaction. */
+static void add_open(struct request *r, const struct replica *p, struct describe_producers_response *out) {
+    const struct topic *topic = image_topic_by_id(request_image(r), &p->topic->id);
+    if (!topic) return;
+
+    struct kstr name = {topic->name, topic->name_len};
+    bool may_see = access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME))
+                       ? access_allowed_quietly(r, ACL_DESCRIBE, ACL_TOPIC, name)
+                       : access_allowed_quietly(r, ACL_READ, ACL_TOPIC, name);
+    struct describe_producers_response_partition_response *o =
+        may_see ? request_array(r, 1, sizeof *o) : NULL;
+    if (!o) return;
+
+    describe(r, name, p->index, 0, o);
+    int32_t n = o->active_producers_n;
+    o->active_producers_n = 0;
+    for (int32_t i = 0; i < n; i++)
+        if (o->active_producers[i].current_txn_start_offset >= 0)
+            o->active_producers[o->active_producers_n++] = o->active_producers[i];
+    out->topics[out->topics_n++] = (struct describe_producers_response_topic_response){name, o, 1};
+}
+
+static void list_open(struct request *r, struct describe_producers_response *out) {
+    size_t n, kept = 0;
+    uint32_t left = loop_hand_over_if(r->net->loop, true);
+    struct replica **all = replicas_all(r->node->partitions->replicas, &n);
+    for (size_t i = 0; i < n; i++) {
+        if (has_open_transactions(all[i]))
+            all[kept++] = all[i];
+        else
+            replica_unref(all[i]);
+    }
+    loop_return(r->net->loop, left);
+
+    out->topics = request_array(r, kept + 1, sizeof *out->topics);
+    for (size_t i = 0; i < kept; i++) {
+        if (out->topics) add_open(r, all[i], out);
+        replica_unref(all[i]);
+    }
+    free(all);
+    request_finish_or_fail(r, out->topics ? out : NULL, "out of memory");
+}
+
 void handle_describe_producers(struct request *r, const struct describe_producers_request *in) {
     struct describe_producers_response *out = request_alloc(r, sizeof *out);
     describe_producers_response_init(out);
+    if (in->lists_open_transactions) {
+        list_open(r, out);
+        return;
+    }
+
     out->topics = request_array(r, (size_t)in->topics_n, sizeof *out->topics);
     for (int32_t t = 0; out->topics && t < in->topics_n; t++) {
         const struct describe_producers_request_topic_request *asked = &in->topics[t];

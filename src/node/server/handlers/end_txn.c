@@ -8,6 +8,8 @@
 #include "node/server/coordination/coord_call.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/quirks.h"
+#include "node/server/node.h"
+#include "node/server/partitions/own_append.h"
 
 enum { FIRST_VERSION_WITH_FENCED = 2, FIRST_VERSION_THAT_BUMPS = 5 };
 
@@ -22,13 +24,29 @@ static void answer(struct request *r, const struct txn_ended *e) {
     request_finish(r, out);
 }
 
+static void answer_from_coordinator(struct request *r) { answer(r, coord_call_response(r)); }
+
+static void on_flushed(void *request, int64_t next, int err) { /* any thread */
+    struct request *r = request;
+    struct txn_ended *e = coord_call_response(r);
+    if (err) e->error = KERR_NOT_COORDINATOR;
+    request_resume(r, answer_from_coordinator);
+}
+
 static void finish(struct request *r) {
     const struct coord_call *call = r->state;
     const struct txn_end *asked = call->ops[0].request;
     struct txn_ended *e = coord_call_response(r);
     if (!e) return;
     if (r->conn) e->error = quirk_transaction_ended(r->conn, asked->producer_id, asked->commit, e->error);
-    answer(r, e);
+    if (!e->is_durable) {
+        answer(r, e);
+        return;
+    }
+
+    const struct coordinators *all = r->node->coordinators;
+    own_await_disk(r->node, coordinators_topic(all, COORDINATOR_TXN),
+                   coord_partition_of(coordinators_get(all, COORDINATOR_TXN), asked->id), on_flushed, r);
 }
 
 static void call_coordinator(struct request *r) {

@@ -93,6 +93,7 @@ static bool prepare(struct request *r, const struct write_txn_markers_request_wr
         .epoch = in->producer_epoch,
         .transaction_version = in->transaction_version,
         .commit = in->transaction_result,
+        .is_durable = in->is_durable,
         .slots = request_array(r, n + 1, sizeof *w->slots),
         .done = on_done,
         .owner = r->state,

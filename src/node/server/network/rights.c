@@ -28,6 +28,7 @@ static const struct right table[HANDLER_KEYS][RIGHTS_MOST] = {
     [API_TXN_OFFSET_COMMIT] = {{ACL_WRITE, ACL_TRANSACTIONAL_ID, .name = "transactionalId"},
                                {ACL_READ, ACL_GROUP, .name = "groupId"}},
     [API_DESCRIBE_TRANSACTIONS] = {{ACL_DESCRIBE, ACL_TRANSACTIONAL_ID, .list = "transactionalIds"}},
+    [API_FLUSH_TRANSACTION] = {{ACL_WRITE, ACL_TRANSACTIONAL_ID, .name = "transactionalId"}},
     [API_LOCATE_KEY] = {{ACL_READ, ACL_TOPIC, .name = "topic"}},
 };
 

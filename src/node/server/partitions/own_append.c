@@ -6,10 +6,12 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/replica.h"
+#include "node/replica/replicas.h"
 #include "node/replica/role.h"
 #include "node/server/network/error_map.h"
 #include "node/server/node.h"
@@ -87,4 +89,70 @@ int16_t own_append(struct node *n, struct replica *p, struct own_append *a, int6
     log_unlock(p->log);
     if (n->partitions->housekeeping && due != INT64_MAX) housekeeping_due(n->partitions->housekeeping, due);
     return code;
+}
+
+/* ---- the disk ---- */
+
+struct replica *own_lock_leader(struct node *n, struct kstr topic, int32_t partition) {
+    struct replica *p = replicas_get(n->partitions->replicas, topic.s, (size_t)topic.len, partition);
+    if (!p) return NULL;
+
+    if (!replica_recovers(p) && !logdir_hangs(log_dir(p->log))) {
+        log_lock(p->log);
+        if (replica_leads(p) && !replica_open(p, clock_wall_ms())) return p;
+        log_unlock(p->log);
+    }
+    replica_unref(p);
+    return NULL;
+}
+
+bool own_needs_disk(const struct replica *p) {
+    return p->replicas_n < 2 || log_config(p->log)->min_insync_replicas < 2;
+}
+
+void own_await_disk_locked(struct replica *p, void (*done)(void *arg, int64_t next, int err), void *arg) {
+    int64_t end = log_end_offset(p->log);
+    if (!own_needs_disk(p) || log_flushed_offset(p->log) >= end) {
+        done(arg, end, 0);
+        return;
+    }
+
+    struct commit_wait *w = xmalloc(sizeof *w);
+    *w = (struct commit_wait){{.committed = on_committed, .offset = end}, done, arg};
+    replica_await_disk(p, &w->waiter);
+}
+
+struct disk_job {
+    struct job job; /* first */
+    struct node *node;
+    struct kstr topic;
+    int32_t partition;
+    void (*done)(void *arg, int64_t next, int err);
+    void *arg;
+};
+
+static void begin_waiting(struct job *job) { /* on a worker */
+    struct disk_job *j = (struct disk_job *)job;
+    struct replica *p = own_lock_leader(j->node, j->topic, j->partition);
+    if (p) {
+        own_await_disk_locked(p, j->done, j->arg);
+        log_unlock(p->log);
+        replica_unref(p);
+    } else {
+        j->done(j->arg, -1, OE_NOT_LEADER);
+    }
+    free(j);
+}
+
+void own_await_disk(struct node *n, struct kstr topic, int32_t partition,
+                    void (*done)(void *arg, int64_t next, int err), void *arg) {
+    struct disk_job *j = xmalloc(sizeof *j);
+    *j = (struct disk_job){{.work = begin_waiting}, n, topic, partition, done, arg};
+
+    struct replica *p = replicas_get(n->partitions->replicas, topic.s, (size_t)topic.len, partition);
+    if (p) {
+        j->job.lane = log_dir(p->log);
+        replica_unref(p);
+    }
+    workers_submit(n->workers, &j->job);
 }

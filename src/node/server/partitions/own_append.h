@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/kstr.h"
+
 struct codec;
 struct node;
 struct replica;
@@ -30,5 +32,20 @@ struct own_append {
 /* 0 or a Kafka error code. *next: the offset after the batch. *waits: `committed` will be called; otherwise
  * the batch is committed already. */
 int16_t own_append(struct node *n, struct replica *p, struct own_append *a, int64_t *next, bool *waits);
+
+/* ---- the disk, for durable transactions (R-309) ---- */
+
+/* Returns a reference to the replica, with its log open and locked. NULL: this node does not lead the
+ * partition, or cannot use its log now. */
+struct replica *own_lock_leader(struct node *n, struct kstr topic, int32_t partition);
+/* May it acknowledge a record that no other replica has? [locked] */
+bool own_needs_disk(const struct replica *p);
+/* Calls `done`, like `committed` and perhaps at once, when all that the log has now is on the disk, unless
+ * that is not needed. [locked] */
+void own_await_disk_locked(struct replica *p, void (*done)(void *arg, int64_t next, int err), void *arg);
+/* The same on any thread, because a worker takes the lock. The name is borrowed until `done`, whose err is
+ * OE_NOT_LEADER if own_lock_leader fails. */
+void own_await_disk(struct node *n, struct kstr topic, int32_t partition,
+                    void (*done)(void *arg, int64_t next, int err), void *arg);
 
 #endif

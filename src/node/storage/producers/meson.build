@@ -1,3 +1,3 @@
 sources += files(
-  'eras.c', 'producer_snapshot.c', 'producers.c', 'shared_ids.c',
+  'eras.c', 'open_txns.c', 'producer_snapshot.c', 'producers.c', 'shared_ids.c',
 )

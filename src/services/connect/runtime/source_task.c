@@ -20,7 +20,7 @@ enum {
 int connect_source_task_fence(const struct connect_worker *worker, struct admin *admin, const char *connector,
                               struct producer **out, struct connect_error *error) {
     char *id = xasprintf("%s-%s-0", worker->settings.group, connector);
-    *out = producer_create(admin->client, &(struct producer_options){id, TRANSACTION_MS});
+    *out = producer_create(admin->client, &(struct producer_options){id, TRANSACTION_MS, .is_durable = true});
 
     /* A transaction without records sends nothing but the request for the producer's id. */
     int16_t code = producer_begin(*out);
