@@ -15,7 +15,7 @@ enum {
     ATTEMPTS = 2,
     PAUSE_FACTOR = 3, /* the pause after a check, in times of its length */
     PAUSE_MAX_MS = 100,
-    BY_NAME = 12, /* the last version of Fetch with topic names */
+    BY_ID = 13, /* the first version of Fetch with topic ids */
 };
 
 struct place {
@@ -26,6 +26,7 @@ struct place {
     int64_t trusted_end;        /* invariant 1 */
     struct log_history history; /* in history_bytes */
     uint8_t *history_bytes;
+    struct uuid topic_id;         /* of the topic with that history; zero: not known */
     struct reader_position start; /* counts until there is a history */
     bool is_started, has_record, has_ended, must_seek;
     bool is_answered; /* in the last check */
@@ -146,6 +147,12 @@ static int take_answer(struct consume_positions *ps, struct place *place,
         struct position_check check;
         int16_t code = divergence_check(&ps->admin, &place->leader, &position, answer, &check);
         if (code && code != KERR_OFFSET_OUT_OF_RANGE) return 0;
+
+        /* Records without tags do not show that their topic was created again. */
+        bool has_new_id =
+            !uuid_is_zero(&place->topic_id) && !uuid_equal(&place->topic_id, &place->leader.topic_id);
+        if (has_new_id && !check.is_proven && place->next > history.start)
+            check = (struct position_check){POSITION_UNRELATED, history.start};
         if (!code && check.verdict != POSITION_SAME && act_on_verdict(ps, place, &check)) return CLI_FAILED;
     }
 
@@ -154,11 +161,24 @@ static int take_answer(struct consume_positions *ps, struct place *place,
     memcpy(place->history_bytes, history.bytes.p, (size_t)history.bytes.len);
     log_history_parse(&place->history, (struct kbytes){place->history_bytes, history.bytes.len});
     place->trusted_end = answer->error_code ? history.end : answer->high_watermark;
+    place->topic_id = place->leader.topic_id;
     place->is_answered = true;
 
     if (place->next == RD_KAFKA_OFFSET_END && !place->is_started && !answer->error_code)
         place->next = ps->reads_committed ? answer->last_stable_offset : answer->high_watermark;
     return 0;
+}
+
+static struct kstr name_of(struct consume_positions *ps,
+                           const struct fetch_response_fetchable_topic_response *topic) {
+    if (topic->topic.len > 0) return topic->topic;
+
+    /* The last one that was found mostly belongs to it. */
+    for (int i = 0; i < ps->places.n; i++) {
+        const struct leader *leader = &ps->places.at[(ps->last_found + i) % ps->places.n].leader;
+        if (uuid_equal(&leader->topic_id, &topic->topic_id)) return leader->topic;
+    }
+    return KSTR("");
 }
 
 /* One Fetch for all unanswered partitions of the leader. It names a diverging epoch, so the answer has
@@ -170,8 +190,9 @@ static int ask_leader(struct consume_positions *ps, struct leader leader) {
     vec_each (place, &ps->places) {
         if (place->is_answered || place->leader.node != leader.node) continue;
         if (!topics.n || !kstr_equal(topics.at[topics.n - 1].topic, place->leader.topic))
-            vec_push(&topics,
-                     (struct fetch_request_fetch_topic){.topic = place->leader.topic, .partitions = asked});
+            vec_push(&topics, (struct fetch_request_fetch_topic){.topic = place->leader.topic,
+                                                                 .topic_id = place->leader.topic_id,
+                                                                 .partitions = asked});
 
         topics.at[topics.n - 1].partitions_n++;
         fetch_request_fetch_partition_init(asked);
@@ -189,7 +210,7 @@ static int ask_leader(struct consume_positions *ps, struct leader leader) {
     request.topics_n = topics.n;
     int16_t code =
         leader_call(&ps->admin, &leader,
-                    (struct client_call){API_FETCH, BY_NAME, .request = &request, .response = &response,
+                    (struct client_call){API_FETCH, BY_ID, .request = &request, .response = &response,
                                          .timeout_ms = ASK_MS, .arena = &ps->admin.arena});
     vec_free(&topics);
     free(partitions);
@@ -198,7 +219,8 @@ static int ask_leader(struct consume_positions *ps, struct leader leader) {
     for (int32_t t = 0; !code && t < response.responses_n; t++)
         for (int32_t i = 0; !status && i < response.responses[t].partitions_n; i++) {
             const struct fetch_response_partition_data *answer = &response.responses[t].partitions[i];
-            struct place *place = find_place(ps, response.responses[t].topic, answer->partition_index);
+            struct place *place =
+                find_place(ps, name_of(ps, &response.responses[t]), answer->partition_index);
             if (place) status = take_answer(ps, place, answer);
         }
 
