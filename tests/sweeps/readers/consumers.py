@@ -151,10 +151,17 @@ class Consume(Reader):
     def __init__(self, world, name):
         super().__init__(world, name)
         self.command = Process(world, name)
-        self.spawn()
+        self.spawn("--from", "start")
 
     def spawn(self, *options):
-        self.command.spawn("consume", EVENTS, "--from", "start", "-b", self.world.home.address, "-Xreconnect.backoff.max.ms=500", *options)
+        quick = "-Xreconnect.backoff.max.ms=500", "-Xtopic.metadata.refresh.interval.ms=2000"
+        self.command.spawn("consume", EVENTS, "-b", self.world.home.address, *quick, *options)
+
+    def upgrade(self):
+        if self.command.process:
+            self.command.stop()
+            self.command.output.write_bytes(b"")
+            self.spawn("--from", "start")
 
     def delivered(self):
         return names_in(self.command.output.read_bytes())

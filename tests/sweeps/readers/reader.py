@@ -56,6 +56,9 @@ class Reader:
     def start(self):
         pass
 
+    def upgrade(self):
+        """The reader is stopped, and has delivered every record."""
+
     def arrive(self):
         """Does what a failover asks of the operator, before `ottla cluster resume`."""
 

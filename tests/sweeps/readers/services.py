@@ -113,7 +113,7 @@ class Iceberg(Sink):
         return self.names
 
     def has_committed(self, end):
-        return True
+        return lake.position(lake.metadata_in(self.path, EVENTS))["offsets"] == [end]
 
 
 class DebeziumTable(Sink):

@@ -101,6 +101,7 @@ def restored_disk(world, readers):
 def returning_follower(world, readers):
     """The second broker still has the lost records. It returns, and then leads."""
     cut, event = restore(world, readers, [world.first, world.second])
+    world.mount_store()  # a follower that starts over needs it
     world.second.start()
     world.wait_in_sync(world.first, world.second)
     world.move(world.second, world.first)

@@ -74,7 +74,7 @@ class Readers:
     def is_done(self, reader, wanted):
         if isinstance(reader, Copy):
             return not reader.differences() or reader.failure()
-        return (wanted[-1] in reader.delivered() and reader.has_committed(self.world.end())) or reader.failure()
+        return (reader.has_committed(self.world.end()) and wanted[-1] in reader.delivered()) or reader.failure()
 
     def faults_of(self, reader, wanted, event):
         if failure := reader.failure():
@@ -139,6 +139,8 @@ def play(world, story):
     if world.program != ottla_binary():
         readers.hold("stopped")
         world.upgrade()
+        for reader in readers.active:
+            reader.upgrade()
         if world.dice.chance("writes-after-upgrade", 5):
             world.write(world.new_names("kept", 10))
         readers.release()
