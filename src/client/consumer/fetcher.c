@@ -166,7 +166,8 @@ static int16_t handle_cut(struct fetcher_poll *poll, struct position *at,
 
     if (!poll->may_go_back) {
         char text[DIVERGENCE_TEXT_MAX];
-        if (at->is_recreated && check->verdict == POSITION_UNRELATED) return KERR_OFFSET_OUT_OF_RANGE;
+        bool is_unrelated = check->verdict == POSITION_UNRELATED || !check->is_proven;
+        if (at->is_recreated && is_unrelated) return KERR_OFFSET_OUT_OF_RANGE;
         LOG_LIMITED(LOG_WARN, "consumer", "group %s: %s", poll->group,
                     divergence_describe(text, at->topic, at->partition, at->offset, check));
         if (check->verdict == POSITION_UNKNOWN || poll->reset == OFFSET_NONE) return KERR_OFFSET_OUT_OF_RANGE;
