@@ -226,6 +226,7 @@ static void choose_linked_world(struct run *r, struct cluster *c, struct cluster
     o->linked = &r->linked;
     o->secured = false;
     if (c == r->linked.home && sim_draw(r->sim) % 2) o->flushes = false; /* so that it can lose its tail */
+    o->flushes &= c == r->linked.home || r->linked.home->flushes;        /* the link copies flush.messages */
     o->brokers = r->options->nodes ? r->options->nodes : 3 + (r->options->seed % 4 == 0);
     o->controllers = c == r->linked.home ? o->controllers : r->clusters->members_n - o->brokers;
     if (o->brokers + o->controllers > CLUSTER_MEMBERS) o->controllers = 0;

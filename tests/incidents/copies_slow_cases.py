@@ -49,6 +49,27 @@ def a_link_is_paused_and_then_loses_its_source() -> None:
         scene.all_clear()
 
 
+@incident("MirrorMissing")
+def the_standby_has_topics_of_the_same_names() -> None:
+    with linked_scene() as (scene, source, target):
+        for cluster in target, source:
+            cluster.create_topic("empty")
+            cluster.create_topic("used")
+            cluster.produce("used", [b"own"])
+        source.produce("empty", [b"a"])
+
+        empty = scene.all_name("MirrorMissing", saying="an empty topic", link="dr", topic="empty")
+        scene.all_name("MirrorMissing", saying="its own topic", link="dr", topic="used")
+        warnings = target.do("promote", validateOnly=True)["warnings"]
+        equal(sorted(w.split()[0] for w in warnings if "was not copied" in w), ["'empty'", "'used'"], "what the dry run names")
+
+        scene.follow(empty)
+        target.await_state("empty", "following")
+        target.await_end("empty", 1)
+        scene.ottla("link", "alter", "dr", "--topics", "orders|empty")
+        scene.all_clear()
+
+
 @incident("LinkBehind")
 def the_source_of_a_link_hangs() -> None:
     with linked_scene() as (scene, source, _):

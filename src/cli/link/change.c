@@ -231,7 +231,7 @@ static void print_outcome(struct change *x) {
         [LINK_VERB_ALTER] = {"altered", ""},
         [LINK_VERB_PAUSE] = {"paused", "; the mirrors stay read-only"},
         [LINK_VERB_RESUME] = {"resumed", ""},
-        [LINK_VERB_PROMOTE] = {"promoted", "; the topics are complete and writable"},
+        [LINK_VERB_PROMOTE] = {"promoted", "; its mirrors are complete and writable"},
         [LINK_VERB_FAILOVER] = {"failed over", "; the topics are writable. A link brings no users or quotas"},
         [LINK_VERB_REVERSE] = {"reversed",
                                "; the topics are writable here, and the other cluster mirrors them"},

@@ -15,6 +15,10 @@ static const struct {
     {"confluent.value.subject.name.strategy", CONFIG_COPIED_IF_SET},
     {"delete.retention.ms", CONFIG_COPIED_IN_FORCE},
     {"errors.deadletterqueue.group.enable", CONFIG_COPIED_IF_SET},
+    {"file.delete.delay.ms", CONFIG_COPIED_OR_KEPT},
+    {"flush.messages", CONFIG_COPIED_OR_KEPT},
+    {"flush.ms", CONFIG_COPIED_OR_KEPT},
+    {"index.interval.bytes", CONFIG_COPIED_OR_KEPT},
     {"max.compaction.lag.ms", CONFIG_COPIED_IN_FORCE},
     {"max.decompressed.message.bytes", CONFIG_COPIED_IF_SET},
     {"max.message.bytes", CONFIG_COPIED_IN_FORCE},
@@ -23,9 +27,11 @@ static const struct {
     {"message.timestamp.type", CONFIG_COPIED_IN_FORCE},
     {"min.cleanable.dirty.ratio", CONFIG_COPIED_IF_SET},
     {"min.compaction.lag.ms", CONFIG_COPIED_IN_FORCE},
+    {"min.insync.replicas", CONFIG_COPIED_OR_KEPT},
     {"ottla.invalid.records", CONFIG_COPIED_IF_SET},
     {"ottla.key.validation", CONFIG_COPIED_IF_SET},
     {"ottla.value.validation", CONFIG_COPIED_IF_SET},
+    {"preallocate", CONFIG_COPIED_OR_KEPT},
     {"redpanda.key.schema.id.validation", CONFIG_COPIED_IF_SET},
     {"redpanda.key.subject.name.strategy", CONFIG_COPIED_IF_SET},
     {"redpanda.value.schema.id.validation", CONFIG_COPIED_IF_SET},
@@ -33,8 +39,10 @@ static const struct {
     {"retention.bytes", CONFIG_COPIED_IN_FORCE},
     {"retention.ms", CONFIG_COPIED_IN_FORCE},
     {"segment.bytes", CONFIG_COPIED_IF_SET},
+    {"segment.index.bytes", CONFIG_COPIED_OR_KEPT},
     {"segment.jitter.ms", CONFIG_COPIED_IF_SET},
     {"segment.ms", CONFIG_COPIED_IF_SET},
+    {"unclean.leader.election.enable", CONFIG_COPIED_OR_KEPT},
 };
 
 enum { COPIED = sizeof copied / sizeof *copied };

@@ -1,9 +1,9 @@
 /* Which of a topic's configurations a copy takes from its source. Links take these, and backups
  * at least these (client/backup/configs.h).
  *
- * A copy takes the values in force, not only the topic's overrides, because the target's defaults would
- * delete or refuse records that the source keeps. It never takes what describes the source's brokers and
- * disks: replication, throttles, tiering. */
+ * A copy takes what the topic sets itself, except for throttles and tiering, which name the source's brokers
+ * and its store. For some keys it also takes the source's default, because another one at the target would
+ * delete or refuse records that the source keeps. */
 #ifndef OTTLA_KAFKA_LINK_COPIED_CONFIGS_H
 #define OTTLA_KAFKA_LINK_COPIED_CONFIGS_H
 
@@ -12,6 +12,7 @@
 enum config_copying {
     CONFIG_NOT_COPIED,
     CONFIG_COPIED_IF_SET,   /* only if the topic itself has a value */
+    CONFIG_COPIED_OR_KEPT,  /* likewise; otherwise a mirror keeps what it has, which may suit its brokers */
     CONFIG_COPIED_IN_FORCE, /* also if the value is a broker's or the default */
 };
 

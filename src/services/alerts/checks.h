@@ -48,6 +48,6 @@ rule_check check_catch_up_stalled, check_repair_stalled;
 /* in checks_copies.c: */
 rule_check check_link_behind, check_link_paused, check_mirror_stopped, check_tier_behind, check_backup_old;
 rule_check check_tier_forgotten, check_tier_awaited, check_tier_shared;
-rule_check check_read_only, check_state_lost;
+rule_check check_mirror_missing, check_read_only, check_state_lost;
 
 #endif

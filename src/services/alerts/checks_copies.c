@@ -10,6 +10,12 @@
 
 enum { SECOND_MS = 1000, HOUR_MS = 3600 * SECOND_MS };
 
+static const struct seen_topic *find_topic(const struct survey *survey, const char *name) {
+    for (int i = 0; i < survey->topics_n; i++)
+        if (!strcmp(survey->topics[i].name, name)) return &survey->topics[i];
+    return NULL;
+}
+
 /* ---- links ---- */
 
 static struct subject of_link(const struct seen_link *link) {
@@ -79,6 +85,33 @@ void check_mirror_stopped(struct look *l) {
         }
 }
 
+static void report_missing_mirror(struct look *l, const struct seen_link *link, const char *name) {
+    const struct seen_topic *own = find_topic(l->survey, name);
+    bool is_empty = own && own->written == 0;
+    const char *command = NULL;
+    if (is_empty)
+        command =
+            look_text(l, "ottla topic delete %s%s  # on this cluster; the link then mirrors it",
+                      look_word(l, name), topic_is_guarded(name, (int32_t)strlen(name)) ? " --force" : "");
+
+    struct subject s = of_link(link);
+    s.labels[LABEL_TOPIC] = name;
+    look_found(l, &s, look_text(l, "link %s does not copy %s", link->name, name),
+               look_text(l,
+                         "this cluster has %s topic of that name, so a failover would lose all of the "
+                         "source's records in it",
+                         is_empty ? "an empty" : "its own"),
+               command);
+}
+
+void check_mirror_missing(struct look *l) {
+    const struct seen_copies *copies = &l->survey->copies;
+    l->is_blind = !copies->has_links;
+
+    for (const struct seen_link *link = copies->links; link < copies->links + copies->links_n; link++)
+        for (int i = 0; i < link->taken_names_n; i++) report_missing_mirror(l, link, link->taken_names[i]);
+}
+
 /* Nothing ends these states if their command was interrupted. */
 void check_read_only(struct look *l) {
     const struct seen_copies *copies = &l->survey->copies;
@@ -124,12 +157,6 @@ void check_tier_behind(struct look *l) {
     }
 }
 
-static bool has_topic(const struct survey *survey, const char *name) {
-    for (int i = 0; i < survey->topics_n; i++)
-        if (!strcmp(survey->topics[i].name, name)) return true;
-    return false;
-}
-
 /* Each command undoes what was forgotten. Whoever wants the records gone then deletes them as ever. */
 static void report_forgotten(struct look *l, const struct seen_tier_finding *f) {
     const char *topic = look_word(l, f->topic), *summary, *mend;
@@ -141,7 +168,7 @@ static void report_forgotten(struct look *l, const struct seen_tier_finding *f) 
 
     switch (f->kind) {
     case FINDING_FORGOTTEN_TOPIC:
-        if (has_topic(l->survey, f->topic)) topic = look_word(l, look_text(l, "%s-recovered", f->topic));
+        if (find_topic(l->survey, f->topic)) topic = look_word(l, look_text(l, "%s-recovered", f->topic));
         summary =
             look_text(l, "tiered storage has records of a topic %s that the cluster has forgotten", f->topic);
         mend = look_text(l,
@@ -307,7 +334,7 @@ static void report_lost_state(struct look *l, const struct seen_lost_state *lost
     const char *holds = internal_topic_holds(lost->topic, (int32_t)strlen(lost->topic));
     const char *way_back =
         "create again what is missing; a backup that is restored into a spare cluster shows it";
-    if (!strcmp(lost->topic, SCHEMAS_TOPIC) && !has_topic(l->survey, lost->topic))
+    if (!strcmp(lost->topic, SCHEMAS_TOPIC) && !find_topic(l->survey, lost->topic))
         way_back = "to bring them back, run `ottla backup restore --from URL --topics " SCHEMAS_TOPIC "`";
     else if (!strcmp(lost->topic, SCHEMAS_TOPIC))
         way_back =

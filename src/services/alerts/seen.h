@@ -297,6 +297,9 @@ struct seen_link {
     int64_t throttle;    /* bytes a second; 0: none */
     struct seen_mirror *stopped;
     int stopped_n;
+    const char *
+        *taken_names; /* of the source's topics that are not copied, because this cluster has them too */
+    int taken_names_n;
 };
 
 /* A tiered topic, by the leaders of its partitions. */

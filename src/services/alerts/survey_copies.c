@@ -21,6 +21,8 @@ static void see_mirror(struct admin *a, const struct describe_links_response_top
     if (kstr_is(told->state, mirror_state_name(MIRROR_STOPPED)) && fits_label(told->name))
         link->stopped[link->stopped_n++] =
             (struct seen_mirror){admin_cstr(a, told->name), admin_cstr(a, told->reason)};
+    if (told->is_name_taken && fits_label(told->name))
+        link->taken_names[link->taken_names_n++] = admin_cstr(a, told->name);
 
     bool is_copied = kstr_is(told->state, mirror_state_name(MIRROR_FOLLOWING)) ||
                      kstr_is(told->state, mirror_state_name(MIRROR_REWINDING));
@@ -60,8 +62,9 @@ static bool see_links(const struct surveyor *s, struct admin *a, struct seen_cop
             .lag_ms = told->synced_ago_ms,
             .failure = told->error.len > 0 ? admin_cstr(a, told->error) : NULL,
             .throttle = told->throttle,
-            .stopped = arena_calloc(&a->arena, (size_t)told->topics_n + 1, sizeof *link.stopped)};
-        if (!link.stopped) return false;
+            .stopped = arena_calloc(&a->arena, (size_t)told->topics_n + 1, sizeof *link.stopped),
+            .taken_names = arena_calloc(&a->arena, (size_t)told->topics_n + 1, sizeof *link.taken_names)};
+        if (!link.stopped || !link.taken_names) return false;
 
         for (int32_t i = 0; i < told->topics_n; i++) see_mirror(a, &told->topics[i], &link);
         if (fits_label(told->name)) out->links[out->links_n++] = link;

@@ -134,7 +134,8 @@ static void publish(struct driver *d, int64_t synced_ms, struct left_topics *lef
         arena_reset(&d->left_arena);
         vec_each (t, left)
             vec_push(&d->left, (struct left_topic){.name = work_text(&d->left_arena, kstr_of(t->name)),
-                                                   .reason = work_text(&d->left_arena, kstr_of(t->reason))});
+                                                   .reason = work_text(&d->left_arena, kstr_of(t->reason)),
+                                                   .is_name_taken = t->is_name_taken});
     }
     mutex_unlock(lock);
 }
@@ -193,6 +194,7 @@ void driver_report(struct links *links, bool with_acls, struct arena *a,
             t->name = kstr_of(work_text(a, kstr_of(left->name)));
             t->state = KSTR(LINK_TOPIC_LEFT_ALONE);
             t->reason = kstr_of(work_text(a, kstr_of(left->reason)));
+            t->is_name_taken = left->is_name_taken;
         }
     }
     if (d && with_acls) {

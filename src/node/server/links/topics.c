@@ -19,6 +19,7 @@ enum { TOPICS_AT_ONCE = 500, KEYS_MAX = 48, SET_FOR_TOPIC = 1 /* a ConfigSource 
 
 /* Before Kafka 3.6 one key bounds timestamps in both directions. */
 #define TIMESTAMP_DIFFERENCE "message.timestamp.difference.max.ms"
+#define UNCLEAN_ELECTIONS "unclean.leader.election.enable"
 
 /* A new mirror of a tiered topic takes these keys, if this cluster has tiered storage: it is unlikely to have
  * larger disks than its source. Afterwards they are this cluster's own. */
@@ -40,6 +41,11 @@ struct candidate {
 static void leave(struct work *w, struct left_topics *left, struct kstr name, const char *reason,
                   bool is_own) {
     vec_push(left, (struct left_topic){work_text(&w->scratch, name), reason, is_own});
+}
+
+static void leave_for_own_topic(struct work *w, struct left_topics *left, struct kstr name) {
+    leave(w, left, name, "this cluster has a topic of this name already", true);
+    left->at[left->n - 1].is_name_taken = true;
 }
 
 static bool is_copied(const struct linked_topic *t) {
@@ -149,21 +155,46 @@ static const described_config *find_config(const described_topic *described, con
     return NULL;
 }
 
-/* What the mirror should have for this key; null: no value of its own. */
-static struct kstr wanted_value(const described_topic *described, const char *name) {
+/* NULL: the source does not know the key. */
+static const described_config *find_in_force(const described_topic *described, const char *name) {
     const described_config *config = find_config(described, name);
     bool bounds_timestamps =
         !strcmp(name, "message.timestamp.after.max.ms") || !strcmp(name, "message.timestamp.before.max.ms");
-    if (!config && bounds_timestamps) config = find_config(described, TIMESTAMP_DIFFERENCE);
-    if (!config) return KSTR_NULL;
+    return !config && bounds_timestamps ? find_config(described, TIMESTAMP_DIFFERENCE) : config;
+}
 
-    bool in_force = config_copying_of(kstr_of(name)) == CONFIG_COPIED_IN_FORCE;
-    return in_force || config->config_source == SET_FOR_TOPIC ? config->value : KSTR_NULL;
+static bool is_default_here(struct work *w, const char *name, struct kstr value) {
+    enum tcfg_id id = (enum tcfg_id)topic_config_find(name);
+    struct config *config = node_config(w->task->node);
+    struct config_value own = topic_config_default(config, id, &w->scratch);
+    bool is_same = kstr_is(value, config_value_text(topic_config_def(id), &own, &w->scratch));
+    config_unref(config);
+    return is_same;
+}
+
+/* What the mirror should have for this key; null: no value of its own. present: what it has, or NULL. */
+static struct kstr wanted_value(struct work *w, const described_topic *described, const char *name,
+                                const char *present) {
+    const described_config *config = find_in_force(described, name);
+    if (config && config->config_source == SET_FOR_TOPIC) return config->value;
+
+    switch (config_copying_of(kstr_of(name))) {
+    case CONFIG_COPIED_IN_FORCE:
+        return config && !is_default_here(w, name, config->value) ? config->value : KSTR_NULL;
+    case CONFIG_COPIED_OR_KEPT:
+        /* Unclean elections are often allowed for a moment, and must not stay so here. */
+        if (!strcmp(name, UNCLEAN_ELECTIONS) && present && strcasestr(present, "true")) return KSTR_NULL;
+        return kstr_of(present);
+    default: return KSTR_NULL;
+    }
 }
 
 /* An older source allows values that are refused here, such as tiny segments. The keys that are copied only
  * if they are set decide nothing about which records a topic keeps, so the mirror can do without them. */
-static bool is_optional(struct kstr name) { return config_copying_of(name) == CONFIG_COPIED_IF_SET; }
+static bool is_optional(struct kstr name) {
+    enum config_copying how = config_copying_of(name);
+    return how == CONFIG_COPIED_IF_SET || how == CONFIG_COPIED_OR_KEPT;
+}
 
 static bool is_valid(struct work *w, const char *name, struct kstr value) {
     const struct config_def *def = topic_config_def((enum tcfg_id)topic_config_find(name));
@@ -201,7 +232,8 @@ static void fit_local_retention(struct work *w, struct alter_mirrors_request_top
         int64_t local, total;
         if (!limit || !text || number_parse(kstr_of(text), -1, INT64_MAX, &local)) continue;
 
-        if (!number_parse(wanted_value(source, limit), 0, INT64_MAX, &total) && (local < 0 || local > total))
+        const described_config *in_force = find_config(source, limit);
+        if (in_force && !number_parse(in_force->value, 0, INT64_MAX, &total) && (local < 0 || local > total))
             add_config(w, to, tiering_keys[i].name, KSTR("-2")); /* as the total */
     }
 }
@@ -213,11 +245,12 @@ static void add_configs(struct work *w, struct alter_mirrors_request_topic *to, 
 
     const char *name;
     for (int i = 0; (name = copied_config_name(i)); i++) {
-        struct kstr value = wanted_value(c->configs, name);
+        const char *present = own ? config_set_get(own, name) : NULL;
+        struct kstr value = wanted_value(w, c->configs, name, present);
 
         /* The controller would refuse the topic's other settings with it, such as those of validation. */
         if (value.len >= 0 && is_optional(kstr_of(name)) && !is_valid(w, name, value)) value = KSTR_NULL;
-        if (!kstr_is(value, own ? config_set_get(own, name) : NULL)) add_config(w, to, name, value);
+        if (!kstr_is(value, present)) add_config(w, to, name, value);
     }
 
     if (!c->mirror) add_tiering(w, to, c->configs);
@@ -331,7 +364,7 @@ static int32_t find_candidates(struct work *w, bool configs, struct candidate *c
         if (!topics_chooses(w, source) || work_topic(w, source->name)) continue;
 
         if (image_topic_by_name(w->image, source->name.s, (size_t)source->name.len))
-            leave(w, left, source->name, "this cluster has a topic of this name already", true);
+            leave_for_own_topic(w, left, source->name);
         else if (source->error_code || source->partitions_n <= 0)
             leave(w, left, source->name, "the source does not describe it yet", false);
         else

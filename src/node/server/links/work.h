@@ -164,7 +164,8 @@ bool progress_is_silent(const struct work *w, int32_t broker);
 /* A topic that the link would copy but cannot. */
 struct left_topic {
     const char *name, *reason;
-    bool is_own; /* no fault of the link: this cluster has a topic of that name, or it is not wanted */
+    bool is_own;        /* no fault of the link: this cluster has a topic of that name, or it is not wanted */
+    bool is_name_taken; /* the first of those */
 };
 
 struct left_topics {

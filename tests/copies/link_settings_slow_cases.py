@@ -1,0 +1,53 @@
+"""Which settings of its own a mirror has: what its source's topic sets, and the defaults in which the clusters differ."""
+
+from lib.case import case, equal, main, wait_for
+from lib.links import Cluster, clusters
+
+TOPIC, SET_FOR_TOPIC = 2, 1
+
+
+def own_settings(cluster, topic):
+    result, = cluster.ask("DescribeConfigs", 4, resources=[{"resourceType": TOPIC, "resourceName": topic, "configurationKeys": None}])["results"]
+    return {config["name"]: config["value"] for config in result["configs"] if config["configSource"] == SET_FOR_TOPIC}
+
+
+def comes_to(cluster, topic, wanted):
+    wait_for(lambda: own_settings(cluster, topic) == wanted, f"the settings {wanted}")
+
+
+@case(needs=())
+def a_promoted_topic_has_the_settings_of_its_source():
+    with clusters() as (a, b):
+        a.create_topic("plain")
+        a.create_topic("as-default", retention_ms=604800000)
+        a.create_topic("durable", flush_messages=1, flush_ms=5, min_insync_replicas=2, unclean_leader_election_enable="false",
+                       index_interval_bytes=100, segment_index_bytes=4096, file_delete_delay_ms=1, preallocate="false")
+        a.produce("durable", [b"a"])
+        b.do("create", source=a.bootstrap)
+        b.await_synced()
+        b.do("promote")
+
+        for topic in "plain", "as-default", "durable":
+            equal(own_settings(b, topic), own_settings(a, topic), f"the settings of {topic}")
+        equal(b.produce("durable", [b"b"]), 1, "the next offset")
+
+
+@case(needs=())
+def a_default_is_pinned_only_while_the_clusters_differ():
+    with Cluster(log_retention_hours=1000) as a, Cluster() as b:
+        a.create_topic("t", unclean_leader_election_enable="true")
+        b.do("create", source=a.bootstrap)
+        b.await_synced()
+        equal(own_settings(b, "t"), {"retention.ms": "3600000000", "unclean.leader.election.enable": "true"}, "the settings")
+
+        b.configure("t", flush_messages=1, max_message_bytes=1048588)  # the second as earlier releases pin it
+        a.configure("t", unclean_leader_election_enable=None)
+        comes_to(b, "t", {"retention.ms": "3600000000", "flush.messages": "1"})
+
+        defaults = [{"name": "log.retention.ms", "value": "3600000000"}, {"name": "log.cleanup.policy", "value": "compact"}]
+        b.ask("IncrementalAlterConfigs", 1, resources=[{"resourceType": 4, "resourceName": "", "configs": defaults}])
+        comes_to(b, "t", {"cleanup.policy": "delete", "flush.messages": "1"})
+
+
+if __name__ == "__main__":
+    main()
