@@ -12,7 +12,6 @@
 
 #include "api/inspect_replica.h"
 #include "api/report_replicas.h"
-#include "kafka/record/log_history.h"
 
 const char *const summary_state_names[SUMMARY_STATES] = {"intact", "damaged", "lost", "unavailable",
                                                          "recovering"};
@@ -96,8 +95,8 @@ int64_t log_summary_common_end(const struct log_summary *a, const struct log_sum
     /* One leader wrote an epoch's records, so all agree up to where the first of the logs leaves it. */
     for (int32_t i = 0; i < a->epochs_n; i++)
         for (int32_t k = 0; k < b->epochs_n; k++) {
-            bool is_same = a->epochs[i] == b->epochs[k] &&
-                           !tags_contradict((uint64_t)a->epoch_tags[i], (uint64_t)b->epoch_tags[k]);
+            int64_t tag_a = a->epoch_tags[i], tag_b = b->epoch_tags[k];
+            bool is_same = a->epochs[i] == b->epochs[k] && (tag_a == tag_b || !tag_a || !tag_b);
             int64_t end = lower(end_of_epoch(a, i), end_of_epoch(b, k));
             if (is_same && end > common) common = end;
         }

@@ -40,7 +40,7 @@ struct log_summary {
     /* The epochs of its last records, newest first, and the offsets at which they begin. */
     int32_t epochs_n, epochs[SUMMARY_EPOCHS];
     int64_t epoch_starts[SUMMARY_EPOCHS];
-    int64_t epoch_tags[SUMMARY_EPOCHS]; /* kafka/record/log_history.h */
+    int64_t epoch_tags[SUMMARY_EPOCHS]; /* kafka/record/log_history.h; 0 contradicts nothing */
 
     /* The receiver fills in these two. */
     int32_t broker;

@@ -5,8 +5,8 @@
 #include "base/assert.h"
 #include "base/hashmap.h"
 #include "base/number.h"
+#include "base/prefix.h"
 #include "kafka/config/state_keys.h"
-#include "kafka/security/own_names.h"
 #include "node/cluster/controller/state.h"
 #include "node/cluster/controller/tiered.h"
 #include "node/cluster/image/links.h"
@@ -52,11 +52,13 @@ static void set_for_all_brokers(struct work *w, const char *key, const char *val
 static void note_lost_state(struct work *w, const struct topic *t) {
     const struct image *image = w->c->image;
     struct kstr mark = kstr_of(image_config(image, CONFIG_TOPIC, t->name, STATE_MARK_KEY));
-    if (!topic_is_own(t->name, t->name_len) && !kstr_is(mark, STATE_MARK_VALUE)) return;
+    bool has_schemas = !strcmp(t->name, "_schemas");
+    bool has_own_name = has_schemas || kstr_begins_with(kstr_of(t->name), "__ottla_");
+    if (!has_own_name && !kstr_is(mark, STATE_MARK_VALUE)) return;
     if (mirror_state_is_mirror(image_mirror(image, t).state)) return;
 
     set_for_all_brokers(w, arena_printf(w->x->arena, LOST_TOPIC_KEY "%s", t->name), "deleted");
-    if (strcmp(t->name, "_schemas") != 0) return;
+    if (!has_schemas) return;
 
     int64_t min_id = FIRST_ID_RANGE - IDS_IN_RANGE;
     number_parse(kstr_of(image_config(image, CONFIG_BROKER, "", MIN_SCHEMA_ID_KEY)), 1, INT32_MAX, &min_id);
