@@ -43,6 +43,7 @@ struct server {
     _Atomic int16_t produce_error;
     _Atomic int16_t topic_error; /* only after the first Produce */
     _Atomic int leader_epoch;
+    _Atomic bool has_silent_follower;
     _Atomic uint8_t topic_id; /* its first byte; 0: there is no topic */
 };
 
@@ -114,6 +115,9 @@ static void answer_metadata(struct server *s, int fd, const struct request_heade
 
     struct metadata_response_metadata_response_partition partition = {.leader_id = 7,
                                                                       .leader_epoch = s->leader_epoch};
+    int32_t replicas[] = {7, 8};
+    partition.replica_nodes = partition.isr_nodes = replicas;
+    partition.replica_nodes_n = partition.isr_nodes_n = s->has_silent_follower ? 2 : 0;
     struct metadata_response_metadata_response_topic topic = {
         .name = KSTR("t"), .topic_id = {{s->topic_id}}, .partitions = &partition, .partitions_n = 1};
     if (s->requests[API_PRODUCE] > 0) topic.error_code = s->topic_error;

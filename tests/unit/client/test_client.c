@@ -329,11 +329,13 @@ static void lowest_error_code_fails_a_write(void **state) {
     assert_int_equal(write_record(KERR_NOT_LEADER_OR_FOLLOWER, INT16_MIN), KERR_UNKNOWN_SERVER_ERROR);
 }
 
+/* Without a follower that could know better, an older epoch is that of a restored controller. */
 static void consumer_takes_no_former_leader(void **state) {
     static const struct {
         uint8_t topic_id;
         int told_epoch, leader, kept_epoch;
-    } steps[] = {{1, 5, 7, 5}, {1, 4, -1, 5}, {1, 5, 7, 5}, {1, 6, 7, 6}, {2, 0, 7, 0}};
+        bool is_alone;
+    } steps[] = {{1, 5, 7, 5}, {1, 4, -1, 5}, {1, 5, 7, 5}, {1, 6, 7, 6}, {1, 3, 7, 3, true}, {2, 0, 7, 0}};
     struct server s;
     struct admin a = {.client = start_with_topic(&s), .timeout_ms = 60000};
     struct positions all = {0};
@@ -344,6 +346,7 @@ static void consumer_takes_no_former_leader(void **state) {
         struct metadata_response response;
         s.topic_id = steps[i].topic_id;
         s.leader_epoch = steps[i].told_epoch;
+        s.has_silent_follower = !steps[i].is_alone;
 
         assert_true(positions_assign(&all, &(struct position){KSTR("t")}, 1, true)); /* forgets the leader */
         assert_int_equal(positions_ask_leaders(&a, all.v, all.n, &response), 0);
