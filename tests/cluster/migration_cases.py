@@ -49,5 +49,10 @@ def upgrade_from_format_3():
     mixture("upgrade-68f5cccf")
 
 
+@case(seconds=1800, needs=("python",), alone=True)
+def upgrade_from_format_4():
+    mixture("upgrade-6bef191a")
+
+
 if __name__ == "__main__":
     main()

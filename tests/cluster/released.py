@@ -9,7 +9,7 @@ from lib.broker import ottla_binary
 from lib.case import ROOT, run
 from net import Unavailable
 
-COMMITS = ("4d15055", "4f8fa60", "68f5cccf")  # of the formats 1, 2 and 3 (docs/reference/compatibility.md)
+COMMITS = ("4d15055", "4f8fa60", "68f5cccf", "6bef191a")  # of the formats 1 to 4 (docs/reference/compatibility.md)
 
 
 def program(commit):

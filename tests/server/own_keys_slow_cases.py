@@ -38,7 +38,7 @@ def every_key_at_the_start() -> None:
 
 def build_last_release() -> None:
     try:
-        released.build(released.COMMITS[-1])
+        released.build("68f5cccf")
     except Unavailable as e:
         raise Skip(str(e)) from None
 
@@ -46,7 +46,7 @@ def build_last_release() -> None:
 @case(seconds=1500, needs=())
 def the_harmless_keys_did_work_with_the_last_release() -> None:
     build_last_release()
-    with mock.patch.dict(os.environ, OTTLA=released.program(released.COMMITS[-1])):
+    with mock.patch.dict(os.environ, OTTLA=released.program("68f5cccf")):
         for settings, _ in harmless_settings():
             check_that_it_starts(settings, [])
 
@@ -58,7 +58,7 @@ def keys_that_an_earlier_release_has_stored() -> None:
     listener = f"HTTP://127.0.0.1:{free_port()}"
     with Broker("ottla", extra={"ottla.web.listeners": listener}) as broker:
         to = ["-b", broker.bootstrap]
-        with mock.patch.dict(os.environ, OTTLA=released.program(released.COMMITS[-1])):
+        with mock.patch.dict(os.environ, OTTLA=released.program("68f5cccf")):
             broker.start()
             for resource, name in stored.items():
                 run([ottla_binary(), "config", "set", "broker", resource, f"{name}=true", *to])
