@@ -209,6 +209,27 @@ def upserts():
         check_snapshots(table)
 
 
+@case(seconds=300, needs=())
+def a_tombstone_outlives_a_restart():
+    """An open transaction keeps the key's older value from being read, as a backlog would."""
+    with ConnectNode() as node:
+        topic = Topic(node.bootstrap, 2)
+        topic.cluster.transact("open", "t", b"{}", None)
+        topic.write(["moved", "stays"])
+        topic.write(["new"], deleted=["moved"], partition=1, now=NOON + 1)
+        node.create("lake", lake.sink(node, "t", UPSERTS))
+        wait_metadata(node.path("lake"), lambda metadata: lake.position(metadata)["offsets"] == [0, 2], "the tombstone")
+        stop(node)
+
+        topic.cluster.insist("InitProducerId", 2, transactionalId="open", transactionTimeoutMs=600000)  # aborts it
+        node.resume("lake")
+        catch_up(node, topic)
+        topic.write(["last"])
+        catch_up(node, topic)
+        topic.check_rows(read(node), upserts=True)
+        wait_for(lambda: not list(pathlib.Path(node.path("lake")).rglob("*.tombstones")), "the file of tombstones to go", PATIENCE)
+
+
 def maintain(upserts):
     with ConnectNode() as node:
         directory, topic = node.path("lake"), Topic(node.bootstrap)

@@ -59,7 +59,7 @@ struct sink_task {
     /* As `commit`, in one request. The positions are of one topic, in the order of its partitions. */
     int (*commit_topic)(struct sink_task *task, const struct sink_position *positions, int n,
                         struct connect_error *error);
-    /* Gets the start or the end of each of the topic's n partitions. */
+    /* Gets the start or the end of each of the topic's n partitions. It may be called at any time. */
     int (*ask_edges)(struct sink_task *task, const char *topic, bool at_end, int64_t *offsets, int n,
                      struct connect_error *error);
     /* Checks the log against a position at once. */

@@ -36,7 +36,7 @@ struct connect_run {
     struct hashmap topics; /* that it has used */
 
     /* Any thread reads these. */
-    _Atomic int64_t records, skipped, lag;
+    _Atomic int64_t records, skipped, truncated, lag;
     _Atomic int64_t skipped_at_ms; /* as in struct connect_progress; 0: never */
     _Atomic int64_t skipped_ahead; /* of `skipped`, those beside the records that a sink is putting now */
     _Atomic int64_t commits;       /* by a plug-in itself, which shows that it advances */

@@ -482,6 +482,7 @@ int connect_sink_reader_follow_cut(struct connect_sink_reader *reader, struct co
     if (code)
         return connect_run_fail_cluster(run, code, "commit an offset of the group", reader->group, error);
 
+    run->truncated += at->offset - reader->cut_check.offset;
     positions_resume(&reader->consumer.positions, at, &forked.read);
     at->committed = at->offset;
     return 0;
@@ -608,14 +609,10 @@ int connect_sink_reader_commit(struct connect_sink_reader *reader, const struct 
 
 int connect_sink_reader_ask_edges(struct connect_sink_reader *reader, const char *topic, bool at_end,
                                   int64_t *offsets, int n, struct connect_error *error) {
-    const struct positions *all = &reader->consumer.positions;
-    const struct position *first = positions_find(all->v, all->n, kstr_of(topic), 0);
-    ASSERT(first && first + n <= all->v + all->n && first[n - 1].partition == n - 1);
-
     struct leader *leaders = xcalloc((size_t)n, sizeof *leaders);
     struct offset_at *edges = xcalloc((size_t)n, sizeof *edges);
     for (int i = 0; i < n; i++) {
-        leaders[i] = leader_unknown(first->topic, first->topic_id, i);
+        leaders[i] = leader_unknown(kstr_of(topic), (struct uuid){0}, i);
         edges[i].timestamp = at_end ? OFFSET_LATEST : OFFSET_EARLIEST;
     }
 

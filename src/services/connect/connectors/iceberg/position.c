@@ -55,7 +55,11 @@ static bool read_members(const struct jvalue *json, struct iceberg_position *pos
 
     position->topic = xstrdup(topic);
     position->upserts = jvalue_is(jvalue_get(json, "upserts"), J_TRUE);
+    const char *tombstones = jvalue_text(jvalue_get(json, "tombstones"));
+    if (tombstones) position->tombstones.url = xstrdup(tombstones);
+
     return read_partitions(json, position) &&
+           read_optional(jvalue_get(json, "tombstones-bytes"), 0, &position->tombstones.bytes) &&
            read_optional(jvalue_get(json, "key-form"), 0, &position->key_form) &&
            read_optional(jvalue_get(json, "misfits"), 0, &position->misfits) &&
            read_optional(jvalue_get(json, "misfit-ms"), 0, &position->misfit_ms);
@@ -99,6 +103,10 @@ char *iceberg_position_print(const struct iceberg_position *position) {
     json_bool(&json, "upserts", position->upserts);
     write_partitions(position, &json);
     if (position->key_form) json_int(&json, "key-form", position->key_form);
+    if (position->tombstones.url) {
+        json_text(&json, "tombstones", position->tombstones.url);
+        json_int(&json, "tombstones-bytes", position->tombstones.bytes);
+    }
     if (position->misfits) {
         json_int(&json, "misfits", position->misfits);
         json_int(&json, "misfit-ms", position->misfit_ms);
@@ -111,6 +119,7 @@ char *iceberg_position_print(const struct iceberg_position *position) {
 
 void iceberg_position_free(struct iceberg_position *position) {
     free(position->topic);
+    free(position->tombstones.url);
     vec_free(&position->partitions);
     *position = (struct iceberg_position){0};
 }

@@ -13,6 +13,12 @@
 
 #define ICEBERG_POSITION_PROPERTY "ottla.position"
 
+/* Tombstones that older values may still follow (writer/tombstones.c). */
+struct iceberg_tombstone_file {
+    char *url; /* NULL: there are none */
+    int64_t bytes;
+};
+
 /* Zeroed, it is empty. */
 struct iceberg_position {
     char *topic;
@@ -22,6 +28,7 @@ struct iceberg_position {
     int64_t misfits;   /* records that have needed the column _json */
     int64_t misfit_ms; /* when the last of them was committed, since 1970 */
     int64_t key_form;  /* with upserts: a checksum of the last key's schema (writer/change_event.c) */
+    struct iceberg_tombstone_file tombstones;
 };
 
 /* Overwrites an empty position, which must be freed in any case. 0, OE_NOTFOUND (no sink has written to the

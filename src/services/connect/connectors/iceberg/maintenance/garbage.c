@@ -3,6 +3,7 @@
 #include "services/connect/connectors/iceberg/maintenance/garbage.h"
 
 #include "base/io/clock.h"
+#include "services/connect/connectors/iceberg/position.h"
 #include "services/connect/connectors/iceberg/table/workspace.h"
 
 void iceberg_garbage_init(struct iceberg_garbage *garbage, const struct iceberg_table *table) {
@@ -86,6 +87,11 @@ int iceberg_garbage_spare(struct iceberg_garbage *garbage, const struct iceberg_
 int iceberg_garbage_delete(struct iceberg_garbage *garbage, struct connect_error *error) {
     ASSERT(!garbage->has_failed);
     int err = iceberg_garbage_spare(garbage, garbage->table->metadata->current, error);
+
+    struct iceberg_position position;
+    iceberg_position_read(garbage->table->metadata, &position);
+    if (position.tombstones.url) spare_file(garbage, position.tombstones.url);
+    iceberg_position_free(&position);
 
     const char *url;
     for (size_t at = 0; !err && (url = hashmap_next_value(&garbage->files, &at));)

@@ -110,12 +110,13 @@ static const char *select_all(const struct iceberg_key_index *index, struct iceb
 }
 
 /* A condition. A tombstone is kept while an older value of its key may still come from another partition:
- * for a day after its time, and during the index's first day, when the task may be reading old records. */
+ * for a day after its time, during the index's first day, and while a partition is further behind. */
 static const char *is_kept_tombstone(const struct iceberg_key_index *index,
                                      struct iceberg_workspace *workspace) {
     int64_t since_ms = clock_wall_ms() - TOMBSTONE_MS;
-    return arena_printf(&workspace->arena, "(pos IS NULL AND time >= %" PRId64 ")",
-                        index->built_ms > since_ms ? 0 : since_ms * 1000);
+    if (index->built_ms > since_ms) since_ms = 0;
+    if (index->has_unsettled_tombstones && index->unread_ms < since_ms) since_ms = index->unread_ms;
+    return arena_printf(&workspace->arena, "(pos IS NULL AND time >= %" PRId64 ")", since_ms * 1000);
 }
 
 /* DuckDB's own file_row_number could be the name of a column. */
@@ -197,6 +198,34 @@ static const char *select_caught_up(const struct iceberg_key_index *index,
         all, all, is_kept_tombstone(index, workspace), added, added);
 }
 
+/* Adds the tombstones that the table's position names to the query, for the keys that it lacks. */
+static int add_stored_tombstones(struct iceberg_key_index *index, const struct iceberg_table *table,
+                                 const char **query, struct connect_error *error) {
+    struct iceberg_workspace *workspace = table->workspace;
+    struct iceberg_position stored;
+    int err = 0;
+    if (!iceberg_position_read(table->metadata, &stored) && stored.tombstones.url) {
+        const char *path = iceberg_workspace_temporary_path(workspace);
+        err =
+            iceberg_store_download(table->store, stored.tombstones.url, stored.tombstones.bytes, path, error);
+        if (!err)
+            *query = arena_printf(&workspace->arena, "FROM %s",
+                                  select_overlaid(workspace, read_part(workspace, path),
+                                                  arena_printf(&workspace->arena, "(%s)", *query)));
+        index->has_unsettled_tombstones |= !err;
+    }
+
+    /* A file that another writer has just replaced makes this commit fail anyway. */
+    if (err == OE_NOTFOUND)
+        table->task->warn(
+            table->task,
+            "The file %s is gone, as after another engine's removal of orphan files. If partitions were "
+            "added to the topic, keys that were deleted lately may return.",
+            stored.tombstones.url);
+    iceberg_position_free(&stored);
+    return err == OE_NOTFOUND ? 0 : err;
+}
+
 /* Makes the index valid for the current snapshot, after a merge or another writer's commits. */
 static int catch_up(struct iceberg_key_index *index, const struct iceberg_table *table,
                     struct connect_error *error) {
@@ -220,7 +249,9 @@ static int catch_up(struct iceberg_key_index *index, const struct iceberg_table 
     vec_each (number, &difference.removed) free_number(index, *number);
     if (!err) err = iceberg_number_files(table, (const char *const *)index->urls.at, index->urls.n, error);
     if (!err) err = iceberg_download_deletes(table, difference.deletes.at, difference.deletes.n, error);
-    if (!err) err = replace_all(index, workspace, select_caught_up(index, workspace, paths, n), error);
+    const char *query = err ? NULL : select_caught_up(index, workspace, paths, n);
+    if (!err) err = add_stored_tombstones(index, table, &query, error);
+    if (!err) err = replace_all(index, workspace, query, error);
 
     for (int i = 0; i < n && paths[i]; i++) fs_unlink(fs_real(), paths[i]);
     vec_free(&difference.removed);
@@ -271,6 +302,7 @@ int iceberg_key_index_replace(struct iceberg_key_index *index, const struct iceb
     if (!err) err = load_changes(index, workspace, upserts, error);
     if (!err) err = iceberg_number_files(table, (const char *const *)index->urls.at, index->urls.n, error);
     if (err) return err;
+    index->has_unsettled_tombstones |= upserts->has_tombstones;
 
     if (upserts->truncates) {
         const char *all =
@@ -290,6 +322,34 @@ int iceberg_key_index_replace(struct iceberg_key_index *index, const struct iceb
                                   "SELECT file, pos FROM matches WHERE outdated_key IS NULL UNION ALL "
                                   "SELECT file, pos FROM changes SEMI JOIN matches ON key = outdated_key",
                                   ICEBERG_NULL, added, error);
+}
+
+int iceberg_key_index_save_tombstones(struct iceberg_key_index *index, const struct iceberg_table *table,
+                                      int64_t unread_ms, struct iceberg_tombstone_file *file,
+                                      struct connect_error *error) {
+    struct iceberg_workspace *workspace = table->workspace;
+    index->unread_ms = unread_ms;
+    index->has_unsettled_tombstones = unread_ms < INT64_MAX / 1000;
+    if (!index->has_unsettled_tombstones) return 0;
+
+    const char *path = iceberg_workspace_temporary_path(workspace);
+    const char *all = select_overlaid(workspace, select_all(index, workspace),
+                                      "(FROM changes ANTI JOIN matches ON key = outdated_key)");
+    const struct jvalue *count = NULL;
+    int err = iceberg_workspace_run(workspace, NULL, error,
+                                    "COPY (FROM %s WHERE pos IS NULL AND time >= %" PRId64
+                                    ") TO %s (FORMAT parquet)",
+                                    all, unread_ms * 1000, iceberg_workspace_quote(workspace, path));
+    if (!err)
+        err = iceberg_workspace_run(workspace, &count, error, "SELECT count(*)::VARCHAR FROM %s",
+                                    read_part(workspace, path));
+
+    int64_t rows;
+    if (!err) index->has_unsettled_tombstones = jvalue_integer(count, 1, INT64_MAX, &rows);
+    if (err || !index->has_unsettled_tombstones) return err;
+
+    file->url = xstrdup(iceberg_table_new_url(table, "metadata", ".tombstones", &workspace->arena));
+    return iceberg_store_upload(table->store, file->url, path, &file->bytes, error);
 }
 
 int iceberg_key_index_follow_upserts(struct iceberg_key_index *index, const struct iceberg_table *table,

@@ -204,6 +204,7 @@ static int keep_latest_rows(struct iceberg_batch *batch, struct iceberg_workspac
 
     vec_free(&batch->keyed_rows);
     arena_reset(&batch->keys);
+    upserts->has_tombstones = tombstones.len > 0;
     return iceberg_workspace_save(workspace, &tombstones, &upserts->tombstones_path, error);
 }
 

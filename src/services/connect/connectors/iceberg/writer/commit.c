@@ -17,7 +17,7 @@ struct commit {
     struct iceberg_change change;
     int data_files; /* the first of the added files */
     struct iceberg_upserts upserts;
-    bool has_attempted;
+    bool has_attempted, has_saved_tombstones;
     int64_t head_id; /* the table's snapshot if the last attempt has landed */
 };
 
@@ -113,6 +113,19 @@ static bool may_apply(const struct iceberg_writer *writer, const struct commit *
 
 /* ---- attempts ---- */
 
+/* Which tombstones there are follows from the position alone, so one file serves all attempts. */
+static int save_tombstones(struct iceberg_writer *writer, struct commit *commit,
+                           struct connect_error *error) {
+    if (commit->has_saved_tombstones || !commit->upserts.keys || commit->upserts.truncates) return 0;
+    int err = iceberg_writer_save_tombstones(writer, error);
+    if (err) return err;
+
+    commit->has_saved_tombstones = true;
+    free(commit->position);
+    commit->position = iceberg_position_print(&writer->position);
+    return 0;
+}
+
 static int attempt_commit(struct iceberg_writer *writer, struct commit *commit, struct connect_error *error) {
     struct iceberg_table *table = &writer->table;
     struct iceberg_change *change = &commit->change;
@@ -121,6 +134,7 @@ static int attempt_commit(struct iceberg_writer *writer, struct commit *commit, 
     change->added.n = commit->data_files;
     if (commit->upserts.keys || commit->upserts.truncates)
         err = iceberg_key_index_replace(&writer->index, table, &commit->upserts, &change->added, error);
+    if (!err) err = save_tombstones(writer, commit, error);
     if (err) return err;
 
     struct iceberg_update update = iceberg_table_begin_update(table);
@@ -198,7 +212,17 @@ int iceberg_writer_commit(struct iceberg_writer *writer, struct connect_error *e
     writer->has_new_misfits = false;
 
     struct commit commit = {iceberg_position_print(&writer->position), clock_wall_ms()};
+    char *earlier_file = writer->position.tombstones.url ? xstrdup(writer->position.tombstones.url) : NULL;
     int err = write_and_commit(writer, &commit, error) ?: follow_table(writer, &commit, error);
+
+    /* The position is the table's again. A file that stays is an orphan. */
+    struct connect_error ignored;
+    bool is_replaced =
+        !err && earlier_file && !kstr_is(kstr_of(writer->position.tombstones.url), earlier_file);
+    if (is_replaced && iceberg_url_beneath(earlier_file, writer->table.metadata->location) &&
+        strstr(earlier_file, ".tombstones"))
+        iceberg_store_delete(writer->table.store, earlier_file, &ignored);
+    free(earlier_file);
 
     iceberg_workspace_end_job(writer->table.workspace, err);
     if (!err) iceberg_writer_unload(writer);

@@ -1,1 +1,1 @@
-sources += files('align.c', 'batch.c', 'change_event.c', 'commit.c', 'resume.c', 'show.c', 'writer.c')
+sources += files('align.c', 'batch.c', 'change_event.c', 'commit.c', 'resume.c', 'show.c', 'tombstones.c', 'writer.c')

@@ -19,6 +19,7 @@ struct iceberg_writer *iceberg_writer_create(struct sink_task *task, const struc
 
 void iceberg_writer_close(struct iceberg_writer *writer) {
     vec_free(&writer->stored_offsets);
+    vec_free(&writer->read_times);
     free(writer->status);
     iceberg_position_free(&writer->position);
     iceberg_batch_free(&writer->batch);
@@ -79,6 +80,7 @@ int iceberg_writer_add(struct iceberg_writer *writer, const struct connect_recor
         else
             err = iceberg_batch_add(&writer->batch, &row, error);
         if (err) return err;
+        if (writer->table.settings->upserts) iceberg_writer_note_time(writer, record);
         if (row.is_misfit) count_misfit(writer, record, reason.message);
     }
     iceberg_writer_pass(writer, record);

@@ -36,7 +36,8 @@ struct iceberg_writer {
     struct iceberg_position position;
     int64_t due_ms; /* monotonic time of the next commit; INT64_MAX: there is nothing to commit */
     bool has_new_misfits;
-    bool must_seek; /* the task is not reading from `position`, so its records are ignored */
+    VEC(int64_t) read_times; /* for upserts: the timestamp of each partition's last record; -1: not known */
+    bool must_seek;          /* the task is not reading from `position`, so its records are ignored */
 
     /* What users are shown: the table as it was last loaded. */
     char *status;
@@ -78,6 +79,12 @@ int iceberg_writer_commit(struct iceberg_writer *writer, struct connect_error *e
 int iceberg_writer_begin_batch(struct iceberg_writer *writer, struct connect_error *error);
 /* Takes the loaded version's position, which may be for another id of the topic. OE_NOTFOUND: it has none. */
 int iceberg_writer_read_position(struct iceberg_writer *writer, struct connect_error *error);
+
+/* ---- tombstones.c; only for upserts ---- */
+
+void iceberg_writer_note_time(struct iceberg_writer *writer, const struct connect_record *record);
+/* In a commit, after the key index has matched the batch: gives the position its file of tombstones, or none. */
+int iceberg_writer_save_tombstones(struct iceberg_writer *writer, struct connect_error *error);
 
 /* ---- resume.c ---- */
 
