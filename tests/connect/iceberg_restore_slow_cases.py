@@ -1,5 +1,6 @@
 """IcebergSink on a node whose disk is restored. The topic keeps its id and its epochs, and new records get offsets that the table has passed."""
 
+import json
 import shutil
 
 from lib import lake
@@ -66,6 +67,7 @@ def the_same_disk_again_and_again():
         resume(node)
         check_table(node, topic)
         node.wait_trace("lake", "was truncated at offset 1: the records that were read at offsets 1 to 5 no longer exist")
+        wait_for(lambda: '"truncated": 5' in json.dumps(node.ask("GET", route("lake", "/status?expand=progress"))[1]), "their count", PATIENCE)
 
 
 def check_old_timestamps(settings):

@@ -109,6 +109,7 @@ static void add_progress(struct json *j, const struct connect_progress *progress
     add_if_known(j, "next_at", progress->schedule.next_at_ms);
     add_if_known(j, "late_ms", progress->schedule.late_ms);
     add_if_known(j, "dead_letters", progress->schedule.dead_letters);
+    add_if_known(j, "truncated", progress->truncated);
     if (progress->skipped_at_ms > 0) json_int(j, "skipped_at", progress->skipped_at_ms);
     json_close(j, '}');
 }

@@ -40,6 +40,7 @@ struct connect_run_figures {
     int64_t skipped_ahead, commits;
     int64_t beat; /* changes every CONNECT_BEAT_MS, unless its thread or its process hangs */
     struct connect_schedule schedule;
+    int64_t truncated;
 };
 
 enum { CONNECT_BEAT_MS = 5000 };

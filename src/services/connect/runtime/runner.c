@@ -240,7 +240,8 @@ static bool report_task(struct runner *runner, struct running_task *task) {
                                                   run->skipped_ahead,
                                                   run->commits,
                                                   run->alive_ms / CONNECT_BEAT_MS,
-                                                  measure_schedule(offered)};
+                                                  measure_schedule(offered),
+                                                  run->truncated};
     texts.at[0] = trace ? trace : xstrdup("");
 
     int64_t now = clock_mono_ms();

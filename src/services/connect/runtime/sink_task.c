@@ -330,9 +330,13 @@ static int follow_assignment(struct sink_state *state, struct connect_error *err
 
 static int follow_cut(struct sink_state *state, struct connect_error *error) {
     const struct position *at = state->reader.cut;
-    if (state->sink->owns_topics)
-        return state->sink->follow_cut(state->instance, at->topic.s, at->partition, &state->reader.cut_check,
-                                       error);
+    const struct position_check *check = &state->reader.cut_check;
+    if (state->sink->owns_topics) {
+        int64_t gone = at->offset - check->offset;
+        int err = state->sink->follow_cut(state->instance, at->topic.s, at->partition, check, error);
+        if (!err) state->run->truncated += gone;
+        return err;
+    }
 
     state->assigned_serial = UINT64_MAX; /* a sink that commits by itself forgets what it holds */
     return connect_sink_reader_follow_cut(&state->reader, error);

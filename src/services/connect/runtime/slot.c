@@ -78,6 +78,7 @@ static void measure_progress(struct connect_slot *slot, const struct connect_run
     struct connect_progress progress = CONNECT_NO_PROGRESS;
     progress.records = records;
     progress.skipped = run->skipped;
+    if (run->truncated > 0) progress.truncated = run->truncated;
     progress.skipped_at_ms = run->skipped_at_ms ?: slot->progress.skipped_at_ms;
     progress.records_per_s = 0;
     if (!run->has_ended) {

@@ -38,10 +38,11 @@ struct connect_progress {
     int64_t stalled_ms;     /* for how long it has hung, or has left waiting records untouched */
     int64_t skipped_in_row; /* since the last record that got through; dead letters count */
     struct connect_schedule schedule;
+    int64_t truncated; /* offsets that a sink had read, and that a cut of their log has removed */
 };
 
 #define CONNECT_NO_PROGRESS                                                                                  \
-    ((struct connect_progress){-1, -1, -1, -1, -1, -1, -1, -1, -1, -1, CONNECT_NO_SCHEDULE})
+    ((struct connect_progress){-1, -1, -1, -1, -1, -1, -1, -1, -1, -1, CONNECT_NO_SCHEDULE, -1})
 
 struct connect_status {
     enum connect_state state;

@@ -31,6 +31,7 @@ static const struct figure {
     {"next_at_ms", offsetof(struct connect_progress, schedule.next_at_ms)},
     {"dead_letters", offsetof(struct connect_progress, schedule.dead_letters)},
     {"late_ms", offsetof(struct connect_progress, schedule.late_ms)},
+    {"truncated", offsetof(struct connect_progress, truncated)},
 };
 enum { FIGURES = sizeof figures / sizeof *figures };
 

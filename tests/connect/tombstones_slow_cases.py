@@ -1,0 +1,115 @@
+"""Readers that apply deletes, and that are away while compaction removes a tombstone."""
+
+import time
+
+from lib import lake, pgwire
+from lib.backups import Cluster, now_ms
+from lib.broker import free_port
+from lib.case import case, check, equal, main, wait_for
+from lib.connect import PATIENCE, STRINGS, ConnectNode, route
+from lib.http_mock import HttpMock, response
+from lib.lake_tables import UPSERTS
+from lib.sinks import wait_committed
+
+CLEANER = {"log.cleaner.backoff.ms": 100, "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
+CAUSE = "was not read for longer than its delete.retention.ms"
+
+
+def create(node, retention_ms):
+    cluster = Cluster(node.bootstrap)
+    cluster.create("t", cleanup_policy="compact", delete_retention_ms=retention_ms, segment_ms=1, min_cleanable_dirty_ratio=0)
+    cluster.produce("t", (b"gone", b'{"n": 1}', ()), (b"stays", b'{"n": 2}', ()), now=now_ms())
+    return cluster
+
+
+def compact_meanwhile(cluster):
+    """Deletes a key, and writes another one until offset 2 has no record any more, and for longer than a fetch may wait."""
+    began = time.monotonic()
+    cluster.produce("t", (b"gone", None, ()), now=now_ms())
+    cluster.produce("t", (b"gone", None, ()), now=now_ms())
+
+    def is_compacted():
+        cluster.produce("t", (b"filler", b'{"n": 3}', ()), now=now_ms())
+        return cluster.values("t").count(None) < 2 and time.monotonic() - began > 2
+
+    wait_for(is_compacted, "the compaction", PATIENCE, 0.2)
+
+
+def stop(node, name):
+    node.stop(name)
+    wait_for(lambda: not node.status(name)["tasks"], f"{name} to stop", PATIENCE)
+
+
+def check_sinks(retention_ms):
+    with HttpMock(lambda _: response(204)) as mock, ConnectNode({**CLEANER, "ottla.connect.allowed.hosts": f"127.0.0.1:{mock.port}"}) as node:
+        cluster = create(node, retention_ms)
+        http = {"connector.class": "io.confluent.connect.http.HttpSinkConnector", "topics": "t", "http.api.url": f"http://127.0.0.1:{mock.port}/", **STRINGS}
+        sinks = {"deletes": {**http, "behavior.on.null.values": "delete"}, "appends": http, "lake": lake.sink(node, "t", UPSERTS)}
+        for name, config in sinks.items():
+            node.create(name, config)
+            wait_committed(node, name, 2)
+            stop(node, name)
+
+        compact_meanwhile(cluster)
+        for name in sinks:
+            node.resume(name)
+        wait_committed(node, "appends", cluster.offset("t"))
+
+        if retention_ms == 1:
+            for name in ("deletes", "lake"):
+                check(CAUSE in node.wait_failed(name), f"the cause of {name}")
+                stop(node, name)
+
+            # As the messages advise.
+            offset = {"partition": {"kafka_topic": "t", "kafka_partition": 0}, "offset": {"kafka_offset": 2}}
+            wait_for(lambda: node.ask("PATCH", route("deletes", "/offsets"), {"offsets": [offset]})[0] == 200, "the offset", PATIENCE)
+            wait_for(lambda: node.ask("DELETE", route("lake", "/offsets"))[0] == 200, "the reset", PATIENCE)
+            for name in ("deletes", "lake"):
+                node.resume(name)
+        for name in ("deletes", "lake"):
+            wait_committed(node, name, cluster.offset("t"))
+
+
+@case(seconds=300, needs=())
+def a_sink_that_may_have_missed_one_fails():
+    check_sinks(1)
+
+
+@case(seconds=300, needs=())
+def compaction_within_the_retention_stops_no_sink():
+    check_sinks(3600000)
+
+
+@case(seconds=300, needs=())
+def a_query_that_may_have_missed_one_fails():
+    port = free_port()
+    with ConnectNode({**CLEANER, "ottla.sql.listeners": f"PLAINTEXT://127.0.0.1:{port}"}) as node:
+        cluster = create(node, 1)
+        for target in ("keyed", "plain"):
+            cluster.create(target)
+        wait_for(lambda: "connect with: psql" in node.broker.log_tail(200), "the listener", PATIENCE)
+
+        with pgwire.Connection(port) as sql:
+            def wait_query(name, condition):
+                wait_for(lambda: sql.rows(f"select name from ottla.queries where name = '{name}' and {condition}"), f"{name}: {condition}", PATIENCE, 0.2)
+
+            for name, columns in (("keyed", "_key, n"), ("plain", "n")):
+                sql.rows(f"create continuous query {name} with (start = 'earliest') as insert into {name} select {columns} from t")
+                wait_query(name, "records_in = 2")
+                sql.rows(f"alter continuous query {name} pause")
+
+            def have_stopped():
+                groups = cluster.ask("ListGroups", 4)["groups"]
+                return all(group["groupState"] == "Empty" for group in groups if group["protocolType"] == "consumer")
+
+            wait_for(have_stopped, "the queries to stop", PATIENCE)
+            compact_meanwhile(cluster)
+            for name in ("keyed", "plain"):
+                sql.rows(f"alter continuous query {name} resume")
+            wait_query("keyed", f"state = 'failed' and error like '%{CAUSE}%'")
+            wait_query("plain", "records_in > 2")
+            equal(len(node.records("keyed")), 2, "the rows of the failed query")
+
+
+if __name__ == "__main__":
+    main()
