@@ -10,6 +10,7 @@ import time
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, wait_for
 from lib.connect import PATIENCE, ConnectNode, route
+from lib.disks import write_marks_of
 from lib.scheduler import HOUR, INPUT, LETTERS, SCHEDULER, STATE, TARGET, Application, now_ms, wait_figures
 from lib.wire import Connection
 
@@ -65,7 +66,8 @@ def records_come_unchanged_in_order_and_never_early():
 
         found = app.expect(b"\x00past", None, b"", b"dated")
         wanted = [(b"", []), (b"k", own), (None, [("ottla.schedule.id", b"a")]), (b"k", [])]
-        equal([(one.key(), one.headers() or []) for one in found], wanted, "the keys and headers")
+        equal([(one.key(), one.headers()[:-1]) for one in found], wanted, "the keys and headers")
+        equal(len({dict(one.headers())["ottla.delivery.id"] for one in found}), len(found), "the different ids")
         for one, least in zip(found, (due - 3000, due, due, due // 1000 * 1000 + 1000)):
             check(least <= one.timestamp()[1] <= now_ms(), f"{one.value()} has the timestamp {one.timestamp()}, and was due at {least}")
 
@@ -282,8 +284,39 @@ def a_state_that_is_deleted_in_a_pause_needs_consent():
 
 
 @story
+def an_input_that_is_cut_and_filled_with_equal_records_is_read_again():
+    """Only the input loses its tail. The deliveries of equal records at equal offsets have different ids."""
+    with scheduler({"delay.ms": "0"}) as (node, app):
+        segment, stamp = os.path.join(node.broker.data, f"{INPUT}-0", f"{0:020}.log"), now_ms()
+
+        def write(count):
+            writer = Application(node.bootstrap)
+            for _ in range(count):
+                writer.producer.produce(INPUT, b"x", timestamp=stamp)
+                writer.flush()
+
+        write(1)
+        kept = os.path.getsize(segment)
+        write(2)
+        app.wait(3)
+        node.pause("later")
+        node.wait_tasks("later", "PAUSED")
+        marks = write_marks_of(node.broker)
+        node.broker.kill()
+        for mark in marks:
+            os.unlink(mark)
+        os.truncate(segment, kept)
+
+        node.start()
+        write(3)
+        node.resume("later")
+        node.wait_trace("later", "truncated at offset 1")
+        equal(len({one.headers()[-1] for one in app.expect(*[b"x"] * 6)}), 6, "the different ids")
+
+
+@story
 def a_new_input_is_not_taken_for_a_copy():
-    """A fast clock keeps the timestamps from telling. The new input is first longer than the old one, and then shorter."""
+    """Its history tells, whatever the timestamps. The new input is first longer than the old one, and then shorter."""
     with scheduler({"delay.ms": "0"}) as (node, app):
         wanted = []
         for values in "123", "45":
@@ -296,8 +329,6 @@ def a_new_input_is_not_taken_for_a_copy():
             with paused(node):
                 app.ottla("topic", "delete", INPUT)
                 node.produce(INPUT, values)
-            fails(node, "could skip records")
-            node.change("later", {"on-new-topic": "restart"})
             wanted += [value.encode() for value in values]
             app.expect(*wanted)
 
@@ -353,7 +384,7 @@ def a_letter_that_can_neither_wait_nor_be_written_is_not_lost():
             app.ottla("config", "set", "topic", STATE, "max.message.bytes=1000")
             app.ottla("config", "set", "topic", LETTERS, "max.message.bytes=100")
             app.send(b"before", b"1", after=0)
-            app.send(bytes(700), after=0)
+            app.send(bytes(620), after=0)
             app.write(b"behind", b"2", after=0)
 
         app.expect(b"before")
@@ -363,7 +394,7 @@ def a_letter_that_can_neither_wait_nor_be_written_is_not_lost():
         app.ottla("config", "set", "topic", LETTERS, "max.message.bytes=9000")
         app.expect(b"before", b"behind")
         wait_figures(node, waiting=0, dead_letters=1)
-        app.expect(bytes(700), topic=LETTERS)
+        app.expect(bytes(620), topic=LETTERS)
 
 
 @story

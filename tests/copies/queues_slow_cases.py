@@ -34,7 +34,7 @@ def a_restored_scheduler_goes_on():
 
         command(source, "backup", "create", "--to", store)
         said = command(target, "backup", "restore", "--from", store).stderr
-        check("`ottla connector update later on-new-topic=continue`" in said, said)
+        check("on-new-topic" not in said, said)
         app = Application(target.bootstrap)
         app.write(None, cancel="a")
         wait_figures(target.api, waiting=2, lag=2)
@@ -99,7 +99,7 @@ def a_failover_finds_the_state_ahead_of_the_input():
             new.write(value, after=0)
         target.api.resume("later")
         new.expect(b"copied", b"only in the state", b"1", b"2", b"3")
-        target.api.wait_trace("later", "cut off at 1")
+        target.api.wait_trace("later", "truncated at offset 1")
         wait_figures(target.api, waiting=1, lag=0)
 
 
@@ -186,27 +186,57 @@ def a_fail_back_cuts_off_a_delivery():
         command(target, "link", "failover", "dr", "--yes")
 
         source.gate.slow.clear()
+        sent = old.read()[1].headers()
         command(target, "link", "reverse", "dr", "--yes")
         wait_for(lambda: len(old.read()) == 1, "the old target to be cut back", PATIENCE, 0.3)
         command(source, "link", "reverse", "dr", "--yes")
         command(source, "cluster", "resume")
         back = Application(source.bootstrap)
         back.write(b"new", after=0)
-        back.expect(b"copied", b"cut off", b"new")
+        equal(back.expect(b"copied", b"cut off", b"new")[1].headers(), sent, "the headers of the repeated delivery")
 
 
 @story
 def a_failover_finds_the_target_ahead_of_the_state():
+    """The copy of the state has the first record as waiting, and has not taken in the second."""
     with linked_scheduler() as (source, target, old, new):
+        old.write(b"waiting", id="a", after=HOUR)
+        old.write(b"taken in", at=(due := now_ms() + 8000))
+        wait_for(lambda: b"taken in" in [one.value() for one in old.read(STATE)], "the record to be taken in", PATIENCE)
+        wait_until_copied(old, new, STATE)
         slow_down(source, STATE)
-        old.write(b"twice", after=0)
-        new.expect(b"copied", b"twice")
+        old.write(b"not taken in", at=due)
+        new.expect(b"copied", b"taken in", b"not taken in")
         wait_until_copied(old, new, INPUT)
         command(target, "link", "failover", "dr", "--yes")
 
         target.api.resume("later")
-        target.api.wait_trace("later", "its last deliveries (1) may come twice")
-        new.expect(b"copied", b"twice", b"twice")
+        target.api.wait_trace("later", ") are not sent again")
+        new.write(b"last", id="a", after=0)
+        new.expect(b"copied", b"taken in", b"not taken in", b"last")
+        wait_figures(target.api, waiting=0, lag=0)
+
+
+@story
+def cluster_resume_is_all_that_a_promotion_or_a_restore_needs():
+    with sites({}, {}, {}) as (source, restored, standby, _):
+        store, app = os.path.join(case_folder(), "store"), Application(source.bootstrap)
+        source.api.create("later", SCHEDULER)
+        source.api.wait_running("later")
+        app.send(b"waits", id="a", after=HOUR)
+        app.write(b"delivered", after=0)
+        app.expect(b"delivered")
+        command(source, "backup", "create", "--to", store)
+        command(standby, "link", "create", "dr", "--from", source.bootstrap)
+        Application(standby.bootstrap).expect(b"delivered")
+
+        for target, words in (restored, ("backup", "restore", "--from", store)), (standby, ("link", "promote", "dr")):
+            command(target, *words)
+            command(target, "cluster", "resume")
+            app = Application(target.bootstrap)
+            app.write(b"moved", id="a", after=0)
+            app.expect(b"delivered", b"moved")
+            wait_figures(target.api, waiting=0, lag=0)
 
 
 @story

@@ -256,30 +256,19 @@ static bool may_repeat_records(struct landing *landing, const struct service_cop
     return false;
 }
 
-static bool is_scheduler(const struct service_copy *service) {
-    struct kstr name = kstr_of(service_setting(service, "connector.class"));
-    return kstr_is(name, "Scheduler") || kstr_is(name, "ottla.connect.Scheduler");
-}
-
 /* Its position is in its state topic, and so has been copied at that topic's own pace. */
 static void warn_of_scheduler(struct landing *landing, const struct service_copy *service, const char *word) {
-    if (strcasecmp(service_setting(service, "on-new-topic") ?: "", "continue") != 0)
-        service_cluster_warn(
-            landing->cluster,
-            "the connector '%s' would take the copy of its input for a new topic. Before you "
-            "resume it, run `ottla connector update %s on-new-topic=continue`",
-            service->name, word);
-
     if (service->has_lost_position)
         service_cluster_warn(landing->cluster,
                              "the connector '%s' had got further than the copied records, and stays paused. "
-                             "`ottla connector resume %s` continues with what waits in the copy",
+                             "To continue with what waits in the copy, set on-new-topic=continue, and run "
+                             "`ottla connector resume %s`",
                              service->name, word);
     else if (may_repeat_records(landing, service))
         service_cluster_warn(
             landing->cluster,
-            "the connector '%s' was at work while it was copied. Its last deliveries may come again. "
-            "When it resumes, it sends those that the copy lacks, and its status says what it has found",
+            "the connector '%s' was at work while it was copied. When it resumes, it sends the "
+            "deliveries that the copy lacks, and its status says what it has found",
             service->name);
 }
 
@@ -325,7 +314,7 @@ static void warn_of_gaps(struct landing *landing, const struct service_copy *ser
 
     if (service->kind == SERVICE_SHARE) share_settings_warn_of_level(cluster, landing->services, service);
 
-    if (is_scheduler(service))
+    if (service_is_scheduler(service))
         warn_of_scheduler(landing, service, word);
     else if (is_iceberg_sink(service))
         warn_of_iceberg_sink(landing, service, word);

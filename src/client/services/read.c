@@ -1,5 +1,6 @@
 #include "client/services/read.h"
 
+#include "base/mem.h"
 #include "base/io/clock.h"
 #include "base/java/regex.h"
 #include "client/admin/sort.h"
@@ -109,6 +110,15 @@ static void guess_topics_of_source(struct reading *reading, struct service_copy 
         add_topics_with_prefix(reading, source, "");
 }
 
+/* A copy has no notes, and `cluster resume` must name the input. */
+static void add_input_of_scheduler(struct reading *reading, struct service_copy *scheduler) {
+    const char *input = service_setting(scheduler, "input.topic");
+    char *name =
+        input && *input ? xstrdup(input) : xasprintf("%s.later", service_setting(scheduler, "topic") ?: "");
+    add_topic(reading, scheduler, services_keep(reading->services, kstr_of(name)));
+    free(name);
+}
+
 static void find_topics_of_connectors(struct reading *reading) {
     const struct state_table *statuses = reading->tables[STATE_CONNECT_STATUSES];
     if (statuses) add_noted_topics(reading, statuses);
@@ -121,6 +131,7 @@ static void find_topics_of_connectors(struct reading *reading) {
             find_topics_of_sink(reading, connector);
         else if (!connector->topics.n)
             guess_topics_of_source(reading, connector);
+        if (service_is_scheduler(connector)) add_input_of_scheduler(reading, connector);
         sort_values(connector->topics.at, connector->topics.n);
 
         for (int i = 0; reading->cluster->has_noted_names && i < CONNECT_TOPICS; i++)

@@ -132,6 +132,11 @@ const char *service_secrets(struct service_list *services, const struct service_
     return text;
 }
 
+bool service_is_scheduler(const struct service_copy *service) {
+    struct kstr name = kstr_of(service_setting(service, "connector.class"));
+    return kstr_is(name, "Scheduler") || kstr_is(name, "ottla.connect.Scheduler");
+}
+
 bool service_writes(const struct service_copy *service, const char *topic) {
     if (service->kind == SERVICE_CONNECTOR) return !service->is_sink;
     return service->kind == SERVICE_QUERY && service->topics.n &&

@@ -137,6 +137,7 @@ const char *service_state_name(enum service_state state); /* "running", "paused"
 const char *service_group(struct service_list *services, const struct service_copy *service);
 /* NULL: it is not set, or secret. */
 const char *service_setting(const struct service_copy *service, const char *name);
+bool service_is_scheduler(const struct service_copy *service);
 /* "a, b": the settings whose secrets are left out, in the services' arena. NULL: there is none. */
 const char *service_secrets(struct service_list *services, const struct service_copy *service);
 /* Does its position say how far it has written this topic? */

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <cmocka.h>
 
@@ -193,7 +194,13 @@ static void model_deliver(struct world *w, const struct producer_record *deliver
     w->waiting_n--;
     w->delivered_n++;
 
-    struct record got = encode(delivery, &w->arena), wanted = encode(&first->expected, &w->arena);
+    char id[SCHEDULER_ID_BYTES];
+    struct producer_record bare = *delivery;
+    const struct record_header *last = &bare.headers[--bare.headers_n];
+    assert_true(kstr_is((struct kstr){last->key, last->key_len}, SCHEDULER_ID_HEADER));
+    assert_memory_equal(last->value, id, (size_t)snprintf(id, sizeof id, "%d-", (int)(first - w->jobs.at)));
+
+    struct record got = encode(&bare, &w->arena), wanted = encode(&first->expected, &w->arena);
     assert_int_equal(got.timestamp, w->now_ms);
     assert_string_equal((const char *)got.key ?: "null", (const char *)wanted.key ?: "null");
     assert_string_equal((const char *)got.value ?: "null", (const char *)wanted.value ?: "null");
@@ -277,15 +284,16 @@ static void send_letters(struct world *w) {
 /* Returns whether there was anything to write. */
 static bool take_step(struct world *w) {
     struct scheduler_round round;
-    struct scheduler_sight sight = {w->now_ms, w->jobs.n, w->state.position.offset,
+    struct scheduler_sight sight = {w->now_ms, w->jobs.n, w->state.position.read.offset,
                                     timetable_next_ms(&w->state.waiting)};
     struct scheduler_turn turn = scheduler_turns_next(&w->turns, &sight);
     scheduler_round_init(&round, &w->state, &w->settings,
                          (struct scheduler_limits){STATE_BYTES, LETTER_BYTES}, w->now_ms);
 
     int refused = turn.delivers ? plan_deliveries(w, &round, turn.until_ms) : 0;
-    for (int left = turn.delivers ? 0 : 1 + below(w, 12); left && round.position.offset < w->jobs.n; left--)
-        scheduler_round_take(&round, &w->jobs.at[round.position.offset].record);
+    for (int left = turn.delivers ? 0 : 1 + below(w, 12); left && round.position.read.offset < w->jobs.n;
+         left--)
+        scheduler_round_take(&round, &w->jobs.at[round.position.read.offset].record, (struct epoch_start){0});
 
     bool has_work = !scheduler_round_is_empty(&round);
     scheduler_round_finish(&round);
@@ -295,7 +303,7 @@ static bool take_step(struct world *w) {
     if (!below(w, 30)) crash(w);
 
     assert_int_equal(w->state.waiting.n, w->waiting_n);
-    assert_int_equal(w->state.position.offset, w->taken_n);
+    assert_int_equal(w->state.position.read.offset, w->taken_n);
     assert_int_equal(w->state.position.letters, w->letters_n);
     assert_int_equal(w->state.letters.n, w->letters_n - w->sent_letters_n);
     return has_work;

@@ -1,10 +1,14 @@
-/* Reads the input, and finds the place in it after its log has changed.
+/* Reads the input, and finds the place in it after its log has changed (kafka/record/reader_position.h):
  *
- * A failover or an unclean election may cut the input off below the position, and producers may have filled
- * those offsets again before the task looks. Their records have a higher leader epoch. In a topic that was
- * created again they have not, but they are newer than any that was read. Either proves that a record is
- * unread, so going back to it repeats nothing. But producers choose the timestamps, so nothing of a topic
- * with a new id is skipped before a fingerprint has been compared. */
+ *   verdict     with the same topic id      with another one
+ *   same        continue                    the same, after `cluster resume` or by on-new-topic=continue
+ *   forked      continue at the fork        likewise
+ *   unrelated   continue at the log start   likewise
+ *   unknown     fail                        fail
+ *
+ * Where it would fail, on-new-topic=restart reads from the log start. So it does under another topic id,
+ * unless `cluster resume` has said that the topic is a copy. What has been taken in keeps waiting in any
+ * case. */
 #include <inttypes.h>
 
 #include "base/io/clock.h"
@@ -25,88 +29,54 @@ struct intake {
     struct scheduler *scheduler;
     struct scheduler_round round;
     struct admin_fetch fetch;
-    int64_t lost;         /* offsets that are gone unread */
-    struct strbuf packed; /* the first batch of the fetch, if it is compressed */
+    struct reader_position read; /* which the fetch moves */
+    int64_t lost;                /* offsets that are gone unread */
+    struct strbuf packed;        /* the first batch of the fetch, if it is compressed */
 };
 
 /* ---- the position ---- */
 
-/* *end: -1 if the leader does not know. */
-static int ask_end_of_epoch(struct scheduler *scheduler, int32_t epoch, int64_t *end) {
-    int16_t code =
-        divergence_ask_epoch_end(scheduler->admin, &scheduler->leaders[SCHEDULER_INPUT], epoch, end);
-    return code ? scheduler_fail(scheduler, code, "read", SCHEDULER_INPUT) : 0;
-}
+static void ignore_record(void *ctx, const struct record *record) {}
 
-static void note_fingerprint(void *ctx, const struct record *record) {
-    *(struct scheduler_fingerprint *)ctx = scheduler_record_fingerprint(record);
-}
-
-/* Of the committed record just before the offset `end`. *out stays as it is if there is none. */
-static int fetch_fingerprint(struct scheduler *scheduler, int64_t end, struct scheduler_fingerprint *out) {
-    struct admin_fetch fetch = {.from = end - 1, .to = end, .bytes = 1, .each = note_fingerprint, .ctx = out};
+/* Compares the position with the log, and reads nothing. */
+static int ask_verdict(struct scheduler *scheduler, struct reader_position *read,
+                       struct position_check *check) {
+    struct admin_fetch fetch = {
+        .from = read->offset, .to = read->offset, .bytes = 1, .each = ignore_record, .position = read};
     replay_aim(&fetch, &scheduler->leaders[SCHEDULER_INPUT]);
 
-    int16_t code = replay_fetch(scheduler->admin, &fetch);
-    if (!code && fetch.last_stable < end) code = KERR_OFFSET_NOT_AVAILABLE;
-    return code ? scheduler_fail(scheduler, code, "read", SCHEDULER_INPUT) : 0;
+    int16_t code = admin_fetch(scheduler->admin, &fetch);
+    *check = fetch.check;
+    return code && code != KERR_OFFSET_OUT_OF_RANGE ? scheduler_fail(scheduler, code, "read", SCHEDULER_INPUT)
+                                                    : 0;
 }
 
-/* Have the offsets from `start` to `unread` of a topic with a new id been read? A copy may lack the last
- * record, or have aborted its transaction. Then the first one is compared. */
-static int check_copy(struct scheduler *scheduler, int64_t start, int64_t unread) {
-    const struct scheduler_position *position = &scheduler->state.position;
-    const char *name = scheduler->settings.topics[SCHEDULER_INPUT];
-    if (unread <= start) return 0;
+/* may_be_new: the topic has another id, and no operator has said that it is a copy. */
+static int follow_verdict(struct scheduler *scheduler, struct scheduler_position *position, int64_t start,
+                          bool may_be_new) {
+    struct reader_position *read = &position->read;
+    struct position_check check;
+    int err = ask_verdict(scheduler, read, &check);
+    if (err || check.verdict == POSITION_SAME) return err;
 
-    struct scheduler_fingerprint wanted = {0}, found = {0};
-    for (int i = 0; i < 2 && !found.end; i++) {
-        wanted = i ? position->first : position->last;
-        bool is_in_range = start < wanted.end && wanted.end <= unread;
-        int err = is_in_range ? fetch_fingerprint(scheduler, wanted.end, &found) : 0;
-        if (err) return err;
-    }
+    /* Without tags, a topic that was created again looks like a short copy. But a copy is in a later era. */
+    if (may_be_new && !check.is_proven && !position->era && check.offset > start)
+        check.verdict = POSITION_UNKNOWN;
 
-    if (wanted.end <= start) {
-        scheduler->task->warn(scheduler->task,
-                              "Cannot check that the topic %s is a copy of the former input. If it is not, "
-                              "produce its records before offset %" PRId64 " again: they are skipped.",
-                              name, unread);
-        return 0;
-    }
+    char text[DIVERGENCE_TEXT_MAX];
+    divergence_describe(text, scheduler->leaders[SCHEDULER_INPUT].topic, 0, read->offset, &check);
+    if (check.verdict == POSITION_UNKNOWN && scheduler->settings.on_new_topic != SCHEDULER_RESTARTS)
+        return connect_fail(
+            scheduler->error, OE_INVALID,
+            "The connector could skip records, because %s. To read the topic from its start, set "
+            "on-new-topic=restart. That keeps the records that wait",
+            text);
 
-    if (found.end == wanted.end && found.crc == wanted.crc) return 0;
-    return connect_fail(scheduler->error, OE_INVALID,
-                        "The topic %s has a new id, and lacks the record that was read at offset %" PRId64
-                        ", so on-new-topic=continue could skip records. To read it from its start, set "
-                        "on-new-topic=restart. That keeps the records that wait",
-                        name, wanted.end - 1);
-}
-
-static int rewind_to_unread(struct scheduler *scheduler, struct scheduler_position *position, int64_t start,
-                            bool is_new_topic) {
-    int64_t unread, epoch_end = -1, newer = -1;
-    int err = scheduler_topics_ask_offset(scheduler, SCHEDULER_INPUT, OFFSET_LATEST, &unread);
-    if (!err && position->epoch >= 0) err = ask_end_of_epoch(scheduler, (int32_t)position->epoch, &epoch_end);
-    if (!err && is_new_topic && position->timestamp < INT64_MAX)
-        err = scheduler_topics_ask_offset(scheduler, SCHEDULER_INPUT, position->timestamp + 1, &newer);
-    if (err) return err;
-
-    if (epoch_end >= 0 && epoch_end < unread) unread = epoch_end;
-    if (newer >= 0 && newer < unread) unread = newer;
-    if (position->offset < unread) unread = position->offset;
-    if (is_new_topic) err = check_copy(scheduler, start, unread);
-    if (err || unread == position->offset) return err;
-
+    if (check.verdict == POSITION_UNKNOWN) check.offset = start;
+    divergence_go_back(read, &check);
     scheduler->task->warn(scheduler->task,
-                          "The topic %s was read up to offset %" PRId64
-                          ", but has since been cut off at %" PRId64
-                          ". The connector reads on from there, and keeps what it has taken in.",
-                          scheduler->settings.topics[SCHEDULER_INPUT], position->offset, unread);
-    position->offset = unread;
-    position->epoch = -1;
-    if (position->first.end > unread) position->first = (struct scheduler_fingerprint){0};
-    if (position->last.end > unread) position->last = position->first;
+                          "The connector reads on at offset %" PRId64 ", and keeps what it has taken in: %s.",
+                          read->offset, text);
     return 0;
 }
 
@@ -130,13 +100,14 @@ static int check_position(struct intake *intake) {
     struct uuid id = scheduler->leaders[SCHEDULER_INPUT].topic_id;
     bool is_first = uuid_is_zero(&position->topic_id);
     bool is_new_topic = !is_first && !uuid_equal(&position->topic_id, &id);
-    if (is_new_topic && scheduler->settings.on_new_topic == SCHEDULER_FAILS)
-        return connect_fail(
-            scheduler->error, OE_INVALID,
-            "The topic %s has another id than the one that was read up to offset %" PRId64
-            ". After a restore or a failover, set on-new-topic=continue. If the topic was deleted, "
-            "set on-new-topic=restart. Both keep the records that wait",
-            scheduler->settings.topics[SCHEDULER_INPUT], position->offset);
+    bool may_be_new = is_new_topic && !scheduler->task->is_resumed_on(scheduler->task, &id);
+    if (may_be_new && scheduler->settings.on_new_topic == SCHEDULER_FAILS)
+        return connect_fail(scheduler->error, OE_INVALID,
+                            "The topic %s has another id than the one that was read up to offset %" PRId64
+                            ". If it is a copy, as after a restore or a failover, set on-new-topic=continue. "
+                            "If the topic was deleted, "
+                            "set on-new-topic=restart. Both keep the records that wait",
+                            scheduler->settings.topics[SCHEDULER_INPUT], position->read.offset);
 
     int64_t start;
     int err = scheduler_topics_ask_offset(scheduler, SCHEDULER_INPUT, OFFSET_EARLIEST, &start);
@@ -145,18 +116,15 @@ static int check_position(struct intake *intake) {
 
     position->topic_id = id;
     position->era = era_of(scheduler->leaders[SCHEDULER_INPUT].epoch);
-    if (is_first || (is_new_topic && scheduler->settings.on_new_topic == SCHEDULER_RESTARTS)) {
-        position->offset = start;
-        position->epoch = position->timestamp = -1;
-        position->first = position->last = (struct scheduler_fingerprint){0};
+    if (is_first || (may_be_new && scheduler->settings.on_new_topic == SCHEDULER_RESTARTS)) {
+        position->read = reader_position_at(start, -1);
         return 0;
     }
 
-    err = rewind_to_unread(scheduler, position, start, is_new_topic);
-    if (err || position->offset >= start) return err;
-    intake->lost = start - position->offset;
-    position->offset = start;
-    position->epoch = -1;
+    err = follow_verdict(scheduler, position, start, may_be_new);
+    if (err || position->read.offset >= start) return err;
+    intake->lost = start - position->read.offset;
+    position->read = reader_position_at(start, -1);
     return 0;
 }
 
@@ -164,27 +132,22 @@ static int check_position(struct intake *intake) {
 
 static void note_batch(void *ctx, const uint8_t *batch) {
     struct intake *intake = ctx;
-    struct scheduler_position *position = &intake->round.position;
     if (batch_is_hole(batch)) intake->lost += batch_last_offset_delta(batch) + 1;
     if (batch_base_offset(batch) <= intake->fetch.from && batch_magic(batch) >= 2 &&
         batch_compression(batch) != COMPRESSION_NONE)
         strbuf_add(&intake->packed, batch, (size_t)batch_size(batch));
-
-    position->epoch =
-        batch_magic(batch) >= 2 && batch_leader_epoch(batch) >= 0 ? batch_leader_epoch(batch) : -1;
-    if (batch_max_timestamp(batch) > position->timestamp) position->timestamp = batch_max_timestamp(batch);
 }
 
 static void take_record(void *ctx, const struct record *record) {
     struct intake *intake = ctx;
     struct scheduler_round *round = &intake->round;
-    if (record->offset < round->position.offset) return;
+    if (record->offset < round->position.read.offset) return;
     if (!round->taken_n) round->now_ms = clock_wall_ms(); /* the fetch may have waited */
-    scheduler_round_take(round, record);
+    scheduler_round_take(round, record, reader_position_last_epoch(&intake->read));
 
     if (round->taken_n == SCHEDULER_ROUND_RECORDS ||
         (int64_t)round->arena.used > intake->scheduler->task->batch_bytes)
-        intake->fetch.to = round->position.offset;
+        intake->fetch.to = round->position.read.offset;
 }
 
 /* A fetch reports a batch that is too large as it does a damaged one. */
@@ -200,7 +163,8 @@ static bool is_too_large(const struct strbuf *batch) {
 }
 
 static void omit_batch(struct scheduler_round *round, const uint8_t *batch) {
-    while (round->position.offset <= batch_last_offset(batch) && round->taken_n < SCHEDULER_ROUND_RECORDS)
+    while (round->position.read.offset <= batch_last_offset(batch) &&
+           round->taken_n < SCHEDULER_ROUND_RECORDS)
         scheduler_round_omit(round, batch_max_timestamp(batch),
                              "The record's batch takes more than 256 MiB uncompressed");
 }
@@ -210,7 +174,10 @@ static int fetch_records(struct intake *intake, int wait_ms) {
     struct scheduler_position *position = &intake->round.position;
     struct admin_fetch *fetch = &intake->fetch;
     int64_t bytes = scheduler->task->batch_bytes / 2;
-    *fetch = (struct admin_fetch){.from = position->offset,
+    intake->read = position->read;
+    intake->read.is_checked = scheduler->is_input_checked;
+    *fetch = (struct admin_fetch){.position = &intake->read,
+                                  .from = position->read.offset,
                                   .to = INT64_MAX,
                                   .bytes = bytes < FETCH_BYTES_MOST ? (int32_t)bytes : FETCH_BYTES_MOST,
                                   .wait_ms = wait_ms,
@@ -221,6 +188,7 @@ static int fetch_records(struct intake *intake, int wait_ms) {
     replay_aim(fetch, &scheduler->leaders[SCHEDULER_INPUT]);
 
     int16_t code = replay_fetch(scheduler->admin, fetch);
+    scheduler->is_input_checked = !code && intake->read.is_checked;
     bool is_stuck = fetch->unreadable && fetch->damaged_offset <= fetch->from;
     if (is_stuck && !is_too_large(&intake->packed))
         return connect_fail(scheduler->error, OE_AGAIN,
@@ -231,7 +199,10 @@ static int fetch_records(struct intake *intake, int wait_ms) {
 
     /* Markers and aborted records are passed too, so that their deletion is not taken for a loss. */
     int64_t next = fetch->unreadable ? fetch->damaged_offset : fetch->next;
-    if (next > position->offset && fetch->to == INT64_MAX) position->offset = next;
+    if (next < position->read.offset || fetch->to != INT64_MAX) next = position->read.offset;
+    position->read = intake->read;
+    reader_position_move(&position->read, next);
+
     scheduler->input_stable = fetch->last_stable;
     scheduler->input_watermark = fetch->high_watermark;
     return 0;
@@ -258,7 +229,7 @@ static int end_intake(struct intake *intake, int err) {
     scheduler->task->warn(scheduler->task,
                           "Up to %" PRId64 " records before offset %" PRId64 " of %s were deleted or damaged "
                           "before they were read. Check that topic's retention.",
-                          intake->lost, scheduler->state.position.offset,
+                          intake->lost, scheduler->state.position.read.offset,
                           scheduler->settings.topics[SCHEDULER_INPUT]);
     return 0;
 }
@@ -276,10 +247,11 @@ int scheduler_input_check(struct scheduler *scheduler) {
     bool may_be_copy = !uuid_equal(&before.topic_id, &after->topic_id) || before.era != after->era;
     if (!err && !uuid_is_zero(&before.topic_id) && may_be_copy) {
         err = scheduler_recovery_run(scheduler);
+        scheduler->must_note_ends = true;
         scheduler_receipts_settle(&intake.round, SCHEDULER_TARGET);
         scheduler_receipts_settle(&intake.round, SCHEDULER_LETTERS);
     }
-    if (!err && memcmp(&before, &scheduler->state.position, sizeof before) != 0)
+    if (!err && !scheduler_position_equal(&before, &scheduler->state.position))
         err = connect_fail(scheduler->error, OE_AGAIN, "Another connector has written to the topic %s",
                            scheduler->settings.topics[SCHEDULER_STATE]);
 
@@ -287,6 +259,7 @@ int scheduler_input_check(struct scheduler *scheduler) {
     if (err) return err;
 
     scheduler->checked_epoch = epoch;
+    scheduler->is_input_checked = false;
     scheduler->has_created_input = false;
     return 0;
 }

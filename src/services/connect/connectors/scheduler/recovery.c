@@ -7,20 +7,23 @@
  *   3. Write the records of the later ones into the state again. Their keys follow from their old offsets,
  *      and nothing is sent meanwhile, so a crash only repeats these steps.
  *
- * The target may also be ahead of the state. Those records come twice, and are only counted: they have no
- * mark that would tell them from equal records that still wait. */
+ * The target may also be ahead of the state. So each of its partitions is read from behind the last round
+ * that it is known to have, or else from where the state has last noted its end. The ids of the deliveries
+ * there go into the state as done. Their records are then removed when they are due, whether they wait
+ * already or have yet to be taken in again. */
 #include <inttypes.h>
 
 #include "base/io/clock.h"
 #include "client/admin/sort.h"
 #include "client/fetch/replay.h"
+#include "kafka/config/text.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"
 #include "services/connect/connectors/scheduler/receipt.h"
 #include "services/connect/connectors/scheduler/scheduler.h"
 #include "services/connect/store/cluster.h"
 
-enum { FETCH_BYTES = 1 << 20, COUNTED_OFFSETS = 100000 /* of each partition, in the search for repeats */ };
+enum { FETCH_BYTES = 1 << 20, NOTE_ENDS_MS = 3600 * 1000, ASK_ENDS_MS = 2000 };
 
 /* A receipt without its sources. */
 struct claim {
@@ -41,7 +44,6 @@ struct recovery {
     /* what the state topic has */
     VEC(struct claim) claims[SCHEDULER_TOPICS];
     struct uuid topic_ids[SCHEDULER_TOPICS]; /* that the claims are about */
-    int64_t producer_id, last_ms;            /* of the last round before the copy; last_ms 0: none */
     int64_t next_offset, compacted_offset;   /* records may be gone from the second on; INT64_MAX: none is */
     bool is_original;                        /* its last receipt shows that it is no copy */
 
@@ -50,8 +52,9 @@ struct recovery {
         sources; /* in the state topic: the receipts of what is missing, and their records */
     int next;    /* in the one of those two that is being read */
     struct scheduler_round round;
-    int64_t receipts_read, restored, repeated;
-    bool may_lack_more, may_repeat_more;
+    int64_t sending_id; /* the producer of a receipt's round, until its marker has been read */
+    int64_t receipts_read, restored, done;
+    bool may_lack_more;
 };
 
 /* ---- reading ---- */
@@ -91,10 +94,10 @@ static int read_state(struct recovery *recovery, struct admin_fetch range) {
 }
 
 static int ask_offset(struct scheduler *scheduler, enum scheduler_topic topic, struct leader *leader,
-                      int64_t time, int64_t *out) {
+                      int64_t time, bool committed, int64_t *out) {
     struct offset_at query = {.timestamp = time};
     int16_t code = leaders_ask_offsets(
-        &(struct leaders){scheduler->admin, leader, 1, .retry_ms = CONNECT_CALL_MS}, &query, false);
+        &(struct leaders){scheduler->admin, leader, 1, .retry_ms = CONNECT_CALL_MS}, &query, committed);
     *out = query.offset;
     return code ? scheduler_fail(scheduler, code, "check the copy of", topic) : 0;
 }
@@ -120,12 +123,7 @@ static void note_state_record(void *ctx, const struct record *record) {
         recovery->is_original = false; /* another cluster may have written this, before a fail-back */
     }
 
-    bool is_receipt = scheduler_receipt_read(record, &receipt);
-    if (record->value_len < 0 || scheduler_state_is_position(record)) {
-        recovery->producer_id = batch_producer_id(recovery->batch);
-        recovery->last_ms = is_receipt ? receipt.time_ms : record->timestamp;
-    }
-    if (!is_receipt) return;
+    if (!scheduler_receipt_read(record, &receipt)) return;
 
     const struct leader *state = &recovery->scheduler->leaders[SCHEDULER_STATE];
     recovery->is_original = uuid_equal(&receipt.state_id, &state->topic_id) &&
@@ -138,7 +136,7 @@ static void note_state_record(void *ctx, const struct record *record) {
     recovery->topic_ids[receipt.topic] = receipt.topic_id;
     vec_push(&recovery->claims[receipt.topic],
              (struct claim){receipt.partition, record->offset, receipt.offset, receipt.time_ms,
-                            recovery->producer_id});
+                            batch_producer_id(recovery->batch)});
 }
 
 /* ---- 2. the partitions ---- */
@@ -183,12 +181,13 @@ static int check_claim(struct recovery *recovery, const struct copy *copy, const
     return 0;
 }
 
-/* claims: those of this partition, oldest first. */
-static int find_missing(struct recovery *recovery, const struct copy *copy, const struct claim *claims,
-                        int n) {
+/* claims: those of this partition, oldest first. *sent: the last one that it has; NULL: none. */
+static int find_missing(struct recovery *recovery, const struct copy *copy, const struct claim *claims, int n,
+                        const struct claim **sent) {
     for (int i = n - 1; i >= 0; i--) {
         bool is_sent;
         int err = check_claim(recovery, copy, &claims[i], &is_sent);
+        if (!err && is_sent) *sent = &claims[i];
         if (err || is_sent) return err;
         vec_push(&recovery->missing, claims[i].state_offset);
     }
@@ -197,25 +196,61 @@ static int find_missing(struct recovery *recovery, const struct copy *copy, cons
     return 0;
 }
 
-static void note_repeat(void *ctx, const struct record *record) {
-    struct recovery *recovery = ctx;
-    recovery->repeated += batch_is_transactional(recovery->batch) &&
-                          batch_producer_id(recovery->batch) == recovery->producer_id &&
-                          record->timestamp > recovery->last_ms;
+static void end_round_if_full(struct recovery *recovery, const struct record *last) {
+    const struct scheduler_round *round = &recovery->round;
+    if (round->changes.n == SCHEDULER_ROUND_RECORDS ||
+        (int64_t)round->arena.used > recovery->scheduler->task->batch_bytes)
+        recovery->fetch.to = last->offset + 1;
 }
 
-/* Counts what the former task has delivered after the state's last round. Nothing depends on the number, so
- * an error only makes it uncertain. */
-static void count_repeats(struct recovery *recovery, struct copy *copy) {
-    struct admin_fetch range = {.to = copy->end, .each = note_repeat};
-    if (recovery->last_ms <= 0 || recovery->last_ms == INT64_MAX) return;
+/* Commits what the callbacks add to the recovery's round, in as many rounds as it takes. */
+static int read_in_rounds(struct recovery *recovery, enum scheduler_topic topic, const struct leader *leader,
+                          struct admin_fetch range) {
+    struct scheduler *scheduler = recovery->scheduler;
+    int err = 0;
+    for (; !err && range.from < range.to; range.from = recovery->fetch.to) {
+        scheduler_round_init(&recovery->round, &scheduler->state, &scheduler->settings, scheduler->limits,
+                             clock_wall_ms());
+        err = read_range(recovery, topic, leader, range);
+        if (!err) err = scheduler_transaction_commit(scheduler, &recovery->round, NULL);
+        scheduler_round_free(&recovery->round);
+        if (!err && scheduler->owes_marker) err = scheduler_state_log_catch_up(scheduler);
+    }
+    return err;
+}
 
-    int err = ask_offset(recovery->scheduler, copy->topic, &copy->leader, recovery->last_ms + 1, &range.from);
-    if (!err && range.from < 0) return;
+static void note_end_of_sent(void *ctx, const uint8_t *batch) {
+    struct recovery *recovery = ctx;
+    keep_header(recovery, batch);
+    if (batch_is_control(recovery->batch) && batch_producer_id(batch) == recovery->sending_id)
+        recovery->sending_id = NO_PRODUCER_ID;
+}
 
-    if (range.to - range.from > COUNTED_OFFSETS) range.to = range.from + COUNTED_OFFSETS;
-    if (!err) err = read_range(recovery, copy->topic, &copy->leader, range);
-    recovery->may_repeat_more |= err || range.to < copy->end;
+static void note_done(void *ctx, const struct record *record) {
+    struct recovery *recovery = ctx;
+    if (!batch_is_transactional(recovery->batch) ||
+        batch_producer_id(recovery->batch) == recovery->sending_id)
+        return;
+
+    recovery->done += scheduler_round_note_done(&recovery->round, record);
+    end_round_if_full(recovery, record);
+}
+
+static int find_done(struct recovery *recovery, struct copy *copy, const struct claim *sent) {
+    struct kbytes ends = recovery->scheduler->state.ends;
+    if (!sent && ends.len <= 0) return 0; /* an earlier version's state; its deliveries have no ids */
+
+    size_t at = (size_t)copy->leader.partition * sizeof(int64_t);
+    int64_t from = at + sizeof(int64_t) <= (size_t)ends.len ? get_i64(ends.p + at) : 0;
+    if (from < copy->start) from = copy->start;
+    bool begins_with_sent = sent && sent->offset >= from;
+    recovery->sending_id = begins_with_sent ? sent->producer_id : NO_PRODUCER_ID;
+
+    /* A transaction that is still open has begun since the copy was made. */
+    struct admin_fetch range = {
+        .from = begins_with_sent ? sent->offset : from, .each = note_done, .each_batch = note_end_of_sent};
+    int err = ask_offset(recovery->scheduler, copy->topic, &copy->leader, OFFSET_LATEST, true, &range.to);
+    return err ? err : read_in_rounds(recovery, copy->topic, &copy->leader, range);
 }
 
 static int find_copy(struct scheduler *scheduler, const struct metadata_response *metadata, int32_t partition,
@@ -225,8 +260,9 @@ static int find_copy(struct scheduler *scheduler, const struct metadata_response
         if (topic->partitions[i].partition_index != partition) continue;
 
         copy->leader = leader_described(topic->name, topic, &topic->partitions[i]);
-        int err = ask_offset(scheduler, copy->topic, &copy->leader, OFFSET_EARLIEST, &copy->start);
-        return err ? err : ask_offset(scheduler, copy->topic, &copy->leader, OFFSET_LATEST, &copy->end);
+        int err = ask_offset(scheduler, copy->topic, &copy->leader, OFFSET_EARLIEST, false, &copy->start);
+        return err ? err
+                   : ask_offset(scheduler, copy->topic, &copy->leader, OFFSET_LATEST, false, &copy->end);
     }
     return 0;
 }
@@ -239,18 +275,20 @@ static int check_topic(struct recovery *recovery, enum scheduler_topic topic) {
     struct metadata_response metadata;
     int err = scheduler_topics_describe(recovery->scheduler, topic, &metadata);
     sort_by_two(claims, n, partition, state_offset);
-    for (int first = 0, end = 0; !err && first < n; first = end) {
-        while (end < n && claims[end].partition == claims[first].partition) end++;
+
+    /* The copy may lack partitions that the receipts name. */
+    for (int32_t partition = 0, first = 0, end = 0; !err; partition++, first = end) {
+        bool exists = partition < metadata.topics->partitions_n;
+        if (!exists && first == n) break;
+        if (!exists) partition = claims[first].partition;
+        while (end < n && claims[end].partition == partition) end++;
 
         struct copy copy = {topic};
-        err = find_copy(recovery->scheduler, &metadata, claims[first].partition, &copy);
-        if (!err) err = find_missing(recovery, &copy, &claims[first], end - first);
-    }
-
-    for (int32_t i = 0; !err && topic == SCHEDULER_TARGET && i < metadata.topics->partitions_n; i++) {
-        struct copy copy = {topic};
-        err = find_copy(recovery->scheduler, &metadata, i, &copy);
-        if (!err) count_repeats(recovery, &copy);
+        const struct claim *sent = NULL;
+        err = find_copy(recovery->scheduler, &metadata, partition, &copy);
+        if (!err && end > first) err = find_missing(recovery, &copy, &claims[first], end - first, &sent);
+        if (!err && topic == SCHEDULER_TARGET && copy.end > copy.start)
+            err = find_done(recovery, &copy, sent);
     }
     return err;
 }
@@ -277,13 +315,10 @@ static void note_sources(void *ctx, const struct record *record) {
 
 static void restore_if_missing(void *ctx, const struct record *record) {
     struct recovery *recovery = ctx;
-    struct scheduler_round *round = &recovery->round;
     if (!advance_to(recovery, &recovery->sources, record->offset)) return;
 
-    recovery->restored += scheduler_round_restore(round, record);
-    if (round->changes.n == SCHEDULER_ROUND_RECORDS ||
-        (int64_t)round->arena.used > recovery->scheduler->task->batch_bytes)
-        recovery->fetch.to = record->offset + 1;
+    recovery->restored += scheduler_round_restore(&recovery->round, record);
+    end_round_if_full(recovery, record);
 }
 
 /* start: of the state topic. */
@@ -296,14 +331,9 @@ static int restore_missing(struct recovery *recovery, int64_t start) {
     sort_values(recovery->sources.at, recovery->sources.n);
 
     recovery->next = 0;
-    for (int64_t from = start; !err && from < end; from = recovery->fetch.to) {
-        scheduler_round_init(&recovery->round, &scheduler->state, &scheduler->settings, scheduler->limits,
-                             clock_wall_ms());
-        err = read_state(recovery, (struct admin_fetch){.from = from, .to = end, .each = restore_if_missing});
-        if (!err) err = scheduler_transaction_commit(scheduler, &recovery->round, NULL);
-        scheduler_round_free(&recovery->round);
-        if (!err) err = scheduler_state_log_catch_up(scheduler);
-    }
+    if (!err)
+        err = read_in_rounds(recovery, SCHEDULER_STATE, &scheduler->leaders[SCHEDULER_STATE],
+                             (struct admin_fetch){.from = start, .to = end, .each = restore_if_missing});
 
     recovery->may_lack_more |= recovery->receipts_read < recovery->missing.n;
     return err;
@@ -321,17 +351,11 @@ static void report_outcome(const struct recovery *recovery) {
                    "), so they are sent again.",
                    recovery->restored);
 
-    if (recovery->repeated)
+    if (recovery->done)
         task->warn(task,
-                   "The topic %s was copied further than %s, so its last deliveries (%" PRId64
-                   "%s) may come twice.",
-                   names[SCHEDULER_TARGET], names[SCHEDULER_STATE], recovery->repeated,
-                   recovery->may_repeat_more ? " or more" : "");
-    else if (recovery->may_repeat_more)
-        task->warn(task,
-                   "Cannot check whether the topic %s was copied further than %s. If so, its last deliveries "
-                   "come twice.",
-                   names[SCHEDULER_TARGET], names[SCHEDULER_STATE]);
+                   "The topic %s was copied further than %s. Its last deliveries (%" PRId64
+                   ") are not sent again.",
+                   names[SCHEDULER_TARGET], names[SCHEDULER_STATE], recovery->done);
 
     if (lost) scheduler->direct->count(scheduler->direct, 0, 0, lost);
     if (lost || recovery->may_lack_more)
@@ -377,6 +401,61 @@ int scheduler_recovery_settle_replaced(struct scheduler *scheduler) {
 
     int err = scheduler_transaction_commit(scheduler, &round, NULL);
     if (!err) memcpy(scheduler->sent_to, unsettled, sizeof unsettled);
+    scheduler->must_note_ends |= round.changes.n > 0;
+    scheduler_round_free(&round);
+    return err;
+}
+
+/* Null: a partition does not answer. That is no error, because input is taken in while the target is down. */
+static struct kbytes ask_target_ends(struct scheduler *scheduler, struct arena *arena) {
+    struct metadata_response metadata;
+    if (scheduler_topics_describe(scheduler, SCHEDULER_TARGET, &metadata)) return KBYTES_NULL;
+
+    const typeof(*metadata.topics) *topic = metadata.topics;
+    int32_t n = topic->partitions_n;
+    struct offset_at *asked = text_alloc(arena, (size_t)n * sizeof *asked);
+    uint8_t *ends = text_alloc(arena, (size_t)n * sizeof(int64_t));
+    sort_by(topic->partitions, n, partition_index);
+    for (int32_t i = 0; i < n; i++)
+        asked[i] = (struct offset_at){topic->name, i, topic->partitions[i].leader_id, OFFSET_LATEST};
+    offsets_try_within(scheduler->admin, asked, n, false, ASK_ENDS_MS);
+
+    for (int32_t i = 0; i < n; i++) {
+        if (asked[i].error || asked[i].offset < 0) return KBYTES_NULL;
+        put_i64(ends + (size_t)i * sizeof(int64_t), asked[i].offset);
+    }
+    return (struct kbytes){ends, n * (int32_t)sizeof(int64_t)};
+}
+
+/* Ends that are too low only make the search longer, and the receipts cover what was delivered lately. */
+static bool are_ends_outdated(const struct scheduler *scheduler, struct kbytes ends, int64_t now_ms) {
+    const struct scheduler_state *state = &scheduler->state;
+    if (ends.len != state->ends.len) return true;
+
+    bool is_due = scheduler->must_note_ends || now_ms - NOTE_ENDS_MS > state->ends_ms;
+    for (int32_t at = 0; at < ends.len; at += (int32_t)sizeof(int64_t)) {
+        int64_t end = get_i64(ends.p + at), noted = get_i64(state->ends.p + at);
+        if (end < noted || (is_due && end != noted)) return true;
+    }
+    return false;
+}
+
+int scheduler_recovery_note_ends(struct scheduler *scheduler) {
+    const struct scheduler_state *state = &scheduler->state;
+    struct scheduler_round round;
+    scheduler_round_init(&round, state, &scheduler->settings, scheduler->limits, clock_wall_ms());
+    struct kbytes ends = ask_target_ends(scheduler, &round.arena);
+    if (ends.len > 0 && are_ends_outdated(scheduler, ends, round.now_ms)) {
+        /* Applying the record frees the state's own texts. */
+        struct producer_record record =
+            scheduler_state_owner(text_format(&round.arena, "%s", state->owner),
+                                  scheduler->settings.topics[SCHEDULER_TARGET], ends, &round.arena);
+        record.timestamp = round.now_ms;
+        vec_push(&round.changes, record);
+    }
+
+    int err = scheduler_transaction_commit(scheduler, &round, NULL);
+    if (!err && ends.len > 0) scheduler->must_note_ends = false;
     scheduler_round_free(&round);
     return err;
 }

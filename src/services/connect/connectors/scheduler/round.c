@@ -52,6 +52,14 @@ static void add_record(const struct scheduler_round *round, struct scheduler_rec
     vec_push(list, record);
 }
 
+/* An id that the record has already is that of an earlier delivery. */
+static struct producer_record with_id(struct scheduler_round *round, const struct producer_record *record,
+                                      const char *id) {
+    struct producer_record copy = scheduler_record_without(record, SCHEDULER_ID_HEADER, 1, &round->arena);
+    scheduler_record_add_header(&copy, SCHEDULER_ID_HEADER, id);
+    return copy;
+}
+
 /* ---- dead letters ---- */
 
 /* A replay writes to the topic that the letter names. For a record that was never taken in, that is the
@@ -176,9 +184,9 @@ static struct kbytes choose_key(struct scheduler_round *round, struct kstr id) {
 }
 
 static void schedule_record(struct scheduler_round *round, const struct record *record, struct kbytes key,
-                            int64_t due_ms) {
+                            int64_t due_ms, struct epoch_start epoch) {
     struct arena *arena = &round->arena;
-    int64_t bytes = scheduler_record_bytes(record) + key.len + SCHEDULER_WRAP_BYTES;
+    int64_t bytes = scheduler_record_bytes(record) + key.len + SCHEDULER_WRAP_BYTES + SCHEDULER_ID_BYTES;
     if (bytes > round->limits.state_bytes) {
         reject_input(
             round, record, "too-large",
@@ -197,16 +205,19 @@ static void schedule_record(struct scheduler_round *round, const struct record *
 
     struct producer_record copy = scheduler_record_copy(record, arena);
     copy = scheduler_record_without(&copy, SCHEDULER_DELIVER_HEADERS, 0, arena);
+    copy = with_id(round, &copy,
+                   text_format(arena, "%" PRId64 "-%" PRIu32 "-%08" PRIx32 "-%" PRIx64, record->offset,
+                               (uint32_t)epoch.epoch, round->position.read.checksum, epoch.tag));
     set_change(round, (struct scheduler_change){scheduler_state_wrap(key, due_ms, &copy, arena), due_ms,
                                                 record->offset});
     round->waiting_n += is_new;
 }
 
-void scheduler_round_take(struct scheduler_round *round, const struct record *record) {
-    ASSERT(!round->deliveries.n && record->offset >= round->position.offset);
-    round->position.offset = record->offset + 1;
-    round->position.last = scheduler_record_fingerprint(record);
-    if (!round->position.first.end) round->position.first = round->position.last;
+void scheduler_round_take(struct scheduler_round *round, const struct record *record,
+                          struct epoch_start epoch) {
+    ASSERT(!round->deliveries.n && record->offset >= round->position.read.offset);
+    round->position.read.offset = record->offset + 1;
+    reader_position_note_record(&round->position.read, record);
     round->taken_n++;
 
     struct scheduler_request request =
@@ -218,7 +229,7 @@ void scheduler_round_take(struct scheduler_round *round, const struct record *re
 
     struct kbytes key = choose_key(round, request.id);
     if (!request.cancels) {
-        schedule_record(round, record, key, request.due_ms);
+        schedule_record(round, record, key, request.due_ms, epoch);
     } else if (is_waiting(round, key)) {
         set_change(round, (struct scheduler_change){{key, KBYTES_NULL}, 0, record->offset});
         round->waiting_n--;
@@ -227,12 +238,20 @@ void scheduler_round_take(struct scheduler_round *round, const struct record *re
 
 void scheduler_round_omit(struct scheduler_round *round, int64_t timestamp, const char *reason) {
     ASSERT(!round->deliveries.n);
-    struct record record = {.offset = round->position.offset++, .timestamp = timestamp};
+    struct record record = {.offset = round->position.read.offset++, .timestamp = timestamp};
     round->taken_n++;
     add_letter(round, NULL, &(struct failure){"too-large", reason, &record});
 }
 
 /* ---- delivering ---- */
+
+/* Earlier versions stored their records without an id. */
+static void ensure_id(struct scheduler_round *round, struct producer_record *delivery, int64_t state_offset,
+                      int64_t due_ms) {
+    if (scheduler_state_done_key(delivery, &round->arena).len < 0)
+        *delivery = with_id(round, delivery,
+                            text_format(&round->arena, "s-%" PRId64 "-%" PRId64, state_offset, due_ms));
+}
 
 bool scheduler_round_deliver(struct scheduler_round *round, const struct timetable_entry *entry,
                              const struct producer_record *stored) {
@@ -241,13 +260,21 @@ bool scheduler_round_deliver(struct scheduler_round *round, const struct timetab
     int64_t due_ms;
     if (!scheduler_state_unwrap(stored, &due_ms, &delivery) || due_ms != entry->due_ms) return false;
 
+    add_record(round, &round->changes, (struct producer_record){stored->key, KBYTES_NULL});
     if (scheduler_state_is_letter_key(stored->key)) {
         add_record(round, &round->letters, delivery);
     } else {
+        ensure_id(round, &delivery, entry->offset, due_ms);
+        struct kbytes done =
+            round->state->done.n ? scheduler_state_done_key(&delivery, &round->arena) : KBYTES_NULL;
+        if (done.len >= 0 && timetable_has(&round->state->done, done)) {
+            add_record(round, &round->changes, (struct producer_record){done, KBYTES_NULL});
+            return true;
+        }
+
         delivery.partition = -1;
         add_record(round, &round->deliveries, delivery);
     }
-    add_record(round, &round->changes, (struct producer_record){stored->key, KBYTES_NULL});
     vec_push(&round->sources, entry->offset);
     return true;
 }
@@ -258,10 +285,24 @@ bool scheduler_round_restore(struct scheduler_round *round, const struct record 
     if (!scheduler_state_unwrap(&copy, &due_ms, &content)) return false;
 
     /* Its id may be in use again. */
-    const char *prefix = scheduler_state_is_letter_key(copy.key) ? SCHEDULER_LETTER_KEY "again:" : "again:";
-    copy.key = scheduler_state_number_key(prefix, stored->offset, &round->arena);
-    add_record(round, &round->changes, copy);
+    bool is_letter = scheduler_state_is_letter_key(copy.key);
+    struct kbytes key = scheduler_state_number_key(
+        is_letter ? SCHEDULER_LETTER_KEY "again:" : "again:", stored->offset, &round->arena);
+    if (!is_letter) ensure_id(round, &content, stored->offset, due_ms);
+    add_record(round, &round->changes, scheduler_state_wrap(key, due_ms, &content, &round->arena));
     return true;
+}
+
+bool scheduler_round_note_done(struct scheduler_round *round, const struct record *delivered) {
+    if (!delivered->header_count) return false;
+
+    struct record bare = *delivered;
+    bare.key = bare.value = NULL;
+    struct producer_record headers = scheduler_record_copy(&bare, &round->arena);
+    struct kbytes key = scheduler_state_done_key(&headers, &round->arena);
+    if (key.len >= 0)
+        add_record(round, &round->changes, (struct producer_record){key, {(const uint8_t *)"", 0}});
+    return key.len >= 0;
 }
 
 void scheduler_round_spread(struct scheduler_round *round, int32_t first, int32_t partitions_n) {
@@ -283,7 +324,7 @@ void scheduler_round_spread(struct scheduler_round *round, int32_t first, int32_
 /* ---- finishing ---- */
 
 static bool has_moved(const struct scheduler_round *round) {
-    return memcmp(&round->position, &round->state->position, sizeof round->position) != 0;
+    return !scheduler_position_equal(&round->position, &round->state->position);
 }
 
 bool scheduler_round_is_empty(const struct scheduler_round *round) {

@@ -33,7 +33,7 @@ struct scheduler_round {
     /* For the target, for the letters' topic and for the state topic. The last is whole after
      * scheduler_round_finish. */
     struct scheduler_records deliveries, letters, changes;
-    VEC(int64_t) sources; /* for each scheduler_round_deliver, the record's offset in the state topic */
+    VEC(int64_t) sources; /* for each record that is delivered, its offset in the state topic */
     int refused_n;        /* of the deliveries */
 
     /* private */
@@ -48,13 +48,14 @@ void scheduler_round_init(struct scheduler_round *round, const struct scheduler_
                           int64_t now_ms);
 void scheduler_round_free(struct scheduler_round *round);
 
-/* Takes in the input's next committed record. */
-void scheduler_round_take(struct scheduler_round *round, const struct record *record);
+/* Takes in the input's next committed record, which is of that epoch. */
+void scheduler_round_take(struct scheduler_round *round, const struct record *record,
+                          struct epoch_start epoch);
 /* The same for a record that is too large to be read: a letter without content. Borrows the reason. */
 void scheduler_round_omit(struct scheduler_round *round, int64_t timestamp, const char *reason);
 
-/* Delivers a record or a letter of the state topic, which it borrows. false: that is not the entry's
- * record. */
+/* Delivers a record or a letter of the state topic, which it borrows. One that the state calls done
+ * is only removed. false: that is not the entry's record. */
 bool scheduler_round_deliver(struct scheduler_round *round, const struct timetable_entry *entry,
                              const struct producer_record *stored);
 /* Gives the deliveries without a key their partitions, beginning with `first`. */
@@ -67,6 +68,8 @@ void scheduler_round_refuse(struct scheduler_round *round, const struct producer
 void scheduler_round_fit_letters(struct scheduler_round *round, int64_t limit);
 /* Lets a record or a letter of the state topic wait again after it was sent. false: it is neither. */
 bool scheduler_round_restore(struct scheduler_round *round, const struct record *stored);
+/* Notes that the target has this record. false: it is no delivery. */
+bool scheduler_round_note_done(struct scheduler_round *round, const struct record *delivered);
 
 /* Has it nothing to write? */
 bool scheduler_round_is_empty(const struct scheduler_round *round);

@@ -6,15 +6,15 @@
 #include "base/json/value.h"
 #include "base/mem.h"
 #include "base/number.h"
-#include "client/fetch/divergence.h"
 #include "kafka/config/text.h"
 #include "kafka/link/state.h"
 
 #define ID_KEY "id:"
+#define DONE_KEY "done:"
 #define POSITION_KEY "position"
 #define OWNER_KEY "owner"
 
-enum { OWN_HEADERS = 3, HEADER_BYTES = 10, POSITION_MEMORY = 1 << 20 };
+enum { ID_PARTS_COMPARED = 3, OWN_HEADERS = 3, HEADER_BYTES = 10, POSITION_MEMORY = 1 << 20 };
 
 static struct kbytes bytes_of(const char *text) {
     return (struct kbytes){(const uint8_t *)text, (int32_t)strlen(text)};
@@ -79,10 +79,6 @@ int64_t scheduler_record_bytes(const struct record *record) {
            (int64_t)record->header_count * HEADER_BYTES;
 }
 
-struct scheduler_fingerprint scheduler_record_fingerprint(const struct record *record) {
-    return (struct scheduler_fingerprint){record->offset + 1, divergence_checksum(record)};
-}
-
 /* ---- waiting records ---- */
 
 struct kbytes scheduler_state_id_key(struct kstr id, struct arena *arena) {
@@ -97,9 +93,26 @@ struct kbytes scheduler_state_number_key(const char *prefix, int64_t number, str
     return bytes_of(text_format(arena, "%s%" PRId64, prefix, number));
 }
 
-bool scheduler_state_is_letter_key(struct kbytes key) {
-    struct kstr prefix = KSTR(SCHEDULER_LETTER_KEY);
+static bool has_prefix(struct kbytes key, struct kstr prefix) {
     return key.len >= prefix.len && !memcmp(key.p, prefix.s, (size_t)prefix.len);
+}
+
+bool scheduler_state_is_letter_key(struct kbytes key) { return has_prefix(key, KSTR(SCHEDULER_LETTER_KEY)); }
+
+/* An id is OFFSET-EPOCH-CHECKSUM-TAG. The key leaves the tag out, because a copy of the input may lack it. */
+struct kbytes scheduler_state_done_key(const struct producer_record *delivery, struct arena *arena) {
+    for (int32_t i = delivery->headers_n - 1; i >= 0; i--) {
+        const struct record_header *header = &delivery->headers[i];
+        if (!kstr_is((struct kstr){header->key, header->key_len}, SCHEDULER_ID_HEADER)) continue;
+        if (header->value_len <= 0 || header->value_len > SCHEDULER_ID_BYTES) break;
+
+        const char *id = header->value;
+        int len = 0;
+        for (int parts = 0; len < header->value_len; len++)
+            if (id[len] == '-' && ++parts == ID_PARTS_COMPARED) break;
+        return bytes_of(text_format(arena, DONE_KEY "%.*s", len, id));
+    }
+    return KBYTES_NULL;
 }
 
 static const char *time_header_of(struct kbytes key) {
@@ -151,54 +164,73 @@ bool scheduler_state_unwrap(const struct producer_record *stored, int64_t *due_m
 
 struct producer_record scheduler_state_position(const struct scheduler_position *position,
                                                 struct arena *arena) {
-    char id[UUID_TEXT];
+    char id[UUID_TEXT], text[POSITION_TEXT_MAX];
+    const struct reader_position *read = &position->read;
+
+    /* `epoch`, `timestamp` and `last` are for earlier versions. */
     const char *json =
         text_format(arena,
-                    "{\"topic_id\":\"%s\",\"offset\":%" PRId64 ",\"epoch\":%" PRId64 ",\"timestamp\":%" PRId64
-                    ",\"counter\":%" PRId64 ",\"letters\":%" PRId64 ",\"first\":[%" PRId64 ",%" PRId64
-                    "],\"last\":[%" PRId64 ",%" PRId64 "],\"era\":%" PRId64 "}",
-                    uuid_format(&position->topic_id, id), position->offset, position->epoch,
-                    position->timestamp, position->counter, position->letters, position->first.end,
-                    position->first.crc, position->last.end, position->last.crc, position->era);
+                    "{\"topic_id\":\"%s\",\"offset\":%" PRId64
+                    ",\"read\":\"%s\",\"epoch\":%d,\"timestamp\":%" PRId64 ",\"counter\":%" PRId64
+                    ",\"letters\":%" PRId64 ",\"last\":[%" PRId64 ",%" PRIu32 "],\"era\":%" PRId64 "}",
+                    uuid_format(&position->topic_id, id), read->offset, reader_position_format(read, text).s,
+                    reader_position_last_epoch(read).epoch, INT64_MAX, position->counter, position->letters,
+                    read->has_checksum ? read->checksum_offset + 1 : 0, read->checksum, position->era);
     return (struct producer_record){bytes_of(POSITION_KEY), bytes_of(json)};
 }
 
-bool scheduler_state_is_position(const struct record *record) {
-    return kstr_is((struct kstr){(const char *)record->key, record->key_len}, POSITION_KEY);
+bool scheduler_position_equal(const struct scheduler_position *a, const struct scheduler_position *b) {
+    char a_text[POSITION_TEXT_MAX], b_text[POSITION_TEXT_MAX];
+    return uuid_equal(&a->topic_id, &b->topic_id) && a->counter == b->counter && a->letters == b->letters &&
+           a->era == b->era &&
+           kstr_equal(reader_position_format(&a->read, a_text), reader_position_format(&b->read, b_text));
 }
 
-/* Earlier versions wrote none. */
-static bool read_fingerprint(const struct jvalue *pair, struct scheduler_fingerprint *out) {
-    return jvalue_is_absent(pair) || (jvalue_integer(jvalue_item(pair, 0), 0, INT64_MAX, &out->end) &&
-                                      jvalue_integer(jvalue_item(pair, 1), 0, UINT32_MAX, &out->crc));
+/* Earlier versions wrote only the epoch, and perhaps the last record's offset plus 1 with its checksum. */
+static struct reader_position read_place(const struct jvalue *json, int64_t offset, int32_t epoch) {
+    struct reader_position read =
+        reader_position_of_commit(offset, epoch, jvalue_kstr(jvalue_get(json, "read")));
+    const struct jvalue *last = jvalue_get(json, "last");
+    int64_t end, checksum;
+
+    if (!jvalue_is_absent(last) && jvalue_integer(jvalue_item(last, 0), 1, offset, &end) &&
+        jvalue_integer(jvalue_item(last, 1), 0, UINT32_MAX, &checksum)) {
+        read.has_checksum = true;
+        read.checksum_offset = end - 1;
+        read.checksum = (uint32_t)checksum;
+    }
+    return read;
 }
 
 static bool read_position(struct kbytes value, struct scheduler_position *out) {
     struct arena arena;
     struct jvalue json;
     struct jvalue_rules rules = {.c_strings = true};
+    int64_t offset, epoch;
     arena_init(&arena, POSITION_MEMORY);
 
     bool is_read = value.len > 0 &&
                    !jvalue_parse_with((const char *)value.p, (size_t)value.len, rules, &arena, &json, NULL) &&
                    !uuid_parse(jvalue_text(jvalue_get(&json, "topic_id")) ?: "", &out->topic_id) &&
-                   jvalue_integer(jvalue_get(&json, "offset"), 0, INT64_MAX, &out->offset) &&
-                   jvalue_integer(jvalue_get(&json, "epoch"), -1, INT32_MAX, &out->epoch) &&
-                   jvalue_integer(jvalue_get(&json, "timestamp"), -1, INT64_MAX, &out->timestamp) &&
+                   jvalue_integer(jvalue_get(&json, "offset"), 0, INT64_MAX, &offset) &&
+                   jvalue_integer(jvalue_get(&json, "epoch"), -1, INT32_MAX, &epoch) &&
                    jvalue_integer(jvalue_get(&json, "counter"), 0, INT64_MAX / 2, &out->counter) &&
-                   jvalue_integer(jvalue_get(&json, "letters"), 0, INT64_MAX / 2, &out->letters) &&
-                   read_fingerprint(jvalue_get(&json, "first"), &out->first) &&
-                   read_fingerprint(jvalue_get(&json, "last"), &out->last);
+                   jvalue_integer(jvalue_get(&json, "letters"), 0, INT64_MAX / 2, &out->letters);
+    if (is_read) out->read = read_place(&json, offset, (int32_t)epoch);
     if (is_read && !jvalue_integer(jvalue_get(&json, "era"), 0, ERA_LAST, &out->era))
-        out->era = era_of((int32_t)out->epoch); /* an earlier version's */
+        out->era = era_of((int32_t)epoch); /* an earlier version's */
 
     arena_free(&arena);
     return is_read;
 }
 
-struct producer_record scheduler_state_owner(const char *owner, const char *target, struct arena *arena) {
-    struct producer_record record = {bytes_of(OWNER_KEY), bytes_of(owner), allocate_headers(1, arena)};
+struct producer_record scheduler_state_owner(const char *owner, const char *target, struct kbytes ends,
+                                             struct arena *arena) {
+    struct producer_record record = {bytes_of(OWNER_KEY), bytes_of(owner), allocate_headers(2, arena)};
     scheduler_record_add_header(&record, "topic", target);
+    if (ends.len > 0)
+        record.headers[record.headers_n++] = (struct record_header){
+            "ends", copy_bytes(ends.p, (size_t)ends.len, arena), KSTR("ends").len, ends.len};
     return record;
 }
 
@@ -206,9 +238,14 @@ struct producer_record scheduler_state_owner(const char *owner, const char *targ
 
 static void apply_owner(struct scheduler_state *state, struct producer_record record) {
     const struct record_header *target = take_header(&record, "topic");
+    const struct record_header *ends = take_header(&record, "ends");
     free(state->owner);
     free(state->target);
+    free((void *)state->ends.p);
 
+    state->ends_ms = record.timestamp;
+    size_t len = ends && ends->value ? (size_t)ends->value_len : 0;
+    state->ends = (struct kbytes){len ? memcpy(xmalloc(len), ends->value, len) : NULL, (int32_t)len};
     state->owner = record.value.p ? xstrndup((const char *)record.value.p, (size_t)record.value.len) : NULL;
     state->target = target && target->value ? xstrndup(target->value, (size_t)target->value_len) : NULL;
 }
@@ -227,6 +264,11 @@ static void apply_record(struct scheduler_state *state, const struct producer_re
             record->value.len >= 0 && !read_position(record->value, &state->position);
     } else if (kstr_is(key, OWNER_KEY)) {
         apply_owner(state, *record);
+    } else if (has_prefix(record->key, KSTR(DONE_KEY))) {
+        if (record->value.len >= 0)
+            timetable_put(&state->done, record->key, 0, record->offset, 0);
+        else
+            timetable_remove(&state->done, record->key);
     } else if (scheduler_state_unwrap(record, &due_ms, &ignored)) {
         timetable_put(table, record->key, due_ms, record->offset, (uint32_t)bytes);
     } else {
@@ -249,7 +291,9 @@ void scheduler_state_replay(struct scheduler_state *state, const struct record *
 void scheduler_state_free(struct scheduler_state *state) {
     timetable_free(&state->waiting);
     timetable_free(&state->letters);
+    timetable_free(&state->done);
+    free((void *)state->ends.p);
     free(state->owner);
     free(state->target);
-    *state = (struct scheduler_state){state->waiting, state->letters};
+    *state = (struct scheduler_state){state->waiting, state->letters, state->done};
 }

@@ -6,41 +6,38 @@
  *   again:OFFSET      the same, for a delivery that a copy of the target lacks (recovery.c)
  *   letter:…          the same, for a dead letter that has yet to be written. It has `letter` in place of
  *                     `due`, so that an earlier version does not deliver it
+ *   done:ID           empty. A copy of the target has this delivery, although the state has not sent it
+ *                     (recovery.c)
  *   sent:…            null; see receipt.h
  *   position          struct scheduler_position, as JSON
  *   owner             the task that may write: its identity, a blank, and its connector's name. The
- *                     header `topic` has its target
+ *                     header `topic` has its target, and `ends` where each partition of that ended
+ *                     at some moment (int64 each, big-endian)
  *
  * Pure; one owner. The arenas have no limit. Records borrow from them and from the arguments. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_SCHEDULER_STATE_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_SCHEDULER_STATE_H
 
 #include "client/producer/producer.h"
+#include "kafka/record/reader_position.h"
 #include "kafka/record/record.h"
 #include "services/connect/connectors/scheduler/timetable.h"
 
-/* Of a record of the input. It tells a copy of that topic from another topic with the same name. */
-struct scheduler_fingerprint {
-    int64_t end; /* the record's offset plus 1; 0: there is no record */
-    int64_t crc;
-};
-
 struct scheduler_position {
-    struct uuid topic_id; /* of the input; zero: there is no position yet */
-    int64_t offset;       /* the next to read */
-    /* A record with a higher leader epoch, or a later timestamp, has not been read. -1: not known. */
-    int64_t epoch, timestamp;
-    int64_t counter;                          /* for the key of the next record without an id */
-    int64_t letters;                          /* made so far, including those that wait */
-    struct scheduler_fingerprint first, last; /* of the records that were read */
-    int64_t era;                              /* of the input's leader (kafka/link/state.h) */
+    struct uuid topic_id;        /* of the input; zero: there is no position yet */
+    struct reader_position read; /* in it */
+    int64_t counter;             /* for the key of the next record without an id */
+    int64_t letters;             /* made so far, including those that wait */
+    int64_t era;                 /* of the input's leader (kafka/link/state.h) */
 };
 
 /* Zeroed, it is empty; see timetable.h for the secrets. */
 struct scheduler_state {
-    struct timetable waiting, letters;
+    struct timetable waiting, letters, done;
     struct scheduler_position position;
     char *owner, *target; /* NULL: none */
+    struct kbytes ends;   /* owned; empty: none */
+    int64_t ends_ms;      /* when those were written, since 1970 */
 
     int64_t foreign_records; /* that no scheduler has written */
     bool has_foreign_position;
@@ -62,13 +59,18 @@ struct producer_record scheduler_record_without(const struct producer_record *re
 void scheduler_record_add_header(struct producer_record *record, const char *name, const char *value);
 /* No less than a batch takes that has only this record. */
 int64_t scheduler_record_bytes(const struct record *record);
-struct scheduler_fingerprint scheduler_record_fingerprint(const struct record *record);
 
 struct kbytes scheduler_state_id_key(struct kstr id, struct arena *arena);
 /* prefix: "n:", "again:", or one of those behind SCHEDULER_LETTER_KEY. */
 #define SCHEDULER_LETTER_KEY "letter:"
 struct kbytes scheduler_state_number_key(const char *prefix, int64_t number, struct arena *arena);
 bool scheduler_state_is_letter_key(struct kbytes key);
+
+/* A header of each delivery, which stays the same on a repeat. It takes at most so many bytes. */
+#define SCHEDULER_ID_HEADER "ottla.delivery.id"
+enum { SCHEDULER_ID_BYTES = 96 };
+/* The key that says that this delivery is done. Null: it has no id. */
+struct kbytes scheduler_state_done_key(const struct producer_record *delivery, struct arena *arena);
 
 /* The record of the state topic for a record that waits. It is at most this much larger, beside its key. */
 enum { SCHEDULER_WRAP_BYTES = 64 };
@@ -80,7 +82,8 @@ bool scheduler_state_unwrap(const struct producer_record *stored, int64_t *due_m
 
 struct producer_record scheduler_state_position(const struct scheduler_position *position,
                                                 struct arena *arena);
-bool scheduler_state_is_position(const struct record *record);
-struct producer_record scheduler_state_owner(const char *owner, const char *target, struct arena *arena);
+bool scheduler_position_equal(const struct scheduler_position *a, const struct scheduler_position *b);
+struct producer_record scheduler_state_owner(const char *owner, const char *target, struct kbytes ends,
+                                             struct arena *arena);
 
 #endif

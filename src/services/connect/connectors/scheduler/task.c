@@ -45,7 +45,7 @@ static void publish_figures(const struct task *task) {
     const struct scheduler_state *state = &scheduler->state;
     int64_t next_ms = timetable_next_ms(&state->waiting);
     int64_t end = task->input_end > scheduler->input_watermark ? task->input_end : scheduler->input_watermark;
-    int64_t lag = end - state->position.offset;
+    int64_t lag = end - state->position.read.offset;
 
     scheduler->task->waiting = state->waiting.n;
     scheduler->task->next_at_ms = state->waiting.n ? scheduler_turns_owed_ms(&task->turns, next_ms) : -1;
@@ -149,10 +149,9 @@ static int isolate_refused(const struct task *task, const struct timetable_entry
     return n;
 }
 
-static void note_first_refused(struct task *task, const struct scheduler_round *round,
-                               const struct timetable_entry *due) {
+static void note_first_refused(struct task *task, const struct scheduler_round *round) {
     for (int i = round->deliveries.n - 1; i >= 0; i--)
-        if (round->deliveries.at[i].error) task->refused_offset = due[i].offset;
+        if (round->deliveries.at[i].error) task->refused_offset = round->sources.at[i];
 }
 
 static int deliver_due(struct task *task, int64_t now_ms, int64_t until_ms) {
@@ -174,7 +173,7 @@ static int deliver_due(struct task *task, int64_t now_ms, int64_t until_ms) {
         scheduler_round_spread(&round, (int32_t)(clock_entropy() % (uint32_t)partitions_n), partitions_n);
         err = scheduler_transaction_commit(scheduler, &round, &target);
     }
-    if (err && round.letters.n) note_first_refused(task, &round, due);
+    if (err && round.letters.n) note_first_refused(task, &round);
     scheduler_round_free(&round);
     return err;
 }
@@ -243,13 +242,15 @@ static int take_step(struct task *task) {
     if (scheduler->checked_epoch != scheduler->leaders[SCHEDULER_INPUT].epoch ||
         uuid_is_zero(&state->position.topic_id)) {
         scheduler_turns_forget_input(&task->turns);
+        task->must_check_ids = true;
         return scheduler_input_check(scheduler);
     }
 
     if (task->must_check_ids) {
-        task->must_check_ids = false;
         err = scheduler_recovery_settle_replaced(scheduler);
+        if (!err && !scheduler->owes_marker) err = scheduler_recovery_note_ends(scheduler);
         if (err || scheduler->owes_marker) return err;
+        task->must_check_ids = false;
     }
 
     bool are_letters_due =
@@ -258,7 +259,7 @@ static int take_step(struct task *task) {
     if (task->has_tried_letters) return try_letters(task);
 
     sight.input_end = task->input_end;
-    sight.input_position = state->position.offset;
+    sight.input_position = state->position.read.offset;
     sight.next_ms = timetable_next_ms(&state->waiting);
     struct scheduler_turn turn = scheduler_turns_next(&task->turns, &sight);
     if (are_letters_due) turn.wait_ms = 0;
@@ -363,6 +364,7 @@ static int scheduler_run(struct direct_task *direct, const struct connect_config
         .scheduler = {direct, direct->task, direct->admin, error, scheduler_settings_read(config, &names),
                       .state.waiting.secret = {{clock_entropy(), clock_entropy()}},
                       .state.letters.secret = {{clock_entropy(), clock_entropy()}},
+                      .state.done.secret = {{clock_entropy(), clock_entropy()}},
                       .limits.letter_bytes = INT32_MAX, .checked_epoch = EPOCH_UNCHECKED},
         .owner = text_format(&names, "%016" PRIx64 " %s", direct->task->identity, direct->task->connector),
         .is_failing = !uuid_is_zero(direct->memo),

@@ -140,8 +140,10 @@ int scheduler_transaction_commit(struct scheduler *scheduler, struct scheduler_r
 }
 
 int scheduler_transaction_claim(struct scheduler *scheduler, const char *owner) {
-    struct producer_record record =
-        scheduler_state_owner(owner, scheduler->settings.topics[SCHEDULER_TARGET], &scheduler->admin->arena);
+    const char *target = scheduler->settings.topics[SCHEDULER_TARGET];
+    struct kbytes ends =
+        kstr_is(kstr_of(scheduler->state.target), target) ? scheduler->state.ends : KBYTES_NULL;
+    struct producer_record record = scheduler_state_owner(owner, target, ends, &scheduler->admin->arena);
     record.timestamp = clock_wall_ms();
 
     int16_t code = producer_begin(scheduler->direct->producer);
