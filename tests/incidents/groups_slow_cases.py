@@ -352,6 +352,23 @@ def begin_transaction(c: wire.Connection, name: str) -> None:
     wait_for(lambda: wire.errors_in(c.call("Produce", 12, acks=-1, timeoutMs=20000, transactionalId=name, topicData=data)) <= {0}, "records")
 
 
+@incident("TransactionHanging")
+def a_transaction_that_no_coordinator_knows() -> None:
+    with Scene(settings={"transaction.partition.verification.enable": "false"}) as scene, wire.Connection(scene.bootstrap) as c:
+        create(c, "t", 1)
+        fill(c, "t", 1)
+        records = batch([b"a", b"b"], attributes=0x10, baseSequence=0, producerId=77, producerEpoch=0)
+        data = [{"name": "t", "partitionData": [{"index": 0, "records": records}]}]
+        equal(wire.errors_in(c.call("Produce", 9, acks=-1, timeoutMs=20000, transactionalId="forgotten", topicData=data)), {0}, "the write")
+        scene.ottla("produce", "t", stdin=b"behind\n")
+
+        finding = scene.all_name("TransactionHanging", ("topic", "t"), topic="t")
+        equal(finding["command"], "ottla txn abort t --partition 0 --start-offset 1", "the command")
+        scene.follow(finding)
+        equal(scene.shell("ottla consume t -e --isolation read_committed"), "x\nbehind\n", "the committed records")
+        scene.all_clear()
+
+
 @incident("TransactionOpen")
 def records_behind_an_open_transaction() -> None:
     with scene_with_topic() as (scene, c):

@@ -33,7 +33,7 @@ rule_check check_directory_failed, check_disk_hanging, check_disk_full, check_di
 rule_check check_behind, check_lag_growing, check_stuck;
 rule_check check_dropped_records, check_blocked_letters;
 rule_check check_gone, check_lost_records, check_ahead, check_offsets_changed, check_instance_conflict,
-    check_crashing, check_churn, check_open_transaction;
+    check_crashing, check_churn, check_open_transaction, check_hanging_transaction;
 /* in checks_connectors.c: */
 rule_check check_connector_failed, check_connector_waiting, check_connector_skipping, check_scheduler_late;
 rule_check check_table_misfits;

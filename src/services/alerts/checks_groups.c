@@ -340,6 +340,25 @@ void check_offsets_changed(struct look *l) {
     }
 }
 
+void check_hanging_transaction(struct look *l) {
+    l->is_blind = !l->survey->has_all_transactions || l->survey->may_have_more_hanging;
+    for (int i = 0; i < l->survey->hanging_n; i++) {
+        const struct seen_hanging *t = &l->survey->hanging[i];
+        look_found(
+            l, &(struct subject){.labels[LABEL_TOPIC] = t->topic},
+            look_text(l, "a transaction hangs in partition %d of %s", t->partition, t->topic),
+            look_text(
+                l,
+                "no coordinator knows the transaction of producer %lld, as after a power cut, so consumers "
+                "with "
+                "read_committed get nothing from offset %lld on. Aborting it discards its records here, "
+                "although it may have been committed in other partitions",
+                (long long)t->producer_id, (long long)t->offset),
+            look_text(l, "ottla txn abort %s --partition %d --start-offset %lld", look_word(l, t->topic),
+                      t->partition, (long long)t->offset));
+    }
+}
+
 void check_open_transaction(struct look *l) {
     l->is_blind = !l->survey->has_all_transactions;
     for (int i = 0; i < l->survey->transactions_n; i++) {

@@ -5,7 +5,7 @@
 
 #include "services/alerts/alert.h"
 
-enum { RULES = 98, SETTING_TEXT = 24 };
+enum { RULES = 99, SETTING_TEXT = 24 };
 
 enum rule_source { FROM_PROBE, FROM_SURVEY, FROM_CONNECTORS };
 

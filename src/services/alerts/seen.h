@@ -261,6 +261,13 @@ struct seen_transaction {
     const char *id; /* NULL if others than the asking user will read it, because it has ACLs of its own */
 };
 
+/* A transaction that is open in a partition although no coordinator knows it, so that it will never end. */
+struct seen_hanging {
+    const char *topic;
+    int32_t partition;
+    int64_t producer_id, offset;
+};
+
 /* The last time that a broker has kept a client's invalid records out of a partition. */
 struct seen_invalid {
     const char *topic, *client;
@@ -410,6 +417,9 @@ struct survey {
     struct seen_transaction *transactions;
     int churns_n, transactions_n;
     bool has_all_transactions;
+    struct seen_hanging *hanging; /* at most one of each topic */
+    int hanging_n;
+    bool may_have_more_hanging;
     struct seen_missing_topic missing_topics[MISSING_TOPICS_MAX];
     int missing_topics_n;
     struct seen_lost_state lost_states[LOST_STATES_MAX];

@@ -1,11 +1,15 @@
-/* The transactions that stay open, as their coordinators know them. While none does, that takes one request
- * to each broker. */
+/* The transactions that stay open, as their coordinators know them, and those that only a partition knows.
+ * While there are none, that takes two requests to each broker. */
 #include "api/describe_transactions.h"
 #include "api/list_transactions.h"
 #include "base/io/clock.h"
+#include "client/diagnosis/transaction_survey.h"
 #include "services/alerts/survey.h"
 
-enum { SHORTEST_MS = 1000 }; /* most transactions are over by then */
+enum {
+    SHORTEST_MS = 1000, /* most transactions are over by then */
+    SUSPECTS_MAX = 20,  /* each takes a few requests */
+};
 
 typedef VEC(struct seen_transaction) transaction_list;
 
@@ -18,8 +22,74 @@ static void keep_oldest(transaction_list *all, struct seen_transaction found) {
     vec_push(all, found);
 }
 
+/* Those that the partitions know, and that have not just been written to. Apache Kafka lists none. */
+static struct txn_finding ask_partitions(const struct surveyor *s, struct admin *a, struct survey *out) {
+    struct describe_producers_request request = {.lists_open_transactions = true};
+    struct txn_finding open = {0};
+    int64_t now = clock_wall_ms();
+
+    for (int i = 0; i < out->brokers_n; i++) {
+        struct describe_producers_response r = {0};
+        int32_t node = out->brokers[i].id;
+        if (!out->brokers[i].up) continue;
+        if (!survey_ask(s, a, node, API_DESCRIBE_PRODUCERS, 0, &request, &r)) {
+            out->may_have_more_hanging = true;
+            continue;
+        }
+
+        for (const typeof(*r.topics) *t = r.topics; t && t < r.topics + r.topics_n; t++) {
+            for (int32_t k = 0; t->partitions_n == 1 && k < t->partitions->active_producers_n; k++) {
+                struct txn_found found = {t->name, t->partitions->partition_index, node,
+                                          t->partitions->active_producers[k]};
+                bool is_recent =
+                    found.p.last_timestamp > now - SHORTEST_MS && found.p.last_timestamp < now + SHORTEST_MS;
+                if (!is_recent) txn_finding_add(a, &open, &found);
+            }
+        }
+    }
+    return open;
+}
+
+static void drop_known(struct txn_finding *suspects,
+                       const struct describe_transactions_response_transaction_state *t) {
+    for (int32_t i = suspects->n - 1; i >= 0; i--)
+        if (txn_writes_to(t, &suspects->v[i])) suspects->v[i] = suspects->v[--suspects->n];
+}
+
+static bool is_listed(const struct txn_finding *list, const struct txn_found *x) {
+    for (const struct txn_found *y = list->v; y && y < list->v + list->n; y++)
+        if (y->p.current_txn_start_offset == x->p.current_txn_start_offset && y->partition == x->partition &&
+            kstr_equal(y->topic, x->topic))
+            return true;
+    return false;
+}
+
+/* One hangs if it was open both before and after all coordinators have denied it. */
+static void find_hanging(const struct surveyor *s, struct admin *a, struct txn_finding *suspects,
+                         struct survey *out) {
+    const char *doubt;
+    typeof(a->fail) fail = a->fail;
+    if (suspects->n > SUSPECTS_MAX) suspects->n = SUSPECTS_MAX;
+    a->fail = admin_ignore_failure;
+    bool is_proven = !txn_survey_keep_hanging(a, suspects, &doubt) && !doubt;
+    a->fail = fail;
+    out->may_have_more_hanging |= !is_proven;
+    if (!is_proven || !suspects->n) return;
+
+    struct txn_finding still = ask_partitions(s, a, out);
+    out->hanging = arena_calloc(&a->arena, (size_t)suspects->n, sizeof *out->hanging);
+    for (const struct txn_found *x = suspects->v; out->hanging && x < suspects->v + suspects->n; x++) {
+        bool is_new = true;
+        for (int i = 0; i < out->hanging_n; i++) is_new &= !kstr_is(x->topic, out->hanging[i].topic);
+        if (is_new && is_listed(&still, x))
+            out->hanging[out->hanging_n++] = (struct seen_hanging){
+                admin_cstr(a, x->topic), x->partition, x->p.producer_id, x->p.current_txn_start_offset};
+    }
+}
+
 /* False: the broker has not told them. */
-static bool ask_broker(const struct surveyor *s, struct admin *a, int32_t node, transaction_list *all) {
+static bool ask_broker(const struct surveyor *s, struct admin *a, int32_t node, transaction_list *all,
+                       struct txn_finding *suspects) {
     struct kstr ongoing = KSTR("Ongoing");
     struct list_transactions_request list;
     struct list_transactions_response listed;
@@ -43,6 +113,7 @@ static bool ask_broker(const struct surveyor *s, struct admin *a, int32_t node, 
     for (int32_t i = 0; i < r.transaction_states_n; i++) {
         const struct describe_transactions_response_transaction_state *t = &r.transaction_states[i];
         if (t->error_code || t->transaction_start_time_ms < 0) continue;
+        drop_known(suspects, t);
 
         for (int32_t k = 0; k < t->topics_n; k++) {
             const struct topic_past *topic =
@@ -66,9 +137,11 @@ void survey_transactions(const struct surveyor *s, struct admin *a, struct surve
         if (!strcmp(out->topics[i].name, "__transaction_state") && out->topics[i].written < 0)
             out->has_all_transactions = false;
 
+    struct txn_finding suspects = ask_partitions(s, a, out);
     for (int i = 0; i < out->brokers_n; i++)
-        if (out->brokers[i].up && !ask_broker(s, a, out->brokers[i].id, &all))
+        if (out->brokers[i].up && !ask_broker(s, a, out->brokers[i].id, &all, &suspects))
             out->has_all_transactions = false;
+    if (out->has_all_transactions) find_hanging(s, a, &suspects, out);
 
     if (all.n) out->transactions = arena_memdup(&a->arena, all.at, (size_t)all.n * sizeof *all.at);
     if (out->transactions) out->transactions_n = all.n;

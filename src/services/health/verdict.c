@@ -77,6 +77,7 @@ static const struct {
     {"ConnectorWaiting", "Group", TIE_SINK},
     {"ConnectorStalled", "Group", TIE_SINK},
     {"TransactionOpen", "Group", TIE_TRANSACTION},
+    {"TransactionHanging", "Group", TIE_TRANSACTION},
     {"GroupInstanceConflict", "GroupCrashing", TIE_GROUP},
     {"GroupInstanceConflict", "GroupRebalancing", TIE_GROUP},
     {"GroupCrashing", "GroupRebalancing", TIE_GROUP},
