@@ -19,6 +19,7 @@ from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
 from lib.grants import previous_release
 from lib.links import Cluster
+from lib.mirrors import Side, follows_again
 from lib.nodes import BOTH
 
 VERSIONS = (1, 2)
@@ -375,7 +376,7 @@ def open_transactions(cluster, node):
 def check_reversal(source, target):
     command(target, "link", "reverse", "dr", "--yes")
     end = target.produce("out", [(b"last", b"x", ())], 1) + 1
-    source.await_state("out", "following")
+    follows_again(Side(source.bootstrap), "out")
     source.await_end("out", end, 1)
     check(b"stranded" not in source.batches("out", 1), "the old source keeps a record that the new one lacks")
 
