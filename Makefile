@@ -29,7 +29,8 @@
 #   make sweep               generated cases for MINUTES (10): SWEEP=damage (damaged files, power cuts and long absences, the default)
 #                            or SWEEP=rights (users with the usual grants come in by every way) or SWEEP=copies (backups, links and
 #                            tiering of random histories) or SWEEP=values, postgres or logs (data through SQL, connectors and
-#                            the log agent) or SWEEP=health (health says whether clients suffer): tests/sweeps
+#                            the log agent) or SWEEP=health (health says whether clients suffer) or SWEEP=readers (a log is cut under
+#                            every kind of reader): tests/sweeps
 #   make soak                one node under everything at once for MINUTES (30), and what must hold then
 #   make fuzz                fuzz each target for SECONDS=60; TARGETS="tests/fuzz/fuzz_messages.c": only these
 #   make reference           write the generated pages of docs/reference again: settings, metrics, commands, routes, alert rules
@@ -182,7 +183,7 @@ ifneq ($(filter all nodes,$(WORLD)),)
 	@$(B)/ottla sim --seed $(SEED) --seeds $(NODES_SEEDS) -j $$(nproc) $(if $(filter 1,$(SEEDS)),--trace,--quiet)
 endif
 
-sweep: program $(if $(filter rights copies values health,$(SWEEP)),sql)
+sweep: program $(if $(filter rights copies values health readers,$(SWEEP)),sql)
 	@OTTLA=$(abspath $(B))/ottla tests/sweeps/run $(or $(SWEEP),damage) --minutes $(or $(MINUTES),10)
 
 soak: build

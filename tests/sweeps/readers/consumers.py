@@ -63,7 +63,8 @@ class RestConsumer(Polled):
     def limit(self, symptom):
         made = self.world.dice.made
         is_blind = made.get("positions") == "kept" and made["mode"] == "stopped"
-        return "a user's commit has only the epoch, which a restored controller uses again" if is_blind and symptom == "skips records" else None
+        is_skip = symptom in ("skips records", "makes no progress")  # the second, if the log has no later record
+        return "a user's commit has only the epoch, which a restored controller uses again" if is_blind and is_skip else None
 
     def poll(self):
         if not self.session:
