@@ -35,6 +35,11 @@ def they_repeat_nothing_after_harmless_events():
     play("share_group,consume,consume_group", "story=harmless mode=running event=elections next-event=compaction")
 
 
+@case(seconds=400, needs=())
+def a_log_that_retention_has_emptied_keeps_its_tag():
+    play("file,rest_consumer,mirror,share_group,consume", "story=harmless mode=running event=retention next-event=retention")
+
+
 class Group:
     """Of a node whose topic t has the values 0 to 9."""
 

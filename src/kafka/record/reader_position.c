@@ -36,10 +36,11 @@ struct epoch_start reader_position_last_epoch(const struct reader_position *posi
 
 void reader_position_enter(struct reader_position *position, struct epoch_start at) {
     struct epoch_start last = reader_position_last_epoch(position);
-    if (at.epoch == last.epoch) return;
+    if (at.epoch == last.epoch && !tags_contradict(at.tag, last.tag)) return;
 
-    /* Epochs go back after a seek, or in batches of an older format, which have none. */
-    if (at.epoch < last.epoch || at.offset <= last.offset) position->epochs_n = 0;
+    /* Epochs go back after a seek, or in batches of an older format, which have none. At the log start, the
+     * same epoch may go on with another tag: the records that had the earlier one are gone. */
+    if (at.epoch <= last.epoch || at.offset <= last.offset) position->epochs_n = 0;
     if (at.epoch < 0) return;
 
     if (position->epochs_n == POSITION_EPOCHS)
@@ -101,8 +102,8 @@ static struct position_check compare_without_common_epoch(const struct epoch_sta
     int64_t lower_end = lower < 0 ? history->start : log_history_end_at(history, lower);
     if (lower_end < history->start) lower_end = history->start;
 
-    /* With only an epoch to go by, this is Kafka's rule (KIP-320). A position with tags has as many epochs as it
-     * can hold, so the logs have parted before anything that it remembers. */
+    /* With only an epoch to go by, this is Kafka's rule (KIP-320). A position with tags has as many epochs as
+     * it can hold, so the logs have parted before anything that it remembers. */
     if (oldest->tag == NO_TAG && lower_end <= oldest->offset) return fork_at(lower_end, history, false);
     return (struct position_check){POSITION_UNKNOWN, lower_end < oldest->offset ? lower_end : oldest->offset};
 }

@@ -493,8 +493,11 @@ static int save_new_epoch(struct log *l) { return l->open->epochs.saved ? 0 : ch
 
 /* ---- append as leader ---- */
 
-/* For an epoch's first batch. The randomness is the kernel's, so a restored disk does not repeat it. */
+/* For an epoch's first batch, or its first since all records were deleted. The randomness is the kernel's, so
+ * a restored disk does not repeat it. */
 static void draw_tag(struct epochs *epochs) {
+    if (epochs->at[epochs->n - 1].tag != NO_TAG) return;
+
     uint64_t tag = clock_entropy();
     epochs_tag_latest(epochs, tag == NO_TAG ? 1 : tag);
 }
@@ -741,8 +744,9 @@ static int check_replicated_batch(const struct log_append_args *args, const uint
     return 0;
 }
 
-/* An epoch that has begun without a tag gets none: nothing proves that its earlier records are the other log's.
- * One with another tag can go on only if the other log no longer has those records, which are then due here, too. */
+/* An epoch that has begun without a tag gets none: nothing proves that its earlier records are the other
+ * log's. One with another tag can go on only if the other log no longer has those records, which are then due
+ * here, too. */
 static void adopt_tag(struct epochs *epochs, const struct log_history *history, bool begins) {
     const struct epoch_start *latest = &epochs->at[epochs->n - 1];
     uint64_t tag = log_history_tag_of(history, latest->epoch);
