@@ -10,7 +10,6 @@ from lib import lake
 from lib.broker import ottla_binary
 from lib.postgres import postgres
 from sweeps.copies.sites import Stuck, pauses
-from sweeps.damage.sweep import find_older_program
 from sweeps.readers import stories
 from sweeps.readers.consumers import Consume, ConsumeGroup, RestConsumer, ShareGroup
 from sweeps.readers.copiers import Backup, Mirror, Tier
@@ -156,7 +155,7 @@ def run_case(postgres_port, trial):
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     by_name = {story.__name__.replace("_", "-"): story for story in stories.STORIES}
     name = trial.dice.take_turns("story", list(by_name))
-    older = find_older_program()
+    older = os.environ.get("OLDER_OTTLA")
     with contextlib.ExitStack() as stack:
         world = World(trial, stack, postgres_port, older if older and trial.dice.chance("upgraded", 3) else ottla_binary())
         try:
