@@ -1,4 +1,4 @@
-"""Readers that apply deletes, and that are away while compaction removes a tombstone."""
+"""Readers whose logs lose records on purpose: by compaction, which may remove a tombstone while they are away, or by deletion."""
 
 import time
 
@@ -43,7 +43,8 @@ def stop(node, name):
 def check_sinks(retention_ms):
     with HttpMock(lambda _: response(204)) as mock, ConnectNode({**CLEANER, "ottla.connect.allowed.hosts": f"127.0.0.1:{mock.port}"}) as node:
         cluster = create(node, retention_ms)
-        http = {"connector.class": "io.confluent.connect.http.HttpSinkConnector", "topics": "t", "http.api.url": f"http://127.0.0.1:{mock.port}/", **STRINGS}
+        http = {"connector.class": "io.confluent.connect.http.HttpSinkConnector", "topics": "t", **STRINGS,
+                "http.api.url": f"http://127.0.0.1:{mock.port}/"}  # fmt: skip
         sinks = {"deletes": {**http, "behavior.on.null.values": "delete"}, "appends": http, "lake": lake.sink(node, "t", UPSERTS)}
         for name, config in sinks.items():
             node.create(name, config)
@@ -91,7 +92,8 @@ def a_query_that_may_have_missed_one_fails():
 
         with pgwire.Connection(port) as sql:
             def wait_query(name, condition):
-                wait_for(lambda: sql.rows(f"select name from ottla.queries where name = '{name}' and {condition}"), f"{name}: {condition}", PATIENCE, 0.2)
+                query = f"select name from ottla.queries where name = '{name}' and {condition}"
+                wait_for(lambda: sql.rows(query), query, PATIENCE, 0.2)
 
             for name, columns in (("keyed", "_key, n"), ("plain", "n")):
                 sql.rows(f"create continuous query {name} with (start = 'earliest') as insert into {name} select {columns} from t")
@@ -109,6 +111,23 @@ def a_query_that_may_have_missed_one_fails():
             wait_query("keyed", f"state = 'failed' and error like '%{CAUSE}%'")
             wait_query("plain", "records_in > 2")
             equal(len(node.records("keyed")), 2, "the rows of the failed query")
+
+
+@case(seconds=300, needs=())
+def a_log_that_was_emptied_is_not_cut():
+    """All records go, as by retention on a quiet topic, and the same leader takes new ones."""
+    with HttpMock(lambda _: response(204)) as mock, ConnectNode({"ottla.connect.allowed.hosts": f"127.0.0.1:{mock.port}"}) as node:
+        cluster = Cluster(node.bootstrap)
+        cluster.create("t")
+        node.create("out", {"connector.class": "HttpSink", "topics": "t", "http.api.url": f"http://127.0.0.1:{mock.port}/", **STRINGS})
+        for number in range(6):
+            cluster.produce("t", str(number).encode(), now=now_ms())
+            wait_committed(node, "out", number + 1)
+            if number % 3 == 0:
+                cluster.delete_records("t", number + 1)
+
+        equal([request.body for request in mock.requests], [f'"{number}"'.encode() for number in range(6)], "the requests")
+        equal(node.status("out")["tasks"][0].get("trace"), None, "the trace")
 
 
 if __name__ == "__main__":

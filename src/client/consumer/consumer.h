@@ -52,7 +52,7 @@ void consumer_set_idle(struct consumer *c, bool is_idle);
  *   KERR_REBALANCE_IN_PROGRESS  The assignment has changed, so another member may be given the records of
  *                               earlier polls that are not committed. The next poll goes on.
  *   KERR_OFFSET_OUT_OF_RANGE    Records have been deleted before they were read, or the log was cut at an
- *                               unknown offset and there is no poll->may_go_back. The position stays: seek. */
+ *                               unknown offset and there is no poll->may_go_back. The position stays. */
 int16_t consumer_poll(struct consumer *c, struct fetcher_poll *poll, struct waiting *waiting, int timeout_ms);
 
 #endif

@@ -189,6 +189,7 @@ static int16_t check_position(struct fetcher_poll *poll, struct position *at,
     struct position_check check;
     int16_t code = divergence_check(poll->admin, &leader, &at->read, data, &check);
     *may_read = !code && check.verdict == POSITION_SAME && at->read.is_checked;
+    if (*may_read && !poll->may_go_back) at->is_recreated = false; /* nobody else is waiting for it */
     if (code || check.verdict == POSITION_SAME) return code;
 
     /* Records that the client has yet to get come first. The next poll finds the cut again. */

@@ -34,7 +34,8 @@ struct fetcher_poll {
     int64_t reset;                 /* as for positions_resolve */
     bool read_committed;
     bool reports_out_of_range; /* as an error; otherwise such a position goes to `reset` */
-    /* Gets each record in order; the last epoch of at->read is the record's. false: the poll has no room for it, and is full. */
+    /* Gets each record in order; the last epoch of at->read is the record's. false: the poll has no room for
+     * it, and is full. */
     bool (*add_record)(struct fetcher_poll *poll, const struct position *at, const struct record *record);
     /* A damaged batch, which begins at `offset`, has been passed up to and including `last_offset`. */
     void (*add_damage)(struct fetcher_poll *poll, const struct position *at, int64_t offset,
@@ -42,13 +43,13 @@ struct fetcher_poll {
     /* The same for records that the cluster has given up (kafka/record/hole.h). May be NULL. */
     void (*add_hole)(struct fetcher_poll *poll, const struct position *at, int64_t offset,
                      int64_t last_offset);
-    /* The log no longer has what was read up to at->offset. true: continue at check->offset. false: the position
-     * stays, and the poll is full. NULL: continue at a fork with a warning in the log; in other cases the position
-     * is out of range. */
+    /* The log no longer has what was read up to at->offset. true: continue at check->offset. false: the
+     * position stays, and the poll is full. NULL: continue at a fork with a warning in the log; in other
+     * cases the position is out of range. */
     bool (*may_go_back)(struct fetcher_poll *poll, const struct position *at,
                         const struct position_check *check);
-    /* NULL, unless the reader applies deletes. Some may be missing at at->taken (client/fetch/tombstones.h). The
-     * position stays, and the poll is full. */
+    /* NULL, unless the reader applies deletes. Some may be missing at at->taken (client/fetch/tombstones.h).
+     * The position stays, and the poll is full. */
     void (*missed_tombstones)(struct fetcher_poll *poll, const struct position *at);
     /* the result; zero at first */
     bool is_full;

@@ -154,7 +154,8 @@ int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, st
     return code;
 }
 
-/* The last word of the text, if it begins with the key: *text loses it, and the result is what follows the key. */
+/* The last word of the text, if it begins with the key: *text loses it, and the result is what follows the
+ * key. */
 static struct kstr take_last_word(struct kstr *text, const char *key) {
     int32_t from = text->len > 0 ? text->len : 0, key_len = (int32_t)strlen(key);
     while (from > 0 && text->s[from - 1] != ' ') from--;

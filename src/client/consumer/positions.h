@@ -23,8 +23,8 @@ struct position {
     int32_t leader_epoch;
     struct uuid topic_id;
     bool is_recreated; /* the id has changed, so `offset` is of a deleted topic; the owner clears it */
-    /* What has been read up to `taken`. In a list of a request: up to `committed`, or to the `offset` that is to be
-     * committed; all zeros if nothing is known of that. */
+    /* What has been read up to `taken`. In a list of a request: up to `committed`, or to the `offset` that is
+     * to be committed; all zeros if nothing is known of that. */
     struct reader_position read;
     struct tombstone_watch watch; /* only for a poll with missed_tombstones */
 };
@@ -47,8 +47,8 @@ struct positions {
 struct committer {
     const char *group, *member; /* member "": none */
     int32_t generation;         /* -1: none */
-    /* The group is ottla's own, so the time of `watch` and all of `read` go into the metadata, after what the list
-     * has there. A user's group gets only the leader epoch. */
+    /* The group is ottla's own, so the time of `watch` and all of `read` go into the metadata, after what the
+     * list has there. A user's group gets only the leader epoch. */
     bool stores_positions;
 };
 

@@ -47,14 +47,6 @@ static int16_t ask_epoch_end(struct admin *admin, const struct leader *leader, i
     return response.topics->partitions->error_code;
 }
 
-int16_t divergence_ask_epoch_end(struct admin *admin, const struct leader *leader, int32_t epoch,
-                                 int64_t *end) {
-    struct epoch_end found = {-1, -1};
-    int16_t code = ask_epoch_end(admin, leader, epoch, &found);
-    *end = found.offset;
-    return code;
-}
-
 static int16_t ask_offset(struct admin *admin, const struct leader *leader, int64_t which, int64_t *offset) {
     struct offset_at asked = {leader->topic, leader->partition, leader->node, which};
     offsets_try_within(admin, &asked, 1, false, admin->timeout_ms);
@@ -62,7 +54,8 @@ static int16_t ask_offset(struct admin *admin, const struct leader *leader, int6
     return asked.error;
 }
 
-/* Makes as much of a history as the position needs: the ends of its epochs, and one epoch for all that follows. */
+/* Makes as much of a history as the position needs: the ends of its epochs, and one epoch for all that
+ * follows. */
 static int16_t ask_history(struct admin *admin, const struct leader *leader,
                            const struct reader_position *position, struct log_history *history) {
     int64_t start;
@@ -139,8 +132,8 @@ static int16_t probe_log(struct admin *admin, const struct leader *leader, int64
     return fetch.high_watermark <= offset ? KERR_OFFSET_NOT_AVAILABLE : 0;
 }
 
-/* A replica that has copied a compacted log lets each epoch begin where the gap before it does, and lacks those
- * without records (R-225). So a fork is none if nothing is left between it and the position. */
+/* A replica that has copied a compacted log lets each epoch begin where the gap before it does, and lacks
+ * those without records (R-225). So a fork is none if nothing is left between it and the position. */
 static int16_t excuse_gap(struct admin *admin, const struct leader *leader,
                           const struct reader_position *position, struct position_check *check) {
     struct probe probe;

@@ -1,8 +1,10 @@
-/* Asks a partition's leader whether its log still has what a reader has read (kafka/record/reader_position.h).
+/* Asks a partition's leader whether its log still has what a reader has read
+ * (kafka/record/reader_position.h).
  *
- * The question travels in the reader's own fetches, so no record is ever taken from a log that was not checked.
- * Each names the position's last epoch and its tag. The first one also asks for the whole history, and so does
- * the one after a refusal. Apache Kafka knows no history, and is asked where the epochs end (KIP-320).
+ * The question travels in the reader's own fetches, so no record is ever taken from a log that was not
+ * checked. Each names the position's last epoch and its tag. The first one also asks for the whole history,
+ * and so does the one after a refusal. Apache Kafka knows no history, and is asked where the epochs end
+ * (KIP-320).
  *
  * admin_fetch and the consumer do this for their callers. The thread that owns the admin. */
 #ifndef OTTLA_CLIENT_FETCH_DIVERGENCE_H
@@ -15,10 +17,10 @@
 /* Makes this a fetch at the position. Its version must be 12 or higher. */
 void divergence_aim(struct fetch_request_fetch_partition *request, const struct reader_position *position);
 
-/* Judges the answer to such a fetch, before its records are read. It blocks, and uses the admin's arena, only if
- * the answer does not prove that the log is the same. Any other verdict comes from a confirmed leader.
+/* Judges the answer to such a fetch, before its records are read. It blocks, and uses the admin's arena, only
+ * if the answer does not prove that the log is the same. Any other verdict comes from a confirmed leader.
  *
- *   0, POSITION_SAME             read the records. If there are none, and the position is not checked, fetch again
+ *   0, POSITION_SAME             read the records. If the position is not checked yet, fetch again
  *   0, another verdict           the position is unchanged, and the records are not for this reader
  *   KERR_OFFSET_OUT_OF_RANGE     the position lies below the log start
  *   another code                 the answer's own, or that of a further question */
@@ -33,11 +35,5 @@ enum { DIVERGENCE_TEXT_MAX = 640 };
  * partition and the offsets. read_to: the position's offset. Returns the text. */
 const char *divergence_describe(char text[DIVERGENCE_TEXT_MAX], struct kstr topic, int32_t partition,
                                 int64_t read_to, const struct position_check *check);
-
-/* Asks where the first leader epoch above this one begins, or else where the log ends (KIP-320). *end: -1 if
- * the leader does not know. One attempt, which blocks and uses the admin's arena. 0 or Kafka's error code. */
-int16_t divergence_ask_epoch_end(struct admin *admin, const struct leader *leader, int32_t epoch,
-                                 int64_t *end);
-#define divergence_checksum reader_position_checksum
 
 #endif

@@ -182,6 +182,7 @@ static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
                    : p            ? p->error_code
                                   : KERR_UNKNOWN_SERVER_ERROR;
     f->throttled = !err && r.throttle_time_ms > 0;
+    if (f->throttled && !r.error_code && !p) code = KERR_THROTTLING_QUOTA_EXCEEDED;
     if (f->position && p && !r.error_code) code = check_position(a, f, p);
     if (!code) {
         f->received = p->records.len > 0 ? p->records.len : 0;
@@ -198,7 +199,8 @@ static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
     return code;
 }
 
-/* A refused position is fetched again with the whole history, and once more if the log turns out to be the same. */
+/* A refused position is fetched again with the whole history, and once more if the log turns out to be the
+ * same. */
 static int16_t fetch_checked(struct admin *a, struct admin_fetch *f, int wait_ms) {
     ASSERT(!f->position || f->position->offset == f->from);
     f->check = (struct position_check){POSITION_SAME, f->from};

@@ -51,8 +51,8 @@ struct admin_fetch {
  * KERR_REQUEST_TIMED_OUT. */
 int16_t admin_fetch(struct admin *a, struct admin_fetch *f);
 /* For callers that fetch by themselves: reads a partition's answer, and sets `next` and the damage. `each`
- * may lower `to`; `next` may then lie beyond it. With a position, call divergence_check first. While `each` runs,
- * the position's last epoch is the record's. */
+ * may lower `to`; `next` may then lie beyond it. With a position, call divergence_check first. While `each`
+ * runs, the position's last epoch is the record's. */
 struct fetch_response_partition_data;
 void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partition_data *p);
 

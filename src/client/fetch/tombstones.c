@@ -14,8 +14,12 @@ enum {
 void tombstone_watch_touch(struct tombstone_watch *watch, int64_t next, int64_t start, int64_t end,
                            int64_t now_ms) {
     /* Before its first record, a reader has nothing that a tombstone would delete. */
-    if (next <= start || next >= end || !watch->behind_ms) watch->behind_ms = now_ms;
-    if (next <= start || next >= watch->suspect_end) watch->suspect_end = watch->away_ms = 0;
+    if (next <= start || next >= watch->behind_end) {
+        watch->behind_ms = now_ms;
+        watch->behind_end = end;
+    }
+    if (next <= start || next >= watch->suspect_end)
+        watch->suspect_end = watch->away_ms = watch->allowed_ms = 0;
 
     int64_t away_ms = watch->touched_ms && next > start ? now_ms - watch->touched_ms : 0;
     if (now_ms - watch->behind_ms > BEHIND_MIN_MS && now_ms - watch->behind_ms > away_ms)
@@ -28,11 +32,13 @@ void tombstone_watch_touch(struct tombstone_watch *watch, int64_t next, int64_t 
 }
 
 bool tombstone_watch_doubts(const struct tombstone_watch *watch, int64_t next, const uint8_t *batch) {
-    if (next >= watch->suspect_end || batch_magic(batch) < 2 || batch_is_hole(batch)) return false;
+    if (next >= watch->suspect_end || watch->away_ms <= watch->allowed_ms) return false;
+    if (batch_magic(batch) < 2 || batch_is_hole(batch)) return false;
     return batch_base_offset(batch) > next || batch_count(batch) <= batch_last_offset_delta(batch);
 }
 
-/* A reader without the right to ask takes a topic with gaps for a compacted one, with the default retention. */
+/* A reader without the right to ask takes a topic with gaps for a compacted one, with the default
+ * retention. */
 int16_t tombstone_watch_judge(struct tombstone_watch *watch, struct admin *admin, struct kstr topic,
                               bool *has_missed) {
     struct describe_configs_response response;
@@ -46,7 +52,7 @@ int16_t tombstone_watch_judge(struct tombstone_watch *watch, struct admin *admin
             number_parse(response.results->configs[i].value, 0, INT64_MAX, &retention_ms);
 
     *has_missed = watch->away_ms > retention_ms;
-    if (!*has_missed) watch->suspect_end = watch->away_ms = 0;
+    watch->allowed_ms = retention_ms;
     return 0;
 }
 

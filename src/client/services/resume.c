@@ -59,7 +59,8 @@ static bool release_connector(void *topic_ids, struct service_copy *stored) {
     return service_release(NULL, stored);
 }
 
-/* A connector that keeps a topic's id with its position continues in a copy only if somebody has meant it to. */
+/* A connector that keeps a topic's id with its position continues in a copy only if somebody has meant it
+ * to. */
 static int resume_connector(struct resuming *resuming, const struct service_copy *connector) {
     struct strbuf ids = {.limit = SIZE_MAX};
     service_each(name, &connector->topics) {

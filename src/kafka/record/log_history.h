@@ -6,8 +6,8 @@
  * whoever copies the batches copies the tag. Two logs that have the same tag have the same records, as far as
  * both have that epoch. reader_position.h compares what a reader has read with a history.
  *
- * A tag may be missing: Apache Kafka and earlier versions draw none, and a damaged disk may lose one. A missing
- * tag contradicts nothing.
+ * A tag may be missing: Apache Kafka and earlier versions draw none, and a damaged disk may lose one. A
+ * missing tag contradicts nothing.
  *
  * These bytes are sent in Fetch and FeedMirror, and stored with copies. Numbers are big-endian:
  *

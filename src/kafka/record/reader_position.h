@@ -4,9 +4,9 @@
  * Every reader acts alike on the verdict:
  *
  *   same       continue. A position below the log start is the same: that is retention
- *   forked     continue at the fork, count it, and report the offsets that no longer exist. A reader that cannot
- *              go back stops
- *   unrelated  as its settings say for a new topic. Under an unchanged topic id, this is a fork at the log start
+ *   forked     continue at the fork, count it, and report the offsets that no longer exist. A reader that
+ *              cannot go back stops
+ *   unrelated  as its settings say for a new topic. Under the same topic id, it is a fork at the log start
  *   unknown    stop, unless a setting decides
  *
  * A missing tag, epoch or record contradicts nothing, so a bare offset within the log is the same. */
@@ -24,7 +24,8 @@ struct reader_position {
     int64_t offset; /* of the next record */
     uint64_t first_tag;
 
-    /* The last epochs before `offset`, oldest first. An epoch may have begun before the offset that is known. */
+    /* The last epochs before `offset`, oldest first. An epoch may have begun before the offset that is
+     * known. */
     struct epoch_start epochs[POSITION_EPOCHS];
     int32_t epochs_n;
 
@@ -78,12 +79,14 @@ struct position_check reader_position_compare(const struct reader_position *posi
 
 /* Writes it as ASCII without spaces, commas, quotes or semicolons, and with a NUL. Returns the text.
  *
- *   at:OFFSET[:first:TAG][:sum:OFFSET.CHECKSUM][:EPOCH.OFFSET.TAG]...      tags and the checksum in hexadecimal */
+ *   at:OFFSET[:first:TAG][:sum:OFFSET.CHECKSUM][:EPOCH.OFFSET.TAG]...
+ *
+ * Tags and the checksum are hexadecimal. */
 struct kstr reader_position_format(const struct reader_position *position, char text[POSITION_TEXT_MAX]);
 /* Takes any text. false: it is no position, and *position is unchanged. */
 bool reader_position_parse(struct reader_position *position, struct kstr text);
-/* The position of a group's commit. The metadata counts if its last word is a position at this offset or beyond: a
- * restore, a failover or a tool may have moved the offset alone. */
+/* The position of a group's commit. The metadata counts if its last word is a position at this offset or
+ * beyond: a restore, a failover or a tool may have moved the offset alone. */
 struct reader_position reader_position_of_commit(int64_t offset, int32_t epoch, struct kstr metadata);
 
 #endif

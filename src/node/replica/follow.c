@@ -2,9 +2,10 @@
  *
  * The log may end with records that the leader does not have, if this node was the leader before or followed
  * another one. They are found by epochs: a fetch names the epoch of the last record, and the answer says
- * where the leader's log diverges from ours. The epoch's tag shows that even after a restore. The high watermark decides nothing, except for a log without any
- * epochs. Epochs do not show everything, so a follower that is not in the ISR first compares batches, and so
- * does every follower of a mirror (compare.h). One that has missed a tombstone starts over (purges.h).
+ * where the leader's log diverges from ours. The epoch's tag shows that even after a restore. The high
+ * watermark decides nothing, except for a log without any epochs. Epochs do not show everything, so a
+ * follower that is not in the ISR first compares batches, and so does every follower of a mirror (compare.h).
+ * One that has missed a tombstone starts over (purges.h).
  *
  * Everything that reads or writes the log does so with its lock held, and only while the replica still
  * follows under this order and in its epoch (still_follows); if it does not, another order is on its way. */

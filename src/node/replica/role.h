@@ -31,9 +31,9 @@ struct fetched_end {
     uint64_t tag;  /* of that epoch */
 };
 
-/* Are the fetcher's records a prefix of the log (KIP-320, KIP-595)? If not, *epoch and *end say where the next
- * lower epoch, or its own, ends here. Otherwise they stay as they are. An epoch with another tag counts as one
- * that the log lacks. OE_RANGE: the log can say nothing about that end. The log is open. */
+/* Are the fetcher's records a prefix of the log (KIP-320, KIP-595)? If not, *epoch and *end say where the
+ * next lower epoch, or its own, ends here. Otherwise they stay as they are. An epoch with another tag counts
+ * as one that the log lacks. OE_RANGE: the log can say nothing about that end. The log is open. */
 int replica_find_divergence(const struct replica *p, const struct fetched_end *fetched, int32_t *epoch,
                             int64_t *end);
 

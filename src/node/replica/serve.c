@@ -40,8 +40,8 @@ static int16_t check_divergence(const struct replica *p, const struct serve_requ
     return error_of(replica_find_divergence(p, &fetched, &a->diverging_epoch, &a->diverging_end));
 }
 
-/* The follower stores an epoch's tag before its first batch. One that is at the log start may have another tag for
- * its last epoch. */
+/* The follower stores an epoch's tag before its first batch. One that is at the log start may have another
+ * tag for its last epoch. */
 static int add_history(const struct replica *p, const struct serve_request *q, struct serve_answer *a) {
     bool has_news = q->last_epoch < log_latest_epoch(p->log) || q->from.offset == a->log_start;
     if (!has_news || !q->arena) return 0;

@@ -17,9 +17,9 @@
  *
  * An index is its size 4 and its CRC-32C 4. The *sequence* counts the COMMITs that were ever written.
  *
- * A COMMIT has fields only if its write has EPOCHS with tags (kafka/record/log_history.h). They are no entry of
- * their own, because format 4 takes an unknown entry for damage, but ignores the fields of a COMMIT. The EPOCHS
- * that it writes then have no tags, so none is ever out of date. */
+ * A COMMIT has fields only if its write has EPOCHS with tags (kafka/record/log_history.h). They are no entry
+ * of their own, because format 4 takes an unknown entry for damage, but ignores the fields of a COMMIT. The
+ * EPOCHS that it writes then have no tags, so none is ever out of date. */
 #ifndef OTTLA_NODE_STORAGE_CHECKSUM_FILE_H
 #define OTTLA_NODE_STORAGE_CHECKSUM_FILE_H
 

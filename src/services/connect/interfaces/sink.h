@@ -49,17 +49,18 @@ struct sink_task {
      * has been left out for good. -1: not known yet. */
     int64_t (*next_offset)(struct sink_task *task, const char *topic, int32_t partition);
 
-    /* The rest is only for a sink that owns topics, in `assign`, `follow_cut` or a put with n = 0. This continues
-     * at a position. The log is checked against it before a record is put. */
+    /* The rest is only for a sink that owns topics, in `assign`, `follow_cut` or a put with n = 0. This
+     * continues at a position. The log is checked against it before a record is put. */
     void (*seek)(struct sink_task *task, const char *topic, int32_t partition,
                  const struct reader_position *position);
-    /* As next_offset, with what has been read before it. It lives until the next call. NULL: not known yet. */
+    /* As next_offset, with what has been read before it. It lives until the next call. NULL: not known
+     * yet. */
     const struct reader_position *(*next_position)(struct sink_task *task, const char *topic,
                                                    int32_t partition);
     /* As `commit`, in one request. The positions are of one topic, in the order of its partitions. */
     int (*commit_topic)(struct sink_task *task, const struct sink_position *positions, int n,
                         struct connect_error *error);
-    /* Gets the start or the end of each of the topic's n partitions. It may be called at any time. */
+    /* Gets the start or the end of each of the topic's n partitions. Any call may use it. */
     int (*ask_edges)(struct sink_task *task, const char *topic, bool at_end, int64_t *offsets, int n,
                      struct connect_error *error);
     /* Checks the log against a position at once. */
@@ -75,7 +76,8 @@ struct connect_sink {
     bool (*is_pinned)(const struct connect_config *config); /* as in source.h */
     /* Does its target keep the current rows, and go wrong without deletes and truncates? May be NULL. */
     bool (*needs_deletes)(const struct connect_config *config);
-    /* Does a tombstone delete something in its target? Then the task fails if it may have missed one. May be NULL. */
+    /* Does a tombstone delete something in its target? Then the task fails if it may have missed one. May be
+     * NULL. */
     bool (*applies_tombstones)(const struct connect_config *config);
     bool takes_json;     /* it understands CONNECT_JSON, which spares the parsing */
     bool takes_raw_keys; /* keys and headers are bytes, as they are stored: their converters are not used */
@@ -105,8 +107,8 @@ struct connect_sink {
      * target, unless the sink commits by itself. Such a sink also gets a call each second with n = 0. It
      * commits what it holds once task.schemas is crowded, since a new instance is about to replace it. */
     int (*put)(void *instance, const struct connect_record *records, int n, struct connect_error *error);
-    /* Only for a sink that owns topics: the log no longer has all that was read up to the partition's next offset.
-     * It seeks, at the latest in the next put with n = 0. */
+    /* Only for a sink that owns topics: the log no longer has all that was read up to the partition's next
+     * offset. It seeks, at the latest in the next put with n = 0. */
     int (*follow_cut)(void *instance, const char *topic, int32_t partition,
                       const struct position_check *check, struct connect_error *error);
     void (*stop)(void *instance);

@@ -56,8 +56,8 @@ struct connect_task {
     /* The task continues, but its user must know something. The log gets the text, and the status shows the
      * latest warnings until a user restarts the task. A text that the status still shows is ignored. */
     void (*warn)(struct connect_task *task, const char *format, ...) __attribute__((format(printf, 2, 3)));
-    /* Has `ottla cluster resume` started the connector on the topic with this id? Then an operator has said that
-     * this copy takes the place of the topic that the connector has read before. */
+    /* Has `ottla cluster resume` started the connector on the topic with this id? Then an operator has said
+     * that this copy takes the place of the topic that the connector has read before. */
     bool (*is_resumed_on)(struct connect_task *task, const struct uuid *topic_id);
     /* The cluster's registry, with the rights of the task. It is a copy of all schemas, and is freed soon
      * after its last release. So hold it only for one question. */

@@ -288,7 +288,8 @@ static void add_hole(struct fetcher_poll *poll, const struct position *at, int64
                 "were damaged in every replica");
 }
 
-/* The task decides after the poll. A topic that was created again is no cut: check_same_topics sees to that. */
+/* The task decides after the poll. A topic that was created again is no cut: check_same_topics sees to
+ * that. */
 static bool note_cut(struct fetcher_poll *poll, const struct position *at,
                      const struct position_check *check) {
     struct connect_sink_reader *reader = container_of(poll, struct sink_poll, poll)->reader;

@@ -63,10 +63,12 @@ int connect_sink_reader_rewind(struct connect_sink_reader *reader, struct sink_p
 int connect_sink_reader_commit(struct connect_sink_reader *reader, const struct sink_position *positions,
                                int n, struct connect_error *error);
 
-/* After a poll has set `cut`, and its records are settled: goes back to the fork, or as auto.offset.reset says, and
- * commits that. A sink that commits by itself must then be rewound. Not for a sink that owns topics. */
+/* After a poll has set `cut`, and its records are settled: goes back to the fork, or as auto.offset.reset
+ * says, and commits that. A sink that commits by itself must then be rewound. Not for a sink that owns
+ * topics. */
 int connect_sink_reader_follow_cut(struct connect_sink_reader *reader, struct connect_error *error);
-/* Stores that the task is still reading, if that is due (client/fetch/tombstones.h). Its records are settled. */
+/* Stores that the task is still reading, if that is due (client/fetch/tombstones.h). Its records are
+ * settled. */
 void connect_sink_reader_renew_commits(struct connect_sink_reader *reader);
 
 /* For a sink that owns topics, as in struct sink_task. */

@@ -209,19 +209,23 @@ static int check_extent(struct sql_reader *reader, struct sql_place *place, stru
         reader->partition, topic->name, (long long)extent->end, (long long)place->seen);
 }
 
-/* The target keeps the rows of the records that are gone. false: the query cannot go back, or does not know how
- * far. */
+/* The target keeps the rows of the records that are gone. false: the query cannot go back, or does not know
+ * how far. */
 static bool go_back_to_fork(struct sql_attempt *attempt, const struct sql_reader *reader) {
     const struct position_check *check = &reader->check;
     struct sql_place *place = &attempt->stream->places.at[reader->partition];
     bool knows_fork = check->verdict == POSITION_FORKED || check->verdict == POSITION_UNRELATED;
-    if (!knows_fork || !attempt->stream->may_go_back || place->needed < place->seen) return false;
+    if (!knows_fork || !attempt->stream->may_go_back) return false;
 
-    sql_tally_add(&place->counts.problems[SQL_TRUNCATED],
-                  (struct sql_tally){place->seen - check->offset, reader->partition, check->offset});
+    /* The pass may have read on before it met the cut. The engine has seen nothing from `needed` on. */
+    int64_t offset = check->offset < place->needed ? check->offset : place->needed;
+    if (offset < place->needed)
+        sql_tally_add(&place->counts.problems[SQL_TRUNCATED],
+                      (struct sql_tally){place->needed - offset, reader->partition, offset});
     divergence_go_back(&place->read.position, check);
-    place->needed = place->next = place->seen = check->offset;
-    if (place->checked > check->offset) place->checked = check->offset;
+    reader_position_move(&place->read.position, offset);
+    place->needed = place->next = place->seen = offset;
+    if (place->checked > offset) place->checked = offset;
     place->has_changed = attempt->has_more = true;
     attempt->ranges[reader->partition] =
         (struct sql_offset_range){reader->partition, place->next, place->next};

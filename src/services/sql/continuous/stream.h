@@ -71,8 +71,8 @@ struct sql_stream {
 
     VEC(struct sql_place) places; /* by partition */
     bool owns_new_partitions;
-    /* The owner sets these for a query without windows: it reads a log that was cut again from the fork; it passes
-     * tombstones on. */
+    /* The owner sets these for a query without windows: it reads a log that was cut again from the fork; it
+     * passes tombstones on. */
     bool may_go_back, applies_deletes;
     /* The first window that it has ever had, that it could compute again, and that is open; in this order. */
     int64_t origin_us, kept_us, open_us;

@@ -7,7 +7,8 @@ enum { IDLE_CHECK_MS = 4000 };
 
 int sql_check_truncation(struct sql_reader *reader, struct sql_read *read, int64_t read_to,
                          struct sql_error *error) {
-    if (read->position.offset != read_to) read->position = reader_position_at(read_to, -1);
+    if (read->position.offset > read_to) reader_position_move(&read->position, read_to);
+    if (read->position.offset < read_to) read->position = reader_position_at(read_to, -1);
     reader->position = &read->position;
 
     int64_t now_ms = clock_mono_ms();

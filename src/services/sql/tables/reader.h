@@ -29,7 +29,8 @@ struct sql_reader {
     /* NULL, except for a sample. Records in a remote store that fails are then passed over, and this is
      * set. */
     bool *lacks_remote;
-    /* May be NULL. What has been read before: a fetch at its offset checks the log against it, and moves it on. */
+    /* May be NULL. What has been read before: a fetch at its offset checks the log against it, and moves it
+     * on. */
     struct reader_position *position;
     struct tombstone_watch *watch; /* NULL, unless the owner applies deletes */
 

@@ -1,4 +1,5 @@
-/* A reader's position against a log's history: the verdicts, the stored text, and random cuts against a model. */
+/* A reader's position against a log's history: the verdicts, the stored text, and random cuts against a
+ * model. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -89,6 +90,20 @@ static void what_is_missing_contradicts_nothing(void **state) {
     expect(reader_position_at(70, 3), &log, POSITION_UNKNOWN, 69);
 }
 
+static void an_emptied_log_may_give_its_epoch_another_tag(void **state) {
+    struct test_log log = {0};
+    append(&log, 3, 0xa, 50);
+    struct reader_position position = read_to(&log, 50);
+    log.start = 50;
+    log.n = 0;
+    append(&log, 3, 0xb, 10);
+    expect(position, &log, POSITION_SAME, 50);
+
+    reader_position_enter(&position, log.epochs[0]);
+    reader_position_move(&position, 60);
+    expect(position, &log, POSITION_SAME, 60);
+}
+
 static void another_first_tag_is_unrelated(void **state) {
     struct test_log log = {0}, other = {0};
     append(&log, 0, 0xa, 10);
@@ -176,6 +191,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_epoch_that_is_used_again_forks),
         cmocka_unit_test(what_is_missing_contradicts_nothing),
+        cmocka_unit_test(an_emptied_log_may_give_its_epoch_another_tag),
         cmocka_unit_test(another_first_tag_is_unrelated),
         cmocka_unit_test(random_cuts_hide_no_record),
         cmocka_unit_test(the_text_is_read_back),

@@ -1,5 +1,5 @@
-/* HttpSink. A task has one request at a time, with consecutive records of one partition and epoch, so they arrive in
- * their order. Delivery is at least once, and Idempotency-Key names the records of each request.
+/* HttpSink. A task has one request at a time, with consecutive records of one partition and epoch, so they
+ * arrive in their order. Delivery is at least once, and Idempotency-Key names the records of each request.
  *
  *   2xx                              They are delivered.
  *   408, 425, 429, 5xx, no answer    The same request is sent again, for as long as it takes.
@@ -80,8 +80,8 @@ static int write_body(struct http_sink *sink, const struct item *items, int n, s
     return strbuf_ok(body) ? 0 : connect_fail(error, OE_AGAIN, "There is no memory for a request.");
 }
 
-/* After a cut, other records have the same offsets. The tag tells them apart, even if the group's offsets have
- * been restored with the log, so that the task has seen no cut. */
+/* After a cut, other records have the same offsets. The tag tells them apart, even if the group's offsets
+ * have been restored with the log, so that the task has seen no cut. */
 static void format_idempotency_key(char key[IDEMPOTENCY_KEY_MAX], const struct connect_origin *first,
                                    const struct connect_origin *last) {
     ASSERT(first->tag == last->tag);

@@ -14,8 +14,8 @@ static bool read_item(const struct jvalue *json, const char *array, uint32_t par
     return read_optional(jvalue_item(jvalue_get(json, array), partition), least, out);
 }
 
-/* Format 4 has the epoch and the checksum of the last record, which may lie before a gap of markers. Before that, the
- * offset could lie before the table's end. */
+/* Format 4 has the epoch and the checksum of the last record, which may lie before a gap of markers. Before
+ * that, the offset could lie before the table's end. */
 static bool read_earlier_position(const struct jvalue *json, uint32_t partition, int64_t offset,
                                   struct reader_position *out) {
     int64_t gap = 0, epoch = -1, checksum = -1, end = 0;

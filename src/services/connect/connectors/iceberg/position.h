@@ -3,7 +3,8 @@
  *
  *     {"topic":"orders","topic-id":"…","upserts":false,"offsets":[7,9],"positions":["at:7:…","at:9:…"]}
  *
- * The arrays are by partition, and the texts are those of kafka/record/reader_position.h. Members are left out while they are zero or not known. */
+ * The arrays are by partition, and the texts are those of kafka/record/reader_position.h. Members are left
+ * out while they are zero or not known. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_POSITION_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_POSITION_H
 

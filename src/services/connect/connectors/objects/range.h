@@ -77,7 +77,8 @@ int range_gzip_object(struct range_object *object, struct codec *codec, int leve
 const char *object_type_extension(enum object_type type);
 
 /* As it is committed: {"first":0,"last":9,"records":10,"type":"jsonl.gz","period":"day",
- * "epoch":3,"tag":"HEX"}. OBJECT_CONFLUENT adds "time":MS and "starts":[HASH,OFFSET,…]. The caller frees it. */
+ * "epoch":3,"tag":"HEX"}. OBJECT_CONFLUENT adds "time":MS and "starts":[HASH,OFFSET,…]. The caller frees
+ * it. */
 char *range_intent_print(const struct range *range);
 /* *intent is zeroed at first. false: the text is something else. Free intent->starts in either case. */
 bool range_intent_parse(struct kstr text, struct range_intent *intent);

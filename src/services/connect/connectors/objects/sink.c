@@ -11,8 +11,8 @@
  *   - A task that has lost the partition fails at step 2. If it has passed that step, it writes what its
  *     successor writes too.
  *   - The objects that a successor finds are the range's own, because of step 1, and it keeps them. Retention
- *     or compaction may have removed some of their records since. If the log has been cut within the range, the
- *     intent's epoch shows it, and the successor begins at step 1.
+ *     or compaction may have removed some of their records since. If the log has been cut within the range,
+ *     the intent's epoch shows it, and the successor begins at step 1.
  *   - A name that is taken at step 1 belongs to other records: the offsets have been reset, the log has been
  *     cut, or the topic has been created again. The task fails, and no object is replaced. */
 #include <inttypes.h>

@@ -28,7 +28,8 @@ int iceberg_garbage_add_snapshot(struct iceberg_garbage *garbage, const struct i
 /* After all additions: takes out all that the snapshot reaches. */
 int iceberg_garbage_spare(struct iceberg_garbage *garbage, const struct iceberg_snapshot *snapshot,
                           struct connect_error *error);
-/* Spares the current snapshot and the position's tombstones, and deletes what is left. No earlier call to spare may have failed. */
+/* Spares the current snapshot and the position's tombstones, and deletes what is left. No earlier call to
+ * spare may have failed. */
 int iceberg_garbage_delete(struct iceberg_garbage *garbage, struct connect_error *error);
 
 #endif

@@ -15,7 +15,8 @@ struct iceberg_key_index {
     VEC(char *) urls;    /* of the data files, by their numbers; NULL: the number is free */
     int pending_file;    /* 1 + the number of a batch's file whose keys are not in the index yet; or 0 */
     int64_t built_ms;    /* since 1970 */
-    /* Some tombstones may be newer than unread records, of which the oldest may have this time, since 1970. */
+    /* Some tombstones may be newer than unread records, of which the oldest may have this time, since
+     * 1970. */
     bool has_unsettled_tombstones;
     int64_t unread_ms;
 };
@@ -38,8 +39,8 @@ int iceberg_key_index_replace(struct iceberg_key_index *index, const struct iceb
                               const struct iceberg_upserts *upserts, struct iceberg_files *added,
                               struct connect_error *error);
 
-/* After that call, and before the commit: uploads the tombstones from unread_ms on, as they are with the batch. It
- * leaves *file as it is if there are none. */
+/* After that call, and before the commit: uploads the tombstones from unread_ms on, as they are with the
+ * batch. It leaves *file as it is if there are none. */
 int iceberg_key_index_save_tombstones(struct iceberg_key_index *index, const struct iceberg_table *table,
                                       int64_t unread_ms, struct iceberg_tombstone_file *file,
                                       struct connect_error *error);

@@ -1,7 +1,7 @@
-/* After partitions were added, a key's tombstone may be read before its older value in another partition. The key
- * index then knows that the value is outdated, but a table has no place for a tombstone, and the index does not
- * outlive the task. So while a partition is behind, each commit also names a file with the tombstones that may be
- * newer than that partition's unread records. */
+/* After partitions were added, a key's tombstone may be read before its older value in another partition. The
+ * key index then knows that the value is outdated, but a table has no place for a tombstone, and the index
+ * does not outlive the task. So while a partition is behind, each commit also names a file with the
+ * tombstones that may be newer than that partition's unread records. */
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/writer/writer.h"
 
@@ -13,7 +13,8 @@ void iceberg_writer_note_time(struct iceberg_writer *writer, const struct connec
     writer->read_times.at[record->origin.partition] = record->timestamp;
 }
 
-/* In ms since 1970. INT64_MAX: all records have been read. Without an answer, every partition counts as behind. */
+/* In ms since 1970. INT64_MAX: all records have been read. Without an answer, every partition counts as
+ * behind. */
 static int64_t find_oldest_unread_time(struct iceberg_writer *writer) {
     struct connect_error ignored;
     int64_t *ends = xcalloc((size_t)writer->partitions_n, sizeof *ends), oldest_ms = INT64_MAX;

@@ -83,7 +83,8 @@ int iceberg_writer_read_position(struct iceberg_writer *writer, struct connect_e
 /* ---- tombstones.c; only for upserts ---- */
 
 void iceberg_writer_note_time(struct iceberg_writer *writer, const struct connect_record *record);
-/* In a commit, after the key index has matched the batch: gives the position its file of tombstones, or none. */
+/* In a commit, after the key index has matched the batch: gives the position its file of tombstones, or
+ * none. */
 int iceberg_writer_save_tombstones(struct iceberg_writer *writer, struct connect_error *error);
 
 /* ---- resume.c ---- */
@@ -100,8 +101,8 @@ int iceberg_writer_start_position(struct iceberg_writer *writer, bool at_end, st
 /* As follow_cut of struct connect_sink. It commits the batch, and then the position that it goes back to. */
 int iceberg_writer_follow_cut(struct iceberg_writer *writer, int partition,
                               const struct position_check *check, struct connect_error *error);
-/* The position was made in a topic with another id. It stays where this topic has the same history, and goes back
- * where that is known to end. Otherwise iceberg.on-new-topic decides. */
+/* The position was made in a topic with another id. It stays where this topic has the same history, and goes
+ * back where that is known to end. Otherwise iceberg.on-new-topic decides. */
 int iceberg_writer_follow_copy(struct iceberg_writer *writer, struct connect_error *error);
 
 #endif
