@@ -280,25 +280,18 @@ static bool is_iceberg_sink(const struct service_copy *service) {
 /* Its position is in its tables, which are not copied: both clusters have the same ones. */
 static void warn_of_iceberg_sink(struct landing *landing, const struct service_copy *service,
                                  const char *word) {
-    if (strcasecmp(service_setting(service, "iceberg.on-new-topic") ?: "", "continue") != 0)
-        service_cluster_warn(
-            landing->cluster,
-            "the connector '%s' would take the copies of its topics for new ones. Before you resume it, run "
-            "`ottla connector update %s iceberg.on-new-topic=continue`. If the source still writes the "
-            "tables, set another iceberg.namespace instead",
-            service->name, word);
-    else
-        service_cluster_warn(
-            landing->cluster,
-            "the connector '%s' takes over the source's tables when it resumes. If the source still writes "
-            "them, give it another iceberg.namespace first",
-            service->name);
+    service_cluster_warn(
+        landing->cluster,
+        "the connector '%s' takes over the source's tables when it resumes. If the source still writes "
+        "them, give it another iceberg.namespace first",
+        service->name);
 
     if (service->has_lost_position)
         service_cluster_warn(
             landing->cluster,
             "the connector '%s' has no offsets that fit the copied records, and stays paused. "
-            "`ottla connector resume %s` continues where its tables end",
+            "To continue where its tables end, set iceberg.on-new-topic=continue, and run "
+            "`ottla connector resume %s`",
             service->name, word);
 }
 

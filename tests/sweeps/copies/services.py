@@ -138,17 +138,6 @@ class Services:
             return []
         return [row["value"] for row in lake.rows(lake.load_from(self.lake, TABLE))]
 
-    def continue_table(self, copy, said):
-        """By default, a resumed sink takes the copy for a new topic. The command that made the copy and the task both say what to do."""
-        api, advice = self.api(copy), f"connector update {LAKE} {ON_NEW_TOPIC}=continue"
-        if advice not in said:
-            self.trial.find("nothing says how a table continues", LAKE, "")
-
-        wait_for(lambda: any(task["state"] == "FAILED" and ON_NEW_TOPIC in task["trace"] for task in api.status(LAKE)["tasks"]),
-                 f"{LAKE} to fail, and to name {ON_NEW_TOPIC}")  # fmt: skip
-        self.world.operator.must(*advice.split(), "-b", copy.address)
-        self.connectors[LAKE][ON_NEW_TOPIC] = "continue"
-
     def handled(self, site):
         """The events that each service has handled, in their order."""
 
@@ -228,8 +217,6 @@ class Services:
         main.stop()
         self.check_once(copy, "a service has run before it was resumed")
         self.world.operator.must(*RESUME.split(), "-b", copy.address)
-        if LAKE in self.connectors and ON_NEW_TOPIC not in self.connectors[LAKE]:
-            self.continue_table(copy, said)
         self.send_event(copy)
         self.check_once(copy, "a resumed service repeats or skips events", said)
         for name, config in self.connectors.items():
