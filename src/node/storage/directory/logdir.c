@@ -223,8 +223,15 @@ int logdir_create_future(struct logdir *to, const struct log *l, struct log **fu
     uint64_t a = logdir_random(to), b = logdir_random(to);
     ASSERT(!l->future);
     if (logdir_is_offline(to)) return OE_OFFLINE;
-    snprintf(name, sizeof name, "%.*s-%d.%016llx%016llx-future", l->topic_len, l->name, l->partition,
-             (unsigned long long)a, (unsigned long long)b);
+
+    /* A long name shortens the id. Only if no digit of that would fit is the topic's name cut. */
+    enum { NAME_BYTES = 255, ID_DIGITS = 32 };
+    char id[ID_DIGITS + 1];
+    snprintf(id, sizeof id, "%016llx%016llx", (unsigned long long)a, (unsigned long long)b);
+    int room = NAME_BYTES - (int)(strlen(l->name) + strlen(".-future"));
+    int digits = room > 0 ? room : ID_DIGITS, topic_len = l->topic_len - (room > 0 ? 0 : ID_DIGITS - room);
+    snprintf(name, sizeof name, "%.*s-%d.%.*s-future", topic_len, l->name, l->partition, digits, id);
+
     mutex_lock(&to->lock);
     struct log *f = logdir_add(to, name, l->config);
     mutex_unlock(&to->lock);

@@ -11,7 +11,8 @@
  *
  * Then the directories are renamed, the new one first: at every moment one of the two is complete on the disk
  * under the log's name. A side log needs the old one's name, so that goes first. After a crash in between,
- * the complete side log is promoted like the copy of a log that is gone. */
+ * the complete side log is promoted like the copy of a log that is gone. That needs the log's whole name in
+ * the side log's, so a log whose name has more than 246 bytes is missing then, and must be copied again. */
 #include "node/storage/directory/move.h"
 
 #include <stdlib.h>
@@ -49,6 +50,7 @@ static void hold(struct log *l, struct log *f, struct log_config *own) {
 
 int log_move_begin(struct log *l, struct logdir *to, struct log_config *own, struct log **future) {
     if (logdir_find(to, l->name)) return OE_EXISTS;
+    if (!log_move_name_fits(l->topic_len, l->partition)) return OE_INVALID;
     int err = logdir_create_future(to, l, future);
     if (!err) hold(l, *future, own);
     return err;
