@@ -3,10 +3,12 @@
 import glob
 import os
 import pathlib
+import time
 
 from lib import records
 from lib.case import case, check, equal, main, wait_for
-from lib.mirrors import ALTER, CREATE, FAILOVER, LINK, PROMOTE, REVERSE, SOURCE_ID, TARGET_ID, cluster, compact, follows, follows_again, side_of
+from lib.mirrors import ALTER, CREATE, FAILOVER, LINK, PAUSE, PROMOTE, RESUME, REVERSE, SOURCE_ID, TARGET_ID
+from lib.mirrors import becomes_equal, cluster, compact, follows, follows_again, side_of, stops
 
 KEYS = [b"key %d" % number for number in range(3000)]
 SLOW, FAST = 20000, 1 << 30  # bytes a second
@@ -89,9 +91,46 @@ def an_old_source_that_has_missed_tombstones_keeps_its_keys_until_it_is_copied()
         follows(new, old, "table")
         check(set(KEYS) <= set(table_of(old)), "keys are missing during the copy")
 
+        # A follower may have finished its copy by now, so only another rewind would tell it of this tombstone.
+        old.link(PAUSE)
+        wait_for(lambda: old.mirror("table")["lagRecords"] == -1, "the copying to stop", 60)
+        paused = time.monotonic()
+        new.write("table", [(b"gone", None, ())])
+        compact(new, "table")
+        wait_for(lambda: time.monotonic() - paused > 1.5, "delete.retention.ms to pass")
+        old.link(RESUME)
+        stops(old, "table", "delete.retention.ms")
+        old.link(RESUME, topics=["table"], force=True)
+
         old.link(ALTER, throttle=FAST)
         follows_again(old, "table")
         check(table_of(old) == table_of(new), "the tables differ")
+
+
+@case(200, needs=())
+def topics_with_the_longest_names_are_copied_again():
+    topics = ["t" * length for length in (214, 244, 245, 249)]
+    with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:
+        old, new = side_of(there), side_of(here)
+        for topic in topics:
+            old.create(topic, cleanup_policy="compact")
+            old.write(topic, [(b"key", b"earlier", ())])
+        new.link(CREATE, source=there[1].bootstrap)
+        for topic in topics:
+            follows(old, new, topic)
+        new.link(FAILOVER, force=True)
+        for topic in topics:
+            old.write(topic, [(b"key", b"stranded", ())])
+
+        new.link(REVERSE, force=True)
+        for topic in topics:
+            follows_again(old, topic)
+        old.link(PROMOTE)
+
+        there[1].kill()
+        there[1].start()
+        for topic in topics:
+            becomes_equal(new, old, topic)
 
 
 @case(300, needs=())

@@ -131,7 +131,8 @@ static void change_state(struct copied_topic *t, const struct mirror_config *mir
         struct copy *copy = *slot;
         if (!copy) continue;
         if (forgets) copy->leader = copy->leader_epoch = -1;
-        if (mirror->state == MIRROR_REWINDING) copy->lost_to = copy->counted_to = 0;
+        if (mirror->state == MIRROR_REWINDING) copy->lost_to = copy->counted_to = copy->refill_end = 0;
+        copy->requested_refill = false;
         copy->must_start_over = must_start_over(mirror);
         copy_begin(copy);
     }

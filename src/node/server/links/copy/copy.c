@@ -36,7 +36,6 @@
 #include "node/replica/mirror.h"
 #include "node/replica/replica.h"
 #include "node/server/links/copy/copying.h"
-#include "node/server/links/refill.h"
 #include "node/storage/log.h"
 
 enum { FIRST_BACKOFF_MS = 20, LONGEST_BACKOFF_MS = 1000, FIRST_REACH = 64 };
@@ -257,8 +256,11 @@ void copy_follow(struct copy *c) { fetch_from(c, c->end, COPY_FETCHES); }
 static void cut_back(struct copy *c, int64_t offset, const char *why) {
     int err = lock_log(c);
     if (!err) {
+        struct log *log = c->replica->log;
         err = mirror_cut(c->replica, c->turn, offset, why, wall_ms(c));
-        log_unlock(c->replica->log);
+        c->requested_refill = !err && c->compacted && log_start_offset(log) < log_end_offset(log);
+        c->refill_end = 0;
+        log_unlock(log);
     }
     if (err) {
         retry_after_log_error(c, err);
@@ -583,7 +585,7 @@ static void take_comparison(struct copy *c, const struct fetch_response_partitio
      * mirror has there, and epochs do not show that (R-225). Either way the mirror's are not needed. A
      * compacted one keeps them for now: one cut makes all its replicas fetch replacements. */
     bool ends_in_gap = rewinds(c) && match.next >= c->end && match.agreed < c->end && !match.damaged;
-    if (ends_in_gap && !refill_is_due(c->replica)) {
+    if (ends_in_gap && !c->requested_refill) {
         int64_t unconfirmed = match.agreed > c->offset ? match.agreed : c->offset;
         diverge(c, MIRROR_SOURCE_TRUNCATED, c->compacted ? c->end - 1 : unconfirmed);
         return;

@@ -94,6 +94,7 @@ struct copy {
     bool probes_end;        /* it only wants to know whether its end is out of range */
     bool has_common;        /* the comparison has found a batch that both have */
     bool must_start_over;   /* the user has agreed to give up all its records */
+    bool requested_refill;  /* it rewinds, and a cut of this rewind makes all its replicas refill */
 
     /* Offsets that the source has deleted first. The metadata has counted those below counted_to. */
     int64_t lost_from, lost_to, counted_to;
@@ -104,6 +105,7 @@ struct copy {
     int64_t empty_ms;    /* when the mirror last had no records; wall clock */
     int64_t away_ms;     /* for how long it was out of touch; the next answer may set suspect_end */
     int64_t suspect_end; /* a record that is missing below this offset may have been a tombstone */
+    int64_t refill_end;  /* every replica's refill reads the source at least up to here; 0: there is none */
 
     /* A tail that the source may have compacted away. */
     bool compacted;

@@ -12,7 +12,6 @@
 #include "node/replica/replica.h"
 #include "node/server/links/copy/copying.h"
 #include "node/storage/log.h"
-#include "node/storage/rewinds.h"
 
 enum {
     AWAY_MIN_MS = 1000,      /* a check of the source takes some round trips, and is no absence */
@@ -96,6 +95,8 @@ bool tombstones_missed(struct copy *c, const struct fetch_response_partition_dat
     if ((was_away || far_behind) && answer->high_watermark > c->suspect_end)
         c->suspect_end = answer->high_watermark;
 
-    /* A log that is about to be replaced keeps no key for long. */
-    return has_hole(&answer->records, c->end, c->suspect_end) && !log_needs_refill(c->replica->log);
+    /* Refills begin after the rewind, so they cover what the source has during it. A later tombstone may come
+     * after a follower's refill, even while the leader's own is still due. */
+    if (c->requested_refill) c->refill_end = answer->high_watermark;
+    return has_hole(&answer->records, c->refill_end > c->end ? c->refill_end : c->end, c->suspect_end);
 }
