@@ -715,6 +715,26 @@ def a_mirror_reaches_the_end_of_a_log_whose_last_batches_are_compacted_away():
         follows(source, target, "t")
         equal(target.keys("t"), [b"a", b"b"], "the keys")
 
+        # So does the copy that follows a rewind.
+        source.write("t", [(b"lost", b"1", ())])
+        follows(source, target, "t")
+        kafka.stop()
+        lose_tail(kafka.data, "t", 1)
+        kafka.start()
+        wait_for(lambda: source.ends("t") == (0, 11), "the source's end", 120)
+        source.write("t", [(b"c", b"1", ())])
+        stops(target, "t", "source")
+
+        kafka.stop()
+        pathlib.Path(kafka.data, "t-0", f"{20:020}.log").touch()
+        pathlib.Path(kafka.data, "replication-offset-checkpoint").write_text("0\n1\nt 0 20\n", encoding="ascii")
+        kafka.start()
+        wait_for(lambda: source.ends("t") == (0, 20), "the source's end", 120)
+        target.link(RESUME, topics=["t"], force=True)
+        follows_again(target, "t")
+        follows(source, target, "t")
+        equal(target.keys("t"), [b"a", b"b", b"c"], "the keys after a rewind")
+
 
 if __name__ == "__main__":
     main()

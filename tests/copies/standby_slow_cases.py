@@ -391,7 +391,13 @@ def a_link_names_the_grant_and_costs_nothing_without_services():
         comes_to_have(target, "orders", "first")
         check("'__ottla_*'" in warnings_of(target, "promote", "dr", "--dry-run"), "promote does not name the grant")
 
-        threads = [path.read_text() for path in pathlib.Path(f"/proc/{target.process.pid}/task").glob("*/comm")]
+        def threads_without_refill():
+            with contextlib.suppress(OSError):  # a thread has just ended
+                names = [path.read_text() for path in pathlib.Path(f"/proc/{target.process.pid}/task").glob("*/comm")]
+                return "link-refill\n" not in names and names
+            return None
+
+        threads = wait_for(threads_without_refill, "the search for refills to end")
         topics = [topic["name"] for topic in call(target, "Metadata", 9, topics=None)["topics"]]
         equal((threads.count("link-driver\n"), "__ottla_services" in topics), (1, False), "the link's threads, and whether it has a store")
 

@@ -16,14 +16,17 @@
 #include "node/server/links/refill.h"
 
 #include "api/fetch.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/log.h"
+#include "kafka/record/batch.h"
 #include "kafka/record/compress.h"
 #include "node/replica/compare.h"
 #include "node/replica/mirror.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
+#include "node/server/control/control.h"
 #include "node/server/links/work.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
@@ -53,6 +56,7 @@ struct refill {
     int64_t next;             /* the offset to fetch */
     int64_t goal;             /* of step 1 */
     int64_t source_end;       /* its highest high watermark so far; -1: it has not answered */
+    bool differs;             /* the last batch that both logs have is not the same */
 };
 
 static struct kstr topic_name(const struct replica *p) {
@@ -93,14 +97,14 @@ static int64_t own_throttle(const struct work *w) {
 }
 
 /* The answer is in `scratch`. NULL: there is none. */
-static const struct fetch_response_partition_data *fetch_chunk(struct refill *r,
-                                                               const struct linked_topic *t) {
+static const struct fetch_response_partition_data *fetch_chunk(struct refill *r, const struct linked_topic *t,
+                                                               int64_t offset) {
     struct work *w = r->work;
     const source_topic *source = work_source_of(w, t);
     struct fetch_request_fetch_partition asked;
     fetch_request_fetch_partition_init(&asked);
     asked.partition = r->replica->index;
-    asked.fetch_offset = r->next;
+    asked.fetch_offset = offset;
     asked.wants_history = HISTORY_IF_NEW;
     int64_t share = own_throttle(w) / 4;
     asked.partition_max_bytes = share && share < CHUNK_BYTES ? (int32_t)share : CHUNK_BYTES;
@@ -144,34 +148,67 @@ static const struct fetch_response_partition_data *fetch_chunk(struct refill *r,
     return code ? NULL : response->responses->partitions;
 }
 
-/* A source that has lost records stops the mirror soon. Until then, it must not replace the mirror's copy. */
-static bool has_same_history(struct refill *r, const struct fetch_response_partition_data *answer,
-                             const struct log_history *history) {
+static bool fail_at_history(struct refill *r) {
+    return work_fail(r->work, KERR_POLICY_VIOLATION, "The source has lost records that the mirror has.");
+}
+
+/* A source that has lost records stops the mirror soon. Until then, it must not replace the mirror's copy.
+ * A batch that differs shows such a loss, unless a later one agrees: then the rewind has left it behind. */
+static bool has_same_history(struct refill *r, struct krecords records, const struct log_history *history) {
     struct log *log = r->replica->log;
-    struct mirror_match match;
     log_lock(log);
     int err = replica_open(r->replica, clock_wall_ms());
-    if (!err) err = compare_batches(log, answer->records.p, (size_t)answer->records.len, &match);
-    bool differs = !err && (match.lost >= 0 || mirror_find_fork(r->replica, history) >= 0);
+    bool has_lost = !err && mirror_find_fork(r->replica, history) >= 0;
+
+    for (int64_t at = 0, size; !err && !has_lost && at < records.len; at += size) {
+        struct mirror_match match;
+        size = batch_peek(records.p + at, (size_t)(records.len - at));
+        if (size <= 0 || size > records.len - at) break;
+
+        err = compare_batches(log, records.p + at, (size_t)size, &match);
+        has_lost = match.lost >= 0;
+        if (match.agreed >= 0 || match.differs >= 0) r->differs = match.differs >= 0;
+    }
     log_unlock(log);
 
     if (err) return fail_at_log(r, err);
-    return !differs ||
-           work_fail(r->work, KERR_POLICY_VIOLATION, "The source has lost records that the mirror has.");
+    return !has_lost || fail_at_history(r);
 }
 
-static bool copy_chunk(struct refill *r, const struct linked_topic *t) {
-    const struct fetch_response_partition_data *answer = fetch_chunk(r, t);
-    if (!answer) return false;
+/* An answer has no records. Apache Kafka may have compacted its last batches away, and then the side log gets
+ * a placeholder, as in copy/tail.c. But a new leader may not know yet what is committed, and ottla, which
+ * sends a history, may be repairing them. */
+static bool pass_tail(struct refill *r, const struct linked_topic *t,
+                      const struct fetch_response_partition_data *empty) {
+    struct log *log = r->replica->log;
+    int64_t end = empty->high_watermark;
+    bool may_be_gone = end >= r->goal && empty->history.len <= 0 && task_sleep(r->work->task, LOOK_MS);
+    const struct fetch_response_partition_data *last = may_be_gone ? fetch_chunk(r, t, end - 1) : NULL;
+    bool is_gone = last && last->records.len <= 0 && last->high_watermark == end;
 
-    /* A new leader may not know yet what is committed. */
-    if (answer->records.len <= 0)
+    log_lock(log);
+    is_gone = is_gone && !replica_open(r->replica, clock_wall_ms()) && log_end_offset(log) >= end;
+    int32_t epoch = is_gone ? log_epoch_for_offset(log, end - 1) : -1;
+    log_unlock(log);
+    if (!is_gone)
         return work_fail(r->work, KERR_OFFSET_NOT_AVAILABLE, "The source sends no records at offset %lld.",
                          (long long)r->next);
 
+    uint8_t placeholder[BATCH_HEADER];
+    batch_write_placeholder(placeholder, end - 1, epoch);
+    int err = log_side_append(r->side, placeholder, BATCH_HEADER, (struct log_history){0}, &r->next,
+                              clock_wall_ms());
+    return !err || fail_at_log(r, err);
+}
+
+static bool copy_chunk(struct refill *r, const struct linked_topic *t) {
+    const struct fetch_response_partition_data *answer = fetch_chunk(r, t, r->next);
+    if (!answer) return false;
+    if (answer->records.len <= 0) return pass_tail(r, t, answer);
+
     struct log_history history;
     log_history_parse(&history, answer->history);
-    if (!has_same_history(r, answer, &history)) return false;
+    if (!has_same_history(r, answer->records, &history)) return false;
 
     int err = log_side_append(r->side, answer->records.p, (size_t)answer->records.len, history, &r->next,
                               clock_wall_ms());
@@ -213,6 +250,8 @@ static bool copy_from_source(struct refill *r) {
         work_clear(w);
         work_read_source(w);
     }
+
+    if (r->differs) return fail_at_history(r);
 
     int64_t took_ms = read_ms - began_ms;
     return took_ms <= READING_MIN_MS || took_ms <= tombstone_ms ||
@@ -325,21 +364,42 @@ static bool refill_all(struct task *task) {
 }
 
 static void run_refills(struct task *task) {
-    struct replicas *replicas = task->node->partitions->replicas;
-    for (bool is_done = false; task_sleep(task, LOOK_MS);) {
-        bool has_news = mirror_take_refill_news(replicas);
-        if (atomic_exchange(&task->links->mirrors_changed, false) || has_news || !is_done)
-            is_done = refill_all(task);
-    }
+    while (!refill_all(task) && task_sleep(task, LOOK_MS)) continue;
+    atomic_store(&task->links->refills, false);
+}
+
+static void look_later(struct links *links) {
+    struct loop *loop = links->node->control->loop;
+    loop_timer_set(loop, &links->refill_timer, loop_now(loop) + LOOK_MS);
+}
+
+/* What happens while a task runs is left for the next one. */
+static void on_look_due(struct timer *timer) {
+    struct links *links = container_of(timer, struct links, refill_timer);
+    if (atomic_load(&links->stopping)) return;
+    look_later(links);
+    if (atomic_load(&links->refills)) return;
+
+    links->mirrors_changed |= mirror_take_refill_news(links->node->partitions->replicas);
+    if (!links->mirrors_changed) return;
+
+    atomic_store(&links->refills, true);
+    mutex_lock(&links->lock);
+    bool has_started = task_start(links, TASK_REFILL, run_refills, NULL);
+    mutex_unlock(&links->lock);
+
+    links->mirrors_changed = !has_started;
+    if (!has_started) atomic_store(&links->refills, false);
 }
 
 void refills_start(struct links *links, const struct image *image) {
     int32_t links_n;
     image_link_entries(image, &links_n);
-    atomic_store(&links->mirrors_changed, true);
-    if (!links_n || links->refills) return;
+    links->refill_timer.on_due = on_look_due;
 
-    mutex_lock(&links->lock);
-    links->refills = task_start(links, TASK_DRIVER, run_refills, NULL);
-    mutex_unlock(&links->lock);
+    if (!links_n)
+        loop_timer_cancel(links->node->control->loop, &links->refill_timer);
+    else if (!links->mirrors_changed)
+        look_later(links);
+    links->mirrors_changed = links_n > 0;
 }

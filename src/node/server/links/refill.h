@@ -10,7 +10,8 @@ struct replica;
 
 #define REFILL_PROBLEM "a replica copies the compacted log again, because it was truncated"
 
-/* Control thread, after any change of a configuration. Starts the task when there is a link. */
+/* Control thread, after any change of a configuration. While there is a link, a task looks for
+ * refills after such a change or a replica's request, and ends when there are none. */
 void refills_start(struct links *links, const struct image *image);
 /* Has this replica yet to be replaced? Any thread that may wait for its log's lock. */
 bool refill_is_due(struct replica *p);

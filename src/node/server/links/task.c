@@ -62,7 +62,10 @@ bool task_start(struct links *links, enum task_kind kind, void (*run)(struct tas
                        .run = run,
                        .timer.on_due = on_due};
 
-    if (thread_start(&t->thread, kind == TASK_DRIVER ? "link-driver" : "link-request", STACK, task_main, t)) {
+    const char *name = kind == TASK_DRIVER   ? "link-driver"
+                       : kind == TASK_REFILL ? "link-refill"
+                                             : "link-request";
+    if (thread_start(&t->thread, name, STACK, task_main, t)) {
         loop_destroy(t->loop);
         free(t);
         return false;

@@ -19,13 +19,14 @@ struct driver;
 struct request;
 
 /* Each kind has its own limit, so that no number of descriptions can keep a failover waiting. */
-enum task_kind { TASK_DRIVER, TASK_VERB, TASK_DESCRIPTION, TASK_KINDS };
+enum task_kind { TASK_DRIVER, TASK_REFILL, TASK_VERB, TASK_DESCRIPTION, TASK_KINDS };
 
 struct links {
     struct node *node;
-    bool loaded;                 /* control thread */
-    bool refills;                /* control thread: that task runs (refill.h) */
-    atomic_bool mirrors_changed; /* since it has looked */
+    bool loaded;               /* control thread */
+    bool mirrors_changed;      /* control thread: since a task for refills last began (refill.h) */
+    struct timer refill_timer; /* control thread: set while there is a link */
+    atomic_bool refills;       /* that task runs */
     atomic_bool stopping;
     struct mutex lock; /* for the rest, and for what drivers report; never held during I/O */
     struct random random;
