@@ -1,9 +1,11 @@
 """Which settings of its own a mirror has: what its source's topic sets, and the defaults in which the clusters differ."""
 
-from lib.case import case, equal, main, wait_for
+from lib.case import case, check, equal, main, wait_for
 from lib.links import Cluster, clusters
+from lib.nodes import BOTH
 
 TOPIC, SET_FOR_TOPIC = 2, 1
+SET, DELETE = 0, 1
 
 
 def own_settings(cluster, topic):
@@ -47,6 +49,34 @@ def a_default_is_pinned_only_while_the_clusters_differ():
         defaults = [{"name": "log.retention.ms", "value": "3600000000"}, {"name": "log.cleanup.policy", "value": "compact"}]
         b.ask("IncrementalAlterConfigs", 1, resources=[{"resourceType": 4, "resourceName": "", "configs": defaults}])
         comes_to(b, "t", {"cleanup.policy": "delete", "flush.messages": "1"})
+
+
+@case(needs=())
+def a_default_is_pinned_while_any_broker_has_another():
+    with Cluster() as a, Cluster(BOTH, BOTH, BOTH) as b:
+        a.create_topic("t")
+        b.do("create", source=a.bootstrap)
+        b.await_synced()
+        comes_to(b, "t", {})
+
+        node = next(node for node in b.all if node.id != b.link()["driver"])
+        for operation, wanted in (SET, {"retention.ms": "604800000"}), (DELETE, {}):
+            configs = [{"name": "log.retention.ms", "configOperation": operation, "value": "1000"}]
+            b.ask("IncrementalAlterConfigs", 1, node, resources=[{"resourceType": 4, "resourceName": str(node.id), "configs": configs}])
+            comes_to(b, "t", wanted)
+
+
+@case(needs=())
+def a_promotion_names_a_topic_that_was_never_copied():
+    with clusters() as (a, b):
+        for cluster in a, b:
+            cluster.create_topic("taken")
+        a.create_topic("t")
+        b.do("create", source=a.bootstrap)
+        b.await_state("t", "following")
+        for is_dry in True, False:
+            warnings = b.do("promote", validateOnly=is_dry)["warnings"]
+            check(any("'taken' was not copied" in warning for warning in warnings), warnings)
 
 
 if __name__ == "__main__":

@@ -145,6 +145,7 @@ void report_own(struct node *n, const struct describe_links_request *in, struct 
     ASSERT(r.topics_n >= 0);
     describe_links_response_init(out);
     out->allows_everyone = acls_allow_everyone(n);
+    if (in->with_defaults) topics_report_defaults(n, a, out);
 
     int32_t entries_n;
     const struct config_entry *entries = image_link_entries(r.image, &entries_n);

@@ -15,7 +15,7 @@
 typedef struct describe_configs_response_describe_configs_result described_topic;
 typedef struct describe_configs_response_describe_configs_resource_result described_config;
 
-enum { TOPICS_AT_ONCE = 500, KEYS_MAX = 48, SET_FOR_TOPIC = 1 /* a ConfigSource */ };
+enum { TOPICS_AT_ONCE = 500, KEYS_MAX = 48, DEFAULTS_MS = 1000, SET_FOR_TOPIC = 1 /* a ConfigSource */ };
 
 /* Before Kafka 3.6 one key bounds timestamps in both directions. */
 #define TIMESTAMP_DIFFERENCE "message.timestamp.difference.max.ms"
@@ -32,7 +32,15 @@ static const struct {
 };
 enum { TIERING_KEYS = sizeof tiering_keys / sizeof *tiering_keys };
 
+/* The defaults of this cluster's brokers. */
+struct defaults {
+    struct kstr *common; /* KEY=VALUE, as all that have answered have it */
+    int32_t common_n;
+    bool is_complete; /* all have answered */
+};
+
 struct candidate {
+    const struct defaults *defaults;
     const source_topic *source;
     const struct linked_topic *mirror; /* NULL: it is to be created */
     const described_topic *configs;    /* NULL: the source has not told them */
@@ -163,24 +171,83 @@ static const described_config *find_in_force(const described_topic *described, c
     return !config && bounds_timestamps ? find_config(described, TIMESTAMP_DIFFERENCE) : config;
 }
 
-static bool is_default_here(struct work *w, const char *name, struct kstr value) {
-    enum tcfg_id id = (enum tcfg_id)topic_config_find(name);
-    struct config *config = node_config(w->task->node);
-    struct config_value own = topic_config_default(config, id, &w->scratch);
-    bool is_same = kstr_is(value, config_value_text(topic_config_def(id), &own, &w->scratch));
+void topics_report_defaults(struct node *n, struct arena *a, struct describe_links_response *out) {
+    struct config *config = node_config(n);
+    out->topic_defaults = work_array(a, KEYS_MAX, sizeof *out->topic_defaults);
+    out->topic_defaults_n = 0;
+
+    const char *name;
+    for (int i = 0; i < KEYS_MAX && (name = copied_config_name(i)); i++) {
+        if (config_copying_of(kstr_of(name)) != CONFIG_COPIED_IN_FORCE) continue;
+        enum tcfg_id id = (enum tcfg_id)topic_config_find(name);
+        struct config_value value = topic_config_default(config, id, a);
+        const char *text = config_value_text(topic_config_def(id), &value, a);
+        out->topic_defaults[out->topic_defaults_n++] = kstr_of(arena_printf(a, "%s=%s", name, text ?: ""));
+    }
     config_unref(config);
-    return is_same;
+}
+
+static bool is_listed(const struct kstr *settings, int32_t n, struct kstr setting) {
+    for (int32_t i = 0; i < n; i++)
+        if (kstr_equal(settings[i], setting)) return true;
+    return false;
+}
+
+static void keep_common(struct defaults *all, const struct describe_links_response *broker) {
+    int32_t kept = 0;
+    for (int32_t i = 0; i < all->common_n; i++)
+        if (is_listed(broker->topic_defaults, broker->topic_defaults_n, all->common[i]))
+            all->common[kept++] = all->common[i];
+    all->common_n = kept;
+}
+
+/* Each broker applies its own defaults, and any of them may get a replica. */
+static struct defaults gather_defaults(struct work *w) {
+    struct node *n = w->task->node;
+    const struct describe_links_request q = {
+        .name = kstr_of(w->name), .own_only = true, .with_defaults = true};
+    int32_t brokers_n = image_brokers_n(w->image);
+    struct broker_call *calls = work_array(&w->scratch, brokers_n, sizeof *calls);
+    for (int32_t i = 0; i < brokers_n; i++) {
+        const struct broker *b = image_broker_at(w->image, i);
+        calls[i] = (struct broker_call){.key = API_DESCRIBE_LINKS, .request = &q, .arena = &w->scratch};
+        if (b->id != n->id && !b->fenced)
+            link_brokers_send(w->own, b->id, &calls[i], work_timeout(w, DEFAULTS_MS));
+    }
+    link_brokers_await(w->own, calls, brokers_n);
+
+    struct describe_links_response own;
+    topics_report_defaults(n, &w->scratch, &own);
+    struct defaults all = {own.topic_defaults, own.topic_defaults_n, .is_complete = true};
+    for (int32_t i = 0; i < brokers_n; i++) {
+        const struct describe_links_response *r = calls[i].response;
+        if (r && r->topic_defaults_n > 0)
+            keep_common(&all, r);
+        else if (image_broker_at(w->image, i)->id != n->id)
+            all.is_complete = false;
+    }
+    return all;
+}
+
+/* While a broker's defaults are unknown, a value is pinned unless it was found safe before. So a restart
+ * changes no mirror. */
+static bool must_pin(struct work *w, const struct candidate *c, const char *name, struct kstr value,
+                     const char *present) {
+    const struct defaults *all = c->defaults;
+    struct kstr setting = kstr_of(arena_printf(&w->scratch, "%s=%s", name, work_text(&w->scratch, value)));
+    if (!is_listed(all->common, all->common_n, setting)) return true;
+    return !all->is_complete && (!c->mirror || present);
 }
 
 /* What the mirror should have for this key; null: no value of its own. present: what it has, or NULL. */
-static struct kstr wanted_value(struct work *w, const described_topic *described, const char *name,
+static struct kstr wanted_value(struct work *w, const struct candidate *c, const char *name,
                                 const char *present) {
-    const described_config *config = find_in_force(described, name);
+    const described_config *config = find_in_force(c->configs, name);
     if (config && config->config_source == SET_FOR_TOPIC) return config->value;
 
     switch (config_copying_of(kstr_of(name))) {
     case CONFIG_COPIED_IN_FORCE:
-        return config && !is_default_here(w, name, config->value) ? config->value : KSTR_NULL;
+        return config && must_pin(w, c, name, config->value, present) ? config->value : KSTR_NULL;
     case CONFIG_COPIED_OR_KEPT:
         /* Unclean elections are often allowed for a moment, and must not stay so here. */
         if (!strcmp(name, UNCLEAN_ELECTIONS) && present && strcasestr(present, "true")) return KSTR_NULL;
@@ -246,7 +313,7 @@ static void add_configs(struct work *w, struct alter_mirrors_request_topic *to, 
     const char *name;
     for (int i = 0; (name = copied_config_name(i)); i++) {
         const char *present = own ? config_set_get(own, name) : NULL;
-        struct kstr value = wanted_value(w, c->configs, name, present);
+        struct kstr value = wanted_value(w, c, name, present);
 
         /* The controller would refuse the topic's other settings with it, such as those of validation. */
         if (value.len >= 0 && is_optional(kstr_of(name)) && !is_valid(w, name, value)) value = KSTR_NULL;
@@ -397,6 +464,9 @@ bool topics_sync(struct work *w, bool configs, struct left_topics *left) {
         for (; n && !candidates->mirror; candidates++, n--)
             leave(w, left, candidates->source->name, "its ACLs cannot be copied yet", false);
     }
+
+    struct defaults defaults = n ? gather_defaults(w) : (struct defaults){0};
+    for (int32_t i = 0; i < n; i++) candidates[i].defaults = &defaults;
 
     for (int32_t at = 0; at < n && !task_is_stopping(w->task); at += TOPICS_AT_ONCE)
         complete &=

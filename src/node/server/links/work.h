@@ -177,6 +177,8 @@ bool topics_chooses(const struct work *w, const source_topic *source);
 bool topics_chooses_name(const struct work *w, struct kstr name);
 /* Has the source a schema registry that the link's pattern leaves out? False if the source is not read. */
 bool topics_leave_out_schemas(const struct work *w);
+/* Any thread. Sets topicDefaults, in the arena. */
+void topics_report_defaults(struct node *n, struct arena *a, struct describe_links_response *out);
 /* After work_read_source: creates mirrors, adds partitions and raises epochs, and with `configs` compares the
  * configurations of all mirrors. Adds to *left, whose texts are in `scratch`. Refreshes. */
 bool topics_sync(struct work *w, bool configs, struct left_topics *left);
