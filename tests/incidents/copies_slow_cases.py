@@ -70,6 +70,19 @@ def the_standby_has_topics_of_the_same_names() -> None:
         scene.all_clear()
 
 
+@incident("MirrorMissing")
+def the_standby_has_an_empty_registry() -> None:
+    with linked_scene() as (scene, source, target):
+        for cluster in target, source:
+            cluster.create_topic("_schemas", cleanup_policy="compact")
+
+        scene.follow(scene.all_name("MirrorMissing", saying="an empty topic", link="dr", topic="_schemas"))
+        target.await_state("_schemas", "following")
+        target.do("promote")
+        equal(register(scene, "a", "x"), 1, "the first id")
+        scene.all_clear()
+
+
 @incident("LinkBehind")
 def the_source_of_a_link_hangs() -> None:
     with linked_scene() as (scene, source, _):
@@ -298,13 +311,14 @@ def an_admin_client_deletes_the_schemas() -> None:
         scene.ottla("backup", "restore", "--from", folder, "--topics", "_schemas")
         scene.all_clear()
         equal(register(scene, "payments-value", "id", "cents"), 1, "the id of a restored schema")
-        equal(register(scene, "visits-value", "age", "visits"), 100_000_001, "the next id")
+        first = register(scene, "visits-value", "age", "visits")
+        check(first > 100_000_000 and first % 100_000 == 1, f"the next id is {first}")
 
         delete_as_admin_client(scene, "_schemas")
-        equal(register(scene, "clicks-value", "page"), 100_100_001, "the first id of the new topic")
+        equal(register(scene, "clicks-value", "page"), first + 100_000, "the first id of the new topic")
         scene.follow(scene.all_name("StateLost", saying="import the missing ones", topic="_schemas"))
         scene.all_clear()
-        equal(register(scene, "views-value", "user"), 100_100_002, "the id after the loss was accepted")
+        equal(register(scene, "views-value", "user"), first + 100_001, "the id after the loss was accepted")
 
 
 @incident("StateLost")

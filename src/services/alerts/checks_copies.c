@@ -89,10 +89,14 @@ static void report_missing_mirror(struct look *l, const struct seen_link *link, 
     const struct seen_topic *own = find_topic(l->survey, name);
     bool is_empty = own && own->written == 0;
     const char *command = NULL;
+
+    /* An empty registry has given no ids, so new ones need not begin in another range. */
+    const char *keeps_ids =
+        strcmp(name, SCHEMAS_TOPIC) ? "" : " && ottla config unset broker default " MIN_SCHEMA_ID_KEY;
     if (is_empty)
-        command =
-            look_text(l, "ottla topic delete %s%s  # on this cluster; the link then mirrors it",
-                      look_word(l, name), topic_is_guarded(name, (int32_t)strlen(name)) ? " --force" : "");
+        command = look_text(l, "ottla topic delete %s%s%s  # on this cluster; the link then mirrors it",
+                            look_word(l, name),
+                            topic_is_guarded(name, (int32_t)strlen(name)) ? " --force" : "", keeps_ids);
 
     struct subject s = of_link(link);
     s.labels[LABEL_TOPIC] = name;

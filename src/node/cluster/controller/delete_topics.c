@@ -12,8 +12,9 @@
 #include "node/cluster/image/links.h"
 #include "records/metadata.h"
 
-/* Only `_schemas` knew which ids were given. So those after its deletion begin in a range of their own. */
-enum { FIRST_ID_RANGE = 100000001, IDS_IN_RANGE = 100000 };
+/* Only `_schemas` knew which ids were given. So those after its deletion begin in a range of their own. The
+ * topic's random id chooses the first one, because its schemas may have come from a cluster that has used one. */
+enum { FIRST_ID_RANGE = 100000001, IDS_IN_RANGE = 100000, FIRST_RANGES = 10000 };
 
 /* One topic as the request names it, in all versions. */
 struct wanted {
@@ -60,7 +61,8 @@ static void note_lost_state(struct work *w, const struct topic *t) {
     set_for_all_brokers(w, arena_printf(w->x->arena, LOST_TOPIC_KEY "%s", t->name), "deleted");
     if (!has_schemas) return;
 
-    int64_t min_id = FIRST_ID_RANGE - IDS_IN_RANGE;
+    int64_t range = (int64_t)(hash_bytes(&t->id, sizeof t->id, 0) % FIRST_RANGES);
+    int64_t min_id = FIRST_ID_RANGE + (range - 1) * IDS_IN_RANGE;
     number_parse(kstr_of(image_config(image, CONFIG_BROKER, "", MIN_SCHEMA_ID_KEY)), 1, INT32_MAX, &min_id);
     min_id = min_id > INT32_MAX - IDS_IN_RANGE ? INT32_MAX : min_id + IDS_IN_RANGE;
     set_for_all_brokers(w, MIN_SCHEMA_ID_KEY, arena_printf(w->x->arena, "%d", (int32_t)min_id));
