@@ -1,11 +1,13 @@
 """`ottla consume --group` and share groups, when their log has lost records. tests/sweeps/readers has all ways to lose them."""
 
 import contextlib
+import pathlib
 import subprocess
 import tempfile
+import time
 
 from lib.broker import Broker, ottla_binary
-from lib.case import case, check, equal, main, run
+from lib.case import case, check, equal, main, run, wait_for
 from lib.wire import Connection, errors_in
 from sweeps.dice import Dice
 from sweeps.readers.sweep import run_case
@@ -91,6 +93,31 @@ def consume_names_the_lost_offsets_or_exits():
 
         g.commit(8, "an application's own")
         equal(g.consume(), (0, "89", ""), "after another client's commit")
+
+
+@case(needs=())
+def consume_repeats_nothing_after_a_check_that_found_no_broker():
+    with Broker("ottla") as broker, tempfile.NamedTemporaryFile() as out:
+        bootstrap = Group(broker.start()).bootstrap
+        command = [ottla_binary(), "consume", "t", "--from", "beginning", "-X", "reconnect.backoff.max.ms=100", "-b", bootstrap]
+
+        def prints(value):
+            run([ottla_binary(), "produce", "t", "-b", bootstrap], stdin=value.encode())
+            wait_for(lambda: value in pathlib.Path(out.name).read_text("ascii"), f"the value {value}", 60)
+
+        with subprocess.Popen(command, stdout=out, stderr=subprocess.PIPE, text=True) as consumer:
+            try:
+                prints("a")
+                broker.stop()
+                time.sleep(4)  # it checks every three seconds
+                broker.start()
+                prints("b")
+                time.sleep(4)
+                prints("c")
+            finally:
+                consumer.terminate()
+            warnings = consumer.communicate()[1]
+        equal((pathlib.Path(out.name).read_text("ascii").replace("\n", ""), "continuing at" in warnings), ("0123456789abc", False), "the output")
 
 
 @case(needs=())

@@ -30,6 +30,7 @@ struct place {
     struct reader_position start; /* counts until there is a history */
     bool is_started, has_record, has_ended, must_seek;
     bool is_answered; /* in the last check */
+    bool is_excused;  /* that check was for a record, so its leader is up but cannot be asked */
 };
 
 struct consume_positions {
@@ -236,7 +237,7 @@ static int ask_leaders(struct consume_positions *ps) {
     int64_t began_ms = clock_mono_ms();
     int status = 0;
     vec_each (place, &ps->places) {
-        place->is_answered = false;
+        place->is_answered = place->is_excused = false;
         place->trusted_end = INT64_MAX; /* invariant 3 */
     }
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
@@ -285,7 +286,10 @@ static bool is_outside(const struct place *place, const rd_kafka_message_t *m) {
 
 bool consume_positions_doubt(struct consume_positions *ps, const rd_kafka_message_t *m) {
     const struct place *place = ps->can_ask ? place_of(ps, m) : NULL;
-    return place && (place->must_seek || m->offset < place->next || is_outside(place, m));
+    if (!place) return false;
+
+    bool leader_may_be_back = !place->is_answered && !place->is_excused;
+    return leader_may_be_back || place->must_seek || m->offset < place->next || is_outside(place, m);
 }
 
 int consume_positions_check(struct consume_positions *ps, const rd_kafka_message_t *m, bool *is_outdated) {
@@ -294,6 +298,8 @@ int consume_positions_check(struct consume_positions *ps, const rd_kafka_message
 
     int status = ask_leaders(ps);
     struct place *place = m ? place_of(ps, m) : NULL;
+    if (place && !place->is_answered)
+        vec_each (other, &ps->places) other->is_excused = true;
     if (place && is_outside(place, m)) {
         place->must_seek = true;
         forget_leader(place); /* it may have been replaced */

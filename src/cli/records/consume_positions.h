@@ -7,8 +7,8 @@
  *  1. A record is taken only if it lies below the high watermark of that history. Otherwise the leaders are
  *     asked again first.
  *  2. When a log has another last epoch than before, what librdkafka has fetched ahead is dropped.
- *  3. If a leader cannot be asked, its records count as those of the last known epoch. They may then come
- *     twice, but none is skipped.
+ *  3. A leader that has not answered is asked again when a record comes. If that fails too, its records count
+ *     as those of the last known epoch. They may then come twice, but none is skipped.
  *
  * A group keeps the position in the metadata of its commits, because a restored controller uses an epoch's
  * number again. Nothing is checked if the brokers have no histories, or only librdkafka can log in.
