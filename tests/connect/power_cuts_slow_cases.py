@@ -228,13 +228,13 @@ class Transactor:
         answer = self.insist("InitProducerId", 4, transactionalId="mine", transactionTimeoutMs=600000)
         self.ids = {key: answer[key] for key in ("producerId", "producerEpoch")}
 
-    def write(self, topic):
+    def write(self, topic, sequence=0):
         """Returns the partition as FlushTransaction names it."""
         added = {f"v3AndBelow{key[0].upper()}{key[1:]}": value for key, value in {"transactionalId": "mine", **self.ids}.items()}
         self.insist("AddPartitionsToTxn", 3, v3AndBelowTopics=[{"name": topic, "partitions": [0]}], **added)
-        data = [{"name": topic, "partitionData": [{"index": 0, "records": batch([b"x"], attributes=0x10, baseSequence=0, **self.ids)}]}]
+        data = [{"name": topic, "partitionData": [{"index": 0, "records": batch([b"x"], attributes=0x10, baseSequence=sequence, **self.ids)}]}]
         answer = self.insist("Produce", 9, acks=-1, timeoutMs=20000, transactionalId="mine", topicData=data)
-        return {"topic": topic, "firstOffset": answer["responses"][0]["partitionResponses"][0]["baseOffset"], "nextSequence": 1}
+        return {"topic": topic, "firstOffset": answer["responses"][0]["partitionResponses"][0]["baseOffset"], "nextSequence": sequence + 1}
 
     def flush(self, *partitions):
         """Returns the error, once it is not one of a node that starts."""
@@ -285,6 +285,22 @@ def a_flush_refuses_what_a_power_cut_has_changed():
         equal(mine.flush(), 0, "the flush of a new epoch")
         app.expect(b"behind", topic="t")
         check("which its coordinator has forgotten" in broker.wait_for_log("aborting the transaction"), "the node's log")
+
+
+@story
+def a_flush_accepts_what_a_clean_restart_has_kept():
+    with PoweredBroker() as broker:
+        app, mine = Application(broker.start().bootstrap), Transactor(broker)
+        app.ottla("topic", "create", "t")
+        app.write(b"before", topic="t")
+        mine.fence()
+        written = {**mine.write("t"), "nextSequence": mine.write("t", 1)["nextSequence"]}
+        broker.stop()
+        broker.start()
+
+        equal(mine.flush(written), 0, "the flush of two batches")
+        equal(mine.flush({**written, "firstOffset": 0}), 0, "the flush of a producer that does not know the offset")
+        equal(mine.flush({**written, "firstSequence": 7}), 48, "the flush of other records")
 
 
 if __name__ == "__main__":

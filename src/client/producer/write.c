@@ -495,7 +495,8 @@ static void settle_queue(struct job *job, struct queue *queue) {
     while (queue->window_n > 0 && queue->window[0].error != PENDING) {
         if (!queue->window[0].error) {
             struct producer_partition *partition = partition_of(job, queue);
-            if (partition->first_offset < 0) partition->first_offset = queue->window[0].records[0]->offset;
+            int64_t offset = queue->window[0].records[0]->offset; /* -1: the leader has forgotten it */
+            if (partition->first_offset < 0) partition->first_offset = offset < 0 ? 0 : offset;
             queue->is_acknowledged = true;
         } else if (!settle_failure(job, queue)) {
             return;

@@ -17,6 +17,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "kafka/record/batch.h"
 #include "node/coordinator/txn/shard.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
@@ -69,7 +70,23 @@ static written_partition partition_of_key(const struct node *n, enum coordinator
 
 enum expected { ANY_RECORDS, OPEN_TRANSACTION, EXACT_RECORDS };
 
-static bool has_records(const struct flush *f, const struct log *log, const written_partition *written,
+/* A snapshot of the producers knows only their last batches, so after a restart the log must be read. */
+static bool begins_as_written(struct log *log, const struct open_txn *txn, const written_partition *written) {
+    if (txn->first_offset < written->first_offset) return false;
+    bool is_bounded = txn->first_offset == written->first_offset || written->first_offset > 0;
+    if (is_bounded && txn->first_sequence == written->first_sequence) return true;
+
+    uint8_t *batch;
+    size_t len;
+    if (log_read_batch(log, txn->first_offset, &batch, &len)) return false;
+    bool is_first = batch_base_offset(batch) == txn->first_offset &&
+                    batch_producer_epoch(batch) == txn->epoch &&
+                    batch_base_sequence(batch) == written->first_sequence;
+    free(batch);
+    return is_first;
+}
+
+static bool has_records(const struct flush *f, struct log *log, const written_partition *written,
                         enum expected expected) {
     struct open_txn txn;
     bool is_open = log_find_open_txn(log, f->in->producer_id, &txn);
@@ -79,8 +96,7 @@ static bool has_records(const struct flush *f, const struct log *log, const writ
 
     /* One that begins earlier continues a forgotten transaction, which the commit would include. */
     return expected == OPEN_TRANSACTION ||
-           (txn.first_offset >= written->first_offset && txn.first_sequence == written->first_sequence &&
-            txn.next_sequence == written->next_sequence);
+           (txn.next_sequence == written->next_sequence && begins_as_written(log, &txn, written));
 }
 
 static void on_flushed(void *flush, int64_t next, int err) { settle(flush, err ? kerr_of_commit(err) : 0); }
