@@ -14,7 +14,8 @@ struct producer_partition {
     int32_t sequence; /* of the next batch */
     bool has_gap;     /* a batch has failed, so the leader may expect an earlier sequence */
     bool is_in_transaction;
-    /* Of the open transaction's first record here. The offset is -1 until it is acknowledged, and 0 if the leader has not told it. */
+    /* Of the open transaction's first record here. The offset is -1 until it is acknowledged, and 0 if the
+     * leader has not told it. */
     int32_t first_sequence;
     int64_t first_offset;
     int64_t needless_until_ms; /* monotonic; until then it counts as needing no flush */

@@ -13,7 +13,8 @@
 #include "records/metadata.h"
 
 /* Only `_schemas` knew which ids were given. So those after its deletion begin in a range of their own. The
- * topic's random id chooses the first one, because its schemas may have come from a cluster that has used one. */
+ * topic's random id chooses the first one, because its schemas may have come from a cluster that has used
+ * one. */
 enum { FIRST_ID_RANGE = 100000001, IDS_IN_RANGE = 100000, FIRST_RANGES = 10000 };
 
 /* One topic as the request names it, in all versions. */
