@@ -57,7 +57,17 @@ static int follow_verdict(struct scheduler *scheduler, struct scheduler_position
     struct reader_position *read = &position->read;
     struct position_check check;
     int err = ask_verdict(scheduler, read, &check);
-    if (err || check.verdict == POSITION_SAME) return err;
+    if (err) return err;
+
+    /* Without tags or a record to compare, a new topic that has reached the offset looks like a copy. */
+    if (check.verdict == POSITION_SAME && may_be_new && !check.is_proven && !read->has_checksum &&
+        read->offset > start)
+        scheduler->task->warn(
+            scheduler->task,
+            "Cannot check that %s is a copy of the topic that was read. As on-new-topic asks, "
+            "its records before offset %" PRId64 " are skipped.",
+            scheduler->settings.topics[SCHEDULER_INPUT], read->offset);
+    if (check.verdict == POSITION_SAME) return 0;
 
     /* Without tags, a topic that was created again looks like a short copy. But a copy is in a later era. */
     if (may_be_new && !check.is_proven && !position->era && check.offset > start)

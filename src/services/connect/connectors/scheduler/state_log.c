@@ -95,10 +95,12 @@ int scheduler_state_log_catch_up(struct scheduler *scheduler) {
 
     while (!err && scheduler->state_end < end) {
         if (!scheduler->direct->sleep(scheduler->direct, 0)) return OE_CLOSED;
-        if (clock_mono_ms() - advanced_ms > CONNECT_CALL_MS)
+        if (clock_mono_ms() - advanced_ms > CONNECT_CALL_MS) {
+            scheduler->must_restart = true; /* a new epoch aborts one that the coordinator has forgotten */
             return connect_fail(scheduler->error, OE_AGAIN,
                                 "A transaction is open at offset %" PRId64 " of the topic %s",
                                 scheduler->state_end, scheduler->settings.topics[SCHEDULER_STATE]);
+        }
 
         int64_t before = scheduler->state_end;
         err = replay_once(scheduler);
