@@ -7,6 +7,7 @@ import re
 import shutil
 import signal
 import subprocess
+import tempfile
 
 from lib.broker import Broker, reference
 from lib.case import ROOT, Failure, case, check, equal, main, run, wait_for
@@ -409,9 +410,10 @@ def the_manual():
     commands = [c.replace("--wait 600", "--wait 1").replace(" -b HOST:PORT", "").split()[1:] for c in commands
                 if not re.match("ottla (server|web$|log dump|storage (format|info))", c)]
     check(len(commands) > 25, f"{len(commands)} commands")
-    with DeadPort() as dead:
+    with DeadPort() as dead, tempfile.TemporaryDirectory() as folder:  # `doctor --bundle FILE` writes that file
         for words in commands:
-            got = subprocess.run([os.environ["OTTLA"], *words], env={"OTTLA_BOOTSTRAP": dead.address}, capture_output=True, check=False, timeout=30)
+            got = subprocess.run([os.path.abspath(os.environ["OTTLA"]), *words], env={"OTTLA_BOOTSTRAP": dead.address}, cwd=folder,
+                                 capture_output=True, check=False, timeout=30)  # fmt: skip
             check(got.returncode == 0 or b"cannot connect" in got.stderr, f"{words}: {got.stderr.decode()!r}")
 
 

@@ -177,8 +177,10 @@ def pausing_stopping_and_offsets():
         node.stop("out")
         alter("out", {"kafka_topic": "u", "kafka_partition": 0}, {"kafka_offset": 99})
         node.resume("out")
+        check("does not have what was read below offset 99" in node.wait_failed("out"), "the cause")
+        node.change("out", {"consumer.override.auto.offset.reset": "earliest"})
         wait_lines(sink, [*seen, "new topic", "c", "new topic"])
-        node.broker.wait_for_log("partition 0 of u has the offsets 0 to 1, and not 99")
+        node.wait_trace("out", "reads on from offset 0")
 
 
 @case(seconds=300, needs=())
