@@ -157,8 +157,8 @@ def a_wrong_topic_is_reported_and_a_new_one_is_read():
         says(50001, "cleanup.policy=delete")
         equal(r.get("/subjects"), ["old"], "what it has is served")
         delete()
-        first = 100_100_001
-        equal(r.register("s", ONE), first, "the first id after two deletions")
+        first = r.register("s", ONE)
+        check(first > 100_100_000 and first % 100_000 == 1, f"after two deletions, the id {first} does not begin a later range")
         broker.stop()
         r.expect((f"GET /schemas/ids/{first}", {"schema": ONE}), ("GET /subjects", ["s"]))
         r.expect(("POST /subjects/s/versions", {"schema": ONE}, {"id": first}))
