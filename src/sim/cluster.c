@@ -151,11 +151,12 @@ bool cluster_is_aware(const struct cluster *c, int member, const char *topic) {
 
 bool member_disk_failed(const struct member *m) { return m->fault && sim_disk_faulted(m->disk); }
 
-/* Checks the node until it is asked to stop. */
+/* Checks the node until it is asked to stop, or must start again. */
 static void watch(struct member *m) {
     struct watch_place *at = xcalloc(1, sizeof *at);
     int spots = 0;
     for (int64_t next = 0, next_tiered = 0; !m->stop; clock_sleep_ms(LOOK_MS)) {
+        if (m->node->metadata_check == METADATA_FORKED) break;
         if (m->cluster->tiered.store && clock_mono_ms() >= next_tiered) {
             tiered_look(m);
             next_tiered = clock_mono_ms() + TIERED_MS;
@@ -171,9 +172,7 @@ static void watch(struct member *m) {
     free(at);
 }
 
-/* The first task of a node's process. It does what `ottla server` does. */
-static void *run(void *arg) {
-    struct member *m = arg;
+static void serve(struct member *m) {
     struct strbuf error;
     struct node *n = NULL;
     strbuf_init(&error, 4096);
@@ -193,6 +192,14 @@ static void *run(void *arg) {
     watch(m);
     m->node = NULL;
     node_stop(n);
+}
+
+/* The first task of a node's process. It does what `ottla server` does. */
+static void *run(void *arg) {
+    struct member *m = arg;
+    for (serve(m); !m->stop; serve(m))
+        if (!m->cluster->is_restored)
+            history_broken(&m->cluster->history, "%s takes its controller for a restored one", m->name);
     return NULL;
 }
 

@@ -8,7 +8,8 @@
  *  P3. Replicas that are in sync have the same records, so none has joined with a dead history. Their tags do
  *      not contradict each other; a power cut may take one away.
  *  P4. A tag and an offset name one record, on every replica and forever.
- *  P5. After every fault the partition takes writes, and all replicas get in sync. */
+ *  P5. After every fault the partition takes writes, and all replicas get in sync.
+ *  P6. A broker that has caught up with the controller has its metadata, and none of a dead history. */
 #include <stdlib.h>
 
 #include "api/fetch.h"
@@ -29,7 +30,8 @@ enum {
     READERS = 4,
     BYTES_MAX = 1 << 20,
     ANSWER_MS = 6000,
-    HEAL_MS = 120000
+    HEAL_MS = 120000,
+    REFUSAL_MS = 20000 /* after which a broker that does not follow the controller gets an operator's help */
 };
 
 /* A batch has one record, and its timestamp is its number. */
@@ -176,13 +178,22 @@ static void check_reader(struct restorer *r, struct position_reader *reader,
 }
 
 /* Another node's metadata may be from before the restore. */
-static bool is_in_sync(struct restorer *r) {
-    const struct node *controller = r->cluster->members[CONTROLLER].node;
-    const struct partition *p =
-        controller && controller->image
-            ? image_partition(controller->image, CLUSTER_TOPIC, sizeof CLUSTER_TOPIC - 1, 0)
-            : NULL;
+/* NULL: the node does not run, or does not know the partition. */
+static const struct partition *partition_at(const struct restorer *r, int member) {
+    const struct node *node = r->cluster->members[member].node;
+    if (!node || !node->image) return NULL;
+    return image_partition(node->image, CLUSTER_TOPIC, sizeof CLUSTER_TOPIC - 1, 0);
+}
+
+static bool is_in_sync(const struct restorer *r) {
+    const struct partition *p = partition_at(r, CONTROLLER);
     return p && p->isr_n == BROKERS;
+}
+
+/* Each change of a partition adds to its epoch, so one that a broker has missed or added shows forever. */
+static bool has_controllers_metadata(const struct restorer *r, int broker) {
+    const struct partition *own = partition_at(r, broker), *controllers = partition_at(r, CONTROLLER);
+    return own && controllers && own->partition_epoch == controllers->partition_epoch;
 }
 
 /* A replica that serves the newest record has joined its leader, whatever a restored ISR says. */
@@ -202,6 +213,8 @@ static void judge_logs(struct restorer *r) {
     }
 
     while (!is_in_sync(r)) wait_a_little(r, "the replicas are not in sync");
+    for (int i = 0; i < BROKERS; i++)
+        while (!has_controllers_metadata(r, i)) wait_a_little(r, "a broker has other metadata (P6)");
 
     /* The first reader is always there. The others sleep through more and more faults. */
     for (uint64_t i = 0; i < READERS; i++)
@@ -218,13 +231,15 @@ static void start_members(struct restorer *r, unsigned which) {
             member_start(&r->cluster->members[i]);
 }
 
-static void end_member(struct restorer *r, struct member *m, bool may_lose_power) {
+/* True: it has lost power. */
+static bool end_member(struct restorer *r, struct member *m, bool may_lose_power) {
     uint64_t how = below(r, may_lose_power ? 3 : 2);
     LOG_INFO("sim", "%s %s", m->name, (const char *[]){"is stopped", "is killed", "loses power"}[how]);
     if (how == 0) member_stop(m);
     if (how == 1) sim_host_kill(m->host);
     if (how == 2) member_cut(m);
     m->node = NULL;
+    return how == 2;
 }
 
 static void restart_one(struct restorer *r) {
@@ -240,27 +255,55 @@ static void take_snapshots(struct restorer *r) {
     r->has_snapshot = true;
 }
 
+static void remove_metadata(struct member *m) {
+    sim_disk_remove(m->disk, MEMBER_DATA "/__cluster_metadata-0");
+    sim_disk_remove(m->disk, MEMBER_DATA "/" PROMISES_FILE);
+}
+
+static bool follows_controller(const struct member *m) {
+    return m->node && m->node->metadata_check == METADATA_CONFIRMED;
+}
+
+/* A broker does not follow a controller that is only behind it, and its log says what to remove. */
+static void help_refusing_brokers(struct restorer *r) {
+    int64_t until_ms = clock_mono_ms() + REFUSAL_MS;
+    for (int i = 0; i < BROKERS; i++) {
+        struct member *m = &r->cluster->members[i];
+        if (!sim_host_runs(m->host)) continue;
+        while (!follows_controller(m) && clock_mono_ms() < until_ms) sim_client_pause(r->client, 200);
+        if (follows_controller(m)) continue;
+
+        LOG_INFO("sim", "%s loses its metadata, as its log has asked", m->name);
+        member_stop(m);
+        remove_metadata(m);
+        member_start(m);
+    }
+    r->deadline_ms = clock_mono_ms() + HEAL_MS;
+}
+
 /* Some disks go back. Their nodes take new records before the others return with the old ones. */
 static void restore_some(struct restorer *r) {
     unsigned restored = 1 + (unsigned)below(r, (1 << BROKERS) - 1);
     if (below(r, 4)) restored |= 1 << CONTROLLER;
-    for (int i = 0; i <= CONTROLLER; i++) end_member(r, &r->cluster->members[i], true);
+    bool has_lost_power[CONTROLLER + 1];
+    for (int i = 0; i <= CONTROLLER; i++) has_lost_power[i] = end_member(r, &r->cluster->members[i], true);
 
     for (int i = 0; i <= CONTROLLER; i++) {
         struct member *m = &r->cluster->members[i];
         if (restored >> i & 1) {
             LOG_INFO("sim", "%s is restored", m->name);
             sim_disk_go_back(m->disk, MEMBER_DATA, true);
-        } else if (restored >> CONTROLLER) {
-            /* A broker does not follow a controller whose metadata or epoch is behind its own. */
-            sim_disk_remove(m->disk, MEMBER_DATA "/__cluster_metadata-0");
-            sim_disk_remove(m->disk, MEMBER_DATA "/" PROMISES_FILE);
+        } else if (restored >> CONTROLLER && has_lost_power[i]) {
+            remove_metadata(m); /* it may have only a snapshot left, and that has no tag */
         }
     }
     for (int i = 0; i < READERS; i++) r->readers[i].may_have_lost = true;
 
     start_members(r, restored | 1 << CONTROLLER);
+    help_refusing_brokers(r);
     produce_records(r, below(r, 12));
+    start_members(r, ~0u);
+    help_refusing_brokers(r);
 }
 
 void sim_restorer(struct sim_client *c) {

@@ -83,6 +83,10 @@ void full_disk_expect_stop(void) {
     atomic_compare_exchange_strong(&fs_real_keepers()->stop_began_ms, &not_yet, clock_mono_ms());
 }
 
+void full_disk_cancel_stop(void) {
+    if (!simulated()) fs_real_keepers()->stop_began_ms = 0;
+}
+
 /* A node that is still starting has blocked these signals, and does not wait for them yet. */
 static bool is_stop_signal_pending(void) {
     sigset_t pending;

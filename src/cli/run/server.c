@@ -6,6 +6,7 @@
 
 #include "base/io/launch.h"
 #include "base/io/descriptors.h"
+#include "base/io/full_disk.h"
 #include "base/io/log_writer.h"
 #include "base/io/supervisor.h"
 #include "base/log.h"
@@ -21,7 +22,7 @@
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/http.h"
 
-enum { OVERRIDES_MAX = 1000 };
+enum { OVERRIDES_MAX = 1000, CHECK_INTERVAL_MS = 100 };
 
 /* must: the configuration file sets the listener, so a failure is an error. Otherwise it is only a
  * convenience, and a second node on the same machine runs without it. */
@@ -43,12 +44,10 @@ void server_block_signals(sigset_t *set) {
     sigprocmask(SIG_BLOCK, set, NULL);
 }
 
-int server_start(struct config *c, bool must_listen, struct served *s) {
+static int start_node(struct config *c, bool must_listen, struct served *s) {
     struct strbuf error;
     int status = 0;
     strbuf_init(&error, 4096);
-    descriptors_grow_table();
-    log_writer_start(s->prefix);
     s->http = listen_http(c, must_listen, &error);
     s->node = NULL;
     if (error.len)
@@ -65,6 +64,12 @@ int server_start(struct config *c, bool must_listen, struct served *s) {
     return status;
 }
 
+int server_start(struct config *c, bool must_listen, struct served *s) {
+    descriptors_grow_table();
+    log_writer_start(s->prefix);
+    return start_node(c, must_listen, s);
+}
+
 void server_stop(struct served *s) {
     http_leave(s->http);
     http_stop(s->http);
@@ -73,20 +78,45 @@ void server_stop(struct served *s) {
     log_drain();
 }
 
-static int serve(struct config *c, bool has_file) {
+/* Returns the signal's number, or 0 if the node must start again. Only a starting node can find that out. */
+static int wait_for_stop(const struct node *node, const sigset_t *signals) {
+    const struct timespec interval = {.tv_nsec = CHECK_INTERVAL_MS * 1000000L};
+    int number = 0;
+    while (number <= 0 && node->metadata_check == METADATA_UNCHECKED)
+        number = sigtimedwait(signals, NULL, &interval);
+    if (number > 0) return number;
+    if (node->metadata_check == METADATA_FORKED) return 0;
+
+    sigwait(signals, &number);
+    return number;
+}
+
+/* path: NULL without a file. */
+static int serve(const char *path, const char **overrides, int overrides_n) {
+    struct config *config = input_config(path, overrides, overrides_n);
+    if (!config) return CLI_FAILED;
+
     struct served served = {.prefix = ""};
     sigset_t signals;
-    int number;
     server_block_signals(&signals);
-    if (server_start(c, has_file, &served)) return CLI_FAILED;
+    if (server_start(config, path != NULL, &served)) return CLI_FAILED;
     web_settings_warn_of_idle(served.node->config, "");
-    struct web_supervisor *web = web_supervisor_start(served.node);
-    sigwait(&signals, &number);
-    LOG_INFO("server", "stopping (%s)", strsignal(number));
-    supervisor_tell("STOPPING=1");
-    web_supervisor_stop(web);
-    server_stop(&served);
-    return CLI_DONE;
+
+    for (;;) {
+        struct web_supervisor *web = web_supervisor_start(served.node);
+        int number = wait_for_stop(served.node, &signals);
+        if (number) {
+            LOG_INFO("server", "stopping (%s)", strsignal(number));
+            supervisor_tell("STOPPING=1");
+        }
+        web_supervisor_stop(web);
+        server_stop(&served);
+        if (number) return CLI_DONE;
+
+        full_disk_cancel_stop();
+        config = input_config(path, overrides, overrides_n);
+        if (!config || start_node(config, path != NULL, &served)) return CLI_FAILED;
+    }
 }
 
 static int run(struct cli *c) {
@@ -104,8 +134,7 @@ static int run(struct cli *c) {
         return cli_wrong_usage("--nodes needs --test; `make cluster` starts a cluster that keeps its data");
     if (cli_check_jvm_options(true)) return CLI_FAILED;
     launch_detect(path);
-    struct config *config = input_config(path, overrides, n);
-    return config ? serve(config, path != NULL) : CLI_FAILED;
+    return serve(path, overrides, n);
 }
 
 static const struct cli_option options[] = {

@@ -73,6 +73,13 @@ struct node_hooks {
     void (*log_damaged)(struct node *n);
 };
 
+/* What a node has learned about the metadata on its disk by asking the quorum. */
+enum metadata_check {
+    METADATA_UNCHECKED,
+    METADATA_CONFIRMED, /* it has caught up with a leader since the start */
+    METADATA_FORKED     /* kraft_is_forked: whoever has started the node must stop it and start it again */
+};
+
 struct node {
     const struct node_hooks *hooks;
     struct config *config;      /* the configuration of the start: for keys that cannot change at run time */
@@ -89,7 +96,8 @@ struct node {
     _Atomic int64_t broker_epoch;   /* of the current registration; -1: not registered yet. Control thread */
     _Atomic int16_t kraft_version;  /* control thread: rises once at most */
     _Atomic int64_t broker_gone_ms; /* when one was fenced or unregistered last; monotonic, 0: never */
-    struct format *format;          /* this is the node's first start; NULL: not */
+    _Atomic enum metadata_check metadata_check; /* control thread: changes once */
+    struct format *format;                      /* this is the node's first start; NULL: not */
     struct mutex image_lock;
     struct image *image;
 

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
+#include "node/storage/checksums/checksums.h"
 #include "node/storage/log_lock.h"
 
 #include <stdlib.h>
@@ -93,6 +94,11 @@ int kraft_write_batches(struct kraft *k, const void *bytes, size_t len, enum app
                                    .now_ms = now,
                                    .arena = &a,
                                    .codec = k->codec};
+    if (origin == APPEND_REPLICATION)
+        args.history = k->fetched_history;
+    else if (k->last_epoch < kraft_epoch(k))
+        args.history = kraft_draw_tag(k, &a);
+
     log_lock(k->log);
     log_admit_readers(k->log);
     int err = log_append_follower(k->log, &args, &result);
@@ -157,7 +163,13 @@ static int append(struct kraft *k, const struct raft_action *a, struct following
     if (err)
         return kraft_fail(k, err, "the leader's records at offset %lld cannot be understood: %s",
                           (long long)a->end, oerr_text(err));
+
+    /* A new epoch's tag must survive a power cut if its records do, and an observer does not flush. */
+    int32_t epoch_before = k->last_epoch;
     err = kraft_write_batches(k, a->bytes, used, APPEND_REPLICATION);
+    if (!err && k->last_epoch != epoch_before && (err = checksums_sync(k->log)))
+        kraft_fail(k, err, "%s cannot be flushed: %s", k->dir, oerr_text(err));
+
     k->fetched = a->bytes;
     k->fetched_len = err ? 0 : used;
     k->fetched_end = k->end;
@@ -251,10 +263,27 @@ static void answer(struct kraft *k, const struct raft_action *a, struct followin
         cannot_read(k, p.read_offset, err, f);
     else if (err)
         LOG_ERROR("kraft", "a snapshot in %s cannot be read: %s", k->dir, oerr_text(err));
+
+    /* Records come with their tags, and a divergence with those of the epochs after it. */
+    struct arena arena;
+    bool has_history = p.api == RAFT_FETCH && (len > 0 || p.diverging.epoch >= 0);
+    if (has_history)
+        p.history =
+            kraft_history_from(k, len > 0 ? batch_leader_epoch(bytes) : p.diverging.epoch, &arena).bytes;
+
     if (k->o.answer)
         k->o.answer(k->o.ctx, a->ticket, &p, bytes, len);
     else
         free(bytes);
+    if (has_history) arena_free(&arena);
+}
+
+static void send_request(struct kraft *k, const struct raft_action *a) {
+    struct raft_request request = a->request;
+    if (request.api == RAFT_FETCH) request.last_tag = kraft_tag_of(k, request.last.epoch);
+
+    ASSERT(k->o.send);
+    k->o.send(k->o.ctx, a->ticket, &a->peer, &request);
 }
 
 /* ---- actions ---- */
@@ -277,10 +306,7 @@ static int carry_out(struct kraft *k, const struct raft_action *a, struct follow
     case RAFT_DO_FLUSH:
         if (a->end > k->flush_wanted) k->flush_wanted = a->end;
         return 0;
-    case RAFT_DO_SEND:
-        ASSERT(k->o.send);
-        k->o.send(k->o.ctx, a->ticket, &a->peer, &a->request);
-        return 0;
+    case RAFT_DO_SEND: send_request(k, a); return 0;
     case RAFT_DO_ANSWER: answer(k, a, f); return 0;
     case RAFT_DO_COMMITTED: return committed(k, a->end);
     case RAFT_DO_LEADER: kraft_forget_pending(k); return 0;
@@ -376,24 +402,12 @@ static size_t usable(const struct kraft *k, const struct raft_response *p) {
     return at;
 }
 
-/* The core just keeps asking, so only this tells the operator. */
-static void warn_of_lost_history(const struct kraft *k, const struct raft_response *p) {
-    bool is_from_leader = p->api == RAFT_FETCH && !p->top_error && !p->error && p->epoch == kraft_epoch(k);
-    if (!is_from_leader) return;
-
-    int64_t common = p->diverging.epoch >= 0 ? p->diverging.offset : p->snapshot.offset;
-    if (common < 0 || common >= k->committed) return;
-    LOG_LIMITED(
-        LOG_ERROR, "kraft",
-        "controller %d leads without metadata that was committed below offset %lld, so this node does not "
-        "follow it. To discard that metadata: stop this node, move %s away, and start it again",
-        p->leader, (long long)k->committed, k->dir);
-}
-
 void kraft_response(struct kraft *k, uint64_t ticket, const struct raft_response *p) {
     struct raft_response good = *p;
-    warn_of_lost_history(k, p);
-    if (p->api == RAFT_FETCH && !p->top_error && p->len > 0 && !(good.len = usable(k, p))) {
+    if (kraft_check_for_fork(k, p)) good.top_error = KERR_INCONSISTENT_CLUSTER_ID;
+
+    log_history_parse(&k->fetched_history, p->history);
+    if (p->api == RAFT_FETCH && !good.top_error && p->len > 0 && !(good.len = usable(k, p))) {
         LOG_LIMITED(LOG_WARN, "kraft", "a fetch returned no records for offset %lld; fetching again",
                     (long long)k->end);
         good.top_error = KERR_CORRUPT_MESSAGE;
@@ -401,4 +415,5 @@ void kraft_response(struct kraft *k, uint64_t ticket, const struct raft_response
     kraft_step(k, &(struct raft_event){.kind = RAFT_ON_RESPONSE, .ticket = ticket, .response = &good});
     kraft_apply(k);
     k->fetched_len = 0;
+    k->fetched_history = (struct log_history){0};
 }

@@ -25,6 +25,7 @@
 enum { STATE_LIMIT = 64 << 10 };
 
 static const struct uuid metadata_topic_id = {{[15] = 1}};
+const struct log_config kraft_standard_config = LOG_CONFIG_DEFAULT;
 
 void kraft_options_init(struct kraft_options *o) {
     struct raft_config c;
@@ -127,7 +128,10 @@ void kraft_request(struct kraft *k, uint64_t ticket, const struct raft_request *
         answer_not_leader(k, ticket, q->api);
         return;
     }
-    kraft_step(k, &(struct raft_event){.kind = RAFT_ON_REQUEST, .ticket = ticket, .request = q});
+
+    struct raft_request judged = *q;
+    judged.is_forked = q->last_tag != NO_TAG && tags_contradict(q->last_tag, kraft_tag_of(k, q->last.epoch));
+    kraft_step(k, &(struct raft_event){.kind = RAFT_ON_REQUEST, .ticket = ticket, .request = &judged});
     kraft_apply(k);
 }
 
@@ -312,16 +316,13 @@ static int find_log(struct kraft *k, char **why) {
     if (!k->log)
         err = logdir_create_log(k->logdir, METADATA_TOPIC, 0, &metadata_topic_id, &k->config, &k->log);
     if (err) return kraft_why(why, err, "cannot create %s: %s", k->dir, oerr_text(err));
+    log_set_topic_id(k->log, &metadata_topic_id); /* a log whose folder was gone has none yet */
     log_set_config(k->log, &k->config);
     return 0;
 }
 
 static void free_node(struct kraft *k) {
-    if (k->log) {
-        static const struct log_config standard =
-            LOG_CONFIG_DEFAULT; /* the log may live longer than this node, in its directory */
-        log_set_config(k->log, &standard);
-    }
+    if (k->log) log_set_config(k->log, &kraft_standard_config);
     if (k->own_logdir) logdir_abandon(k->logdir);
     raft_free(k->raft);
     raft_history_free(&k->history);
@@ -404,6 +405,7 @@ void kraft_close(struct kraft *k) {
         if (!k->failed && kraft_mono_ms(k) >= kraft_snapshot_due_ms(k)) kraft_snapshot(k);
     }
     kraft_end_writes(k);
+    if (k->is_forked && !k->failed) kraft_put_log_aside(k);
     if (k->own_logdir && k->settled && !k->failed) {
         logdir_close(k->logdir, kraft_wall_ms(k));
         k->own_logdir = false;

@@ -138,6 +138,9 @@ bool kraft_is_active(const struct kraft *k);
 /* Does the log end within a metadata transaction? Then the image is that of before the transaction, and the
  * next append of an active controller must begin with AbortTransaction. */
 bool kraft_in_transaction(const struct kraft *k);
+/* This starting broker has metadata from a history that a restored quorum has replaced (R-59), and fetches no
+ * more. The owner must stop and start again: kraft_close puts the log aside. */
+bool kraft_is_forked(const struct kraft *k);
 int32_t kraft_epoch(const struct kraft *k);
 int32_t kraft_leader(const struct kraft *k); /* the leader's node id, or -1: not known */
 /* The offset that the next record gets. */

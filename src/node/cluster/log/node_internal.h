@@ -5,6 +5,7 @@
  *   apply.c     turns committed records into the image; appends for an active controller
  *   load.c      from disk to an image; reading the log
  *   order.c     the offsets and epochs of the log's batches
+ *   forks.c     the epochs' tags, and a leader that lacks this node's records
  *   vouch.c     what a starting node can vouch for
  *   remember.c  writes quorum-state and the node's promises
  *   repair.c    damage to the log
@@ -66,6 +67,8 @@ struct kraft {
     const uint8_t *fetched;
     size_t fetched_len;  /* 0: there are none */
     int64_t fetched_end; /* the offset after them */
+    struct log_history fetched_history;
+    bool is_forked; /* kraft_is_forked */
 
     /* retain.c */
     bool writes_snapshot;        /* a worker does */
@@ -128,7 +131,8 @@ struct kraft {
 
 static inline int64_t image_end(const struct image *i) { return i->offset + 1; }
 
-/* node.c */
+/* node.c. The log may live longer than the node, in its directory, and then has these settings. */
+extern const struct log_config kraft_standard_config;
 struct raft_key kraft_self(const struct kraft *k);
 int64_t kraft_mono_ms(const struct kraft *k);
 int64_t kraft_wall_ms(const struct kraft *k);
@@ -143,6 +147,17 @@ int kraft_step(struct kraft *k, const struct raft_event *e);
 struct raft_log kraft_log_view(struct kraft *k);
 /* Appends whole batches that begin at the log end; not durable yet. The node fails if it cannot. */
 int kraft_write_batches(struct kraft *k, const void *bytes, size_t len, enum append_origin origin);
+
+/* forks.c. NO_TAG: the epoch has none, or the log lacks it. */
+uint64_t kraft_tag_of(struct kraft *k, int32_t epoch);
+/* The log's history from this epoch on; empty after an error. It initializes the arena: free that. */
+struct log_history kraft_history_from(struct kraft *k, int32_t epoch, struct arena *arena);
+/* A history with a new tag for the epoch that this leader is about to begin. */
+struct log_history kraft_draw_tag(const struct kraft *k, struct arena *arena);
+/* True: the response is from another history, and the core must not follow it. It may set k->is_forked. */
+bool kraft_check_for_fork(struct kraft *k, const struct raft_response *p);
+/* Renames the log's folder, and sets k->log to NULL. */
+void kraft_put_log_aside(struct kraft *k);
 
 /* remember.c. All return 0, or the error that has failed the node. */
 int kraft_save_state(struct kraft *k, const struct raft_election *e);

@@ -192,6 +192,7 @@ static void *fetch_out(const struct raft_request *q, struct kstr cluster, struct
     x->partition.current_leader_epoch = q->epoch;
     x->partition.fetch_offset = q->last.offset;
     x->partition.last_fetched_epoch = q->last.epoch;
+    x->partition.last_fetched_tag = (int64_t)q->last_tag;
     x->partition.replica_directory_id = q->from.directory;
     x->partition.high_watermark = q->high_watermark;
     return x;
@@ -352,6 +353,7 @@ static int16_t fetch_in(const struct fetch_request *x, int16_t version, struct r
     q->from = (struct raft_key){version < FETCH_REPLICA_STATE ? x->replica_id : x->replica_state.replica_id,
                                 p->replica_directory_id};
     q->last = (struct raft_end){p->fetch_offset, p->last_fetched_epoch};
+    q->last_tag = (uint64_t)p->last_fetched_tag;
     q->high_watermark = p->high_watermark;
     q->max_wait_ms = x->max_wait_ms;
     q->max_bytes = x->max_bytes;

@@ -88,6 +88,7 @@ static void fetch_in(const struct fetch_response *x, const struct raft_names *na
     p->snapshot = (struct raft_end){d->snapshot_id.end_offset, d->snapshot_id.epoch};
     p->bytes = d->records.p;
     p->len = d->records.len > 0 ? (size_t)d->records.len : 0;
+    p->history = d->history;
     FIND_LEADER(p, names, at, x);
 }
 
@@ -260,6 +261,12 @@ static void *fetch_out(const struct raft_response *p, int16_t version, const str
     x->partition.snapshot_id.end_offset = p->snapshot.offset;
     x->partition.snapshot_id.epoch = p->snapshot.epoch;
     if (records) x->partition.records = *records;
+    if (p->history.len > 0) {
+        uint8_t *history = arena_alloc(a, (size_t)p->history.len);
+        if (!history) return NULL;
+        memcpy(history, p->history.p, (size_t)p->history.len);
+        x->partition.history = (struct kbytes){history, p->history.len};
+    }
     if (version >= FETCH_ENDPOINTS) ENDPOINT_OUT(x, p, names);
     return x;
 }

@@ -1,5 +1,5 @@
-/* The leader's side of Fetch and FetchSnapshot (R-45, R-46, R-50, R-54, R-56). A voter's fetch without news
- * waits until the log grows, the high watermark moves, its time is over, or the node no longer leads; an
+/* The leader's side of Fetch and FetchSnapshot (R-45, R-46, R-50, R-54, R-56, R-59). A voter's fetch without
+ * news waits until the log grows, the high watermark moves, its time is over, or the node no longer leads; an
  * observer's waits in observers.c. A follower's progress is recorded when its request arrives, not when it is
  * answered. */
 #include "node/cluster/raft/state.h"
@@ -28,11 +28,18 @@ static bool needs_snapshot(const struct raft *r, struct raft_end at, struct raft
 }
 
 /* Says in the answer how to continue from this place. True: the follower's log agrees with ours up to it. */
-static bool look_up(const struct raft *r, struct raft_end at, struct raft_response *p) {
+static bool look_up(const struct raft *r, const struct raft_request *q, struct raft_response *p) {
+    struct raft_end at = q->last;
+    if (q->is_forked) { /* */
+        ASSERT(at.epoch > 0);
+        p->diverging = raft_end_of_epoch(r, at.epoch - 1);
+        if (p->diverging.epoch == at.epoch) p->diverging.epoch--; /* it has begun before the log start */
+        return false;
+    }
     if (needs_snapshot(r, at, &p->snapshot)) return false;
     if (!(log_start(r) == 0 && at.offset == 0)) {
         struct raft_end end = raft_end_of_epoch(r, at.epoch);
-        if (end.epoch != at.epoch || end.offset < at.offset) { /* */
+        if (end.epoch != at.epoch || end.offset < at.offset) {                              /* */
             ASSERT(!is_zero(at));
             p->diverging = end;
             return false;
@@ -77,7 +84,7 @@ static bool make_wait(struct raft *r, uint64_t ticket, const struct raft_request
 void raft_on_fetch(struct raft *r, uint64_t ticket, const struct raft_request *q) {
     struct raft_response p = leader_response(r, check_fetch(r, q));
     if (p.error != KERR_INVALID_REQUEST) raft_doubt_hear_request(r, q);
-    if (!p.error && look_up(r, q->last, &p)) {
+    if (!p.error && look_up(r, q, &p)) {
         raft_fetched(r, q->from, q->last.offset);
         p.high_watermark = r->high_watermark; /* it may have moved since the request came */
         p.max_bytes = q->max_bytes;

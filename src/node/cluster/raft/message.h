@@ -4,6 +4,7 @@
 #ifndef OTTLA_NODE_CLUSTER_RAFT_MESSAGE_H
 #define OTTLA_NODE_CLUSTER_RAFT_MESSAGE_H
 
+#include "base/kstr.h"
 #include "node/cluster/raft/voters.h"
 
 enum { RAFT_NO_NODE = -1, RAFT_NO_OFFSET = -1 };
@@ -40,6 +41,8 @@ struct raft_request {
     struct raft_key to;   /* Vote, BeginEpoch: the receiver that is meant; id -1: not given */
     /* Vote: the end of the log. Fetch: the offset, and the epoch of the record before it */
     struct raft_end last;
+    uint64_t last_tag; /* Fetch: the tag of that epoch; 0: none. The core neither sets nor reads it */
+    bool is_forked;    /* Fetch; not sent: the receiver's log has another tag for that epoch */
     bool pre_vote;
     int64_t high_watermark; /* Fetch: the sender's high watermark; -1: none; INT64_MAX: not given */
     int32_t max_wait_ms, max_bytes;
@@ -72,6 +75,7 @@ struct raft_response {
     /* In a response that was received: batches, or a piece of the snapshot. */
     const uint8_t *bytes;
     size_t len;
+    struct kbytes history; /* Fetch: the leader's, or empty. The core neither sets nor reads it */
     int16_t min_version, max_version; /* range of kraft.version; ApiVersions; −1, −1: absent */
     const char *message;              /* AddVoter, RemoveVoter: why, or NULL */
 };

@@ -21,6 +21,7 @@
 #include "kafka/features/version.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
+#include "node/cluster/log/node.h"
 #include "node/server/control/control.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/control/registration.h"
@@ -281,7 +282,9 @@ static void fill_heartbeat(struct broker_life *l) {
     broker_heartbeat_request_init(&l->heartbeat);
     l->heartbeat.broker_id = l->node->id;
     l->heartbeat.broker_epoch = l->node->broker_epoch;
-    l->heartbeat.current_metadata_offset = l->node->image->offset;
+    /* A log that the leader has not confirmed may be long only because it is from another history. */
+    bool is_confirmed = raft_is_current(kraft_core(l->node->control->kraft));
+    l->heartbeat.current_metadata_offset = is_confirmed ? l->node->image->offset : -1;
     l->heartbeat.want_fence = !l->ready;
     l->heartbeat.want_shut_down = l->state == LEAVING;
     look_at_directories(l);

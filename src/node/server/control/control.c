@@ -387,6 +387,10 @@ static void end_of_round(void *arg) {
     }
     c->node->kraft_version = kraft_version(c->kraft);
     let_in(c);
+    if (kraft_is_forked(c->kraft))
+        c->node->metadata_check = METADATA_FORKED;
+    else if (raft_is_current(kraft_core(c->kraft)))
+        c->node->metadata_check = METADATA_CONFIRMED;
 
     int64_t due = kraft_due_ms(c->kraft), own = next_decision_ms(c);
     if (own < due) due = own;
