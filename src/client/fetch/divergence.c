@@ -5,7 +5,7 @@
 
 #include "api/offset_for_leader_epoch.h"
 #include "base/assert.h"
-#include "client/fetch/fetch.h"
+#include "client/fetch/replay.h"
 #include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
 
@@ -112,12 +112,7 @@ static void probe_record(void *context, const struct record *record) {
 static int16_t probe_log(struct admin *admin, const struct leader *leader, int64_t offset,
                          struct probe *probe) {
     *probe = (struct probe){.offset = offset, .base_offset = INT64_MAX};
-    struct admin_fetch fetch = {.topic = leader->topic,
-                                .topic_id = leader->topic_id,
-                                .partition = leader->partition,
-                                .leader = leader->node,
-                                .leader_epoch = leader->epoch,
-                                .from = offset,
+    struct admin_fetch fetch = {.from = offset,
                                 .to = offset + 1,
                                 .bytes = PROBE_BYTES,
                                 .each = probe_record,
@@ -125,6 +120,7 @@ static int16_t probe_log(struct admin *admin, const struct leader *leader, int64
                                 .ctx = probe,
                                 .passes_holes = true,
                                 .reads_uncommitted = true};
+    replay_aim(&fetch, leader);
     int16_t code = admin_fetch(admin, &fetch);
     if (code) return code;
     if (fetch.unreadable) return KERR_KAFKA_STORAGE_ERROR;
@@ -220,6 +216,20 @@ int16_t divergence_check(struct admin *admin, const struct leader *leader, struc
     if (history.bytes.len) reader_position_confirm(position, &history);
     position->is_checked = !is_refused;
     return 0;
+}
+
+int16_t divergence_ask(struct admin *admin, const struct leader *leader, struct reader_position *position,
+                       struct position_check *check) {
+    *check = (struct position_check){POSITION_SAME, position->offset};
+    if (leader->node < 0) return KERR_LEADER_NOT_AVAILABLE;
+
+    struct admin_fetch fetch = {
+        .from = position->offset, .to = position->offset, .bytes = PROBE_BYTES, .position = position};
+    replay_aim(&fetch, leader);
+    position->is_checked = false;
+    int16_t code = admin_fetch(admin, &fetch);
+    *check = fetch.check;
+    return code == KERR_OFFSET_OUT_OF_RANGE ? KERR_NONE : code;
 }
 
 void divergence_go_back(struct reader_position *position, const struct position_check *check) {

@@ -27,6 +27,11 @@ void divergence_aim(struct fetch_request_fetch_partition *request, const struct 
 int16_t divergence_check(struct admin *admin, const struct leader *leader, struct reader_position *position,
                          const struct fetch_response_partition_data *answer, struct position_check *check);
 
+/* Compares a position with the leader's log, and reads nothing. It blocks. 0 with the verdict in *check, also
+ * for a position below the log start, or Kafka's error code. */
+int16_t divergence_ask(struct admin *admin, const struct leader *leader, struct reader_position *position,
+                       struct position_check *check);
+
 /* After a fork: the reader continues at its offset. */
 void divergence_go_back(struct reader_position *position, const struct position_check *check);
 

@@ -28,9 +28,11 @@ static int16_t restart_at_first_offset(struct admin *a, struct replay *replay) {
     struct offset_at first = {fetch->topic, fetch->partition, fetch->leader, OFFSET_EARLIEST};
     if (offsets_ask(a, &first, 1, false)) return KERR_NETWORK_EXCEPTION;
     if (first.error) return first.error;
-    if (first.offset == fetch->from) return KERR_OFFSET_NOT_AVAILABLE;
+    if (first.offset == fetch->from && fetch->check.verdict == POSITION_SAME)
+        return KERR_OFFSET_NOT_AVAILABLE;
 
     fetch->from = first.offset;
+    if (fetch->position) *fetch->position = reader_position_at(first.offset, -1);
     replay->restart(fetch->ctx, first.offset);
     return 0;
 }
@@ -43,6 +45,10 @@ int16_t replay_to_end(struct admin *a, struct replay *replay) {
     /* The first answer fixes the end, so that a busy writer cannot keep the replay from returning. */
     int64_t end = INT64_MAX;
     for (;;) {
+        /* They differ only after an answer with damaged offsets. */
+        if (fetch->position && fetch->position->offset != fetch->from)
+            reader_position_move(fetch->position, fetch->from);
+
         int16_t code = replay_fetch(a, fetch);
         if (code == KERR_OFFSET_OUT_OF_RANGE) {
             code = restart_at_first_offset(a, replay);

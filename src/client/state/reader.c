@@ -107,37 +107,12 @@ struct reading {
     struct replay replay;
 };
 
-static void skip_record(void *context, const struct record *record) {}
-
-static void compare_with_last_batch(void *context, const uint8_t *batch) {
-    struct reading *reading = context;
-    if (batch_base_offset(batch) == reading->progress->last_batch &&
-        batch_crc(batch) == reading->progress->last_crc)
-        reading->reader->is_valid = true;
-}
-
-/* Does this leader know where its log ends, and does that log begin with what has been read? */
+/* Does this leader know where its log ends? The next fetch compares that log with what has been read. */
 static int16_t check_leader(struct reading *reading) {
-    struct state_reader *reader = reading->reader;
     struct leader leader = *reading->leader;
     struct offset_at end = {.timestamp = OFFSET_LATEST};
-    int16_t code = leaders_ask_offsets(&(struct leaders){reading->admin, &leader, 1}, &end, false);
-    if (code || reading->progress->last_batch < 0) return code;
-
-    struct admin_fetch *fetch = &reading->replay.fetch;
-    *fetch = (struct admin_fetch){.from = reading->progress->last_batch,
-                                  .to = reading->progress->last_batch + 1,
-                                  .bytes = 1,
-                                  .each = skip_record,
-                                  .each_batch = compare_with_last_batch,
-                                  .ctx = reading};
-    replay_aim(fetch, &leader);
-    reader->is_valid = false;
-    code = replay_fetch(reading->admin, fetch);
-    if (code == KERR_OFFSET_OUT_OF_RANGE) return 0;
-
-    if (code) reader->is_valid = true; /* nothing has been learned */
-    return code;
+    reading->progress->position.is_checked = false;
+    return leaders_ask_offsets(&(struct leaders){reading->admin, &leader, 1}, &end, false);
 }
 
 /* Apache Kafka has no mirrors, and an older ottla does not tell. */
@@ -176,8 +151,7 @@ static void take_batch(void *context, const uint8_t *batch) {
         progress->era_start = batch_base_offset(batch);
     }
 
-    progress->last_batch = batch_base_offset(batch);
-    progress->last_crc = batch_crc(batch);
+    progress->has_read = true;
     progress->next = batch_last_offset(batch) + 1;
     if (!reading->leader->partition) reader->chain = state_chain_after(reader->topic, batch);
     if (reader->each_batch) reader->each_batch(reader->ctx, batch);
@@ -189,10 +163,11 @@ static void take_record(void *context, const struct record *record) {
         reading->error = KERR_RECORD_LIST_TOO_LARGE;
 }
 
-/* Records have been deleted. If any of this partition's were read before, they may be among them. */
+/* Records have been deleted or replaced. If any of this partition's were read before, they may be among
+ * them. */
 static void skip_to_log_start(void *context, int64_t offset) {
     struct reading *reading = context;
-    if (reading->progress->last_batch >= 0) reading->reader->is_valid = false;
+    if (reading->progress->has_read) reading->reader->is_valid = false;
     reading->progress->next = reading->reader->deleted_below = offset;
 }
 
@@ -221,6 +196,7 @@ static bool check_fetch(void *context, const struct admin_fetch *fetch) {
 
 static int16_t replay_once(struct reading *reading, int wait_ms) {
     reading->replay = (struct replay){.fetch = {.from = reading->progress->next,
+                                                .position = &reading->progress->position,
                                                 .wait_ms = wait_ms,
                                                 .each = take_record,
                                                 .each_batch = take_batch,
@@ -265,7 +241,7 @@ static int16_t read_partition(struct reading *reading) {
 
     bool is_new_leader = !reader->is_located || reading->progress->checked_epoch != leader->epoch;
     int16_t code = is_new_leader ? check_leader(reading) : 0;
-    if (code || !reader->is_valid) return code;
+    if (code) return code;
 
     /* A topic becomes a mirror only with a new epoch. */
     bool asks = reader->topic->as_mirror != STATE_MIRROR_ALIKE && !leader->partition;
@@ -273,7 +249,7 @@ static int16_t read_partition(struct reading *reading) {
     reading->progress->checked_epoch = leader->epoch;
 
     if (reader->is_mirror && reader->topic->as_mirror == STATE_MIRROR_EMPTY) {
-        reader->is_valid = reading->progress->last_batch < 0;
+        reader->is_valid = !reading->progress->has_read;
         return 0;
     }
 
@@ -313,8 +289,7 @@ static int16_t read_partitions(struct state_reader *reader, struct admin *admin,
 
         for (int i = 0; reader->exists && reader->is_valid && i < reader->leaders.n; i++) {
             if (i == reader->partitions.n)
-                vec_push(&reader->partitions,
-                         (struct state_progress){.last_batch = -1, .checked_epoch = UNCHECKED});
+                vec_push(&reader->partitions, (struct state_progress){.checked_epoch = UNCHECKED});
 
             struct reading reading = {reader, admin, &reader->leaders.at[i], &reader->partitions.at[i], -1};
             int16_t code = read_partition(&reading);

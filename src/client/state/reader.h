@@ -4,7 +4,7 @@
  * Much may happen between two calls. The reader starts over if
  *
  *   - the topic has been deleted, or has another id;
- *   - the batch that it read last is gone or different: a leader has lost records;
+ *   - the log no longer has what it has read (client/fetch/divergence.h): a leader has lost records;
  *   - offsets are missing among the new records: compaction has passed, and may have dropped tombstones.
  *
  * Blocks; one thread at a time. Each call may use another client of the same cluster. */
@@ -22,13 +22,13 @@
 
 /* How far one partition has been read. */
 struct state_progress {
-    int64_t next;       /* the offset to read */
-    int64_t last_batch; /* its base offset; -1: none */
-    uint32_t last_crc;
-    int32_t checked_epoch; /* of the leader that is known to have all that was read */
-    int32_t era;           /* of the last batch (kafka/link/state.h) */
-    int64_t era_start;     /* the offset of the first batch of that era */
-    bool has_reached_end;  /* since the reader started over */
+    int64_t next;                    /* the offset to read */
+    struct reader_position position; /* it moves there when a fetch has been read */
+    bool has_read;                   /* any batch */
+    int32_t checked_epoch;           /* of the leader that is known to have all that was read */
+    int32_t era;                     /* of the last batch (kafka/link/state.h) */
+    int64_t era_start;               /* the offset of the first batch of that era */
+    bool has_reached_end;            /* since the reader started over */
 };
 
 struct state_reader {

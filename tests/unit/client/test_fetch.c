@@ -80,11 +80,31 @@ static void an_offset_that_jumps_beyond_the_high_watermark_or_back_is_damage(voi
     }
 }
 
+/* The reader fetches twice a second, and stays `lag` offsets behind a log that grows by one each time. */
+static bool doubts_gap_after(int64_t minutes, int64_t lag) {
+    struct tombstone_watch watch = {0};
+    int64_t next = 1;
+    for (int64_t now_ms = 1; now_ms < minutes * 60000; now_ms += 500, next++)
+        tombstone_watch_touch(&watch, next, 0, next + lag, now_ms);
+
+    uint8_t batch[1 << 10];
+    put_batch(batch, next + 1);
+    return tombstone_watch_doubts(&watch, next, batch);
+}
+
+static void a_reader_that_is_over_an_hour_behind_doubts_a_gap(void **state) {
+    const int64_t hour = 7200; /* in offsets */
+    assert_true(doubts_gap_after(70, 2 * hour));
+    assert_false(doubts_gap_after(50, 2 * hour));
+    assert_false(doubts_gap_after(300, hour / 2));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_gap_below_the_high_watermark_is_passed),
         cmocka_unit_test(batches_newer_than_the_high_watermark_are_left_for_the_next_fetch),
         cmocka_unit_test(an_offset_that_jumps_beyond_the_high_watermark_or_back_is_damage),
+        cmocka_unit_test(a_reader_that_is_over_an_hour_behind_doubts_a_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -632,18 +632,9 @@ int connect_sink_reader_check(struct connect_sink_reader *reader, const char *to
     const struct position *at = positions_find(all->v, all->n, kstr_of(topic), partition);
     ASSERT(at);
 
-    position.is_checked = false;
-    struct admin_fetch fetch = {.topic = at->topic,
-                                .topic_id = at->topic_id,
-                                .partition = partition,
-                                .leader = at->leader,
-                                .leader_epoch = at->leader_epoch,
-                                .from = position.offset,
-                                .to = position.offset,
-                                .bytes = 1,
-                                .position = &position};
-    int16_t code = at->leader < 0 ? KERR_LEADER_NOT_AVAILABLE : admin_fetch(&reader->run->admin, &fetch);
-    *check = fetch.check;
-    if (!code || code == KERR_OFFSET_OUT_OF_RANGE) return 0;
-    return connect_run_fail_cluster(reader->run, code, "find where to read in", topic, error);
+    struct leader leader = leader_unknown(at->topic, at->topic_id, partition);
+    leader.node = at->leader;
+    leader.epoch = at->leader_epoch;
+    int16_t code = divergence_ask(&reader->run->admin, &leader, &position, check);
+    return code ? connect_run_fail_cluster(reader->run, code, "find where to read in", topic, error) : 0;
 }

@@ -36,28 +36,13 @@ struct intake {
 
 /* ---- the position ---- */
 
-static void ignore_record(void *ctx, const struct record *record) {}
-
-/* Compares the position with the log, and reads nothing. */
-static int ask_verdict(struct scheduler *scheduler, struct reader_position *read,
-                       struct position_check *check) {
-    struct admin_fetch fetch = {
-        .from = read->offset, .to = read->offset, .bytes = 1, .each = ignore_record, .position = read};
-    replay_aim(&fetch, &scheduler->leaders[SCHEDULER_INPUT]);
-
-    int16_t code = admin_fetch(scheduler->admin, &fetch);
-    *check = fetch.check;
-    return code && code != KERR_OFFSET_OUT_OF_RANGE ? scheduler_fail(scheduler, code, "read", SCHEDULER_INPUT)
-                                                    : 0;
-}
-
 /* may_be_new: the topic has another id, and no operator has said that it is a copy. */
 static int follow_verdict(struct scheduler *scheduler, struct scheduler_position *position, int64_t start,
                           bool may_be_new) {
     struct reader_position *read = &position->read;
     struct position_check check;
-    int err = ask_verdict(scheduler, read, &check);
-    if (err) return err;
+    int16_t code = divergence_ask(scheduler->admin, &scheduler->leaders[SCHEDULER_INPUT], read, &check);
+    if (code) return scheduler_fail(scheduler, code, "read", SCHEDULER_INPUT);
 
     /* Without tags or a record to compare, a new topic that has reached the offset looks like a copy. */
     if (check.verdict == POSITION_SAME && may_be_new && !check.is_proven && !read->has_checksum &&
