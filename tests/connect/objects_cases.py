@@ -7,11 +7,13 @@ import json
 import math
 import os
 import pathlib
+import shutil
 import tempfile
 import threading
 import unittest.mock
 
 from lib import s3, wire
+from lib.backups import Cluster
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.connect import JSON, PATIENCE, PLAIN_JSON, STRING, STRINGS, ConnectNode, ConnectWeb, route
@@ -177,6 +179,38 @@ def an_interrupted_range_outlives_changes():
             wait_committed(node, "out", first + 3)
             expected[name_at(first, "t", "jsonl")] = lines(range(first, first + 3))
             equal(texts(mock.objects), expected, f"without the records before {deleted_before}")
+
+
+@case(seconds=240, needs=())
+def a_log_that_is_cut_within_an_interrupted_range():
+    """The commit survives, as it would on another node. The stored object must not pass for that of the new records."""
+    with ConnectNode(KEEP) as node, s3.S3Mock() as mock:
+        produce(node, "t", "0")
+        node.create("out", sink("t", mock.settings, {**NEVER, "flush.size": 3}), initial_state="STOPPED")
+        node.broker.stop()
+        run(["cp", "-a", node.broker.data, node.path("older")])
+        node.start()
+
+        def resume():
+            wait_for(lambda: node.ask("PUT", route("out", "/resume"))[0] == 202, "the connector", PATIENCE)
+
+        mock.faults = [hold := Hold(is_stored=True)]
+        produce(node, "t", "12")
+        resume()
+        hold.wait()
+        asked = [{"name": "t", "partitionIndexes": [0]}]
+        (commit,) = Cluster(node.bootstrap).insist("OffsetFetch", 5, groupId="connect-out", topics=asked)["topics"][0]["partitions"]
+        stored = texts(mock.objects)
+
+        node.broker.stop()
+        shutil.rmtree(node.broker.data)
+        os.rename(node.path("older"), node.broker.data)
+        node.start()
+        produce(node, "t", "34")
+        Cluster(node.bootstrap).commit("connect-out", "t", commit["committedOffset"], commit["metadata"])
+        resume()
+        check("never replaced" in node.wait_failed("out"), "the cause")
+        equal(texts(mock.objects), stored, "the objects")
 
 
 @case(seconds=300, needs=())

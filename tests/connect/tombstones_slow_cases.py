@@ -40,11 +40,15 @@ def stop(node, name):
     wait_for(lambda: not node.status(name)["tasks"], f"{name} to stop", PATIENCE)
 
 
+def http_sink(mock):
+    url = f"http://127.0.0.1:{mock.port}/"
+    return {"connector.class": "io.confluent.connect.http.HttpSinkConnector", "topics": "t", "http.api.url": url, **STRINGS}
+
+
 def check_sinks(retention_ms):
     with HttpMock(lambda _: response(204)) as mock, ConnectNode({**CLEANER, "ottla.connect.allowed.hosts": f"127.0.0.1:{mock.port}"}) as node:
         cluster = create(node, retention_ms)
-        http = {"connector.class": "io.confluent.connect.http.HttpSinkConnector", "topics": "t", **STRINGS,
-                "http.api.url": f"http://127.0.0.1:{mock.port}/"}  # fmt: skip
+        http = http_sink(mock)
         sinks = {"deletes": {**http, "behavior.on.null.values": "delete"}, "appends": http, "lake": lake.sink(node, "t", UPSERTS)}
         for name, config in sinks.items():
             node.create(name, config)
@@ -79,6 +83,24 @@ def a_sink_that_may_have_missed_one_fails():
 @case(seconds=300, needs=())
 def compaction_within_the_retention_stops_no_sink():
     check_sinks(3600000)
+
+
+@case(seconds=600, needs=())
+def a_sink_on_a_quiet_topic_renews_its_commit():
+    """Otherwise its next start would take the quiet time for an absence. It does so every five minutes."""
+    with HttpMock(lambda _: response(204)) as mock, ConnectNode({"ottla.connect.allowed.hosts": f"127.0.0.1:{mock.port}"}) as node:
+        cluster = create(node, 3600000)
+        node.create("deletes", {**http_sink(mock), "behavior.on.null.values": "delete"})
+        wait_committed(node, "deletes", 2)
+
+        def read_commit():
+            answer = cluster.insist("OffsetFetch", 5, groupId="connect-deletes", topics=[{"name": "t", "partitionIndexes": [0]}])
+            time_word, position = answer["topics"][0]["partitions"][0]["metadata"].split()
+            return int(time_word.removeprefix("touched=")), position
+
+        touched_ms, position = read_commit()
+        wait_for(lambda: read_commit()[0] > touched_ms, "a later time in the commit", 540, 5)
+        equal(read_commit()[1], position, "the position")
 
 
 @case(seconds=300, needs=())

@@ -132,8 +132,9 @@ bool range_intent_parse(struct kstr text, struct range_intent *intent) {
     struct arena arena;
     struct jvalue json;
     arena_init(&arena, INTENT_ARENA_MAX);
-    bool is_intent =
-        !jvalue_parse(text.s, (size_t)text.len, &arena, &json, NULL) && read_intent(&json, intent);
+    struct jvalue_rules rules = {.c_strings = true};
+    bool is_intent = !jvalue_parse_with(text.s, (size_t)text.len, rules, &arena, &json, NULL) &&
+                     read_intent(&json, intent);
     arena_free(&arena);
     return is_intent;
 }
