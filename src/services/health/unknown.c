@@ -22,7 +22,7 @@ static const struct area {
     {"LogDirectory", "disks", LABEL_NODE},
     {"Records", "damage to logs", LABEL_NODE},
     {"Repair", "damage to logs", LABEL_NODE},
-    {"StateLost", "damage to logs", LABELS},
+    {"StateLost", "state topics", LABELS},
     {"Web", "web services", LABEL_NODE},
     {"ServiceFailing", "web services", LABEL_NODE},
     {"AlertsUndelivered", "web services", LABEL_NODE},
