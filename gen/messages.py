@@ -17,6 +17,7 @@ from schema import FIXED, LAST, NONE, meet
 
 RUN_MAX = 128  # bytes of one bounds check: READER_RUN_MAX and WRITER_RUN_MAX of src/kafka/wire
 WIDTH = 110
+FIRST_OWN_TAG = 120  # tagged fields from here on are ottla's own
 C_TYPES = {
     **{f"{sign}int{bits}": f"{sign}int{bits}_t" for sign in ("", "u") for bits in (8, 16, 32, 64)},
     **{"bool": "bool", "float64": "double", "uuid": "struct uuid"},
@@ -542,6 +543,8 @@ def compared_structs(message):
 def shape(message, struct):
     name, c_type, rows = struct_name(message, struct), type_name(message, struct), []
     for f in fields_of(message, struct):
+        if message.kind == "value" and (f.tag or 0) >= FIRST_OWN_TAG:
+            continue  # records are printed as Apache Kafka's tools print them
         row = f'{{.name = "{f.field.name}", .type = FIELD_{"STRUCT" if f.of else f.type.upper()}'
         row += f", .offset = offsetof(struct {c_type}, {f.name})"
         row += f", .count = offsetof(struct {c_type}, {f.name}_n), .array = true" if f.array else ""
