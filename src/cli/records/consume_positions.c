@@ -20,6 +20,7 @@ enum {
 
 struct place {
     char *topic;
+    const rd_kafka_topic_t *handle; /* of its last message. It lives while the partition is assigned */
     struct leader leader;
     int64_t next;               /* behind what was taken; negative: not known, or librdkafka's logical one */
     int64_t written;            /* what a group commits; -1: nothing */
@@ -75,8 +76,14 @@ static struct place *find_place(struct consume_positions *ps, struct kstr topic,
     return NULL;
 }
 
+/* It is called twice for each record, and most records are from the same partition as the one before. */
 static struct place *place_of(struct consume_positions *ps, const rd_kafka_message_t *m) {
-    return find_place(ps, kstr_of(rdk()->topic_name(m->rkt)), m->partition);
+    struct place *place = ps->last_found < ps->places.n ? &ps->places.at[ps->last_found] : NULL;
+    if (place && place->handle == m->rkt && place->leader.partition == m->partition) return place;
+
+    place = find_place(ps, kstr_of(rdk()->topic_name(m->rkt)), m->partition);
+    if (place) place->handle = m->rkt;
+    return place;
 }
 
 static struct reader_position position_at(const struct place *place, int64_t offset) {
