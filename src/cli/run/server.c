@@ -91,32 +91,39 @@ static int wait_for_stop(const struct node *node, const sigset_t *signals) {
     return number;
 }
 
-/* path: NULL without a file. */
-static int serve(const char *path, const char **overrides, int overrides_n) {
-    struct config *config = input_config(path, overrides, overrides_n);
-    if (!config) return CLI_FAILED;
+/* A node needs a configuration of its own, and the file may have been a pipe, so it gets a copy. */
+static int restart_node(struct served *served, bool has_file) {
+    struct strbuf error;
+    strbuf_init(&error, 4096);
+    struct config *config = config_with_dynamic(served->node->config, NULL, 0, NULL, 0, &error);
+    server_stop(served);
+    full_disk_cancel_stop();
 
+    int status = config ? start_node(config, has_file, served) : cli_fail("%s", strbuf_str(&error));
+    strbuf_free(&error);
+    return status;
+}
+
+static int serve(struct config *c, bool has_file) {
     struct served served = {.prefix = ""};
     sigset_t signals;
     server_block_signals(&signals);
-    if (server_start(config, path != NULL, &served)) return CLI_FAILED;
+    if (server_start(c, has_file, &served)) return CLI_FAILED;
     web_settings_warn_of_idle(served.node->config, "");
 
-    for (;;) {
-        struct web_supervisor *web = web_supervisor_start(served.node);
-        int number = wait_for_stop(served.node, &signals);
-        if (number) {
-            LOG_INFO("server", "stopping (%s)", strsignal(number));
-            supervisor_tell("STOPPING=1");
-        }
+    int number;
+    struct web_supervisor *web = web_supervisor_start(served.node);
+    while (!(number = wait_for_stop(served.node, &signals))) {
         web_supervisor_stop(web);
-        server_stop(&served);
-        if (number) return CLI_DONE;
-
-        full_disk_cancel_stop();
-        config = input_config(path, overrides, overrides_n);
-        if (!config || start_node(config, path != NULL, &served)) return CLI_FAILED;
+        if (restart_node(&served, has_file)) return CLI_FAILED;
+        web = web_supervisor_start(served.node);
     }
+
+    LOG_INFO("server", "stopping (%s)", strsignal(number));
+    supervisor_tell("STOPPING=1");
+    web_supervisor_stop(web);
+    server_stop(&served);
+    return CLI_DONE;
 }
 
 static int run(struct cli *c) {
@@ -134,7 +141,8 @@ static int run(struct cli *c) {
         return cli_wrong_usage("--nodes needs --test; `make cluster` starts a cluster that keeps its data");
     if (cli_check_jvm_options(true)) return CLI_FAILED;
     launch_detect(path);
-    return serve(path, overrides, n);
+    struct config *config = input_config(path, overrides, n);
+    return config ? serve(config, path != NULL) : CLI_FAILED;
 }
 
 static const struct cli_option options[] = {

@@ -10,7 +10,7 @@
  *   has another tag for this node's last  | puts its log aside, and fetches | does not follow, and says why
  *   epoch, and the same first tag         | the leader's                    |
  *   lacks committed records otherwise     | does not follow, and says why   | the same
- *   has a lower epoch                     | the same                        | the same */
+ *   is from an election that it rejects   | the same                        | the same */
 #include "node/cluster/log/node_internal.h"
 
 #include "base/assert.h"
@@ -83,21 +83,24 @@ static enum fork compare_tags(struct kraft *k, struct kbytes bytes) {
     return first_tag == leaders.first_tag ? FORK_RESTORED : FORK_UNRELATED;
 }
 
-/* A leader that has just been replaced answers in the same way, for a few seconds. */
-static void warn_of_lower_epoch(const struct kraft *k, const struct raft_response *p) {
-    LOG_LIMITED(
-        LOG_WARN, "kraft",
-        "controller %d leads in epoch %d, but this node has seen epoch %d, and does not follow it. If "
-        "that lasts, the controllers have lost metadata or were restored from older copies. To follow "
-        "them: stop this node, move %s and %s away, and start it again",
-        p->leader, p->epoch, kraft_epoch(k), k->dir, k->promises_file.path);
+/* A leader that has just been replaced also has a lower epoch, for a few seconds. */
+static void warn_of_other_election(const struct kraft *k, const struct raft_response *p) {
+    bool is_lower = p->error == KERR_UNKNOWN_LEADER_EPOCH;
+    bool has_other_leader =
+        p->epoch == kraft_epoch(k) && kraft_leader(k) >= 0 && p->leader != kraft_leader(k);
+    if (k->o.controller || p->leader < 0 || (!is_lower && !has_other_leader)) return;
+
+    LOG_LIMITED(LOG_WARN, "kraft",
+                "controller %d leads in epoch %d, but this node has seen another election, in epoch %d, and "
+                "does not follow it. If that lasts, the controllers have lost metadata or were restored from "
+                "older copies. To follow them: stop this node, move %s and %s away, and start it again",
+                p->leader, p->epoch, kraft_epoch(k), k->dir, k->promises_file.path);
 }
 
 /* The core just keeps asking, so only this tells the operator. */
 bool kraft_check_for_fork(struct kraft *k, const struct raft_response *p) {
     if (p->api != RAFT_FETCH || p->top_error || k->is_forked) return k->is_forked;
-    if (p->error == KERR_UNKNOWN_LEADER_EPOCH && p->leader >= 0 && !k->o.controller)
-        warn_of_lower_epoch(k, p);
+    warn_of_other_election(k, p);
 
     int64_t common = p->diverging.epoch >= 0 ? p->diverging.offset : p->snapshot.offset;
     if (p->error || p->epoch != kraft_epoch(k) || common < 0) return false;
