@@ -91,6 +91,7 @@ static int16_t ask_history(struct admin *admin, const struct leader *leader,
 struct probe {
     int64_t offset;
     int64_t base_offset; /* of the first batch that ends above the offset; INT64_MAX: there is none */
+    int32_t epoch;       /* of that batch */
     enum { RECORD_IS_GONE, RECORD_IS_MARKER, RECORD_IS_THERE } record;
     uint32_t checksum;
 };
@@ -99,6 +100,7 @@ static void probe_batch(void *context, const uint8_t *batch) {
     struct probe *probe = context;
     bool is_marker = batch_magic(batch) >= 2 && batch_is_control(batch) && !batch_is_hole(batch);
     probe->base_offset = batch_base_offset(batch);
+    probe->epoch = batch_magic(batch) >= 2 ? batch_leader_epoch(batch) : NO_LEADER_EPOCH;
     if (is_marker && probe->base_offset == probe->offset) probe->record = RECORD_IS_MARKER;
 }
 
@@ -129,7 +131,8 @@ static int16_t probe_log(struct admin *admin, const struct leader *leader, int64
 }
 
 /* A replica that has copied a compacted log lets each epoch begin where the gap before it does, and lacks
- * those without records (R-225). So a fork is none if nothing is left between it and the position. */
+ * those without records (R-225). So a fork is none if nothing is left between it and the position. Without
+ * tags, nor is it one if the batch there still has the epoch that was read: no CRC covers that field. */
 static int16_t excuse_gap(struct admin *admin, const struct leader *leader,
                           const struct reader_position *position, struct position_check *check) {
     struct probe probe;
@@ -138,7 +141,10 @@ static int16_t excuse_gap(struct admin *admin, const struct leader *leader,
     if (code && check->is_proven && check->verdict == POSITION_FORKED)
         return 0; /* going back is always right */
 
-    if (!code && probe.base_offset >= position->offset)
+    struct epoch_start last = reader_position_last_epoch(position);
+    bool has_tags = last.tag != NO_TAG || check->is_proven;
+    bool has_same_epoch = !has_tags && probe.base_offset == last.offset && probe.epoch == last.epoch;
+    if (!code && (probe.base_offset >= position->offset || has_same_epoch))
         *check = (struct position_check){POSITION_SAME, position->offset};
     return code;
 }

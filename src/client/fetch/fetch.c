@@ -127,6 +127,9 @@ void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partiti
             note_damage(f, batch_base_offset(batch));
         f->next = batch_last_offset(batch) + 1;
     }
+
+    /* An epoch may have begun with the damaged batch, and the last one that is known would then seem cut. */
+    if (f->position && f->unreadable && f->next > f->damaged_offset) f->position->epochs_n = 0;
     if (f->position && f->next > f->from)
         reader_position_move(f->position, f->next < f->to ? f->next : f->to);
     if (c) codec_destroy(c);

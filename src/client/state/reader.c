@@ -13,6 +13,7 @@
 #include "kafka/wire/kerr.h"
 
 enum { UNCHECKED = INT32_MIN }; /* in place of an epoch */
+enum { STARTS_MAX = 10 };       /* in one call */
 
 bool state_is_retriable(int16_t code) { return client_retriable(code) && code != KERR_CORRUPT_MESSAGE; }
 
@@ -104,6 +105,7 @@ struct reading {
     struct state_progress *progress;
     int64_t high_watermark; /* when the reading began; -1: not known yet */
     int16_t error;          /* of the records, not of a request */
+    bool has_new_leader;
     struct replay replay;
 };
 
@@ -190,7 +192,10 @@ static bool check_fetch(void *context, const struct admin_fetch *fetch) {
     struct reading *reading = context;
     if (reading->high_watermark < 0) reading->high_watermark = fetch->high_watermark;
     if (fetch->unreadable) pass_damage(reading, fetch);
-    if (reading->error) reading->reader->is_valid = false;
+
+    /* Another process would find none of the records that this one has read. */
+    bool is_emptied = reading->progress->has_read && fetch->log_start >= reading->progress->next;
+    if (reading->error || (is_emptied && reading->has_new_leader)) reading->reader->is_valid = false;
     return reading->reader->is_valid;
 }
 
@@ -239,13 +244,14 @@ static int16_t read_partition(struct reading *reading) {
     if (leader->node < 0 || (reader->is_silent && reader->is_silent(reader->ctx, leader->node)))
         return KERR_LEADER_NOT_AVAILABLE;
 
-    bool is_new_leader = !reader->is_located || reading->progress->checked_epoch != leader->epoch;
-    int16_t code = is_new_leader ? check_leader(reading) : 0;
+    reading->has_new_leader = !reader->is_located || reading->progress->checked_epoch != leader->epoch;
+    int16_t code = reading->has_new_leader ? check_leader(reading) : 0;
     if (code) return code;
 
     /* A topic becomes a mirror only with a new epoch. */
     bool asks = reader->topic->as_mirror != STATE_MIRROR_ALIKE && !leader->partition;
-    if (asks && (is_new_leader || reader->is_mirror) && (code = ask_whether_mirror(reading))) return code;
+    if (asks && (reading->has_new_leader || reader->is_mirror) && (code = ask_whether_mirror(reading)))
+        return code;
     reading->progress->checked_epoch = leader->epoch;
 
     if (reader->is_mirror && reader->topic->as_mirror == STATE_MIRROR_EMPTY) {
@@ -283,7 +289,11 @@ static int16_t explain(const struct reading *reading, int16_t code, struct state
 
 static int16_t read_partitions(struct state_reader *reader, struct admin *admin,
                                struct state_message *message) {
+    int starts = 0;
     do {
+        if (++starts > STARTS_MAX)
+            return state_say(message, KERR_OFFSET_NOT_AVAILABLE,
+                             "the topic %s keeps changing while it is read", reader->topic->name);
         if (!reader->is_valid) start_over(reader);
         reader->has_open_transaction = false;
 

@@ -80,6 +80,23 @@ static void an_offset_that_jumps_beyond_the_high_watermark_or_back_is_damage(voi
     }
 }
 
+static void a_position_forgets_its_epoch_behind_a_damaged_batch(void **state) {
+    uint8_t bytes[1 << 10];
+    size_t n = put_batch(bytes, 20);
+    bytes[n - 1] ^= 1;
+
+    struct fetch_response_partition_data answer = {.high_watermark = 22};
+    answer.records.p = bytes;
+    answer.records.len = (int32_t)n;
+    struct reader_position position = reader_position_at(20, 3);
+    struct admin_fetch fetch = {.from = 20, .to = INT64_MAX, .position = &position};
+    admin_fetch_read(&fetch, &answer);
+
+    assert_true(fetch.unreadable);
+    assert_int_equal(position.offset, 22);
+    assert_int_equal(reader_position_last_epoch(&position).epoch, -1);
+}
+
 /* The reader fetches twice a second, and stays `lag` offsets behind a log that grows by one each time. */
 static bool doubts_gap_after(int64_t minutes, int64_t lag) {
     struct tombstone_watch watch = {0};
@@ -104,6 +121,7 @@ int main(void) {
         cmocka_unit_test(a_gap_below_the_high_watermark_is_passed),
         cmocka_unit_test(batches_newer_than_the_high_watermark_are_left_for_the_next_fetch),
         cmocka_unit_test(an_offset_that_jumps_beyond_the_high_watermark_or_back_is_damage),
+        cmocka_unit_test(a_position_forgets_its_epoch_behind_a_damaged_batch),
         cmocka_unit_test(a_reader_that_is_over_an_hour_behind_doubts_a_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
