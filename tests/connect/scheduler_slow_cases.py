@@ -11,8 +11,9 @@ from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, wait_for
 from lib.connect import PATIENCE, ConnectNode, route
 from lib.disks import write_marks_of
+from lib.records import batch
 from lib.scheduler import HOUR, INPUT, LETTERS, SCHEDULER, STATE, TARGET, Application, now_ms, wait_figures
-from lib.wire import Connection
+from lib.wire import Connection, errors_in
 
 story = case(seconds=300, needs=["python"])
 SMALL = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1, "group.initial.rebalance.delay.ms": 0,
@@ -20,9 +21,9 @@ SMALL = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partition
 
 
 @contextlib.contextmanager
-def scheduler(settings=None, target=None):
+def scheduler(settings=None, target=None, broker=None):
     """The connector `later` is running. target: the configuration of that topic."""
-    with ConnectNode(SMALL) as node:
+    with ConnectNode({**SMALL, **(broker or {})}) as node:
         node.web.create(TARGET, partitions_count=1, configs=[{"name": name, "value": value} for name, value in (target or {}).items()])
         node.create("later", {**SCHEDULER, **(settings or {})})
         node.wait_running("later")
@@ -312,6 +313,42 @@ def an_input_that_is_cut_and_filled_with_equal_records_is_read_again():
         node.resume("later")
         node.wait_trace("later", "truncated at offset 1")
         equal(len({one.headers()[-1] for one in app.expect(*[b"x"] * 6)}), 6, "the different ids")
+
+
+@story
+def a_copy_that_cannot_be_checked_is_named():
+    """An earlier version's position has neither tags nor a checksum."""
+    with scheduler({"delay.ms": "0", "on-new-topic": "continue"}) as (node, app):
+        with paused(node):
+            position = {"topic_id": "AAAAAAAAAAAAAAAAAAAAAg", "offset": 2, "epoch": -1, "timestamp": 0, "counter": 0, "letters": 0}
+            app.write(json.dumps(position).encode(), b"position", topic=STATE)
+            node.produce(INPUT, "123")
+        app.expect(b"3")
+        node.wait_trace("later", "its records before offset 2 are skipped")
+
+
+@story
+def a_forgotten_transaction_in_the_state_is_aborted():
+    """It has the running task's own epoch, so only another epoch ends it."""
+    with scheduler({"delay.ms": "0"}, broker={"transaction.partition.verification.enable": "false"}) as (node, app):
+        app.write(b"before")
+        app.expect(b"before")
+
+        def forget_transaction():
+            with Connection(node.bootstrap) as connection:
+                answer = connection.call("DescribeProducers", 0, topics=[{"name": STATE, "partitionIndexes": [0]}])
+                [own] = answer["topics"][0]["partitions"][0]["activeProducers"]
+                if own["currentTxnStartOffset"] >= 0:
+                    return False
+                ids = {"producerId": own["producerId"], "producerEpoch": own["producerEpoch"], "baseSequence": own["lastSequence"] + 1}
+                data = [{"name": STATE, "partitionData": [{"index": 0, "records": batch([(b"n:9", b"x", ())], attributes=0x10, **ids)}]}]
+                return errors_in(connection.call("Produce", 9, acks=-1, timeoutMs=20000, transactionalId="lost", topicData=data)) == {0}
+
+        wait_for(forget_transaction, "an open transaction", PATIENCE)
+        app.write(None, b"behind", topic=STATE)
+        wait_for(lambda: b"behind" in [one.key() for one in app.read(STATE)], "the abort", PATIENCE, 0.5)
+        app.write(b"after")
+        app.expect(b"before", b"after")
 
 
 @story

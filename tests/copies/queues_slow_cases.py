@@ -218,6 +218,66 @@ def a_failover_finds_the_target_ahead_of_the_state():
 
 
 @story
+def a_failover_finds_the_letters_ahead_of_the_state():
+    """In the copy of the state, the first letter is sent, the second one waits, and the third has not been made."""
+    with linked_scheduler() as (source, target, old, new):
+        old.write(b"sent")
+        new.expect(b"sent", topic=LETTERS)
+        old.ottla("config", "set", "topic", LETTERS, "max.message.bytes=100")
+        old.write(b"waits")
+        wait_for(lambda: b"waits" in [one.value() for one in new.read(STATE)], "the copy of the waiting letter", PATIENCE, 0.2)
+        slow_down(source, STATE)
+        old.write(b"passes the fetch that was waiting", topic="in")
+        new.wait(101, "in")
+
+        old.ottla("config", "set", "topic", LETTERS, "max.message.bytes=9000")
+        old.write(b"not made")
+        new.expect(b"sent", b"waits", b"not made", topic=LETTERS)
+        wait_until_copied(old, new, INPUT)
+        command(target, "link", "failover", "dr", "--yes")
+
+        new.ottla("config", "set", "topic", LETTERS, "max.message.bytes=9000")
+        target.api.resume("later")
+        new.write(b"last")
+        new.expect(b"sent", b"waits", b"not made", b"last", topic=LETTERS)
+        target.api.wait_trace("later", "Its last dead letters (2) are not sent again")
+        wait_figures(target.api, waiting=0, lag=0, dead_letters=4)
+        equal(done_keys(new), set(), "the notes that are left in the state")
+
+
+def done_keys(app):
+    return {key for key, value in {one.key(): one.value() for one in app.read(STATE)}.items() if key.startswith(b"done:") and value is not None}
+
+
+@story
+def another_scheduler_of_the_target_is_not_taken_for_the_same():
+    """Both inputs have the same record at the same offset, and only the other scheduler has delivered it."""
+    with sites({}, {}) as (source, target, _):
+        store, app, stamp = os.path.join(case_folder(), "store"), Application(source.bootstrap), now_ms()
+        for name, more in ("later", {}), ("other", {"input.topic": "other"}):
+            source.api.create(name, {**SCHEDULER, "delay.ms": "0", **more})
+            source.api.wait_running(name)
+        wait_for(lambda: any("ends" in dict(one.headers() or ()) for one in app.read(STATE)), "the target's ends to be noted", PATIENCE, 0.2)
+        source.api.pause("later")
+        source.api.wait_tasks("later", "PAUSED")
+        for topic in INPUT, "other":
+            app.producer.produce(topic, b"same", timestamp=stamp)
+        app.write(b"only there", topic="other")
+        app.expect(b"same", b"only there")
+
+        command(source, "backup", "create", "--to", store)
+        command(target, "backup", "restore", "--from", store)
+        command(target, "cluster", "resume")
+        target.api.change("later", {"on-new-topic": "continue"})
+        target.api.resume("later")
+        app = Application(target.bootstrap)
+        app.write(b"last")
+        wait_for(lambda: b"last" in [one.value() for one in app.read()], "the last record", PATIENCE, 0.2)
+        app.expect(b"same", b"only there", b"same", b"last")
+        equal((done_keys(app), target.api.status("later")["tasks"][0].get("trace")), (set(), None), "the notes in the state, and the warnings")
+
+
+@story
 def cluster_resume_is_all_that_a_promotion_or_a_restore_needs():
     with sites({}, {}, {}) as (source, restored, standby, _):
         store, app = os.path.join(case_folder(), "store"), Application(source.bootstrap)

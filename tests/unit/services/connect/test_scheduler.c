@@ -198,7 +198,9 @@ static void model_deliver(struct world *w, const struct producer_record *deliver
     struct producer_record bare = *delivery;
     const struct record_header *last = &bare.headers[--bare.headers_n];
     assert_true(kstr_is((struct kstr){last->key, last->key_len}, SCHEDULER_ID_HEADER));
-    assert_memory_equal(last->value, id, (size_t)snprintf(id, sizeof id, "%d-", (int)(first - w->jobs.at)));
+    const char *behind_origin = memchr(last->value, '-', (size_t)last->value_len);
+    assert_memory_equal(behind_origin, id,
+                        (size_t)snprintf(id, sizeof id, "-%d-", (int)(first - w->jobs.at)));
 
     struct record got = encode(&bare, &w->arena), wanted = encode(&first->expected, &w->arena);
     assert_int_equal(got.timestamp, w->now_ms);

@@ -7,10 +7,10 @@
  *   3. Write the records of the later ones into the state again. Their keys follow from their old offsets,
  *      and nothing is sent meanwhile, so a crash only repeats these steps.
  *
- * The target may also be ahead of the state. So each of its partitions is read from behind the last round
- * that it is known to have, or else from where the state has last noted its end. The ids of the deliveries
- * there go into the state as done. Their records are then removed when they are due, whether they wait
- * already or have yet to be taken in again. */
+ * Those two topics may also be ahead of the state. So each partition is read from behind the last round that
+ * it is known to have, or else from where the state has last noted its end. The ids of this scheduler's
+ * records there go into the state as done. Such a record is then removed in place of being sent, whether it
+ * waits already or has yet to be taken in again. */
 #include <inttypes.h>
 
 #include "base/io/clock.h"
@@ -52,8 +52,9 @@ struct recovery {
         sources; /* in the state topic: the receipts of what is missing, and their records */
     int next;    /* in the one of those two that is being read */
     struct scheduler_round round;
-    int64_t sending_id; /* the producer of a receipt's round, until its marker has been read */
-    int64_t receipts_read, restored, done;
+    int64_t sending_id;            /* the producer of a receipt's round, until its marker has been read */
+    enum scheduler_topic searched; /* for records that are done */
+    int64_t receipts_read, restored, done[SCHEDULER_TOPICS];
     bool may_lack_more;
 };
 
@@ -232,18 +233,20 @@ static void note_done(void *ctx, const struct record *record) {
         batch_producer_id(recovery->batch) == recovery->sending_id)
         return;
 
-    recovery->done += scheduler_round_note_done(&recovery->round, record);
+    recovery->done[recovery->searched] +=
+        scheduler_round_note_done(&recovery->round, record, recovery->searched);
     end_round_if_full(recovery, record);
 }
 
 static int find_done(struct recovery *recovery, struct copy *copy, const struct claim *sent) {
-    struct kbytes ends = recovery->scheduler->state.ends;
-    if (!sent && ends.len <= 0) return 0; /* an earlier version's state; its deliveries have no ids */
+    struct kbytes ends = recovery->scheduler->state.ends[copy->topic];
+    if (!sent && ends.len <= 0) return 0; /* an earlier version's state; its records have no ids */
 
     size_t at = (size_t)copy->leader.partition * sizeof(int64_t);
     int64_t from = at + sizeof(int64_t) <= (size_t)ends.len ? get_i64(ends.p + at) : 0;
     if (from < copy->start) from = copy->start;
     bool begins_with_sent = sent && sent->offset >= from;
+    recovery->searched = copy->topic;
     recovery->sending_id = begins_with_sent ? sent->producer_id : NO_PRODUCER_ID;
 
     /* A transaction that is still open has begun since the copy was made. */
@@ -270,7 +273,8 @@ static int find_copy(struct scheduler *scheduler, const struct metadata_response
 static int check_topic(struct recovery *recovery, enum scheduler_topic topic) {
     struct claim *claims = recovery->claims[topic].at;
     int n = recovery->claims[topic].n;
-    if (!n && topic == SCHEDULER_LETTERS) return 0;
+    /* Deliveries do not wait for an unusable topic of letters, unless it may lack some. */
+    if (!n && topic == SCHEDULER_LETTERS && *recovery->scheduler->letters_error.message) return 0;
 
     struct metadata_response metadata;
     int err = scheduler_topics_describe(recovery->scheduler, topic, &metadata);
@@ -287,8 +291,7 @@ static int check_topic(struct recovery *recovery, enum scheduler_topic topic) {
         const struct claim *sent = NULL;
         err = find_copy(recovery->scheduler, &metadata, partition, &copy);
         if (!err && end > first) err = find_missing(recovery, &copy, &claims[first], end - first, &sent);
-        if (!err && topic == SCHEDULER_TARGET && copy.end > copy.start)
-            err = find_done(recovery, &copy, sent);
+        if (!err && copy.end > copy.start) err = find_done(recovery, &copy, sent);
     }
     return err;
 }
@@ -351,11 +354,13 @@ static void report_outcome(const struct recovery *recovery) {
                    "), so they are sent again.",
                    recovery->restored);
 
-    if (recovery->done)
-        task->warn(task,
-                   "The topic %s was copied further than %s. Its last deliveries (%" PRId64
-                   ") are not sent again.",
-                   names[SCHEDULER_TARGET], names[SCHEDULER_STATE], recovery->done);
+    for (enum scheduler_topic topic = SCHEDULER_LETTERS; topic <= SCHEDULER_TARGET; topic++)
+        if (recovery->done[topic])
+            task->warn(task,
+                       "The topic %s was copied further than %s. Its last %s (%" PRId64
+                       ") are not sent again.",
+                       names[topic], names[SCHEDULER_STATE],
+                       topic == SCHEDULER_TARGET ? "deliveries" : "dead letters", recovery->done[topic]);
 
     if (lost) scheduler->direct->count(scheduler->direct, 0, 0, lost);
     if (lost || recovery->may_lack_more)
@@ -406,10 +411,11 @@ int scheduler_recovery_settle_replaced(struct scheduler *scheduler) {
     return err;
 }
 
-/* Null: a partition does not answer. That is no error, because input is taken in while the target is down. */
-static struct kbytes ask_target_ends(struct scheduler *scheduler, struct arena *arena) {
+/* Null: a partition does not answer. That is no error, because input is taken in while those are down. */
+static struct kbytes ask_ends(struct scheduler *scheduler, enum scheduler_topic which, struct arena *arena) {
     struct metadata_response metadata;
-    if (scheduler_topics_describe(scheduler, SCHEDULER_TARGET, &metadata)) return KBYTES_NULL;
+    if (which == SCHEDULER_LETTERS && *scheduler->letters_error.message) return KBYTES_NULL;
+    if (scheduler_topics_describe(scheduler, which, &metadata)) return KBYTES_NULL;
 
     const typeof(*metadata.topics) *topic = metadata.topics;
     int32_t n = topic->partitions_n;
@@ -427,15 +433,13 @@ static struct kbytes ask_target_ends(struct scheduler *scheduler, struct arena *
     return (struct kbytes){ends, n * (int32_t)sizeof(int64_t)};
 }
 
-/* Ends that are too low only make the search longer, and the receipts cover what was delivered lately. */
-static bool are_ends_outdated(const struct scheduler *scheduler, struct kbytes ends, int64_t now_ms) {
-    const struct scheduler_state *state = &scheduler->state;
-    if (ends.len != state->ends.len) return true;
+/* Ends that are too low only make the search longer, and the receipts cover what was sent lately. */
+static bool are_ends_outdated(struct kbytes noted, struct kbytes ends, bool is_due) {
+    if (ends.len != noted.len) return true;
 
-    bool is_due = scheduler->must_note_ends || now_ms - NOTE_ENDS_MS > state->ends_ms;
     for (int32_t at = 0; at < ends.len; at += (int32_t)sizeof(int64_t)) {
-        int64_t end = get_i64(ends.p + at), noted = get_i64(state->ends.p + at);
-        if (end < noted || (is_due && end != noted)) return true;
+        int64_t end = get_i64(ends.p + at), noted_end = get_i64(noted.p + at);
+        if (end < noted_end || (is_due && end != noted_end)) return true;
     }
     return false;
 }
@@ -444,8 +448,18 @@ int scheduler_recovery_note_ends(struct scheduler *scheduler) {
     const struct scheduler_state *state = &scheduler->state;
     struct scheduler_round round;
     scheduler_round_init(&round, state, &scheduler->settings, scheduler->limits, clock_wall_ms());
-    struct kbytes ends = ask_target_ends(scheduler, &round.arena);
-    if (ends.len > 0 && are_ends_outdated(scheduler, ends, round.now_ms)) {
+
+    struct kbytes ends[SCHEDULER_TOPICS] = {0};
+    bool is_due = scheduler->must_note_ends || round.now_ms - NOTE_ENDS_MS > state->ends_ms;
+    bool has_all = true, has_changed = false;
+    for (enum scheduler_topic topic = SCHEDULER_LETTERS; topic <= SCHEDULER_TARGET; topic++) {
+        struct kbytes asked = ask_ends(scheduler, topic, &round.arena);
+        has_all &= asked.len > 0;
+        has_changed |= asked.len > 0 && are_ends_outdated(state->ends[topic], asked, is_due);
+        ends[topic] = asked.len > 0 ? asked : state->ends[topic];
+    }
+
+    if (has_changed) {
         /* Applying the record frees the state's own texts. */
         struct producer_record record =
             scheduler_state_owner(text_format(&round.arena, "%s", state->owner),
@@ -455,7 +469,7 @@ int scheduler_recovery_note_ends(struct scheduler *scheduler) {
     }
 
     int err = scheduler_transaction_commit(scheduler, &round, NULL);
-    if (!err && ends.len > 0) scheduler->must_note_ends = false;
+    if (!err && has_all) scheduler->must_note_ends = false;
     scheduler_round_free(&round);
     return err;
 }

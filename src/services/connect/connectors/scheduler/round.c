@@ -11,7 +11,7 @@
 #define LETTER_HEADERS "ottla.dlq."
 
 enum {
-    LETTER_HEADERS_MAX = 6,
+    LETTER_HEADERS_MAX = 7,
     WAITING_LETTERS_MAX = 1000000,
     STICKY_BYTES = 16 << 10, /* Java's batch.size, after which its producer moves to another partition */
 };
@@ -23,7 +23,7 @@ struct scheduler_change {
 };
 
 struct failure {
-    const char *cause, *reason;
+    const char *cause, *reason, *id;
     const struct record *input; /* NULL: it is the target that has refused the record */
 };
 
@@ -52,6 +52,24 @@ static void add_record(const struct scheduler_round *round, struct scheduler_rec
     vec_push(list, record);
 }
 
+/* ---- ids ---- */
+
+static const char *format_id(struct scheduler_round *round, int64_t offset, struct epoch_start epoch,
+                             uint32_t checksum) {
+    return text_format(&round->arena, "%08" PRIx32 "-%" PRId64 "-%" PRIu32 "-%08" PRIx32 "-%" PRIx64,
+                       round->position.origin, offset, (uint32_t)epoch.epoch, checksum, epoch.tag);
+}
+
+/* Does the state call the record with this id done? Then the round removes that note. */
+static bool try_consume_done(struct scheduler_round *round, struct kstr id) {
+    if (!round->state->done.n || id.len < 0) return false;
+
+    struct kbytes key = scheduler_state_done_key(id, &round->arena);
+    bool is_done = timetable_has(&round->state->done, key);
+    if (is_done) add_record(round, &round->changes, (struct producer_record){key, KBYTES_NULL});
+    return is_done;
+}
+
 /* An id that the record has already is that of an earlier delivery. */
 static struct producer_record with_id(struct scheduler_round *round, const struct producer_record *record,
                                       const char *id) {
@@ -77,6 +95,7 @@ static struct producer_record build_letter(struct scheduler_round *round,
     scheduler_record_add_header(&letter, LETTER_HEADERS "reason", failure->reason);
     scheduler_record_add_header(&letter, LETTER_HEADERS "topic",
                                 round->settings->topics[input ? SCHEDULER_INPUT : SCHEDULER_TARGET]);
+    scheduler_record_add_header(&letter, SCHEDULER_LETTER_ID_HEADER, failure->id);
     if (!input) return letter;
 
     scheduler_record_add_header(&letter, LETTER_HEADERS "offset",
@@ -132,26 +151,31 @@ static bool try_store_letter(struct scheduler_round *round, const struct produce
  * depends on the letters' topic. */
 static void add_letter(struct scheduler_round *round, const struct producer_record *content,
                        const struct failure *failure) {
+    round->position.letters++;
+    if (try_consume_done(round, kstr_of(failure->id))) return;
+
     struct producer_record none = {KBYTES_NULL, KBYTES_NULL};
     struct producer_record letter = build_letter(round, content ?: &none, failure);
     if (!content) letter = omit_content(round, &letter);
 
     if (!try_store_letter(round, &letter)) add_record(round, &round->letters, letter);
-    round->position.letters++;
 }
 
-static void reject_input(struct scheduler_round *round, const struct record *record, const char *cause,
-                         const char *reason) {
+static void reject_input(struct scheduler_round *round, const struct record *record, const char *id,
+                         const char *cause, const char *reason) {
     struct producer_record copy;
     int64_t bytes = scheduler_record_bytes(record);
     bool may_fit = bytes <= round->limits.letter_bytes || bytes <= round->limits.state_bytes;
     if (may_fit) copy = scheduler_record_copy(record, &round->arena);
-    add_letter(round, may_fit ? &copy : NULL, &(struct failure){cause, reason, record});
+    add_letter(round, may_fit ? &copy : NULL, &(struct failure){cause, reason, id, record});
 }
 
 void scheduler_round_refuse(struct scheduler_round *round, const struct producer_record *delivery,
                             const char *reason) {
-    add_letter(round, delivery, &(struct failure){"refused", reason});
+    struct kstr id = scheduler_record_id(delivery, SCHEDULER_ID_HEADER);
+    ASSERT(id.len > 0);
+    add_letter(round, delivery,
+               &(struct failure){"refused", reason, text_format(&round->arena, "%.*s", id.len, id.s)});
     round->refused_n++;
 }
 
@@ -184,12 +208,12 @@ static struct kbytes choose_key(struct scheduler_round *round, struct kstr id) {
 }
 
 static void schedule_record(struct scheduler_round *round, const struct record *record, struct kbytes key,
-                            int64_t due_ms, struct epoch_start epoch) {
+                            int64_t due_ms, const char *id) {
     struct arena *arena = &round->arena;
     int64_t bytes = scheduler_record_bytes(record) + key.len + SCHEDULER_WRAP_BYTES + SCHEDULER_ID_BYTES;
     if (bytes > round->limits.state_bytes) {
         reject_input(
-            round, record, "too-large",
+            round, record, id, "too-large",
             text_format(arena, "The record takes about %" PRId64 " bytes, more than max.message.bytes of %s",
                         bytes, round->settings->topics[SCHEDULER_STATE]));
         return;
@@ -197,7 +221,7 @@ static void schedule_record(struct scheduler_round *round, const struct record *
 
     bool is_new = !is_waiting(round, key);
     if (is_new && round->waiting_n >= round->settings->max_waiting) {
-        reject_input(round, record, "too-many",
+        reject_input(round, record, id, "too-many",
                      text_format(arena, "Too many records wait: the connector's max.waiting is %" PRId64,
                                  round->settings->max_waiting));
         return;
@@ -205,9 +229,7 @@ static void schedule_record(struct scheduler_round *round, const struct record *
 
     struct producer_record copy = scheduler_record_copy(record, arena);
     copy = scheduler_record_without(&copy, SCHEDULER_DELIVER_HEADERS, 0, arena);
-    copy = with_id(round, &copy,
-                   text_format(arena, "%" PRId64 "-%" PRIu32 "-%08" PRIx32 "-%" PRIx64, record->offset,
-                               (uint32_t)epoch.epoch, round->position.read.checksum, epoch.tag));
+    copy = with_id(round, &copy, id);
     set_change(round, (struct scheduler_change){scheduler_state_wrap(key, due_ms, &copy, arena), due_ms,
                                                 record->offset});
     round->waiting_n += is_new;
@@ -222,14 +244,15 @@ void scheduler_round_take(struct scheduler_round *round, const struct record *re
 
     struct scheduler_request request =
         scheduler_request_read(record, round->settings, round->now_ms, &round->arena);
+    const char *id = format_id(round, record->offset, epoch, round->position.read.checksum);
     if (request.reason) {
-        reject_input(round, record, request.cause, request.reason);
+        reject_input(round, record, id, request.cause, request.reason);
         return;
     }
 
     struct kbytes key = choose_key(round, request.id);
     if (!request.cancels) {
-        schedule_record(round, record, key, request.due_ms, epoch);
+        schedule_record(round, record, key, request.due_ms, id);
     } else if (is_waiting(round, key)) {
         set_change(round, (struct scheduler_change){{key, KBYTES_NULL}, 0, record->offset});
         round->waiting_n--;
@@ -240,7 +263,8 @@ void scheduler_round_omit(struct scheduler_round *round, int64_t timestamp, cons
     ASSERT(!round->deliveries.n);
     struct record record = {.offset = round->position.read.offset++, .timestamp = timestamp};
     round->taken_n++;
-    add_letter(round, NULL, &(struct failure){"too-large", reason, &record});
+    const char *id = format_id(round, record.offset, (struct epoch_start){0}, (uint32_t)timestamp);
+    add_letter(round, NULL, &(struct failure){"too-large", reason, id, &record});
 }
 
 /* ---- delivering ---- */
@@ -248,9 +272,10 @@ void scheduler_round_omit(struct scheduler_round *round, int64_t timestamp, cons
 /* Earlier versions stored their records without an id. */
 static void ensure_id(struct scheduler_round *round, struct producer_record *delivery, int64_t state_offset,
                       int64_t due_ms) {
-    if (scheduler_state_done_key(delivery, &round->arena).len < 0)
+    if (scheduler_record_id(delivery, SCHEDULER_ID_HEADER).len < 0)
         *delivery = with_id(round, delivery,
-                            text_format(&round->arena, "s-%" PRId64 "-%" PRId64, state_offset, due_ms));
+                            text_format(&round->arena, "%08" PRIx32 "-s-%" PRId64 "-%" PRId64,
+                                        round->position.origin, state_offset, due_ms));
 }
 
 bool scheduler_round_deliver(struct scheduler_round *round, const struct timetable_entry *entry,
@@ -261,20 +286,13 @@ bool scheduler_round_deliver(struct scheduler_round *round, const struct timetab
     if (!scheduler_state_unwrap(stored, &due_ms, &delivery) || due_ms != entry->due_ms) return false;
 
     add_record(round, &round->changes, (struct producer_record){stored->key, KBYTES_NULL});
-    if (scheduler_state_is_letter_key(stored->key)) {
-        add_record(round, &round->letters, delivery);
-    } else {
-        ensure_id(round, &delivery, entry->offset, due_ms);
-        struct kbytes done =
-            round->state->done.n ? scheduler_state_done_key(&delivery, &round->arena) : KBYTES_NULL;
-        if (done.len >= 0 && timetable_has(&round->state->done, done)) {
-            add_record(round, &round->changes, (struct producer_record){done, KBYTES_NULL});
-            return true;
-        }
+    bool is_letter = scheduler_state_is_letter_key(stored->key);
+    if (!is_letter) ensure_id(round, &delivery, entry->offset, due_ms);
+    const char *header = is_letter ? SCHEDULER_LETTER_ID_HEADER : SCHEDULER_ID_HEADER;
+    if (try_consume_done(round, scheduler_record_id(&delivery, header))) return true;
 
-        delivery.partition = -1;
-        add_record(round, &round->deliveries, delivery);
-    }
+    if (!is_letter) delivery.partition = -1;
+    add_record(round, is_letter ? &round->letters : &round->deliveries, delivery);
     vec_push(&round->sources, entry->offset);
     return true;
 }
@@ -293,16 +311,22 @@ bool scheduler_round_restore(struct scheduler_round *round, const struct record 
     return true;
 }
 
-bool scheduler_round_note_done(struct scheduler_round *round, const struct record *delivered) {
-    if (!delivered->header_count) return false;
+bool scheduler_round_note_done(struct scheduler_round *round, const struct record *sent,
+                               enum scheduler_topic topic) {
+    if (!sent->header_count) return false;
 
-    struct record bare = *delivered;
+    struct record bare = *sent;
     bare.key = bare.value = NULL;
     struct producer_record headers = scheduler_record_copy(&bare, &round->arena);
-    struct kbytes key = scheduler_state_done_key(&headers, &round->arena);
-    if (key.len >= 0)
-        add_record(round, &round->changes, (struct producer_record){key, {(const uint8_t *)"", 0}});
-    return key.len >= 0;
+    struct kstr id = scheduler_record_id(&headers, topic == SCHEDULER_TARGET ? SCHEDULER_ID_HEADER
+                                                                             : SCHEDULER_LETTER_ID_HEADER);
+    struct kstr own = kstr_of(text_format(&round->arena, "%08" PRIx32 "-", round->position.origin));
+    if (id.len < own.len || memcmp(id.s, own.s, (size_t)own.len) != 0) return false;
+
+    add_record(
+        round, &round->changes,
+        (struct producer_record){scheduler_state_done_key(id, &round->arena), {(const uint8_t *)"", 0}});
+    return true;
 }
 
 void scheduler_round_spread(struct scheduler_round *round, int32_t first, int32_t partitions_n) {

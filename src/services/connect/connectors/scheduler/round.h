@@ -68,8 +68,9 @@ void scheduler_round_refuse(struct scheduler_round *round, const struct producer
 void scheduler_round_fit_letters(struct scheduler_round *round, int64_t limit);
 /* Lets a record or a letter of the state topic wait again after it was sent. false: it is neither. */
 bool scheduler_round_restore(struct scheduler_round *round, const struct record *stored);
-/* Notes that the target has this record. false: it is no delivery. */
-bool scheduler_round_note_done(struct scheduler_round *round, const struct record *delivered);
+/* Notes that the target, or the letters' topic, has this record. false: it is not this scheduler's. */
+bool scheduler_round_note_done(struct scheduler_round *round, const struct record *sent,
+                               enum scheduler_topic topic);
 
 /* Has it nothing to write? */
 bool scheduler_round_is_empty(const struct scheduler_round *round);

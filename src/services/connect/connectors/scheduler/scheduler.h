@@ -35,7 +35,7 @@ struct scheduler {
     bool has_created_input;                /* and has no position in it yet */
     int32_t checked_epoch;                 /* the input's leader epoch when the position was last checked */
     bool is_input_checked;                 /* the last fetch has left the position checked */
-    bool must_note_ends;                   /* of the target, because its receipts have been settled */
+    bool must_note_ends;                   /* because receipts have been settled */
     int64_t input_stable, input_watermark; /* as of the last fetch */
 };
 
@@ -79,16 +79,16 @@ int scheduler_input_take(struct scheduler *scheduler, int wait_ms);
 
 /* ---- recovery.c ---- */
 
-/* If the state is a copy, lets the records wait again that the other copies lack, notes the deliveries that
- * only the target has, and warns of what it has found. The caller must then settle the receipts, before
- * anything is sent. */
+/* If the state is a copy, lets the records wait again that the other copies lack, notes those that only the
+ * others have, and warns of what it has found. The caller must then settle the receipts, before anything is
+ * sent. */
 int scheduler_recovery_run(struct scheduler *scheduler);
 /* Settles the receipts of a topic that was created again, or exchanged for another one. Otherwise its copy
  * would seem to lack their records. Call it only after scheduler_input_check: a copy has a new id too. */
 int scheduler_recovery_settle_replaced(struct scheduler *scheduler);
 
-/* From time to time, notes in the state where the target ends. After a failover, the search for deliveries
- * that the state lacks begins there. Call it only after scheduler_input_check. */
+/* From time to time, notes in the state where the target and the letters' topic end. After a failover, the
+ * search for records that the state lacks begins there. Call it only after scheduler_input_check. */
 int scheduler_recovery_note_ends(struct scheduler *scheduler);
 
 /* ---- transaction.c ---- */

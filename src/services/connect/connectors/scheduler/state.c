@@ -14,7 +14,7 @@
 #define POSITION_KEY "position"
 #define OWNER_KEY "owner"
 
-enum { ID_PARTS_COMPARED = 3, OWN_HEADERS = 3, HEADER_BYTES = 10, POSITION_MEMORY = 1 << 20 };
+enum { ID_PARTS_COMPARED = 4, OWN_HEADERS = 3, HEADER_BYTES = 10, POSITION_MEMORY = 1 << 20 };
 
 static struct kbytes bytes_of(const char *text) {
     return (struct kbytes){(const uint8_t *)text, (int32_t)strlen(text)};
@@ -99,20 +99,23 @@ static bool has_prefix(struct kbytes key, struct kstr prefix) {
 
 bool scheduler_state_is_letter_key(struct kbytes key) { return has_prefix(key, KSTR(SCHEDULER_LETTER_KEY)); }
 
-/* An id is OFFSET-EPOCH-CHECKSUM-TAG. The key leaves the tag out, because a copy of the input may lack it. */
-struct kbytes scheduler_state_done_key(const struct producer_record *delivery, struct arena *arena) {
-    for (int32_t i = delivery->headers_n - 1; i >= 0; i--) {
-        const struct record_header *header = &delivery->headers[i];
-        if (!kstr_is((struct kstr){header->key, header->key_len}, SCHEDULER_ID_HEADER)) continue;
-        if (header->value_len <= 0 || header->value_len > SCHEDULER_ID_BYTES) break;
-
-        const char *id = header->value;
-        int len = 0;
-        for (int parts = 0; len < header->value_len; len++)
-            if (id[len] == '-' && ++parts == ID_PARTS_COMPARED) break;
-        return bytes_of(text_format(arena, DONE_KEY "%.*s", len, id));
+struct kstr scheduler_record_id(const struct producer_record *record, const char *header) {
+    for (int32_t i = record->headers_n - 1; i >= 0; i--) {
+        const struct record_header *one = &record->headers[i];
+        if (!kstr_is((struct kstr){one->key, one->key_len}, header)) continue;
+        if (one->value_len <= 0 || one->value_len > SCHEDULER_ID_BYTES) break;
+        return (struct kstr){one->value, one->value_len};
     }
-    return KBYTES_NULL;
+    return KSTR_NULL;
+}
+
+/* An id is ORIGIN-OFFSET-EPOCH-CHECKSUM-TAG. The key leaves the tag out, because a copy of the input may lack
+ * it. */
+struct kbytes scheduler_state_done_key(struct kstr id, struct arena *arena) {
+    int len = 0;
+    for (int parts = 0; len < id.len; len++)
+        if (id.s[len] == '-' && ++parts == ID_PARTS_COMPARED) break;
+    return bytes_of(text_format(arena, DONE_KEY "%.*s", len, id.s));
 }
 
 static const char *time_header_of(struct kbytes key) {
@@ -168,14 +171,14 @@ struct producer_record scheduler_state_position(const struct scheduler_position 
     const struct reader_position *read = &position->read;
 
     /* `epoch`, `timestamp` and `last` are for earlier versions. */
-    const char *json =
-        text_format(arena,
-                    "{\"topic_id\":\"%s\",\"offset\":%" PRId64
-                    ",\"read\":\"%s\",\"epoch\":%d,\"timestamp\":%" PRId64 ",\"counter\":%" PRId64
-                    ",\"letters\":%" PRId64 ",\"last\":[%" PRId64 ",%" PRIu32 "],\"era\":%" PRId64 "}",
-                    uuid_format(&position->topic_id, id), read->offset, reader_position_format(read, text).s,
-                    reader_position_last_epoch(read).epoch, INT64_MAX, position->counter, position->letters,
-                    read->has_checksum ? read->checksum_offset + 1 : 0, read->checksum, position->era);
+    const char *json = text_format(
+        arena,
+        "{\"topic_id\":\"%s\",\"offset\":%" PRId64 ",\"read\":\"%s\",\"epoch\":%d,\"timestamp\":%" PRId64
+        ",\"counter\":%" PRId64 ",\"letters\":%" PRId64 ",\"last\":[%" PRId64 ",%" PRIu32 "],\"era\":%" PRId64
+        ",\"origin\":%" PRIu32 "}",
+        uuid_format(&position->topic_id, id), read->offset, reader_position_format(read, text).s,
+        reader_position_last_epoch(read).epoch, INT64_MAX, position->counter, position->letters,
+        read->has_checksum ? read->checksum_offset + 1 : 0, read->checksum, position->era, position->origin);
     return (struct producer_record){bytes_of(POSITION_KEY), bytes_of(json)};
 }
 
@@ -206,7 +209,7 @@ static bool read_position(struct kbytes value, struct scheduler_position *out) {
     struct arena arena;
     struct jvalue json;
     struct jvalue_rules rules = {.c_strings = true};
-    int64_t offset, epoch;
+    int64_t offset, epoch, origin;
     arena_init(&arena, POSITION_MEMORY);
 
     bool is_read = value.len > 0 &&
@@ -219,18 +222,31 @@ static bool read_position(struct kbytes value, struct scheduler_position *out) {
     if (is_read) out->read = read_place(&json, offset, (int32_t)epoch);
     if (is_read && !jvalue_integer(jvalue_get(&json, "era"), 0, ERA_LAST, &out->era))
         out->era = era_of((int32_t)epoch); /* an earlier version's */
+    if (is_read && jvalue_integer(jvalue_get(&json, "origin"), 1, UINT32_MAX, &origin))
+        out->origin = (uint32_t)origin;
+    else if (is_read)
+        out->origin = get_u32(out->topic_id.b) ?: 1;
 
     arena_free(&arena);
     return is_read;
 }
 
-struct producer_record scheduler_state_owner(const char *owner, const char *target, struct kbytes ends,
+static const char *ends_header_of(enum scheduler_topic topic) {
+    return topic == SCHEDULER_TARGET ? "ends" : "letters";
+}
+
+struct producer_record scheduler_state_owner(const char *owner, const char *target,
+                                             const struct kbytes ends[SCHEDULER_TOPICS],
                                              struct arena *arena) {
-    struct producer_record record = {bytes_of(OWNER_KEY), bytes_of(owner), allocate_headers(2, arena)};
+    struct producer_record record = {bytes_of(OWNER_KEY), bytes_of(owner),
+                                     allocate_headers(OWN_HEADERS, arena)};
     scheduler_record_add_header(&record, "topic", target);
-    if (ends.len > 0)
-        record.headers[record.headers_n++] = (struct record_header){
-            "ends", copy_bytes(ends.p, (size_t)ends.len, arena), KSTR("ends").len, ends.len};
+    for (enum scheduler_topic topic = SCHEDULER_LETTERS; topic <= SCHEDULER_TARGET; topic++) {
+        struct kstr name = kstr_of(ends_header_of(topic));
+        if (ends[topic].len > 0)
+            record.headers[record.headers_n++] = (struct record_header){
+                name.s, copy_bytes(ends[topic].p, (size_t)ends[topic].len, arena), name.len, ends[topic].len};
+    }
     return record;
 }
 
@@ -238,14 +254,17 @@ struct producer_record scheduler_state_owner(const char *owner, const char *targ
 
 static void apply_owner(struct scheduler_state *state, struct producer_record record) {
     const struct record_header *target = take_header(&record, "topic");
-    const struct record_header *ends = take_header(&record, "ends");
     free(state->owner);
     free(state->target);
-    free((void *)state->ends.p);
 
+    for (enum scheduler_topic topic = SCHEDULER_LETTERS; topic <= SCHEDULER_TARGET; topic++) {
+        const struct record_header *ends = take_header(&record, ends_header_of(topic));
+        size_t len = ends && ends->value ? (size_t)ends->value_len : 0;
+        free((void *)state->ends[topic].p);
+        state->ends[topic] =
+            (struct kbytes){len ? memcpy(xmalloc(len), ends->value, len) : NULL, (int32_t)len};
+    }
     state->ends_ms = record.timestamp;
-    size_t len = ends && ends->value ? (size_t)ends->value_len : 0;
-    state->ends = (struct kbytes){len ? memcpy(xmalloc(len), ends->value, len) : NULL, (int32_t)len};
     state->owner = record.value.p ? xstrndup((const char *)record.value.p, (size_t)record.value.len) : NULL;
     state->target = target && target->value ? xstrndup(target->value, (size_t)target->value_len) : NULL;
 }
@@ -292,7 +311,7 @@ void scheduler_state_free(struct scheduler_state *state) {
     timetable_free(&state->waiting);
     timetable_free(&state->letters);
     timetable_free(&state->done);
-    free((void *)state->ends.p);
+    for (int i = 0; i < SCHEDULER_TOPICS; i++) free((void *)state->ends[i].p);
     free(state->owner);
     free(state->target);
     *state = (struct scheduler_state){state->waiting, state->letters, state->done};

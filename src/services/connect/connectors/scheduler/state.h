@@ -6,13 +6,13 @@
  *   again:OFFSET      the same, for a delivery that a copy of the target lacks (recovery.c)
  *   letter:…          the same, for a dead letter that has yet to be written. It has `letter` in place of
  *                     `due`, so that an earlier version does not deliver it
- *   done:ID           empty. A copy of the target has this delivery, although the state has not sent it
- *                     (recovery.c)
+ *   done:ID           empty. A copy of the target has this delivery, or a copy of the letters' topic has its
+ *                     letter, although the state has not sent it (recovery.c)
  *   sent:…            null; see receipt.h
  *   position          struct scheduler_position, as JSON
  *   owner             the task that may write: its identity, a blank, and its connector's name. The
  *                     header `topic` has its target, and `ends` where each partition of that ended
- *                     at some moment (int64 each, big-endian)
+ *                     at some moment (int64 each, big-endian). `letters` is the same for the letters' topic
  *
  * Pure; one owner. The arenas have no limit. Records borrow from them and from the arguments. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_SCHEDULER_STATE_H
@@ -21,6 +21,7 @@
 #include "client/producer/producer.h"
 #include "kafka/record/reader_position.h"
 #include "kafka/record/record.h"
+#include "services/connect/connectors/scheduler/settings.h"
 #include "services/connect/connectors/scheduler/timetable.h"
 
 struct scheduler_position {
@@ -29,15 +30,18 @@ struct scheduler_position {
     int64_t counter;             /* for the key of the next record without an id */
     int64_t letters;             /* made so far, including those that wait */
     int64_t era;                 /* of the input's leader (kafka/link/state.h) */
+    /* Tells this state's records from those of another scheduler with the same target. 0: it has yet to be
+     * taken from `topic_id`. */
+    uint32_t origin;
 };
 
 /* Zeroed, it is empty; see timetable.h for the secrets. */
 struct scheduler_state {
     struct timetable waiting, letters, done;
     struct scheduler_position position;
-    char *owner, *target; /* NULL: none */
-    struct kbytes ends;   /* owned; empty: none */
-    int64_t ends_ms;      /* when those were written, since 1970 */
+    char *owner, *target;                 /* NULL: none */
+    struct kbytes ends[SCHEDULER_TOPICS]; /* of the target and the letters' topic; owned; empty: none */
+    int64_t ends_ms;                      /* when those were written, since 1970 */
 
     int64_t foreign_records; /* that no scheduler has written */
     bool has_foreign_position;
@@ -66,11 +70,15 @@ struct kbytes scheduler_state_id_key(struct kstr id, struct arena *arena);
 struct kbytes scheduler_state_number_key(const char *prefix, int64_t number, struct arena *arena);
 bool scheduler_state_is_letter_key(struct kbytes key);
 
-/* A header of each delivery, which stays the same on a repeat. It takes at most so many bytes. */
+/* A header of each delivery, and one of each letter. Their value follows from the record in the input, and so
+ * stays the same on a repeat. It takes at most so many bytes. */
 #define SCHEDULER_ID_HEADER "ottla.delivery.id"
+#define SCHEDULER_LETTER_ID_HEADER "ottla.dlq.id"
 enum { SCHEDULER_ID_BYTES = 96 };
-/* The key that says that this delivery is done. Null: it has no id. */
-struct kbytes scheduler_state_done_key(const struct producer_record *delivery, struct arena *arena);
+/* The value of one of those two headers. Null: the record has none. */
+struct kstr scheduler_record_id(const struct producer_record *record, const char *header);
+/* The key that says that the record with this id is done. */
+struct kbytes scheduler_state_done_key(struct kstr id, struct arena *arena);
 
 /* The record of the state topic for a record that waits. It is at most this much larger, beside its key. */
 enum { SCHEDULER_WRAP_BYTES = 64 };
@@ -83,7 +91,7 @@ bool scheduler_state_unwrap(const struct producer_record *stored, int64_t *due_m
 struct producer_record scheduler_state_position(const struct scheduler_position *position,
                                                 struct arena *arena);
 bool scheduler_position_equal(const struct scheduler_position *a, const struct scheduler_position *b);
-struct producer_record scheduler_state_owner(const char *owner, const char *target, struct kbytes ends,
-                                             struct arena *arena);
+struct producer_record scheduler_state_owner(const char *owner, const char *target,
+                                             const struct kbytes ends[SCHEDULER_TOPICS], struct arena *arena);
 
 #endif

@@ -141,8 +141,9 @@ int scheduler_transaction_commit(struct scheduler *scheduler, struct scheduler_r
 
 int scheduler_transaction_claim(struct scheduler *scheduler, const char *owner) {
     const char *target = scheduler->settings.topics[SCHEDULER_TARGET];
-    struct kbytes ends =
-        kstr_is(kstr_of(scheduler->state.target), target) ? scheduler->state.ends : KBYTES_NULL;
+    struct kbytes ends[SCHEDULER_TOPICS];
+    memcpy(ends, scheduler->state.ends, sizeof ends);
+    if (!kstr_is(kstr_of(scheduler->state.target), target)) ends[SCHEDULER_TARGET] = KBYTES_NULL;
     struct producer_record record = scheduler_state_owner(owner, target, ends, &scheduler->admin->arena);
     record.timestamp = clock_wall_ms();
 
