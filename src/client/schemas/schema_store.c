@@ -386,11 +386,19 @@ static int16_t step(struct attempt *t, bool *is_done) {
     if (!t->view.place.at.chain.producer_id || t->losses >= LOSSES) return announce(t);
 
     int64_t min_id;
-    if ((code = schema_writer_find_min_id(&s->writer, &t->view.place, &min_id))) return code;
+    bool may_be_too_low;
+    if ((code = schema_writer_find_min_id(&s->writer, &t->view.place, &min_id, &may_be_too_low))) return code;
     if ((*is_done = !decide(t, min_id))) return 0;
     code = schema_writer_append(&s->writer, &t->view.place.at, t->answer->records, t->deadline, &offset);
     t->losses += code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     *is_done = !code && confirm(t, offset == end);
+
+    /* A first use looks the same, so this cannot be refused. */
+    if (*is_done && may_be_too_low && t->answer->id == 1 && !registry_highest_id(t->decided))
+        LOG_WARN("schemas", "this is the first schema in " SCHEMAS_TOPIC
+                            ", so it gets id 1. Apache Kafka does not say whether that topic was deleted "
+                            "before. If it was, older records with this id are now misread: stop "
+                            "registering, and restore the topic or import its schemas");
     return code;
 }
 

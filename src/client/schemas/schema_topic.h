@@ -47,8 +47,10 @@ int16_t schema_reader_catch_up(struct schema_reader *r);
 
 /* KERR_NON_EMPTY_GROUP: another kind of registry is running. */
 int16_t schema_writer_check_alone(struct schema_client *c);
-/* The lowest id that no deleted record can have given, for a topic that exists. */
-int16_t schema_writer_find_min_id(struct schema_client *c, const struct schema_place *place, int64_t *min_id);
+/* The lowest id that no deleted record can have given, for a topic that exists. *may_be_too_low: the
+ * cluster would not know of an earlier topic that was deleted. */
+int16_t schema_writer_find_min_id(struct schema_client *c, const struct schema_place *place, int64_t *min_id,
+                                  bool *may_be_too_low);
 /* Appends a NOOP at *offset, after which a place has a chain. */
 int16_t schema_writer_announce(struct schema_client *c, struct state_place at, int64_t deadline_ms,
                                int64_t *offset);

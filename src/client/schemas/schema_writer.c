@@ -60,8 +60,8 @@ int16_t schema_writer_check_alone(struct schema_client *c) {
 
 /* The leader knows this topic, so it also knows of the deletion of an earlier one. Apache Kafka keeps no note
  * of that. */
-int16_t schema_writer_find_min_id(struct schema_client *c, const struct schema_place *place,
-                                  int64_t *min_id) {
+int16_t schema_writer_find_min_id(struct schema_client *c, const struct schema_place *place, int64_t *min_id,
+                                  bool *may_be_too_low) {
     struct describe_causes_request request;
     struct describe_causes_response response;
     describe_causes_request_init(&request);
@@ -69,6 +69,8 @@ int16_t schema_writer_find_min_id(struct schema_client *c, const struct schema_p
     int err = admin_send_node(&c->admin, place->at.leader.node, 0, API_DESCRIBE_CAUSES, &request, &response);
     if (err && err != OE_UNSUPPORTED)
         return state_fail(&c->why, &c->admin, KERR_NETWORK_EXCEPTION, "check", SCHEMAS_TOPIC);
+
+    *may_be_too_low = err == OE_UNSUPPORTED;
 
     /* Each deleted record may have given one id. */
     int64_t first = !err && response.min_schema_id > 0 ? response.min_schema_id : 1;
