@@ -8,8 +8,10 @@ import shutil
 import signal
 
 from lib.backups import Cluster
+from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.nodes import BOTH, Nodes
+from lib.queues import ACCEPT, Queue, Worker
 from lib.records import headers_of, records_of
 
 TIMEOUT = 90
@@ -173,6 +175,56 @@ def a_controller_that_was_formatted_again_is_not_followed():
         wait_for(lambda: nodes[2].says_since_start("leads without metadata that was committed"), "a refusal", TIMEOUT)
         stop(nodes[2])
         equal((strays_of(nodes[2]), stored_values(nodes[2])), ([], kept), "node 2's directory")
+
+
+@case(seconds=240, needs=())
+def a_share_group_is_not_fenced_by_the_dead_history():
+    """Its state is on node 2, which is not restored."""
+    unreplicated = {"offsets.topic.replication.factor": 1, "share.coordinator.state.topic.replication.factor": 1,
+                    "share.coordinator.state.topic.min.isr": 1}  # fmt: skip
+
+    def start(*numbers):
+        for number in numbers:
+            nodes[number].start()
+        wait_for(lambda: nodes[3].leads("jobs", [0]), "node 3 to lead", TIMEOUT)
+
+    def work(count):
+        queue.produce("jobs", [b"x"] * count)
+        with Worker(queue) as worker:
+            [(first, last, _)] = worker.take()
+            worker.acknowledge(first, [ACCEPT] * (last - first + 1))
+        return first, last
+
+    with Nodes("controller", "broker", "broker", later=3, **FAST, **unreplicated) as nodes:
+        for words in "topic create other -p 1", "share reset workers -t other --to earliest -x":
+            run([ottla_binary(), *words.split(), "-b", nodes[2].bootstrap])
+        nodes[3].start()
+        nodes.complete()
+        queue = Queue(nodes[2].bootstrap, {}, on=[3])
+        queue.reset(0)
+        equal(work(5), (0, 4), "the records that stay")
+        stop(nodes[3], nodes[2], nodes[1])
+        for node in nodes[1], nodes[3]:
+            run(["cp", "-a", node.data, node.data + ".copy"])
+
+        start(1, 2, 3)
+        for _ in range(3):
+            stop(nodes[3])
+            start(3)
+        equal(work(10), (5, 14), "the records that get lost")
+        stop(nodes[3], nodes[2], nodes[1])
+
+        for node in nodes[1], nodes[3]:
+            shutil.rmtree(node.data)
+            os.rename(node.data + ".copy", node.data)
+        shutil.rmtree(os.path.join(nodes[2].data, "__cluster_metadata-0"))
+        os.unlink(os.path.join(nodes[2].data, ".ottla-quorum"))
+        start(1, 2, 3)
+        equal(work(20), (5, 24), "the new records")
+
+        stop(nodes[2])
+        start(2)
+        equal(work(1), (25, 25), "a record after the coordinator has loaded again")
 
 
 if __name__ == "__main__":

@@ -7,7 +7,8 @@
  *  2. snapshots holds each share partition by the offset of its last snapshot. `redundant` is the lowest of
  *     these offsets, as of the last snapshot: the log is not needed before it.
  *  3. The highest leader and state epochs ever seen fence off older ones; a snapshot may hold lower ones
- *     (Initialize begins at leader epoch 0).
+ *     (Initialize begins at leader epoch 0). But a restored controller hands out leader epochs again, so one
+ *     that was only loaded from the log does not fence the epoch that this node's metadata has.
  *  4. Every record has the log position, so one of another version removes it. An update that does not change
  *     it has SAME_POSITION. */
 #include "node/coordinator/share/state.h"
@@ -51,7 +52,8 @@ struct entry {
     char *position_text;
     int32_t updates; /* records since a snapshot was due */
     int32_t top_leader_epoch, top_state_epoch;
-    bool counted; /* in `snapshots`: there was a snapshot */
+    int32_t loaded_leader_epoch; /* the top one when the log had been replayed */
+    bool counted;                /* in `snapshots`: there was a snapshot */
     struct kstr group;
     struct uuid topic;
     int32_t partition;
@@ -277,6 +279,7 @@ int share_state_replay(struct share_state *s, int64_t offset, struct kbytes key,
 }
 
 void share_state_loaded(struct share_state *s, struct shard_now now) {
+    hashmap_each (struct entry, e, &s->entries) e->loaded_leader_epoch = e->top_leader_epoch;
     s->prune_at = now.mono + s->config->prune_interval_ms;
     s->cold_at = now.mono + s->config->cold_interval_ms;
 }
@@ -434,6 +437,12 @@ static bool would_lose_letters(const struct share_state *s, enum share_state_api
            s->env->keeps_letters(s->env->arg, e->group, &e->topic);
 }
 
+static bool is_former_leader(const struct share_state *s, const struct entry *e, int32_t epoch) {
+    if (epoch == -1 || epoch >= e->top_leader_epoch) return false;
+    if (e->top_leader_epoch != e->loaded_leader_epoch || !s->env->leader_epoch) return true;
+    return epoch != s->env->leader_epoch(s->env->arg, &e->topic, e->partition);
+}
+
 static int16_t check(struct share_state *s, enum share_state_api api, const struct share_state_request *in,
                      const struct entry *e, const char **why) {
     if (in->partition < 0) {
@@ -445,7 +454,7 @@ static int16_t check(struct share_state *s, enum share_state_api api, const stru
         *why = "the share partition's state was not initialized";
         return KERR_INVALID_REQUEST;
     }
-    if ((reads || writes) && in->leader_epoch != -1 && e->top_leader_epoch > in->leader_epoch) {
+    if ((reads || writes) && is_former_leader(s, e, in->leader_epoch)) {
         *why = "the leader epoch is older than the last one";
         return KERR_FENCED_LEADER_EPOCH;
     }
@@ -494,7 +503,7 @@ static bool read_state(struct share_state *s, const struct share_state_request *
         if (!out->log_position.s) return false;
     }
 
-    if (in->leader_epoch == -1 || e->top_leader_epoch == in->leader_epoch) return true;
+    if (in->leader_epoch == -1 || e->top_leader_epoch >= in->leader_epoch) return true;
     struct share_state_request same = {.start_offset = k->start_offset,
                                        .delivery_complete = k->delivery_complete,
                                        .log_position = k->log_position};
@@ -528,7 +537,7 @@ void share_state_step(struct share_state *s, enum share_state_api api, const str
     const struct entry *e = find(s, in->group, &in->topic, in->partition);
     struct share_state_response *out = arena_calloc(arena, 1, sizeof *out);
     result->response = out;
-    if (!out) return;
+    if (!out || (e && in->keeps_existing)) return;
     out->error = check(s, api, in, e, &out->why);
     if (out->error) return;
     if (!act(s, api, in, e, arena, out, now)) {

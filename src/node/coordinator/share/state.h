@@ -45,6 +45,10 @@ struct share_state_request {
     struct kstr log_position;
     bool is_truncated; /* the stored ranges end before truncated_at; the request has none of its own */
     int64_t truncated_at;
+
+    /* Only to initialize: a state that exists stays. A group that takes the partition for new has lost its own
+     * record of it, and would otherwise skip to the log's end, or be fenced for its lower epoch. */
+    bool keeps_existing;
 };
 
 struct share_state_response {
@@ -65,6 +69,8 @@ struct share_state_env {
     void (*prune)(void *arg, int32_t partition, int64_t offset);
     /* Must a state with waiting dead letters be neither initialized again nor deleted? NULL: never. */
     bool (*keeps_letters)(void *arg, struct kstr group, const struct uuid *topic);
+    /* The partition's leader epoch in this node's metadata; -1, or NULL: not known. */
+    int32_t (*leader_epoch)(void *arg, const struct uuid *topic, int32_t partition);
 };
 
 /* The message of that refusal, whose code is KERR_POLICY_VIOLATION. */

@@ -265,13 +265,19 @@ static bool forward(void *arg, struct coord_op *op) {
 
 /* ---- what share state asks ---- */
 
-static bool partition_exists(void *arg, const struct uuid *topic, int32_t partition) {
+/* -1: the partition does not exist. */
+static int32_t find_leader_epoch(void *arg, const struct uuid *topic, int32_t partition) {
     struct coordinators *c = arg;
     struct image *image = node_image(c->node);
     const struct topic *t = image_topic_by_id(image, topic);
-    bool exists = t && topic_partition(t, partition);
+    const struct partition *p = t ? topic_partition(t, partition) : NULL;
+    int32_t epoch = p ? p->leader_epoch : -1;
     image_unref(image);
-    return exists;
+    return epoch;
+}
+
+static bool partition_exists(void *arg, const struct uuid *topic, int32_t partition) {
+    return find_leader_epoch(arg, topic, partition) >= 0;
 }
 
 static bool keeps_letters(void *arg, struct kstr group, const struct uuid *topic) {
@@ -621,8 +627,11 @@ static void prepare_thread(struct coordinators *c, struct coordinator_thread *t,
 static void prepare_threads(struct coordinators *c, const struct config *config) {
     c->txn = txn_config_load(config);
     c->share = share_state_config_load(config);
-    c->share_env = (struct share_state_env){
-        .arg = c, .exists = partition_exists, .prune = prune, .keeps_letters = keeps_letters};
+    c->share_env = (struct share_state_env){.arg = c,
+                                            .exists = partition_exists,
+                                            .prune = prune,
+                                            .keeps_letters = keeps_letters,
+                                            .leader_epoch = find_leader_epoch};
 
     c->threads_n = count_threads(config);
     c->threads = xcalloc((size_t)c->threads_n, sizeof *c->threads);

@@ -52,6 +52,7 @@ static const void *build(struct gather_list *waiting, struct gather_list *taken,
         p->start_offset = s->start_offset;
         p->delivery_complete_count = s->delivery_complete;
         p->log_position = s->log_position;
+        p->keeps_existing = s->keeps_existing;
         p->truncated_at = s->is_truncated ? s->truncated_at : -1;
         if (!give_batches(s, p, a)) return NULL;
     }

@@ -168,7 +168,8 @@ static bool fill(struct init *j, const struct group_share_states *what) {
                                               .topic = j->what.topics[t].id,
                                               .partition = j->what.topics[t].partitions[i],
                                               .state_epoch = what->epoch,
-                                              .start_offset = j->what.topics[t].are_added ? 0 : -1};
+                                              .start_offset = j->what.topics[t].are_added ? 0 : -1,
+                                              .keeps_existing = true};
             q->key = share_state_key(q->group, &q->topic, q->partition, &j->arena);
             if (q->key.len < 0) return false;
         }

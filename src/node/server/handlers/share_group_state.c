@@ -143,6 +143,7 @@ void handle_share_group_state(struct request *r, const struct share_group_state_
             s->log_position = p->log_position;
             s->is_truncated = api == SHARE_STATE_WRITE && p->truncated_at >= 0;
             s->truncated_at = p->truncated_at;
+            s->keeps_existing = p->keeps_existing;
             if (!take_batches(r, p, s)) {
                 request_fail(r, "out of memory");
                 return;
