@@ -369,6 +369,24 @@ def a_transaction_that_no_coordinator_knows() -> None:
         scene.all_clear()
 
 
+@incident("TransactionHanging")
+def many_transactions_that_no_coordinator_knows() -> None:
+    with Scene(settings={"transaction.partition.verification.enable": "false"}) as scene, wire.Connection(scene.bootstrap) as c:
+        topics = [f"t{number}" for number in range(3)]
+        for topic in topics:
+            create(c, topic, 25)
+            for partition in range(25):
+                fill(c, topic, 1, partition)
+                records = batch([b"a"], attributes=0x10, baseSequence=0, producerId=100 + partition, producerEpoch=0)
+                data = [{"name": topic, "partitionData": [{"index": partition, "records": records}]}]
+                equal(wire.errors_in(c.call("Produce", 9, acks=-1, timeoutMs=20000, transactionalId="lost", topicData=data)), {0}, "the write")
+
+        for topic in topics:
+            scene.all_name("TransactionHanging", ("topic", topic), f"partition 0 of {topic}, and 24 more", topic=topic)
+        scene.ottla("topic", "delete", *topics)
+        scene.all_clear()
+
+
 @incident("TransactionOpen")
 def records_behind_an_open_transaction() -> None:
     with scene_with_topic() as (scene, c):

@@ -127,38 +127,57 @@ bool txn_writes_to(const struct describe_transactions_response_transaction_state
     return false;
 }
 
-/* Does the producer's coordinator know that its transaction is open in this partition? */
-static int is_known(struct admin *a, const struct txn_found *x, bool *known) {
-    struct list_transactions_response_transaction_state *v;
-    struct list_transactions_request q;
-    int64_t producer = x->p.producer_id;
-    int32_t n, *nodes;
-    *known = false;
-    list_transactions_request_init(&q);
-    q.producer_id_filters = &producer;
-    q.producer_id_filters_n = 1;
-    int status = txn_ask_list(a, &q, &v, &nodes, &n);
-    for (int32_t i = 0; !status && i < n; i++) {
-        struct describe_transactions_response_transaction_state *s = NULL;
-        status = txn_ask(a, admin_cstr(a, v[i].transactional_id), &s);
-        if (status || s->error_code == KERR_TRANSACTIONAL_ID_NOT_FOUND) continue;
+void txn_finding_drop_known(struct txn_finding *f,
+                            const struct describe_transactions_response_transaction_state *s) {
+    int32_t kept = 0;
+    for (int32_t i = 0; i < f->n; i++)
+        if (!txn_writes_to(s, &f->v[i])) f->v[kept++] = f->v[i];
+    f->n = kept;
+}
 
-        if (s->error_code)
-            return admin_reject(a, admin_cstr(a, v[i].transactional_id), s->error_code, KSTR_NULL);
-        *known |= txn_writes_to(s, x);
+/* The request has the ids that this broker has listed. One that has moved meanwhile is asked for again. */
+static int drop_known_to(struct admin *a, int32_t node, const struct describe_transactions_request *q,
+                         struct txn_finding *f) {
+    struct describe_transactions_response r;
+    bool is_answered = !admin_send_node(a, node, 0, API_DESCRIBE_TRANSACTIONS, q, &r) &&
+                       r.transaction_states_n == q->transactional_ids_n;
+
+    for (int32_t i = 0; i < q->transactional_ids_n; i++) {
+        const char *id = admin_cstr(a, q->transactional_ids[i]);
+        struct describe_transactions_response_transaction_state *s =
+            is_answered ? &r.transaction_states[i] : NULL;
+        int status = s && !s->error_code ? 0 : txn_ask(a, id, &s);
+        if (status) return status;
+        if (s->error_code == KERR_TRANSACTIONAL_ID_NOT_FOUND) continue;
+
+        if (s->error_code) return admin_reject(a, id, s->error_code, KSTR_NULL);
+        txn_finding_drop_known(f, s);
     }
-    return status;
+    return 0;
 }
 
 int txn_keep_hanging(struct admin *a, struct txn_finding *f) {
-    int32_t kept = 0;
-    int status = 0;
-    for (int32_t i = 0; !status && i < f->n; i++) {
-        bool known;
-        status = is_known(a, &f->v[i], &known);
-        if (!status && !known) f->v[kept++] = f->v[i];
+    if (!f->n) return 0;
+
+    struct list_transactions_request q;
+    list_transactions_request_init(&q);
+    q.producer_id_filters = arena_calloc(&a->arena, (size_t)f->n, sizeof *q.producer_id_filters);
+    if (!q.producer_id_filters) return admin_fail(a, "too many producers");
+    for (int32_t i = 0; i < f->n; i++)
+        q.producer_id_filters[q.producer_id_filters_n++] = f->v[i].p.producer_id;
+
+    struct list_transactions_response_transaction_state *listed;
+    int32_t n, *nodes;
+    int status = txn_ask_list(a, &q, &listed, &nodes, &n);
+    struct kstr *ids = arena_calloc(&a->arena, (size_t)n + 1, sizeof *ids);
+    if (!status && !ids) return admin_fail(a, "too many transactions");
+
+    /* The list has the ids of each coordinator together. */
+    for (int32_t first = 0, next = 0; !status && first < n; first = next) {
+        for (; next < n && nodes[next] == nodes[first]; next++) ids[next] = listed[next].transactional_id;
+        status = drop_known_to(a, nodes[first],
+                               &(struct describe_transactions_request){&ids[first], next - first}, f);
     }
-    f->n = kept;
     return status;
 }
 

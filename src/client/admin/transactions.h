@@ -40,6 +40,9 @@ int txn_ask_producers(struct admin *a, struct txn_finding *f, const char *topic,
 /* Is that producer's partition part of the coordinator's transaction? */
 bool txn_writes_to(const struct describe_transactions_response_transaction_state *s,
                    const struct txn_found *x);
+/* Removes those that this transaction writes to. The others keep their order. */
+void txn_finding_drop_known(struct txn_finding *f,
+                            const struct describe_transactions_response_transaction_state *s);
 /* Keeps only the transactions that no coordinator will end. */
 int txn_keep_hanging(struct admin *a, struct txn_finding *f);
 

@@ -344,16 +344,15 @@ void check_hanging_transaction(struct look *l) {
     l->is_blind = !l->survey->has_all_transactions || l->survey->may_have_more_hanging;
     for (int i = 0; i < l->survey->hanging_n; i++) {
         const struct seen_hanging *t = &l->survey->hanging[i];
+        const char *more = t->others ? look_text(l, ", and %d more in that topic", t->others) : "";
         look_found(
             l, &(struct subject){.labels[LABEL_TOPIC] = t->topic},
-            look_text(l, "a transaction hangs in partition %d of %s", t->partition, t->topic),
-            look_text(
-                l,
-                "no coordinator knows the transaction of producer %lld, as after a power cut, so consumers "
-                "with "
-                "read_committed get nothing from offset %lld on. Aborting it discards its records here, "
-                "although it may have been committed in other partitions",
-                (long long)t->producer_id, (long long)t->offset),
+            look_text(l, "a transaction hangs in partition %d of %s%s", t->partition, t->topic, more),
+            look_text(l,
+                      "no coordinator knows the transaction of producer %lld, as after a power cut, so "
+                      "consumers with read_committed get nothing from offset %lld on. Aborting it discards "
+                      "its records here, although it may have been committed in other partitions",
+                      (long long)t->producer_id, (long long)t->offset),
             look_text(l, "ottla txn abort %s --partition %d --start-offset %lld", look_word(l, t->topic),
                       t->partition, (long long)t->offset));
     }

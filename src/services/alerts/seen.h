@@ -266,6 +266,7 @@ struct seen_hanging {
     const char *topic;
     int32_t partition;
     int64_t producer_id, offset;
+    int others; /* that hang in this topic */
 };
 
 /* The last time that a broker has kept a client's invalid records out of a partition. */

@@ -1,15 +1,14 @@
 /* The transactions that stay open, as their coordinators know them, and those that only a partition knows.
  * While there are none, that takes two requests to each broker. */
+#include <stdlib.h>
+
 #include "api/describe_transactions.h"
 #include "api/list_transactions.h"
 #include "base/io/clock.h"
 #include "client/diagnosis/transaction_survey.h"
 #include "services/alerts/survey.h"
 
-enum {
-    SHORTEST_MS = 1000, /* most transactions are over by then */
-    SUSPECTS_MAX = 20,  /* each takes a few requests */
-};
+enum { SHORTEST_MS = 1000 }; /* most transactions are over by then */
 
 typedef VEC(struct seen_transaction) transaction_list;
 
@@ -38,30 +37,24 @@ static struct txn_finding ask_partitions(const struct surveyor *s, struct admin 
         }
 
         for (const typeof(*r.topics) *t = r.topics; t && t < r.topics + r.topics_n; t++) {
+            out->may_have_more_hanging |= t->partitions_n == 1 && t->partitions->error_code;
             for (int32_t k = 0; t->partitions_n == 1 && k < t->partitions->active_producers_n; k++) {
                 struct txn_found found = {t->name, t->partitions->partition_index, node,
                                           t->partitions->active_producers[k]};
                 bool is_recent =
                     found.p.last_timestamp > now - SHORTEST_MS && found.p.last_timestamp < now + SHORTEST_MS;
-                if (!is_recent) txn_finding_add(a, &open, &found);
+                if (!is_recent && !txn_finding_add(a, &open, &found)) out->may_have_more_hanging = true;
             }
         }
     }
     return open;
 }
 
-static void drop_known(struct txn_finding *suspects,
-                       const struct describe_transactions_response_transaction_state *t) {
-    for (int32_t i = suspects->n - 1; i >= 0; i--)
-        if (txn_writes_to(t, &suspects->v[i])) suspects->v[i] = suspects->v[--suspects->n];
-}
-
-static bool is_listed(const struct txn_finding *list, const struct txn_found *x) {
-    for (const struct txn_found *y = list->v; y && y < list->v + list->n; y++)
-        if (y->p.current_txn_start_offset == x->p.current_txn_start_offset && y->partition == x->partition &&
-            kstr_equal(y->topic, x->topic))
-            return true;
-    return false;
+static int compare_places(const void *a, const void *b) {
+    const struct txn_found *x = a, *y = b;
+    int64_t order = kstr_compare(x->topic, y->topic) ?: x->partition - y->partition;
+    if (!order) order = x->p.current_txn_start_offset - y->p.current_txn_start_offset;
+    return (order > 0) - (order < 0);
 }
 
 /* One hangs if it was open both before and after all coordinators have denied it. */
@@ -69,7 +62,6 @@ static void find_hanging(const struct surveyor *s, struct admin *a, struct txn_f
                          struct survey *out) {
     const char *doubt;
     typeof(a->fail) fail = a->fail;
-    if (suspects->n > SUSPECTS_MAX) suspects->n = SUSPECTS_MAX;
     a->fail = admin_ignore_failure;
     bool is_proven = !txn_survey_keep_hanging(a, suspects, &doubt) && !doubt;
     a->fail = fail;
@@ -78,10 +70,16 @@ static void find_hanging(const struct surveyor *s, struct admin *a, struct txn_f
 
     struct txn_finding still = ask_partitions(s, a, out);
     out->hanging = arena_calloc(&a->arena, (size_t)suspects->n, sizeof *out->hanging);
-    for (const struct txn_found *x = suspects->v; out->hanging && x < suspects->v + suspects->n; x++) {
-        bool is_new = true;
-        for (int i = 0; i < out->hanging_n; i++) is_new &= !kstr_is(x->topic, out->hanging[i].topic);
-        if (is_new && is_listed(&still, x))
+    if (!out->hanging || !still.n) return;
+
+    qsort(suspects->v, (size_t)suspects->n, sizeof *suspects->v, compare_places);
+    qsort(still.v, (size_t)still.n, sizeof *still.v, compare_places);
+    for (const struct txn_found *x = suspects->v; x < suspects->v + suspects->n; x++) {
+        if (!bsearch(x, still.v, (size_t)still.n, sizeof *x, compare_places)) continue;
+
+        if (out->hanging_n && kstr_is(x->topic, out->hanging[out->hanging_n - 1].topic))
+            out->hanging[out->hanging_n - 1].others++;
+        else
             out->hanging[out->hanging_n++] = (struct seen_hanging){
                 admin_cstr(a, x->topic), x->partition, x->p.producer_id, x->p.current_txn_start_offset};
     }
@@ -113,7 +111,7 @@ static bool ask_broker(const struct surveyor *s, struct admin *a, int32_t node, 
     for (int32_t i = 0; i < r.transaction_states_n; i++) {
         const struct describe_transactions_response_transaction_state *t = &r.transaction_states[i];
         if (t->error_code || t->transaction_start_time_ms < 0) continue;
-        drop_known(suspects, t);
+        txn_finding_drop_known(suspects, t);
 
         for (int32_t k = 0; k < t->topics_n; k++) {
             const struct topic_past *topic =

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 
 #include "api/describe_producers.h"
+#include "base/io/clock.h"
 #include "base/io/loop_turns.h"
+#include "base/vec.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/topic_name.h"
 #include "node/replica/replica.h"
@@ -16,10 +18,11 @@
 #include "node/server/network/net.h"
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/partitions.h"
+#include "node/storage/directory/logdir_watch.h"
 #include "node/storage/log.h"
 #include "node/storage/producers/open_txns.h"
 
-enum { LOCK_WAIT_MS = 5 };
+enum { LOCKS_WAIT_MS = 250 }; /* for all busy logs together */
 
 static int16_t fill(struct request *r, struct replica *p,
                     struct describe_producers_response_partition_response *o) {
@@ -67,17 +70,33 @@ static void describe(struct request *r, struct kstr topic, int32_t partition, in
 
 /* ---- listsOpenTransactions, a field of ottla's own ---- */
 
-static bool has_open_transactions(struct replica *p) {
-    if (replica_recovers(p) || !log_lock_within(p->log, LOCK_WAIT_MS)) return false;
-    bool has_some = replica_leads(p) && !replica_is_mirror(p) && log_has_open_txns(p->log);
+/* A partition that has an open transaction, or that cannot say now. */
+struct listed {
+    struct replica *replica; /* a reference */
+    bool is_busy;
+};
+
+static bool must_list(struct listed *one, int64_t deadline_ms) {
+    struct replica *p = one->replica;
+    if (replica_is_mirror(p)) return false;
+
+    int64_t wait_ms = logdir_hangs(log_dir(p->log)) ? 0 : deadline_ms - clock_mono_ms();
+    one->is_busy = replica_recovers(p) || !log_lock_within(p->log, wait_ms > 0 ? (int)wait_ms : 0);
+    if (one->is_busy) return true;
+
+    bool has_some = replica_leads(p) && log_may_have_open_txns(p->log) && !replica_open(p, clock_wall_ms()) &&
+                    log_may_have_open_txns(p->log);
     log_unlock(p->log);
     return has_some;
 }
 
-/* Each partition is a topic of its own in the response, and has only the producers with a transaction. */
-static void add_open(struct request *r, const struct replica *p, struct describe_producers_response *out) {
+/* Each partition is a topic of its own in the response, and has only the producers with a transaction. A busy
+ * one has an error, so that the asker does not take its transaction for ended. */
+static void add_open(struct request *r, struct listed one, struct describe_producers_response *out) {
+    const struct replica *p = one.replica;
     const struct topic *topic = image_topic_by_id(request_image(r), &p->topic->id);
-    if (!topic) return;
+    const struct partition *assigned = topic ? topic_partition(topic, p->index) : NULL;
+    if (!assigned || assigned->leader != r->node->id) return;
 
     struct kstr name = {topic->name, topic->name_len};
     bool may_see = access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME))
@@ -87,7 +106,7 @@ static void add_open(struct request *r, const struct replica *p, struct describe
         may_see ? request_array(r, 1, sizeof *o) : NULL;
     if (!o) return;
 
-    describe(r, name, p->index, 0, o);
+    describe(r, name, p->index, one.is_busy ? KERR_REQUEST_TIMED_OUT : 0, o);
     int32_t n = o->active_producers_n;
     o->active_producers_n = 0;
     for (int32_t i = 0; i < n; i++)
@@ -97,23 +116,27 @@ static void add_open(struct request *r, const struct replica *p, struct describe
 }
 
 static void list_open(struct request *r, struct describe_producers_response *out) {
-    size_t n, kept = 0;
+    size_t n;
+    VEC(struct listed) listed = {0};
+    int64_t deadline_ms = clock_mono_ms() + LOCKS_WAIT_MS;
     uint32_t left = loop_hand_over_if(r->net->loop, true);
     struct replica **all = replicas_all(r->node->partitions->replicas, &n);
     for (size_t i = 0; i < n; i++) {
-        if (has_open_transactions(all[i]))
-            all[kept++] = all[i];
+        struct listed one = {all[i]};
+        if (must_list(&one, deadline_ms))
+            vec_push(&listed, one);
         else
             replica_unref(all[i]);
     }
+    free(all);
     loop_return(r->net->loop, left);
 
-    out->topics = request_array(r, kept + 1, sizeof *out->topics);
-    for (size_t i = 0; i < kept; i++) {
-        if (out->topics) add_open(r, all[i], out);
-        replica_unref(all[i]);
+    out->topics = request_array(r, (size_t)listed.n + 1, sizeof *out->topics);
+    vec_each (one, &listed) {
+        if (out->topics) add_open(r, *one, out);
+        replica_unref(one->replica);
     }
-    free(all);
+    vec_free(&listed);
     request_finish_or_fail(r, out->topics ? out : NULL, "out of memory");
 }
 

@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
+#include "node/cluster/image/image.h"
 #include "node/coordinator/txn/shard.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
@@ -147,6 +148,13 @@ static void on_aborted(struct marker_write *write) { /* any thread; the log's lo
     settle(f, error == KERR_NOT_LEADER_OR_FOLLOWER ? error : 0); /* a group coordinator is still loading */
 }
 
+/* A replica takes its role only some time after its log has been recovered. */
+static bool is_about_to_lead(const struct flush *f, const struct replica *p) {
+    const struct partition *assigned =
+        image_partition(request_image(f->request), p->topic->name, p->topic->name_len, p->index);
+    return assigned && assigned->leader == f->request->node->id && !p->leads && !log_is_offline(p->log);
+}
+
 static void abort_if_forgotten(struct flush *f, struct replica *p) {
     if (logdir_hangs(log_dir(p->log))) return;
     if (replica_recovers(p)) {
@@ -156,10 +164,11 @@ static void abort_if_forgotten(struct flush *f, struct replica *p) {
 
     struct open_txn txn;
     log_lock(p->log);
-    bool is_forgotten = log_has_open_txns(p->log) && replica_leads(p) && !replica_is_mirror(p) &&
-                        !replica_open(p, clock_wall_ms()) &&
-                        log_find_open_txn(p->log, f->in->producer_id, &txn) &&
-                        txn.epoch < f->in->producer_epoch;
+    bool may_have_one = log_may_have_open_txns(p->log);
+    if (may_have_one && is_about_to_lead(f, p)) f->error = KERR_COORDINATOR_LOAD_IN_PROGRESS;
+    bool is_forgotten =
+        may_have_one && replica_leads(p) && !replica_is_mirror(p) && !replica_open(p, clock_wall_ms()) &&
+        log_find_open_txn(p->log, f->in->producer_id, &txn) && txn.epoch < f->in->producer_epoch;
     log_unlock(p->log);
     if (!is_forgotten) return;
 

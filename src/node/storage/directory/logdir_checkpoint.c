@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "node/storage/directory/checkpoint.h"
 #include "node/storage/directory/logdir_internal.h"
+#include "node/storage/producers/open_txns.h"
 
 enum { LATE_MS = 1000 }; /* a loop may take the time of an append so much earlier */
 
@@ -95,7 +96,8 @@ static void add_manifest_entry(struct strbuf *content, const struct log *l) {
                                    .checksums_synced = l->checksums_synced,
                                    .start_inside = l->start_inside || log_has_remote(l),
                                    .lacks_files = l->lacks_files,
-                                   .replicated = l->replicated};
+                                   .replicated = l->replicated,
+                                   .had_open_txns = log_may_have_open_txns(l)};
     memcpy(entry.name, l->name, strlen(l->name) + 1);
     manifest_add(content, &entry);
 }

@@ -190,6 +190,7 @@ static void take_entry(struct log *l, const struct manifest_entry *entry) {
     l->high_watermark = entry->high_watermark;
     l->clean_point = entry->clean_point;
     l->replicated = entry->replicated; /* after a crash the log is recovered before it gets its role */
+    l->had_open_txns = entry->had_open_txns;
     if (l->dir->was_clean) l->oldest = entry->oldest;
 
     /* The write marks have the sequence of a log that was used. */

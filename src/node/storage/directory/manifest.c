@@ -22,7 +22,7 @@
 
 enum { AT_CRC = 8, AT_LENGTH = 12, AT_FIELDS = 16, HEADER_BYTES = 77, COPIES = 2, FILE_LIMIT = 1 << 30 };
 enum { NUMBERS = 8, ENTRY_MOST = 1 + 255 + 16 + 1 + NUMBERS * 10 };
-enum { START_INSIDE = 1, LACKS_FILES = 2, REPLICATED = 4 };
+enum { START_INSIDE = 1, LACKS_FILES = 2, REPLICATED = 4, HAD_OPEN_TXNS = 8 };
 enum { SPARE_BYTES = 16 << 10, SPARE_SHARE = 4 };
 
 static char *copy_path(const char *dir, int copy) { return xasprintf("%s/.ottla-manifest-%d", dir, copy); }
@@ -41,7 +41,7 @@ void manifest_add(struct strbuf *content, const struct manifest_entry *e) {
     p = mempcpy(p, e->name, name_len);
     p = mempcpy(p, e->topic_id.b, sizeof e->topic_id.b);
     *p++ = (uint8_t)((e->start_inside ? START_INSIDE : 0) | (e->lacks_files ? LACKS_FILES : 0) |
-                     (e->replicated ? REPLICATED : 0));
+                     (e->replicated ? REPLICATED : 0) | (e->had_open_txns ? HAD_OPEN_TXNS : 0));
 
     int64_t numbers[NUMBERS] = {e->start,
                                 e->recovery_point,
@@ -169,6 +169,7 @@ bool manifest_next(struct manifest *manifest, struct manifest_entry *e) {
     p += sizeof e->topic_id.b;
     e->start_inside = *p & START_INSIDE;
     e->replicated = *p & REPLICATED;
+    e->had_open_txns = *p & HAD_OPEN_TXNS;
     e->lacks_files = *p++ & LACKS_FILES;
 
     int64_t numbers[NUMBERS];

@@ -40,7 +40,7 @@ struct manifest_entry {
     int64_t start, recovery_point, end, high_watermark;
     int64_t clean_point, oldest; /* these and the rest as in struct log */
     uint32_t checksums_written, checksums_synced;
-    bool start_inside, lacks_files, replicated;
+    bool start_inside, lacks_files, replicated, had_open_txns;
     char name[256];
 };
 

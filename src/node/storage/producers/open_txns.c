@@ -13,6 +13,7 @@ bool log_find_open_txn(const struct log *l, int64_t producer_id, struct open_txn
     return true;
 }
 
-bool log_has_open_txns(const struct log *l) {
-    return l->open ? l->open->producers.ongoing.n > 0 : l->had_open_txns;
+bool log_may_have_open_txns(const struct log *l) {
+    if (l->open) return l->open->producers.ongoing.n > 0;
+    return l->unverified ? !l->decided || l->decided < l->written : l->had_open_txns;
 }

@@ -18,7 +18,9 @@ struct open_txn {
 
 /* The log is open. false: the producer has no open transaction in it. */
 bool log_find_open_txn(const struct log *l, int64_t producer_id, struct open_txn *out);
-/* Does not open the log. false also if that has not been open since the node started. */
-bool log_has_open_txns(const struct log *l);
+/* Does not open the log, and is exact if that is open. For a closed one the manifest says it, or after a
+ * crash the write marks. Without those it is true, but false after a clean stop of Apache Kafka or an earlier
+ * version. */
+bool log_may_have_open_txns(const struct log *l);
 
 #endif
