@@ -17,6 +17,8 @@ from lib.collect import SMALL, Host
 from lib.connect import PATIENCE, STRINGS, ConnectWeb
 from lib.disks import write_marks_of
 from lib.incidents import again_and_again
+from lib.queues import ACCEPT, AGREES, LETTERS, REJECT, Queue
+from lib.queues import Worker as Member
 from lib.records import batch
 from lib.scheduler import INPUT, SCHEDULER, TARGET, Application, wait_figures
 from postgres_source.tools import logical_postgres, start, values_of
@@ -209,6 +211,70 @@ def a_continuous_query_neither_loses_nor_repeats():
         expect_once(app, "out", write(), lambda message: json.loads(message.value())["n"])
 
 
+@story
+def a_sink_commits_only_behind_durable_dead_letters():
+    with powered() as (broker, worker, app):
+        for topic in "in", "dead":
+            app.ottla("topic", "create", topic)
+        app.write(b"no JSON", topic="in")
+        sink = {"connector.class": "FileStreamSink", "file": os.path.join(case_folder(), "out"), "topics": "in", "errors.tolerance": "all"}
+        sink |= {"value.converter": "org.apache.kafka.connect.json.JsonConverter", "errors.deadletterqueue.topic.name": "dead"}
+        worker.api.create("out", sink)
+        wait_for(lambda: [one["offset"] for one in worker.api.offsets("out")] == [{"kafka_offset": 1}], "the commit", PATIENCE)
+
+        broker.cut_power(["in", "__consumer_offsets"], worker.kill)
+        equal([letter.value() for letter in app.read("dead")], [b"no JSON"], "the letters")
+
+
+@story
+def a_share_group_archives_only_behind_durable_dead_letters():
+    with PoweredBroker() as broker:
+        broker.format(None, "--release-version", "4.4")
+        queue = Queue(broker.start().bootstrap, LETTERS)
+        queue.create("dlq.jobs", AGREES)
+        queue.reset(0)
+        queue.produce("jobs", [b"fails"])
+        with Member(queue) as member:
+            member.settle(1, REJECT)
+        queue.letters()
+
+        broker.cut_power(["jobs", "__consumer_offsets", "__share_group_state"])
+        equal([value for _, _, value, _ in queue.letters()], [b"fails"], "the letters")
+
+
+@story
+def a_share_group_that_has_forgotten_its_partition_keeps_its_place():
+    """Only its coordinator's log is lost. The second time, its epoch also falls below that of the state."""
+
+    def join(queue, member):
+        fields = {"groupId": "workers", "memberId": member}
+        epoch = queue.ask_coordinator("ShareGroupHeartbeat", 1, **fields, memberEpoch=0, subscribedTopicNames=["jobs"])["memberEpoch"]
+
+        def is_assigned():
+            nonlocal epoch
+            answer = queue.ask_coordinator("ShareGroupHeartbeat", 1, **fields, memberEpoch=epoch)
+            epoch = answer["memberEpoch"]
+            return (answer["assignment"] or {}).get("topicPartitions")
+
+        wait_for(is_assigned, "an assignment", 60, 0.1)
+
+    for early_members in 0, 5:
+        with PoweredBroker() as broker:
+            queue = Queue(broker.start().bootstrap, {"share.auto.offset.reset": "latest"})
+            for number in range(early_members):
+                queue.ask_coordinator("ShareGroupHeartbeat", 1, groupId="workers", memberId=f"{number}", memberEpoch=0, subscribedTopicNames=["no"])
+            join(queue, "first")
+            with Member(queue) as member:
+                wait_for(lambda queue=queue, member=member: queue.produce("jobs", [b"done"]) and (got := member.poll()) and
+                         not member.acknowledge(got[0][0], [ACCEPT] * (got[0][1] - got[0][0] + 1)), "a first record", 60)  # fmt: skip
+            waiting = queue.produce("jobs", [b"waits"])["baseOffset"]
+
+            broker.cut_power(["jobs", "__share_group_state"])
+            join(queue, "second")
+            with Member(queue) as member:
+                equal(member.take()[-1][1], waiting, "the last offset that the group gets")
+
+
 # ---- the request itself ----
 
 
@@ -285,6 +351,47 @@ def a_flush_refuses_what_a_power_cut_has_changed():
         equal(mine.flush(), 0, "the flush of a new epoch")
         app.expect(b"behind", topic="t")
         check("which its coordinator has forgotten" in broker.wait_for_log("aborting the transaction"), "the node's log")
+
+
+@story
+def a_new_epoch_finds_a_forgotten_transaction_after_further_restarts():
+    """Nothing has opened the log since the last start."""
+    with PoweredBroker() as broker:
+        app, mine = Application(broker.start().bootstrap), Transactor(broker)
+        for topic, ends in ("stopped", [broker.stop] * 2), ("killed", [broker.kill]), ("both", [broker.stop, broker.kill]):
+            app.ottla("topic", "create", topic)
+            mine.fence()
+            mine.flush()
+            mine.write(topic)
+            broker.cut_power([topic])
+            Application(broker.bootstrap).write(b"behind", topic=topic)
+            for end in ends:
+                end()
+                broker.start()
+
+            mine.fence()
+            equal(mine.flush(), 0, "the flush of a new epoch")
+            equal([one.value() for one in app.read(topic)], [b"behind"], f"the committed records of {topic}")
+
+
+@story
+def a_busy_log_does_not_hide_its_open_transaction():
+    """Otherwise TransactionHanging would end, and begin again."""
+    with PoweredBroker() as broker:
+        broker.preload["SLOW_WRITES"] = "1"
+        app, mine = Application(broker.start().bootstrap), Transactor(broker)
+        app.ottla("topic", "create", "t")
+        mine.fence()
+        mine.write("t")
+        writes = []
+
+        def is_still_listed():
+            listed = mine.call("DescribeProducers", 0, topics=[], listsOpenTransactions=True)["topics"]
+            check("t" in [topic["name"] for topic in listed], f"the open transactions: {listed}")
+            return len(writes) >= 10
+
+        with again_and_again(lambda: writes.append(app.write(b"x", topic="t"))):
+            wait_for(is_still_listed, "ten writes", PATIENCE, 0.01)
 
 
 @story

@@ -59,6 +59,9 @@ struct producer_write {
     /* A record that is too large or invalid, and is certainly not stored, only gets its own error. It is no
      * error of the write, and the transaction can be committed without it. */
     bool tolerates_refusals;
+    /* Outside a transaction: a power cut cannot lose a record that counts as stored, so the caller may then
+     * release its input. It has no effect on Apache Kafka. */
+    bool is_durable;
 };
 
 /* Does not connect. The client is borrowed for the producer's life. */

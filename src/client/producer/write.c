@@ -247,7 +247,8 @@ static bool send_request(struct job *job, struct leader *leader) {
                                       .acks = -1,
                                       .timeout_ms = job->write->request_timeout_ms,
                                       .topic_data = &topic,
-                                      .topic_data_n = 1};
+                                      .topic_data_n = 1,
+                                      .is_durable = job->write->is_durable};
     pipeline_send(&leader->pipeline, API_PRODUCE,
                   transactional_id ? PRODUCE_WITH_ADDED_PARTITIONS : PRODUCE_BY_NAME, &request,
                   &leader->responses[leader->pipeline.sent]);

@@ -46,8 +46,8 @@ struct share_state_request {
     bool is_truncated; /* the stored ranges end before truncated_at; the request has none of its own */
     int64_t truncated_at;
 
-    /* Only to initialize: a state that exists stays. A group that takes the partition for new has lost its own
-     * record of it, and would otherwise skip to the log's end, or be fenced for its lower epoch. */
+    /* Only to initialize: a state that exists stays. A group that takes the partition for new has lost its
+     * own record of it, and would otherwise skip to the log's end, or be fenced for its lower epoch. */
     bool keeps_existing;
 };
 

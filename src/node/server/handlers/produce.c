@@ -41,6 +41,7 @@
 #include "node/server/partitions/commit_wait.h"
 #include "node/server/partitions/current_leader.h"
 #include "node/server/partitions/lookup.h"
+#include "node/server/partitions/own_append.h"
 #include "node/server/partitions/redirect.h"
 #include "node/server/validation/catalog_guard.h"
 #include "node/server/validation/screening.h"
@@ -89,7 +90,7 @@ struct produce {
     struct request *request;
     struct produce_response out;
     int16_t acks;
-    bool out_of_memory;
+    bool is_durable, out_of_memory;
     _Atomic bool redirects; /* a partition is led by another node */
     int32_t timeout_ms;
     struct commit_wait wait;
@@ -250,11 +251,35 @@ static void on_settled(struct awaited *a, int err) { /* any thread */
         atomic_store_explicit(&s->produce->redirects, true, memory_order_relaxed);
 }
 
+/* A durable batch waits for the disk, beside its wait for the followers. */
+struct disk_wait {
+    struct awaited wait; /* first */
+    struct produce_slot *slot;
+};
+
+static void on_flushed(struct awaited *a, int err) { /* any thread */
+    struct produce_slot *s = ((struct disk_wait *)a)->slot;
+    if (err) s->answer->error_code = s->code = kerr_of_commit(err);
+}
+
+static void await_disk(struct produce *p, struct replica *replica, struct produce_slot *s) {
+    int64_t end = s->wait.in_replica.offset;
+    if (!own_needs_disk(replica) || log_flushed_offset(replica->log) >= end) return;
+
+    struct disk_wait *w = request_array(p->request, 1, sizeof *w);
+    p->out_of_memory |= !w;
+    if (!w) return;
+
+    *w = (struct disk_wait){{.in_replica.offset = end, .settled = on_flushed}, s};
+    commit_wait_begin(&p->wait, &w->wait, replica, replica_await_disk);
+}
+
 /* With acks=all the batch waits for the high watermark; otherwise for this node's disk, if it must be
  * flushed. */
 static void await_acks(struct produce *p, struct replica *replica, struct produce_slot *s) {
     bool all = p->acks == ACKS_ALL;
     int64_t end = s->wait.in_replica.offset;
+    if (p->is_durable) await_disk(p, replica, s);
     if (all ? replica_has_committed(replica, end) : replica_has_flushed(replica, end)) return;
 
     s->wait.settled = on_settled;
@@ -431,7 +456,7 @@ static bool append_batch(struct append_task *t) {
 
     /* A duplicate writes nothing, but it is acknowledged no sooner than its original. */
     s->wait.in_replica.offset = result->last_offset + 1;
-    return !result->duplicate || !replica_has_committed(replica, s->wait.in_replica.offset);
+    return !result->duplicate || p->is_durable || !replica_has_committed(replica, s->wait.in_replica.offset);
 }
 
 static void on_done(struct append_task *t) {
@@ -796,6 +821,7 @@ void handle_produce(struct request *r, const struct produce_request *in) {
     produce_response_init(&p->out);
     p->request = r;
     p->acks = in->acks;
+    p->is_durable = in->is_durable;
     p->timeout_ms = in->timeout_ms;
     p->transactional_id = in->transactional_id;
     commit_wait_init(&p->wait, r, WAIT_PRODUCE, on_all_settled);

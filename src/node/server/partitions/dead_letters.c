@@ -1,7 +1,10 @@
 /* A write sends its batches one after the other. Each attempt looks up the leader, and one that fails for
  * a passing reason is repeated until the deadline. An attempt whose outcome is not known is repeated, too: a
  * letter may arrive twice, but is never lost. The letters of a partition go to the partition of the same
- * number, or its remainder, so that they stay in order. */
+ * number, or its remainder, so that they stay in order.
+ *
+ * A share group forgets a record once its letter is written, and a power cut may keep either write without
+ * the other. So its letters also wait for the disk, unless two replicas must have them. */
 #include "node/server/partitions/dead_letters.h"
 
 #include <stdio.h>
@@ -58,8 +61,11 @@ struct own_attempt {
     struct replica *replica;
     int16_t error;
     int commit_error;
-    bool waits;   /* for the commit */
-    int arrivals; /* of its two letters */
+    bool waits;      /* for the commit */
+    int arrivals;    /* of its two letters */
+    bool must_flush; /* after the commit */
+    int32_t partition;
+    char topic[TOPIC_NAME_MAX + 1];
     size_t len;
     uint8_t bytes[];
 };
@@ -140,6 +146,13 @@ static void arrive(struct own_attempt *a) {
     struct letter_write *d = a->write;
     if (++a->arrivals < 2) return;
     int16_t error = a->error ? a->error : kerr_of_commit(a->commit_error);
+    if (d && !error && a->must_flush) {
+        a->must_flush = false;
+        a->arrivals--;
+        own_await_disk(a->all->node, kstr_of(a->topic), a->partition, on_committed, a);
+        return;
+    }
+
     free(a);
     if (!d) return;
     d->own = NULL;
@@ -167,7 +180,10 @@ static void attempt_here(struct letter_write *d, int32_t partition) {
                               .all = d->all,
                               .write = d,
                               .replica = p,
+                              .must_flush = d->origin == LETTERS_OF_SHARE_GROUP,
+                              .partition = partition,
                               .len = d->letters->len};
+    memcpy(a->topic, d->topic, sizeof a->topic);
     memcpy(a->bytes, d->letters->bytes, a->len);
     d->own = a;
     loop_timer_set(d->all->loop, &d->timer, d->deadline_ms);
@@ -194,7 +210,8 @@ static void attempt_there(struct letter_write *d, const struct topic *topic, int
                                           .acks = -1,
                                           .timeout_ms = (int32_t)(d->deadline_ms - loop_now(loop_of(d))),
                                           .topic_data = &d->request_topic,
-                                          .topic_data_n = 1};
+                                          .topic_data_n = 1,
+                                          .is_durable = d->origin == LETTERS_OF_SHARE_GROUP};
     d->call = (struct peer_call){.broker = topic_partition(topic, partition)->leader,
                                  .key = API_PRODUCE,
                                  .request = &d->request,

@@ -16,6 +16,7 @@ void connect_dead_letters_init(struct connect_dead_letters *letters, struct conn
     int64_t replicas = connect_config_number(common, "errors.deadletterqueue.topic.replication.factor");
     connect_side_topic_init(&letters->topic, run, topic, "a dead letter",
                             (struct connect_new_topic){1, (int32_t)replicas});
+    letters->topic.is_durable = true;
     letters->has_context = connect_config_bool(common, "errors.deadletterqueue.context.headers.enable");
 }
 

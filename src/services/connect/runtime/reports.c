@@ -33,6 +33,7 @@ void connect_reports_init(struct connect_reports *reports, struct connect_run *r
         reports->has_sentences = !strcasecmp(connect_config_text(config, "report.errors.as"), "error_string");
     }
     connect_side_topic_init(&reports->topic, run, topic, "a report", how);
+    reports->topic.is_durable = kind == CONNECT_REPORT_ERROR;
 }
 
 void connect_reports_free(struct connect_reports *reports) {

@@ -33,7 +33,8 @@ static int write_pending(struct connect_side_topic *topic, struct connect_error 
                                                            .records_n = topic->pending.n,
                                                            .arena = &run->admin.arena,
                                                            .request_timeout_ms = CONNECT_CALL_MS,
-                                                           .retry_ms = CONNECT_CALL_MS});
+                                                           .retry_ms = CONNECT_CALL_MS,
+                                                           .is_durable = topic->is_durable});
     if (!code) return 0;
 
     int kept = 0;

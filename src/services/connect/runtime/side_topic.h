@@ -10,6 +10,7 @@ struct connect_side_topic {
     const char *name;        /* NULL: the connector has none, and the functions do nothing */
     const char *record_noun; /* for messages: "a dead letter" */
     struct connect_new_topic how;
+    bool is_durable; /* its records are all that is left of their input, so they wait for the disk */
     bool exists;
 
     VEC(struct producer_record) pending; /* its owner adds them */
