@@ -39,7 +39,7 @@ static bool look_up(const struct raft *r, const struct raft_request *q, struct r
     if (needs_snapshot(r, at, &p->snapshot)) return false;
     if (!(log_start(r) == 0 && at.offset == 0)) {
         struct raft_end end = raft_end_of_epoch(r, at.epoch);
-        if (end.epoch != at.epoch || end.offset < at.offset) {                              /* */
+        if (end.epoch != at.epoch || end.offset < at.offset) { /* */
             ASSERT(!is_zero(at));
             p->diverging = end;
             return false;
