@@ -23,8 +23,8 @@ from lib.mirrors import Side, follows_again
 from lib.nodes import BOTH
 
 VERSIONS = (1, 2)
-LIST_GROUPS, DESCRIBE_CONFIGS, LIST_TRANSACTIONS = 16, 32, 66
-COORDINATOR_NOT_AVAILABLE, TOPIC_AUTHORIZATION_FAILED = 15, 29
+DESCRIBE_GROUPS, LIST_GROUPS, DESCRIBE_CONFIGS, LIST_TRANSACTIONS = 15, 16, 32, 66
+COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, TOPIC_AUTHORIZATION_FAILED = 15, 16, 29
 
 
 def through_gate(source):
@@ -487,6 +487,36 @@ def a_failover_names_the_producer_of_offsets_that_it_has_never_seen():
         said = command(target, "link", "failover", "dr").stderr
         equal(target.committed(producer.name, "in"), None, "the commit")
         check(f"repeat that work: id {producer.id}." in said, said)
+
+
+def unload_coordinators(source, requests):
+    """The source looks as if its metadata were ahead of its coordinators, until it has refused so many DescribeGroups."""
+    left = [requests]
+
+    def refuse(body):
+        if left[0]:
+            left[0] -= 1
+            for group in body["groups"]:
+                group["errorCode"] = NOT_COORDINATOR
+
+    rewrite_answers(source, "DescribeGroups", DESCRIBE_GROUPS, refuse)
+    rewrite_answers(source, "ListGroups", LIST_GROUPS, lambda body: left[0] and body.update(groups=[]))
+    return left
+
+
+@case(300)
+def copies_wait_for_groups_that_no_broker_lists():
+    with gated_source() as source, Cluster() as target, Cluster() as restored, folder_backup() as backup:
+        left = unload_coordinators(source, 10)
+        source.commit("reader", "in", 7)
+        link(source, target)
+        target.do("promote")
+        equal(target.committed("reader", "in"), 7, "the commit after a promotion")
+
+        left[0] = 10
+        backup.create(through_gate(source))
+        backup.restore(restored)
+        equal(restored.committed("reader", "in"), 7, "the commit after a restore")
 
 
 @case(300)

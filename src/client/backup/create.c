@@ -151,8 +151,8 @@ static int digest_topics(struct backup *backup, const struct backup_selection *s
     return 0;
 }
 
-/* Brokers list their groups one after another, so a group whose coordinator moves meanwhile may be in no
- * list. *digest changes with the running brokers and the coordinators. */
+/* *digest changes with the running brokers and the coordinators. A survey may fail because of such a change,
+ * or lack groups if the user's rights do not let coordinators_list_groups notice it. */
 static int digest_coordinators(struct backup *backup, uint64_t *digest) {
     struct metadata_response response;
     if (admin_metadata(&backup->main.admin, NULL, 0, &response)) return BACKUP_FAILED;

@@ -33,6 +33,7 @@ void saved_services_init(struct saved_services *saved, struct backup *backup,
                          struct backup_selection *selection) {
     *saved = (struct saved_services){.selection = selection};
     open_cluster(backup, &saved->cluster);
+    saved->cluster.is_copied = true;
     services_init(&saved->list);
     for (int i = 0; i < CONNECT_TOPICS; i++) selection->connect_topics[i] = saved->cluster.connect_topics[i];
 }

@@ -14,7 +14,7 @@
 #include "client/admin/access/acls.h"
 #include "client/admin/configs.h"
 #include "client/admin/damage.h"
-#include "client/admin/groups/groups.h"
+#include "client/admin/groups/coordinators.h"
 #include "client/admin/read_only.h"
 #include "client/admin/sort.h"
 #include "client/backup/ends.h"
@@ -371,7 +371,8 @@ static int check_sees_all_groups(struct backup *backup, const struct backup_sele
 static int note_groups(struct backup *backup, const struct backup_selection *selection, struct point *point) {
     struct list_groups_response_listed_group *listed;
     int32_t count;
-    if (check_sees_all_groups(backup, selection) || group_ask_list(&backup->main.admin, &listed, &count))
+    if (check_sees_all_groups(backup, selection) ||
+        coordinators_list_groups(&backup->main.admin, &listed, &count))
         return BACKUP_FAILED;
 
     for (int i = 0; i < count; i++) {

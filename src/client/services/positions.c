@@ -14,6 +14,7 @@
 #include "api/list_groups.h"
 #include "api/offset_commit.h"
 #include "base/io/clock.h"
+#include "client/admin/groups/coordinators.h"
 #include "client/admin/groups/shares.h"
 #include "client/admin/sort.h"
 #include "client/services/secrets.h"
@@ -224,7 +225,9 @@ int shares_read(struct service_cluster *cluster, struct service_list *services) 
 
     struct list_groups_response_listed_group *listed;
     int32_t n;
-    if (group_ask_list(&cluster->admin, &listed, &n)) return ADMIN_FAILED;
+    int status = cluster->is_copied ? coordinators_list_groups(&cluster->admin, &listed, &n)
+                                    : group_ask_list(&cluster->admin, &listed, &n);
+    if (status) return ADMIN_FAILED;
 
     for (int32_t i = 0; i < n; i++) {
         const char *name = admin_cstr(&cluster->admin, listed[i].group_id);

@@ -10,6 +10,8 @@
  *
  * Up to then it only does what the driver does, too. So a promotion that fails has changed nothing. */
 #include "base/io/clock.h"
+#include "client/admin/groups/coordinators.h"
+#include "node/server/links/carrier.h"
 #include "node/server/links/missing.h"
 #include "node/server/network/access.h"
 
@@ -391,19 +393,44 @@ static bool fence_commits(struct verb *v) {
     }
 }
 
+/* Do the leaders in w->metadata serve all groups, with every commit that was acknowledged? A new leader may
+ * return older commits until it knows its high watermark, and refuses to tell that until then (KIP-207). */
+static bool coordinators_are_ready(struct work *w) {
+    const source_topic *offsets = work_source_topic(w, KSTR(SOURCE_OFFSETS_TOPIC));
+    if (!offsets) return true;
+
+    struct source_partitions all = {0};
+    source_partitions_append(&all, SOURCE_OFFSETS_TOPIC, offsets->partitions_n);
+    bool is_ready = source_partitions_try(w, &all, SOURCE_HIGH_WATERMARK, GROUPS_MS);
+    vec_free(&all);
+    if (!is_ready) return false;
+
+    struct link_cluster source;
+    link_cluster_open(&source, w, true);
+    is_ready = coordinators_serve_all(&source.services.admin, offsets);
+    link_cluster_close(&source);
+    return is_ready ||
+           work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE, "Some groups of the source have no coordinator.");
+}
+
 static bool read_commits(struct verb *v) {
     struct work *w = &v->work;
-    int64_t began = clock_mono_ms();
 
-    for (;;) {
+    for (int64_t first_ms = clock_mono_ms();;) {
         /* A coordinator may apply a marker a moment after it is in the log. If the link may not see that log,
          * a pending commit can be one that was acknowledged, and must be waited for. */
         bool sees_markers = work_source_topic(w, KSTR(SOURCE_OFFSETS_TOPIC));
-        bool stable = !sees_markers || clock_mono_ms() - began < GRACE_MS;
-        if (groups_read(w, work_timeout(w, GROUPS_MS), stable) >= began) break;
+        int64_t began = clock_mono_ms();
+        bool stable = !sees_markers || began - first_ms < GRACE_MS;
+
+        /* A group that changes its coordinator meanwhile may be in no broker's list. */
+        if (coordinators_are_ready(w) && groups_read(w, work_timeout(w, GROUPS_MS), stable) >= began &&
+            coordinators_are_ready(w))
+            break;
 
         work_fail(w, KERR_REQUEST_TIMED_OUT,
                   "The source did not return all of its committed offsets in time.");
+        arena_reset(&w->scratch);
         if (!work_retry(w) || !verb_reach_source(v)) return false;
     }
     work_clear(w);

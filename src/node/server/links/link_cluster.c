@@ -53,6 +53,7 @@ void link_cluster_open(struct link_cluster *cluster, struct work *w, bool is_sou
     cluster->work = w;
     cluster->is_source = is_source;
     service_cluster_init(&cluster->services, client, CALL_MS, &w->task->links->stopping);
+    cluster->services.is_copied = is_source;
 
     /* A transaction that stays open in the connectors' offsets must not hold up each round for long. */
     if (is_source) cluster->services.patience_ms = SOURCE_PATIENCE_MS;

@@ -9,6 +9,7 @@
 #include "api/offset_delete.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/admin/groups/coordinators.h"
 #include "client/admin/groups/shares.h"
 #include "client/admin/send.h"
 #include "client/services/positions.h"
@@ -154,7 +155,7 @@ static struct service_cluster *drop_commits(struct verb *v, struct service_clust
                                             const struct alter_mirrors_request *topics) {
     struct list_groups_response_listed_group *listed;
     int32_t n;
-    if (group_ask_list(&there->admin, &listed, &n)) return there;
+    if (coordinators_list_groups(&there->admin, &listed, &n)) return there;
 
     for (int32_t i = 0; i < n; i++) {
         struct kstr name = kstr_of(admin_cstr(&there->admin, listed[i].group_id));
