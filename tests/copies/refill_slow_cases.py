@@ -68,8 +68,20 @@ def a_failover_during_the_copy_keeps_the_other_keys():
 
         kept = table_of(old)
         equal(sum(kept.get(key) != table[key] for key in KEYS[1:]), 0, "the keys that are lost")
-        check("still being copied again" in str(answer["warnings"]), f"the failover answers {answer}")
+        check("has not been copied again yet" in str(answer["warnings"]), f"the failover answers {answer}")
         wait_for(lambda: not glob.glob(os.path.join(there[1].data, "*-future")), "the side log to be deleted", 60)
+
+
+@case(200, needs=())
+def a_failover_warns_of_the_missing_copy_when_the_mirror_has_stopped():
+    with cluster(SOURCE_ID, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID) as here:
+        reverse_slowly(there, here)
+        old = side_of(there)
+        equal(side_of(here).ask("DeleteTopics", 5, topicNames=["table"], timeoutMs=25000)["responses"][0]["errorCode"], 0, "the deletion")
+        wait_for(lambda: old.mirror("table").get("state") == "stopped", "the mirror to stop", 60)
+
+        answer = old.ask("AlterLink", 0, name=LINK, verb=FAILOVER, force=True, timeoutMs=25000)
+        check("deleted keys may remain" in str(answer["warnings"]), f"the failover answers {answer}")
 
 
 @case(200, needs=())

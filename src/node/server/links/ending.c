@@ -218,7 +218,7 @@ static void warn_of_refills(struct verb *v) {
         if (refills && is_ending(v, t))
             verb_warn(
                 v,
-                "'%s' was truncated, and is still being copied again. The keys of the removed records may "
+                "'%s' was truncated, and has not been copied again yet. The keys of the removed records may "
                 "lack their earlier values, and deleted keys may remain.",
                 t->topic->name);
     }

@@ -54,7 +54,8 @@ static bool take_topic(struct work *w, int32_t broker, const topic_report *from)
         if (report->leader == broker && from->partitions[i].leader == broker) *report = from->partitions[i];
         report->refills = refills;
         if (refills) report->complete_to = -1;
-        if (refills && report->problem.len <= 0) report->problem = KSTR(REFILL_PROBLEM);
+        if (refills && t->mirror.state == MIRROR_FOLLOWING && report->problem.len <= 0)
+            report->problem = KSTR(REFILL_PROBLEM);
     }
     return true;
 }

@@ -83,7 +83,8 @@ static void report_partition(struct reporter *r, const struct linked_topic *t, i
 }
 
 static bool awaits_refill(struct reporter *r, const struct linked_topic *t, int32_t index) {
-    if (t->mirror.state != MIRROR_FOLLOWING || !t->mirror.rewound_ms) return false;
+    bool may_be_cut = t->mirror.rewound_ms || t->mirror.state == MIRROR_REWINDING;
+    if (!mirror_state_is_mirror(t->mirror.state) || !may_be_cut) return false;
 
     struct replica *p =
         replicas_get(r->node->partitions->replicas, t->topic->name, (size_t)t->topic->name_len, index);
