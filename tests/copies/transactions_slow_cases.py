@@ -19,7 +19,7 @@ from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
 from lib.grants import previous_release
 from lib.links import Cluster
-from lib.mirrors import Side, follows_again
+from lib.mirrors import Side, follows_again, history_of, side_of
 from lib.nodes import BOTH
 
 VERSIONS = (1, 2)
@@ -329,6 +329,11 @@ def a_failover_completes_or_lists_what_lacks_a_marker():
         for producer in producers:
             equal(target.committed(producer.name, "in"), 1, "a commit whose transaction has not arrived")
             check(any(f"group '{producer.name}'" in line for line in outcome["warnings"]), f"the group is not named: {outcome}")
+
+        # A reader that has read offset 6 at the source must not find the same history here.
+        theirs, own = (history_of(side_of(nodes), "out", 1)[1] for nodes in (source, target))
+        equal([offset for offset, _ in own], [0, 6, 7], "where the epochs begin")
+        check(own[0] == theirs[0] and own[1][1] not in (0, own[0][1]), f"the marker has no tag of its own: {own}")
 
         target[1].kill()
         target[1].start()

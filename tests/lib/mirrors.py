@@ -150,12 +150,13 @@ class Side:
         return next((t for link in (answer or {}).get("links", []) for t in link["topics"] if t["name"] == topic), {})
 
 
-def history_of(side, topic):
+def history_of(side, topic, partition=0):
     """The first tag, and the offset and the tag of each epoch."""
-    asked = [{"topic": topic, "partitions": [{"partition": 0, "fetchOffset": side.ends(topic)[1] or 0, "wantsHistory": HISTORY_ALWAYS}]}]
+    wanted = {"partition": partition, "fetchOffset": side.ends(topic, partition)[1] or 0, "wantsHistory": HISTORY_ALWAYS}
+    asked = [{"topic": topic, "partitions": [wanted]}]
 
     def answered():
-        answer = side.ask_leader(topic, 0, "Fetch", 12, topics=asked)
+        answer = side.ask_leader(topic, partition, "Fetch", 12, topics=asked)
         return answer and answer["responses"][0]["partitions"][0].get("history")
 
     history = wait_for(answered, f"the history of {topic}")

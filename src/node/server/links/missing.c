@@ -170,6 +170,29 @@ static void match_parts(struct missing *m) {
     txn_cut_raise(&m->parts, ends);
 }
 
+/* A failure costs the markers only their own tag (tails.h). */
+static void raise_marker_epochs(struct missing *m) {
+    struct work *w = &m->verb->work;
+    struct alter_mirrors_request *q = change_begin(w, MIRRORS_RAISE_EPOCHS, w->topics_n);
+
+    for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++) {
+        struct alter_mirrors_request_topic *raise = NULL;
+        vec_each (marker, &m->markers) {
+            if (!uuid_equal(&marker->topic_id, &t->topic->id)) continue;
+            if (!raise) {
+                raise = change_add(q, t);
+                raise->revision = -1;
+                raise->epochs = work_array(&w->scratch, m->markers.n, sizeof *raise->epochs);
+            }
+            int32_t epoch = topic_partition(t->topic, marker->partition_index)->leader_epoch;
+            raise->epochs[raise->epochs_n++] =
+                (struct alter_mirrors_request_epoch){marker->partition_index, tails_marker_epoch(epoch)};
+        }
+    }
+    change_apply(w, q);
+    work_clear(w);
+}
+
 static void commit_open_parts(struct missing *m) {
     vec_each (log, &m->logs) log->wants_reading = log->before.has_transactions;
     read_tails(m, -1, earliest_doubt_ms(m));
@@ -188,6 +211,7 @@ static void commit_open_parts(struct missing *m) {
     }
     if (!m->markers.n || m->verb->in->validate_only) return;
 
+    raise_marker_epochs(m);
     struct mirror_commits_request q = question(m);
     q.tail_markers = m->markers.at;
     q.tail_markers_n = m->markers.n;

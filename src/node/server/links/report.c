@@ -7,6 +7,7 @@
 #include "node/server/links/acls.h"
 #include "node/server/links/copy/copier.h"
 #include "node/server/links/refill.h"
+#include "node/server/links/tails.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
@@ -32,6 +33,10 @@ static void add_epochs(struct reporter *r, const struct log *log, int32_t leader
     int64_t end = -1;
     if (era_start) log_epoch_end(log, era_start - 1, &earlier, &end);
     if (end < 0) return;
+
+    /* The old source does not know the epoch of a failover's markers. */
+    int64_t markers_start;
+    if (earlier == tails_marker_epoch(earlier)) log_epoch_end(log, earlier - 1, &earlier, &markers_start);
 
     out->epochs = work_array(r->arena, 2, sizeof *out->epochs);
     if (end > out->start_offset)

@@ -204,7 +204,7 @@ static int64_t count_cut(const partition_report *own, const struct source_partit
 }
 
 /* A failover may write a commit marker as the last batch of the old era (missing.c). The other side may have
- * a record at that offset, which is cut although the epochs agree. Its own marker comes later, and is counted
+ * a record at that offset, which count_cut leaves out. Its own marker comes later, and is counted
  * instead. So a transaction that still waits for its marker there counts, too. */
 static int64_t count_lost(const partition_report *own, const struct source_partition *there) {
     int64_t cut = count_cut(own, there), stable = there->offsets[SOURCE_STABLE];

@@ -28,6 +28,9 @@ enum {
     PARTS_MAX = 200000,       /* of one answer */
     SCHEMA_HEADER = 5,        /* a zero, and the id */
     SCHEMA_IDS_AHEAD = 10000, /* a value that begins with a much higher id only happens to look like one */
+    MARKER_HISTORY_BYTES = 64,
+    EPOCH_WAIT_MS = 1000,
+    EPOCH_POLL_MS = 5,
 };
 
 struct reporter {
@@ -269,10 +272,43 @@ static void append_marker(struct reporter *r, struct replica *p,
                                 asked->producer_epoch};
     struct mirror_feed feed = {.turn = position.turn, .from = position.end, .log_start = -1, .bytes = batch};
     struct mirror_fed fed;
-    feed.len = txn_marker_write(batch, &marker, position.end, position.last_epoch);
+
+    /* If the partition was not raised, the commit matters more than the tag. */
+    uint8_t history[MARKER_HISTORY_BYTES];
+    struct epoch_start own = {position.end, tails_marker_epoch(position.last_epoch), clock_entropy() | 1};
+    ASSERT(log_history_size(1) <= sizeof history);
+    if (own.epoch > position.leader_epoch) own.epoch = position.last_epoch;
+    if (own.epoch > position.last_epoch)
+        feed.history = log_history_write(history, NO_TAG, own.offset, own.offset + 1, &own, 1).bytes;
+    feed.len = txn_marker_write(batch, &marker, position.end, own.epoch);
 
     /* If this fails, the transaction stays open, and the failover lists it. */
     mirror_append(p, &feed, now_ms, &fed);
+}
+
+static bool knows_marker_epoch(struct node *n, const struct mirror_commits_request_marker *marker) {
+    struct image *image = node_image(n);
+    const struct topic *topic = image_topic_by_id(image, &marker->topic_id);
+    const struct partition *partition = topic ? topic_partition(topic, marker->partition_index) : NULL;
+    struct replica *p = partition && partition->leader == n->id
+                            ? replicas_get(n->partitions->replicas, topic->name, (size_t)topic->name_len,
+                                           marker->partition_index)
+                            : NULL;
+
+    int32_t epoch = -1;
+    if (p) replica_led_by(p, &epoch);
+    bool knows = !p || (epoch == partition->leader_epoch && epoch == tails_marker_epoch(epoch));
+    if (p) replica_unref(p);
+    image_unref(image);
+    return knows;
+}
+
+/* The request may have overtaken the metadata. */
+static void await_marker_epochs(struct node *n, const struct mirror_commits_request *in) {
+    int64_t until_ms = clock_mono_ms() + EPOCH_WAIT_MS;
+    for (int32_t i = 0; i < in->tail_markers_n; i++)
+        while (!knows_marker_epoch(n, &in->tail_markers[i]) && clock_mono_ms() < until_ms)
+            clock_sleep_ms(EPOCH_POLL_MS);
 }
 
 /* ---- partitions ---- */
@@ -332,6 +368,8 @@ static void report_partition(struct reporter *r, const struct linked_topic *t, i
 
 void tails_report(struct node *n, const struct mirror_commits_request *in, struct arena *a,
                   struct mirror_commits_response *out) {
+    await_marker_epochs(n, in);
+
     struct reporter r = {n, in, a, .codec = codec_create(), .deadline_ms = clock_mono_ms() + TAILS_READ_MS};
     work_arena_init(&r.scratch);
     hashmap_init(&r.to_read, n->seed);

@@ -15,6 +15,13 @@
 
 typedef struct mirror_commits_response_tail mirror_tail;
 
+/* The source may have other records at the offsets of appended markers. So these begin an epoch with a tag of
+ * its own: the last one of the era, which the source is unlikely to have reached. The failover raises the
+ * partition to it first. */
+static inline int32_t tails_marker_epoch(int32_t epoch) {
+    return era_of(epoch) << ERA_BITS | (ERA_EPOCHS - 1);
+}
+
 /* Any thread that may wait for a disk. It reads for about TAILS_READ_MS at most. The answer is in the
  * arena. */
 enum { TAILS_READ_MS = 2000 };
