@@ -11,30 +11,36 @@ enum {
     DEFAULT_RETENTION_MS = 86400000,
 };
 
+void tombstone_watch_note(struct tombstone_watch *watch, int64_t next, int64_t start, int64_t end,
+                          int64_t away_ms, int64_t behind_ms) {
+    /* Before its first record, a reader has nothing that a tombstone would delete. */
+    if (next <= start || next >= watch->suspect_end)
+        watch->suspect_end = watch->away_ms = watch->allowed_ms = 0;
+
+    if (behind_ms > BEHIND_MIN_MS && behind_ms > away_ms) away_ms = behind_ms;
+    if (next <= start || away_ms <= AWAY_MIN_MS) return;
+
+    if (end > watch->suspect_end) watch->suspect_end = end;
+    if (away_ms > watch->away_ms) watch->away_ms = away_ms;
+}
+
 void tombstone_watch_touch(struct tombstone_watch *watch, int64_t next, int64_t start, int64_t end,
                            int64_t now_ms) {
-    /* Before its first record, a reader has nothing that a tombstone would delete. */
     if (next <= start || next >= watch->behind_end) {
         watch->behind_ms = now_ms;
         watch->behind_end = end;
     }
-    if (next <= start || next >= watch->suspect_end)
-        watch->suspect_end = watch->away_ms = watch->allowed_ms = 0;
 
-    int64_t away_ms = watch->touched_ms && next > start ? now_ms - watch->touched_ms : 0;
-    if (now_ms - watch->behind_ms > BEHIND_MIN_MS && now_ms - watch->behind_ms > away_ms)
-        away_ms = now_ms - watch->behind_ms;
+    int64_t away_ms = watch->touched_ms ? now_ms - watch->touched_ms : 0;
+    tombstone_watch_note(watch, next, start, end, away_ms, now_ms - watch->behind_ms);
     watch->touched_ms = now_ms;
-    if (away_ms <= AWAY_MIN_MS) return;
-
-    watch->suspect_end = end;
-    if (away_ms > watch->away_ms) watch->away_ms = away_ms;
 }
 
 bool tombstone_watch_doubts(const struct tombstone_watch *watch, int64_t next, const uint8_t *batch) {
-    if (next >= watch->suspect_end || watch->away_ms <= watch->allowed_ms) return false;
-    if (batch_magic(batch) < 2 || batch_is_hole(batch)) return false;
-    return batch_base_offset(batch) > next || batch_count(batch) <= batch_last_offset_delta(batch);
+    if (next >= watch->suspect_end || watch->away_ms <= watch->allowed_ms || batch_magic(batch) < 2)
+        return false;
+    if (batch_base_offset(batch) > next) return true;
+    return batch_count(batch) <= batch_last_offset_delta(batch) && !batch_is_hole(batch);
 }
 
 /* A reader without the right to ask takes a topic with gaps for a compacted one, with the default

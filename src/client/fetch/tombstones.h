@@ -1,5 +1,5 @@
 /* For a reader that applies deletes. Compaction removes a tombstone after delete.retention.ms, and a reader
- * that comes later would keep the deleted key forever. So it stops if two things are true, as a mirror does:
+ * that comes later would keep the deleted key forever. So it stops if two things are true:
  *
  * 1. It has been away from the partition for longer than that, or has been that far behind.
  * 2. An offset that was filled meanwhile has no record any more.
@@ -28,6 +28,9 @@ struct tombstone_watch {
 /* The reader, at the offset `next`, has just learned where the partition starts and ends. Pure. */
 void tombstone_watch_touch(struct tombstone_watch *watch, int64_t next, int64_t start, int64_t end,
                            int64_t now_ms);
+/* The same for a reader that measures by itself how long it has been away, and how far it is behind. Pure. */
+void tombstone_watch_note(struct tombstone_watch *watch, int64_t next, int64_t start, int64_t end,
+                          int64_t away_ms, int64_t behind_ms);
 /* Does the reader at `next` meet a gap in or before this batch that must be judged? Pure. */
 bool tombstone_watch_doubts(const struct tombstone_watch *watch, int64_t next, const uint8_t *batch);
 /* Asks for the topic's configuration. If no tombstone can be missing, the reader may pass the gap from now

@@ -276,7 +276,7 @@ static void start_over(struct copy *c, enum mirror_reason reason) {
 
     /* Its other keys are still right. One cut makes all its replicas fetch a replacement (links/refill.c). */
     if (reason == MIRROR_MISSED_TOMBSTONES && c->compacted && c->start < c->end) offset = c->end - 1;
-    c->suspect_end = 0;
+    c->watch = (struct tombstone_watch){0};
     cut_back(c, offset, mirror_reason_text(reason));
 }
 

@@ -17,6 +17,7 @@
 #include "base/io/thread.h"
 #include "base/vec.h"
 #include "client/channel.h"
+#include "client/fetch/tombstones.h"
 #include "kafka/link/state.h"
 #include "kafka/record/log_history.h"
 #include "node/quota/pace.h"
@@ -103,9 +104,9 @@ struct copy {
     int64_t in_touch_ms; /* when it last continued the source's log; wall clock, -1: not known */
     int64_t began_ms;    /* its first in_touch_ms */
     int64_t empty_ms;    /* when the mirror last had no records; wall clock */
-    int64_t away_ms;     /* for how long it was out of touch; the next answer may set suspect_end */
-    int64_t suspect_end; /* a record that is missing below this offset may have been a tombstone */
+    int64_t away_ms;     /* for how long it was out of touch; the next answer notes that in `watch` */
     int64_t refill_end;  /* every replica's refill reads the source at least up to here; 0: there is none */
+    struct tombstone_watch watch;
 
     /* A tail that the source may have compacted away. */
     bool compacted;

@@ -1,22 +1,13 @@
 /* A source removes tombstones and markers after delete.retention.ms. A mirror that has not copied them by
- * then would keep deleted keys, or an open transaction, forever. So it is stopped if two things are true:
- *
- * 1. It has been away for longer than that, or has been that far behind.
- * 2. An offset that the source filled meanwhile has no record any more.
- *
- * The second spares a topic that was quiet, or that was not cleaned. The first needs no state of its own:
- * after a restart or a change of leader, the mirror counts as away since its last record was written. */
+ * then would keep deleted keys, or an open transaction, forever. client/fetch/tombstones.h has the rule that
+ * stops it, and this file measures its times. They are not stored: after a restart or a change of leader, the
+ * mirror counts as away since its last record was written. */
 #include <stdlib.h>
 
 #include "kafka/record/batch.h"
 #include "node/replica/replica.h"
 #include "node/server/links/copy/copying.h"
 #include "node/storage/log.h"
-
-enum {
-    AWAY_MIN_MS = 1000,      /* a check of the source takes some round trips, and is no absence */
-    BEHIND_MIN_MS = 3600000, /* so that a first copy can finish, however short the retention */
-};
 
 /* The largest timestamp in the last batch; -1: it has none. False: the batch cannot be read. */
 static bool read_last_timestamp(const struct copy *c, int64_t *timestamp) {
@@ -59,44 +50,36 @@ void tombstones_resume(struct copy *c, int64_t now_ms) {
     tombstones_note_absence(c, now_ms - c->in_touch_ms);
 }
 
-static bool has_hole(const struct krecords *records, int64_t from, int64_t to) {
-    size_t len = records->len > 0 ? (size_t)records->len : 0;
-
-    for (size_t at = 0; at < len && from < to;) {
+static bool meets_gap(const struct tombstone_watch *watch, int64_t next, const struct krecords *records) {
+    for (int64_t at = 0, size; at < records->len && next < watch->suspect_end; at += size) {
         const uint8_t *batch = records->p + at;
-        int64_t size = batch_peek(batch, len - at);
-        if (size <= 0 || (uint64_t)size > len - at || batch_magic(batch) < 2) break;
-        at += (size_t)size;
-        if (batch_last_offset(batch) < from) continue;
+        size = batch_peek(batch, (size_t)(records->len - at));
+        if (size <= 0 || size > records->len - at) break;
+        if (batch_last_offset(batch) < next) continue;
 
-        if (batch_base_offset(batch) > from || batch_count(batch) <= batch_last_offset_delta(batch))
-            return true;
-        from = batch_last_offset(batch) + 1;
+        if (tombstone_watch_doubts(watch, next, batch)) return true;
+        next = batch_last_offset(batch) + 1;
     }
     return false;
 }
 
 bool tombstones_missed(struct copy *c, const struct fetch_response_partition_data *answer, int64_t now_ms) {
     const struct log_config *config = log_config(c->replica->log);
-    bool was_away = c->away_ms > AWAY_MIN_MS && c->away_ms > config->delete_retention_ms;
-    c->away_ms = 0;
 
-    /* An empty mirror has nothing that a tombstone would delete. */
-    if (!config->cleanup_compact || c->start == c->end || answer->log_start_offset > c->end) {
-        c->suspect_end = 0;
-        c->empty_ms = now_ms;
-        return false;
-    }
+    /* A mirror that is empty, or that starts over, has nothing that a tombstone would delete. */
+    bool has_keys = config->cleanup_compact && c->start < c->end && answer->log_start_offset <= c->end;
+    if (!has_keys) c->empty_ms = now_ms;
 
     int64_t since_ms = c->lag.complete_ms > c->began_ms ? c->lag.complete_ms : c->began_ms;
-    int64_t behind_ms = now_ms - (since_ms > c->empty_ms ? since_ms : c->empty_ms);
-    bool far_behind =
-        c->source_end > c->end && behind_ms > BEHIND_MIN_MS && behind_ms > config->delete_retention_ms;
-    if ((was_away || far_behind) && answer->high_watermark > c->suspect_end)
-        c->suspect_end = answer->high_watermark;
+    int64_t behind_ms =
+        c->source_end > c->end ? now_ms - (since_ms > c->empty_ms ? since_ms : c->empty_ms) : 0;
+    tombstone_watch_note(&c->watch, c->end, has_keys ? c->start : c->end, answer->high_watermark, c->away_ms,
+                         behind_ms);
+    c->watch.allowed_ms = config->delete_retention_ms;
+    c->away_ms = 0;
 
     /* Refills begin after the rewind, so they cover what the source has during it. A later tombstone may come
      * after a follower's refill, even while the leader's own is still due. */
-    if (c->requested_refill) c->refill_end = answer->high_watermark;
-    return has_hole(&answer->records, c->refill_end > c->end ? c->refill_end : c->end, c->suspect_end);
+    if (c->requested_refill && has_keys) c->refill_end = answer->high_watermark;
+    return meets_gap(&c->watch, c->refill_end > c->end ? c->refill_end : c->end, &answer->records);
 }
