@@ -1,11 +1,13 @@
 """Mirrors and backups carry a log's history, and use it where a restored source has equal batches."""
 
+import itertools
 import os
 import shutil
 
 from lib import backups
-from lib.case import case, check, equal, main
-from lib.mirrors import CREATE, FAILOVER, PAUSE, RESUME, SOURCE_ID, TARGET_ID, Side, becomes_equal, cluster, history_of, rewinds, side_of, stops
+from lib.case import case, check, equal, main, wait_for
+from lib.mirrors import CREATE, FAILOVER, PAUSE, RESUME, REVERSE, SOURCE_ID, TARGET_ID, Side
+from lib.mirrors import becomes_equal, cluster, follows_again, history_of, rewinds, side_of, stops
 
 
 def keep_disk(nodes):
@@ -97,6 +99,51 @@ def a_backup_does_not_splice_histories_that_end_in_equal_batches():
         backup.restore(source, "--prefix", "new.")
         check(source.log("new.orders") == source.log("orders"), "the restored log has other batches")
         equal(history_of(side, "new.orders"), history_of(side, "orders"), "the restored history")
+
+
+CLEANED = {"cleanup_policy": "compact", "segment_ms": 50, "min_cleanable_dirty_ratio": 0}
+
+
+def compact_last_batch(side):
+    """Overwrites the key `last`, and returns when the cleaner has removed its first value. It leaves no gap in what is written."""
+    side.write("table", [(b"last", b"second", ())])
+    numbers = itertools.count()
+
+    def is_cleaned():
+        side.write("table", [(b"filler %d" % next(numbers), b"x", ())])
+        return b"first" not in b"".join(side.batches("table"))
+
+    wait_for(is_cleaned, "the cleaner", 90, pause=0.1)
+
+
+@case(120, needs=())
+def a_backup_continues_when_its_last_batch_is_compacted_away():
+    with backups.cluster(log_cleaner_backoff_ms=100) as source, backups.folder_backup() as backup:
+        side = Side(source.bootstrap)
+        side.create("table", **CLEANED)
+        side.write("table", [(b"large", os.urandom(200000), ())])
+        side.write("table", [(b"last", b"first", ())])
+        backup.create(source)
+
+        compact_last_batch(side)
+        added = backup.create(source)["new_bytes"]
+        check(added < 200000, f"the next run has saved {added} bytes")
+
+
+@case(120, needs=())
+def a_reversal_keeps_a_log_whose_last_batch_is_compacted_away():
+    with cluster(SOURCE_ID, log_cleaner_enable="false") as there, cluster(TARGET_ID, log_cleaner_backoff_ms=100) as here:
+        old, new = side_of(there), side_of(here)
+        old.create("table", **CLEANED)
+        old.write("table", [(b"last", b"first", ())])
+        new.link(CREATE, source=there[1].bootstrap)
+        becomes_equal(old, new, "table")
+        new.link(FAILOVER, force=True)
+        compact_last_batch(new)
+
+        new.link(REVERSE, force=True)
+        follows_again(old, "table")
+        check(b"first" in b"".join(old.batches("table")), "the old source was truncated")
 
 
 if __name__ == "__main__":

@@ -65,7 +65,7 @@ int copy_fetch(struct backup_worker *worker, struct copy *copy, int64_t offset, 
     arena_init_with(&fetched->arena, backup_buffer(worker, 0), BACKUP_BUFFER_SIZE,
                     2 * (size_t)POINT_OBJECT_MAX);
     fetched->len = 0;
-    fetched->has_forked = false;
+    fetched->check = (struct position_check){POSITION_SAME};
 
     for (struct leaders leaders = backup_leaders(worker, &copy->leader, 1);;) {
         if (leaders.lookup_error == KERR_UNKNOWN_TOPIC_OR_PARTITION) *copy->is_deleted = true;
@@ -89,8 +89,8 @@ int copy_fetch(struct backup_worker *worker, struct copy *copy, int64_t offset, 
 
         struct position_check check = {POSITION_SAME};
         if (!code && has_tag) code = divergence_check(&worker->admin, &copy->leader, &saved, answer, &check);
-        fetched->has_forked = !code && check.verdict != POSITION_SAME;
-        if (fetched->has_forked) return 0;
+        if (!code) fetched->check = check;
+        if (fetched->check.verdict != POSITION_SAME) return 0;
         saved.is_checked = false; /* another leader may answer the next attempt */
         if (!code) log_history_parse(&fetched->history, answer->history);
 

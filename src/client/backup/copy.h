@@ -16,6 +16,7 @@
 #include "client/backup/leader.h"
 #include "client/backup/point.h"
 #include "kafka/record/batch.h"
+#include "kafka/record/reader_position.h"
 
 struct copy {
     /* ---- from the latest survey ---- */
@@ -64,8 +65,8 @@ struct fetched {
     struct arena arena;
     const uint8_t *bytes;
     int64_t len; /* 0: the offset is out of range, the log has forked, or the topic is deleted */
-    bool has_forked;
-    struct log_history history; /* the source's; all zeros: it has sent none */
+    struct position_check check; /* of what was saved before */
+    struct log_history history;  /* the source's; all zeros: it has sent none */
     uint8_t placeholder[BATCH_HEADER];
 };
 

@@ -3,7 +3,7 @@
  *   the topic is new, or has another id                nothing
  *   the source's history forks from the base's         nothing: it was cut, and filled again
  *   the source ends earlier, or has another last batch nothing: it has lost its tail
- *   compaction has removed the last batch              nothing: the source cannot be recognized
+ *   without tags, compaction has removed that batch    nothing: the source cannot be recognized
  *   compacted, and grown to several times its size     nothing, or dead records would pile up forever
  *   the base may have keys that were deleted           nothing
  *   objects before the source's start                  are dropped
@@ -44,7 +44,12 @@ static enum likeness compare_with_base(struct backup_worker *worker, struct copy
     bool has_batch = !copy_fetch(worker, copy, base->end - 1, 1, true, &fetched) && fetched.len &&
                      fetched.bytes != fetched.placeholder;
     if (has_batch) likeness = compare_last_batch(copy, fetched.bytes);
-    if (fetched.has_forked) likeness = OTHER_LOG;
+
+    /* The history decides, unless the batch contradicts it: no history shows a hole, or a changed file. */
+    if (fetched.check.verdict != POSITION_SAME)
+        likeness = OTHER_LOG;
+    else if (fetched.check.is_proven && has_batch && likeness == NOT_COMPARABLE)
+        likeness = SAME_LOG;
     arena_free(&fetched.arena);
     return likeness;
 }

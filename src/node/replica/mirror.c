@@ -12,7 +12,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "kafka/record/batch.h"
-#include "kafka/record/reader_position.h"
 #include "node/replica/compare.h"
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
@@ -266,7 +265,7 @@ int mirror_compare(struct replica *p, const uint8_t *bytes, size_t len, int64_t 
     return err ? err : compare_batches(p->log, bytes, len, match);
 }
 
-int64_t mirror_find_fork(const struct replica *p, const struct log_history *source) {
+struct position_check mirror_check_history(const struct replica *p, const struct log_history *source) {
     struct arena arena;
     struct log_history own;
     arena_init(&arena, SIZE_MAX / 2);
@@ -275,14 +274,14 @@ int64_t mirror_find_fork(const struct replica *p, const struct log_history *sour
     struct reader_position position = reader_position_in(&own, own.end);
     arena_free(&arena);
 
-    /* An epoch that the source lacks may have been compacted away, so batches decide about that. */
+    /* Compaction may have removed an epoch at the source, or moved its end back (R-225). So a fork counts
+     * only if tags contradict each other. */
     struct epoch_start last = reader_position_last_epoch(&position);
     bool contradicts = tags_contradict(last.tag, log_history_tag_of(source, last.epoch)) ||
                        tags_contradict(position.first_tag, source->first_tag);
-    if (own.start == own.end || !contradicts) return -1;
-
     struct position_check check = reader_position_compare(&position, source);
-    return check.verdict == POSITION_SAME ? -1 : check.offset;
+    bool counts = own.start < own.end && (contradicts || check.verdict == POSITION_SAME);
+    return counts ? check : (struct position_check){POSITION_SAME, own.end};
 }
 
 int64_t mirror_divergence(const struct replica *p, int32_t epoch, int64_t end_offset) {

@@ -19,7 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kafka/record/log_history.h"
+#include "kafka/record/reader_position.h"
 
 struct lineage;
 struct replica;
@@ -106,9 +106,9 @@ struct mirror_match {
 int mirror_compare(struct replica *p, const uint8_t *bytes, size_t len, int64_t now_ms,
                    struct mirror_match *match);
 
-/* Do the tags in the source's whole history show that it has other records than the log? Returns the first
- * offset that may differ, or -1. An empty log, and one without tags, contradict nothing. The log is open. */
-int64_t mirror_find_fork(const struct replica *p, const struct log_history *source);
+/* Compares the log's end with the source's whole history. POSITION_SAME without `is_proven` means that only
+ * batches can tell, as for a log without tags. The log is open. */
+struct position_check mirror_check_history(const struct replica *p, const struct log_history *source);
 
 /* Where the log must be cut if the source answers a fetch with this diverging epoch and end offset. The log
  * is open. Fetch again after the cut: it may take several rounds. */

@@ -158,7 +158,7 @@ static bool has_same_history(struct refill *r, struct krecords records, const st
     struct log *log = r->replica->log;
     log_lock(log);
     int err = replica_open(r->replica, clock_wall_ms());
-    bool has_lost = !err && mirror_find_fork(r->replica, history) >= 0;
+    bool has_lost = !err && mirror_check_history(r->replica, history).verdict != POSITION_SAME;
 
     for (int64_t at = 0, size; !err && !has_lost && at < records.len; at += size) {
         struct mirror_match match;

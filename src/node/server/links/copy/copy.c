@@ -6,7 +6,8 @@
  * Records are appended only in the last two states, which last as long as one connection to one leader in one
  * epoch. Whatever ends that leads back to ASKS, once new metadata has come. There the source tells where its
  * log starts, and where the mirror's last epoch ends in it. COMPARES then reads the mirror's last batches
- * from the source, because a source that has lost its tail may have written other records in the same epoch.
+ * from the source, with its history. The batches show what no history does: holes, and a source without tags
+ * that has lost its tail and written other records in the same epoch.
  *
  *     what the source says                        what it means
  *     its log starts beyond the mirror's end      records were deleted first: count them, and start over
@@ -15,7 +16,7 @@
  *     a hole where the mirror has records         the same: ottla keeps the offsets of what it has lost
  *     another tag for the mirror's last epoch     it was restored, and has handed out that epoch again
  *     another batch at the same offsets           it has lost its tail, and was written again
- *     a gap at the end of a mirror that rewinds   perhaps the same, and then compacted
+ *     a gap at the end of a mirror that rewinds   perhaps the same, and then compacted, unless tags agree
  *     a gap at the end of one that follows        a loss only if a fetch says that the epoch ends earlier
  *     a high watermark below the mirror's end     nothing: a new leader does not know yet what is committed
  *
@@ -548,8 +549,10 @@ bool copy_agrees(struct copy *c, const struct fetch_response_partition_data *ans
     return match.differs < 0;
 }
 
-/* A fetch that compares names no epoch, so it gets the whole history. False: it has left its state. */
-static bool compare_tags(struct copy *c, const struct fetch_response_partition_data *answer) {
+/* A fetch that compares names no epoch, so it gets the whole history. *is_proven: the tags show that the
+ * mirror is a prefix of its source. False: it has left its state. */
+static bool compare_tags(struct copy *c, const struct fetch_response_partition_data *answer,
+                         bool *is_proven) {
     struct log_history source;
     if (!log_history_parse(&source, answer->history)) return true;
 
@@ -558,16 +561,18 @@ static bool compare_tags(struct copy *c, const struct fetch_response_partition_d
         retry_after_log_error(c, err);
         return false;
     }
-    int64_t fork = mirror_find_fork(c->replica, &source);
+    struct position_check check = mirror_check_history(c->replica, &source);
     log_unlock(c->replica->log);
 
-    if (fork >= 0) diverge(c, MIRROR_SOURCE_DIFFERS, fork);
-    return fork < 0;
+    *is_proven = check.is_proven;
+    if (check.verdict != POSITION_SAME) diverge(c, MIRROR_SOURCE_DIFFERS, check.offset);
+    return check.verdict == POSITION_SAME;
 }
 
 static void take_comparison(struct copy *c, const struct fetch_response_partition_data *answer) {
     struct mirror_match match;
-    if (!compare_tags(c, answer) || !compare(c, &answer->records, &match)) return;
+    bool is_proven = false;
+    if (!compare_tags(c, answer, &is_proven) || !compare(c, &answer->records, &match)) return;
     c->has_common |= match.agreed >= 0;
 
     if (match.lost >= 0) {
@@ -582,10 +587,10 @@ static void take_comparison(struct copy *c, const struct fetch_response_partitio
     }
 
     /* The source's cleaner has left a gap where the mirror ends. It may have removed other records than the
-     * mirror has there, and epochs do not show that (R-225). Either way the mirror's are not needed. A
-     * compacted one keeps them for now: one cut makes all its replicas fetch replacements. */
+     * mirror has there, and epochs without tags do not show that (R-225). Either way the mirror's are not
+     * needed. A compacted one keeps them for now: one cut makes all its replicas fetch replacements. */
     bool ends_in_gap = rewinds(c) && match.next >= c->end && match.agreed < c->end && !match.damaged;
-    if (ends_in_gap && !c->requested_refill) {
+    if (ends_in_gap && !is_proven && !c->requested_refill) {
         int64_t unconfirmed = match.agreed > c->offset ? match.agreed : c->offset;
         diverge(c, MIRROR_SOURCE_TRUNCATED, c->compacted ? c->end - 1 : unconfirmed);
         return;
