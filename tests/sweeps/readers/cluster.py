@@ -155,7 +155,10 @@ class Snapshot:
         for folder, copy in self.copies.items():
             copy_tree(folder, copy)
 
-    def restore(self):
+    def restore(self, keeps_times=True):
+        """A plain `cp -r` does not keep the files' times."""
         for folder, copy in self.copies.items():
             shutil.rmtree(folder)
             os.rename(copy, folder)
+            for path in [] if keeps_times else folder.rglob("*"):
+                os.utime(path)

@@ -65,14 +65,12 @@ class Tier(Copy):
     """Its records are read once the older ones are only in the store. It pauses while the store is unmounted."""
 
     def is_offloaded(self):
-        place, acknowledged = (TIERED, 0), self.world.acknowledged[TIERED]
-        return self.world.leader(TIERED).offsets([place], -4)[place] > max(acknowledged) - 20
+        return self.world.local_start() > max(self.world.acknowledged[TIERED]) - 20
 
     def differences(self):
-        if not self.is_offloaded():
-            return "its closed segments stay on the disk"
+        lag = None if self.is_offloaded() else "its closed segments stay on the disk"
         try:
-            return self.compare(TIERED, self.world.leader(TIERED).read(TIERED))
+            return self.compare(TIERED, self.world.leader(TIERED).read(TIERED)) or lag
         except Stuck as e:
             return f"it cannot be read: {e}"
 

@@ -5,7 +5,7 @@ import time
 from sweeps.copies.sites import wait_for
 from sweeps.readers.cluster import Snapshot
 from sweeps.readers.reader import FORK, HARMLESS, NEW_TOPIC, REWOUND
-from sweeps.readers.world import BATCH, EVENTS
+from sweeps.readers.world import BATCH, EVENTS, TIERED
 
 LOST, SHORTER, LONGER = 20, 10, 40  # records
 MANY_EPOCHS = 10  # more than a position remembers
@@ -73,7 +73,17 @@ def power_cut(world, readers):
     cut.finish(FORK)
 
 
-def restore(world, readers, replicas):
+def move_store_on(world, fork):
+    """The store gets later records, and deletes those around the fork. Returns the records that only the store has."""
+    world.mount_store()
+    world.write(world.new_names("stored", 3 * LONGER), topics=[TIERED])
+    wait_for(lambda: world.local_start() > max(world.acknowledged[TIERED]) - LOST, "the uploads")
+    world.delete_before(TIERED, fork + LONGER)
+    wait_for(lambda: all(int(path.name.split("-")[0]) > fork for path in world.store.rglob("*.log")), "the store to delete")
+    return {offset: value for offset, value in world.acknowledged[TIERED].items() if offset < world.local_start()}
+
+
+def restore(world, readers, replicas, is_old=False):
     """The controller and the first broker go back, so the new records get the epochs of the lost ones. Returns the cut and its event."""
     world.move(*replicas)
     cut, has_positions = Cut(world, readers), world.dice.pick("positions", ["kept", "kept", "restored"]) == "kept"
@@ -84,17 +94,28 @@ def restore(world, readers, replicas):
         node.start()
     world.wait_in_sync(*replicas)
     cut.write_lost()
+    stored = move_store_on(world, cut.fork) if is_old else {}
 
     world.stop_cluster()
-    disks.restore()
+    disks.restore(keeps_times=world.dice.pick("file-times", ["kept", "new", "new"]) == "kept")
     for node in world.controller, world.keeper, world.first:
         node.start()
     cut.refill()
+    world.acknowledged[TIERED].update(stored)
     return cut, FORK if has_positions else REWOUND
 
 
 def restored_disk(world, readers):
     cut, event = restore(world, readers, [world.first])
+    cut.finish(event)
+
+
+def old_snapshot(world, readers):
+    """The store has nothing left where the restored log ends. Its later records are of the same history, and must stay."""
+    world.move(world.first)
+    world.write(world.new_names("kept", BATCH))  # after an upgrade, the log's last epoch would have no tag
+    readers.catch_up()
+    cut, event = restore(world, readers, [world.first], is_old=True)
     cut.finish(event)
 
 
@@ -188,9 +209,7 @@ def compaction(world):
 
 def retention(world):
     """All that the readers have delivered goes."""
-    asked = [{"name": EVENTS, "partitions": [{"partitionIndex": 0, "offset": world.end()}]}]
-    world.leader(EVENTS).insist("DeleteRecords", 2, topics=asked, timeoutMs=30000)
-    world.acknowledged[EVENTS].clear()
+    world.delete_before(EVENTS, world.end())
 
 
 EVENTS_WITHOUT_LOSS = [restart, crash, elections, compaction, retention]
@@ -208,4 +227,4 @@ def harmless(world, readers):
         readers.catch_up(HARMLESS)
 
 
-STORIES = [unclean_election, restored_disk, harmless, power_cut, returning_follower, failover, new_topic]
+STORIES = [unclean_election, restored_disk, harmless, power_cut, returning_follower, failover, new_topic, old_snapshot]

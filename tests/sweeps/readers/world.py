@@ -129,9 +129,10 @@ class World:
         self.count += count
         return [f"{kind}-{number:04}" for number in range(self.count - count, self.count)]
 
-    def write(self, names, keys=None):
-        """A record's key is its name, unless `keys` has others."""
-        for topic, acknowledged in self.acknowledged.items():
+    def write(self, names, keys=None, topics=None):
+        """A record's key is its name, unless `keys` has others. It goes to all topics, unless `topics` names some."""
+        for topic in topics or self.acknowledged:
+            acknowledged = self.acknowledged[topic]
             if topic == TIERED:
                 self.await_tiered_leader()
             leader = self.leader(topic)
@@ -141,6 +142,15 @@ class World:
                 answer = leader.insist("Produce", 9, acks=-1, timeoutMs=30000, topicData=data)
                 acknowledged.update(enumerate((value for _, value, _ in part), answer["responses"][0]["partitionResponses"][0]["baseOffset"]))
         self.trial.step(f"written: {names[0]} and {len(names) - 1} more, up to offset {self.end()}")
+
+    def delete_before(self, topic, offset):
+        asked = [{"name": topic, "partitions": [{"partitionIndex": 0, "offset": offset}]}]
+        self.leader(topic).insist("DeleteRecords", 2, topics=asked, timeoutMs=30000)
+        self.acknowledged[topic] = {at: value for at, value in self.acknowledged[topic].items() if at >= offset}
+
+    def local_start(self):
+        """The records of the tiered topic before this offset are only in the store."""
+        return self.leader(TIERED).offsets([(TIERED, 0)], -4)[TIERED, 0]
 
     def end(self):
         return max(self.acknowledged[EVENTS], default=-1) + 1
