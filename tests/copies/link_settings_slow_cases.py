@@ -1,5 +1,6 @@
 """Which settings of its own a mirror has: what its source's topic sets, and the defaults in which the clusters differ."""
 
+from lib.backups import folder_backup
 from lib.case import case, check, equal, main, wait_for
 from lib.links import Cluster, clusters
 from lib.nodes import BOTH
@@ -64,6 +65,30 @@ def a_default_is_pinned_while_any_broker_has_another():
             configs = [{"name": "log.retention.ms", "configOperation": operation, "value": "1000"}]
             b.ask("IncrementalAlterConfigs", 1, node, resources=[{"resourceType": 4, "resourceName": str(node.id), "configs": configs}])
             comes_to(b, "t", wanted)
+
+
+@case(needs=())
+def a_restore_pins_a_default_only_where_the_clusters_differ():
+    with Cluster(log_retention_hours=1000) as a, Cluster(BOTH, "broker") as b, folder_backup() as backup:
+        a.create_topic("t", max_message_bytes=1048588, flush_messages=1)  # the first is also the default
+        backup.create(a)
+        wanted = {**own_settings(a, "t"), "retention.ms": "3600000000"}
+
+        def restored(prefix):
+            backup.restore(b, "--prefix", prefix, "--replicas", 1)
+            wait_for(lambda: b.broker.partitions(f"{prefix}t"), "the topic")
+            return own_settings(b, f"{prefix}t")
+
+        equal(restored("first."), wanted, "the settings")
+
+        configs = [{"name": "log.retention.bytes", "value": "1000"}]
+        b.ask("IncrementalAlterConfigs", 1, b[2], resources=[{"resourceType": 4, "resourceName": "2", "configs": configs}])
+        wait_for(lambda: "retention.bytes=1000" in b.ask("DescribeLinks", 0, b[2], ownOnly=True, withDefaults=True)["topicDefaults"], "the default")
+        equal(restored("second."), {**wanted, "retention.bytes": "-1"}, "the settings when one broker has another default")
+
+        b[2].kill()
+        wait_for(lambda: len(b.ask("Metadata", 9, topics=[])["brokers"]) == 1, "the broker to be fenced", 60)
+        equal(restored("third.").get("cleanup.policy"), "delete", "a default while a broker is down")
 
 
 @case(needs=())

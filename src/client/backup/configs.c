@@ -6,14 +6,20 @@
 #include <stdio.h>
 
 #include "api/alter_mirrors.h"
+#include "api/describe_cluster.h"
+#include "api/describe_links.h"
 #include "base/io/clock.h"
 #include "base/number.h"
+#include "client/admin/send.h"
 #include "client/backup/naming.h"
 #include "kafka/config/def.h"
+#include "kafka/link/copied_configs.h"
 #include "kafka/link/operations.h"
 #include "kafka/wire/kerr.h"
 
 #define TIERED "remote.storage.enable"
+
+enum { DEFAULTS_MS = 5000 };
 
 static struct point_config *find_config(const struct plan_topic *topic, const char *name) {
     point_each (config, &topic->configs) {
@@ -139,6 +145,38 @@ static void take_settings(struct backup *backup, struct plan *plan) {
     naming_flush(&left_out.replaced);
 }
 
+/* ---- defaults ---- */
+
+/* In the admin's arena. */
+static struct common_defaults ask_defaults(struct admin *admin) {
+    struct common_defaults all = {0};
+    struct describe_cluster_request request;
+    struct describe_cluster_response cluster;
+    describe_cluster_request_init(&request);
+    request.include_fenced_brokers = true;
+    if (admin_send(admin, API_DESCRIBE_CLUSTER, &request, &cluster)) return all;
+
+    const struct describe_links_request question = {
+        .name = KSTR_NULL, .own_only = true, .with_defaults = true};
+    for (int32_t i = 0; i < cluster.brokers_n && !all.lacks_a_broker; i++) {
+        struct describe_links_response own;
+        if (cluster.brokers[i].is_fenced || admin_send_node(admin, cluster.brokers[i].broker_id, DEFAULTS_MS,
+                                                            API_DESCRIBE_LINKS, &question, &own))
+            own = (struct describe_links_response){0};
+        common_defaults_add(&all, own.topic_defaults, own.topic_defaults_n);
+    }
+    return all;
+}
+
+static void pin_defaults(struct backup *backup, struct plan *plan) {
+    struct common_defaults target = ask_defaults(&backup->main.admin);
+    point_each (topic, &plan->topics)
+        point_each (config, &topic->configs) {
+            if (common_defaults_need_pin(&target, config->name, kstr_of(config->value), false))
+                config->is_default = false;
+        }
+}
+
 /* ---- tiering ---- */
 
 /* Lets the target validate a tiered topic. *refusal: its reason, or NULL. Any other objection that it has
@@ -232,6 +270,7 @@ static void warn_of_renamed_subjects(struct backup *backup, const struct plan *p
 
 int restore_configs_choose(struct backup *backup, struct plan *plan) {
     take_settings(backup, plan);
+    pin_defaults(backup, plan);
     warn_of_renamed_subjects(backup, plan);
     return fit_tiering(backup, plan);
 }

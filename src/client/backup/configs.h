@@ -5,7 +5,8 @@
 
 #include "client/backup/plan.h"
 
-/* Sets the `configs` of the plan's topics. Asks the target whether it can tier, and changes nothing there. */
+/* Sets the `configs` of the plan's topics; those with `is_default` need not be set at the target. Asks the
+ * target for its defaults and whether it can tier, and changes nothing there. */
 int restore_configs_choose(struct backup *backup, struct plan *plan);
 /* Names the topics from which retention will delete restored records. Their first pieces have been read. */
 void restore_configs_warn_of_retention(struct backup *backup, const struct plan *plan);

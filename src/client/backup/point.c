@@ -222,6 +222,12 @@ static void print_topic(struct json *j, const struct point_topic *topic) {
     json_text(j, "id", uuid_format(&topic->id, id));
     print_pairs(j, "configs", topic->configs.at, topic->configs.n);
 
+    json_open_member(j, "own_configs", '[');
+    point_each (config, &topic->configs) {
+        if (!config->is_default) json_text(j, NULL, config->name);
+    }
+    json_close(j, ']');
+
     json_open_member(j, "partitions", '[');
     point_each (partition, &topic->partitions) print_partition(j, partition);
     json_close(j, ']');
@@ -460,10 +466,14 @@ static struct point_topic read_topic(struct parser *parser, const struct jvalue 
             "a topic has an illegal name");
 
     const struct jvalue *configs = read_member(parser, value, "configs", J_OBJECT);
+    const struct jvalue *own = jvalue_get(value, "own_configs");
     for (uint32_t i = 0; configs && i < configs->len; i++) {
         const struct jmember *member = jvalue_member_at(configs, i);
-        vec_push(&topic.configs,
-                 (struct point_config){read_text(parser, &member->name), read_text(parser, &member->value)});
+        struct point_config config = {read_text(parser, &member->name), read_text(parser, &member->value),
+                                      .is_default = jvalue_is(own, J_ARRAY)};
+        for (uint32_t k = 0; config.is_default && k < own->len; k++)
+            config.is_default = !kstr_is(jvalue_kstr(jvalue_item(own, k)), config.name);
+        vec_push(&topic.configs, config);
     }
 
     each_item(item, parser, value, "partitions") vec_push(&topic.partitions, read_partition(parser, item));

@@ -59,6 +59,7 @@ struct point_partition {
 
 struct point_config {
     const char *name, *value;
+    bool is_default; /* the topic does not set it itself. Points of earlier versions do not tell */
 };
 
 struct point_topic {

@@ -55,11 +55,12 @@ static void describe_topic(struct backup_worker *worker, const struct plan *plan
     to->source_topic_id = plan->id;
     to->partition_count = topic->logs_n;
     to->replication_factor = topic->replicas;
-    to->configs_n = topic->configs.n;
-    BACKUP_ALLOC(worker, to->configs, to->configs_n);
-    for (int i = 0; i < to->configs_n; i++) {
-        to->configs[i].name = kstr_of(topic->configs.at[i].name);
-        to->configs[i].value = kstr_of(topic->configs.at[i].value);
+    BACKUP_ALLOC(worker, to->configs, topic->configs.n);
+    to->configs_n = 0;
+    point_each (config, &topic->configs) {
+        if (!config->is_default)
+            to->configs[to->configs_n++] =
+                (typeof(*to->configs)){kstr_of(config->name), kstr_of(config->value)};
     }
 }
 

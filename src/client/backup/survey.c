@@ -174,7 +174,7 @@ static int note_configs(struct backup *backup, struct point *point, int first, i
             bool is_own = config->config_source == SOURCE_TOPIC;
             if ((is_own || is_saved_in_force(config->name, is_tiered)) && config->value.len >= 0)
                 vec_push(&topic->configs, (struct point_config){point_keep(point, config->name),
-                                                                point_keep(point, config->value)});
+                                                                point_keep(point, config->value), !is_own});
         }
     }
     return 0;

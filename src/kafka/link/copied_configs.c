@@ -54,3 +54,35 @@ enum config_copying config_copying_of(struct kstr name) {
 }
 
 const char *copied_config_name(int index) { return index < COPIED ? copied[index].name : NULL; }
+
+void common_defaults_add(struct common_defaults *all, struct kstr *settings, int32_t n) {
+    if (n <= 0) {
+        all->lacks_a_broker = true;
+        return;
+    }
+    if (!all->settings) {
+        all->settings = settings;
+        all->settings_n = n;
+        return;
+    }
+
+    int32_t kept = 0;
+    for (int32_t i = 0; i < all->settings_n; i++) {
+        bool is_shared = false;
+        for (int32_t k = 0; k < n; k++) is_shared |= kstr_equal(all->settings[i], settings[k]);
+        if (is_shared) all->settings[kept++] = all->settings[i];
+    }
+    all->settings_n = kept;
+}
+
+bool common_defaults_need_pin(const struct common_defaults *all, const char *name, struct kstr value,
+                              bool did_without) {
+    int32_t len = (int32_t)strlen(name);
+    for (int32_t i = 0; i < all->settings_n; i++) {
+        struct kstr setting = all->settings[i];
+        if (setting.len > len && !memcmp(setting.s, name, (size_t)len) && setting.s[len] == '=' &&
+            kstr_equal((struct kstr){setting.s + len + 1, setting.len - len - 1}, value))
+            return all->lacks_a_broker && !did_without;
+    }
+    return true;
+}

@@ -32,15 +32,8 @@ static const struct {
 };
 enum { TIERING_KEYS = sizeof tiering_keys / sizeof *tiering_keys };
 
-/* The defaults of this cluster's brokers. */
-struct defaults {
-    struct kstr *common; /* KEY=VALUE, as all that have answered have it */
-    int32_t common_n;
-    bool is_complete; /* all have answered */
-};
-
 struct candidate {
-    const struct defaults *defaults;
+    const struct common_defaults *defaults;
     const source_topic *source;
     const struct linked_topic *mirror; /* NULL: it is to be created */
     const described_topic *configs;    /* NULL: the source has not told them */
@@ -187,22 +180,7 @@ void topics_report_defaults(struct node *n, struct arena *a, struct describe_lin
     config_unref(config);
 }
 
-static bool is_listed(const struct kstr *settings, int32_t n, struct kstr setting) {
-    for (int32_t i = 0; i < n; i++)
-        if (kstr_equal(settings[i], setting)) return true;
-    return false;
-}
-
-static void keep_common(struct defaults *all, const struct describe_links_response *broker) {
-    int32_t kept = 0;
-    for (int32_t i = 0; i < all->common_n; i++)
-        if (is_listed(broker->topic_defaults, broker->topic_defaults_n, all->common[i]))
-            all->common[kept++] = all->common[i];
-    all->common_n = kept;
-}
-
-/* Each broker applies its own defaults, and any of them may get a replica. */
-static struct defaults gather_defaults(struct work *w) {
+static struct common_defaults gather_defaults(struct work *w) {
     struct node *n = w->task->node;
     const struct describe_links_request q = {
         .name = kstr_of(w->name), .own_only = true, .with_defaults = true};
@@ -218,36 +196,25 @@ static struct defaults gather_defaults(struct work *w) {
 
     struct describe_links_response own;
     topics_report_defaults(n, &w->scratch, &own);
-    struct defaults all = {own.topic_defaults, own.topic_defaults_n, .is_complete = true};
+    struct common_defaults all = {0};
     for (int32_t i = 0; i < brokers_n; i++) {
-        const struct describe_links_response *r = calls[i].response;
-        if (r && r->topic_defaults_n > 0)
-            keep_common(&all, r);
-        else if (image_broker_at(w->image, i)->id != n->id)
-            all.is_complete = false;
+        const struct describe_links_response *r =
+            image_broker_at(w->image, i)->id == n->id ? &own : calls[i].response;
+        common_defaults_add(&all, r ? r->topic_defaults : NULL, r ? r->topic_defaults_n : 0);
     }
     return all;
 }
 
-/* While a broker's defaults are unknown, a value is pinned unless it was found safe before. So a restart
- * changes no mirror. */
-static bool must_pin(struct work *w, const struct candidate *c, const char *name, struct kstr value,
-                     const char *present) {
-    const struct defaults *all = c->defaults;
-    struct kstr setting = kstr_of(arena_printf(&w->scratch, "%s=%s", name, work_text(&w->scratch, value)));
-    if (!is_listed(all->common, all->common_n, setting)) return true;
-    return !all->is_complete && (!c->mirror || present);
-}
-
 /* What the mirror should have for this key; null: no value of its own. present: what it has, or NULL. */
-static struct kstr wanted_value(struct work *w, const struct candidate *c, const char *name,
-                                const char *present) {
+static struct kstr wanted_value(const struct candidate *c, const char *name, const char *present) {
     const described_config *config = find_in_force(c->configs, name);
     if (config && config->config_source == SET_FOR_TOPIC) return config->value;
 
     switch (config_copying_of(kstr_of(name))) {
     case CONFIG_COPIED_IN_FORCE:
-        return config && must_pin(w, c, name, config->value, present) ? config->value : KSTR_NULL;
+        if (!config || !common_defaults_need_pin(c->defaults, name, config->value, c->mirror && !present))
+            return KSTR_NULL;
+        return config->value;
     case CONFIG_COPIED_OR_KEPT:
         /* Unclean elections are often allowed for a moment, and must not stay so here. */
         if (!strcmp(name, UNCLEAN_ELECTIONS) && present && strcasestr(present, "true")) return KSTR_NULL;
@@ -313,7 +280,7 @@ static void add_configs(struct work *w, struct alter_mirrors_request_topic *to, 
     const char *name;
     for (int i = 0; (name = copied_config_name(i)); i++) {
         const char *present = own ? config_set_get(own, name) : NULL;
-        struct kstr value = wanted_value(w, c, name, present);
+        struct kstr value = wanted_value(c, name, present);
 
         /* The controller would refuse the topic's other settings with it, such as those of validation. */
         if (value.len >= 0 && is_optional(kstr_of(name)) && !is_valid(w, name, value)) value = KSTR_NULL;
@@ -465,7 +432,7 @@ bool topics_sync(struct work *w, bool configs, struct left_topics *left) {
             leave(w, left, candidates->source->name, "its ACLs cannot be copied yet", false);
     }
 
-    struct defaults defaults = n ? gather_defaults(w) : (struct defaults){0};
+    struct common_defaults defaults = n ? gather_defaults(w) : (struct common_defaults){0};
     for (int32_t i = 0; i < n; i++) candidates[i].defaults = &defaults;
 
     for (int32_t at = 0; at < n && !task_is_stopping(w->task); at += TOPICS_AT_ONCE)
