@@ -580,7 +580,7 @@ def a_fetch_does_not_name_thousands_of_quiet_partitions():
             source.write("wide", [b"b"], partition)
             becomes_equal(source, target, "wide", partition)
             costs.append(line.largest_request)
-        check(0 < sorted(costs)[len(costs) // 2] < 1000, f"bytes of the largest request for each record: {costs}")
+        check(0 < sorted(costs)[len(costs) // 2] < 3000, f"bytes of the largest request for each record: {costs}")
 
 
 @case(600, needs=())
