@@ -9,7 +9,7 @@ import time
 
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.connect import PLAIN_JSON, STRINGS, ConnectNode
+from lib.connect import PLAIN_JSON, STRINGS, ConnectNode, route
 from lib.family import children, family, memory, web_metrics
 from lib.http_mock import HttpMock, response
 from lib.rest import QUICK
@@ -153,14 +153,16 @@ def an_evicted_object_sink_writes_each_record_once():
         node.wait_running("out", 16)
         sent = []
 
-        def send_until_evicted():
-            numbers = range(len(sent), len(sent) + 48)
+        # The pause makes all tasks meet their records at once. On a busy machine they would otherwise come one by one, and fit.
+        while len(sent) < 500 and not web_metrics(node.address)["restarts_total connect"]:
+            node.expect(202, "PUT", route("out", "/pause"))
+            wait_for(lambda: {task["state"] for task in node.status("out")["tasks"]} == {"PAUSED"}, "the pause", PATIENCE)
+            numbers = range(len(sent), len(sent) + 96)
             node.produce("t", [json.dumps({"value": f"{n} {'x' * RECORD_BYTES}", "key": str(n)}) for n in numbers], "-f", "json")
             sent.extend(numbers)
-            return web_metrics(node.address)["restarts_total connect"] or len(sent) > 500
+            node.resume("out")
+            wait_for(lambda: all_tasks(node) and committed(node, "out") == len(sent), "all records to be committed", PATIENCE, 1)
 
-        wait_for(send_until_evicted, "an eviction", PATIENCE, 1)
-        wait_for(lambda: all_tasks(node) and committed(node, "out") == len(sent), "all records to be committed", PATIENCE, 1)
         check(web_metrics(node.address)["restarts_total connect"], "it was never evicted")
         lines = [line for path in pathlib.Path(node.path("out")).rglob("*.gz") for line in gzip.decompress(path.read_bytes()).splitlines()]
         equal(sorted(int(line.split()[0]) for line in lines), sent, "the records in the objects")
