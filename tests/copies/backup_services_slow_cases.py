@@ -218,5 +218,23 @@ def a_share_group_without_its_coordinator_is_named():
         says(command(nodes[1], "backup", "create", "--to", os.path.join(case_folder(), "store"), status=1), "the share group 'workers'")
 
 
+@case(needs=(), seconds=300)
+def services_are_saved_while_groups_have_no_coordinator():
+    """The share groups cannot be listed then, but they are left out with the other groups."""
+    with Nodes(BOTH, "broker", **SMALL) as nodes:
+        for topic, node in ("__consumer_offsets", 2), ("orders", 1), ("__share_group_state", 1):
+            asked = {"name": topic, "numPartitions": -1, "replicationFactor": -1, "assignments": [{"partitionIndex": 0, "brokerIds": [node]}]}
+            nodes[1].ask("CreateTopics", 5, topics=[asked], timeoutMs=30000)
+            nodes.in_sync(nodes[1], topic, 1)
+        write(nodes[1], "orders", "first")
+
+        nodes[2].process.terminate()
+        nodes[2].ended()
+        nodes.complete()
+        done = command(nodes[1], "backup", "create", "--to", os.path.join(case_folder(), "store"), "--timeout-ms", "3000", status=1)
+        says(done, "and so the offsets of all groups")
+        check("has no connectors" not in done.stderr, f"the services are missing: {done.stderr}")
+
+
 if __name__ == "__main__":
     main()

@@ -181,6 +181,19 @@ static int leave_out_offline_topics(struct creation *creation) {
     return status;
 }
 
+/* The services name some of the topics, so they go first. If they have failed for lack of a coordinator, the
+ * outage has now left the groups out, and the rest of them can be read. */
+static int read_services_and_outage(struct creation *creation) {
+    const struct backup_selection *selection = &creation->options->selection;
+    bool had_groups = !(selection->without & BACKUP_GROUPS);
+    if (saved_services_read(creation->backup, &creation->services)) return BACKUP_FAILED;
+    if (leave_out_offline_topics(creation)) return BACKUP_FAILED;
+
+    bool has_lost_groups = had_groups && selection->without & BACKUP_GROUPS;
+    if (!creation->services.has_failed || !has_lost_groups) return 0;
+    return saved_services_read(creation->backup, &creation->services);
+}
+
 /* A survey takes many requests. *is_outdated: topics, partitions or coordinators have changed between them,
  * so the point may not be a state that the cluster had, and a failure may be due to that. */
 static int survey_once(struct creation *creation, bool is_last, bool *is_outdated) {
@@ -192,8 +205,7 @@ static int survey_once(struct creation *creation, bool is_last, bool *is_outdate
 
     uint64_t before, after, coordinators_before, coordinators_after;
     if (digest_coordinators(backup, &coordinators_before)) return BACKUP_FAILED;
-    if (saved_services_read(backup, &creation->services)) return BACKUP_FAILED;
-    if (leave_out_offline_topics(creation)) return BACKUP_FAILED;
+    if (read_services_and_outage(creation)) return BACKUP_FAILED;
     if (digest_topics(backup, selection, &before)) return BACKUP_FAILED;
     int status = survey_cluster(backup, selection, &creation->base, &creation->point, &creation->leaders);
     if (digest_topics(backup, selection, &after)) return BACKUP_FAILED;

@@ -10,6 +10,7 @@
  *   an object has vanished from the store              it and all later ones are fetched again
  *   many small objects at the end                      are fetched again as one, so that points stay small */
 #include "client/backup/copy.h"
+#include "kafka/record/hole.h"
 
 enum {
     MERGED_OBJECTS = 16,
@@ -29,6 +30,7 @@ static enum likeness compare_last_batch(const struct copy *copy, const uint8_t *
                        batch_leader_epoch(batch) == saved->epoch;
     if (!is_in_place) return OTHER_LOG;
     if (batch_crc(batch) == saved->crc) return SAME_LOG;
+    if (batch_is_hole(batch) && saved->count > 0) return OTHER_LOG;
 
     bool may_be_cleaned = batch_count(batch) < saved->count || batch_has_horizon(batch);
     return copy->is_compacted && may_be_cleaned ? NOT_COMPARABLE : OTHER_LOG;

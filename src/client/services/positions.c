@@ -223,10 +223,11 @@ int shares_read(struct service_cluster *cluster, struct service_list *services) 
         return ADMIN_FAILED;
     if (!has_topic && rights.operations & 1 << ACL_DESCRIBE) return 0;
 
+    /* A user who may not see their topic would be denied the check of the list in every round of a link. */
     struct list_groups_response_listed_group *listed;
     int32_t n;
-    int status = cluster->is_copied ? coordinators_list_groups(&cluster->admin, &listed, &n)
-                                    : group_ask_list(&cluster->admin, &listed, &n);
+    int status = cluster->is_copied && has_topic ? coordinators_list_groups(&cluster->admin, &listed, &n)
+                                                 : group_ask_list(&cluster->admin, &listed, &n);
     if (status) return ADMIN_FAILED;
 
     for (int32_t i = 0; i < n; i++) {

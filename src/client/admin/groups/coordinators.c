@@ -8,6 +8,7 @@
 #include "api/describe_groups.h"
 #include "base/io/clock.h"
 #include "base/java/jstring.h"
+#include "client/admin/access/hidden.h"
 #include "kafka/wire/kerr.h"
 
 typedef struct metadata_response_metadata_response_topic topic_metadata;
@@ -73,8 +74,9 @@ static bool probe_run(struct probe *p, struct admin *a, const topic_metadata *of
     for (int32_t i = 0; i < p->partitions; i++)
         if (offsets->partitions[i].leader_id < 0) return false;
 
-    /* One name goes first, because a broker logs each one that it denies. */
-    if (!p->partitions || !probe_broker(p, offsets->partitions->leader_id, 1)) return true;
+    /* A broker logs each name that it denies. ottla tells the rights beforehand; otherwise one name goes first. */
+    if (!p->partitions || !hidden_move_last(a, ACL_GROUP, p->names, 1)) return true;
+    if (!probe_broker(p, offsets->partitions->leader_id, 1)) return true;
 
     for (int32_t i = 0; i < p->partitions; i++) {
         int32_t broker = offsets->partitions[i].leader_id, first = 0;

@@ -416,17 +416,19 @@ static bool coordinators_are_ready(struct work *w) {
 static bool read_commits(struct verb *v) {
     struct work *w = &v->work;
 
-    for (int64_t first_ms = clock_mono_ms();;) {
+    for (int64_t first_ms = clock_mono_ms(), began = INT64_MAX;;) {
         /* A coordinator may apply a marker a moment after it is in the log. If the link may not see that log,
          * a pending commit can be one that was acknowledged, and must be waited for. */
         bool sees_markers = work_source_topic(w, KSTR(SOURCE_OFFSETS_TOPIC));
-        int64_t began = clock_mono_ms();
-        bool stable = !sees_markers || began - first_ms < GRACE_MS;
+        bool stable = !sees_markers || clock_mono_ms() - first_ms < GRACE_MS;
 
-        /* A group that changes its coordinator meanwhile may be in no broker's list. */
-        if (coordinators_are_ready(w) && groups_read(w, work_timeout(w, GROUPS_MS), stable) >= began &&
-            coordinators_are_ready(w))
-            break;
+        /* A group that changes its coordinator meanwhile may be in no broker's list, so the reading then
+         * begins again. Otherwise a slow one may take several rounds of this loop. */
+        bool is_ready = coordinators_are_ready(w);
+        if (is_ready && began == INT64_MAX) began = clock_mono_ms();
+        bool is_read = is_ready && groups_read(w, work_timeout(w, GROUPS_MS), stable) >= began;
+        if (is_read && coordinators_are_ready(w)) break;
+        if (is_read || !is_ready) began = INT64_MAX;
 
         work_fail(w, KERR_REQUEST_TIMED_OUT,
                   "The source did not return all of its committed offsets in time.");

@@ -73,7 +73,11 @@ bool tombstones_missed(struct copy *c, const struct fetch_response_partition_dat
     int64_t since_ms = c->lag.complete_ms > c->began_ms ? c->lag.complete_ms : c->began_ms;
     int64_t behind_ms =
         c->source_end > c->end ? now_ms - (since_ms > c->empty_ms ? since_ms : c->empty_ms) : 0;
-    tombstone_watch_note(&c->watch, c->end, has_keys ? c->start : c->end, answer->high_watermark, c->away_ms,
+
+    /* A short absence must not widen the range that an earlier, long one has made suspect. */
+    int64_t away_ms = c->away_ms > config->delete_retention_ms ? c->away_ms : 0;
+    if (behind_ms <= config->delete_retention_ms) behind_ms = 0;
+    tombstone_watch_note(&c->watch, c->end, has_keys ? c->start : c->end, answer->high_watermark, away_ms,
                          behind_ms);
     c->watch.allowed_ms = config->delete_retention_ms;
     c->away_ms = 0;
