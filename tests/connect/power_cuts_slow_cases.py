@@ -274,6 +274,10 @@ def a_share_group_that_has_forgotten_its_partition_keeps_its_place():
             with Member(queue) as member:
                 equal(member.take()[-1][1], waiting, "the last offset that the group gets")
 
+            # The state has kept an epoch that the group has not reached again.
+            queue.ask_coordinator("ShareGroupHeartbeat", 1, groupId="workers", memberId="second", memberEpoch=-1)
+            queue.reset(0)
+
 
 # ---- the request itself ----
 

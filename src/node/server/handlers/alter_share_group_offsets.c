@@ -31,6 +31,7 @@ struct altering {
     PARTITION **answers;              /* of each share partition of states */
     int64_t *starts;
     int32_t n;
+    bool has_asked_epochs;
 };
 
 static void reject_request(struct request *r, int16_t error) {
@@ -45,10 +46,14 @@ static void on_noted(struct request *r) {
     request_finish(r, a->out);
 }
 
+static void call_states(struct request *r, struct altering *a, enum share_state_api api, int32_t epoch,
+                        void (*finish)(struct request *r));
+static void on_epochs_known(struct request *r);
+
 static void on_initialized(struct request *r) {
     struct coord_call *call = r->state;
     struct altering *a = call->context;
-    bool all = true;
+    bool all = true, is_fenced = false;
     for (int32_t i = 0; i < a->n; i++) {
         const struct share_state_response *s = share_state_call_response(call, i);
         if (!s) {
@@ -58,6 +63,12 @@ static void on_initialized(struct request *r) {
         a->answers[i]->error_code = s->error;
         a->answers[i]->error_message = s->error ? kstr_of(s->why) : KSTR_NULL;
         all &= !s->error;
+        is_fenced |= s->error == KERR_FENCED_STATE_EPOCH;
+    }
+    if (is_fenced && !a->has_asked_epochs) {
+        a->has_asked_epochs = true;
+        call_states(r, a, SHARE_STATE_SUMMARY, -1, on_epochs_known);
+        return;
     }
     if (!all) { /* the next attempt begins with what is still being initialized */
         request_finish(r, a->out);
@@ -67,8 +78,21 @@ static void on_initialized(struct request *r) {
     coord_call_one(r, COORDINATOR_GROUP, GROUP_API_SHARE_STATES, &a->states, a, on_noted);
 }
 
-static void initialize(struct request *r, struct altering *a, int32_t epoch) {
-    struct coord_call *call = share_state_call_begin(r, SHARE_STATE_INITIALIZE, a->n);
+/* A group that has lost its own records begins again with a lower epoch than its states have kept. */
+static void on_epochs_known(struct request *r) {
+    struct coord_call *call = r->state;
+    struct altering *a = call->context;
+    int32_t epoch = a->states.epoch;
+    for (int32_t i = 0; i < a->n; i++) {
+        const struct share_state_response *s = share_state_call_response(call, i);
+        if (s && !s->error && s->state_epoch > epoch) epoch = s->state_epoch;
+    }
+    call_states(r, a, SHARE_STATE_INITIALIZE, epoch, on_initialized);
+}
+
+static void call_states(struct request *r, struct altering *a, enum share_state_api api, int32_t epoch,
+                        void (*finish)(struct request *r)) {
+    struct coord_call *call = share_state_call_begin(r, api, a->n);
     int32_t at = 0;
     if (!call) return;
     call->context = a;
@@ -81,7 +105,7 @@ static void initialize(struct request *r, struct altering *a, int32_t epoch) {
             s->state_epoch = epoch;
             s->start_offset = a->starts[at];
         }
-    share_state_call_send_patiently(call, on_initialized);
+    share_state_call_send_patiently(call, finish);
 }
 
 static void on_altered(struct request *r) {
@@ -96,7 +120,7 @@ static void on_altered(struct request *r) {
         request_finish(r, a->out);
     else {
         a->states.epoch = o->states.epoch;
-        initialize(r, a, o->states.epoch);
+        call_states(r, a, SHARE_STATE_INITIALIZE, o->states.epoch, on_initialized);
     }
 }
 

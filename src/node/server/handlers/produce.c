@@ -821,7 +821,8 @@ void handle_produce(struct request *r, const struct produce_request *in) {
     produce_response_init(&p->out);
     p->request = r;
     p->acks = in->acks;
-    p->is_durable = in->is_durable;
+    p->is_durable =
+        in->is_durable && in->acks; /* a writer that does not wait could queue any number of syncs */
     p->timeout_ms = in->timeout_ms;
     p->transactional_id = in->transactional_id;
     commit_wait_init(&p->wait, r, WAIT_PRODUCE, on_all_settled);

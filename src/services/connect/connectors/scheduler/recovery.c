@@ -273,11 +273,17 @@ static int find_copy(struct scheduler *scheduler, const struct metadata_response
 static int check_topic(struct recovery *recovery, enum scheduler_topic topic) {
     struct claim *claims = recovery->claims[topic].at;
     int n = recovery->claims[topic].n;
+
     /* Deliveries do not wait for an unusable topic of letters, unless it may lack some. */
-    if (!n && topic == SCHEDULER_LETTERS && *recovery->scheduler->letters_error.message) return 0;
+    bool is_optional = !n && topic == SCHEDULER_LETTERS;
+    if (is_optional && *recovery->scheduler->letters_error.message) return 0;
 
     struct metadata_response metadata;
     int err = scheduler_topics_describe(recovery->scheduler, topic, &metadata);
+    if (err && is_optional) {
+        recovery->scheduler->letters_error = *recovery->scheduler->error;
+        return 0;
+    }
     sort_by_two(claims, n, partition, state_offset);
 
     /* The copy may lack partitions that the receipts name. */

@@ -60,11 +60,14 @@ static const char *format_id(struct scheduler_round *round, int64_t offset, stru
                        round->position.origin, offset, (uint32_t)epoch.epoch, checksum, epoch.tag);
 }
 
-/* Does the state call the record with this id done? Then the round removes that note. */
-static bool try_consume_done(struct scheduler_round *round, struct kstr id) {
+/* Does the state call the record with this id done? Then the round removes that note. A letter does not stand
+ * for a delivery: a request that was rejected at the source may be valid by now, and have replaced another. */
+static bool try_consume_done(struct scheduler_round *round, struct kstr id, bool is_letter) {
     if (!round->state->done.n || id.len < 0) return false;
 
-    struct kbytes key = scheduler_state_done_key(id, &round->arena);
+    struct kbytes key = scheduler_state_done_key(id, false, &round->arena);
+    if (is_letter && !timetable_has(&round->state->done, key))
+        key = scheduler_state_done_key(id, true, &round->arena);
     bool is_done = timetable_has(&round->state->done, key);
     if (is_done) add_record(round, &round->changes, (struct producer_record){key, KBYTES_NULL});
     return is_done;
@@ -152,7 +155,7 @@ static bool try_store_letter(struct scheduler_round *round, const struct produce
 static void add_letter(struct scheduler_round *round, const struct producer_record *content,
                        const struct failure *failure) {
     round->position.letters++;
-    if (try_consume_done(round, kstr_of(failure->id))) return;
+    if (try_consume_done(round, kstr_of(failure->id), true)) return;
 
     struct producer_record none = {KBYTES_NULL, KBYTES_NULL};
     struct producer_record letter = build_letter(round, content ?: &none, failure);
@@ -289,7 +292,7 @@ bool scheduler_round_deliver(struct scheduler_round *round, const struct timetab
     bool is_letter = scheduler_state_is_letter_key(stored->key);
     if (!is_letter) ensure_id(round, &delivery, entry->offset, due_ms);
     const char *header = is_letter ? SCHEDULER_LETTER_ID_HEADER : SCHEDULER_ID_HEADER;
-    if (try_consume_done(round, scheduler_record_id(&delivery, header))) return true;
+    if (try_consume_done(round, scheduler_record_id(&delivery, header), is_letter)) return true;
 
     if (!is_letter) delivery.partition = -1;
     add_record(round, is_letter ? &round->letters : &round->deliveries, delivery);
@@ -323,9 +326,8 @@ bool scheduler_round_note_done(struct scheduler_round *round, const struct recor
     struct kstr own = kstr_of(text_format(&round->arena, "%08" PRIx32 "-", round->position.origin));
     if (id.len < own.len || memcmp(id.s, own.s, (size_t)own.len) != 0) return false;
 
-    add_record(
-        round, &round->changes,
-        (struct producer_record){scheduler_state_done_key(id, &round->arena), {(const uint8_t *)"", 0}});
+    struct kbytes key = scheduler_state_done_key(id, topic == SCHEDULER_LETTERS, &round->arena);
+    add_record(round, &round->changes, (struct producer_record){key, {(const uint8_t *)"", 0}});
     return true;
 }
 

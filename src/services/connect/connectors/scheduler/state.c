@@ -111,11 +111,11 @@ struct kstr scheduler_record_id(const struct producer_record *record, const char
 
 /* An id is ORIGIN-OFFSET-EPOCH-CHECKSUM-TAG. The key leaves the tag out, because a copy of the input may lack
  * it. */
-struct kbytes scheduler_state_done_key(struct kstr id, struct arena *arena) {
+struct kbytes scheduler_state_done_key(struct kstr id, bool is_letter, struct arena *arena) {
     int len = 0;
     for (int parts = 0; len < id.len; len++)
         if (id.s[len] == '-' && ++parts == ID_PARTS_COMPARED) break;
-    return bytes_of(text_format(arena, DONE_KEY "%.*s", len, id.s));
+    return bytes_of(text_format(arena, DONE_KEY "%s%.*s", is_letter ? "letter:" : "", len, id.s));
 }
 
 static const char *time_header_of(struct kbytes key) {

@@ -6,8 +6,9 @@
  *   again:OFFSET      the same, for a delivery that a copy of the target lacks (recovery.c)
  *   letter:…          the same, for a dead letter that has yet to be written. It has `letter` in place of
  *                     `due`, so that an earlier version does not deliver it
- *   done:ID           empty. A copy of the target has this delivery, or a copy of the letters' topic has its
- *                     letter, although the state has not sent it (recovery.c)
+ *   done:ID           empty. A copy of the target has this delivery, although the state has not sent it
+ *                     (recovery.c)
+ *   done:letter:ID    the same, for a letter in a copy of the letters' topic
  *   sent:…            null; see receipt.h
  *   position          struct scheduler_position, as JSON
  *   owner             the task that may write: its identity, a blank, and its connector's name. The
@@ -77,8 +78,8 @@ bool scheduler_state_is_letter_key(struct kbytes key);
 enum { SCHEDULER_ID_BYTES = 96 };
 /* The value of one of those two headers. Null: the record has none. */
 struct kstr scheduler_record_id(const struct producer_record *record, const char *header);
-/* The key that says that the record with this id is done. */
-struct kbytes scheduler_state_done_key(struct kstr id, struct arena *arena);
+/* The key that says that the delivery or letter with this id is done. */
+struct kbytes scheduler_state_done_key(struct kstr id, bool is_letter, struct arena *arena);
 
 /* The record of the state topic for a record that waits. It is at most this much larger, beside its key. */
 enum { SCHEDULER_WRAP_BYTES = 64 };
