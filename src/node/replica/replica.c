@@ -109,7 +109,11 @@ int replica_open(struct replica *p, int64_t now_ms) {
     p->watermark_held_ms = 0;
     p->opened = p->begun = true;
     if (!p->leads) return 0;
-    if (!p->leading && !known) log_set_high_watermark(p->log, log_end_offset(p->log));
+
+    /* An only replica may have acknowledged all that an earlier process has left, so that does not wait for a
+     * flush. The log may have been opened for an election, before the replica led. */
+    if (!p->leading && !(known && p->has_led)) log_set_high_watermark(p->log, log_end_offset(p->log));
+    p->has_led = true;
     if (p->leading) leading_begin(p);
     if (!replica_is_mirror(p)) err = role_begin_epoch(p, now_ms);
     p->begun = !err;

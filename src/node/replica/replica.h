@@ -101,6 +101,7 @@ struct replica {
     bool keeps_log;                       /* deleted: its log is only put aside */
     bool opened;                          /* by replica_open, since the node started */
     bool begun;                           /* the same since it has its role */
+    bool has_led;                         /* the same, as a leader, since the node started */
     bool flushing;                        /* it waits for the journal, or for a flush job */
     bool verifying;                       /* a job verifies old records for a reader */
     bool repair_failed;                   /* the last attempt has left damage, or a check undecided */

@@ -604,6 +604,27 @@ static void who_waits_for_the_disk_hears_that_another_leads(void **state) { /* R
     assert_int_equal(one.err, OE_NOT_LEADER);
 }
 
+static void an_only_replica_that_was_opened_for_its_election_serves_all_at_once(void **state) {
+    struct world *w = *state;
+    begin(w, 1);
+    append_some(w, 1, 3);
+    change_partition(w, NO_LEADER, NULL, -1);
+    stop(w, 1, true);
+    w->peers[0].config.flush_messages = 1;
+    start(w, 1);
+
+    struct replica *p = replica_at(w, 1);
+    log_lock(p->log);
+    assert_int_equal(replica_open(p, WALL_MS), 0);
+    assert_true(log_flush_needed(p->log));
+    p->flushing = true; /* the disk is slow */
+    log_unlock(p->log);
+
+    change_partition(w, 1, NULL, -1);
+    assert_int_equal(mark_at(w, 1), 3);
+    p->flushing = false;
+}
+
 static void an_epoch_without_records_outlives_an_idle_log(void **state) { /* */
     struct world *w = *state;
     begin(w, 3);
@@ -937,6 +958,7 @@ int main(void) {
         TEST(an_idle_log_stays_closed),
         TEST(recovered_it_follows_at_once),
         TEST(each_disk_has_fetchers_of_its_own),
+        TEST(an_only_replica_that_was_opened_for_its_election_serves_all_at_once),
         TEST(a_recovery_keeps_nobody_waiting),
         TEST(a_disk_that_hangs_keeps_nobody_waiting),
         TEST(redirects_wait_also_if_the_log_that_moves_away_is_locked),
