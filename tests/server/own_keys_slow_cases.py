@@ -28,7 +28,8 @@ def every_key_at_the_start() -> None:
     for key in KEYS:
         if "internal" in key.flags:
             check_refused(f"{key.name}={key.value}", "web-option test")
-        elif "web" not in key.flags and key.name != "ottla.web.listeners":
+            continue  # a node does not read them from its file
+        if "web" not in key.flags and key.name != "ottla.web.listeners":
             check_refused(f"{key.name}={key.value}", "web-option")
 
         if key.has_choices or key.kind in ("INT", "LONG", "BOOLEAN"):

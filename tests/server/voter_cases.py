@@ -11,6 +11,7 @@ from lib.nodes import BOTH, Nodes
 from lib.records import batch
 
 IN_EPOCH, IN_RECORDS = 15, 70  # bytes of a batch; the checksum covers only the second
+TOPIC_ALREADY_EXISTS = 36
 TOPICS = ["early", "late"]
 
 
@@ -194,7 +195,7 @@ def a_node_whose_files_were_deleted_can_be_formatted_again():
 
 @case(seconds=180, needs=())
 def a_broker_deletes_nothing_for_a_controller_that_has_lost_everything():
-    """The new controller's log overtakes the broker's, which then gets a snapshot without its topic."""
+    """The new controller's log overtakes the broker's. When it has no tag left to compare, the broker gets a snapshot without its topic."""
     often = {"metadata_log_max_record_bytes_between_snapshots": 500, "metadata_max_retention_bytes": 1}
     with Nodes("controller", "broker", "broker", later=3, **often) as nodes:
         controller, broker, newcomer = nodes.all
@@ -218,6 +219,15 @@ def a_broker_deletes_nothing_for_a_controller_that_has_lost_everything():
 
         broker.signal(signal.SIGCONT)
         data = pathlib.Path(broker.data)
+        wait_for(lambda: broker.says("leads without metadata that was committed"), "a refusal", 90)
+        check((data / "early-0").exists(), "the log stays while the broker refuses")
+
+        broker.freeze()
+        controller.kill()
+        controller.start()
+        for i in range(30, 60):
+            wait_for(lambda i=i: nodes.create(newcomer, f"other-{i}", 5, 1) in (0, TOPIC_ALREADY_EXISTS), "the creation")
+        broker.signal(signal.SIGCONT)
         wait_for(lambda: not (data / "early-0").exists(), "the broker to have the new metadata", 90)
         kept = [path.read_bytes() for path in data.glob("early-0.*-stray/*.log")]
         check(any(b"precious" in content for content in kept), f"the log is not kept: {list(data.glob('early-0*'))}")
