@@ -10,7 +10,7 @@
  *   has another tag for this node's last  | puts its log aside, and fetches | does not follow, and says why
  *   epoch, and the same first tag         | the leader's                    |
  *   lacks committed records otherwise     | does not follow, and says why   | the same
- *   is from an election that it rejects   | the same                        | the same */
+ *   is from an election that it rejects   | the same                        | the same, on a broker */
 #include "node/cluster/log/node_internal.h"
 
 #include "base/assert.h"
