@@ -11,6 +11,7 @@ import tempfile
 from lib import bound, wire
 from lib.broker import free_port, ottla_binary, reference
 from lib.case import equal, freeze, wait_for
+from lib.diagnostics import native_stacks, read_proc
 
 BOTH = "broker,controller"
 
@@ -149,6 +150,8 @@ class Nodes:
             if kind and node.process:
                 with open(node.log, encoding="utf-8", errors="replace") as f:
                     print(f"node {node.id}:", *f.readlines()[-15:], sep="\n  ")
+            if kind and node.alive() and node.is_broker and not node.ask("ApiVersions", 0):
+                print(f"node {node.id} does not answer:", read_proc(f"{node.process.pid}/stat")[:40], native_stacks(node.process.pid), sep="\n")
             if node.alive():
                 node.kill()
         shutil.rmtree(self.folder, ignore_errors=True)
