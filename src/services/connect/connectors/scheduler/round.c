@@ -61,7 +61,7 @@ static const char *format_id(struct scheduler_round *round, int64_t offset, stru
 }
 
 /* Does the state call the record with this id done? Then the round removes that note. A letter does not stand
- * for a delivery: a request that was rejected at the source may be valid by now, and have replaced another. */
+ * for a delivery: a request that the source has rejected may be valid by now, and replace another. */
 static bool try_consume_done(struct scheduler_round *round, struct kstr id, bool is_letter) {
     if (!round->state->done.n || id.len < 0) return false;
 
