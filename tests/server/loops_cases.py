@@ -322,5 +322,20 @@ def a_busy_connection_moves():
         wait_for(both_loops_work, "a producer to move to the other loop", seconds=60, pause=0)
 
 
+@case(needs=())
+def open_transactions_are_listed_off_the_loop():
+    """The request is large, so another thread has taken the loop when its handler begins. Connections come and go meanwhile."""
+    ignored = [{"name": "x" * 30000, "partitionIndexes": []}] * 10
+    with Broker("ottla", extra={"num.network.threads": "1"}).start() as broker:
+        create_topic(broker, 50)
+        listers = [wire.Connection(broker.bootstrap, seconds=30) for _ in range(8)]
+        for _ in range(30):
+            for lister in listers:
+                lister.send("DescribeProducers", 0, topics=ignored, listsOpenTransactions=True)
+            with wire.Connection(broker.bootstrap, seconds=30) as newcomer:
+                equal(newcomer.call("ApiVersions", 0)["errorCode"], 0, "the answer to a new connection")
+            equal([lister.receive()["topics"] for lister in listers], [[]] * len(listers), "open transactions")
+
+
 if __name__ == "__main__":
     main()

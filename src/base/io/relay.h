@@ -29,6 +29,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
 
@@ -82,6 +83,8 @@ void relay_take_back(struct relay *r);
 
 /* The thread that has the loop. Pass what relay_leave returns to relay_return. */
 static inline uint32_t relay_leave(struct relay *r) {
+    ASSERT(!this_thread.left); /* a second leave would give the loop to two threads, or to none */
+
     uint32_t left = atomic_load_explicit(&r->turns, memory_order_relaxed) + 1;
     atomic_store(&r->turns, left);
     this_thread.left = left;

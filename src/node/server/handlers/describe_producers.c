@@ -6,7 +6,7 @@
 
 #include "api/describe_producers.h"
 #include "base/io/clock.h"
-#include "base/io/loop_turns.h"
+#include "base/io/relay.h"
 #include "base/vec.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/topic_name.h"
@@ -91,7 +91,7 @@ static bool must_list(struct listed *one, int64_t deadline_ms) {
 }
 
 /* Each partition is a topic of its own in the response, and has only the producers with a transaction. A busy
- * one has an error, so that the asker does not take its transaction for ended. */
+ * one has an error, so that the client does not take its transaction for ended. */
 static void add_open(struct request *r, struct listed one, struct describe_producers_response *out) {
     const struct replica *p = one.replica;
     const struct topic *topic = image_topic_by_id(request_image(r), &p->topic->id);
@@ -119,7 +119,7 @@ static void list_open(struct request *r, struct describe_producers_response *out
     size_t n;
     VEC(struct listed) listed = {0};
     int64_t deadline_ms = clock_mono_ms() + LOCKS_WAIT_MS;
-    uint32_t left = loop_hand_over_if(r->net->loop, true);
+    relay_hand_over(); /* the handler runs off the loop, and this looks at every replica */
     struct replica **all = replicas_all(r->node->partitions->replicas, &n);
     for (size_t i = 0; i < n; i++) {
         struct listed one = {all[i]};
@@ -129,7 +129,6 @@ static void list_open(struct request *r, struct describe_producers_response *out
             replica_unref(all[i]);
     }
     free(all);
-    loop_return(r->net->loop, left);
 
     out->topics = request_array(r, (size_t)listed.n + 1, sizeof *out->topics);
     vec_each (one, &listed) {
