@@ -13,7 +13,7 @@ from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, inciden
 from lib.nodes import BOTH, Node, Nodes
 from lib.receiver import Receiver, options
 from lib.web import Web
-from lib.why import ask_for_leaders
+from lib.why import ask_for_leaders, produce
 
 
 def states(scene: Scene) -> dict[int, str]:
@@ -231,9 +231,8 @@ def the_only_broker_advertises_a_wrong_address() -> None:
         scene.all_clear()
 
 
-@incident("WrongAddress")
-def a_second_listener_advertises_a_wrong_address() -> None:
-    """The witnesses use the first listener, so only the broker sees that a client is in trouble."""
+def with_a_wrong_second_listener() -> tuple[Nodes, str]:
+    """Also returns where that listener is. The witnesses use the first one, so only the broker sees that a client is in trouble."""
     nodes = Nodes(BOTH)
     node, outside = nodes[1], f"127.0.0.1:{free_port()}"
     shutil.rmtree(node.data)
@@ -243,7 +242,30 @@ def a_second_listener_advertises_a_wrong_address() -> None:
         "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT",
         "ottla.arrival.timeout.ms": 300,
     })
+    return nodes, outside
 
+
+@incident("WrongAddress")
+def a_client_writes_once_by_the_former_address() -> None:
+    """As a running client does after the broker's restart, before it learns the new address."""
+    nodes, outside = with_a_wrong_second_listener()
+    with Scene(nodes) as scene:
+        scene.ottla("topic", "create", "orders")
+        with wire.Connection(outside, source="127.0.0.2") as former:
+            ask_for_leaders(former, "orders")
+            produce(former, "orders", [b"x"])
+
+        with wire.Connection(outside, source="127.0.0.2") as client, again_and_again(lambda: ask_for_leaders(client, "orders")):
+            scene.all_name("WrongAddress", why=("node", "1"), saying="OUTSIDE", node=1)
+
+        with wire.Connection(outside, source="127.0.0.2") as found:
+            produce(found, "orders", [b"x"])
+        scene.all_clear()
+
+
+@incident("WrongAddress")
+def a_second_listener_advertises_a_wrong_address() -> None:
+    nodes, outside = with_a_wrong_second_listener()
     with Scene(nodes) as scene:
         scene.ottla("topic", "create", "orders")
         with wire.Connection(outside, source="127.0.0.2") as client, again_and_again(lambda: ask_for_leaders(client, "orders")):

@@ -3,6 +3,7 @@
  *
  *   WAITING → (the client is overdue) → ASKING the other brokers, if any → WAITING again, after a report
  *                                                                        → OVER: it has arrived
+ *   any but OVER → (its host arrives here) → VISITED → (that was through a former address) → WAITING
  *
  * No timer runs for a watch: a client that is stuck keeps asking, and each question is a moment to judge. */
 #include "node/server/network/arrivals.h"
@@ -33,6 +34,8 @@ enum {
     TURN_INTERVAL_MS = 500,
     SILENT_MS = 30000,      /* a client that has not asked for this long starts over */
     JAVA_FIRST_ANSWERS = 4, /* that a Java client gets on its bootstrap connection, at most */
+    RECONNECT_MS = 60000,   /* after the start, in which running clients come back by a former address */
+    BRIEF_MS = 15000,       /* such a client has learnt the new address, and has left, within this time */
     CLIENT_TEXT = 64,
     KEY_TEXT = ARRIVAL_LISTENER + 48,
     TEXT = 1024,
@@ -40,7 +43,7 @@ enum {
 
 struct watch {
     struct absentee is;
-    enum { WAITING, ASKING, OVER } state;
+    enum { WAITING, ASKING, VISITED, OVER } state;
     struct destinations to;
     struct socket_peer reached; /* this node's end of the client's connection; port 0: not known */
     char client[CLIENT_TEXT];
@@ -50,7 +53,8 @@ struct watch {
 };
 
 struct arrived_host {
-    int64_t heard_ms; /* monotonic */
+    int64_t heard_ms;          /* monotonic */
+    int64_t first_ms, last_ms; /* monotonic: when it was heard on a connection that had arrived */
     int local_port;
     char key[KEY_TEXT];
 };
@@ -98,6 +102,19 @@ static bool has(const struct arrivals *a, struct kstr listener, struct kstr host
     return a->hosts.count >= HOSTS_MAX || hashmap_get(&a->hosts, key, key_of(key, listener, host));
 }
 
+/* Has the host shown that it can reach the advertised address? A client that ran before this broker started
+ * comes back to the address that it knew, and sends a few requests before it learns the present one. So a
+ * brief and early visit counts only while it lasts. */
+static bool has_found_address(const struct arrivals *a, struct kstr listener, struct kstr host) {
+    char key[KEY_TEXT];
+    const struct arrived_host *arrived = hashmap_get(&a->hosts, key, key_of(key, listener, host));
+    if (!arrived) return a->hosts.count >= HOSTS_MAX;
+
+    bool was_early = arrived->first_ms - a->began_ms < RECONNECT_MS;
+    bool was_brief = arrived->last_ms - arrived->first_ms < BRIEF_MS;
+    return !was_early || !was_brief || clock_mono_ms() - arrived->last_ms < BRIEF_MS;
+}
+
 static void remember(struct arrivals *a, const struct connection *c, struct kstr listener, struct kstr host) {
     if (has(a, listener, host)) return;
 
@@ -106,7 +123,7 @@ static void remember(struct arrivals *a, const struct connection *c, struct kstr
 
     struct arrived_host *arrived = xmalloc(sizeof *arrived);
     arrived->local_port = local.port;
-    arrived->heard_ms = clock_mono_ms();
+    arrived->heard_ms = arrived->first_ms = arrived->last_ms = clock_mono_ms();
     hashmap_put(&a->hosts, arrived->key, key_of(arrived->key, listener, host), arrived);
 }
 
@@ -125,7 +142,10 @@ static void hear_host(struct arrivals *a, const struct connection *c, const char
     char key[KEY_TEXT];
     size_t len = key_of(key, kstr_of(acceptor_name(c->acceptor)), kstr_of(host));
     struct arrived_host *arrived = hashmap_get(&a->hosts, key, len);
-    if (arrived) arrived->heard_ms = loop_now(c->net->loop);
+    if (!arrived) return;
+
+    arrived->heard_ms = loop_now(c->net->loop);
+    if (c->has_arrived) arrived->last_ms = arrived->heard_ms;
 }
 
 void arrivals_hear(const struct connection *c) {
@@ -246,6 +266,18 @@ static void settle(struct arrivals *a, struct watch *w, enum absence answer) {
     w->retries = 0;
 }
 
+/* Moves the watch into the state VISITED, or out of it. */
+static void follow_visits(struct arrivals *a, struct watch *w) {
+    if (w->state == OVER || !is_sent_here(a, w)) return;
+
+    if (has_found_address(a, kstr_of(w->is.listener), kstr_of(w->is.host))) {
+        if (w->state != VISITED) settle(a, w, ABSENCE_ARRIVED);
+        w->state = VISITED;
+    } else if (w->state == VISITED) {
+        settle(a, w, ABSENCE_UNKNOWN);
+    }
+}
+
 /* ---- watches ---- */
 
 static struct watch *find(const struct arrivals *a, uint64_t id) {
@@ -301,15 +333,14 @@ void arrivals_see(struct request *r, const void *body) {
     if (c->has_arrived || !needs_its_broker(r, body)) return;
     c->has_arrived = true;
     mutex_lock(&a->lock);
-    bool is_new = !has(a, listener, host);
+    bool is_new = !has_found_address(a, listener, host);
     remember(a, c, listener, host);
     remember(a, c, listener, KSTR(""));
     hear_host(a, c, "");
     hear_host(a, c, c->peer.host);
     for (int i = 0; is_new && i < a->watches_n; i++) {
         struct watch *w = a->watches[i];
-        if (is_sent_here(a, w) && kstr_is(listener, w->is.listener) && kstr_is(host, w->is.host))
-            settle(a, w, ABSENCE_ARRIVED);
+        if (kstr_is(listener, w->is.listener) && kstr_is(host, w->is.host)) follow_visits(a, w);
     }
     mutex_unlock(&a->lock);
 }
@@ -355,9 +386,7 @@ static struct watch *begin(struct arrivals *a, struct request *r, const struct d
     for (int32_t i = 0; i < to->n; i++)
         if (to->ids[i] != r->node->id) destinations_add(&w->is.others, to->ids[i]);
     socket_local(r->conn->stream.fd, &w->reached);
-    if (is_sent_here(a, w) &&
-        ((e && is_reached_at(e, &w->reached)) || has(a, kstr_of(w->is.listener), kstr_of(w->is.host))))
-        w->state = OVER;
+    if (is_sent_here(a, w) && e && is_reached_at(e, &w->reached)) w->state = OVER;
     return w;
 }
 
@@ -406,6 +435,8 @@ void arrivals_sent(struct request *r, const struct destinations *to) {
     mutex_lock(&a->lock);
     struct watch *w = find(a, id);
     if (!w) w = begin(a, r, to, id);
+    follow_visits(a, w);
+
     /* Java clients drop their bootstrap addresses at once, so this connection went to the advertised one. */
     if (is_java(r->conn) && r->conn->answers_watched > JAVA_FIRST_ANSWERS && is_sent_here(a, w) &&
         w->state != OVER)

@@ -9,6 +9,7 @@
  *   3. It is still asking after ottla.arrival.timeout.ms. Java clients before 4.0 ask only once; one of them
  *      counts if it stays connected to a cluster's only broker, at whose listener nobody has ever arrived.
  *   4. Its host has arrived at none of the brokers that it was sent to. Other brokers are asked for that.
+ *      A brief visit soon after this broker's start does not count here: it may have used a former address.
  *
  * Only the first requests of a connection are looked at. Any thread, unless a function says otherwise. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_ARRIVALS_H
