@@ -88,22 +88,28 @@ int16_t share_history_check(struct shared_partition *p, const struct share_state
     return error;
 }
 
-bool share_history_pass(struct shared_partition *p, int64_t last_offset) {
-    if (last_offset < p->mark.end) return true;
+void share_history_pass(struct shared_partition *p, int64_t last_offset) {
+    shared_lock(p);
+    struct share_log_mark mark = p->mark;
+    shared_unlock(p);
+    if (last_offset < mark.end) return;
 
+    /* A disk that hangs holds the log's lock, and loops must still get the share partition's. */
     struct log *log = p->replica->log;
     log_lock(log);
     bool is_known = !check_leader(p) && log_is_open(log);
-    if (is_known && p->mark.end && log_epoch_for_offset(log, last_offset) == p->mark.epoch) {
-        p->mark.end = last_offset + 1;
+    if (is_known && mark.end && log_epoch_for_offset(log, last_offset) == mark.epoch) {
+        mark.end = last_offset + 1;
     } else if (is_known) {
         struct log_history history;
         struct arena arena;
         arena_init(&arena, ARENA_MAX);
-        is_known = !log_get_history(log, -1, &arena, &history);
-        if (is_known) set_mark(&p->mark, &history, last_offset + 1);
+        if (!log_get_history(log, -1, &arena, &history)) set_mark(&mark, &history, last_offset + 1);
         arena_free(&arena);
     }
     log_unlock(log);
-    return is_known;
+
+    shared_lock(p);
+    if (last_offset < mark.end && p->mark.end < mark.end) p->mark = mark;
+    shared_unlock(p);
 }

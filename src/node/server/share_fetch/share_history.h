@@ -23,8 +23,8 @@ struct share_log_mark {
  * log no longer has, and logs that; -1: there is none. *mark is for what remains. 0 or Kafka's error code. */
 int16_t share_history_check(struct shared_partition *p, const struct share_state_response *stored,
                             struct share_log_mark *mark, int64_t *fork);
-/* [locked] Records up to this offset are about to be acquired. It may wait for the log's lock. false: they
- * must not be, because the log may have changed since they were read. */
-bool share_history_pass(struct shared_partition *p, int64_t last_offset);
+/* Off the loop, without locks. Moves the partition's mark past records that are about to be acquired. If the
+ * mark stays before `last_offset`, the log may have changed since they were read, and they must not be. */
+void share_history_pass(struct shared_partition *p, int64_t last_offset);
 
 #endif

@@ -249,12 +249,14 @@ static bool acquire_at(struct share_take *t, struct share_part *p, const struct 
         .aborted_n = (size_t)p->slice.aborted_count,
     };
     _Static_assert(sizeof(struct share_aborted) == sizeof(struct aborted_txn), "the same two fields");
+    if (b->n) share_history_pass(s, b->v[b->n - 1].last);
+
     bool same = true;
     shared_lock(s);
     if (s->state == SHARED_ACTIVE) {
         same = share_partition_can_acquire(s->core, &s->limits) &&
                share_partition_next_fetch(s->core) == p->offset;
-        if (same && b->n) same = share_history_pass(s, b->v[b->n - 1].last);
+        if (same && b->n) same = b->v[b->n - 1].last < s->mark.end;
         if (same) *count = share_partition_acquire(s->core, &what, &s->limits, shares_now(), &p->acquired);
         shared_arm(s);
     }
