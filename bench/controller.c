@@ -20,7 +20,7 @@
 
 #include "api/create_topics.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/sim/sim.h"
 #include "base/io/sim/sim_disk.h"
 #include "base/io/sim/sim_host.h"

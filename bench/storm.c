@@ -25,7 +25,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
 #include "client/connection.h"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """curl_absent.py ARCHIVE OUTPUT: C that stands in for the libraries which a distribution's libcurl.a wants, and ottla does not.
 
-src/base/io/http_client.c speaks only HTTP/1 with OpenSSL, so it has no use for SSH, LDAP, RTMP, Kerberos, HTTP/2 and 3, Brotli,
+src/base/io/net/http_client.c speaks only HTTP/1 with OpenSSL, so it has no use for SSH, LDAP, RTMP, Kerberos, HTTP/2 and 3, Brotli,
 international host names or cookies. Which functions libcurl calls for them differs between distributions, so the archive is asked.
 The linker names any library that is missing here."""
 import subprocess

@@ -24,7 +24,7 @@ enum oerr {
     OE_NOT_LEADER = -17, /* another node leads the partition */
     OE_TOO_FEW = -18,    /* replicas in sync, after something was appended */
     /* No file descriptor is free: it says nothing about the disk, and the same call may succeed later
-     * (base/io/descriptors.h). */
+     * (base/io/process/descriptors.h). */
     OE_DESCRIPTORS = -19,
     OE_UNVERIFIED = -20, /* old records must be verified before they are sent (storage/repair/damage.h) */
 };

@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/strbuf.h"
 #include "cli/cli.h"
 #include "cli/input.h"

@@ -16,7 +16,7 @@
 #include "base/charset.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/json/value.h"
 #include "base/mem.h"
 #include "base/secret.h"

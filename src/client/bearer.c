@@ -5,13 +5,13 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/json/value.h"
 #include "base/base64.h"
 #include "base/charset.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/thread.h"
+#include "base/json/value.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/secret.h"

@@ -14,7 +14,7 @@
 #include "base/assert.h"
 #include "base/host_port.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "client/login.h"
 #include "client/node_access.h"
 #include "client/security.h"

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
-#include "base/io/stream.h"
+#include "base/io/net/stream.h"
 #include "kafka/wire/api.h"
 
 enum { CLIENT_HOST_MAX = 256, CLIENT_WHY_MAX = 400, CLIENT_IN_FLIGHT_MAX = 64 };

@@ -10,7 +10,7 @@
 
 #include "api/sasl_authenticate.h"
 #include "api/sasl_handshake.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/strbuf.h"
 #include "kafka/security/sasl.h"
 

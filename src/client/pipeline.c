@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "client/node_access.h"
 
 static void pipeline_fail(struct pipeline *p, int err, const char *why) {

@@ -7,8 +7,8 @@
 
 #include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/http_client.h"
-#include "base/io/resolve.h"
+#include "base/io/net/http_client.h"
+#include "base/io/net/resolve.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/secret.h"

@@ -1,6 +1,6 @@
 /* GET /metrics, for a web process that no node speaks for. Like a node's, it needs no login; unlike that, it
  * names no topic, group or user. */
-#include "base/io/process.h"
+#include "base/io/process/process.h"
 #include "base/metrics/text.h"
 #include "services/host/host.h"
 #include "services/routes.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/sim/sim_disk.h"
 #include "base/io/sim/sim_host.h"
 #include "base/log.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/sim/sim_disk.h"
 #include "base/random.h"
 #include "sim/cluster.h"

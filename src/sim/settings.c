@@ -8,7 +8,7 @@
 
 #include "base/assert.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/random.h"
 #include "base/strbuf.h"
 #include "kafka/config/config.h"

@@ -12,7 +12,7 @@
 #include "api/share_fetch.h"
 #include "api/share_group_heartbeat.h"
 #include "base/io/clock.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/log.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"

@@ -7,7 +7,7 @@
 #include "api/create_topics.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/controller.h"
 #include "node/cluster/log/node.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/objects/credentials.h"
 #include "base/io/objects/profiles.h"
 #include "base/io/objects/store.h"

@@ -9,7 +9,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 #include "base/io/objects/aws_settings.h"
 #include "base/io/objects/credential_process.h"
 #include "base/io/objects/sts.h"

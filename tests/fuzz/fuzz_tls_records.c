@@ -6,7 +6,7 @@
  *     in its buffer without saying so.
  *  2. It ends the connection as RFC 8446 says, with the right alert. `judge_record` has these rules.
  *  3. All that it sends is authentic and in order. It answers a KeyUpdate, and is silent after an alert. */
-#include "base/io/tls.c"
+#include "base/io/tls/tls.c"
 
 #include <openssl/evp.h>
 

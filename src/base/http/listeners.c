@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 #include "base/host_port.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/strbuf.h"
 
 enum { BACKLOG = 64 };

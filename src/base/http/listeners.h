@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "base/io/listen.h"
+#include "base/io/net/listen.h"
 
 struct MHD_Daemon;
 struct strbuf;

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/mem.h"
 
 enum { SPARE_PLACES = 64 };

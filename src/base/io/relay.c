@@ -24,7 +24,7 @@
 
 #include "base/assert.h"
 #include "base/io/clock.h"
-#include "base/io/descriptors.h"
+#include "base/io/process/descriptors.h"
 #include "base/io/sim/sim_host.h"
 #include "base/io/time_slice.h"
 #include "base/mem.h"

@@ -103,7 +103,7 @@ static inline bool relay_waits_for_thread(void) {
 }
 /* Any thread, with any lock: it is about to wait, or to work for long. If a loop waits for it, another thread
  * goes on with that loop. This costs two wake-ups, so it is worth it from about 0.3 ms on. The functions of
- * base/io/file.h call it when they need the disk. */
+ * base/io/fs/file.h call it when they need the disk. */
 void relay_hand_over(void);
 /* The thread that has the loop: the loop has just kept its descriptors waiting. */
 void relay_note_stall(struct relay *r, int64_t now_ns);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/cache_line.h"
-#include "base/io/machine.h"
+#include "base/io/process/machine.h"
 
 struct lock_shard {
     _Alignas(CACHE_LINE) struct rwlock lock;

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/host_port.h"
-#include "base/io/machine.h"
+#include "base/io/process/machine.h"
 #include "base/mem.h"
 #include "base/re2.h"
 #include "cli/admin.h"

@@ -5,8 +5,8 @@
 
 #include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/file.h"
-#include "base/io/file_owner.h"
+#include "base/io/fs/file.h"
+#include "base/io/fs/file_owner.h"
 #include "base/json/value.h"
 #include "base/mem.h"
 #include "cli/cli.h"

@@ -5,13 +5,13 @@
 #include <stdlib.h>
 
 #include "base/base64.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/mem.h"
 #include "cli/client_config.h"
 #include "cli/terminal.h"
 #include "client/security.h"
-#include "kafka/security/https.h"
 #include "client/text/suggest.h"
+#include "kafka/security/https.h"
 
 enum { BODY_MAX = 64 << 20, WHY_MAX = 1 << 20, NOTE_MAX = 4096, UNAUTHORIZED = 401, NOT_FOUND = 404 };
 

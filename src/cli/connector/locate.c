@@ -8,9 +8,9 @@
 #include <strings.h>
 
 #include "base/err.h"
-#include "base/io/connect.h"
-#include "base/io/http_client.h"
-#include "base/io/machine.h"
+#include "base/io/net/connect.h"
+#include "base/io/net/http_client.h"
+#include "base/io/process/machine.h"
 #include "base/mem.h"
 #include "cli/connector/link.h"
 #include "cli/text.h"

@@ -3,7 +3,7 @@
 #ifndef OTTLA_CLI_DISK_LOG_H
 #define OTTLA_CLI_DISK_LOG_H
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/json/json.h"
 #include "base/vec.h"
 #include "cli/command.h"

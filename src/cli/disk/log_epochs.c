@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/io/real_path.h"
+#include "base/io/fs/real_path.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/search.h"

@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/mem.h"
 #include "base/random.h"
 #include "base/strbuf.h"

@@ -8,7 +8,7 @@
 #include "api/incremental_alter_configs.h"
 #include "api/list_config_resources.h"
 #include "api/list_groups.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "cli/input.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"

@@ -12,7 +12,7 @@
 #include "api/remove_raft_voter.h"
 #include "api/unregister_controller.h"
 #include "base/host_port.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/uuid.h"
 #include "kafka/config/properties.h"
 #include "kafka/config/text.h"

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "cli/cli.h"

@@ -2,7 +2,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "cli/manage/acl.h"
 
 /* ---- from words ---- */

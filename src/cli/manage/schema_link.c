@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/io/clock.h"
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 #include "base/mem.h"
 #include "cli/text.h"
 #include "client/schemas/schema_store.h"

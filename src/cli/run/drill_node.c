@@ -7,9 +7,9 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "base/io/child.h"
 #include "base/io/clock.h"
-#include "base/io/process.h"
+#include "base/io/process/child.h"
+#include "base/io/process/process.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
 #include "cli/client_config.h"

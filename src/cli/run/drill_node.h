@@ -3,12 +3,12 @@
  *   - It listens only on a free port of 127.0.0.1, and lets in one user, whose random password stays in the
  *     memory of the two processes. Only this machine's user who runs the command can enter its folder.
  *   - It has no web process, so no connector, query or alert can run. It deletes and compacts nothing.
- *   - It ends with this process, and its folder is deleted, also after kill -9 (base/io/ephemeral_dir.h).
+ *   - It ends with this process, and its folder is deleted, also after kill -9 (base/io/fs/ephemeral_dir.h).
  *     SIGINT, SIGTERM and SIGHUP end this process only when both are gone. */
 #ifndef OTTLA_CLI_RUN_DRILL_NODE_H
 #define OTTLA_CLI_RUN_DRILL_NODE_H
 
-#include "base/io/ephemeral_dir.h"
+#include "base/io/fs/ephemeral_dir.h"
 #include "base/io/thread.h"
 
 struct client_security;

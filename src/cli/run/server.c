@@ -4,11 +4,11 @@
 #include <signal.h>
 #include <string.h>
 
-#include "base/io/launch.h"
-#include "base/io/descriptors.h"
-#include "base/io/full_disk.h"
+#include "base/io/fs/full_disk.h"
 #include "base/io/log_writer.h"
-#include "base/io/supervisor.h"
+#include "base/io/process/descriptors.h"
+#include "base/io/process/launch.h"
+#include "base/io/process/supervisor.h"
 #include "base/log.h"
 #include "base/strbuf.h"
 #include "cli/cli.h"

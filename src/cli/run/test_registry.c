@@ -12,8 +12,8 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
-#include "base/io/program.h"
+#include "base/io/net/connect.h"
+#include "base/io/process/program.h"
 #include "base/strbuf.h"
 #include "cli/cli.h"
 #include "cli/run/web_supervisor.h"

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "base/io/clock.h"
-#include "base/io/descriptors.h"
-#include "base/io/process.h"
+#include "base/io/process/descriptors.h"
+#include "base/io/process/process.h"
 #include "base/io/readable.h"
 #include "base/io/thread.h"
 #include "base/log.h"

@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "base/io/clock.h"
-#include "base/io/program.h"
-#include "base/io/resolve.h"
+#include "base/io/net/resolve.h"
+#include "base/io/process/program.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"

@@ -5,7 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/io/machine.h"
+#include "base/io/process/machine.h"
 #include "base/mem.h"
 #include "cli/admin.h"
 #include "cli/client_config.h"

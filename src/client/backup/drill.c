@@ -8,7 +8,7 @@
 #include "api/alter_client_quotas.h"
 #include "base/crc32c.h"
 #include "base/io/clock.h"
-#include "base/io/space.h"
+#include "base/io/fs/space.h"
 #include "client/admin/access/acls.h"
 #include "client/admin/configs.h"
 #include "client/admin/groups/groups.h"

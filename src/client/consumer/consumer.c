@@ -3,7 +3,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
 #include "client/consumer/assignor.h"

@@ -2,7 +2,7 @@
 
 #include "api/find_coordinator.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "kafka/wire/kerr.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "client/diagnosis/events.h"
 #include "client/diagnosis/lag.h"
 #include "kafka/wire/acl.h"

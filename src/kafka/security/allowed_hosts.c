@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "base/err.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/number.h"
 #include "kafka/config/text.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/io/real_path.h"
+#include "base/io/fs/real_path.h"
 #include "kafka/config/text.h"
 
 int allowed_paths_parse(struct allowed_paths *paths, const char *key, const char *text, struct arena *arena,

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "base/container_of.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/mem.h"
 #include "kafka/security/jaas.h"
 #include "kafka/security/tls_parts.h"

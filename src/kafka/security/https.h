@@ -2,7 +2,7 @@
 #ifndef OTTLA_KAFKA_SECURITY_HTTPS_H
 #define OTTLA_KAFKA_SECURITY_HTTPS_H
 
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 
 struct jaas;
 struct tls_settings;

@@ -9,7 +9,7 @@
 #include "base/arena.h"
 #include "base/charset.h"
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/mem.h"
 #include "base/secret.h"
 #include "base/strbuf.h"

@@ -4,7 +4,7 @@
 #include "kafka/security/references.h"
 
 #include "base/err.h"
-#include "base/io/real_path.h"
+#include "base/io/fs/real_path.h"
 #include "base/java/regex.h"
 #include "kafka/config/providers.h"
 #include "kafka/config/text.h"

@@ -9,7 +9,7 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"

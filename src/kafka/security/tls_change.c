@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "base/err.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/strbuf.h"
 #include "kafka/security/subject.h"
 #include "kafka/security/tls_context.h"

@@ -7,8 +7,8 @@
 #include <strings.h>
 
 #include "base/err.h"
-#include "base/io/file.h"
-#include "base/io/tls.h"
+#include "base/io/fs/file.h"
+#include "base/io/tls/tls.h"
 #include "base/mem.h"
 #include "base/secret.h"
 #include "base/strbuf.h"

@@ -91,7 +91,7 @@ void tls_cell_set(struct tls_cell *cell, struct tls_context *next);
 void tls_cell_free(struct tls_cell *cell);
 /* When its certificate expires, as authority.h has it; of several, the next to expire. False: it has none. */
 bool tls_cell_end(struct tls_cell *cell, char day[AUTHORITY_DATE], int *days_left);
-/* One side of a new connection (base/io/tls.h); NULL: no memory. */
+/* One side of a new connection (base/io/tls/tls.h); NULL: no memory. */
 struct tls *tls_cell_accept(struct tls_cell *cell, int fd);
 struct tls *tls_cell_connect(struct tls_cell *cell, int fd, const char *host);
 

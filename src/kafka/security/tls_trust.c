@@ -17,7 +17,7 @@
 
 #include "base/charset.h"
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"

@@ -11,7 +11,7 @@
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/id_list.h"
-#include "base/io/machine.h"
+#include "base/io/process/machine.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/compress.h"
 #include "kafka/record/control.h"

@@ -21,7 +21,7 @@
 
 #include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/memory_file.h"
+#include "base/io/fs/memory_file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/search.h"

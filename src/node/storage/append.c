@@ -24,18 +24,18 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/memory_file.h"
+#include "base/io/fs/memory_file.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
-#include "node/storage/repair/damage_internal.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/directory/reserve.h"
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/keys/key_internal.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/directory/logdir.h"
-#include "node/storage/repair/loss.h"
-#include "node/storage/directory/reserve.h"
 #include "node/storage/producers/shared_ids.h"
+#include "node/storage/repair/damage_internal.h"
+#include "node/storage/repair/loss.h"
 
 /* Within this file: the disk had no room, and the log is as it was. Callers get OE_NOSPC. */
 enum { UNDONE = OE_AGAIN };

@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/vec.h"
 #include "kafka/record/log_history.h"
 

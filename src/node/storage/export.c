@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/err.h"
-#include "base/io/checked_file.h"
+#include "base/io/fs/checked_file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"

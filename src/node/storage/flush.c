@@ -15,13 +15,13 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/io/file_copy.h"
+#include "base/io/fs/file_copy.h"
 #include "base/io/thread.h"
 #include "base/vec.h"
+#include "node/storage/directory/logdir.h"
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/repair/damage_internal.h"
-#include "node/storage/directory/logdir.h"
 
 enum { SPREAD_MS = 60 * 1000 };
 

@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 
 enum { OFFSET_ENTRY = 8, TIME_ENTRY = 12, INDEX_TAIL_MAX = 512 };
 

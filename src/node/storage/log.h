@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/thread.h"
 #include "base/kstr.h"
 #include "base/uuid.h"

@@ -20,12 +20,12 @@
 #include "base/io/thread.h"
 #include "base/vec.h"
 #include "node/storage/checksums/checksums.h"
+#include "node/storage/directory/write_marks.h"
 #include "node/storage/epochs.h"
 #include "node/storage/log.h"
+#include "node/storage/log_lock.h"
 #include "node/storage/producers/producers.h"
 #include "node/storage/segment_files.h"
-#include "node/storage/directory/write_marks.h"
-#include "node/storage/log_lock.h"
 
 enum {
     LOG_PATH = 1400, /* bytes of any path; a log.dir may have LOG_DIR_PATH of them */
@@ -104,7 +104,7 @@ struct log_open {
     struct batch_place
         recent[RECENT_BATCHES]; /* of the active segment, the last written: consumers read at the end */
     unsigned recent_next;
-    /* A copy of the last write, if that was small and a reader keeps up with the log (base/io/memory_file.h).
+    /* A copy of the last write, if that was small and a reader keeps up with the log (base/io/fs/memory_file.h).
      * It is valid only for a batch in `recent`. */
     struct file *last_write;      /* NULL: none */
     uint32_t last_write_position; /* in the active segment */

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/io/descriptors.h"
+#include "base/io/process/descriptors.h"
 #include "base/mem.h"
 #include "node/storage/log_internal.h"
 

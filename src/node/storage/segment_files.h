@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 
 #include "base/heap.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/thread.h"
 #include "node/storage/index.h"
 
@@ -37,7 +37,7 @@ struct segment_files {
 };
 
 /* Opens a file of the segment. With the log's lock. OE_DESCRIPTORS: there is none left, and all files are in
- * use; only for a thread that serves clients (base/io/descriptors.h). */
+ * use; only for a thread that serves clients (base/io/process/descriptors.h). */
 int open_files_open(struct segment_files *f, const char *path, unsigned flags, struct file **file);
 /* The segment's files are used; with the log's lock. */
 static inline void open_files_use(struct segment_files *f) {

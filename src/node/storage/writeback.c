@@ -7,10 +7,10 @@
  * So a burst stays in the page cache, where it is quickest. A writer that goes on keeps the disk busy before
  * Linux has to throttle it, and a roll, a stop or a start after a kill has a limited amount to wait for. */
 #include "base/io/clock.h"
-#include "base/io/file_copy.h"
-#include "base/io/machine.h"
-#include "node/storage/log_internal.h"
+#include "base/io/fs/file_copy.h"
+#include "base/io/process/machine.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/log_internal.h"
 
 /* Less than WORTH_BYTES is left to Linux: it would be a small write for the disk. */
 enum { WORTH_BYTES = 256 << 10, WAIT_MS = 300, PIECE_BYTES = 16 << 20 };

@@ -11,7 +11,7 @@
 
 #include "base/arena.h"
 #include "base/hashmap.h"
-#include "base/io/launch.h"
+#include "base/io/process/launch.h"
 #include "services/alerts/rules.h"
 #include "services/alerts/seen.h"
 

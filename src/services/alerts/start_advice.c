@@ -4,7 +4,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/io/launch.h"
+#include "base/io/process/launch.h"
 #include "services/alerts/checks.h"
 #include "services/alerts/judge.h"
 

@@ -3,7 +3,7 @@
 #include "base/http/library.h"
 #include "base/http/listeners.h"
 #include "base/http/lobby.h"
-#include "base/io/process.h"
+#include "base/io/process/process.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"

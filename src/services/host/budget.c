@@ -6,7 +6,7 @@
 #include <stdatomic.h>
 
 #include "base/err.h"
-#include "base/io/process.h"
+#include "base/io/process/process.h"
 #include "data/subjects/records.h"
 #include "kafka/config/rest.h"
 

@@ -2,8 +2,8 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/machine.h"
-#include "base/io/process.h"
+#include "base/io/process/machine.h"
+#include "base/io/process/process.h"
 
 #define MIB (INT64_C(1) << 20)
 

@@ -5,8 +5,8 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
-#include "base/io/socket.h"
+#include "base/io/net/connect.h"
+#include "base/io/net/socket.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/io/clock.h"
-#include "base/io/descriptors.h"
+#include "base/io/process/descriptors.h"
 #include "base/mem.h"
 
 /* A request or an instance has several connections, so a sixteenth of the limit is a large share. */

@@ -15,7 +15,7 @@
 
 #include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
 #include "services/http/guard.h"

@@ -7,7 +7,7 @@
 #include "base/hashmap.h"
 #include "base/http/framing.h"
 #include "base/io/clock.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/admin/pool.h"

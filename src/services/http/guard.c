@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "services/host/certificate.h"
 
 const struct web_header guard_headers[] = {

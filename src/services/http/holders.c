@@ -1,6 +1,6 @@
 #include "services/http/holders.h"
 
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/log.h"
 
 enum { LITTLE = 32 << 10 }; /* every connection may hold so much */

@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/http/listeners.h"
 #include "base/io/loop.h"
-#include "base/io/stream.h"
+#include "base/io/net/stream.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"

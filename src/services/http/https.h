@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 
 struct https;
 struct web_certificate;

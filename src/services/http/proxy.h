@@ -12,7 +12,7 @@
 #ifndef OTTLA_SERVICES_HTTP_PROXY_H
 #define OTTLA_SERVICES_HTTP_PROXY_H
 
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "services/host/proxy_settings.h"
 
 /* With the value "no", this header of an answer makes nginx pass on each piece at once. */

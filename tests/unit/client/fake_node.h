@@ -13,8 +13,8 @@
 #include "api/metadata.h"
 #include "api/produce.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
-#include "base/io/socket.h"
+#include "base/io/net/connect.h"
+#include "base/io/net/socket.h"
 #include "kafka/wire/api.h"
 #include "kafka/wire/kerr.h"
 

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "services/connect/runtime/budget.h"
 #include "services/host/budget.h"
 #include "services/http/holders.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/sim/sim_disk.h"
 #include "base/io/sim/sim_host.h"
 #include "base/log.h"

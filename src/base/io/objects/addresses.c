@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/io/objects/s3.h"
 #include "base/mem.h"
 

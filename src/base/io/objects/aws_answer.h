@@ -3,7 +3,7 @@
 #ifndef OTTLA_BASE_IO_OBJECTS_AWS_ANSWER_H
 #define OTTLA_BASE_IO_OBJECTS_AWS_ANSWER_H
 
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 
 enum { AWS_CODE_TEXT = 64, AWS_HEADER_TEXT = 256, AWS_ERROR_ANSWER_MAX = 64 << 10 }; /* bytes */
 

@@ -8,7 +8,7 @@
 
 #include "base/err.h"
 #include "base/io/objects/backend.h"
-#include "base/io/program.h"
+#include "base/io/process/program.h"
 #include "base/mem.h"
 
 enum { TIMEOUT_MS = 60000, OUTPUT_MAX = 64 << 10, WHY_MAX = 256 };

@@ -7,8 +7,8 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
+#include "base/io/net/connect.h"
 #include "base/io/objects/aws_answer.h"
 #include "base/io/objects/backend.h"
 #include "base/io/objects/credential_process.h"

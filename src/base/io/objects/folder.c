@@ -19,8 +19,8 @@
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
-#include "base/io/file_copy.h"
-#include "base/io/file_modes.h"
+#include "base/io/fs/file_copy.h"
+#include "base/io/fs/file_modes.h"
 #include "base/io/objects/backend.h"
 #include "base/mem.h"
 

@@ -2,7 +2,7 @@
 #ifndef OTTLA_BASE_IO_OBJECTS_FOLDER_H
 #define OTTLA_BASE_IO_OBJECTS_FOLDER_H
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/objects/store.h"
 
 /* Embedded in what limits a store whose folder a user has chosen. It outlives the store. */

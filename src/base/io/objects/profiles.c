@@ -6,7 +6,7 @@
 
 #include "base/charset.h"
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/objects/backend.h"
 #include "base/io/sim/sim.h"
 #include "base/mem.h"

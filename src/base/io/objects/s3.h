@@ -2,7 +2,7 @@
 #ifndef OTTLA_BASE_IO_OBJECTS_S3_H
 #define OTTLA_BASE_IO_OBJECTS_S3_H
 
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 #include "base/io/objects/store.h"
 
 struct credentials;

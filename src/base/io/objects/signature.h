@@ -2,7 +2,7 @@
 #ifndef OTTLA_BASE_IO_OBJECTS_SIGNATURE_H
 #define OTTLA_BASE_IO_OBJECTS_SIGNATURE_H
 
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 
 enum { SIGNATURE_HASH_TEXT = 65, SIGNATURE_TIME_TEXT = 17 }; /* with their NULs */
 

@@ -8,7 +8,7 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/objects/backend.h"
 #include "base/utf8.h"
 

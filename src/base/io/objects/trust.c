@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "base/container_of.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"

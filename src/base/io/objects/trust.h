@@ -2,7 +2,7 @@
 #ifndef OTTLA_BASE_IO_OBJECTS_TRUST_H
 #define OTTLA_BASE_IO_OBJECTS_TRUST_H
 
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 
 /* bundle: the path of a PEM file, which it borrows; or NULL. It reads the authorities only at the first
  * connection that needs them. The caller frees the client. */

@@ -50,7 +50,7 @@ static int64_t time_of(const struct sim_disk *d) {
     return d->machine.clock ? d->machine.clock(d->machine.arg) : d->now_ms;
 }
 
-/* Where the real disk's functions hand the loop over (base/io/file.c). */
+/* Where the real disk's functions hand the loop over (base/io/fs/file.c). */
 static void need_disk(const struct sim_disk *d) {
     if (!d->machine.takes) return;
     sim_check_may_wait("waits for the disk");

@@ -19,7 +19,7 @@
 #include <sys/epoll.h>
 #include <sys/types.h>
 
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 
 struct sim;
 struct sim_host;

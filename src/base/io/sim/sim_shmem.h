@@ -3,7 +3,7 @@
 #ifndef OTTLA_BASE_IO_SIM_SIM_SHMEM_H
 #define OTTLA_BASE_IO_SIM_SIM_SHMEM_H
 
-#include "base/io/shmem.h"
+#include "base/io/process/shmem.h"
 
 struct sim_piece;
 /* Part of a disk, directly after its struct fs, where shmem_sim expects it. */

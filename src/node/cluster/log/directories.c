@@ -4,8 +4,8 @@
 #include "node/cluster/log/directories.h"
 
 #include "base/err.h"
-#include "base/io/file.h"
-#include "base/io/file_owner.h"
+#include "base/io/fs/file.h"
+#include "base/io/fs/file_owner.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/strbuf.h"

@@ -10,8 +10,8 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/io/file.h"
-#include "base/io/file_modes.h"
+#include "base/io/fs/file.h"
+#include "base/io/fs/file_modes.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/features/version.h"

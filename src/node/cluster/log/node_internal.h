@@ -14,15 +14,15 @@
 #ifndef OTTLA_NODE_CLUSTER_LOG_NODE_INTERNAL_H
 #define OTTLA_NODE_CLUSTER_LOG_NODE_INTERNAL_H
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/thread.h"
 #include "base/vec.h"
 #include "node/cluster/log/node.h"
 #include "node/cluster/log/promises.h"
 #include "node/cluster/log/snapshot_file.h"
 #include "node/cluster/raft/raft.h"
-#include "node/storage/repair/damage.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/repair/damage.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
 

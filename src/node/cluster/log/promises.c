@@ -12,7 +12,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/mem.h"
 
 #include <stdlib.h>

@@ -18,7 +18,7 @@
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/full_disk.h"
+#include "base/io/fs/full_disk.h"
 #include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"

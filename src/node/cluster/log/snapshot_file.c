@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"

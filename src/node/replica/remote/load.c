@@ -9,7 +9,7 @@
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/err.h"
-#include "base/io/memory_file.h"
+#include "base/io/fs/memory_file.h"
 #include "base/io/objects/store.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"

@@ -63,7 +63,7 @@ static inline bool remote_has(const struct log *log, int64_t offset) {
 }
 
 /* As log_read, for such an offset. The slice has only whole, verified batches, and its file is in memory
- * (base/io/memory_file.h). It is empty while the fetch quota is used up. OE_RANGE: compaction has left no
+ * (base/io/fs/memory_file.h). It is empty while the fetch quota is used up. OE_RANGE: compaction has left no
  * record from there to the local start, so read on there. Other errors than OE_IO are of the local log, which
  * knows the rest of the aborted transactions. */
 int remote_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,

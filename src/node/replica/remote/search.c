@@ -5,7 +5,7 @@
  * the time that it says. The local log is searched last, without releasing the lock in between: local
  * retention could otherwise move a segment from the part still to be searched to the part that is done. */
 #include "base/err.h"
-#include "base/io/memory_file.h"
+#include "base/io/fs/memory_file.h"
 #include "kafka/record/record.h"
 #include "node/replica/internal.h"
 #include "node/replica/remote/cache.h"

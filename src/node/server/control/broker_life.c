@@ -12,7 +12,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/process.h"
+#include "base/io/process/process.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"

@@ -10,7 +10,7 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
-#include "base/io/process.h"
+#include "base/io/process/process.h"
 #include "base/log.h"
 #include "base/strbuf.h"
 #include "kafka/config/own.h"

@@ -3,7 +3,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "kafka/wire/api.h"
 #include "kafka/wire/reader.h"
 #include "kafka/wire/writer.h"

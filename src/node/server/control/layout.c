@@ -4,7 +4,7 @@
 
 #include "api/describe_causes.h"
 #include "base/id_list.h"
-#include "base/io/launch.h"
+#include "base/io/process/launch.h"
 #include "node/cluster/image/image.h"
 #include "node/server/network/request.h"
 #include "node/server/node.h"

@@ -7,7 +7,7 @@
 
 #include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/io/worker.h"
 #include "base/mem.h"
 #include "client/connection.h"

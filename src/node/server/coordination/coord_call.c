@@ -3,7 +3,7 @@
 #include "node/server/coordination/coord_call.h"
 
 #include "base/assert.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "node/coordinator/runtime/kind.h"
 #include "node/server/coordination/coord_asks.h"
 #include "node/server/coordination/topic_access.h"

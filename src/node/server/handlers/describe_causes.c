@@ -24,17 +24,17 @@
  * An event of a group or a topic needs DESCRIBE on that. Other events need DESCRIBE on the cluster, unless
  * they are about the sender's own user; and the resource that they name is left out without DESCRIBE on it.
  * `partial` says that the sender may not describe the cluster, whether or not anything was hidden. */
-#include "kafka/wire/cause.h"
 #include "base/number.h"
 #include "kafka/config/state_keys.h"
+#include "kafka/wire/cause.h"
 #include "node/server/handlers/handlers.h"
 
 #include <openssl/crypto.h>
 
 #include "api/describe_causes.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
-#include "base/io/file_modes.h"
+#include "base/io/fs/file.h"
+#include "base/io/fs/file_modes.h"
 #include "client/services/logins.h"
 #include "kafka/config/own.h"
 #include "kafka/security/own_names.h"
@@ -46,8 +46,6 @@
 #include "node/server/control/control.h"
 #include "node/server/control/layout.h"
 #include "node/server/control/node_dirs.h"
-#include "node/server/observe/progress/queue_position.h"
-#include "node/server/partitions/symptom_report.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/coordination/lags.h"
 #include "node/server/network/acceptors.h"
@@ -57,11 +55,13 @@
 #include "node/server/network/principal.h"
 #include "node/server/observe/events/event_log.h"
 #include "node/server/observe/progress/positions.h"
+#include "node/server/observe/progress/queue_position.h"
 #include "node/server/partitions/lookup.h"
+#include "node/server/partitions/symptom_report.h"
 #include "node/server/partitions/waiting_clients.h"
-#include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/logdir_watch.h"
+#include "node/storage/log.h"
 
 enum { POSITIONS_MAX = 100000, GROUPS_MAX = 1000, LISTENERS_MAX = 32, SIGNATURES_MAX = 1000 };
 

@@ -12,7 +12,7 @@
 #include "api/describe_log_dirs.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
-#include "base/io/space.h"
+#include "base/io/fs/space.h"
 #include "base/io/worker.h"
 #include "base/mem.h"
 #include "kafka/features/version.h"
@@ -22,9 +22,9 @@
 #include "node/server/network/access.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
-#include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/logdir_watch.h"
+#include "node/storage/log.h"
 
 enum { HELD_MS = 100 };
 

@@ -8,7 +8,7 @@
 #include "api/envelope.h"
 #include "api/header.h"
 #include "base/bytes.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/log.h"
 #include "kafka/wire/reader.h"
 #include "kafka/wire/writer.h"

@@ -3,7 +3,7 @@
 #include "node/server/handlers/handlers.h"
 
 #include "api/offset_for_leader_epoch.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "node/replica/replica.h"
 #include "node/replica/role.h"
 #include "node/server/network/error_map.h"

@@ -2,7 +2,7 @@
 #include "node/server/lifecycle/broker.h"
 
 #include "base/assert.h"
-#include "base/io/process.h"
+#include "base/io/process/process.h"
 #include "base/log.h"
 #include "node/replica/remote/reader.h"
 #include "node/server/control/broker_life.h"

@@ -3,10 +3,10 @@
 
 #include <stdatomic.h>
 
-#include "base/io/machine.h"
+#include "base/io/net/resolve.h"
+#include "base/io/process/machine.h"
+#include "base/io/process/supervisor.h"
 #include "base/io/relay.h"
-#include "base/io/resolve.h"
-#include "base/io/supervisor.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/security.h"

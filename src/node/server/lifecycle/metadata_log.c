@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "kafka/config/config.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
-#include "base/io/full_disk.h"
+#include "base/io/fs/full_disk.h"
 #include "base/io/relay.h"
 #include "base/io/worker.h"
 #include "client/security.h"
@@ -21,6 +21,7 @@
 #include "node/server/coordination/coordinators.h"
 #include "node/server/lifecycle/lifecycle.h"
 #include "node/server/lifecycle/stop_guard.h"
+#include "node/server/links/copy/copier.h"
 #include "node/server/links/links.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/access.h"
@@ -29,6 +30,7 @@
 #include "node/server/network/hosts.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
+#include "node/server/observe/audit/audit_log.h"
 #include "node/server/observe/events/event_log.h"
 #include "node/server/observe/events/recent_changes.h"
 #include "node/server/observe/history/recorder.h"
@@ -49,8 +51,6 @@
 #include "node/server/partitions/reporter.h"
 #include "node/server/partitions/scrubber.h"
 #include "node/server/share_fetch/shares.h"
-#include "node/server/links/copy/copier.h"
-#include "node/server/observe/audit/audit_log.h"
 #include "node/server/tiering/tiering.h"
 #include "node/server/validation/validator.h"
 #include "node/storage/directory/logdir.h"

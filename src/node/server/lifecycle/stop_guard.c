@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
-#include "base/io/process.h"
+#include "base/io/process/process.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"

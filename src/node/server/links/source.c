@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 #include "base/hashmap.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
 #include "base/vec.h"

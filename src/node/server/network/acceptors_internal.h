@@ -5,9 +5,9 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-#include "base/io/listen.h"
 #include "base/io/loop.h"
-#include "base/io/socket.h"
+#include "base/io/net/listen.h"
+#include "base/io/net/socket.h"
 #include "base/io/thread.h"
 #include "node/server/network/acceptor.h"
 #include "node/server/network/acceptors.h"

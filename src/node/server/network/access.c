@@ -10,7 +10,7 @@
 
 #include "base/hashmap.h"
 #include "base/io/clock.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"

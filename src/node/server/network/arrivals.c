@@ -14,7 +14,7 @@
 #include "api/init_producer_id.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/strbuf.h"

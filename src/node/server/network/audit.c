@@ -6,12 +6,12 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-#include "base/json/json.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/thread.h"
 #include "base/io/worker.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "kafka/config/config.h"

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "base/io/loop.h"
-#include "base/io/stream.h"
+#include "base/io/net/stream.h"
 #include "base/uuid.h"
 #include "node/server/network/outbox.h"
 #include "node/server/network/request.h"

@@ -7,7 +7,7 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"

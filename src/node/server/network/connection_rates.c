@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/vec.h"
 #include "base/container_of.h"
-#include "base/io/connect.h"
 #include "base/io/loop.h"
+#include "base/io/net/connect.h"
 #include "base/io/thread.h"
 #include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
 #include "node/quota/connections.h"

@@ -11,7 +11,7 @@
 
 #include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"

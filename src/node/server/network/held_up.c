@@ -1,7 +1,7 @@
 /* See held_up.h. */
 #include "node/server/network/held_up.h"
 
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/log.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/hashmap.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
 

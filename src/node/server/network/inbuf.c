@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/err.h"
-#include "base/io/stream.h"
+#include "base/io/net/stream.h"
 #include "node/server/network/net.h"
 
 enum { SIZE = 4 << 20, READ_AT_ONCE = 256 << 10, SMALL_PART = 64 << 10 };

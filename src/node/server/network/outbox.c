@@ -6,8 +6,8 @@
 
 #include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/file.h"
-#include "base/io/memory_file.h"
+#include "base/io/fs/file.h"
+#include "base/io/fs/memory_file.h"
 #include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/io/tls_kernel.h"
+#include "base/io/tls/tls_kernel.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/strbuf.h"

@@ -3,8 +3,8 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/io/file.h"
-#include "base/io/socket.h"
+#include "base/io/fs/file.h"
+#include "base/io/net/socket.h"
 #include "base/io/thread.h"
 #include "kafka/record/control.h"
 #include "kafka/wire/kerr.h"

@@ -20,7 +20,7 @@
 #include "base/err.h"
 #include "base/id_list.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/strbuf.h"

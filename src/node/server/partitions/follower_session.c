@@ -8,7 +8,7 @@
 #include "api/fetch.h"
 #include "base/cache_line.h"
 #include "base/container_of.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/mem.h"
 #include "base/random.h"
 #include "kafka/wire/kerr.h"

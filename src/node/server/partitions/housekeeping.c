@@ -9,7 +9,7 @@
 
 #include "base/container_of.h"
 #include "base/io/clock.h"
-#include "base/io/process.h"
+#include "base/io/process/process.h"
 #include "base/io/worker.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"
@@ -22,10 +22,10 @@
 #include "node/server/partitions/key_indexer.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/write_outcomes.h"
-#include "node/storage/journal/journal.h"
-#include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/reserve.h"
+#include "node/storage/journal/journal.h"
+#include "node/storage/log.h"
 #include "node/storage/log_lock.h"
 #include "node/storage/repair/damage.h"
 

@@ -1,7 +1,7 @@
 #include "node/server/partitions/waiting_clients.h"
 
 #include "base/container_of.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "node/replica/replicas.h"
 #include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"

@@ -10,7 +10,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "kafka/record/compress.h"
 #include "kafka/record/record.h"
 #include "node/replica/remote/reader.h"

@@ -1,7 +1,7 @@
 #include "node/server/share_fetch/share_history.h"
 
 #include "base/arena.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/log.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"

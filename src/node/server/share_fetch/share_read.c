@@ -5,7 +5,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
 #include "node/storage/log.h"

@@ -22,7 +22,7 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/memory_file.h"
+#include "base/io/fs/memory_file.h"
 #include "base/io/objects/store.h"
 #include "base/log.h"
 #include "base/search.h"

@@ -9,7 +9,7 @@
  * share the store. */
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/memory_file.h"
+#include "base/io/fs/memory_file.h"
 #include "node/replica/remote/cache.h"
 #include "node/replica/replica.h"
 #include "node/server/node.h"

@@ -5,9 +5,9 @@
 #include <limits.h>
 #include <stdio.h>
 
-#include "base/io/file.h"
-#include "node/server/node.h"
+#include "base/io/fs/file.h"
 #include "node/server/control/node_dirs.h"
+#include "node/server/node.h"
 #include "node/server/tiering/internal.h"
 #include "node/storage/directory/logdir.h"
 

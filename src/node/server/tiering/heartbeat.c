@@ -16,12 +16,12 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
-#include "base/io/machine.h"
+#include "base/io/net/connect.h"
 #include "base/io/objects/store.h"
+#include "base/io/process/machine.h"
 #include "base/log.h"
-#include "node/server/node.h"
 #include "node/server/control/node_dirs.h"
+#include "node/server/node.h"
 #include "node/server/tiering/internal.h"
 #include "node/storage/directory/logdir.h"
 

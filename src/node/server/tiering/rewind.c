@@ -13,7 +13,7 @@
  * from the log and the metadata alone, so another leader can take over at any point. */
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/memory_file.h"
+#include "base/io/fs/memory_file.h"
 #include "base/log.h"
 #include "node/replica/mirror.h"
 #include "node/replica/remote/cache.h"

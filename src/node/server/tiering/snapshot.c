@@ -6,16 +6,16 @@
  * snapshot may be damaged, too. So this goes back to one that is usable, and replays the batches since. */
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/memory_file.h"
+#include "base/io/fs/memory_file.h"
 #include "base/log.h"
 #include "kafka/record/batch.h"
 #include "node/replica/remote/cache.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/tiering/internal.h"
-#include "node/storage/repair/damage.h"
 #include "node/storage/epochs.h"
 #include "node/storage/producers/producers.h"
+#include "node/storage/repair/damage.h"
 
 struct replay {
     struct tiering *tiering;

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "base/io/machine.h"
+#include "base/io/process/machine.h"
 #include "base/io/worker.h"
 #include "base/mem.h"
 #include "data/contracts/contracts.h"

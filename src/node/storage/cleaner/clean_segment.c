@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/err.h"
-#include "base/io/full_disk.h"
+#include "base/io/fs/full_disk.h"
 #include "base/log.h"
 #include "node/storage/cleaner/clean_internal.h"
 #include "node/storage/directory/logdir.h"

@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/strbuf.h"
 
 #define RECOVERY_POINTS "recovery-point-offset-checkpoint"

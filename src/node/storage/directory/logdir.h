@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/uuid.h"
 #include "node/storage/log.h"
 

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/io/full_disk.h"
+#include "base/io/fs/full_disk.h"
+#include "base/io/fs/space.h"
 #include "base/io/pages.h"
-#include "base/io/space.h"
 #include "base/log.h"
 #include "node/storage/directory/logdir_internal.h"
 #include "node/storage/repair/damage_internal.h"

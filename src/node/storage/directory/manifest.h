@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/strbuf.h"
 #include "base/uuid.h"
 

@@ -4,7 +4,7 @@
  *     checkpoints live on it. Appends are counted, so that no producer can outrun the periodic look.
  *   - The *reserve* is allocated, so that other programs cannot take it: the file .ottla-reserve, and on a
  *     file system with few free inodes the empty files .ottla-reserve-N. It is released in small slices to
- *     writes that have failed (base/io/full_disk.h), and takes back whatever becomes free. Kafka ignores and
+ *     writes that have failed (base/io/fs/full_disk.h), and takes back whatever becomes free. Kafka ignores and
  *     keeps these files.
  *
  *   free bytes or inodes   | reserve          | accepted
@@ -24,8 +24,8 @@
 #include "base/assert.h"
 #include "base/cache_line.h"
 #include "base/err.h"
-#include "base/io/ephemeral_dir.h"
-#include "base/io/space.h"
+#include "base/io/fs/ephemeral_dir.h"
+#include "base/io/fs/space.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/remote/record.h"

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/io/full_disk.h"
+#include "base/io/fs/full_disk.h"
 
 struct file;
 struct log;

@@ -8,7 +8,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/io/ephemeral_dir.h"
+#include "base/io/fs/ephemeral_dir.h"
 #include "base/log.h"
 #include "node/storage/directory/checkpoint.h"
 #include "node/storage/directory/logdir_internal.h"

@@ -1,7 +1,7 @@
 /* Write marks: how far a process had written each log when it ended. Private to storage/.
  *
  * A clean stop leaves Kafka's marker. A killed process leaves its write marks, in shared memory that lives as
- * long as the machine runs (base/io/shmem.h). Each append notes there, by plain stores, how large the files
+ * long as the machine runs (base/io/process/shmem.h). Each append notes there, by plain stores, how large the files
  * of its log are. The next start relies on every completed write if all of this holds:
  *   - the memory is there: the machine has not been restarted;
  *   - the file system is mounted as it was (fs_mount_id): a disk that dropped out has lost what was not
@@ -28,7 +28,7 @@
 #include <stdint.h>
 
 #include "base/hashmap.h"
-#include "base/io/shmem.h"
+#include "base/io/process/shmem.h"
 #include "base/uuid.h"
 #include "base/vec.h"
 

@@ -23,7 +23,7 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/full_disk.h"
+#include "base/io/fs/full_disk.h"
 #include "base/io/pages.h"
 #include "base/mem.h"
 #include "node/storage/log_internal.h"

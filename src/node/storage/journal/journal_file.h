@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <sys/uio.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/uuid.h"
 
 enum { JOURNAL_BLOCK = 4096 }; /* bytes: a file's header fills one, and each group begins at one */

@@ -18,12 +18,12 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/io/full_disk.h"
+#include "base/io/fs/full_disk.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
-#include "node/storage/keys/key_internal.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/keys/key_internal.h"
 
 enum {
     MARK_MS = 60000, /* KEYS_FILE may be so much behind */

@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "base/hashmap.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/vec.h"
 #include "kafka/record/validate.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/io/space.h"
+#include "base/io/fs/space.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"

@@ -19,7 +19,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "node/storage/checksums/offset_sums.h"
 #include "node/storage/epochs.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/io/foreign_file.h"
+#include "base/io/fs/foreign_file.h"
 
 enum { OUTPUT_BYTES = 64 << 10, APPROACH_BYTES = 2 << 20, BUFFER_MAX = 1 << 30, LARGE_BYTES = 16 << 20 };
 

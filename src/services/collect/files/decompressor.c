@@ -15,7 +15,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/io/foreign_file.h"
+#include "base/io/fs/foreign_file.h"
 #include "base/mem.h"
 
 enum { INPUT_BYTES = 64 << 10, XZ_MEMORY_MAX = 256 << 20, BZIP2_STREAM_END = 4, XZ_STREAM_END = 1 };

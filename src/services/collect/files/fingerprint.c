@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/crc32c.h"
-#include "base/io/foreign_file.h"
+#include "base/io/fs/foreign_file.h"
 #include "services/collect/files/encoding.h"
 
 enum {

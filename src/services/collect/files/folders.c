@@ -11,7 +11,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/folder_watch.h"
+#include "base/io/fs/folder_watch.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/collect/files/layout.h"

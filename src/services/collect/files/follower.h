@@ -21,7 +21,7 @@
 #define OTTLA_SERVICES_COLLECT_FILES_FOLLOWER_H
 
 #include "base/hashmap.h"
-#include "base/io/foreign_file.h"
+#include "base/io/fs/foreign_file.h"
 #include "base/vec.h"
 #include "services/collect/files/fingerprint.h"
 #include "services/collect/files/splitter.h"

@@ -16,7 +16,7 @@
 #include <errno.h>
 
 #include "base/err.h"
-#include "base/io/real_path.h"
+#include "base/io/fs/real_path.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/collect/files/search.h"

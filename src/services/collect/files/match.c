@@ -19,7 +19,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "base/io/real_path.h"
+#include "base/io/fs/real_path.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/collect/files/order.h"

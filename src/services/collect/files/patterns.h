@@ -3,7 +3,7 @@
 #ifndef OTTLA_SERVICES_COLLECT_FILES_PATTERNS_H
 #define OTTLA_SERVICES_COLLECT_FILES_PATTERNS_H
 
-#include "base/io/foreign_file.h"
+#include "base/io/fs/foreign_file.h"
 
 struct pattern_visitor {
     /* A folder in which a new name may give a new match; it is told before it is listed. The result is passed

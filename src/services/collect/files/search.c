@@ -8,7 +8,7 @@
 #include "services/collect/files/search.h"
 
 #include "base/err.h"
-#include "base/io/real_path.h"
+#include "base/io/fs/real_path.h"
 #include "base/mem.h"
 #include "services/collect/files/layout.h"
 #include "services/collect/files/template.h"

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "base/err.h"
-#include "base/io/foreign_file.h"
+#include "base/io/fs/foreign_file.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "base/vec.h"

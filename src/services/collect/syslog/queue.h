@@ -8,7 +8,7 @@
 
 #include <stdatomic.h>
 
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/io/thread.h"
 #include "base/strbuf.h"
 #include "services/collect/syslog/framer.h"

@@ -2,7 +2,7 @@
  * keys that choose a sink here cannot have a provider's variable, and are read as they are stored. */
 #include "services/connect/api/catalog_search.h"
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "kafka/config/text.h"
 #include "services/connect/api/rights.h"
 #include "services/connect/connectors/iceberg/catalog/built_in.h"

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/io/real_path.h"
-#include "base/io/resolve.h"
+#include "base/io/fs/real_path.h"
+#include "base/io/net/resolve.h"
 
 enum { RESOLVE_MS = 3000 };
 

@@ -2,7 +2,7 @@
 #include "services/connect/runtime/channel.h"
 
 #include "base/err.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 
 enum {
     HEAD = sizeof(uint32_t) + sizeof(struct connect_message),

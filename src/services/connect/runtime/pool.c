@@ -5,16 +5,16 @@
  *
  * 1. A pulse renews the tasks' right to take themselves for this worker's. The supervisor moves that time on
  *    after it has given its orders to stop. So a step reads the time first, and sends it after the orders.
- * 2. The processes die with this thread (base/io/child.h), so none outlives the web process.
+ * 2. The processes die with this thread (base/io/process/child.h), so none outlives the web process.
  * 3. They are measured the more often, the less memory is left, so that they cannot get far beyond it.
  * 4. Nothing is done for all processes in the same instant, because the registry's requests would wait behind
  *    it. Starts are paced, and each process has its own beat of pulses. */
 #include "services/connect/runtime/pool.h"
 
 #include "base/container_of.h"
-#include "base/io/child.h"
 #include "base/io/clock.h"
-#include "base/io/descriptors.h"
+#include "base/io/process/child.h"
+#include "base/io/process/descriptors.h"
 #include "base/mem.h"
 #include "base/prefix.h"
 #include "kafka/config/alerts.h"

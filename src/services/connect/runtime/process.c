@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
-#include "base/io/child.h"
 #include "base/io/clock.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
+#include "base/io/process/child.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/connect/store/statuses.h"

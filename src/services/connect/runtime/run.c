@@ -5,7 +5,7 @@
 
 #include "base/container_of.h"
 #include "base/io/clock.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/connect/store/warnings.h"

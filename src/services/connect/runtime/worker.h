@@ -3,7 +3,7 @@
 #ifndef OTTLA_SERVICES_CONNECT_RUNTIME_WORKER_H
 #define OTTLA_SERVICES_CONNECT_RUNTIME_WORKER_H
 
-#include "base/io/machine.h"
+#include "base/io/process/machine.h"
 #include "services/connect/config/policy.h"
 #include "services/connect/runtime/service.h"
 #include "services/connect/runtime/settings.h"

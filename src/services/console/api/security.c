@@ -4,7 +4,7 @@
 #include "api/alter_client_quotas.h"
 #include "api/describe_client_quotas.h"
 #include "api/describe_user_scram_credentials.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "client/admin/access/acls.h"
 #include "client/admin/access/users.h"
 #include "kafka/wire/kerr.h"

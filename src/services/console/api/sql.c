@@ -14,7 +14,7 @@
 
 #include "base/bytes.h"
 #include "base/io/clock.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/secret.h"

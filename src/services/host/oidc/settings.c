@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/io/connect.h"
-#include "base/io/http_client.h"
+#include "base/io/net/connect.h"
+#include "base/io/net/http_client.h"
 #include "kafka/config/own.h"
 
 static int reject_key(const char *name, const char *advice, struct strbuf *error) {

@@ -7,8 +7,8 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/http_client.h"
-#include "base/io/socket.h"
+#include "base/io/net/http_client.h"
+#include "base/io/net/socket.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/http/login.h"

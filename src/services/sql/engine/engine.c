@@ -9,7 +9,7 @@
 
 #include "base/assert.h"
 #include "base/io/clock.h"
-#include "base/io/process.h"
+#include "base/io/process/process.h"
 #include "base/mem.h"
 #include "services/sql/engine/internal.h"
 

@@ -12,7 +12,7 @@ struct private_dir;
 struct sql_engine;
 struct sql_query;
 
-#define SQL_SPILL_NAME "ottla-sql" /* for base/io/private_dir.h */
+#define SQL_SPILL_NAME "ottla-sql" /* for base/io/fs/private_dir.h */
 
 struct sql_engine_limits {
     int64_t memory_bytes, spill_bytes;

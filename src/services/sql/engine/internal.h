@@ -6,7 +6,7 @@
 #ifndef OTTLA_SERVICES_SQL_ENGINE_INTERNAL_H
 #define OTTLA_SERVICES_SQL_ENGINE_INTERNAL_H
 
-#include "base/io/private_dir.h"
+#include "base/io/fs/private_dir.h"
 #include "base/io/thread.h"
 #include "services/sql/engine/engine.h"
 #include "services/sql/engine/failure.h"

@@ -1,9 +1,9 @@
 /* The kernel's wall around a process that loads SQL's libraries for strangers' statements or records. It
- * holds even if those take the process over (base/io/confine.h). */
+ * holds even if those take the process over (base/io/process/confine.h). */
 #ifndef OTTLA_SERVICES_SQL_LIBRARIES_CONFINEMENT_H
 #define OTTLA_SERVICES_SQL_LIBRARIES_CONFINEMENT_H
 
-#include "base/io/confine.h"
+#include "base/io/process/confine.h"
 #include "services/sql/values/error.h"
 
 /* As confine_process; the libraries stay readable. 58000: the process must not go on. */

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/io/process.h"
+#include "base/io/process/process.h"
 
 static const char *const file_names[] = {
     [SQL_LIBRARY_ENGINE] = "libduckdb.so",

@@ -4,8 +4,8 @@
  * After an error in the extended protocol, all messages up to the next Sync are skipped. */
 #include "services/sql/wire/backend.h"
 
-#include "base/io/child.h"
 #include "base/io/clock.h"
+#include "base/io/process/child.h"
 #include "client/security.h"
 #include "kafka/config/rest.h"
 #include "services/sql/wire/process.h"

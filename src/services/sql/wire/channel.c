@@ -3,7 +3,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 
 enum {
     PIECE = 64 << 10,     /* read at once. Memory grows with what arrives, not with what a header claims */

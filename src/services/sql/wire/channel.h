@@ -2,7 +2,7 @@
 #ifndef OTTLA_SERVICES_SQL_WIRE_CHANNEL_H
 #define OTTLA_SERVICES_SQL_WIRE_CHANNEL_H
 
-#include "base/io/stream.h"
+#include "base/io/net/stream.h"
 #include "base/kstr.h"
 #include "base/strbuf.h"
 

@@ -16,9 +16,9 @@
 #include "services/sql/wire/connection.h"
 
 #include "base/container_of.h"
-#include "base/io/child.h"
 #include "base/io/clock.h"
-#include "base/io/private_dir.h"
+#include "base/io/fs/private_dir.h"
+#include "base/io/process/child.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"

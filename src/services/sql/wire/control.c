@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/io/child.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
-#include "base/io/socket.h"
+#include "base/io/net/connect.h"
+#include "base/io/net/socket.h"
+#include "base/io/process/child.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
 #include "kafka/config/sql.h"

@@ -2,8 +2,8 @@
 
 #include "base/assert.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
-#include "base/io/socket.h"
+#include "base/io/net/connect.h"
+#include "base/io/net/socket.h"
 #include "base/log.h"
 #include "client/client.h"
 #include "client/security.h"

@@ -4,11 +4,11 @@
 #include <openssl/crypto.h>
 #include <stdlib.h>
 
-#include "base/io/child.h"
-#include "base/io/file.h"
-#include "base/io/http_client.h"
-#include "base/io/machine.h"
-#include "base/io/process.h"
+#include "base/io/fs/file.h"
+#include "base/io/net/http_client.h"
+#include "base/io/process/child.h"
+#include "base/io/process/machine.h"
+#include "base/io/process/process.h"
 #include "base/mem.h"
 #include "base/vec.h"
 #include "client/bearer.h"

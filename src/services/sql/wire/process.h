@@ -3,8 +3,8 @@
 #ifndef OTTLA_SERVICES_SQL_WIRE_PROCESS_H
 #define OTTLA_SERVICES_SQL_WIRE_PROCESS_H
 
-#include "base/io/confine.h"
-#include "base/io/private_dir.h"
+#include "base/io/fs/private_dir.h"
+#include "base/io/process/confine.h"
 #include "services/sql/wire/settings.h"
 #include "services/sql/wire/setup.h"
 

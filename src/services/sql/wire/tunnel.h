@@ -7,7 +7,7 @@
 #define OTTLA_SERVICES_SQL_WIRE_TUNNEL_H
 
 #include "base/io/loop.h"
-#include "base/io/stream.h"
+#include "base/io/net/stream.h"
 #include "services/sql/wire/message.h"
 
 struct sql_tunnel_side {

@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <cmocka.h>
 
-#include "base/io/cgroup.h"
-#include "base/io/machine.h"
+#include "base/io/process/cgroup.h"
+#include "base/io/process/machine.h"
 
 enum { FILES = 8, MB = 1 << 20 };
 

@@ -11,7 +11,7 @@
 
 #include "base/assert.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/loop.h"
 #include "base/io/loop_turns.h"
 #include "base/io/relay.h"

@@ -12,10 +12,10 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "base/io/connect.h"
-#include "base/io/machine.h"
-#include "base/io/resolve.h"
-#include "base/io/socket.h"
+#include "base/io/net/connect.h"
+#include "base/io/net/resolve.h"
+#include "base/io/net/socket.h"
+#include "base/io/process/machine.h"
 
 static sem_t asked, go_on, freed;
 static const char *own_address, *own_name, *name_address; /* of this machine */

@@ -23,9 +23,9 @@
 #include <openssl/x509v3.h>
 
 #include "base/err.h"
-#include "base/io/file.h"
-#include "base/io/stream.h"
-#include "base/io/tls.c"
+#include "base/io/fs/file.h"
+#include "base/io/net/stream.h"
+#include "base/io/tls/tls.c"
 
 enum { MUCH = 3 << 20 };
 

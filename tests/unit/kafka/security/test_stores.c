@@ -18,7 +18,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
 #include "kafka/security/tls_context.h"

@@ -9,7 +9,7 @@
 
 #include "../storage/appending.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/worker.h"
 #include "kafka/record/compress.h"
 #include "node/server/partitions/flushers.h"

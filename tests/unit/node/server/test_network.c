@@ -10,9 +10,9 @@
 #include <cmocka.h>
 
 #include "base/container_of.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
+#include "base/io/net/socket.h"
 #include "base/io/relay.h"
-#include "base/io/socket.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "kafka/config/config.h"

@@ -7,11 +7,11 @@
 #include <cmocka.h>
 
 #include "base/io/clock.h"
-#include "base/io/connect.h"
 #include "base/io/loop.h"
+#include "base/io/net/connect.h"
+#include "base/io/net/socket.h"
 #include "base/io/sim/sim_host.h"
 #include "base/io/sim/sim_net.h"
-#include "base/io/socket.h"
 #include "kafka/wire/kerr.h"
 #include "node/server/control/quorum.h"
 

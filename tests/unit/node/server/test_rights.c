@@ -9,7 +9,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "node/server/network/request.h"
 
 static const char *sources;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/batch.h"
 #include "node/storage/directory/logdir.h"

@@ -13,7 +13,7 @@
 
 #include "base/crc32c.h"
 #include "base/err.h"
-#include "base/io/memory_file.h"
+#include "base/io/fs/memory_file.h"
 #include "base/io/sim/sim_disk.h"
 #include "deleting.h"
 #include "kafka/record/control.h"

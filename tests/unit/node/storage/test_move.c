@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/sim/sim_disk.h"
 #include "base/log.h"
 #include "deleting.h"

@@ -11,7 +11,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "base/io/shmem.h"
+#include "base/io/process/shmem.h"
 #include "deleting.h"
 #include "kafka/record/batch.h"
 #include "node/storage/directory/logdir.h"

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "base/io/clock.h"
-#include "base/io/private_dir.h"
+#include "base/io/fs/private_dir.h"
 #include "base/io/thread.h"
 #include "services/sql/engine/engine.h"
 

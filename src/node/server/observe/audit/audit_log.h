@@ -38,7 +38,7 @@ bool audit_log_watches(const struct audit_log *log, struct kstr topic);
  * thread. */
 bool audit_log_is_first(struct audit_log *log, uint64_t hash);
 /* A worker. Appends all lines to *lines, the oldest first, also those that are not written yet. *has_rolled:
- * older ones may have been deleted. 0, or an error of base/io/file.h. */
+ * older ones may have been deleted. 0, or an error of base/io/fs/file.h. */
 int audit_log_read(struct audit_log *log, enum audit_file file, struct strbuf *lines, bool *has_rolled);
 
 #endif

@@ -15,7 +15,7 @@
 #include "base/http/library.h"
 #include "base/http/listeners.h"
 #include "base/http/lobby.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
-#include "base/io/process.h"
+#include "base/io/process/process.h"
 #include "node/cluster/image/image.h"
 #include "node/server/control/control.h"
 #include "node/server/network/access.h"

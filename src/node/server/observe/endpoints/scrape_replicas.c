@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/io/space.h"
+#include "base/io/fs/space.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
 #include "node/replica/replica.h"
@@ -12,9 +12,9 @@
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/scrape.h"
 #include "node/server/partitions/cleaners.h"
-#include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/logdir_watch.h"
+#include "node/storage/log.h"
 
 enum { REPLICAS_A_PIECE = 64 };
 

@@ -1,6 +1,6 @@
 /* The figures of the node's web process, if it has one. */
-#include "base/io/child.h"
 #include "base/io/clock.h"
+#include "base/io/process/child.h"
 #include "base/metrics/web.h"
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/scrape.h"

@@ -8,9 +8,9 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
-#include "base/io/full_disk.h"
-#include "base/io/space.h"
+#include "base/io/fs/file.h"
+#include "base/io/fs/full_disk.h"
+#include "base/io/fs/space.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/strbuf.h"

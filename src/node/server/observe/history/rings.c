@@ -21,7 +21,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/crc32c.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
 #include "base/random.h"

@@ -25,12 +25,12 @@ extern const struct ring ring_table[RINGS];
 
 /* Opens the file, or makes it. One that is damaged, or that another owner or another step has written, starts
  * over; *fresh tells whether the history is empty for one of these reasons. owner: a text that only this node
- * has. entropy: for a new file's secret. 0, or an error of base/io/file.h. */
+ * has. entropy: for a new file's secret. 0, or an error of base/io/fs/file.h. */
 int rings_open(struct fs *fs, const char *path, const char *owner, int64_t step_ms, uint64_t entropy,
                struct rings **r, bool *fresh);
 void rings_close(struct rings *r); /* NULL: nothing */
 
-/* Adds what was measured in a step to every ring. One thread. 0, or an error of base/io/file.h. */
+/* Adds what was measured in a step to every ring. One thread. 0, or an error of base/io/fs/file.h. */
 int rings_add(struct rings *r, int64_t step, const struct row *sample);
 /* Calls `each` for those rows from `first` to `last` that are there, in order; it may change them. A row that
  * is torn, overwritten or unreadable is not there. At most as many rows as the ring has. */

@@ -9,8 +9,8 @@
 
 #include "base/hashmap.h"
 #include "base/io/clock.h"
-#include "base/io/process.h"
-#include "base/io/space.h"
+#include "base/io/fs/space.h"
+#include "base/io/process/process.h"
 #include "base/io/worker.h"
 #include "base/mem.h"
 #include "node/cluster/log/node.h"

@@ -1,6 +1,6 @@
 #include "services/connect/connectors/file/path.h"
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 
 int file_path_check(const char *path, const struct connect_guards *guards, struct connect_error *error) {
     struct fs_stat status;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
-#include "base/io/line_file.h"
+#include "base/io/fs/line_file.h"
 #include "base/mem.h"
 #include "services/connect/connectors/file/path.h"
 #include "services/connect/data/json.h"

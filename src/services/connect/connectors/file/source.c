@@ -12,7 +12,7 @@
 
 #include "base/container_of.h"
 #include "base/io/clock.h"
-#include "base/io/line_file.h"
+#include "base/io/fs/line_file.h"
 #include "base/json/value.h"
 #include "base/mem.h"
 #include "services/collect/files/files.h"

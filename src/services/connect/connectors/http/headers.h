@@ -3,7 +3,7 @@
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_HTTP_HEADERS_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_HTTP_HEADERS_H
 
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 #include "base/kstr.h"
 #include "services/connect/data/error.h"
 

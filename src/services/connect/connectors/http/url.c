@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 #include "services/connect/connectors/output/confluent.h"
 #include "services/connect/connectors/output/format.h"
 #include "services/connect/data/json.h"

@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
+#include "base/io/fs/private_dir.h"
 #include "base/io/objects/store.h"
-#include "base/io/private_dir.h"
 #include "services/connect/connectors/objects/parquet_infer.h"
 
 enum { QUERY_MAX = 16 << 20, PATH_TEXT = PRIVATE_DIR_PATH + 16 };

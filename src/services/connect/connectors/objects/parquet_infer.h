@@ -8,7 +8,7 @@
 
 #include <stdatomic.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "services/connect/connectors/objects/range.h"
 
 /* In the place of parquet_write_row, for an object whose columns will be inferred. It spares plain JSON the

@@ -1,7 +1,7 @@
 #include "services/connect/connectors/objects/target.h"
 
 #include "base/container_of.h"
-#include "base/io/file_modes.h"
+#include "base/io/fs/file_modes.h"
 #include "base/io/objects/credentials.h"
 #include "services/connect/connectors/objects/machine_keys.h"
 

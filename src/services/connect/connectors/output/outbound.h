@@ -3,7 +3,7 @@
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_OUTPUT_OUTBOUND_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_OUTPUT_OUTBOUND_H
 
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 #include "services/connect/interfaces/task.h"
 
 /* clang-format off */

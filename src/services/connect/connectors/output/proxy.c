@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 #include "base/mem.h"
 
 #define S3_KEY "s3.proxy.url"

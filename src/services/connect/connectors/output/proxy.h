@@ -3,7 +3,7 @@
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_OUTPUT_PROXY_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_OUTPUT_PROXY_H
 
-#include "base/io/http_client.h"
+#include "base/io/net/http_client.h"
 #include "services/connect/config/guards.h"
 #include "services/connect/config/key.h"
 

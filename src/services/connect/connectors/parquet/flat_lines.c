@@ -1,7 +1,7 @@
 #include "services/connect/connectors/parquet/flat_lines.h"
 
 #include "base/container_of.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/json/value.h"
 #include "base/mem.h"
 #include "services/sql/engine/engine.h"

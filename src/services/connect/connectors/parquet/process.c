@@ -7,11 +7,11 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "base/io/child.h"
-#include "base/io/connect.h"
-#include "base/io/private_dir.h"
-#include "base/io/process.h"
-#include "base/io/socket.h"
+#include "base/io/fs/private_dir.h"
+#include "base/io/net/connect.h"
+#include "base/io/net/socket.h"
+#include "base/io/process/child.h"
+#include "base/io/process/process.h"
 #include "base/mem.h"
 #include "services/connect/connectors/parquet/flat_lines.h"
 #include "services/sql/engine/engine.h"

@@ -16,7 +16,7 @@ struct parquet_process;
 /* Is DuckDB installed? It is not loaded. 0 or OE_INVALID. Any thread. */
 int parquet_process_check(struct connect_error *error);
 
-/* folder: an existing private folder (base/io/private_dir.h). The process can reach only the files beneath
+/* folder: an existing private folder (base/io/fs/private_dir.h). The process can reach only the files beneath
  * it, and spills there. It has one thread, so a scan keeps the order of its files and rows. input_bytes: the
  * most JSON that one statement will read; the memory limit grows with it. */
 int parquet_process_start(struct connect_task *task, const char *folder, int64_t input_bytes,

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
-#include "base/io/connect.h"
+#include "base/io/net/connect.h"
 
 enum {
     WAIT_SLICE_MS = 250, /* between two looks at is_stopping */

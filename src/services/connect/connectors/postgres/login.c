@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
-#include "base/io/connect.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
+#include "base/io/net/connect.h"
 #include "base/log.h"
 #include "services/connect/connectors/postgres/connection.h"
 

@@ -19,10 +19,10 @@
 
 #include "base/assert.h"
 #include "base/base64.h"
-#include "base/io/child.h"
 #include "base/io/clock.h"
-#include "base/io/machine.h"
-#include "base/io/socket.h"
+#include "base/io/net/socket.h"
+#include "base/io/process/child.h"
+#include "base/io/process/machine.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/security.h"

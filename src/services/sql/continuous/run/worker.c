@@ -5,10 +5,10 @@
 #include <stdio.h>
 
 #include "base/hashmap.h"
-#include "base/io/child.h"
 #include "base/io/clock.h"
-#include "base/io/connect.h"
-#include "base/io/socket.h"
+#include "base/io/net/connect.h"
+#include "base/io/net/socket.h"
+#include "base/io/process/child.h"
 #include "client/consumer/processor.h"
 #include "kafka/wire/kerr.h"
 #include "services/sql/continuous/definitions.h"

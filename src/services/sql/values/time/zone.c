@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "services/sql/values/time/input.h"
 
 #define FOLDER "/usr/share/zoneinfo"

@@ -5,7 +5,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"
 #include "node/cluster/log/directories.h"

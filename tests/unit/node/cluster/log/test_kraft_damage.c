@@ -11,7 +11,7 @@
 #include "quorum_world.h"
 
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"

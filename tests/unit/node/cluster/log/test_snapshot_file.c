@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/snapshot.h"
 #include "node/cluster/log/snapshot_file.h"

@@ -16,7 +16,7 @@
 #include "base/base64.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/table/transfer.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/mem.h"
 
 /* Starting the process costs as much as writing tens of thousands of rows. So jobs that follow each other

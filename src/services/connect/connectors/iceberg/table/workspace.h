@@ -4,7 +4,7 @@
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_TABLE_WORKSPACE_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_TABLE_WORKSPACE_H
 
-#include "base/io/private_dir.h"
+#include "base/io/fs/private_dir.h"
 #include "services/connect/connectors/iceberg/rows/data_file.h"
 #include "services/connect/connectors/iceberg/table/table.h"
 

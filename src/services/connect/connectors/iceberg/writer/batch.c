@@ -1,7 +1,7 @@
 #include "services/connect/connectors/iceberg/writer/batch.h"
 
 #include "base/io/clock.h"
-#include "base/io/file.h"
+#include "base/io/fs/file.h"
 #include "base/mem.h"
 #include "base/time/calendar.h"
 #include "services/connect/connectors/iceberg/table/transfer.h"

@@ -1,0 +1,22 @@
+/* The machine's resources as far as this process may use them: within a container's limits
+ * (base/io/process/cgroup.h), and on the cores that it may run on. */
+#ifndef OTTLA_BASE_IO_PROCESS_MACHINE_H
+#define OTTLA_BASE_IO_PROCESS_MACHINE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Bytes of memory; 0: unknown. */
+int64_t machine_memory(void);
+/* At least 1. */
+int machine_cores(void);
+/* How many threads and processes there may be, this one's and those of its relatives together. */
+int machine_threads(void);
+/* Does the page cache hold so much unwritten data that writers should begin to write theirs back? This is
+ * about the whole machine. It reads a file of /proc, and is false without one, and in a simulation. */
+bool machine_has_many_dirty_pages(void);
+/* The host name. */
+enum { MACHINE_NAME = 256 };
+void machine_name(char name[MACHINE_NAME]);
+
+#endif
