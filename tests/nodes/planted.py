@@ -98,7 +98,7 @@ CLUSTER = {
     "a user that is deleted stays": (
         "src/node/cluster/image/principals.c", "    pmap_del(&r->image->scram, c->key, c->key_len);", "", "H16"),
     "all members of a classic group get the first one's partitions": (
-        "src/node/coordinator/group/session.c", "kbytes_own(q->assignments[i].assignment)", "kbytes_own(q->assignments[0].assignment)", "G1"),
+        "src/node/coordinator/group/classic/session.c", "kbytes_own(q->assignments[i].assignment)", "kbytes_own(q->assignments[0].assignment)", "G1"),
 }
 # the same for a cluster with tiered storage
 TIERING = {

@@ -4,7 +4,7 @@
 #include "api/streams_group_heartbeat.h"
 #include "kafka/wire/kerr.h"
 #include "kafka/wire/reader.h"
-#include "node/coordinator/group/streams_result.h"
+#include "node/coordinator/group/streams/streams_result.h"
 #include "records/group.h"
 
 /* ---- cores ---- */

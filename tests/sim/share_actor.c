@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "api/share_group_heartbeat.h"
-#include "kafka/wire/kerr.h"
-#include "node/coordinator/group/share_answer.h"
 #include "group_world.h"
+#include "kafka/wire/kerr.h"
+#include "node/coordinator/group/share/share_answer.h"
 
 static void on_initialized(void *owner, struct sim_call *c, const void *response) {}
 

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "api/streams_group_heartbeat.h"
-#include "kafka/wire/kerr.h"
-#include "node/coordinator/group/streams_result.h"
 #include "group_world.h"
+#include "kafka/wire/kerr.h"
+#include "node/coordinator/group/streams/streams_result.h"
 
 static struct part_set tasks_of(const struct streams_group_heartbeat_response_task_ids *ids, int32_t n) {
     struct part_set s = {{0}};

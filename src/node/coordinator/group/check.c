@@ -3,9 +3,9 @@
  * expires; a rebalance that never ends; memory that nothing frees. It looks at everything, which is too much
  * work for a coordinator with many groups: simulations and tests ask. */
 #include "base/assert.h"
-#include "node/coordinator/group/consumer.h"
-#include "node/coordinator/group/share_group.h"
-#include "node/coordinator/group/streams.h"
+#include "node/coordinator/group/consumer/consumer.h"
+#include "node/coordinator/group/share/share_group.h"
+#include "node/coordinator/group/streams/streams.h"
 #include "node/coordinator/group/uncommitted.h"
 
 static void check_classic(const struct classic *c) {

@@ -15,10 +15,10 @@
 #include "api/share_group_heartbeat.h"
 #include "api/sync_group.h"
 #include "kafka/wire/kerr.h"
-#include "node/coordinator/group/copied_commits.h"
-#include "node/coordinator/group/share_answer.h"
+#include "node/coordinator/group/offsets/copied_commits.h"
+#include "node/coordinator/group/share/share_answer.h"
 #include "node/coordinator/group/state.h"
-#include "node/coordinator/group/streams_result.h"
+#include "node/coordinator/group/streams/streams_result.h"
 
 enum { FETCH_ERROR_VERSION = 2 }; /* of OffsetFetch: before it errors are on each partition */
 

@@ -8,10 +8,10 @@
 #include "api/streams_group_describe.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
-#include "node/coordinator/group/consumer.h"
+#include "node/coordinator/group/consumer/consumer.h"
 #include "node/coordinator/group/own.h"
-#include "node/coordinator/group/share_group.h"
-#include "node/coordinator/group/streams.h"
+#include "node/coordinator/group/share/share_group.h"
+#include "node/coordinator/group/streams/streams.h"
 #include "node/coordinator/group/uncommitted.h"
 
 struct describing {

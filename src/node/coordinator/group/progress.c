@@ -6,12 +6,12 @@
 #include "kafka/wire/progress.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/links.h"
-#include "node/coordinator/group/consumer.h"
+#include "node/coordinator/group/consumer/consumer.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/progress_members.h"
-#include "node/coordinator/group/share_group.h"
+#include "node/coordinator/group/share/share_group.h"
 #include "node/coordinator/group/state.h"
-#include "node/coordinator/group/streams.h"
+#include "node/coordinator/group/streams/streams.h"
 #include "node/coordinator/group/uncommitted.h"
 
 enum { AWAITED_MAX = 8 };

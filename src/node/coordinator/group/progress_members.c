@@ -3,10 +3,10 @@
 #include <stdlib.h>
 
 #include "node/cluster/image/image.h"
-#include "node/coordinator/group/consumer.h"
-#include "node/coordinator/group/embedded.h"
-#include "node/coordinator/group/share_group.h"
-#include "node/coordinator/group/streams.h"
+#include "node/coordinator/group/classic/embedded.h"
+#include "node/coordinator/group/consumer/consumer.h"
+#include "node/coordinator/group/share/share_group.h"
+#include "node/coordinator/group/streams/streams.h"
 
 enum { ASSIGNMENT_MEMORY = 16 << 20 };
 

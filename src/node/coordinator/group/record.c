@@ -8,7 +8,7 @@
 #include "kafka/features/version.h"
 #include "kafka/wire/text.h"
 #include "node/cluster/image/image.h"
-#include "node/coordinator/group/consumer.h"
+#include "node/coordinator/group/consumer/consumer.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/own.h"
 #include "node/coordinator/group/uncommitted.h"

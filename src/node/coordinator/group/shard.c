@@ -11,15 +11,15 @@
 #include "kafka/record/shard_topics.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
-#include "node/coordinator/group/consumer.h"
+#include "node/coordinator/group/assignors/target_job.h"
+#include "node/coordinator/group/consumer/consumer.h"
 #include "node/coordinator/group/own.h"
 #include "node/coordinator/group/record.h"
-#include "node/coordinator/group/share_group.h"
+#include "node/coordinator/group/share/share_group.h"
 #include "node/coordinator/group/state.h"
-#include "node/coordinator/group/streams.h"
+#include "node/coordinator/group/streams/streams.h"
 #include "node/coordinator/group/uncommitted.h"
 #include "records/group.h"
-#include "node/coordinator/group/target_job.h"
 
 enum {
     SCRATCH_LIMIT = 512 << 20

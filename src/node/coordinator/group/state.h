@@ -4,8 +4,8 @@
 
 #include "base/arena.h"
 #include "base/random.h"
-#include "node/coordinator/group/classic.h"
-#include "node/coordinator/group/offsets.h"
+#include "node/coordinator/group/classic/classic.h"
+#include "node/coordinator/group/offsets/offsets.h"
 #include "node/coordinator/group/shard.h"
 #include "node/coordinator/group/story.h"
 

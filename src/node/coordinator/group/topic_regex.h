@@ -3,7 +3,7 @@
 #ifndef OTTLA_NODE_COORDINATOR_GROUP_TOPIC_REGEX_H
 #define OTTLA_NODE_COORDINATOR_GROUP_TOPIC_REGEX_H
 
-#include "node/coordinator/group/consumer.h"
+#include "node/coordinator/group/consumer/consumer.h"
 
 /* NULL, or why a member cannot subscribe to it: a static text. Quick enough for the coordinator's thread. */
 const char *topic_regex_check(struct kstr regex);

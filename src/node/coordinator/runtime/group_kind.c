@@ -15,9 +15,9 @@
 #include "api/sync_group.h"
 #include "base/assert.h"
 #include "kafka/wire/kerr.h"
-#include "node/coordinator/group/copied_commits.h"
+#include "node/coordinator/group/offsets/copied_commits.h"
 #include "node/coordinator/group/shard.h"
-#include "node/coordinator/group/share_answer.h"
+#include "node/coordinator/group/share/share_answer.h"
 #include "node/coordinator/runtime/coord.h"
 
 /* ---- responses whose memory the shard owns ---- */

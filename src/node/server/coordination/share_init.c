@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/group/shard.h"
-#include "node/coordinator/group/share_answer.h"
+#include "node/coordinator/group/share/share_answer.h"
 #include "node/coordinator/runtime/coord.h"
 #include "node/coordinator/share/state.h"
 #include "node/server/coordination/coord_asks.h"

@@ -8,7 +8,7 @@
 
 #include "api/delete_groups.h"
 #include "base/hashmap.h"
-#include "node/coordinator/group/share_answer.h"
+#include "node/coordinator/group/share/share_answer.h"
 #include "node/server/network/access.h"
 #include "node/server/network/audited.h"
 #include "node/server/node.h"

@@ -8,7 +8,7 @@
 #include "api/delete_share_group_offsets.h"
 #include "base/hashmap.h"
 #include "node/cluster/image/image.h"
-#include "node/coordinator/group/share_answer.h"
+#include "node/coordinator/group/share/share_answer.h"
 #include "node/server/network/access.h"
 #include "node/server/network/audited.h"
 #include "node/server/share_fetch/letter_guard.h"

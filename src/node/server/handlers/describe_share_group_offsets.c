@@ -9,7 +9,7 @@
 #include "api/describe_share_group_offsets.h"
 #include "base/hashmap.h"
 #include "node/cluster/image/image.h"
-#include "node/coordinator/group/share_answer.h"
+#include "node/coordinator/group/share/share_answer.h"
 #include "node/server/coordination/partition_ends.h"
 #include "node/server/coordination/share_retry.h"
 #include "node/server/network/access.h"

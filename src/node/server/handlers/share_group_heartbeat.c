@@ -6,7 +6,7 @@
 #include "base/java/jstring.h"
 #include "kafka/features/version.h"
 #include "node/cluster/image/image.h"
-#include "node/coordinator/group/share_answer.h"
+#include "node/coordinator/group/share/share_answer.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/coordination/group_protocols.h"
 #include "node/server/coordination/share_init.h"

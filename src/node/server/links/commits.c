@@ -1,5 +1,5 @@
 /* Brings the source's commits to their coordinators here, with one MirrorCommits for each broker. The
- * coordinator has the last word (node/coordinator/group/copied_commits.c).
+ * coordinator has the last word (node/coordinator/group/offsets/copied_commits.c).
  *
  * 1. A commit is never beyond the mirror's high watermark, so no leader that may follow lacks its records.
  *    One that is further at the source moves up with the mirror.
@@ -12,8 +12,8 @@
  *    promotion's.
  * 6. A commit that may be part of a transaction waits until the mirrors have that (holds.c). */
 #include "api/mirror_commits.h"
-#include "node/coordinator/group/copied_commits.h"
 #include "base/io/clock.h"
+#include "node/coordinator/group/offsets/copied_commits.h"
 #include "node/coordinator/runtime/coord.h"
 #include "node/server/control/auto_create.h"
 #include "node/server/coordination/coordinators.h"

@@ -6,7 +6,7 @@
 #include "api/mirror_commits.h"
 #include "base/re2.h"
 #include "base/secret.h"
-#include "node/coordinator/group/copied_commits.h"
+#include "node/coordinator/group/offsets/copied_commits.h"
 #include "node/coordinator/group/shard.h"
 #include "node/coordinator/runtime/coord.h"
 #include "node/server/coordination/coordinators.h"

@@ -6,7 +6,7 @@
 #include "api/list_groups.h"
 #include "api/list_transactions.h"
 #include "api/mirror_commits.h"
-#include "node/coordinator/group/copied_commits.h"
+#include "node/coordinator/group/offsets/copied_commits.h"
 #include "node/coordinator/group/shard.h"
 #include "node/coordinator/runtime/coord.h"
 #include "node/coordinator/txn/shard.h"

@@ -6,7 +6,7 @@
 #ifndef OTTLA_NODE_SERVER_SHARE_FETCH_LETTER_GUARD_H
 #define OTTLA_NODE_SERVER_SHARE_FETCH_LETTER_GUARD_H
 
-#include "node/coordinator/group/share_answer.h"
+#include "node/coordinator/group/share/share_answer.h"
 #include "node/server/network/request.h"
 
 /* The question about one group, and its answer. */

@@ -26,8 +26,8 @@
 #include "kafka/record/shard_topics.h"
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/record.h"
-#include "node/coordinator/group/share_answer.h"
-#include "node/coordinator/group/streams_result.h"
+#include "node/coordinator/group/share/share_answer.h"
+#include "node/coordinator/group/streams/streams_result.h"
 
 static struct kstr str(const char *s) { return kstr_of(s); }
 

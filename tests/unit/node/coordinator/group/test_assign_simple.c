@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/random.h"
-#include "node/coordinator/group/assignor.h"
+#include "node/coordinator/group/assignors/assignor.h"
 
 enum { TOPICS_MAX = 5, MEMBERS_MAX = 9, SEEDS = 400 };
 

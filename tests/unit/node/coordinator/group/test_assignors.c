@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "base/random.h"
-#include "node/coordinator/group/assignor.h"
+#include "node/coordinator/group/assignors/assignor.h"
 
 enum { TOPICS_MAX = 8, MEMBERS_MAX = 12 };
 

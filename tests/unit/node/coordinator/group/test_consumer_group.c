@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/coordinator/group/consumer.h"
-#include "node/coordinator/group/topic_regex.h"
 #include "node/cluster/image/image.h"
+#include "node/coordinator/group/consumer/consumer.h"
+#include "node/coordinator/group/topic_regex.h"
 #include "story.h"
 
 #define assert_given(ask, text) assert_string_equal((ask)->given, text)

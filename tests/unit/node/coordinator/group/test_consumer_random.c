@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/random.h"
-#include "node/coordinator/group/consumer.h"
+#include "node/coordinator/group/consumer/consumer.h"
 #include "story.h"
 
 enum { CLIENTS = 5, STEPS = 600, PARTITIONS_MAX = 8 };

@@ -14,7 +14,7 @@
 #include "api/sync_group.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "node/coordinator/group/consumer.h"
+#include "node/coordinator/group/consumer/consumer.h"
 
 enum { MANY = 200000, ID = 64 };
 

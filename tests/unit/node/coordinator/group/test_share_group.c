@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/coordinator/group/share_group.h"
+#include "node/coordinator/group/share/share_group.h"
 #include "story.h"
 
 #define assert_given(ask, text) assert_string_equal((ask)->given, text)

@@ -6,10 +6,10 @@
 
 #include "base/bytes.h"
 #include "base/random.h"
-#include "node/coordinator/group/state.h"
-#include "node/coordinator/group/streams.h"
-#include "story.h"
 #include "kafka/wire/writer.h"
+#include "node/coordinator/group/state.h"
+#include "node/coordinator/group/streams/streams.h"
+#include "story.h"
 
 #define assert_given(ask, text) assert_string_equal((ask)->given, text)
 #define assert_statuses(ask, text) assert_string_equal((ask)->state, text)

@@ -11,7 +11,7 @@
 
 #include "base/arena.h"
 #include "base/random.h"
-#include "node/coordinator/group/task_assignor.h"
+#include "node/coordinator/group/streams/task_assignor.h"
 
 enum { MEMBERS = 12, SUBTOPOLOGIES = 3, ROUNDS = 300 };
 

@@ -1,0 +1,3 @@
+sources += files(
+  'classic.c', 'embedded.c', 'join.c', 'rebalance.c', 'session.c',
+)
