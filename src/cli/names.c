@@ -7,13 +7,13 @@
 #include "api/list_groups.h"
 #include "api/list_transactions.h"
 #include "cli/cli.h"
-#include "client/text/suggest.h"
 #include "client/admin/access/acls.h"
 #include "client/admin/configs.h"
 #include "client/admin/links.h"
 #include "client/admin/quorum.h"
 #include "client/admin/send.h"
-#include "kafka/wire/event.h"
+#include "client/text/suggest.h"
+#include "kafka/diagnosis/event.h"
 
 enum { PATIENCE_MS = 3000 };
 

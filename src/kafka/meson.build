@@ -1,4 +1,5 @@
 subdir('config')
+subdir('diagnosis')
 subdir('features')
 subdir('link')
 subdir('record')

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "client/text/words.h"
+#include "kafka/diagnosis/refusal_texts.h"
+#include "kafka/diagnosis/symptom.h"
 #include "kafka/wire/acl.h"
-#include "kafka/wire/refusal_texts.h"
-#include "kafka/wire/symptom.h"
 
 enum { PATIENCE_MS = 3000, MINUTE_MS = 60000 };
 

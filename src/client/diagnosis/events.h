@@ -1,10 +1,10 @@
-/* Reads the brokers' recent events (kafka/wire/event.h). All memory is from the asker's arena. */
+/* Reads the brokers' recent events (kafka/diagnosis/event.h). All memory is from the asker's arena. */
 #ifndef OTTLA_CLIENT_DIAGNOSIS_EVENTS_H
 #define OTTLA_CLIENT_DIAGNOSIS_EVENTS_H
 
 #include "api/describe_causes.h"
 #include "client/admin/admin.h"
-#include "kafka/wire/event.h"
+#include "kafka/diagnosis/event.h"
 
 struct node_event {
     struct describe_causes_response_event is;

@@ -1,6 +1,6 @@
-/* Gathers the facts that kafka/wire/cause.h judges. Kafka's requests give members, offsets and ends.
+/* Gathers the facts that kafka/diagnosis/cause.h judges. Kafka's requests give members, offsets and ends.
  * DescribeCauses adds when the offsets moved (the coordinator) and how long records have waited (the
- * leaders); kafka/wire/progress.h reads its answers. */
+ * leaders); kafka/diagnosis/progress.h reads its answers. */
 #include "client/diagnosis/lag.h"
 
 #include <stdlib.h>
@@ -13,9 +13,9 @@
 #include "client/admin/groups/shares.h"
 #include "client/admin/send.h"
 #include "client/diagnosis/held_back.h"
+#include "kafka/diagnosis/progress.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
-#include "kafka/wire/progress.h"
 
 enum {
     FETCHED_MAX = 32,

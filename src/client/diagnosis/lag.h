@@ -1,11 +1,11 @@
-/* How far a group is behind, in records and in time, and why (kafka/wire/cause.h). All memory is from the
+/* How far a group is behind, in records and in time, and why (kafka/diagnosis/cause.h). All memory is from the
  * asker's arena. */
 #ifndef OTTLA_CLIENT_DIAGNOSIS_LAG_H
 #define OTTLA_CLIENT_DIAGNOSIS_LAG_H
 
 #include "client/admin/groups/groups.h"
-#include "kafka/wire/cause.h"
-#include "kafka/wire/event.h"
+#include "kafka/diagnosis/cause.h"
+#include "kafka/diagnosis/event.h"
 
 struct describe_causes_response;
 struct describe_causes_response_progress;

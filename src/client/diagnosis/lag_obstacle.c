@@ -7,9 +7,9 @@
 #include "base/io/net/socket.h"
 #include "client/diagnosis/events.h"
 #include "client/diagnosis/lag.h"
+#include "kafka/diagnosis/progress.h"
+#include "kafka/diagnosis/refusal_texts.h"
 #include "kafka/wire/acl.h"
-#include "kafka/wire/progress.h"
-#include "kafka/wire/refusal_texts.h"
 
 enum {
     MANY_REFUSALS = 3,     /* a rebalance causes one or two */

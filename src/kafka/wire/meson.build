@@ -1,2 +1,4 @@
-sources += files('acl.c', 'acl_host.c', 'api.c', 'audit.c', 'cause.c', 'kerr.c', 'log_summary.c', 'message.c', 'message_json.c',
-  'origin.c', 'progress.c', 'reader.c', 'symptom.c', 'text.c', 'writer.c')
+sources += files(
+  'acl.c', 'acl_host.c', 'api.c', 'audit.c', 'kerr.c', 'log_summary.c', 'message.c', 'message_json.c', 'origin.c', 'reader.c',
+  'text.c', 'writer.c',
+)

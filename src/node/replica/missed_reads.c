@@ -5,7 +5,7 @@
 #include "base/io/ahead.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "kafka/wire/cause.h"
+#include "kafka/diagnosis/cause.h"
 #include "node/replica/replica.h"
 
 enum { KEPT_MS = LOSS_PATIENCES * CAUSE_PATIENCE_MS };

@@ -1,6 +1,6 @@
 /* The last fetches that asked a replica for records which it had already deleted. They prove that a consumer
  * has not read these records, also after it has reset its offset and committed past them
- * (kafka/wire/progress.c). They are only in memory. With the log's lock held.
+ * (kafka/diagnosis/progress.c). They are only in memory. With the log's lock held.
  *
  * A coordinator remembers only a few of a group's commits, so only a few losses can be proved to be the
  * group's. The losses of one client form a series, which gives the count of the others. */

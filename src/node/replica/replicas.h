@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "base/uuid.h"
-#include "kafka/wire/event.h"
+#include "kafka/diagnosis/event.h"
 
 struct alter_partition_request;
 struct alter_partition_response;

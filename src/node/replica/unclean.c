@@ -1,8 +1,8 @@
 /* See unclean.h. */
 #include "node/replica/unclean.h"
 
+#include "kafka/diagnosis/event.h"
 #include "kafka/wire/acl.h"
-#include "kafka/wire/event.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/compare.h"
 #include "node/replica/internal.h"

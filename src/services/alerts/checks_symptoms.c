@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "client/diagnosis/events.h"
-#include "kafka/wire/refusal_texts.h"
+#include "kafka/diagnosis/refusal_texts.h"
 #include "services/alerts/advice.h"
 #include "services/alerts/symptom_words.h"
 

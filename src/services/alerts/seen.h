@@ -11,7 +11,7 @@
 #include "services/alerts/seen_symptoms.h"
 
 #include "base/metrics/web.h"
-#include "kafka/wire/cause.h"
+#include "kafka/diagnosis/cause.h"
 
 /* ---- the probe ---- */
 
@@ -216,7 +216,7 @@ struct seen_reader {
     /* If it was examined: */
     enum lag_cause verdict;
     struct group_facts facts;
-    int64_t lost, lost_ahead;     /* records, as kafka/wire/cause.h counts them */
+    int64_t lost, lost_ahead;     /* records, as kafka/diagnosis/cause.h counts them */
     struct seen_position stalled; /* where it is stuck or crashing, */
     int64_t stalled_ms;           /* and for how long */
     int32_t stalled_partitions;

@@ -1,8 +1,8 @@
-/* The symptoms that last or have an outcome (kafka/wire/symptom.h), as a survey has seen them. Plain data. */
+/* The symptoms that last or have an outcome (kafka/diagnosis/symptom.h), as a survey has seen them. Plain data. */
 #ifndef OTTLA_SERVICES_ALERTS_SEEN_SYMPTOMS_H
 #define OTTLA_SERVICES_ALERTS_SEEN_SYMPTOMS_H
 
-#include "kafka/wire/symptom.h"
+#include "kafka/diagnosis/symptom.h"
 #include "services/alerts/node_set.h"
 
 struct alert;

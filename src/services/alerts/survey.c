@@ -15,8 +15,8 @@
 #include "client/fetch/leaders.h"
 #include "client/state/topic.h"
 #include "client/text/words.h"
+#include "kafka/diagnosis/event.h"
 #include "kafka/security/own_names.h"
-#include "kafka/wire/event.h"
 #include "kafka/wire/kerr.h"
 #include "services/alerts/alert.h"
 

@@ -8,8 +8,8 @@
 #include "base/err.h"
 #include "client/diagnosis/events.h"
 #include "client/diagnosis/queue_words.h"
+#include "kafka/diagnosis/refusal_texts.h"
 #include "kafka/wire/kerr.h"
-#include "kafka/wire/refusal_texts.h"
 
 enum { GROUPS_A_BATCH = 64 };
 

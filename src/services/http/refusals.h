@@ -4,7 +4,7 @@
 #ifndef OTTLA_SERVICES_HTTP_REFUSALS_H
 #define OTTLA_SERVICES_HTTP_REFUSALS_H
 
-#include "kafka/wire/symptom.h"
+#include "kafka/diagnosis/symptom.h"
 
 struct service_figures;
 struct web_request;

@@ -1,9 +1,9 @@
 /* What the coordinator knows of a group's progress, for DescribeCauses and /metrics: when its offsets moved,
- * and whom its rebalance waits for. kafka/wire/cause.h judges it. */
+ * and whom its rebalance waits for. kafka/diagnosis/cause.h judges it. */
 #include "api/describe_causes.h"
 #include "base/number.h"
+#include "kafka/diagnosis/progress.h"
 #include "kafka/wire/kerr.h"
-#include "kafka/wire/progress.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/links.h"
 #include "node/coordinator/group/consumer/consumer.h"

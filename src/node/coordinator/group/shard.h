@@ -30,12 +30,12 @@
 #include <stdint.h>
 
 #include "api/offset_commit.h"
-#include "config_structs.h"
-#include "node/coordinator/group/counters.h"
-#include "kafka/config/def.h"
-#include "kafka/record/shard.h"
-#include "kafka/wire/event.h"
 #include "base/kstr.h"
+#include "config_structs.h"
+#include "kafka/config/def.h"
+#include "kafka/diagnosis/event.h"
+#include "kafka/record/shard.h"
+#include "node/coordinator/group/counters.h"
 
 struct arena;
 struct group_shard;

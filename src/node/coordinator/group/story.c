@@ -7,8 +7,8 @@
 
 #include "api/offset_commit.h"
 #include "base/crc32c.h"
+#include "kafka/diagnosis/progress.h"
 #include "kafka/wire/acl.h"
-#include "kafka/wire/progress.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/state.h"
 

@@ -4,7 +4,7 @@
 #define OTTLA_NODE_COORDINATOR_GROUP_STORY_H
 
 #include "base/kstr.h"
-#include "kafka/wire/cause.h"
+#include "kafka/diagnosis/cause.h"
 
 struct group;
 struct group_shard;

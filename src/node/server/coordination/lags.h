@@ -12,7 +12,7 @@
 #include "api/measure_lags.h"
 #include "base/arena.h"
 #include "base/vec.h"
-#include "kafka/wire/cause.h"
+#include "kafka/diagnosis/cause.h"
 
 struct image;
 struct lag_times;

@@ -26,7 +26,7 @@
  * `partial` says that the sender may not describe the cluster, whether or not anything was hidden. */
 #include "base/number.h"
 #include "kafka/config/state_keys.h"
-#include "kafka/wire/cause.h"
+#include "kafka/diagnosis/cause.h"
 #include "node/server/handlers/handlers.h"
 
 #include <openssl/crypto.h>

@@ -6,8 +6,8 @@
 #ifndef OTTLA_NODE_SERVER_NETWORK_EXPERIENCE_H
 #define OTTLA_NODE_SERVER_NETWORK_EXPERIENCE_H
 
-#include "kafka/wire/event.h"
-#include "kafka/wire/symptom.h"
+#include "kafka/diagnosis/event.h"
+#include "kafka/diagnosis/symptom.h"
 #include "node/server/network/request.h"
 
 /* Does the sender only want to find out what exists, or what it may do (kafka/wire/probe.h)? */

@@ -6,7 +6,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/pending.h"
-#include "kafka/wire/symptom.h"
+#include "kafka/diagnosis/symptom.h"
 #include "node/replica/brokers.h"
 #include "node/replica/leader.h"
 #include "node/server/network/net.h"

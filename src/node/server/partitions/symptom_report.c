@@ -2,7 +2,7 @@
 
 #include "api/describe_causes.h"
 #include "base/io/clock.h"
-#include "kafka/wire/refusal_texts.h"
+#include "kafka/diagnosis/refusal_texts.h"
 #include "node/cluster/image/image.h"
 #include "node/server/network/access.h"
 #include "node/server/network/arrivals.h"

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kafka/wire/cause.h"
+#include "kafka/diagnosis/cause.h"
 #include "node/coordinator/share/queue.h"
 
 struct image;

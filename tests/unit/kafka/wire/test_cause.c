@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "kafka/wire/cause.h"
+#include "kafka/diagnosis/cause.h"
 
 enum { SHORT = 10, LONG = 100 };
 

@@ -18,8 +18,8 @@
 #include "base/io/clock.h"
 #include "base/io/sim/sim_disk.h"
 #include "base/mem.h"
+#include "kafka/diagnosis/event.h"
 #include "kafka/record/batch.h"
-#include "kafka/wire/event.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/record.h"
@@ -27,8 +27,8 @@
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
 #include "node/replica/serve.h"
-#include "node/storage/repair/damage.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/repair/damage.h"
 
 #define HELPER __attribute__((unused)) static
 

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "kafka/wire/cause.h"
+#include "kafka/diagnosis/cause.h"
 
 enum { CIRCLE_REWINDS = 3, REGULAR_ADVANCES = 2 };
 

@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
-#include "kafka/wire/cause.h"
+#include "kafka/diagnosis/cause.h"
 #include "node/coordinator/group/own.h"
 
 void offsets_init(struct offsets *o, uint64_t seed) {

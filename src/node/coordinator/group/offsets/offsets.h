@@ -18,7 +18,7 @@
 
 /* A commit that moved an offset forward. A consumer that passes over deleted records does so either after a
  * long stay (it was down or stuck) or in one wide step (retention has overtaken it), so the recent extremes
- * of both are kept. kafka/wire/progress.c compares them with the fetches that found records gone. */
+ * of both are kept. kafka/diagnosis/progress.c compares them with the fetches that found records gone. */
 enum { JUMP_WIDEST, JUMP_AFTER_LONGEST_STAY, JUMPS };
 struct jump {
     int64_t from, commit_ms;

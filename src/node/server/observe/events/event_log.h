@@ -1,4 +1,4 @@
-/* What has happened on this node that explains a symptom (kafka/wire/event.h), in memory, since its start.
+/* What has happened on this node that explains a symptom (kafka/diagnosis/event.h), in memory, since its start.
  * Any thread; its locks are the last that a thread takes.
  *
  * It is bounded twice, so that a flood pushes out only its own kind: each chapter has a limit, and within a
@@ -8,7 +8,7 @@
 #ifndef OTTLA_NODE_SERVER_OBSERVE_EVENTS_EVENT_LOG_H
 #define OTTLA_NODE_SERVER_OBSERVE_EVENTS_EVENT_LOG_H
 
-#include "kafka/wire/event.h"
+#include "kafka/diagnosis/event.h"
 
 struct arena;
 struct event_log;

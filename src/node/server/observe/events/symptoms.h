@@ -1,4 +1,4 @@
-/* What keeps happening to this broker's clients (kafka/wire/symptom.h). The event log lists who was refused
+/* What keeps happening to this broker's clients (kafka/diagnosis/symptom.h). The event log lists who was refused
  * what since the start. This table says what is going on now: it counts all clients of a user together, so
  * that short-lived ones add up, and it has the retriable errors and the waits too.
  *
@@ -8,8 +8,8 @@
 #ifndef OTTLA_NODE_SERVER_OBSERVE_EVENTS_SYMPTOMS_H
 #define OTTLA_NODE_SERVER_OBSERVE_EVENTS_SYMPTOMS_H
 
-#include "kafka/wire/event.h"
-#include "kafka/wire/symptom.h"
+#include "kafka/diagnosis/event.h"
+#include "kafka/diagnosis/symptom.h"
 
 struct arena;
 struct symptoms;

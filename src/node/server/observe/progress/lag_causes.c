@@ -4,7 +4,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "kafka/wire/progress.h"
+#include "kafka/diagnosis/progress.h"
 #include "node/cluster/image/image.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"

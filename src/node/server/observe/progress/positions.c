@@ -4,7 +4,7 @@
 
 #include "base/arena.h"
 #include "base/io/clock.h"
-#include "kafka/wire/cause.h"
+#include "kafka/diagnosis/cause.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/fetch_positions.h"
 #include "node/replica/missed_reads.h"

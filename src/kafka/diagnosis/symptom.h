@@ -1,8 +1,8 @@
 /* A symptom is something that keeps happening to clients: their requests are refused, slow or throttled.
  * Brokers keep symptoms (node/server/observe/events/symptoms.h), and DescribeCauses carries them, so the
  * numbers of these enums are fixed. A streak decides whether a symptom lasts. Pure. */
-#ifndef OTTLA_KAFKA_WIRE_SYMPTOM_H
-#define OTTLA_KAFKA_WIRE_SYMPTOM_H
+#ifndef OTTLA_KAFKA_DIAGNOSIS_SYMPTOM_H
+#define OTTLA_KAFKA_DIAGNOSIS_SYMPTOM_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "kafka/wire/symptom.h"
+#include "kafka/diagnosis/symptom.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* Why a group is behind: the one judgement that the commands, the console, /metrics and the alerts use. Pure.
  * Times are durations in ms; -1: not known. */
-#ifndef OTTLA_KAFKA_WIRE_CAUSE_H
-#define OTTLA_KAFKA_WIRE_CAUSE_H
+#ifndef OTTLA_KAFKA_DIAGNOSIS_CAUSE_H
+#define OTTLA_KAFKA_DIAGNOSIS_CAUSE_H
 
 #include <stdbool.h>
 #include <stdint.h>

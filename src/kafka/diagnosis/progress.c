@@ -5,7 +5,7 @@
  *
  * In a partition without a commit, nobody knows where the consumer began: auto.offset.reset=latest skips what
  * was there. So only records that came after the partition was assigned count as waiting. */
-#include "kafka/wire/progress.h"
+#include "kafka/diagnosis/progress.h"
 
 #include "base/crc32c.h"
 

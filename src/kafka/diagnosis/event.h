@@ -1,8 +1,8 @@
 /* Something that happened on a node and explains a symptom: a member left its group, a replica left an ISR, a
  * client was refused. The node keeps events in its event log (node/server/observe/events/event_log.h), and
  * tools read them with DescribeCauses (client/diagnosis/events.h). */
-#ifndef OTTLA_KAFKA_WIRE_EVENT_H
-#define OTTLA_KAFKA_WIRE_EVENT_H
+#ifndef OTTLA_KAFKA_DIAGNOSIS_EVENT_H
+#define OTTLA_KAFKA_DIAGNOSIS_EVENT_H
 
 #include "base/kstr.h"
 

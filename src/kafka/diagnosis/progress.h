@@ -1,11 +1,11 @@
 /* Turns the answers of DescribeCauses into the facts that cause.h judges. The commands and /metrics take the
  * same three steps for each partition, so they cannot disagree: take what the group's coordinator tells, ask
  * the partition's leader, and take its answer. Pure. */
-#ifndef OTTLA_KAFKA_WIRE_PROGRESS_H
-#define OTTLA_KAFKA_WIRE_PROGRESS_H
+#ifndef OTTLA_KAFKA_DIAGNOSIS_PROGRESS_H
+#define OTTLA_KAFKA_DIAGNOSIS_PROGRESS_H
 
 #include "api/describe_causes.h"
-#include "kafka/wire/cause.h"
+#include "kafka/diagnosis/cause.h"
 
 /* Matches a member with its fetches; never 0. host: as Java prints it, with or without the slash. */
 uint32_t progress_client_key(struct kstr client, struct kstr host);

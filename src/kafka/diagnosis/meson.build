@@ -1,0 +1,3 @@
+sources += files(
+  'cause.c', 'progress.c', 'symptom.c',
+)
