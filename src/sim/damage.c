@@ -10,9 +10,9 @@
 #include "kafka/record/batch.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
-#include "node/server/partitions/scrubber.h"
-#include "node/storage/repair/damage.h"
+#include "node/server/repair/scrubber.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/repair/damage.h"
 #include "sim/cluster.h"
 #include "sim/settings.h"
 

@@ -1,4 +1,4 @@
-/* A consumer of enough partitions to get a watch (node/server/partitions/fetch_watch.h). It stays at their
+/* A consumer of enough partitions to get a watch (node/server/partitions/fetch/fetch_watch.h). It stays at their
  * ends, on any one broker, and pauses some of them now and then.
  *
  * H17: before and after each fetch it asks the same as Kafka's debugging consumer, which gets no watch. Where
@@ -6,7 +6,7 @@
 #include "api/fetch.h"
 #include "base/assert.h"
 #include "kafka/wire/kerr.h"
-#include "node/server/partitions/fetch_watch.h"
+#include "node/server/partitions/fetch/fetch_watch.h"
 #include "sim/client.h"
 
 enum { ANSWER_MS = 6000, PAUSE_MS = 200, WAIT_MS = 200, LIMIT = 64 << 20, VERSION = 12, ROUNDS = 60 };

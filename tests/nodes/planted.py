@@ -15,7 +15,7 @@ SEEDS, SECONDS = 310, 30
 # bug breaks, and more changes; for single nodes
 PLANTED = {
     "a resting partition misses its changes": (
-        "src/node/server/partitions/fetch_watch.c", "if (p->state != WATCHED_ABSENT) due", "if (p->state == WATCHED_ACTIVE) due", "H17"),
+        "src/node/server/partitions/fetch/fetch_watch.c", "if (p->state != WATCHED_ABSENT) due", "if (p->state == WATCHED_ACTIVE) due", "H17"),
     "acknowledged before it is on the disk": (
         "src/node/storage/flush.c", "return l->open && l->end - log_flushed_offset(l) >=", "return 0 && l->end - log_flushed_offset(l) >=", "H"),
     "the journal is not replayed": (
@@ -35,7 +35,7 @@ PLANTED = {
     "a transaction's offsets are in force before its end": (
         "src/node/coordinator/group/record.c", "    if (producer_id >= 0) {", "    if (!k) {", "H10"),
     "a reader of committed records is given those of open transactions": (
-        "src/node/server/partitions/fetch_read.c", "f->read_committed ? p->last_stable : p->high_watermark;\n    if (f->for_repair)",
+        "src/node/server/partitions/fetch/fetch_read.c", "f->read_committed ? p->last_stable : p->high_watermark;\n    if (f->for_repair)",
         "p->high_watermark;\n    if (f->for_repair)", "H10"),
     "the cleaner drops the newest record of a key, too": (
         "src/node/storage/cleaner/clean_batch.c", "if (r->offset < offset_map_get(", "if (r->offset <= offset_map_get(", ""),
@@ -66,7 +66,7 @@ CLUSTER = {
     "a follower says that it has what is not on its disk": (
         "src/node/replica/follow.c", "    if (replica_has_flushed(p, end)) return false;", "    if (p) return false;", ""),
     "a follower gives consumers what is not committed": (
-        "src/node/server/partitions/fetch_read.c", "    p->high_watermark = log_high_watermark(log);",
+        "src/node/server/partitions/fetch/fetch_read.c", "    p->high_watermark = log_high_watermark(log);",
         "    p->high_watermark = p->replica->leads ? log_high_watermark(log) : log_end_offset(log);", "C4"),
     "a fetch that names an older leader epoch is served": (
         "src/node/replica/replica.c", "return epoch < p->leader_epoch ? KERR_FENCED_LEADER_EPOCH :", "return epoch < p->leader_epoch ? KERR_NONE :",
@@ -93,7 +93,7 @@ CLUSTER = {
         "src/node/storage/recovery/recover.c", "    if (!err) err = recovery_read_epochs(&c);",
         "    c.written = 0;\n    c.in_order = false;\n    if (!err) err = recovery_read_epochs(&c);", "C"),
     "an open connection keeps the rights that it had": (
-        "src/node/server/network/access.c", "if (c->version != atomic_load_explicit(&a->version, memory_order_acquire)) {", "if (!c->version) {",
+        "src/node/server/network/security/access.c", "if (c->version != atomic_load_explicit(&a->version, memory_order_acquire)) {", "if (!c->version) {",
         "H15"),
     "a user that is deleted stays": (
         "src/node/cluster/image/principals.c", "    pmap_del(&r->image->scram, c->key, c->key_len);", "", "H16"),
@@ -110,7 +110,7 @@ TIERING = {
     "retention takes a segment too many": (
         "src/node/server/tiering/expire.c", "(e->excess <= 0 || e->excess < bytes)", "e->excess <= 0", "T2"),
     "a store that fails is out of range": (
-        "src/node/server/partitions/fetch_read.c", "return unknown ? KERR_KAFKA_STORAGE_ERROR :",
+        "src/node/server/partitions/fetch/fetch_read.c", "return unknown ? KERR_KAFKA_STORAGE_ERROR :",
         "return unknown ? KERR_OFFSET_OUT_OF_RANGE :", "T3"),
     "the store is called with the log's lock": (
         "src/node/server/tiering/copy.c", "    int err = check_store(t, view, offset, problem);",

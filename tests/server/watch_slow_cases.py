@@ -1,4 +1,4 @@
-"""Consumers of many partitions, most of them idle (src/node/server/partitions/fetch_watch.h). Kafka's debugging consumer
+"""Consumers of many partitions, most of them idle (src/node/server/partitions/fetch/fetch_watch.h). Kafka's debugging consumer
 gets no watch, so its responses show what an ordinary consumer must get."""
 
 import contextlib

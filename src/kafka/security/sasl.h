@@ -1,6 +1,6 @@
 /* SASL: how a client proves who it is, as steps from bytes to bytes. A mechanism has a server's and a
  * client's side; neither does I/O, and the caller supplies the randomness. The login around it, which carries
- * the bytes, is in node/server/network/login.h and client/login.h.
+ * the bytes, is in node/server/network/security/login.h and client/login.h.
  *
  * A step answers OE_AGAIN: *out goes to the peer, whose answer is the next step's input; 0: success;
  * OE_INVALID: it is refused. No step follows the last two. Inputs are as long as the caller lets them be.

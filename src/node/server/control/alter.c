@@ -16,12 +16,12 @@
 #include "kafka/config/text.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/tiering.h"
-#include "node/server/network/acceptors.h"
-#include "node/server/network/access.h"
-#include "node/server/network/audited.h"
+#include "node/server/network/accept/acceptors.h"
 #include "node/server/network/net.h"
 #include "node/server/network/network.h"
 #include "node/server/network/request.h"
+#include "node/server/network/security/access.h"
+#include "node/server/network/security/audited.h"
 #include "node/server/node.h"
 
 enum { SENTENCE_MAX = 1 << 20 };

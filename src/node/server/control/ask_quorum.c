@@ -13,10 +13,10 @@
 #include "kafka/config/config.h"
 #include "node/cluster/raft/convert.h"
 #include "node/server/control/control.h"
-#include "node/server/network/audited.h"
 #include "node/server/network/network.h"
 #include "node/server/network/refusal.h"
 #include "node/server/network/request.h"
+#include "node/server/network/security/audited.h"
 #include "node/server/node.h"
 
 struct state {

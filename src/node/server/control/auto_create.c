@@ -22,9 +22,9 @@
 #include "node/server/control/forwarding.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/control/topic_errors.h"
-#include "node/server/network/access.h"
-#include "node/server/network/audited.h"
 #include "node/server/network/refusal.h"
+#include "node/server/network/security/access.h"
+#include "node/server/network/security/audited.h"
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
 

@@ -32,9 +32,9 @@
 #include "node/server/control/services.h"
 #include "node/server/control/suspects.h"
 #include "node/server/control/to_controller.h"
-#include "node/server/network/acceptors.h"
-#include "node/server/network/access.h"
+#include "node/server/network/accept/acceptors.h"
 #include "node/server/network/network.h"
+#include "node/server/network/security/access.h"
 #include "node/server/node.h"
 #include "node/server/observe/audit/metadata.h"
 

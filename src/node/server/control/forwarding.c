@@ -7,7 +7,7 @@
 #include "kafka/wire/api.h"
 #include "kafka/wire/reader.h"
 #include "kafka/wire/writer.h"
-#include "node/server/network/principal.h"
+#include "node/server/network/security/principal.h"
 #include "records/principal.h"
 
 enum { REQUEST_MAX = 256 << 20, ENVELOPE_ROOM = 4096 };

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "client/security.h"
 #include "node/server/control/control.h"
-#include "node/server/network/acceptors.h"
+#include "node/server/network/accept/acceptors.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
 

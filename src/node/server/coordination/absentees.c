@@ -6,11 +6,11 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "node/server/coordination/coordinators.h"
-#include "node/server/network/peers.h"
-#include "node/server/network/arrivals.h"
-#include "node/server/network/lost_route.h"
 #include "node/server/network/network.h"
+#include "node/server/network/peers.h"
 #include "node/server/node.h"
+#include "node/server/observe/clients/arrivals.h"
+#include "node/server/observe/clients/lost_route.h"
 
 enum { PATIENCE_MS = 5000 };
 

@@ -7,7 +7,7 @@
 #include "node/coordinator/runtime/kind.h"
 #include "node/server/coordination/coord_asks.h"
 #include "node/server/coordination/topic_access.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 /* As java.net.InetAddress prints it: "/127.0.0.1", "/0:0:0:0:0:0:0:1". */
 static struct kstr java_address(struct request *r) {

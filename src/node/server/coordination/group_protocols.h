@@ -8,8 +8,8 @@
 #include "kafka/config/config.h"
 #include "kafka/features/version.h"
 #include "node/cluster/image/image.h"
-#include "node/server/network/access.h"
 #include "node/server/network/request.h"
+#include "node/server/network/security/access.h"
 
 static inline bool group_protocol_enabled(struct request *r, const char *protocol, const char *feature) {
     struct config_list list = config_list(r->node->config, CFG_GROUP_COORDINATOR_REBALANCE_PROTOCOLS);

@@ -5,8 +5,8 @@
 #include "base/mem.h"
 #include "kafka/wire/origin.h"
 #include "node/coordinator/group/shard.h"
-#include "node/server/network/audited.h"
 #include "node/server/network/connection.h"
+#include "node/server/network/security/audited.h"
 #include "node/server/node.h"
 
 enum { FOLLOWS_MS = 10 * 60 * 1000, LAST_COMMITS_MAX = 1 << 16 };

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "node/server/network/access.h"
-#include "node/server/network/principal.h"
+#include "node/server/network/security/access.h"
+#include "node/server/network/security/principal.h"
 
 struct topic_access {
     struct group_client client;

@@ -8,7 +8,7 @@
 #include "node/cluster/image/topic_name.h"
 #include "node/coordinator/txn/shard.h"
 #include "node/server/coordination/coord_call.h"
-#include "node/server/network/rights.h"
+#include "node/server/network/security/rights.h"
 #include "node/server/partitions/asked_partition.h"
 
 enum { FIRST_VERSION_WITH_FENCED = 2, FIRST_VERSION_OF_BROKERS = 4, TRANSACTIONS_MAX = 100000 };

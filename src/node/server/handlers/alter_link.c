@@ -2,8 +2,8 @@
 #include "node/server/handlers/handlers.h"
 
 #include "node/server/links/links.h"
-#include "node/server/network/access.h"
-#include "node/server/network/audited.h"
+#include "node/server/network/security/access.h"
+#include "node/server/network/security/audited.h"
 
 void handle_alter_link(struct request *r, const struct alter_link_request *in) {
     request_audit(r, in);

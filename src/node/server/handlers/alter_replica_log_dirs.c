@@ -7,8 +7,8 @@
 
 #include "api/alter_replica_log_dirs.h"
 #include "node/server/control/control.h"
-#include "node/server/network/access.h"
-#include "node/server/network/audited.h"
+#include "node/server/network/security/access.h"
+#include "node/server/network/security/audited.h"
 #include "node/server/partitions/mover.h"
 #include "node/server/partitions/partitions.h"
 

@@ -13,13 +13,13 @@
 #include "node/server/control/services.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/network/connection.h"
-#include "node/server/network/login.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
+#include "node/server/network/network.h"
 #include "node/server/network/quirks.h"
+#include "node/server/network/security/login.h"
 #include "node/server/node.h"
 #include "node/server/observe/telemetry/client_metrics.h"
-#include "node/server/network/network.h"
 
 enum { FIRST_VERSION_WITH_LEVEL_0 = 4, FIRST_VERSION_WITH_TARGET = 5, KEPT_MOST = 256 };
 

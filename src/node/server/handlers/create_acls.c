@@ -4,8 +4,8 @@
 
 #include "api/create_acls.h"
 #include "node/server/control/ask_controller.h"
-#include "node/server/network/access.h"
 #include "node/server/network/refusal.h"
+#include "node/server/network/security/access.h"
 
 void handle_create_acls(struct request *r, const struct create_acls_request *in) {
     for (int32_t i = 0; i < in->creations_n; i++) {

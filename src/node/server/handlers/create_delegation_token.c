@@ -4,8 +4,8 @@
 
 #include "api/create_delegation_token.h"
 #include "node/server/control/ask_controller.h"
-#include "node/server/network/access.h"
-#include "node/server/network/principal.h"
+#include "node/server/network/security/access.h"
+#include "node/server/network/security/principal.h"
 
 static bool may_own(struct request *r, struct principal self, struct principal owner) {
     if (kstr_equal(owner.type, self.type) && kstr_equal(owner.name, self.name)) return true;

@@ -4,8 +4,8 @@
 
 #include "api/delete_acls.h"
 #include "node/server/control/ask_controller.h"
-#include "node/server/network/access.h"
 #include "node/server/network/refusal.h"
+#include "node/server/network/security/access.h"
 
 void handle_delete_acls(struct request *r, const struct delete_acls_request *in) {
     for (int32_t i = 0; i < in->filters_n; i++) {

@@ -7,7 +7,7 @@
 
 #include "api/describe_acls.h"
 #include "node/cluster/image/acls.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 static int by_resource(const void *x, const void *y) {
     const struct acl *a = *(const struct acl *const *)x, *b = *(const struct acl *const *)y;

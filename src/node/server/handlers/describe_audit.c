@@ -16,7 +16,7 @@
 #include "kafka/wire/audit.h"
 #include "node/server/control/forwarding.h"
 #include "node/server/control/pure_controllers.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 #include "node/server/observe/audit/search.h"
 
 struct describe {

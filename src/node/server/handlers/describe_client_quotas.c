@@ -5,7 +5,7 @@
 
 #include "api/describe_client_quotas.h"
 #include "node/cluster/image/image.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 enum { MATCH_EXACT, MATCH_DEFAULT, MATCH_ANY };
 

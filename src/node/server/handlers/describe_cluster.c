@@ -8,7 +8,7 @@
 #include "api/describe_cluster.h"
 #include "kafka/features/version.h"
 #include "node/cluster/image/image.h"
-#include "node/server/network/rights.h"
+#include "node/server/network/security/rights.h"
 
 enum endpoint_type { ENDPOINT_BROKER = 1, ENDPOINT_CONTROLLER = 2 };
 

@@ -16,7 +16,7 @@
 #include "kafka/config/text.h"
 #include "node/cluster/image/topic_name.h"
 #include "node/server/control/dynamic_config.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 #include "node/server/node.h"
 
 enum { MANY_RESOURCES = 50 }; /* describing them would hold up the loop */

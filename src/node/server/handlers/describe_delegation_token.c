@@ -6,8 +6,8 @@
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/token.h"
-#include "node/server/network/access.h"
-#include "node/server/network/principal.h"
+#include "node/server/network/security/access.h"
+#include "node/server/network/security/principal.h"
 
 #define TOKEN struct describe_delegation_token_response_described_delegation_token
 #define RENEWER struct describe_delegation_token_response_described_delegation_token_renewer

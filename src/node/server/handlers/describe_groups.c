@@ -3,7 +3,7 @@
 
 #include "api/describe_groups.h"
 #include "node/server/coordination/coord_call.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 enum { FIRST_VERSION_WITH_OPERATIONS = 3 };
 

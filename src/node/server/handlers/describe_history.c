@@ -25,11 +25,11 @@
 #include "base/io/worker.h"
 #include "base/mem.h"
 #include "node/server/control/pure_controllers.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
+#include "node/server/observe/endpoints/report.h"
 #include "node/server/observe/history/departures.h"
 #include "node/server/observe/history/recorder.h"
 #include "node/server/observe/history/series.h"
-#include "node/server/observe/endpoints/report.h"
 
 enum { POINTS_MAX = 2000, TOP_MAX = 100, END_CURRENT = -1 };
 #define TIME_MAX (INT64_C(1) << 50)

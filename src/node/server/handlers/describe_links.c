@@ -3,7 +3,7 @@
 
 #include "api/describe_links.h"
 #include "node/server/links/links.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 void handle_describe_links(struct request *r, const struct describe_links_request *in) {
     struct kstr cluster = KSTR(ACL_CLUSTER_NAME);

@@ -19,7 +19,7 @@
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/node_dirs.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/directory/logdir.h"

@@ -12,7 +12,7 @@
 #include "node/coordinator/group/share/share_answer.h"
 #include "node/server/coordination/partition_ends.h"
 #include "node/server/coordination/share_retry.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 #include "node/server/share_fetch/share_settings.h"
 #include "node/server/share_fetch/share_state_call.h"
 

@@ -10,7 +10,7 @@
 #include "api/describe_tiers.h"
 #include "base/io/clock.h"
 #include "base/search.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 #include "node/server/tiering/report.h"
 
 static struct describe_tiers_response_partition describe(const struct reported_tier *tier, int64_t now_ms) {

@@ -10,8 +10,8 @@
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/topic_name.h"
-#include "node/server/network/access.h"
 #include "node/server/network/net.h"
+#include "node/server/network/security/access.h"
 
 enum { MANY_TOPICS = 1000 }; /* sorting them would hold up the loop */
 

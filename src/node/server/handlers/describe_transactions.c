@@ -4,7 +4,7 @@
 #include "api/describe_transactions.h"
 #include "node/coordinator/txn/shard.h"
 #include "node/server/coordination/coord_call.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 static void hide_topics(struct request *r, struct describe_transactions_response_transaction_state *s) {
     int32_t n = s->topics_n;

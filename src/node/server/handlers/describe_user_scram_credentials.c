@@ -6,7 +6,7 @@
 #include "base/hashmap.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/scram.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 #define RESULT struct describe_user_scram_credentials_response_describe_user_scram_credentials_result
 

@@ -12,10 +12,10 @@
 #include "base/log.h"
 #include "kafka/wire/reader.h"
 #include "kafka/wire/writer.h"
-#include "node/server/network/access.h"
 #include "node/server/network/dispatch.h"
 #include "node/server/network/net.h"
 #include "node/server/network/refusal.h"
+#include "node/server/network/security/access.h"
 #include "node/server/network/throttle.h"
 #include "records/principal.h"
 

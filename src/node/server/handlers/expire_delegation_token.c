@@ -3,7 +3,7 @@
 
 #include "api/expire_delegation_token.h"
 #include "node/server/control/ask_controller.h"
-#include "node/server/network/principal.h"
+#include "node/server/network/security/principal.h"
 
 void handle_expire_delegation_token(struct request *r, const struct expire_delegation_token_request *in) {
     if (tokens_allowed(r)) {

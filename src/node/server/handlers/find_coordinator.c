@@ -15,11 +15,11 @@
 #include "node/coordinator/runtime/coord.h"
 #include "node/server/control/auto_create.h"
 #include "node/server/coordination/coordinators.h"
-#include "node/server/network/access.h"
-#include "node/server/network/arrivals.h"
-#include "node/server/network/lost_route.h"
-#include "node/server/network/complaints.h"
 #include "node/server/network/net.h"
+#include "node/server/network/security/access.h"
+#include "node/server/observe/clients/arrivals.h"
+#include "node/server/observe/clients/complaints.h"
+#include "node/server/observe/clients/lost_route.h"
 
 enum {
     FIRST_VERSION_WITH_BATCHES = 4,

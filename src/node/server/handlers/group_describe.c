@@ -7,7 +7,7 @@
 #include "kafka/config/def.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/coordination/group_protocols.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 enum { DESCRIPTION_NOT_STORED = 1 }; /* see streams_group_topology_description_update.c */
 

@@ -6,8 +6,8 @@
 #include "node/coordinator/txn/shard.h"
 #include "node/server/control/producer_ids.h"
 #include "node/server/coordination/coord_call.h"
-#include "node/server/network/access.h"
-#include "node/server/network/audited.h"
+#include "node/server/network/security/access.h"
+#include "node/server/network/security/audited.h"
 
 enum { FIRST_VERSION_WITH_FENCED = 4 };
 

@@ -7,8 +7,8 @@
 #include "api/list_config_resources.h"
 #include "base/io/loop_turns.h"
 #include "node/cluster/image/image.h"
-#include "node/server/network/access.h"
 #include "node/server/network/net.h"
+#include "node/server/network/security/access.h"
 
 enum { MANY_TOPICS = 1000 }; /* sorting them would hold up the loop */
 

@@ -4,7 +4,7 @@
 
 #include "api/list_groups.h"
 #include "node/server/coordination/coord_call.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 static void finish(struct request *r) {
     struct list_groups_response *out = coord_call_response(r);

@@ -8,8 +8,8 @@
 #include "base/re2.h"
 #include "node/coordinator/txn/shard.h"
 #include "node/server/coordination/coord_call.h"
-#include "node/server/network/access.h"
 #include "node/server/network/net.h"
+#include "node/server/network/security/access.h"
 
 struct list {
     struct txn_list asked;

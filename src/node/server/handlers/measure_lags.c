@@ -9,7 +9,7 @@
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/coordination/lags.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 #include "node/server/partitions/partitions.h"
 
 struct measuring {

@@ -15,11 +15,11 @@
 #include "node/cluster/image/topic_name.h"
 #include "node/server/control/auto_create.h"
 #include "node/server/control/node_dirs.h"
-#include "node/server/network/arrivals.h"
-#include "node/server/network/lost_route.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"
-#include "node/server/network/rights.h"
+#include "node/server/network/security/rights.h"
+#include "node/server/observe/clients/arrivals.h"
+#include "node/server/observe/clients/lost_route.h"
 
 enum { FIRST_VERSION_WITH_IDS = 12, FIRST_VERSION_WITH_LISTENER_ERROR = 6, FIRST_VERSION_WITH_ERROR = 13 };
 enum { MANY_TOPICS = 1000, MANY_PARTITIONS = 4000 }; /* listing them would hold up the loop */

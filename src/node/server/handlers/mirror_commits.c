@@ -3,7 +3,7 @@
 #include "node/server/handlers/handlers.h"
 
 #include "node/server/links/links.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 void handle_mirror_commits(struct request *r, const struct mirror_commits_request *in) {
     if (access_cluster(r, ACL_CLUSTER_ACTION))

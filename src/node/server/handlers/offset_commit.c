@@ -10,7 +10,7 @@
 #include "node/cluster/image/image.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/coordination/resets.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 enum { FIRST_VERSION_WITH_IDS = 10 };
 

@@ -9,8 +9,8 @@
 #include "base/hashmap.h"
 #include "node/cluster/image/image.h"
 #include "node/server/coordination/coord_call.h"
-#include "node/server/network/access.h"
-#include "node/server/network/audited.h"
+#include "node/server/network/security/access.h"
+#include "node/server/network/security/audited.h"
 
 struct delete_offsets {
     struct offset_delete_request valid;

@@ -7,7 +7,7 @@
 #include "api/offset_fetch.h"
 #include "node/cluster/image/image.h"
 #include "node/server/coordination/coord_call.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 enum { FIRST_VERSION_WITH_GROUPS = 8, FIRST_VERSION_WITH_IDS = 10 };
 

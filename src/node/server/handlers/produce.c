@@ -32,12 +32,12 @@
 #include "node/replica/role.h"
 #include "node/server/coordination/first_batches.h"
 #include "node/server/network/appender.h"
-#include "node/server/network/audited.h"
-#include "node/server/network/complaints.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
-#include "node/server/network/rights.h"
+#include "node/server/network/security/audited.h"
+#include "node/server/network/security/rights.h"
+#include "node/server/observe/clients/complaints.h"
 #include "node/server/partitions/commit_wait.h"
 #include "node/server/partitions/current_leader.h"
 #include "node/server/partitions/lookup.h"
@@ -45,8 +45,8 @@
 #include "node/server/partitions/redirect.h"
 #include "node/server/validation/catalog_guard.h"
 #include "node/server/validation/screening.h"
-#include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
+#include "node/storage/repair/damage.h"
 
 enum {
     FIRST_VERSION_WITH_IDS = 13,

@@ -3,7 +3,7 @@
 
 #include "api/renew_delegation_token.h"
 #include "node/server/control/ask_controller.h"
-#include "node/server/network/principal.h"
+#include "node/server/network/security/principal.h"
 
 void handle_renew_delegation_token(struct request *r, const struct renew_delegation_token_request *in) {
     if (tokens_allowed(r)) {

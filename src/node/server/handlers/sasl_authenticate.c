@@ -2,7 +2,7 @@
 #include "node/server/handlers/handlers.h"
 
 #include "api/sasl_authenticate.h"
-#include "node/server/network/login.h"
+#include "node/server/network/security/login.h"
 
 void handle_sasl_authenticate(struct request *r, const struct sasl_authenticate_request *in) {
     if (login_authenticate(r, in)) return;

@@ -2,7 +2,7 @@
 #include "node/server/handlers/handlers.h"
 
 #include "api/sasl_handshake.h"
-#include "node/server/network/login.h"
+#include "node/server/network/security/login.h"
 
 void handle_sasl_handshake(struct request *r, const struct sasl_handshake_request *in) {
     if (login_handshake(r, in)) return;

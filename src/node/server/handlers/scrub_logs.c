@@ -1,5 +1,5 @@
 /* ScrubLogs, a request of ottla's own: how far the scrubber has come in each of this node's directories, and
- * which records are damaged or lost (node/server/partitions/damage_report.h). That needs Describe on the
+ * which records are damaged or lost (node/server/repair/damage_report.h). That needs Describe on the
  * cluster. `start` begins a pass, and needs Alter.
  *
  * bytesRead and the fields after it count from the node's start. The answer to `start` has their values
@@ -24,12 +24,12 @@
 #include "node/replica/catch_up.h"
 #include "node/server/control/control.h"
 #include "node/server/control/pure_controllers.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 #include "node/server/observe/events/symptoms.h"
-#include "node/server/partitions/damage_report.h"
 #include "node/server/partitions/partitions.h"
-#include "node/server/partitions/repairer.h"
-#include "node/server/partitions/scrubber.h"
+#include "node/server/repair/damage_report.h"
+#include "node/server/repair/repairer.h"
+#include "node/server/repair/scrubber.h"
 #include "node/storage/cleaner/cleaner.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/logdir_watch.h"

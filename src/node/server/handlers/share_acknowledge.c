@@ -4,7 +4,7 @@
 #include "node/server/handlers/handlers.h"
 
 #include "api/share_acknowledge.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 #include "node/server/partitions/current_leader.h"
 #include "node/server/partitions/redirect.h"
 #include "node/server/share_fetch/share_ack.h"

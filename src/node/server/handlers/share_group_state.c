@@ -7,8 +7,8 @@
 #include "node/server/handlers/handlers.h"
 
 #include "api/share_group_state.h"
-#include "node/server/network/access.h"
 #include "node/server/network/refusal.h"
+#include "node/server/network/security/access.h"
 #include "node/server/share_fetch/share_state_call.h"
 
 static enum share_state_api api_of(const struct request *r) {

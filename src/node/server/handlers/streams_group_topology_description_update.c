@@ -4,7 +4,7 @@
 
 #include "api/streams_group_topology_description_update.h"
 #include "node/server/coordination/group_protocols.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 void handle_streams_group_topology_description_update(
     struct request *r, const struct streams_group_topology_description_update_request *in) {

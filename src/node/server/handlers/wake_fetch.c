@@ -6,8 +6,8 @@
 
 #include "api/wake_fetch.h"
 #include "kafka/config/config.h"
-#include "node/server/network/access.h"
 #include "node/server/network/connection.h"
+#include "node/server/network/security/access.h"
 #include "node/server/node.h"
 
 /* A follower's lag counts from its last fetch, so an idle wait uses up some of replica.lag.time.max.ms. */

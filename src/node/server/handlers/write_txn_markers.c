@@ -7,9 +7,9 @@
 
 #include "api/write_txn_markers.h"
 #include "node/server/coordination/markers.h"
-#include "node/server/network/audited.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"
+#include "node/server/network/security/audited.h"
 
 #define PRODUCER struct write_txn_markers_response_writable_txn_marker_result
 #define TOPIC struct write_txn_markers_response_writable_txn_marker_topic_result

@@ -12,7 +12,7 @@
 #include "node/server/lifecycle/listeners.h"
 #include "node/server/links/copy/copier.h"
 #include "node/server/links/links.h"
-#include "node/server/network/acceptors.h"
+#include "node/server/network/accept/acceptors.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
 #include "node/server/observe/telemetry/client_metrics.h"
@@ -21,8 +21,8 @@
 #include "node/server/partitions/key_indexer.h"
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
-#include "node/server/partitions/repairer.h"
 #include "node/server/partitions/reporter.h"
+#include "node/server/repair/repairer.h"
 #include "node/server/tiering/tiering.h"
 #include "node/storage/directory/logdir.h"
 

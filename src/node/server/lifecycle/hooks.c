@@ -8,13 +8,13 @@
 #include "node/server/lifecycle/publish.h"
 #include "node/server/network/connection.h"
 #include "node/server/observe/telemetry/client_metrics.h"
-#include "node/server/partitions/fetch_session.h"
-#include "node/server/partitions/fetch_watch.h"
-#include "node/server/partitions/follower_session.h"
+#include "node/server/partitions/fetch/fetch_session.h"
+#include "node/server/partitions/fetch/fetch_watch.h"
+#include "node/server/partitions/fetch/follower_session.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/mover.h"
 #include "node/server/partitions/partitions.h"
-#include "node/server/partitions/repairer.h"
+#include "node/server/repair/repairer.h"
 #include "node/server/share_fetch/shares.h"
 
 static void on_connection_ended(struct node *n, const struct connection *c) {

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "client/security.h"
 #include "kafka/config/config.h"
-#include "node/server/network/acceptors.h"
+#include "node/server/network/accept/acceptors.h"
 #include "node/server/network/net.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"

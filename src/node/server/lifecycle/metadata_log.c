@@ -14,8 +14,8 @@
 #include "node/server/control/control.h"
 #include "node/server/control/dynamic_config.h"
 #include "node/server/control/node_dirs.h"
-#include "node/server/network/acceptors.h"
-#include "node/server/network/access.h"
+#include "node/server/network/accept/acceptors.h"
+#include "node/server/network/security/access.h"
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
 

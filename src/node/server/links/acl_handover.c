@@ -13,7 +13,7 @@
 #include "base/prefix.h"
 #include "client/admin/access/acls.h"
 #include "kafka/security/own_names.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 #define EVERYBODY "User:*"
 

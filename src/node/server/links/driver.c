@@ -15,7 +15,7 @@
 #include "node/server/links/groups.h"
 #include "node/server/links/holds.h"
 #include "node/server/links/source.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 #include "node/server/node.h"
 
 enum {

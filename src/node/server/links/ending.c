@@ -13,7 +13,7 @@
 #include "client/admin/groups/coordinators.h"
 #include "node/server/links/carrier.h"
 #include "node/server/links/missing.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 
 enum {
     GROUPS_MS = 10000,

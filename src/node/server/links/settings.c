@@ -3,7 +3,7 @@
 #include "base/secret.h"
 #include "client/text/alternatives.h"
 #include "node/server/links/verb.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 #include "node/server/node.h"
 
 enum { TEXT_MAX = 8000 }; /* of an address list or an expression */

@@ -5,8 +5,8 @@
  * with UNSUPPORTED_VERSION); a header or body that cannot be decoded.
  *
  * Called by server/network/connection. Calls the handler of the API (handlers/<api>.c). */
-#include "kafka/wire/probe.h"
 #include "base/io/loop_turns.h"
+#include "kafka/wire/probe.h"
 #include "node/server/network/dispatch.h"
 
 #include <stdio.h>
@@ -20,15 +20,15 @@
 #include "base/mem.h"
 #include "kafka/wire/api.h"
 #include "kafka/wire/text.h"
-#include "node/server/network/arrivals.h"
-#include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
-#include "node/server/network/login.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
-#include "node/server/network/principal.h"
+#include "node/server/network/security/login.h"
+#include "node/server/network/security/principal.h"
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
+#include "node/server/observe/clients/arrivals.h"
+#include "node/server/observe/clients/complaints.h"
 
 /* A request's memory holds a copy of its bytes, its decoded form and its answer: several times its size, or
  * far more for a small request that asks for everything. */

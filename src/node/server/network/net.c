@@ -16,12 +16,12 @@
 #include "base/io/worker.h"
 #include "base/mem.h"
 #include "kafka/record/compress.h"
-#include "node/server/network/access.h"
-#include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/measure.h"
-#include "node/server/network/principal.h"
+#include "node/server/network/security/access.h"
+#include "node/server/network/security/principal.h"
 #include "node/server/node.h"
+#include "node/server/observe/clients/complaints.h"
 
 enum {
     OUT_LIMIT = 512 << 20,

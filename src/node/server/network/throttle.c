@@ -13,10 +13,10 @@
 #include "kafka/config/config.h"
 #include "kafka/wire/origin.h"
 #include "node/cluster/image/image.h"
-#include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"
-#include "node/server/network/principal.h"
+#include "node/server/network/security/principal.h"
+#include "node/server/observe/clients/complaints.h"
 
 struct throttle {
     struct timer timer;

@@ -1,6 +1,8 @@
 subdir('audit')
+subdir('clients')
 subdir('endpoints')
 subdir('events')
 subdir('history')
 subdir('progress')
+subdir('symptoms')
 subdir('telemetry')

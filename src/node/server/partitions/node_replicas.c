@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/id_list.h"
-#include "base/io/loop_turns.h"
-#include "base/vec.h"
 #include "base/container_of.h"
 #include "base/err.h"
+#include "base/id_list.h"
+#include "base/io/loop_turns.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/links.h"
@@ -30,15 +30,15 @@
 #include "node/server/node.h"
 #include "node/server/observe/events/event_log.h"
 #include "node/server/partitions/assignments.h"
+#include "node/server/partitions/fetch/follower_session.h"
 #include "node/server/partitions/flush_notes.h"
-#include "node/server/partitions/follower_session.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/mover.h"
 #include "node/server/partitions/partitions.h"
-#include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/logdir_watch.h"
 #include "node/storage/directory/strays.h"
+#include "node/storage/log.h"
 
 /* ---- directories and logs ---- */
 

@@ -10,7 +10,7 @@
 #include "node/cluster/image/image.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
-#include "node/server/network/rights.h"
+#include "node/server/network/security/rights.h"
 #include "node/server/share_fetch/shares.h"
 
 struct kstr share_ack_message(const struct share_ack *a) {

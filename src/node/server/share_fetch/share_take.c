@@ -12,7 +12,7 @@
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
-#include "node/server/network/rights.h"
+#include "node/server/network/security/rights.h"
 #include "node/server/partitions/current_leader.h"
 #include "node/server/share_fetch/share_read.h"
 

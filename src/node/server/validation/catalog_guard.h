@@ -4,7 +4,7 @@
 #define OTTLA_NODE_SERVER_VALIDATION_CATALOG_GUARD_H
 
 #include "client/state/catalog_rights.h"
-#include "node/server/network/access.h"
+#include "node/server/network/security/access.h"
 #include "node/storage/log_config.h"
 
 static inline bool catalog_guard_applies(const struct request *r, struct kstr topic) {

@@ -3,8 +3,8 @@
 
 #include "node/server/network/net.h"
 #include "node/server/node.h"
-#include "node/server/partitions/fetch_read.h"
-#include "node/server/partitions/fetch_session.h"
+#include "node/server/partitions/fetch/fetch_read.h"
+#include "node/server/partitions/fetch/fetch_session.h"
 
 static void set_rack(struct world *w, int32_t id, struct kstr rack) {
     struct record_list l;

@@ -11,8 +11,8 @@
 #include "base/arena.h"
 #include "kafka/wire/kerr.h"
 #include "node/server/node.h"
-#include "node/server/partitions/fetch_session.h"
-#include "node/server/partitions/fetch_watch.h"
+#include "node/server/partitions/fetch/fetch_session.h"
+#include "node/server/partitions/fetch/fetch_watch.h"
 
 enum { VERSION = 12, ITEMS = 10, EVICTION_MS = 1000 };
 

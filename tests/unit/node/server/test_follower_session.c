@@ -4,7 +4,7 @@
 
 #include "api/fetch.h"
 #include "node/server/node.h"
-#include "node/server/partitions/follower_session.h"
+#include "node/server/partitions/fetch/follower_session.h"
 #include "node/server/partitions/partitions.h"
 
 enum { BROKER = 2, BROKER_EPOCH = 5, PARTITIONS_MAX = 10, VERY_MANY = 200000 };

@@ -20,7 +20,7 @@
 #include "kafka/wire/api.h"
 #include "node/server/handlers/handlers.h"
 #include "node/server/lifecycle/hooks.h"
-#include "node/server/network/acceptors_internal.h"
+#include "node/server/network/accept/acceptors_internal.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"
 #include "node/server/network/network.h"

@@ -91,12 +91,12 @@ static void test_each_api_asks_for_rights(void **state) {
     for (size_t i = 0; i < COUNT(rows); i++) {
         const struct row *r = &rows[i];
         bool everywhere = is_free(r) || is_decided(r) || (r->handler && asks(r->handler));
-        bool by_controller = in_table("node/server/network/controller_rights.c", r->key);
+        bool by_controller = in_table("node/server/network/security/controller_rights.c", r->key);
         bool passed_on = !r->handler || has(r->handler, "ask_controller(");
         bool tells_where_brokers_are = !strcmp(r->key, "DESCRIBE_CLUSTER"); /* and that is no secret there */
         if (r->of_controllers && !everywhere && !by_controller)
             fail_msg("controllers serve %s to everybody", r->key);
-        if (r->of_brokers && !everywhere && !in_table("node/server/network/rights.c", r->key) &&
+        if (r->of_brokers && !everywhere && !in_table("node/server/network/security/rights.c", r->key) &&
             !(passed_on && by_controller) && !tells_where_brokers_are)
             fail_msg("brokers serve %s to everybody", r->key);
     }

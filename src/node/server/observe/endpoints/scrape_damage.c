@@ -1,11 +1,11 @@
-/* Damage to the node's logs (node/server/partitions/damage_report.h), and the work of its scrubber. */
+/* Damage to the node's logs (node/server/repair/damage_report.h), and the work of its scrubber. */
 #include <stdio.h>
 #include <string.h>
 
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/scrape.h"
-#include "node/server/partitions/damage_report.h"
-#include "node/server/partitions/scrubber.h"
+#include "node/server/repair/damage_report.h"
+#include "node/server/repair/scrubber.h"
 #include "node/storage/directory/logdir.h"
 
 enum { NUMBER_TEXT = 24 };

@@ -6,8 +6,8 @@
 #include "base/io/process/process.h"
 #include "node/cluster/image/image.h"
 #include "node/server/control/control.h"
-#include "node/server/network/access.h"
 #include "node/server/network/net.h"
+#include "node/server/network/security/access.h"
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/scrape.h"
 

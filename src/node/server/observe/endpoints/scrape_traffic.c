@@ -8,13 +8,13 @@
 #include "kafka/wire/kerr.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
-#include "node/server/network/acceptors.h"
+#include "node/server/network/accept/acceptors.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/scrape.h"
-#include "node/server/partitions/fetch_session.h"
-#include "node/server/partitions/follower_session.h"
+#include "node/server/partitions/fetch/fetch_session.h"
+#include "node/server/partitions/fetch/follower_session.h"
 
 enum { TOPICS_A_PIECE = 64, LISTENERS_SHOWN = 32 };
 

@@ -1,0 +1,36 @@
+/* A listening socket, as its connections see it (acceptors.h has all of them). */
+#ifndef OTTLA_NODE_SERVER_NETWORK_ACCEPT_ACCEPTOR_H
+#define OTTLA_NODE_SERVER_NETWORK_ACCEPT_ACCEPTOR_H
+
+#include <stdbool.h>
+
+#include "kafka/wire/api.h"
+
+struct acceptor;
+struct connection_limits;
+struct socket_peer;
+struct sasl_listener;
+struct tls_listener;
+
+/* Counts of logins and handshakes, for /metrics. */
+enum login_outcome { LOGIN_KNOWN, LOGIN_REFUSED, LOGIN_KNOWN_AGAIN, LOGIN_REFUSED_AGAIN, LOGINS };
+void acceptor_count_login(struct acceptor *a, enum login_outcome o); /* any network loop */
+
+const char *acceptor_name(const struct acceptor *a);
+enum api_listener acceptor_kind(const struct acceptor *a);
+/* NULL: its connections are plain. */
+struct tls_listener *acceptor_tls(const struct acceptor *a);
+/* NULL: nobody has to log in. */
+const struct sasl_listener *acceptor_sasl(const struct acceptor *a);
+/* May its connections be told to leave, so that these limits hold? */
+bool acceptor_yields(const struct acceptor *a, struct connection_limits *limits);
+/* A connection that this acceptor accepted has closed; told: it was asked to make room. Any network loop. */
+void acceptor_closed(struct acceptor *a, const struct socket_peer *peer, bool told);
+/* Keeps the acceptor and its shared state alive while a thread works for a connection that may close. Any
+ * thread. */
+struct acceptor *acceptor_ref(struct acceptor *a);
+void acceptor_unref(struct acceptor *a);
+/* Any thread: was its listener removed? True before the loops are told to close its connections. */
+bool acceptor_has_ended(const struct acceptor *a);
+
+#endif

@@ -1,0 +1,3 @@
+sources += files(
+  'acceptor.c', 'acceptors.c', 'connection_limits.c', 'connection_rates.c', 'evict.c',
+)

@@ -1,0 +1,241 @@
+#include "node/server/network/security/sasl_listener.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/java/jstring.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/strbuf.h"
+#include "kafka/config/config.h"
+#include "kafka/config/text.h"
+#include "kafka/security/jaas_source.h"
+#include "kafka/security/jwks_source.h"
+#include "kafka/security/jwt.h"
+#include "kafka/security/kerberos.h"
+#include "kafka/security/sasl.h"
+#include "node/server/network/security/token_keys.h"
+
+enum { BUCKETS = 16 };
+
+/* The reference keeps the names in a HashSet and lists them in that order. */
+static uint32_t bucket(const char *name) {
+    uint32_t h = (uint32_t)jstring_hash(name, strlen(name));
+    return (h ^ h >> 16) % BUCKETS;
+}
+
+static void order(const char **names, int32_t n) {
+    for (int32_t i = 1; i < n; i++)
+        for (int32_t k = i; k > 0 && bucket(names[k - 1]) > bucket(names[k]); k--) {
+            const char *other = names[k];
+            names[k] = names[k - 1];
+            names[k - 1] = other;
+        }
+}
+
+/* A number with or without the prefixes of listener and mechanism. The configuration has checked only those
+ * without. */
+static int read_number(const struct config *c, struct sasl_listener *l, const char *mechanism, enum cfg_id id,
+                       int64_t *n, struct strbuf *error) {
+    struct config_value v;
+    int err = config_value_parse(config_def(id), config_for_listener(c, l->name, mechanism, id), &l->memory,
+                                 &v, error);
+    if (!err) *n = v.i;
+    return err;
+}
+
+/* ---- tokens ---- */
+
+/* A copy in the listener's memory, without blanks around it; NULL: it is not set, or blank. */
+static const char *trimmed_copy(struct sasl_listener *l, const char *text) {
+    const char *kept = text ? text_trim(&l->memory, text_copy(&l->memory, text)) : NULL;
+    return kept && *kept ? kept : NULL;
+}
+
+static const char *keep_or(struct sasl_listener *l, const char *text, const char *fallback) {
+    const char *kept = trimmed_copy(l, text);
+    return kept ? kept : fallback;
+}
+
+/* Scopes are separated by blanks, in an option; the rest of the reference's lists by commas. */
+static struct config_list keep_words(struct sasl_listener *l, const char *text) {
+    char *list = text ? text_copy(&l->memory, text) : NULL;
+    for (char *p = list; p && *p; p++)
+        if (*p == ' ') *p = ',';
+    return list ? text_list(&l->memory, list) : (struct config_list){0};
+}
+
+/* Any client can claim any name: for tests, as in the reference. */
+static void take_unsigned(struct sasl_listener *l, const struct jaas *jaas, struct jwt_rules *r) {
+    const char *skew = jaas_option(jaas, NULL, "unsecuredValidatorAllowableClockSkewMs");
+    r->is_unsigned = true;
+    r->subject_claim = keep_or(l, jaas_option(jaas, NULL, "unsecuredValidatorPrincipalClaimName"), "sub");
+    r->scope_claim = keep_or(l, jaas_option(jaas, NULL, "unsecuredValidatorScopeClaimName"), "scope");
+    r->scopes = keep_words(l, trimmed_copy(l, jaas_option(jaas, NULL, "unsecuredValidatorRequiredScope")));
+    r->skew_ms = skew ? strtoll(skew, NULL, 10) : 0;
+    LOG_WARN("server",
+             "listener %s accepts unsigned OAUTHBEARER tokens: any client can log in as any user. Set "
+             "sasl.oauthbearer.jwks.endpoint.url",
+             l->name);
+}
+
+/* For a claim whose expected value is not set. Apache Kafka 4.4 starts only if `waiver` is true. ottla
+ * refuses only if it is set to false, so that a configuration from before 4.4 keeps working. */
+static int read_waiver(const struct config *c, struct sasl_listener *l, enum cfg_id waiver,
+                       enum cfg_id expected, bool *is_waived, struct strbuf *error) {
+    const struct config_def *def = config_def(waiver);
+    const char *text = config_for_listener(c, l->name, "OAUTHBEARER", waiver);
+    struct config_value value;
+    if (config_value_parse(def, text, &l->memory, &value, error)) return OE_INVALID;
+
+    *is_waived = value.b;
+    if (value.b) return 0;
+
+    bool is_default = text == def->fallback;
+    if (is_default) {
+        LOG_WARN("config", "listener %s may accept tokens that are meant for others: set %s, or %s=true",
+                 l->name, config_def(expected)->name, def->name);
+        return 0;
+    }
+    strbuf_addf(error, "%s=false needs %s", def->name, config_def(expected)->name);
+    return OE_INVALID;
+}
+
+static int read_waivers(const struct config *c, struct sasl_listener *l, struct jwt_rules *rules,
+                        struct strbuf *error) {
+    bool any_issuer;
+    int err = 0;
+    if (!rules->audiences.n)
+        err = read_waiver(c, l, CFG_SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE,
+                          CFG_SASL_OAUTHBEARER_EXPECTED_AUDIENCE, &rules->any_audience, error);
+    if (!err && !rules->issuer)
+        err = read_waiver(c, l, CFG_SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER,
+                          CFG_SASL_OAUTHBEARER_EXPECTED_ISSUER, &any_issuer, error);
+    return err;
+}
+
+static int take_tokens(const struct config *c, struct sasl_listener *l, struct sasl_way *w,
+                       struct strbuf *error) {
+    const char *name = sasl_mechanism_name(w->mechanism);
+#define VALUE(id) config_for_listener(c, l->name, name, CFG_SASL_OAUTHBEARER_##id)
+    const char *url = trimmed_copy(l, VALUE(JWKS_ENDPOINT_URL));
+    struct jwt_rules *r = text_alloc(&l->memory, sizeof *r);
+    *r = (struct jwt_rules){0};
+    w->tokens = r;
+    if (!url && !w->jaas) {
+        strbuf_adds(error,
+                    "OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url, the address of the identity "
+                    "provider's public keys");
+        return OE_INVALID;
+    }
+    const char *handler =
+        trimmed_copy(l, config_for_listener(c, l->name, name, CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS));
+    if (!url && handler && !strstr(handler, "OAuthBearerUnsecuredValidatorCallbackHandler")) {
+        strbuf_addf(error,
+                    "%s checks signatures, and needs sasl.oauthbearer.jwks.endpoint.url, the address of the "
+                    "identity provider's public keys",
+                    handler);
+        return OE_INVALID;
+    }
+    if (!url) {
+        take_unsigned(l, w->jaas, r);
+        return 0;
+    }
+    r->subject_claim = keep_or(l, VALUE(SUB_CLAIM_NAME), "sub");
+    r->scope_claim = keep_or(l, VALUE(SCOPE_CLAIM_NAME), "scope");
+    r->issuer = trimmed_copy(l, VALUE(EXPECTED_ISSUER));
+    const char *audiences = trimmed_copy(l, VALUE(EXPECTED_AUDIENCE));
+    if (audiences) r->audiences = text_list(&l->memory, audiences);
+    int64_t skew_s = 0, refresh_ms = 0;
+    int err = read_number(c, l, name, CFG_SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS, &skew_s, error);
+    if (!err)
+        err = read_number(c, l, name, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS, &refresh_ms, error);
+    if (!err) err = read_waivers(c, l, r, error);
+    r->skew_ms = skew_s * 1000;
+    return err ? err : jwks_source_open(url, refresh_ms, w->jaas, &w->keys, error);
+#undef VALUE
+}
+
+/* ---- all mechanisms ---- */
+
+static int open_way(const struct config *c, struct sasl_listener *l, const char *name, struct sasl_way *w,
+                    struct strbuf *error) {
+    w->mechanism = sasl_mechanism(kstr_of(name));
+    if (!w->mechanism) {
+        strbuf_addf(error,
+                    "sasl.enabled.mechanisms: %s is not supported; the choices are GSSAPI, OAUTHBEARER, "
+                    "PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512",
+                    name);
+        return OE_INVALID;
+    }
+    int err = read_number(c, l, name, CFG_CONNECTIONS_MAX_REAUTH_MS, &w->lifetime_ms, error);
+    if (!err) err = jaas_of_listener(c, l->name, name, &w->jaas, error);
+    if (!err && w->mechanism == &sasl_oauthbearer) return take_tokens(c, l, w, error);
+    if (!err && w->mechanism == &sasl_gssapi)
+        return kerberos_open(
+            w->jaas,
+            text_list(&l->memory,
+                      config_for_listener(c, l->name, name, CFG_SASL_KERBEROS_PRINCIPAL_TO_LOCAL_RULES)),
+            &w->kerberos, error);
+    if (err || w->jaas || sasl_mechanism_scram(w->mechanism)) return err;
+    strbuf_addf(error,
+                "nobody could log in with %s: name its users in "
+                "listener.name.%s.plain.sasl.jaas.config=org.apache.kafka.common.security.plain."
+                "PlainLoginModule required user_NAME=\"PASSWORD\";",
+                name, text_lower(&l->memory, l->name));
+    return OE_INVALID;
+}
+
+int sasl_listener_open(const struct config *c, const struct listener *of, struct sasl_listener **out,
+                       struct strbuf *error) {
+    *out = NULL;
+    if (of->protocol != PROTOCOL_SASL_PLAINTEXT && of->protocol != PROTOCOL_SASL_SSL) return 0;
+    struct sasl_listener *l = xcalloc(1, sizeof *l);
+    arena_init(&l->memory, SIZE_MAX);
+    struct config_list names =
+        text_list(&l->memory, config_for_listener(c, of->name, NULL, CFG_SASL_ENABLED_MECHANISMS));
+    order((const char **)(uintptr_t)names.items, names.n);
+    l->name = text_copy(&l->memory, of->name);
+    l->ways = xcalloc((size_t)names.n + 1, sizeof *l->ways);
+    l->names = xcalloc((size_t)names.n + 1, sizeof *l->names);
+    l->tokens = token_keys_create(config_string(c, CFG_DELEGATION_TOKEN_SECRET_KEY), (uintptr_t)l);
+    l->delay_ms = (int32_t)config_int(c, CFG_CONNECTION_FAILED_AUTHENTICATION_DELAY_MS);
+    strbuf_addf(error, "listener %s: ", of->name);
+    int64_t max_bytes = 0;
+    int err =
+        names.n ? read_number(c, l, NULL, CFG_SASL_SERVER_MAX_RECEIVE_SIZE, &max_bytes, error) : OE_INVALID;
+    if (!names.n) strbuf_adds(error, "sasl.enabled.mechanisms is empty");
+    l->max_bytes = (int32_t)max_bytes;
+    for (; !err && l->n < names.n; l->n++) {
+        struct sasl_way *w = &l->ways[l->n];
+        err = open_way(c, l, names.items[l->n], w, error);
+        if (!err) l->names[l->n] = kstr_of(sasl_mechanism_name(w->mechanism));
+    }
+    if (err)
+        sasl_listener_free(l);
+    else
+        strbuf_reset(error);
+    *out = err ? NULL : l;
+    return err;
+}
+
+void sasl_listener_free(struct sasl_listener *l) {
+    if (!l) return;
+    for (struct sasl_way *w = l->ways; w->mechanism; w++) {
+        jaas_free(w->jaas);
+        jwks_source_unref(w->keys);
+        kerberos_free(w->kerberos);
+    }
+    token_keys_free(l->tokens);
+    free(l->ways);
+    free(l->names);
+    arena_free(&l->memory);
+    free(l);
+}
+
+const struct sasl_way *sasl_listener_way(const struct sasl_listener *l, struct kstr mechanism) {
+    for (int32_t i = 0; i < l->n; i++)
+        if (kstr_equal(l->names[i], mechanism)) return &l->ways[i];
+    return NULL;
+}

@@ -1,0 +1,3 @@
+sources += files(
+  'arrivals.c', 'complaints.c', 'disconnects.c', 'experience.c', 'lost_route.c',
+)

@@ -1,0 +1,3 @@
+sources += files(
+  'symptom_report.c', 'waiting_clients.c',
+)

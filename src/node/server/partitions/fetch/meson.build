@@ -1,0 +1,3 @@
+sources += files(
+  'due_list.c', 'fetch_read.c', 'fetch_session.c', 'fetch_watch.c', 'follower_fetch.c', 'follower_session.c',
+)

@@ -1,0 +1,131 @@
+/* See repair_check.h. A rebuild discards this replica's records, so it needs more than a doubt: to compute
+ * its digest, the other replica has just verified all of its own. */
+#include "node/server/repair/repair_check.h"
+
+#include "base/log.h"
+#include "node/cluster/image/image.h"
+#include "node/replica/brokers.h"
+#include "node/replica/leader.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/repair/copies.h"
+#include "node/server/repair/replica_repair.h"
+#include "node/storage/cleaner/digest.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/repair/loss.h"
+
+enum verdict {
+    NO_VERDICT,
+    SAME,
+    DIFFERENT,
+    OVERTAKEN, /* different, but a cleaning beyond the offsets that both have may explain that */
+    NO_DIGESTS /* the other broker cannot compute any */
+};
+
+static bool digest_own(struct log *log, const struct digest_request *request,
+                       const struct repair_round *round, struct log_digest *digest) {
+    struct digesting *digesting = digest_begin(log, request);
+    int64_t bytes = 0;
+    int more = 1;
+    while (more > 0 && !*round->is_interrupted) more = digest_step(digesting, &bytes, digest);
+    digest_end(digesting);
+    return !more;
+}
+
+/* Parts that retention has reached meanwhile are left out. */
+static enum verdict compare_digests(const struct digest_request *request, const struct log_digest *own,
+                                    const struct log_digest *other) {
+    int64_t start = own->start > other->start ? own->start : other->start;
+    for (int part = digest_first_whole_part(request->from, request->to, start); part < DIGEST_PARTS; part++) {
+        if (own->parts[part] != other->parts[part])
+            return own->overtaken || other->overtaken ? OVERTAKEN : DIFFERENT;
+    }
+    return start > request->from ? NO_VERDICT : SAME;
+}
+
+static enum verdict compare_with(struct replica *p, int32_t broker, const struct repair_round *round) {
+    struct copy_extent other;
+    enum copy_answer answer = copies_describe(round->copies, broker, p, &other);
+    if (answer != COPY_GIVEN) return answer == COPY_NONE ? NO_DIGESTS : NO_VERDICT;
+
+    log_lock(p->log);
+    struct digest_request request = {.from = log_local_start_offset(p->log),
+                                     .to = log_high_watermark(p->log),
+                                     .by_key = true,
+                                     .map_bytes = DIGEST_MAP_BYTES};
+    int64_t repaired_end = log_check_end(p->log);
+    log_unlock(p->log);
+    if (request.from < other.start) request.from = other.start;
+    if (request.to > other.high_watermark) request.to = other.high_watermark;
+
+    if (request.to < repaired_end) return NO_VERDICT; /* a crash has set a high watermark back */
+    if (request.to <= request.from) return SAME;      /* retention has taken it all */
+
+    struct log_digest own, others;
+    answer = copies_digest(round->copies, broker, p, &request, other.bytes, round->is_interrupted, &others);
+    if (answer != COPY_GIVEN || !digest_own(p->log, &request, round, &own)) return NO_VERDICT;
+    return compare_digests(&request, &own, &others);
+}
+
+/* A follower asks its leader, and a leader its in-sync followers. *asked: the last one. */
+static enum verdict find_verdict(struct replica *p, const struct partition *partition,
+                                 const struct repair_round *round, int32_t *asked) {
+    enum verdict verdict = NO_VERDICT;
+    for (int32_t i = 0; i < partition->isr_n && (verdict == NO_VERDICT || verdict == NO_DIGESTS); i++) {
+        int32_t id = partition->isr[i];
+        if (id == round->node_id || (id != partition->leader && partition->leader != round->node_id))
+            continue;
+        *asked = id;
+        verdict = compare_with(p, id, round);
+    }
+    return verdict;
+}
+
+/* With the log's lock. The digests have taken time, and by now this replica may be the only one in sync. */
+static bool can_take_over(const struct replica *p, int32_t broker, int32_t leader_epoch) {
+    if (p->leader_epoch != leader_epoch) return false;
+    if (!p->leads) return true;
+
+    for (int32_t i = 0; p->leading && i < p->leading->n; i++) {
+        const struct follower *f = &p->leading->followers[i];
+        if (f->broker->id == broker) return f->in_isr && !f->leaving;
+    }
+    return false;
+}
+
+/* With the log's lock. */
+static void act_on(struct replica *p, enum verdict verdict, int32_t broker, int32_t leader_epoch) {
+    /* A replica that is behind can wait long for a clear verdict, and nobody counts on it yet. */
+    if (verdict == OVERTAKEN) verdict = p->leads || p->in_isr || p->eligible ? NO_VERDICT : DIFFERENT;
+    if (verdict == DIFFERENT && !can_take_over(p, broker, leader_epoch)) verdict = NO_VERDICT;
+
+    if (verdict == NO_DIGESTS)
+        LOG_WARN(
+            "replica",
+            "%s: after its repair, keys may be missing or deleted ones may be back. Broker %d cannot check "
+            "that, because it is Apache Kafka or an older ottla",
+            log_name(p->log), broker);
+    if (verdict == SAME)
+        LOG_INFO("replica", "%s: after its repair it has the same keys as broker %d", log_name(p->log),
+                 broker);
+
+    if (verdict == DIFFERENT)
+        loss_note(p->log, "after its repair, its keys differ from another replica's");
+    else if (verdict != NO_VERDICT)
+        log_end_check(p->log);
+    p->repair_failed = log_needs_check(p->log);
+}
+
+void repair_check(struct replica *p, const struct repair_round *round) {
+    const struct topic *topic = image_topic_by_id(round->image, &p->topic->id);
+    const struct partition *partition = topic ? topic_partition(topic, p->index) : NULL;
+    if (!partition || !log_needs_check(p->log) || log_needs_repair(p->log)) return;
+
+    int32_t broker = -1;
+    enum verdict verdict = find_verdict(p, partition, round, &broker);
+
+    log_lock(p->log);
+    if (partition->replicas_n == 1) log_end_check(p->log);
+    if (!p->deleted && log_needs_check(p->log)) act_on(p, verdict, broker, partition->leader_epoch);
+    log_unlock(p->log);
+}
