@@ -184,7 +184,7 @@ def duration_of(expression: str) -> str:
 
 
 def alerts_page() -> Iterator[str]:
-    source = (SERVICES / "alerts/rules.c").read_text(encoding="utf-8")
+    source = (SERVICES / "health/rules/rules.c").read_text(encoding="utf-8")
     shared = dict(re.findall(rf"static const char (\w+)\[\] =\s*((?:{C_STRING}\s*)+);", source))
 
     rows = []

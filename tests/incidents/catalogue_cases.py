@@ -13,7 +13,7 @@ NOT_PLAYED = {
 
 @case(needs=())
 def every_rule_is_played() -> None:
-    table = pathlib.Path(ROOT, "src/services/alerts/rules.c").read_text(encoding="utf-8")
+    table = pathlib.Path(ROOT, "src/services/health/rules/rules.c").read_text(encoding="utf-8")
     rules = set(re.findall(r'\{"(\w+)",\s+FROM_', table))
 
     played = set()

@@ -75,7 +75,7 @@ def every_route_is_documented() -> None:
 
 @case(needs=())
 def every_alert_rule_is_documented() -> None:
-    count = re.search(r"\bRULES = (\d+)", source_of("services/alerts/rules.h"))
+    count = re.search(r"\bRULES = (\d+)", source_of("services/health/rules/rules.h"))
     equal(len(re.findall(r"^\| [A-Z]", text_of("reference/alerts.md"), re.M)), int(count[1]), "the number of rules")
 
 

@@ -3,7 +3,7 @@
 #define OTTLA_CLI_CONNECTOR_CONNECTOR_H
 
 #include "cli/admin.h"
-#include "services/alerts/judge.h"
+#include "services/health/rules/judge.h"
 
 extern const struct cli_command cli_connector_command;
 

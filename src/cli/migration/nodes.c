@@ -14,11 +14,11 @@
 #include "cli/migration/survey.h"
 #include "client/admin/quorum.h"
 #include "client/admin/send.h"
-#include "services/alerts/bootstrap_check.h"
 #include "kafka/config/remote.h"
 #include "kafka/config/text.h"
 #include "kafka/features/version.h"
 #include "kafka/features/zookeeper.h"
+#include "services/health/survey/bootstrap_check.h"
 
 enum { NODE_TIMEOUT_MS = 5000, FETCH_OF_KAFKA_2_1 = 9, LEADER_AND_ISR_KEY = 4 };
 

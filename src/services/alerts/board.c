@@ -8,8 +8,8 @@
 #include "client/admin/access/hidden.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
-#include "services/alerts/label.h"
-#include "services/alerts/advice.h"
+#include "services/health/rules/advice.h"
+#include "services/health/rules/label.h"
 
 enum { PATIENCE_MS = 3000, BY_NAME = 9 };
 

@@ -15,8 +15,8 @@
 
 #include "base/hashmap.h"
 #include "client/state/log.h"
-#include "services/alerts/rules.h"
 #include "services/alerts/web_reports.h"
+#include "services/health/rules/rules.h"
 
 enum { SILENCES_MAX = 1000, RECORD_TREE_MAX = 64 << 20 /* bytes, for json_of_record */ };
 

@@ -10,7 +10,7 @@
 
 #include "base/vec.h"
 #include "services/alerts/board.h"
-#include "services/alerts/judge.h"
+#include "services/health/rules/judge.h"
 
 enum { HISTORY_MAX = 5000, HISTORY_KEY = 48 };
 

@@ -20,7 +20,7 @@
 #define OTTLA_SERVICES_ALERTS_LEDGER_H
 
 #include "services/alerts/book.h"
-#include "services/alerts/judge.h"
+#include "services/health/rules/judge.h"
 
 enum { LEASE_MS = 4000, NOTES_MAX = 4096 };
 

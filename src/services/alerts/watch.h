@@ -6,7 +6,7 @@
 
 #include "kafka/config/config.h"
 #include "services/alerts/board.h"
-#include "services/alerts/seen.h"
+#include "services/health/survey/seen.h"
 #include "services/host/users.h"
 
 struct watch;

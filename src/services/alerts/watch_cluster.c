@@ -1,9 +1,9 @@
 /* The threads that look at the cluster, and show the judge what they see (watch_state.h). */
 #include "base/log.h"
 #include "base/mem.h"
-#include "services/alerts/prober.h"
-#include "services/alerts/survey.h"
 #include "services/alerts/watch_state.h"
+#include "services/health/survey/prober.h"
+#include "services/health/survey/survey.h"
 
 enum {
     SURVEY_INTERVALS = 15,     /* between two surveys, at most */

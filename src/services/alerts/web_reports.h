@@ -10,7 +10,7 @@
 #define OTTLA_SERVICES_ALERTS_WEB_REPORTS_H
 
 #include "client/state/log.h"
-#include "services/alerts/seen.h"
+#include "services/health/survey/seen.h"
 
 enum {
     WEB_REPORTS = SERVICES + 1, /* the last one is about receivers */

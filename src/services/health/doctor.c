@@ -11,7 +11,7 @@
 #include "client/admin/configs.h"
 #include "client/admin/send.h"
 #include "client/text/words.h"
-#include "services/alerts/bootstrap_check.h"
+#include "services/health/survey/bootstrap_check.h"
 #include "services/health/why.h"
 
 #define BROKER struct metadata_response_metadata_response_broker

@@ -5,8 +5,8 @@
 #include "base/io/clock.h"
 #include "client/impatience.h"
 #include "services/alerts/ledger.h"
-#include "services/alerts/prober.h"
 #include "services/alerts/watch.h"
+#include "services/health/survey/prober.h"
 #include "services/health/unknown.h"
 
 enum {

@@ -7,8 +7,8 @@
 
 #include "client/diagnosis/finding.h"
 #include "services/alerts/board.h"
-#include "services/alerts/judge.h"
-#include "services/alerts/survey.h"
+#include "services/health/rules/judge.h"
+#include "services/health/survey/survey.h"
 
 struct prober;
 struct watch;

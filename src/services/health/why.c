@@ -3,7 +3,7 @@
 #include "client/admin/transactions.h"
 #include "client/impatience.h"
 #include "data/subjects/subject.h"
-#include "services/alerts/label.h"
+#include "services/health/rules/label.h"
 
 enum { TRANSACTIONS_ASKED = 8, PATIENCE_MS = 2000 };
 

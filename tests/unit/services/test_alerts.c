@@ -9,8 +9,8 @@
 
 #include <stdio.h>
 
-#include "services/alerts/advice.h"
 #include "services/alerts/receiver.h"
+#include "services/health/rules/advice.h"
 
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, WEBS = 3, RECORDS = 1 << 16, TOPICS = 150 };
 #define GIB (INT64_C(1) << 30)

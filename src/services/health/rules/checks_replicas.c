@@ -1,0 +1,234 @@
+/* The rules about partitions that lack a leader or replicas, or would after one failure. See checks.h. */
+#include "services/health/rules/checks.h"
+#include "services/health/rules/judge.h"
+
+enum { TOPICS_NAMED = 5, REPLICAS_WANTED = 3 };
+
+#define OF_TOPIC(t) (&(struct subject){.labels[LABEL_TOPIC] = (t)->name})
+
+/* The brokers that can be given replicas. */
+static struct node_set find_takers(const struct survey *survey) {
+    struct node_set takers = {0};
+    for (const struct seen_broker *b = survey->brokers; b < survey->brokers + survey->brokers_n; b++)
+        if (b->up && !b->is_cordoned && !survey->is_headless) node_set_add(&takers, b->id);
+    return takers;
+}
+
+/* The brokers of the set that starting would help. */
+static struct node_set find_stopped(const struct survey *survey, const struct node_set *set) {
+    struct node_set stopped = {0};
+    for (const struct seen_broker *b = survey->brokers; b < survey->brokers + survey->brokers_n; b++)
+        if (!b->up && !b->runs && node_set_has(set, b->id)) node_set_add(&stopped, b->id);
+
+    /* A broker that is not listed does not run, and may well have its records. */
+    for (int i = 0; i < set->n; i++) {
+        bool is_listed = false;
+        for (int k = 0; k < survey->brokers_n; k++) is_listed |= survey->brokers[k].id == set->ids[i];
+        if (!is_listed) node_set_add(&stopped, set->ids[i]);
+    }
+    return stopped;
+}
+
+/* ---- partitions without a leader ---- */
+
+/* The commands that give the partition a leader at the price of records; NULL: none would work. */
+static const char *last_resort(struct look *l, const struct seen_outage *outage, const char *partition) {
+    struct node_set takers = find_takers(l->survey);
+    const char *word = look_word(l, partition),
+               *elect = look_text(l, "ottla cluster elect --unclean %s", word);
+
+    if (l->survey->is_headless) return NULL;
+    if (outage->has_stand_in || outage->lost_on.n) return elect;
+    if (outage->replicas != 1 || !takers.n || node_set_has(&outage->awaited, takers.ids[0])) return NULL;
+
+    /* The first move adds an empty replica that can be elected, and the second one drops the lost one. */
+    const char *move = look_text(l, "ottla reassign apply %s=%d", word, takers.ids[0]);
+    return look_text(l, "%s && %s && %s", move, elect, move);
+}
+
+struct diagnosis {
+    const char *cause, *mend;
+};
+
+/* A command that loses records is never the advice itself, which people paste: it stands in the comment. */
+static struct diagnosis diagnose_outage(struct look *l, const struct seen_topic *t) {
+    const struct seen_outage *outage = &t->outage;
+    const char *partition = look_text(l, "%s:%d", t->name, outage->partition);
+    const char *awaited = look_nodes(l, "broker", &outage->awaited);
+    struct node_set stopped = find_stopped(l->survey, &outage->awaited);
+    node_set_add_all(&stopped, outage->leaving.ids, outage->leaving.n);
+
+    const char *resort = last_resort(l, outage, partition), *or_else = "";
+    if (resort)
+        or_else = look_text(
+            l, "; if that is impossible, give up %s: %s",
+            outage->replicas == 1 ? "all records of the partition" : "what the other replicas lack", resort);
+
+    if (outage->lost_on.n && !stopped.n && !outage->has_candidate)
+        return (struct diagnosis){look_text(l, "records of %s are lost: files of its log are gone on %s",
+                                            partition, look_nodes(l, "broker", &outage->lost_on)),
+                                  look_text(l,
+                                            "# if you have a copy of its folder, put it back while the "
+                                            "broker is stopped; then accept what is there: %s",
+                                            resort ? resort : "start the controllers first")};
+    if (outage->awaits_repair)
+        return (struct diagnosis){
+            look_text(l, "it waits until damaged records are repaired or given up: %s", partition),
+            "ottla log scrub --status"};
+    if (outage->has_silent_leader)
+        return (struct diagnosis){
+            look_text(l, "%s was led by %s, which does not answer, and no controller can replace it",
+                      partition, awaited),
+            advise_start(l, &outage->awaited)};
+    if (stopped.n)
+        return (struct diagnosis){look_text(l, "%s waits for %s, which has %s", partition,
+                                            look_nodes(l, "broker", &stopped),
+                                            outage->replicas == 1 ? "its only replica" : "all the records"),
+                                  look_text(l, "%s%s", advise_start(l, &stopped), or_else)};
+    if (outage->has_candidate)
+        return (struct diagnosis){
+            look_text(l, "%s gets a leader when its replicas have recovered their logs", partition),
+            look_text(l, "ottla topic describe %s  # nothing else is needed", look_word(l, t->name))};
+    if (outage->awaited.n)
+        return (struct diagnosis){
+            look_text(l, "%s had all the records, but has lost them: %s", awaited, partition),
+            look_text(l, "# start it again with the disk that has them%s", or_else)};
+    return (struct diagnosis){
+        look_text(l, "no running replica of %s is known to have all the records", partition),
+        look_text(l, "ottla topic describe %s  # and start the brokers of all replicas%s",
+                  look_word(l, t->name), or_else)};
+}
+
+void check_offline(struct look *l) {
+    for (const struct seen_topic *t = l->survey->topics; t < l->survey->topics + l->survey->topics_n; t++) {
+        if (!t->offline) continue;
+
+        struct diagnosis d = diagnose_outage(l, t);
+        look_blame(l, &t->offline_lack);
+        look_found(
+            l, OF_TOPIC(t),
+            look_text(l, "%s has %s without a leader", t->name, look_count(l, t->offline, "partition")),
+            d.cause, d.mend);
+    }
+}
+
+/* ---- replicas that are missing ---- */
+
+void check_under_min_isr(struct look *l) {
+    for (const struct seen_topic *t = l->survey->topics; t < l->survey->topics + l->survey->topics_n; t++) {
+        if (t->refusing < 0 || (!t->refusing && t->offline)) look_blind(l, LABEL_TOPIC, t->name);
+        if (t->refusing <= 0) continue;
+
+        struct node_set stopped = find_stopped(l->survey, &t->refusing_lack);
+        look_blame(l, &t->refusing_lack);
+        look_found(l, OF_TOPIC(t),
+                   look_text(l, "%s refuses writes with acks=all in %s", t->name,
+                             look_count(l, t->refusing, "partition")),
+                   look_text(l, "min.insync.replicas is %d, and the replicas on %s are not in sync",
+                             t->min_isr, look_nodes(l, "broker", &t->refusing_lack)),
+                   stopped.n ? advise_start(l, &stopped) : NULL);
+    }
+}
+
+/* One slow broker is one alert, however many topics it has. */
+void check_under_replicated(struct look *l) {
+    int takers = find_takers(l->survey).n;
+
+    for (const struct seen_broker *b = l->survey->brokers; b < l->survey->brokers + l->survey->brokers_n;
+         b++) {
+        if (!b->behind) continue;
+
+        struct node_set itself = {{b->id}, 1};
+        bool runs = b->up || b->runs;
+        const char *mend = runs ? NULL : advise_start(l, &itself);
+        if (runs && b->is_receiving) mend = "ottla reassign watch  # replicas are moving to it";
+
+        /* Each of its replicas needs a leader to be copied from, and another broker to go to. */
+        if (!runs && !b->has_leaderless && b->most_replicas <= takers)
+            mend = look_text(l, "%s; if it is permanently gone: ottla cluster decommission %d", mend, b->id);
+
+        const char *cause = runs ? "it runs, but has not caught up" : "it is down";
+        if (runs && b->slow == b->behind)
+            cause = "it runs, but has not caught up for seconds, although it is still in the ISR; "
+                    "the cause may also be its leader, or the network between them";
+
+        look_blame(l, &itself);
+        look_found_on_node(
+            l, b->id,
+            look_text(l, "broker %d is not in sync in %s", b->id, look_count(l, b->behind, "partition")),
+            cause, mend);
+    }
+}
+
+/* topics: words of a shell. */
+static const char *reassign_command(struct look *l, int replicas, const char *topics) {
+    return look_text(l, "ottla reassign apply --watch $(ottla reassign propose -r %d %s)", replicas, topics);
+}
+
+void check_unregistered(struct look *l) {
+    int takers = find_takers(l->survey).n;
+
+    for (const struct seen_topic *t = l->survey->topics; t < l->survey->topics + l->survey->topics_n; t++) {
+        if (!t->unregistered) continue;
+
+        const char *mend = "# its replicas can be moved once it has leaders, and enough brokers are running";
+        if (l->survey->hides_fenced)
+            mend = look_text(l,
+                             "ottla topic describe %s  # and start that broker: this version of Kafka does "
+                             "not list those that are down",
+                             look_word(l, t->name));
+        else if (!t->offline && t->most_replicas <= takers)
+            mend = reassign_command(l, t->most_replicas, look_word(l, t->name));
+        look_found(
+            l, OF_TOPIC(t), look_text(l, "%s has replicas on a broker that is not registered", t->name),
+            look_text(l, "a replica is missing in %s", look_count(l, t->unregistered, "partition")), mend);
+    }
+}
+
+void check_throttle_left(struct look *l) {
+    l->is_blind = l->survey->is_headless || l->survey->moves.is_unknown;
+    if (l->survey->has_idle_throttle)
+        look_found(l, &(struct subject){0}, "no replicas are moving, but replication is still throttled",
+                   "a broker that falls behind may catch up slowly", NULL);
+}
+
+/* ---- topics that would not survive the loss of a broker ---- */
+
+/* One alert for all of them. Whoever sees it may describe the cluster, and so all logs by their names. A
+ * single broker is somebody's choice, and has no better layout. */
+static void find_fragile(struct look *l, bool (*is_fragile)(const struct seen_topic *t), const char *summary,
+                         const char *otherwise) {
+    const struct survey *survey = l->survey;
+    const char *names = "", *words = "";
+    int takers = find_takers(survey).n, count = 0;
+    int replicas = takers < REPLICAS_WANTED ? takers : REPLICAS_WANTED;
+    bool can_copy = takers > 1;
+    if (survey->brokers_n < 2) return;
+
+    for (const struct seen_topic *t = survey->topics; t < survey->topics + survey->topics_n; t++) {
+        if (!is_fragile(t) || ++count > TOPICS_NAMED) continue;
+
+        names = look_text(l, "%s%s%s", names, *names ? ", " : "", t->name);
+        words = look_text(l, "%s%s%s", words, *words ? " " : "", look_word(l, t->name));
+        can_copy &= !t->absent.n;
+        if (replicas <= t->min_isr) replicas = t->min_isr < takers ? t->min_isr + 1 : takers + 1;
+        if (replicas < t->most_replicas) replicas = t->most_replicas;
+    }
+    if (!count) return;
+
+    look_found(l, &(struct subject){0}, look_text(l, "%s %s", look_count(l, count, "topic"), summary),
+               look_text(l, "%s%s", names, count > TOPICS_NAMED ? ", …" : ""),
+               can_copy && replicas <= takers ? reassign_command(l, replicas, words) : otherwise);
+}
+
+void check_single_replica(struct look *l) {
+    find_fragile(l, topic_has_single_replica, "with only one replica would not survive the loss of a broker",
+                 "# add replicas once enough brokers are running");
+}
+
+void check_no_spare(struct look *l) {
+    find_fragile(l, topic_has_no_spare,
+                 "with no more replicas than min.insync.replicas would refuse writes with acks=all after the "
+                 "loss of a broker",
+                 "# add a replica once enough brokers are running, or lower min.insync.replicas");
+}

@@ -1,0 +1,238 @@
+/* The rules about what clients experience. They know no causes: every symptom that lasts belongs to one of
+ * them, by what its clients were doing. Symptoms of the same rule and subject share an alert. */
+#include "services/health/rules/checks.h"
+
+#include <stdlib.h>
+
+#include "client/diagnosis/events.h"
+#include "kafka/diagnosis/refusal_texts.h"
+#include "services/health/rules/advice.h"
+#include "services/health/rules/symptom_words.h"
+
+enum { SYMPTOMS_TOLD = 3 }; /* in one alert */
+enum { AT_ONCE_MS = 15000 };
+enum { HARD_THROTTLE_MS = 15000 }; /* half of a client's usual timeout */
+enum { TINY_BYTE_RATE = 100000, TINY_PERCENTAGE = 1 };
+
+/* The rule, and the label by which it names its subject. */
+struct placement {
+    const char *rule; /* NULL: the symptom is too mild */
+    enum label label;
+};
+
+/* Did it begin right after the change that explains it? Then the change has hit a client at work. */
+static bool began_with_change(const struct seen_symptom *s) {
+    return s->change && s->change->explains && s->change->ago_ms - s->length_ms < AT_ONCE_MS;
+}
+
+static bool is_new_tiny_quota(const struct seen_change *c) {
+    if (!c || !c->explains || !c->after || c->ago_ms >= EVENT_RECENT_MS) return false;
+    return strtod(c->after, NULL) < (strstr(c->key, "byte_rate") ? TINY_BYTE_RATE : TINY_PERCENTAGE);
+}
+
+/* A client that is held to its quota is what quotas are for, and a large batch takes seconds. It is an error
+ * if the client comes close to its timeouts, or if the quota looks like a mistake in the unit. */
+static struct placement place_throttle(const struct seen_symptom *s) {
+    if (s->delay_ms < s->length_ms / 2) return (struct placement){0};
+
+    if (!is_new_tiny_quota(s->change) && s->delay_ms / s->count < HARD_THROTTLE_MS)
+        return (struct placement){"QuotaReached", LABEL_NODE};
+    return s->topic ? (struct placement){"WritesSlow", LABEL_TOPIC}
+                    : (struct placement){"ClientThrottled", LABEL_NODE};
+}
+
+/* Handshakes that were failing before a change of the TLS settings stay a stranger's. */
+static bool is_locked_out(const struct seen_symptom *s) {
+    if (s->activity == ACTIVITY_CONNECT) return true;
+    return !strcmp(s->cause, "tls-failed") && began_with_change(s) && s->change->ago_ms >= s->length_ms;
+}
+
+/* One failure is a warning: a deployment fences the old instance, and a killed job leaves its transaction
+ * open. */
+static struct placement place_outcome(const struct seen_symptom *s) {
+    if (!s->topic)
+        return (struct placement){s->outcome == OUTCOME_FATAL ? "ProducerRejected" : NULL, LABEL_NODE};
+
+    if (s->outcome == OUTCOME_WRITES_STOPPED) return (struct placement){"WritesStopped", LABEL_TOPIC};
+    if (s->outcome == OUTCOME_EXPIRED) return (struct placement){"TimestampsTooOld", LABEL_TOPIC};
+    if (s->outcome == OUTCOME_TIMED_OUT && s->count > 1)
+        return (struct placement){"TransactionsTimingOut", LABEL_TOPIC};
+    return (struct placement){"ProducerFailed", LABEL_TOPIC};
+}
+
+static struct placement place_symptom(const struct seen_symptom *s) {
+    if (s->outcome) return place_outcome(s);
+    if (s->activity == ACTIVITY_STAY_CONNECTED) return (struct placement){"ConnectionsCut", LABEL_NODE};
+    if (s->kind == SYMPTOM_THROTTLED) return place_throttle(s);
+    if (s->kind == SYMPTOM_SLOW && s->topic) return (struct placement){"WritesSlow", LABEL_TOPIC};
+    if (s->kind == SYMPTOM_SLOW && s->group) return (struct placement){"CoordinatorSlow", LABEL_GROUP};
+    if (s->kind == SYMPTOM_SLOW) return (struct placement){"RequestsSlow", LABEL_NODE};
+
+    if (!strcmp(s->cause, "lost-route")) return (struct placement){"WrongAddress", LABEL_NODE};
+    if (is_locked_out(s)) return (struct placement){"ConnectionsRefused", LABEL_NODE};
+    if (s->activity == ACTIVITY_FIRST_CONNECT) return (struct placement){"NewClientsRefused", LABEL_NODE};
+    if (s->group) return (struct placement){"MembersRefused", LABEL_GROUP};
+
+    /* An idle client learns that a topic was deleted only when it refreshes its metadata, minutes later. */
+    if (s->activity == ACTIVITY_AWAIT_TOPIC && !began_with_change(s))
+        return (struct placement){s->topic ? "TopicMissing" : NULL, LABEL_TOPIC};
+
+    if (!s->topic) return (struct placement){"RequestsRefused", LABEL_NODE};
+    if (s->activity == ACTIVITY_WRITE) return (struct placement){"WritesRefused", LABEL_TOPIC};
+    return (struct placement){s->activity == ACTIVITY_READ ? "ReadsRefused" : "MetadataRefused", LABEL_TOPIC};
+}
+
+static bool is_about(const struct seen_symptom *s, int rule, const struct subject *subject) {
+    struct placement place = place_symptom(s);
+    const char *name = subject->labels[place.label];
+    if (!name || !place.rule || strcmp(place.rule, alert_rules[rule].name) != 0) return false;
+
+    if (place.label == LABEL_NODE) return strtol(name, NULL, 10) == s->nodes.ids[0];
+    return !strcmp(name, place.label == LABEL_TOPIC ? s->topic : s->group);
+}
+
+bool symptom_is_behind(const struct seen_symptom *symptom, const struct alert *alert) {
+    return is_about(symptom, alert->rule, &alert->subject);
+}
+
+/* A leader names itself if no follower stands out. */
+static bool waits_for_follower(const struct seen_symptom *s) {
+    return s->kind == SYMPTOM_SLOW && s->awaited_broker >= 0 && !node_set_has(&s->nodes, s->awaited_broker);
+}
+
+/* The nodes whose absence, or whose disk, would explain the symptom. */
+static struct node_set suspect_nodes(const struct survey *survey, const struct seen_symptom *s) {
+    struct node_set nodes = {0};
+    bool is_storage = !strcmp(s->cause, "KAFKA_STORAGE_ERROR") && !strstr(s->detail, "remote store");
+    bool is_outage = s->kind == SYMPTOM_SLOW || strstr(s->cause, "TIMED_OUT") || strstr(s->cause, "LEADER") ||
+                     strstr(s->cause, "REPLICA") || strstr(s->cause, "COORDINATOR");
+    if (!is_storage && !is_outage) return nodes;
+
+    if (is_storage || (s->kind == SYMPTOM_SLOW && !waits_for_follower(s))) nodes = s->nodes;
+    if (s->awaited_broker >= 0) node_set_add(&nodes, s->awaited_broker);
+
+    bool is_at_wrong_broker = strstr(s->cause, "NOT_LEADER") || strstr(s->cause, "NOT_COORDINATOR");
+    for (int i = 0; is_at_wrong_broker && i < survey->brokers_n; i++)
+        if (survey->brokers[i].misroute) node_set_add(&nodes, survey->brokers[i].id);
+
+    const char *topic = s->topic;
+    if (s->activity == ACTIVITY_GROUP) topic = "__consumer_offsets";
+    if (s->activity == ACTIVITY_TRANSACTION) topic = "__transaction_state";
+    for (const struct seen_topic *t = survey->topics; topic && t < survey->topics + survey->topics_n; t++)
+        if (!strcmp(t->name, topic)) node_set_add_all(&nodes, t->absent.ids, t->absent.n);
+    return nodes;
+}
+
+static bool is_within_window(const struct look *l, const struct seen_symptom *s) {
+    return !s->outcome || s->quiet_ms <= l->values->window_ms;
+}
+
+bool symptom_follows_eviction(const struct seen_symptom *s) {
+    if (s->change && s->change->explains) return false;
+    return event_follows_eviction(kstr_of(s->cause)) || event_is_instance_conflict(kstr_of(s->cause));
+}
+
+bool symptom_is_fencing(const struct seen_symptom *s) {
+    return s->activity == ACTIVITY_TRANSACTION &&
+           (!strcmp(s->cause, "PRODUCER_FENCED") || !strcmp(s->cause, "INVALID_PRODUCER_EPOCH"));
+}
+
+/* A broker that waits for a follower, or refuses a producer, does its duty, and must not be blamed. */
+static const char *summarize(struct look *l, const struct seen_symptom *s, const struct subject *subject) {
+    if (waits_for_follower(s) && s->topic)
+        return look_text(l, "writes to %s are held up waiting for broker %d", s->topic, s->awaited_broker);
+    if (waits_for_follower(s) && !s->group)
+        return look_text(l, "requests are held up waiting for broker %d", s->awaited_broker);
+
+    if (l->rule == rule_find("RequestsRefused") && !symptom_is_fencing(s))
+        return s->activity == ACTIVITY_TRANSACTION ? "a producer's requests keep being refused"
+                                                   : "a client's requests keep being refused";
+    if (s->group && !strcmp(s->detail, REFUSAL_OF_OUTSIDER))
+        return look_text(
+            l, "commits from outside group %.200s are refused, because a subscriber has the same group id",
+            s->group);
+    if (s->group && symptom_follows_eviction(s))
+        return look_text(l, "consumers of group %.200s %s", s->group,
+                         event_is_instance_conflict(kstr_of(s->cause))
+                             ? "shut each other out"
+                             : "keep acting on assignments that they have lost");
+    if (!symptom_is_fencing(s)) return advice_summary(&l->texts, l->rule, subject);
+    return s->outcome ? "a transactional producer was fenced" : "transactional producers keep being fenced";
+}
+
+/* Brokers keep the clients that await a topic apart from those that want it created. */
+static bool are_told_alike(const struct seen_symptom *a, const struct seen_symptom *b) {
+    return (a->activity == ACTIVITY_AWAIT_TOPIC) != (b->activity == ACTIVITY_AWAIT_TOPIC) &&
+           a->kind == b->kind && !strcmp(a->cause, b->cause) && !strcmp(a->request, b->request) &&
+           !strcmp(a->user, b->user);
+}
+
+static bool has_client(const struct seen_symptom *s, const struct seen_client *c) {
+    for (int i = 0; i < s->clients_n; i++)
+        if (!strcmp(s->clients[i].id, c->id) && !strcmp(s->clients[i].host, c->host)) return true;
+    return false;
+}
+
+static void merge_symptom(struct seen_symptom *into, const struct seen_symptom *s) {
+    into->count += s->count;
+    if (s->length_ms > into->length_ms) into->length_ms = s->length_ms;
+    node_set_add_all(&into->nodes, s->nodes.ids, s->nodes.n);
+
+    for (int i = 0; i < s->clients_n && into->clients_n < SEEN_CLIENTS_MAX; i++)
+        if (!has_client(into, &s->clients[i])) into->clients[into->clients_n++] = s->clients[i];
+}
+
+/* Reports the subject, unless an earlier symptom has. */
+static void report_subject(struct look *l, const struct seen_symptom *first, const struct subject *subject) {
+    const struct seen_symptoms *all = &l->survey->symptoms;
+    struct seen_symptom told[SYMPTOMS_TOLD];
+    int n = 0, untold = 0;
+
+    for (const struct seen_symptom *s = all->at; s < all->at + all->n; s++) {
+        if (!is_about(s, l->rule, subject) || !is_within_window(l, s)) continue;
+        if (s < first) return;
+
+        int i = 0;
+        while (i < n && !are_told_alike(&told[i], s)) i++;
+        if (i < n)
+            merge_symptom(&told[i], s);
+        else if (n < SYMPTOMS_TOLD)
+            told[n++] = *s;
+        else
+            untold++;
+    }
+
+    const char *evidence = "";
+    for (int i = 0; i < n; i++)
+        evidence = look_text(l, "%s%s%s", evidence, i ? ". Also, " : "", symptom_evidence(l, &told[i]));
+    if (untold) evidence = look_text(l, "%s. And %d more like these", evidence, untold);
+
+    struct node_set suspects = suspect_nodes(l->survey, first);
+    look_blame(l, &suspects);
+    look_found(l, subject, summarize(l, first, subject), evidence, symptom_advice(l, first));
+}
+
+void check_symptoms(struct look *l) {
+    const struct seen_symptoms *all = &l->survey->symptoms;
+    l->is_blind = all->is_incomplete;
+
+    for (int i = 0; i < all->n; i++) {
+        const struct seen_symptom *s = &all->at[i];
+        struct placement place = place_symptom(s);
+        if (!place.rule || strcmp(place.rule, alert_rules[l->rule].name) != 0) continue;
+        if (!is_within_window(l, s)) continue;
+
+        struct subject subject = {0};
+        subject.labels[place.label] = place.label == LABEL_TOPIC ? s->topic : s->group;
+        if (place.label == LABEL_NODE) subject.labels[LABEL_NODE] = look_text(l, "%d", s->nodes.ids[0]);
+        report_subject(l, s, &subject);
+    }
+}
+
+void check_listeners(struct look *l) {
+    l->is_blind = l->survey->symptoms.is_incomplete;
+    for (const struct seen_route *r = l->survey->symptoms.bad_routes; r; r = r->next)
+        look_found_on_node(l, r->node,
+                           look_text(l, "the route to a listener of broker %d is blocked or slow", r->node),
+                           r->evidence, NULL);
+}

@@ -1,0 +1,391 @@
+#include "services/health/rules/judge.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "client/text/words.h"
+#include "services/health/rules/advice.h"
+
+enum {
+    MISSES = 2,      /* one good look is not enough: a value near its threshold would fire again and again */
+    PAST_LOOKS = 20, /* a past outlives a leader election or a restart */
+};
+
+/* An entry of `pasts` or `blind`. */
+struct past {
+    char id[ALERT_ID];
+    uint32_t look;
+    size_t size;
+    int64_t memory[];
+};
+
+/* The memory of an entry of `blind`. A subject for which there was no room has none. */
+struct blind_label {
+    enum label label;
+    char value[];
+};
+
+void judge_init(struct judge *j, uint64_t seed) {
+    *j = (struct judge){0};
+    for (int i = 0; i < RULES; i++) {
+        struct rule_state *r = &j->rules[i];
+        j->values[i] = alert_rules[i].standard;
+        hashmap_init(&r->alerts, seed);
+        hashmap_init(&r->pasts, seed);
+        hashmap_init(&r->blind, seed);
+        r->whole_ms[0] = r->whole_ms[1] = INT64_MIN;
+    }
+}
+
+/* Drops the entries that the last `kept` looks have not touched. */
+static void forget(struct hashmap *pasts, uint32_t look, uint32_t kept) {
+    struct hashmap_entry *e;
+    for (size_t i = 0; (e = hashmap_next(pasts, &i));) {
+        struct past *p = e->value;
+        if (look - p->look < kept) continue;
+        hashmap_del(pasts, p->id, ALERT_ID);
+        free(p);
+        i--;
+    }
+    if (!pasts->count) hashmap_free(pasts);
+}
+
+static void drop(struct judge *j, struct judged *a) {
+    hashmap_del(&j->rules[a->alert.rule].alerts, a->alert.id, ALERT_ID);
+    if (a->firing && j->changed) j->changed(j->ctx, &a->alert, false);
+    alert_free(&a->alert);
+    free(a);
+}
+
+static void set_blindness(struct rule_state *r, bool is_blind, const char *why) {
+    free(r->why_blind);
+    r->why_blind = why ? alert_text(why) : NULL;
+    r->is_blind = is_blind;
+}
+
+static void clear_rule(struct judge *j, int rule) {
+    struct rule_state *r = &j->rules[rule];
+    struct hashmap_entry *e;
+    for (size_t i = 0; (e = hashmap_next(&r->alerts, &i)); i--) drop(j, e->value);
+    forget(&r->pasts, 0, 0);
+    forget(&r->blind, 0, 0);
+    set_blindness(r, false, NULL);
+    r->looks = 0;
+}
+
+void judge_free(struct judge *j) {
+    j->changed = NULL;
+    free(j->launches);
+    for (int i = 0; i < RULES; i++) {
+        clear_rule(j, i);
+        hashmap_free(&j->rules[i].alerts);
+    }
+}
+
+/* ---- what a rule reports ---- */
+
+const char *look_text(struct look *l, const char *format, ...) {
+    char line[ALERT_TEXT_MAX];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    const char *text = arena_strndup(&l->texts, line, strlen(line));
+    return text ? text : "";
+}
+
+const char *look_count(struct look *l, int64_t n, const char *noun) {
+    char text[COUNT_TEXT];
+    return look_text(l, "%s", format_count(text, n, noun));
+}
+
+const char *look_bytes(struct look *l, double bytes) {
+    char text[24];
+    return look_text(l, "%s", format_bytes(text, bytes));
+}
+
+const char *look_duration(struct look *l, int64_t ms) {
+    char text[DURATION_TEXT];
+    return look_text(l, "%s", format_duration(text, ms));
+}
+
+const char *look_ids(struct look *l, const struct node_set *set) {
+    char text[NODE_SET_MAX * 12] = "";
+    return look_text(l, "%s%s", format_ints(text, sizeof text, set->ids, set->n),
+                     set->is_partial ? ",…" : "");
+}
+
+const char *look_nodes(struct look *l, const char *noun, const struct node_set *set) {
+    return look_text(l, "%s%s %s", noun, set->n == 1 ? "" : "s", look_ids(l, set));
+}
+
+const char *look_word(struct look *l, const char *name) {
+    return format_shell_word(&l->texts, kstr_of(name));
+}
+
+static struct past *touch(struct look *l, struct hashmap *pasts, const struct subject *s, size_t size,
+                          bool make) {
+    char id[ALERT_ID];
+    if (!make && !pasts->count) return NULL;
+    subject_id("", s, id);
+    struct past *p = hashmap_get(pasts, id, ALERT_ID);
+    if (p && p->size != size) {
+        free(hashmap_del(pasts, id, ALERT_ID));
+        p = NULL;
+    }
+    if (!p && make) {
+        p = xcalloc(1, sizeof *p + size);
+        memcpy(p->id, id, ALERT_ID);
+        p->size = size;
+        hashmap_put(pasts, p->id, ALERT_ID, p);
+    }
+    if (p) p->look = l->judge->rules[l->rule].looks;
+    return p;
+}
+
+void *look_past(struct look *l, const struct subject *s, size_t size, bool make) {
+    struct past *p = touch(l, &l->judge->rules[l->rule].pasts, s, size, make);
+    return p ? p->memory : NULL;
+}
+
+static void *mark_blind(struct look *l, enum label label, const char *value, size_t size) {
+    struct subject s = {0};
+    s.labels[label] = value;
+    return touch(l, &l->judge->rules[l->rule].blind, &s, size, true)->memory;
+}
+
+void look_blind(struct look *l, enum label label, const char *value) {
+    size_t size = strlen(value) + 1;
+    struct blind_label *blind = mark_blind(l, label, value, sizeof *blind + size);
+    blind->label = label;
+    memcpy(blind->value, value, size);
+}
+
+void look_blind_to_node(struct look *l, int32_t id) { look_blind(l, LABEL_NODE, look_text(l, "%d", id)); }
+
+static bool is_blind_to(const struct rule_state *r, const struct subject *s) {
+    for (int i = 0; i < LABELS; i++) {
+        struct subject one = {0};
+        char id[ALERT_ID];
+        one.labels[i] = s->labels[i];
+        subject_id("", &one, id);
+        if (s->labels[i] && hashmap_get(&r->blind, id, ALERT_ID)) return true;
+    }
+    return false;
+}
+
+static struct judged *find(const struct look *l, const struct subject *s, char id[ALERT_ID]) {
+    subject_id(alert_rules[l->rule].name, s, id);
+    return hashmap_get(&l->judge->rules[l->rule].alerts, id, ALERT_ID);
+}
+
+bool look_is_firing(const struct look *l, const struct subject *s) {
+    char id[ALERT_ID];
+    const struct judged *a = l->judge->rules[l->rule].alerts.count ? find(l, s, id) : NULL;
+    return a && a->firing;
+}
+
+static void fire(struct judge *j, struct judged *a) {
+    a->firing = true;
+    if (j->changed) j->changed(j->ctx, &a->alert, true);
+}
+
+static size_t room_for(const struct judge *j, const struct subject *s) {
+    for (int i = 0; i < LABELS; i++)
+        if (s->labels[i] && j->focus.labels[i] && !strcmp(s->labels[i], j->focus.labels[i]))
+            return (size_t)2 * ALERTS_OF_A_RULE;
+    return ALERTS_OF_A_RULE;
+}
+
+void look_blame(struct look *l, const struct node_set *nodes) { l->blamed = *nodes; }
+
+void look_found(struct look *l, const struct subject *s, const char *summary, const char *cause,
+                const char *mend) {
+    struct rule_state *r = &l->judge->rules[l->rule];
+    char id[ALERT_ID];
+    struct judged *a = find(l, s, id);
+    struct node_set blamed = l->blamed;
+    enum severity severity = l->is_advice ? SEVERITY_INFO : l->values->severity;
+    l->blamed = (struct node_set){0};
+    l->is_advice = false;
+
+    int last = LABELS - 1;
+    while (last >= 0 && !s->labels[last]) last--;
+    if (!a && last >= 0 && r->alerts.count >= room_for(l->judge, s)) {
+        l->left_out++;
+        node_set_add_all(&l->left_out_blamed, blamed.ids, blamed.n);
+        l->left_out_blamed.is_partial |= blamed.is_partial || !blamed.n;
+        mark_blind(l, (enum label)last, s->labels[last], 0); /* a peer may have found room for it */
+        return;
+    }
+
+    if (!a) {
+        a = xcalloc(1, sizeof *a);
+        memcpy(a->alert.id, id, ALERT_ID);
+        a->alert.rule = l->rule;
+        a->alert.starts_ms = l->now.wall_ms;
+        a->since_ms = l->now.mono_ms;
+        a->doubted_ms = INT64_MIN;
+        subject_copy(&a->alert.subject, s);
+        hashmap_put(&r->alerts, a->alert.id, ALERT_ID, a);
+    }
+
+    a->alert.blamed = blamed;
+    a->alert.severity = severity;
+    alert_set_texts(&a->alert, summary, cause, mend ? mend : advice_command(&l->texts, l->rule, s));
+    a->look = r->looks;
+    a->misses = 0;
+    a->found_ms = l->now.mono_ms;
+    if (!a->firing && l->now.mono_ms - a->since_ms >= l->values->for_ms &&
+        l->now.mono_ms >= l->judge->quiet_until_ms)
+        fire(l->judge, a);
+}
+
+void look_found_on_node(struct look *l, int32_t id, const char *summary, const char *cause,
+                        const char *mend) {
+    look_found(l, &(struct subject){.labels[LABEL_NODE] = look_text(l, "%d", id)}, summary, cause, mend);
+}
+
+/* ---- a look ---- */
+
+static void clear_the_rest(struct look *l) {
+    struct rule_state *r = &l->judge->rules[l->rule];
+    struct hashmap_entry *e;
+    for (size_t i = 0; (e = hashmap_next(&r->alerts, &i));) {
+        struct judged *a = e->value;
+        if (a->look == r->looks || is_blind_to(r, &a->alert.subject)) continue;
+        a->look = r->looks; /* a deletion may bring an entry round again */
+        if (a->firing && ++a->misses < MISSES) continue;
+        drop(l->judge, a);
+        i--;
+    }
+    r->whole_ms[1] = r->whole_ms[0];
+    r->whole_ms[0] = l->now.mono_ms;
+}
+
+static void run_rule(struct look *l) {
+    struct rule_state *r = &l->judge->rules[l->rule];
+    if (!r->looks++) r->first_ms = l->now.mono_ms;
+    arena_init(&l->texts, SIZE_MAX);
+    alert_rules[l->rule].check(l);
+    look_blame(l, &l->left_out_blamed);
+    if (l->left_out)
+        look_found(l, &(struct subject){0},
+                   look_text(l, "%s holds for %d more", alert_rules[l->rule].name, l->left_out),
+                   look_text(l, "a rule names at most %d subjects", ALERTS_OF_A_RULE), NULL);
+    set_blindness(r, l->is_blind, l->why_blind);
+    arena_free(&l->texts);
+    forget(&r->blind, r->looks, 1);
+    forget(&r->pasts, r->looks, PAST_LOOKS);
+    if (!l->is_blind) clear_the_rest(l);
+}
+
+static void run_rules(struct judge *j, enum rule_source source, struct look common) {
+    for (int i = 0; i < RULES; i++) {
+        struct look l = common;
+        l.judge = j;
+        l.rule = i;
+        l.values = &j->values[i];
+        if (l.values->disabled)
+            clear_rule(j, i);
+        else if (alert_rules[i].source == source)
+            run_rule(&l);
+    }
+}
+
+static void keep_launches(struct judge *j, const struct probe_result *p) {
+    free(j->launches);
+    j->launches = xcalloc((size_t)p->nodes_n + 1, sizeof *j->launches);
+    j->launches_n = 0;
+
+    for (int i = 0; i < p->nodes_n; i++)
+        if (p->nodes[i].launch)
+            j->launches[j->launches_n++] = (struct node_launch){p->nodes[i].id, *p->nodes[i].launch};
+}
+
+void judge_probe(struct judge *j, const struct probe_result *p, struct moment now) {
+    keep_launches(j, p);
+    run_rules(j, FROM_PROBE, (struct look){.probe = p, .now = now});
+}
+
+void judge_survey(struct judge *j, const struct survey *s, struct moment now) {
+    run_rules(j, FROM_SURVEY, (struct look){.survey = s, .now = now});
+}
+
+void judge_connectors(struct judge *j, const struct seen_connectors *c, struct moment now) {
+    run_rules(j, FROM_CONNECTORS, (struct look){.connectors = c, .now = now});
+}
+
+void judge_miss(struct judge *j, enum rule_source source, const char *why) {
+    for (int i = 0; i < RULES; i++)
+        if (alert_rules[i].source == source && !j->values[i].disabled) set_blindness(&j->rules[i], true, why);
+}
+
+/* ---- for the owner ---- */
+
+bool judge_next_blind_spot(const struct judge *j, int rule, size_t *at, struct blind_spot *out) {
+    for (const struct hashmap_entry *e; (e = hashmap_next(&j->rules[rule].blind, at));) {
+        const struct past *p = e->value;
+        if (!p->size) continue;
+
+        const struct blind_label *blind = (const void *)p->memory;
+        *out = (struct blind_spot){blind->label, blind->value};
+        return true;
+    }
+    return false;
+}
+
+struct judged *judge_next(const struct judge *j, struct judge_cursor *c) {
+    for (; c->rule < RULES; c->rule++, c->at = 0) {
+        const struct hashmap_entry *e = hashmap_next(&j->rules[c->rule].alerts, &c->at);
+        if (e) return e->value;
+    }
+    return NULL;
+}
+
+int64_t judge_due(const struct judge *j, enum rule_source source) {
+    struct judge_cursor c = {0};
+    int64_t first = INT64_MAX;
+    for (const struct judged *a; (a = judge_next(j, &c));) {
+        const struct rule_state *r = &j->rules[a->alert.rule];
+        int64_t due = a->since_ms + j->values[a->alert.rule].for_ms;
+        if (alert_rules[a->alert.rule].source != source || a->look != r->looks) continue;
+        if (due < j->quiet_until_ms) due = j->quiet_until_ms;
+        if (a->firing) due = a->misses ? r->whole_ms[0] : INT64_MAX;
+        if (due < first) first = due;
+    }
+    return first;
+}
+
+void judge_adopt(struct judge *j, const struct alert *other) {
+    struct judged *a = hashmap_get(&j->rules[other->rule].alerts, other->id, ALERT_ID);
+    if (!a) return;
+    a->alert.starts_ms = other->starts_ms;
+    if (!a->firing) fire(j, a);
+}
+
+void judge_doubt(struct judge *j, const struct alert *other, int64_t mono_ms) {
+    struct judged *a = hashmap_get(&j->rules[other->rule].alerts, other->id, ALERT_ID);
+    if (a) a->doubted_ms = mono_ms;
+}
+
+bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_ms) {
+    const struct rule_state *r = &j->rules[a->rule];
+    const struct rule_values *v = &j->values[a->rule];
+    if (v->disabled) return true;
+    /* A web process that has just started lacks the history that the alert came from. */
+    return r->looks && r->whole_ms[1] > since_ms && r->whole_ms[1] - r->first_ms >= 2 * v->window_ms &&
+           !hashmap_get(&r->alerts, a->id, ALERT_ID) && !is_blind_to(r, &a->subject);
+}
+
+bool judge_has_cleared(const struct judge *j, const struct alert *a) {
+    const struct rule_state *r = &j->rules[a->rule];
+    const struct rule_values *v = &j->values[a->rule];
+    if (v->disabled) return true;
+
+    /* A peer also follows the groups that have lost their members since their alerts began. */
+    bool needs_history = v->window_ms || (alert_rules[a->rule].flags & RULE_GROUPS);
+    return !needs_history && r->whole_ms[0] != INT64_MIN && !is_blind_to(r, &a->subject);
+}

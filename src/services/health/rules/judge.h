@@ -1,0 +1,141 @@
+/* Turns looks at a cluster into alerts. Pure: it gets what was seen and the time. One owner.
+ *
+ *   (none) -- found --> pending -- found for the rule's `for` --> firing -- not found twice --> (none)
+ *                       pending -- not found --> (none)
+ *
+ * What cannot be seen is neither well nor ill: an alert stays as it is while its rule is blind to the
+ * subject. So a broker that goes down does not resolve the alert about its disk. Health reports what a
+ * rule is blind to as unknown. */
+#ifndef OTTLA_SERVICES_HEALTH_RULES_JUDGE_H
+#define OTTLA_SERVICES_HEALTH_RULES_JUDGE_H
+
+#include "base/arena.h"
+#include "base/hashmap.h"
+#include "base/io/process/launch.h"
+#include "services/health/rules/rules.h"
+#include "services/health/survey/seen.h"
+
+/* A rule has at most this many alerts, and one more that counts the rest. */
+enum { ALERTS_OF_A_RULE = 100 };
+
+struct judged {
+    struct alert alert;
+    bool firing;
+    int64_t since_ms, found_ms, doubted_ms; /* monotonic: the first look, the last one; judge_doubt */
+    uint32_t look;                          /* the last one that found or missed it */
+    int misses;
+};
+
+struct rule_state {
+    struct hashmap alerts; /* id → struct judged */
+    struct hashmap pasts;  /* what the rule remembers of each subject */
+    struct hashmap blind;  /* the labels to which the last look was blind */
+    bool is_blind;         /* the last look was, to everything */
+    char *why_blind;       /* NULL: it has not said */
+    uint32_t looks;
+    int64_t first_ms;    /* when the first look began */
+    int64_t whole_ms[2]; /* when the last two that were not blind to everything began, the newer first */
+};
+
+struct node_launch {
+    int32_t node;
+    struct launch launch;
+};
+
+struct judge {
+    struct rule_values values[RULES]; /* the owner may change them between looks */
+    int64_t quiet_until_ms;           /* monotonic; until then alerts stay pending */
+    struct subject focus;             /* borrowed; alerts with one of these labels have room of their own */
+    /* Called when an alert begins or ceases to fire; may be NULL. */
+    void (*changed)(void *ctx, const struct alert *a, bool fires);
+    void *ctx;
+    struct rule_state rules[RULES];
+
+    bool gives_verdict;           /* the owner shows findings, not alerts */
+    bool precedes_restart;        /* the owner is about to stop a node */
+    struct node_launch *launches; /* from the last probe, for the advice of all rules */
+    int launches_n;
+};
+
+/* With the rules' defaults. seed: of its hash maps. */
+void judge_init(struct judge *j, uint64_t seed);
+void judge_free(struct judge *j);
+/* Runs the rules of that source. now: when the look began. Borrows nothing. */
+void judge_probe(struct judge *j, const struct probe_result *p, struct moment now);
+void judge_survey(struct judge *j, const struct survey *s, struct moment now);
+void judge_connectors(struct judge *j, const struct seen_connectors *c, struct moment now);
+/* The source could not be seen, so all its rules are blind. */
+void judge_miss(struct judge *j, enum rule_source source, const char *why);
+/* The earliest time (monotonic) at which another look of that source may change an alert that is on its way
+ * to firing or to clearing; INT64_MAX: there is none. */
+int64_t judge_due(const struct judge *j, enum rule_source source);
+
+/* Iterates over all alerts, pending ones too; the cursor begins as {0}. NULL at the end. */
+struct judge_cursor {
+    int rule;
+    size_t at;
+};
+struct judged *judge_next(const struct judge *j, struct judge_cursor *c);
+
+/* Iterates over the subjects that the rule's last look could not judge; *at begins as 0. false at the end. */
+struct blind_spot {
+    enum label label;
+    const char *value; /* valid until the next look */
+};
+bool judge_next_blind_spot(const struct judge *j, int rule, size_t *at, struct blind_spot *out);
+
+/* A peer has fired this alert. If it is pending here, it fires without waiting any longer. */
+void judge_adopt(struct judge *j, const struct alert *a);
+/* A peer has resolved this alert. Only a look that begins after mono_ms can tell that it is back. */
+void judge_doubt(struct judge *j, const struct alert *a, int64_t mono_ms);
+/* Is it certain that this alert, which fired at since_ms (monotonic), is over? It may be a peer's. */
+bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_ms);
+/* Has a single look shown that a peer's alert no longer holds? Not if its rule needs a history. */
+bool judge_has_cleared(const struct judge *j, const struct alert *a);
+
+/* ---- for the rules' functions ---- */
+
+struct look {
+    const struct probe_result *probe; /* by the rule's source */
+    const struct survey *survey;
+    const struct seen_connectors *connectors;
+    const struct rule_values *values;
+    struct moment now;
+    bool is_blind;         /* the function sets it if it cannot judge any subject that it has not found */
+    const char *why_blind; /* it may set the reason for that, or for look_blind */
+    bool is_advice;        /* it sets this if what it finds next has only the severity `info` */
+    /* the judge's own */
+    struct judge *judge;
+    int rule;
+    int left_out;
+    struct node_set blamed, left_out_blamed;
+    struct arena texts;
+};
+
+/* A text that lives as long as the look. */
+const char *look_text(struct look *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Such texts for "3 records", "1.5 GiB" and "2 min". */
+const char *look_count(struct look *l, int64_t n, const char *noun);
+const char *look_bytes(struct look *l, double bytes);
+const char *look_duration(struct look *l, int64_t ms);
+/* Such texts for "2,3", for "node 2" or "nodes 2,3", and for a name as one word of a shell. */
+const char *look_ids(struct look *l, const struct node_set *set);
+const char *look_nodes(struct look *l, const char *noun, const struct node_set *set);
+const char *look_word(struct look *l, const char *name);
+/* What is found next is due to the absence of these nodes. It is shown as their effect, and silenced with
+ * them. */
+void look_blame(struct look *l, const struct node_set *nodes);
+/* The rule holds for the subject. mend NULL: the usual command of the rule. */
+void look_found(struct look *l, const struct subject *s, const char *summary, const char *cause,
+                const char *mend);
+/* The rule cannot judge the subjects that have this label. */
+void look_blind(struct look *l, enum label label, const char *value);
+/* The last two, where the subject is a node. */
+void look_found_on_node(struct look *l, int32_t id, const char *summary, const char *cause, const char *mend);
+void look_blind_to_node(struct look *l, int32_t id);
+bool look_is_firing(const struct look *l, const struct subject *s);
+/* The rule's memory of the subject: zeros at first, and whenever `size` changes. If it is not there and
+ * `make` is false: NULL. It is forgotten when some looks in a row have not asked for it. */
+void *look_past(struct look *l, const struct subject *s, size_t size, bool make);
+
+#endif

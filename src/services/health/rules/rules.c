@@ -1,0 +1,468 @@
+#include "services/health/rules/rules.h"
+
+#include <stdio.h>
+
+#include "base/number.h"
+#include "base/time/duration.h"
+#include "services/health/rules/checks.h"
+
+enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR, DAYS_MOST = 3650 };
+
+static const char make_room[] =
+    "ottla cluster disks {node}  # lists the largest topics: lower their retention.ms, "
+    "or add a disk or a broker";
+static const char renew[] =
+    "ottla secure  # if it made the certificate: run it in the same directory, and copy the new node.pem to "
+    "broker {node}. Otherwise replace the file in ssl.keystore.location";
+
+/* The values are: severity, for, window, threshold. */
+/* clang-format off */
+const struct rule alert_rules[] = {
+    {"ClusterUnreachable", FROM_PROBE, check_unreachable, {SEVERITY_CRITICAL, 3 * SECOND},
+     "no broker answers",
+     "no broker answers", "ottla doctor",
+     RULE_PUBLIC | RULE_RESTART},
+    {"ClusterSplit", FROM_PROBE, check_split, {SEVERITY_CRITICAL, MINUTE},
+     "the bootstrap addresses lead to different clusters",
+     "the bootstrap addresses lead to different clusters", "ottla doctor", RULE_RESTART},
+    {"NodeAlone", FROM_PROBE, check_alone, {SEVERITY_WARNING, 15 * MINUTE},
+     "a node forms a cluster by itself, although its settings name other controllers",
+     "a node is a cluster of its own", "ottla doctor"},
+    {"NoController", FROM_PROBE, check_no_controller, {SEVERITY_CRITICAL, 10 * SECOND},
+     "no active controller answers",
+     "no active controller answers", "ottla cluster health  # says how to start the controllers",
+     RULE_PUBLIC | RULE_RESTART},
+    {"TwoControllers", FROM_PROBE, check_two_controllers, {SEVERITY_CRITICAL, 10 * SECOND},
+     "a controller that was replaced still acts as the active one",
+     "two controllers act as the active one", "ottla cluster quorum",
+     RULE_RESTART},
+    {"NodeDown", FROM_PROBE, check_node_down, {SEVERITY_CRITICAL, 3 * SECOND},
+     "a broker is fenced or does not answer, or a controller does not fetch",
+     "node {node} is down", "ottla cluster health  # says how to start node {node}",
+     RULE_PUBLIC | RULE_RESTART | RULE_RISK},
+    {"NodeDecommissioned", FROM_PROBE, check_decommissioned, {SEVERITY_INFO, DAY},
+     "a broker was decommissioned and stopped, but is still registered",
+     "broker {node} was decommissioned", "ottla cluster unregister {node}"},
+    {"ControllerLagging", FROM_PROBE, check_voters_lagging, {SEVERITY_WARNING, 15 * MINUTE},
+     "a voter has not caught up with the active controller for ten seconds",
+     "controllers are lagging", "ottla cluster quorum", RULE_RESTART},
+    {"ControllerAbstains", FROM_SURVEY, check_abstaining, {SEVERITY_WARNING, MINUTE},
+     "a controller does not vote, because its metadata log may be damaged or incomplete",
+     "controller {node} does not vote",
+     "ottla cluster health  # start each controller that is down; if none is, see node {node}'s log",
+     RULE_RESTART},
+    {"SingleVoter", FROM_PROBE, check_single_voter, {SEVERITY_INFO, 15 * MINUTE},
+     "a cluster of three or more nodes has only one voter",
+     "the quorum has only one voter", "ottla cluster quorum", RULE_RISK},
+    {"EvenVoters", FROM_PROBE, check_even_voters, {SEVERITY_INFO, DAY},
+     "the quorum has an even number of voters",
+     "the quorum has an even number of voters", "ottla cluster quorum"},
+    {"WrongAddress", FROM_SURVEY, check_wrong_address, {SEVERITY_WARNING, MINUTE},
+     "in the last ten minutes, a client was directed to a running broker but never connected",
+     "a client does not reach broker {node}",
+     "ottla doctor  # on the client's machine; it prints the setting to use"},
+    {"PartitionOffline", FROM_SURVEY, check_offline, {SEVERITY_CRITICAL, 10 * SECOND},
+     "a partition has no leader",
+     "{topic} has partitions without a leader", "ottla cluster health  # names the broker to start",
+     RULE_RESTART},
+    {"NoCoordinator", FROM_SURVEY, check_no_coordinator, {SEVERITY_CRITICAL, MINUTE},
+     "clients need an internal topic whose replication factor exceeds the number of brokers",
+     "{topic} cannot be created", "ottla why client"},
+    {"UncleanElection", FROM_SURVEY, check_unclean, {SEVERITY_CRITICAL, 0, HOUR},
+     "within the window, a replica that was not in sync became the leader",
+     "{topic} may have lost records",
+     "ottla config set topic {topic} unclean.leader.election.enable=false  # and produce the records again; "
+     "to accept the loss: ottla alert silence UncleanElection --topic {topic}"},
+    {"UnderMinIsr", FROM_SURVEY, check_under_min_isr, {SEVERITY_CRITICAL, 10 * SECOND},
+     "a partition has fewer replicas in sync than min.insync.replicas",
+     "{topic} refuses writes with acks=all", "ottla why topic {topic}",
+     RULE_RESTART},
+    {"UnderReplicated", FROM_SURVEY, check_under_replicated, {SEVERITY_WARNING, 5 * MINUTE},
+     "a broker has replicas that are not in sync",
+     "broker {node} is not in sync", "ottla why node {node}",
+     RULE_RESTART},
+    {"ReplicaUnregistered", FROM_SURVEY, check_unregistered, {SEVERITY_WARNING, 5 * MINUTE},
+     "a partition has a replica on a broker that is not registered",
+     "{topic} has replicas on a broker that is not registered", "ottla why topic {topic}", RULE_RESTART},
+    {"SingleReplica", FROM_SURVEY, check_single_replica, {SEVERITY_INFO, HOUR},
+     "in a cluster of several brokers, a topic has only one replica",
+     "topics have only one replica", "ottla cluster health", RULE_RISK},
+    {"NoSpareReplica", FROM_SURVEY, check_no_spare, {SEVERITY_INFO, HOUR},
+     "a replicated topic has no more replicas than min.insync.replicas",
+     "topics have no more replicas than min.insync.replicas", "ottla cluster health", RULE_RISK},
+    {"ThrottleLeftOn", FROM_SURVEY, check_throttle_left, {SEVERITY_INFO, HOUR},
+     "replication is throttled, although no replicas are moving",
+     "replication is still throttled", "ottla reassign throttle off"},
+    {"ReassignmentStalled", FROM_SURVEY, check_moves_stalled, {SEVERITY_WARNING, 0, 45 * SECOND},
+     "replicas are being moved, but nothing was copied within the window",
+     "a reassignment makes no progress",
+     "ottla reassign list  # if the throttle is too low: ottla reassign throttle off"},
+    {"CatchUpStalled", FROM_SURVEY, check_catch_up_stalled, {SEVERITY_WARNING, 0, 0, 45},
+     "for threshold seconds, a running broker has copied nothing into its replicas that are not in sync",
+     "broker {node} does not catch up", "ottla why node {node}  # and see that node's log", 0, INT32_MAX},
+    {"IsrFlapping", FROM_SURVEY, check_flapping, {SEVERITY_WARNING, 0, 15 * MINUTE, 3},
+     "a running broker has left an ISR threshold times within the window",
+     "broker {node} keeps leaving an ISR", "ottla why node {node}", 0, FLAPS_MOST},
+    {"LeadersUnbalanced", FROM_SURVEY, check_unbalanced, {SEVERITY_INFO, 15 * MINUTE, 0, 10},
+     "other brokers lead more than threshold percent of a broker's preferred partitions",
+     "broker {node} does not lead all of its preferred partitions", "ottla cluster elect",
+     RULE_PASSING, 100},
+    {"LogDirectoryFailed", FROM_SURVEY, check_directory_failed, {SEVERITY_CRITICAL},
+     "a log directory is offline",
+     "log directory {directory} of broker {node} has failed",
+     "ottla cluster disks {node}  # repair that disk, and restart the node",
+     RULE_RESTART},
+    {"DiskHanging", FROM_SURVEY, check_disk_hanging, {SEVERITY_CRITICAL},
+     "the disk of a log directory does not answer",
+     "log directory {directory} of broker {node} hangs",
+     "ottla cluster disks {node}  # check that disk and the kernel's log; the broker uses it again by itself",
+     RULE_RESTART},
+    {"DiskFull", FROM_SURVEY, check_disk_full, {SEVERITY_CRITICAL},
+     "a log directory has no room for records",
+     "log directory {directory} of broker {node} is full", make_room},
+    {"RecordsDamaged", FROM_SURVEY, check_damaged, {SEVERITY_CRITICAL, MINUTE},
+     "a replica has damaged records that are not repaired yet",
+     "offsets {offsets} of {topic}:{partition} are damaged on broker {node}",
+     "ottla log scrub --status --node {node}  # and start the brokers of the other replicas",
+     RULE_RESTART},
+    {"RepairStalled", FROM_SURVEY, check_repair_stalled, {SEVERITY_WARNING, 0, 0, 45},
+     "for threshold seconds, a broker has had damaged logs and has repaired nothing",
+     "the repairs on broker {node} make no progress",
+     "ottla log scrub --status --node {node}  # that node's log says what the repair waits for",
+     0, INT32_MAX},
+    {"RecordsLost", FROM_SURVEY, check_lost, {SEVERITY_CRITICAL},
+     "damaged records could not be repaired, and nobody has acknowledged the loss",
+     "offsets {offsets} of {topic}:{partition} are lost on broker {node}",
+     "ottla log scrub --status --node {node}  # names the file to delete, which acknowledges the loss",
+     RULE_RESTART},
+    {"StateLost", FROM_SURVEY, check_state_lost, {SEVERITY_CRITICAL},
+     "a topic with ottla's own state was deleted, or retention has deleted its records",
+     "the state in {topic} is lost", "ottla cluster health  # says how to bring it back"},
+    {"LogsUnchecked", FROM_SURVEY, check_unchecked, {SEVERITY_WARNING, 5 * MINUTE},
+     "a running broker cannot confirm that its logs are intact",
+     "the logs of broker {node} may not be intact",
+     "ottla log scrub --status --node {node}  # if this lasts, see that node's log", RULE_RESTART},
+    {"CleanerStopped", FROM_SURVEY, check_cleaner_stopped, {SEVERITY_WARNING, MINUTE},
+     "a broker has given up compacting a partition",
+     "broker {node} has stopped compacting partitions",
+     "ottla log scrub --node {node}  # repairs damage; that node's log names the partitions"},
+    {"DiskLow", FROM_SURVEY, check_disk_low, {SEVERITY_WARNING, MINUTE, 0, 15},
+     "less than threshold percent of a disk is free",
+     "broker {node} is low on space in {directory}", make_room, 0, 100},
+    {"DiskFilling", FROM_SURVEY, check_disk_filling, {SEVERITY_WARNING, 15 * MINUTE, HOUR, 24},
+     "at the rate seen in the window, a disk will be full within threshold hours",
+     "the disk of {directory} on broker {node} will soon be full", make_room, 0, 24 * DAYS_MOST},
+    {"WritesRefused", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL},
+     "writes to a topic keep being refused, with any error",
+     "writes to {topic} are refused", "ottla why topic {topic}"},
+    {"WritesSlow", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL},
+     "writes to a topic keep waiting for a second or more, or a quota throttles them hard",
+     "writes to {topic} are held up", "ottla why topic {topic}"},
+    {"WritesStopped", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL, 0, 10 * MINUTE},
+     "within the window, a topic's steady writes have ended with an error, and have not resumed",
+     "writes to {topic} have stopped after an error", "ottla why topic {topic}  # and restart its producer"},
+    {"TransactionsTimingOut", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL, 0, 2 * MINUTE},
+     "several transactions of one producer have timed out, the last within the window",
+     "transactions that write to {topic} keep timing out", "ottla txn list"},
+    {"ProducerFailed", FROM_SURVEY, check_symptoms, {SEVERITY_WARNING, 0, 2 * MINUTE},
+     "within the window, a transaction has timed out, or a refused write has ended a transaction or producer",
+     "a producer has failed to write to {topic}", "ottla why topic {topic}"},
+    {"ProducerRejected", FROM_SURVEY, check_symptoms, {SEVERITY_WARNING, 0, 2 * MINUTE},
+     "within the window, a coordinator has given a producer a fatal error, such as PRODUCER_FENCED",
+     "broker {node} has rejected a producer", "ottla why client"},
+    {"TimestampsTooOld", FROM_SURVEY, check_symptoms, {SEVERITY_WARNING, 0, 10 * MINUTE},
+     "within the window, retention has deleted new records because their timestamps were old",
+     "{topic} loses records early", "ottla why topic {topic}"},
+    {"ReadsRefused", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL},
+     "fetches from a topic keep being refused, with any error",
+     "reads of {topic} are refused", "ottla why topic {topic}"},
+    {"MetadataRefused", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL},
+     "clients keep asking for a topic that is missing, or that they may not describe",
+     "clients cannot find {topic}", "ottla why topic {topic}"},
+    {"TopicMissing", FROM_SURVEY, check_symptoms, {SEVERITY_WARNING},
+     "consumers or tools keep waiting for a topic to be created",
+     "clients are waiting for {topic}, which does not exist", "ottla why topic {topic}"},
+    {"MembersRefused", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL},
+     "a group's consumers keep failing to find their coordinator, to join or to commit",
+     "requests of group {group} are refused", "ottla why group {group}"},
+    {"CoordinatorSlow", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL},
+     "a group's commits or heartbeats keep waiting for a second or more",
+     "requests of group {group} are held up", "ottla why group {group}"},
+    {"RequestsRefused", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL},
+     "requests of transactions, or others that name no topic or group, keep being refused",
+     "broker {node} refuses requests", "ottla why client"},
+    {"RequestsSlow", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL},
+     "fetches or other requests keep taking a second longer than their clients asked for",
+     "broker {node} answers slowly", "ottla why node {node}"},
+    {"ClientThrottled", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL},
+     "a quota keeps throttling a client for 15 s or more at a time, or a tiny new quota for most of the time",
+     "broker {node} throttles a client hard", "ottla quota describe"},
+    {"QuotaReached", FROM_SURVEY, check_symptoms, {SEVERITY_WARNING},
+     "a quota throttles a client for most of the time, in short delays",
+     "a client has reached its quota on broker {node}", "ottla quota describe"},
+    {"ConnectionsRefused", FROM_SURVEY, check_symptoms, {SEVERITY_CRITICAL},
+     "a client that a broker has served keeps failing to connect or to log in, or a listener stays full",
+     "clients are locked out of broker {node}", "ottla why client"},
+    {"ConnectionsCut", FROM_SURVEY, check_symptoms, {SEVERITY_WARNING},
+     "a client's connections keep ending within a minute, or before the answer to a write or commit",
+     "connections to broker {node} keep being cut", "ottla why client"},
+    {"ListenerBlocked", FROM_SURVEY, check_listeners, {SEVERITY_WARNING, 15 * SECOND},
+     "a running broker answers slowly or not at all at an advertised address that clients have used",
+     "the route to a listener of broker {node} is blocked or slow",
+     "ottla why node {node}  # and check the proxies, load balancers and firewalls in front of that address"},
+    {"NewClientsRefused", FROM_SURVEY, check_symptoms, {SEVERITY_WARNING},
+     "a client keeps failing to connect or to log in, and the broker cannot tell if it has served it",
+     "broker {node} keeps turning a client away", "ottla why client"},
+    {"GroupBehind", FROM_SURVEY, check_behind, {SEVERITY_WARNING, MINUTE, 0, 300},
+     "a group is more than threshold seconds behind",
+     "group {group} is behind in {topic}", "ottla why group {group}", RULE_QUIET | RULE_GROUPS, INT32_MAX},
+    {"GroupLagGrowing", FROM_SURVEY, check_lag_growing, {SEVERITY_WARNING, 0, 15 * MINUTE, 1000},
+     "a group's lag has grown throughout the window, to at least threshold records",
+     "group {group} falls behind in {topic}", "ottla why group {group}", RULE_QUIET | RULE_GROUPS, INT64_MAX},
+    {"GroupStuck", FROM_SURVEY, check_stuck, {SEVERITY_WARNING, 0, 5 * MINUTE},
+     "records are waiting, but a group has not advanced in their partition within the window",
+     "group {group} is stuck in {topic}", "ottla why group {group}", RULE_QUIET | RULE_GROUPS},
+    {"GroupCrashing", FROM_SURVEY, check_crashing, {SEVERITY_WARNING},
+     "a group's consumers keep restarting, and none gets past a certain offset",
+     "group {group} keeps crashing in {topic}", "ottla why group {group}", RULE_QUIET | RULE_GROUPS},
+    {"GroupGone", FROM_SURVEY, check_gone, {SEVERITY_WARNING, 0, 0, 60},
+     "records are waiting, and a group's last member has timed out, was refused, "
+     "or left after more than threshold seconds",
+     "group {group} has stopped reading {topic}", "ottla why group {group}",
+     RULE_QUIET | RULE_GROUPS, INT32_MAX},
+    {"GroupLostRecords", FROM_SURVEY, check_lost_records, {SEVERITY_WARNING},
+     "records were deleted before a group read them",
+     "group {group} has lost records of {topic}", "ottla why group {group}", RULE_QUIET | RULE_GROUPS},
+    {"ShareRecordsDropped", FROM_SURVEY, check_dropped_records, {SEVERITY_WARNING},
+     "a share group has given up records, and has written no dead letters for them",
+     "group {group} has dropped records of {topic}", "ottla why group {group}", RULE_QUIET | RULE_GROUPS},
+    {"DeadLettersBlocked", FROM_SURVEY, check_blocked_letters, {SEVERITY_WARNING},
+     "a share group names a topic for dead letters, but they cannot be written to it",
+     "group {group} cannot store the failed records of {topic}", "ottla why group {group}",
+     RULE_QUIET | RULE_GROUPS},
+    {"GroupAhead", FROM_SURVEY, check_ahead, {SEVERITY_WARNING, MINUTE},
+     "a group has committed an offset beyond the end of a partition",
+     "group {group} has an offset beyond the end of {topic}", "ottla why group {group}",
+     RULE_QUIET | RULE_GROUPS},
+    {"GroupOffsetsChanged", FROM_SURVEY, check_offsets_changed, {SEVERITY_WARNING, 0, 10 * MINUTE},
+     "within the window, a group has resumed with offsets that were reset, were deleted or had expired",
+     "the offsets of group {group} were changed", "ottla why group {group}", RULE_GROUPS},
+    {"GroupInstanceConflict", FROM_SURVEY, check_instance_conflict, {SEVERITY_WARNING, 0, 2 * MINUTE},
+     "within the window, a consumer was refused because another one has its group.instance.id",
+     "two consumers of group {group} have one group.instance.id", "ottla why group {group}", RULE_GROUPS},
+    {"GroupRebalancing", FROM_SURVEY, check_churn, {SEVERITY_WARNING, 2 * MINUTE},
+     "a group keeps rebalancing, its members keep timing out or restarting, or rebalances hold up its work",
+     "group {group} keeps rebalancing", "ottla why group {group}", RULE_GROUPS},
+    {"TransactionOpen", FROM_SURVEY, check_open_transaction, {SEVERITY_WARNING, 0, 0, 300},
+     "a transaction has been open for more than threshold seconds",
+     "a transaction stays open in {topic}", "ottla why topic {topic}", 0, INT32_MAX},
+    {"TransactionHanging", FROM_SURVEY, check_hanging_transaction, {SEVERITY_CRITICAL},
+     "a transaction is open in a partition, but no coordinator knows it, so it will never end",
+     "a transaction hangs in {topic}", "ottla txn find-hanging --topic {topic} --older-than 0"},
+    {"TopicSilent", FROM_SURVEY, check_silent, {SEVERITY_INFO, 0, 15 * MINUTE, 60},
+     "a topic received threshold records per minute for four windows, and then none for a whole window",
+     "{topic} has no new records", "ottla why topic {topic}", RULE_QUIET, INT32_MAX},
+    {"InvalidRecords", FROM_SURVEY, check_invalid, {SEVERITY_WARNING, 0, 15 * MINUTE},
+     "within the window, a topic has rejected invalid records or moved them to its dead-letter topic",
+     "{topic} gets invalid records", "ottla why topic {topic}"},
+    {"CertificateExpiring", FROM_PROBE, check_certificate, {SEVERITY_WARNING, 0, 0, 14},
+     "a broker's certificate expires within threshold days",
+     "the certificate of broker {node} expires soon", renew, RULE_PUBLIC, DAYS_MOST},
+    {"CertificateDue", FROM_PROBE, check_certificate_due, {SEVERITY_INFO, DAY, 0, 30},
+     "a broker's certificate expires within threshold days, but not soon enough for CertificateExpiring",
+     "the certificate of broker {node} should be renewed", renew, RULE_PUBLIC, DAYS_MOST},
+    {"WebCrashing", FROM_SURVEY, check_web_crashing, {SEVERITY_CRITICAL, 0, 0, 3},
+     "a node's web process has exited threshold times, and has not run for five minutes in between or since",
+     "the web process of node {node} keeps crashing",
+     "ottla why node {node}  # and see that node's log: the lines before each exit say why", 0, INT32_MAX},
+    {"WebDown", FROM_SURVEY, check_web_down, {SEVERITY_CRITICAL, 30 * SECOND},
+     "a node's web process does not run, or hangs",
+     "the web process of node {node} is down",
+     "ottla why node {node}  # and see that node's log; it starts a process that has exited again"},
+    {"ServiceFailing", FROM_SURVEY, check_service_failing, {SEVERITY_WARNING, 0, MINUTE, 3},
+     "a service of a web process has failed threshold requests over ten seconds or more, "
+     "the last within the window",
+     "a web service of node {node} fails requests",
+     "ottla why client  # shows what the brokers refuse it; its responses also say why", RULE_WEB, INT32_MAX},
+    {"AlertsUndelivered", FROM_SURVEY, check_undelivered, {SEVERITY_WARNING, 5 * MINUTE},
+     "a web process has alerts that it cannot deliver to a receiver",
+     "node {node} cannot deliver alerts", "ottla alert test  # shows each receiver's answer", RULE_WEB},
+    {"ConnectorFailed", FROM_CONNECTORS, check_connector_failed, {SEVERITY_CRITICAL},
+     "a connector or one of its tasks has failed",
+     "connector {connector} has failed",
+     "ottla connector describe {connector}  # says why; then: ottla connector restart {connector}"},
+    {"ConnectorWaiting", FROM_CONNECTORS, check_connector_waiting, {SEVERITY_WARNING, 5 * MINUTE},
+     "a task is waiting for its target, for the cluster, for a worker, or for memory",
+     "connector {connector} is waiting",
+     "ottla connector describe {connector}  # says what it is waiting for"},
+    {"ConnectorStalled", FROM_CONNECTORS, check_connector_stalled, {SEVERITY_WARNING, MINUTE, 0, 30},
+     "for threshold seconds, a running task has hung, or has moved none of the records that wait for it",
+     "connector {connector} makes no progress",
+     "ottla connector describe {connector}  # check its target; then: ottla connector restart {connector}",
+     0, INT32_MAX},
+    {"ConnectorRejecting", FROM_CONNECTORS, check_connector_rejecting, {SEVERITY_WARNING, MINUTE, 0, 10},
+     "a task has skipped its last threshold records, or made dead letters of them",
+     "connector {connector} rejects every record",
+     "ottla connector describe {connector}  # its dead letters, or its worker's log, say why", 0, INT32_MAX},
+    {"ConnectorSkipping", FROM_CONNECTORS, check_connector_skipping, {SEVERITY_WARNING, 0, 15 * MINUTE},
+     "within the window, a task has skipped records that are not kept as dead letters",
+     "connector {connector} has skipped records",
+     "ottla connector describe {connector}  # names the workers, whose logs say why"},
+    {"TableMisfits", FROM_CONNECTORS, check_table_misfits, {SEVERITY_WARNING, 0, 15 * MINUTE},
+     "within the window, an Iceberg table got records with a value that fits no column",
+     "connector {connector} gets values that do not fit their columns",
+     "ottla connector describe {connector}  # names the field; the transformation Cast changes its type"},
+    {"SchedulerLate", FROM_CONNECTORS, check_scheduler_late, {SEVERITY_WARNING, 30 * SECOND, 0, 30},
+     "a delayed record has been due for more than threshold seconds, and is not delivered",
+     "connector {connector} is late with delayed records",
+     "ottla connector describe {connector}  # if it is paused: ottla connector resume {connector}",
+     0, INT32_MAX},
+    {"SlotGrowing", FROM_CONNECTORS, check_slot_growing, {SEVERITY_WARNING, 0, 15 * MINUTE, 1024},
+     "a connector's replication slot has grown throughout the window, to at least threshold MiB",
+     "the replication slot of connector {connector} grows", "ottla connector describe {connector}",
+     0, INT32_MAX},
+    {"SlotUnread", FROM_CONNECTORS, check_slot_unread, {SEVERITY_WARNING, 0, HOUR},
+     "a connector with a replication slot has been paused or stopped throughout the window",
+     "connector {connector} does not read its replication slot",
+     "ottla connector resume {connector}  # or delete it, which says how to drop the slot"},
+    {"QueryFailing", FROM_SURVEY, check_queries, {SEVERITY_WARNING, MINUTE},
+     "a continuous query has failed, or keeps retrying",
+     "continuous queries are failing",
+     "ottla sql 'SELECT name, state, error FROM ottla.queries WHERE error IS NOT NULL'"},
+    {"QueryNotRunning", FROM_SURVEY, check_query_not_running, {SEVERITY_WARNING, 30 * SECOND, 0, 20},
+     "for threshold seconds, no process has run a continuous query that is neither paused nor failing",
+     "no process runs the continuous query of group {group}", "ottla why group {group}", 0, INT32_MAX},
+    {"LinkBehind", FROM_SURVEY, check_link_behind, {SEVERITY_WARNING, MINUTE, 0, 60},
+     "a running link is more than threshold seconds behind its source, or its lag is unknown",
+     "link {link} is behind its source", "ottla link describe {link}", 0, INT32_MAX},
+    {"LinkPaused", FROM_SURVEY, check_link_paused, {SEVERITY_INFO, HOUR},
+     "a link is paused",
+     "link {link} is paused", "ottla link resume {link}",
+     RULE_RISK},
+    {"MirrorStopped", FROM_SURVEY, check_mirror_stopped, {SEVERITY_CRITICAL},
+     "a mirror no longer follows its source, and may be the only copy of some records",
+     "the mirror {topic} of link {link} has stopped",
+     "ottla link describe {link}  # says why, and what you can do",
+     RULE_RISK},
+    {"MirrorMissing", FROM_SURVEY, check_mirror_missing, {SEVERITY_WARNING, MINUTE},
+     "a link does not copy a topic, because this cluster has one of the same name",
+     "link {link} does not copy {topic}",
+     "ottla link describe {link}  # delete the topic here, or leave it out of the link's --topics",
+     RULE_RISK},
+    {"TopicReadOnly", FROM_SURVEY, check_read_only, {SEVERITY_INFO, HOUR},
+     "a restore or the reversal of a link keeps a topic read-only",
+     "{topic} is read-only", "ottla why topic {topic}", RULE_RISK},
+    {"TierBehind", FROM_SURVEY, check_tier_behind, {SEVERITY_WARNING, 5 * MINUTE, 0, 600},
+     "tiering fails, or a closed segment has waited threshold seconds for the store",
+     "tiered storage is behind for {topic}", "ottla topic describe {topic}", 0, INT32_MAX},
+    {"TierForgotten", FROM_SURVEY, check_tier_forgotten, {SEVERITY_CRITICAL},
+     "tiered storage has records whose topic, partition, tiering or retention the cluster has forgotten",
+     "the cluster has forgotten tiered records of {topic}",
+     "ottla cluster health  # says how to bring them back"},
+    {"TierAwaited", FROM_SURVEY, check_tier_awaited, {SEVERITY_CRITICAL, 10 * SECOND},
+     "a leader cannot read tiered storage, and needs it before it serves clients or applies retention",
+     "{topic} waits for tiered storage", "ottla topic describe {topic}  # shows the store's error"},
+    {"TierShared", FROM_SURVEY, check_tier_shared, {SEVERITY_CRITICAL},
+     "a broker and its copy, in a clone of the cluster, use the same tiered storage",
+     "a copy of broker {node} uses the same tiered storage",
+     "ottla cluster health  # stop the clone, or give it a copy of the store; then restart broker {node}",
+     RULE_RISK},
+    {"BackupOld", FROM_SURVEY, check_backup_old, {SEVERITY_WARNING, 0, 0, 26},
+     "the last backup to a URL is more than threshold hours old",
+     "the backup in {backup} is too old",
+     "ottla backup create --to {backup}  # or, if it is no longer wanted: ottla backup forget {backup}",
+     0, 24 * DAYS_MOST},
+};
+/* clang-format on */
+
+const char *const rule_setting_names[] = {"enabled", "severity", "for", "window", "threshold", "all"};
+
+int rule_find(const char *name) {
+    for (int i = 0; i < RULES; i++)
+        if (!strcmp(alert_rules[i].name, name)) return i;
+    return -1;
+}
+
+/* ---- durations ---- */
+
+const char *alert_duration_read(const char *text, bool may_be_zero, int64_t *ms) {
+    const char *wrong = duration_parse(kstr_of(text), ms);
+    if (wrong) return wrong;
+    if (*ms > (int64_t)DAYS_MOST * DAY) return "that is too long; write a duration of at most 3650d";
+    return *ms || may_be_zero ? NULL : "write a duration above 0, such as 30s, 5m or 2h";
+}
+
+/* ---- settings ---- */
+
+bool rule_has(const struct rule *r, enum rule_setting s) {
+    return s == SET_WINDOW      ? r->standard.window_ms != 0
+           : s == SET_THRESHOLD ? r->most != 0
+           : s == SET_ALL       ? (r->flags & RULE_QUIET) != 0
+                                : true;
+}
+
+char *rule_get(const struct rule_values *v, enum rule_setting s, char text[SETTING_TEXT]) {
+    if (s == SET_FOR || s == SET_WINDOW) return duration_exact(s == SET_FOR ? v->for_ms : v->window_ms, text);
+    if (s == SET_THRESHOLD)
+        snprintf(text, SETTING_TEXT, "%lld", (long long)v->threshold);
+    else if (s == SET_SEVERITY)
+        snprintf(text, SETTING_TEXT, "%s", severity_names[v->severity]);
+    else
+        snprintf(text, SETTING_TEXT, "%s", (s == SET_ALL ? v->all : !v->disabled) ? "true" : "false");
+    return text;
+}
+
+const char *rule_set(const struct rule *r, struct rule_values *v, const char *setting, const char *text) {
+    static const char *const truths[] = {"false", "true"};
+    char standard[SETTING_TEXT];
+    int s = alert_name_index(rule_setting_names, RULE_SETTINGS, setting), choice;
+    const char *wrong;
+    int64_t n;
+    if (s < 0) return "the settings are enabled, severity, for, window, threshold and all";
+    if (!rule_has(r, (enum rule_setting)s)) return "this rule has no such setting";
+    if (!text) text = rule_get(&r->standard, (enum rule_setting)s, standard);
+    switch (s) {
+    case SET_SEVERITY:
+        choice = alert_name_index(severity_names, SEVERITIES, text);
+        if (choice < 0) return "expected critical, warning or info";
+        v->severity = (enum severity)choice;
+        return NULL;
+    case SET_FOR:
+    case SET_WINDOW:
+        if ((wrong = alert_duration_read(text, s == SET_FOR, &n))) return wrong;
+        *(s == SET_FOR ? &v->for_ms : &v->window_ms) = n;
+        return NULL;
+    case SET_THRESHOLD:
+        if (number_parse(kstr_of(text), 0, INT64_MAX, &n)) return "expected an integer, 0 or more";
+        if (n > r->most) return "the number is too large for this rule";
+        v->threshold = n;
+        return NULL;
+    default:
+        choice = alert_name_index(truths, 2, text);
+        if (choice < 0) return "expected true or false";
+        *(s == SET_ALL ? &v->all : &v->disabled) = s == SET_ALL ? choice : !choice;
+        return NULL;
+    }
+}
+
+static void write_values(struct json *j, const char *key, const struct rule *r, const struct rule_values *v) {
+    char text[SETTING_TEXT];
+    json_open_member(j, key, '{');
+    for (enum rule_setting s = 0; s < RULE_SETTINGS; s++)
+        if (rule_has(r, s)) json_text(j, rule_setting_names[s], rule_get(v, s, text));
+    json_close(j, '}');
+}
+
+void rules_write(struct json *j, const struct rule_values values[RULES]) {
+    json_open(j, '[');
+    for (int i = 0; i < RULES; i++) {
+        const struct rule *r = &alert_rules[i];
+        json_open(j, '{');
+        json_text(j, "rule", r->name);
+        json_text(j, "when", r->what);
+        write_values(j, "settings", r, &values[i]);
+        write_values(j, "defaults", r, &r->standard);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}

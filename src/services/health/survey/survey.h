@@ -1,0 +1,93 @@
+/* Surveys a cluster: partitions, disks, copies and groups, with a few requests to each broker. It remembers
+ * the partitions from one survey to the next, to see what has changed. Blocks. One owner, one thread. */
+#ifndef OTTLA_SERVICES_HEALTH_SURVEY_SURVEY_H
+#define OTTLA_SERVICES_HEALTH_SURVEY_SURVEY_H
+
+#include <stdatomic.h>
+
+#include "base/hashmap.h"
+#include "base/vec.h"
+#include "client/admin/admin.h"
+#include "client/state/message.h"
+#include "services/health/survey/seen.h"
+
+struct partition_past {
+    int64_t end, end_before; /* its high watermark in this survey and in the last one; -1: unknown */
+    /* As they were when it last had a leader: */
+    int64_t led_end;
+    int32_t leader, epoch;
+    uint32_t replicas; /* a hash of their list */
+    uint32_t in_sync;  /* a bit for each */
+};
+
+struct topic_past {
+    char *name;
+    struct uuid id;
+    uint32_t survey; /* the last one that has seen it */
+    bool internal;
+    VEC(struct partition_past) partitions; /* by index */
+};
+
+struct surveyor {
+    struct hashmap topics; /* name → struct topic_past */
+    uint32_t surveys;
+    unsigned turns[3];      /* of the groups that are examined one by one, by their urgency */
+    const atomic_bool *end; /* once it is set, the survey gives up; may be NULL */
+    /* Has a later probe found this broker silent? Each step would otherwise wait for it. May be NULL. */
+    bool (*is_silent)(void *ctx, int32_t id);
+    void *ctx;
+    bool is_single; /* one survey for one user, who sees all of it; it also waits for followers that stall */
+    bool awaits_moves; /* a replica that a reassignment is adding counts as behind */
+    bool skips_routes; /* it tries no advertised address (route_check.h) */
+    /* As it was last told: */
+    bool hides_throttle;               /* the ACLs do not let it read the brokers' configuration */
+    bool is_denied;                    /* the ACLs do not let it describe the cluster */
+    struct state_message state_notice; /* about a state topic that may lose records; may be empty */
+};
+
+/* Which groups to look at. */
+struct group_choice {
+    bool any, all;     /* all: those without members matter as much as the others */
+    const char **also; /* these have alerts, and come first */
+    int also_n;
+};
+
+void surveyor_init(struct surveyor *s);
+void surveyor_free(struct surveyor *s);
+/* What an operator should mend, by the last survey, or NULL. The text lives until the next survey. */
+const char *surveyor_notice(const struct surveyor *s);
+
+/* probe: a recent one; only the nodes that have answered are asked. The result is in the asker's arena. 0,
+ * or ADMIN_FAILED if the topics cannot be listed; what else fails is marked as unknown in the result. */
+int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *probe,
+                const struct group_choice *groups, struct survey *out);
+/* Its steps, in the files survey_*.c. */
+void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result *probe, struct survey *out);
+void survey_replicas(struct surveyor *s, struct admin *a, const struct metadata_response *meta,
+                     struct survey *out);
+void survey_symptoms(const struct surveyor *s, struct admin *a, const struct metadata_response *meta,
+                     struct survey *out);
+void survey_copies(const struct surveyor *s, struct admin *a, struct survey *out);
+void survey_queries(const struct surveyor *s, struct admin *a, struct survey *out);
+void survey_transactions(const struct surveyor *s, struct admin *a, struct survey *out);
+void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *groups,
+                   struct survey *out);
+
+/* NULL: there is none. */
+struct seen_broker *survey_broker(const struct survey *out, int32_t id);
+/* A copy of n items with room for `more`, in the asker's arena; NULL: that is full. */
+void *survey_extend(struct admin *a, const void *items, int n, int more, size_t size);
+/* Asks one broker, and reports nothing if it fails. Returns whether there is a response. */
+bool survey_ask(const struct surveyor *s, struct admin *a, int32_t node, int16_t key, int16_t at_most,
+                const void *request, void *response);
+
+/* The context of survey_is_silent. */
+struct survey_silence {
+    const struct surveyor *surveyor;
+    const struct survey *survey;
+};
+
+/* For readers of state topics: has the survey's probe, or a later one, got no answer from this broker? */
+bool survey_is_silent(void *silence, int32_t broker);
+
+#endif

@@ -1,0 +1,315 @@
+/* Every partition of every group is judged in each survey. Groups are taken in batches: one request to their
+ * coordinator, and one to each leader of their partitions. A batch has memory of its own, so only the
+ * verdicts add up. */
+#include "services/health/survey/survey_groups.h"
+
+#include "api/describe_causes.h"
+#include "api/describe_share_group_offsets.h"
+#include "base/err.h"
+#include "client/diagnosis/events.h"
+#include "client/diagnosis/queue_words.h"
+#include "kafka/diagnosis/refusal_texts.h"
+#include "kafka/wire/kerr.h"
+
+enum { GROUPS_A_BATCH = 64 };
+
+typedef struct list_groups_response_listed_group listed;
+typedef struct describe_share_group_offsets_response_describe_share_group_offsets_response_topic share_topic;
+typedef struct describe_share_group_offsets_response_describe_share_group_offsets_response_partition
+    share_offset;
+
+void group_survey_add(struct group_survey *g, struct seen_reader r) {
+    struct survey *out = g->out;
+    if (out->readers_n == g->cap) {
+        struct seen_reader *more = survey_extend(g->a, out->readers, g->cap, g->cap + 64, sizeof *more);
+        out->has_all_groups &= more != NULL;
+        if (!more) return;
+        out->readers = more;
+        g->cap = 2 * g->cap + 64;
+    }
+    out->readers[out->readers_n++] = r;
+}
+
+/* ---- one group ---- */
+
+static void find_obstacle(struct group_survey *g, struct group_lag *lag) {
+    const struct survey *out = g->out;
+    if (!g->events) {
+        struct describe_causes_request q;
+        describe_causes_request_init(&q);
+        q.chapters = LAG_OBSTACLE_CHAPTERS;
+        g->events = arena_calloc(&g->a->arena, (size_t)out->brokers_n, sizeof *g->events);
+
+        for (int i = 0; g->events && i < out->brokers_n; i++)
+            if (!out->brokers[i].up ||
+                !survey_ask(g->s, g->a, out->brokers[i].id, API_DESCRIBE_CAUSES, 0, &q, &g->events[i]))
+                g->events[i].events_n = 0;
+    }
+    for (int i = 0; g->events && i < out->brokers_n; i++) lag_find_obstacle(g->a, lag, &g->events[i]);
+}
+
+static int32_t count_topic_partitions(const struct group_view *view, int32_t first) {
+    int32_t end = first;
+    while (end < view->partitions_n && kstr_equal(view->partitions[end].topic, view->partitions[first].topic))
+        end++;
+    return end - first;
+}
+
+static void explain_failed_records(struct group_survey *g, const struct group_lag *lag,
+                                   struct seen_reader *r) {
+    for (int32_t i = 0; i < lag->view.partitions_n; i++) r->dropped += lag->partitions[i].dropped;
+
+    struct queue_facts queue = queue_totals(lag);
+    if (!queue.obstacle) return;
+    r->blocked_letters = queue_sentence(g->a, &queue);
+    r->letters_command = queue_command(g->a, &queue);
+}
+
+/* The verdict is for the reader's topic alone, so that its sentence names no other. */
+void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t first,
+                          struct seen_reader *r) {
+    lag.view.partitions_n = count_topic_partitions(&lag.view, first);
+    lag.view.partitions += first;
+    lag.partitions += first;
+    lag.obstacle = NULL;
+
+    /* Churn has a rule of its own, and must not hide what the partitions show. */
+    lag.facts.is_routine = true;
+    lag.facts.expulsions = lag.facts.brief_runs = 0;
+    lag.verdict = lag_verdict_of(&lag.facts, lag.partitions, lag.view.partitions_n);
+    r->is_suspect = lag.verdict.unreachable > 0;
+    if (lag.verdict.cause == CAUSE_UNKNOWN) return;
+
+    bool has_readers = lag.facts.members || lag.partitions->has_outside_readers;
+    r->empty |= !has_readers || lag_is_unsubscribed(&lag.facts, lag.partitions);
+    r->lag = lag.verdict.records;
+    r->lag_ms = lag.verdict.age_ms;
+
+    /* Commits that have stopped still put a group behind in the end: a restart would read it all again. */
+    if (lag.verdict.uncommitted_ms) {
+        if (lag.verdict.uncommitted_ms > r->lag_ms) r->lag_ms = lag.verdict.uncommitted_ms;
+        r->cause = lag_sentence(g->a, &lag);
+    } else {
+        r->lag -= lag.verdict.read_ahead;
+    }
+
+    r->verdict = lag.verdict.cause;
+    r->facts = lag.facts;
+    r->facts.told = NULL; /* it ends with the batch */
+    r->outside_ran_ms = lag.partitions->outside_ran_ms;
+    r->lost = lag.verdict.lost;
+    explain_failed_records(g, &lag, r);
+    if (lag.verdict.falls_behind && g->s->is_single) r->growth = lag.verdict.trend;
+    for (int32_t i = 0; i < lag.view.partitions_n; i++)
+        r->lost_ahead += lag_lost_ahead(&lag.facts, &lag.partitions[i]);
+
+    if (lag_may_have_obstacle(&lag) && (has_readers || lag.facts.left_ms >= 0)) find_obstacle(g, &lag);
+    /* A consumer that uses assign() reads on, although its commits are refused. */
+    r->has_obstacle = lag.obstacle && !kstr_is(lag.obstacle->is.text, REFUSAL_OF_OUTSIDER);
+    if (r->verdict != CAUSE_NONE && r->verdict != CAUSE_BEHIND) r->cause = lag_sentence(g->a, &lag);
+    if (lag.verdict.worst < 0) return;
+
+    const struct group_partition *at = &lag.view.partitions[lag.verdict.worst];
+    r->stalled = (struct seen_position){at->partition, at->committed, at->end};
+    if (lag.partitions[lag.verdict.worst].read_ahead || lag.partitions[lag.verdict.worst].queue.is_queue)
+        r->stalled.committed = lag_next_offset(&lag);
+    r->still_fetches = lag.partitions[lag.verdict.worst].may_prefetch;
+    if (r->verdict == CAUSE_STUCK || r->verdict == CAUSE_UNCOMMITTED)
+        r->stall_details = lag_stall_details(g->a, &lag);
+    r->stalled_partitions = lag.verdict.stalled;
+    r->stalled_ms = lag_stalled_ms(&lag.facts, &lag.partitions[lag.verdict.worst]);
+}
+
+static void add_readers(struct group_survey *g, const char *group, const struct group_lag *lag) {
+    for (int32_t first = 0, n; first < lag->view.partitions_n; first += n) {
+        const struct group_partition *p = &lag->view.partitions[first];
+        const struct topic_past *topic = hashmap_get(&g->s->topics, p->topic.s, (size_t)p->topic.len);
+        n = count_topic_partitions(&lag->view, first);
+        if (!topic) continue; /* it has been deleted, or is newer than the survey */
+
+        struct seen_reader r = {group, topic->name, .internal = topic->internal};
+        r.positions = arena_calloc(&g->a->arena, (size_t)n, sizeof *r.positions);
+        for (int32_t i = 0; r.positions && i < n; i++)
+            if (p[i].committed >= 0 &&
+                !lag->partitions[first + i].queue.is_queue) /* its start may stay for a day */
+                r.positions[r.positions_n++] = (struct seen_position){
+                    p[i].partition, p[i].committed + lag->partitions[first + i].read_ahead, p[i].end};
+
+        group_survey_explain(g, *lag, first, &r);
+        if (r.is_suspect) group_survey_add(g, (struct seen_reader){group}); /* some partition is unknown */
+        if (r.is_suspect && r.verdict == CAUSE_NONE) continue;
+        r.is_suspect = false;
+        group_survey_add(g, r);
+    }
+}
+
+/* Apart from the readers, because such a group may never get as far as a partition. */
+static void add_rebalancing(struct group_survey *g, const char *group, const struct group_lag *lag) {
+    struct survey *out = g->out;
+    bool hangs = lag_rebalance_hangs(&lag->facts, lag->partitions, lag->view.partitions_n);
+    if (hangs || group_churns(&lag->facts))
+        out->churns[out->churns_n++] =
+            (struct seen_churn){group, lag_rebalance_sentence(g->a, lag), hangs,
+                                lag->facts.brief_runs > lag->facts.recent_rebalances};
+}
+
+static void add_unknown(struct group_survey *g, const char *group) {
+    group_survey_add(g, (struct seen_reader){group});
+    g->out->churns[g->out->churns_n++] = (struct seen_churn){group};
+}
+
+/* ---- a batch ---- */
+
+/* A leader that has not told a partition's end in this survey is not waited for again. */
+static void set_leaders(const struct group_survey *g, struct group_view *view) {
+    const struct topic_past *topic = NULL;
+
+    for (int32_t i = 0; i < view->partitions_n; i++) {
+        struct group_partition *p = &view->partitions[i];
+        if (!i || p->topic.s != p[-1].topic.s)
+            topic = hashmap_get(&g->s->topics, p->topic.s, (size_t)p->topic.len);
+        if (!topic || p->partition < 0 || p->partition >= topic->partitions.n) continue;
+
+        const struct partition_past *past = &topic->partitions.at[p->partition];
+        if (past->end >= 0) p->leader = past->leader;
+    }
+}
+
+/* What lag_ask_leaders sends with. */
+struct leader_asker {
+    const struct surveyor *s;
+    struct node_set silent;
+};
+
+static int ask_leader(void *context, struct admin *a, int32_t node, const void *request, void *response) {
+    struct leader_asker *asker = context;
+    if (node_set_has(&asker->silent, node)) return OE_TIMEOUT;
+    if (survey_ask(asker->s, a, node, API_DESCRIBE_CAUSES, 0, request, response)) return 0;
+
+    node_set_add(&asker->silent, node);
+    return OE_TIMEOUT;
+}
+
+/* A leader forgets a share group's offsets when the last consumer disconnects. */
+static bool lacks_share_offsets(const struct group_lag *lag) {
+    if (!lag->facts.is_share || (!lag->facts.members && lag->facts.left_ms < 0)) return false;
+
+    for (int32_t i = 0; i < lag->view.partitions_n; i++)
+        if (lag->partitions[i].stored) return true;
+    return false;
+}
+
+static void take_share_offsets(struct group_lag *lag, const share_topic *topic) {
+    int32_t first = 0;
+    while (first < lag->view.partitions_n &&
+           !kstr_equal(lag->view.partitions[first].topic, topic->topic_name))
+        first++;
+    int32_t n = count_topic_partitions(&lag->view, first);
+
+    /* The coordinator lists all partitions of a share group's topic, in order. */
+    for (int32_t i = 0; i < topic->partitions_n; i++) {
+        const share_offset *told = &topic->partitions[i];
+        if (told->error_code || told->start_offset < 0 || told->partition_index < 0 ||
+            told->partition_index >= n)
+            continue;
+
+        struct group_partition *at = &lag->view.partitions[first + told->partition_index];
+        struct partition_facts *p = &lag->partitions[first + told->partition_index];
+        if (at->partition != told->partition_index || !p->stored) continue;
+
+        p->offset = told->start_offset;
+        p->records = told->lag;
+        p->stored = 0;
+    }
+}
+
+/* Judges the group again, with the offsets that the share coordinator has stored. false: no answer. */
+static bool ask_share_offsets(struct admin *batch, struct leader_asker *asker, int32_t coordinator,
+                              struct group_lag *lag) {
+    struct describe_share_group_offsets_request_describe_share_group_offsets_request_group group = {
+        .group_id = lag->view.name, .topics_n = -1};
+    struct describe_share_group_offsets_request q = {.groups = &group, .groups_n = 1};
+    struct describe_share_group_offsets_response r;
+    if (!survey_ask(asker->s, batch, coordinator, API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, &q, &r) ||
+        r.groups_n != 1)
+        return false;
+
+    for (int32_t t = 0; t < r.groups->topics_n; t++) take_share_offsets(lag, &r.groups->topics[t]);
+    return !lag_ask_leaders(batch, lag, 1, ask_leader, asker);
+}
+
+/* false: the coordinator has not told their progress. */
+static bool judge_batch(struct group_survey *g, struct admin *batch, struct leader_asker *asker, int32_t node,
+                        const listed *groups, int32_t n) {
+    struct kstr names[GROUPS_A_BATCH];
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    for (q.group_ids = names; q.group_ids_n < n; q.group_ids_n++)
+        names[q.group_ids_n] = groups[q.group_ids_n].group_id;
+    if (!survey_ask(g->s, batch, node, API_DESCRIBE_CAUSES, 0, &q, &r) || r.progresses_n != n) return false;
+
+    struct group_lag *lags = arena_calloc(&batch->arena, (size_t)n, sizeof *lags);
+    for (int32_t i = 0; lags && i < n; i++) {
+        if (lag_of_progress(batch, &groups[i], &r.progresses[i], &lags[i])) return false;
+        set_leaders(g, &lags[i].view);
+    }
+    if (!lags || lag_ask_leaders(batch, lags, n, ask_leader, asker)) return false;
+    for (int32_t i = 0; i < n; i++)
+        if (lacks_share_offsets(&lags[i]) && !ask_share_offsets(batch, asker, node, &lags[i])) break;
+
+    for (int32_t i = 0; i < n; i++) {
+        const char *group = label_of_name(&g->a->arena, names[i]);
+        if (!r.progresses[i].error_code) {
+            add_readers(g, group, &lags[i]);
+            add_rebalancing(g, group, &lags[i]);
+        } else if (r.progresses[i].error_code != KERR_GROUP_ID_NOT_FOUND) {
+            add_unknown(g, group);
+        }
+    }
+    return true;
+}
+
+/* ---- all groups ---- */
+
+/* false: its groups are not known. */
+static bool ask_coordinator(struct group_survey *g, struct leader_asker *asker, int32_t node) {
+    struct list_groups_request q;
+    struct list_groups_response r;
+    int32_t n = 0, judged = 0;
+    list_groups_request_init(&q);
+    if (!survey_ask(g->s, g->a, node, API_LIST_GROUPS, 0, &q, &r) || r.error_code) return false;
+    for (int32_t i = 0; i < r.groups_n; i++)
+        if (r.groups[i].group_id.len > 0) r.groups[n++] = r.groups[i];
+
+    struct seen_churn *churns = survey_extend(g->a, g->out->churns, g->out->churns_n, n, sizeof *churns);
+    if (!churns) return false;
+    g->out->churns = churns;
+
+    for (bool tells = true; tells && judged < n;) {
+        int32_t count = n - judged < GROUPS_A_BATCH ? n - judged : GROUPS_A_BATCH;
+        struct admin batch = *g->a;
+        arena_init(&batch.arena, g->a->arena.limit);
+        tells = judge_batch(g, &batch, asker, node, r.groups + judged, count);
+        arena_free(&batch.arena);
+        if (tells) judged += count;
+    }
+    if (judged < n) group_survey_ask_offsets(g, node, r.groups + judged, n - judged);
+    return !judged || group_survey_ask_events(g, node, r.groups, n);
+}
+
+void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *choice,
+                   struct survey *out) {
+    struct group_survey g = {s, a, out, choice};
+    struct leader_asker asker = {s};
+
+    out->has_all_groups = true;
+    for (int i = 0; i < out->topics_n; i++) /* a coordinator that is away lists no groups */
+        if (!strcmp(out->topics[i].name, "__consumer_offsets") && out->topics[i].written < 0)
+            out->has_all_groups = false;
+
+    for (int i = 0; i < out->brokers_n; i++)
+        if (out->brokers[i].up && !ask_coordinator(&g, &asker, out->brokers[i].id))
+            out->has_all_groups = false;
+    group_survey_examine_suspects(&g);
+}
