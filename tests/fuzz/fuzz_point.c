@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "base/io/objects/store.h"
-#include "client/backup/point.h"
+#include "client/backup/store/point.h"
 #include "fuzz.h"
 
 static void check_objects(const struct point_topic *topic) {

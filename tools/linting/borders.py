@@ -29,7 +29,7 @@ LAYERS = {
     "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/link", "kafka/remote", "kafka/security"]],
     "data": [["data/formats"], ["data/cel", "data/subjects"], ["data/contracts"]],
     "client": [["client", "client/text"], ["client/admin"], ["client/diagnosis", "client/fetch"],
-               ["client/state"], ["client/consumer", "client/scan", "client/schemas", "client/services"], ["client/backup", "client/balance"],
+               ["client/state"], ["client/consumer", "client/scan", "client/schemas", "client/service_copy"], ["client/backup", "client/balance"],
                ["client/compare"]],
     "services": [["services/host"], ["services/http"], ["services/sql/values"], ["services/sql/stored"],
                  ["services/alerts", "services/registry"], ["services/health", "services/rest"],

@@ -1,5 +1,5 @@
 /* ottla backup drill. */
-#include "client/backup/drill.h"
+#include "client/backup/restore/drill.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -6,8 +6,8 @@
 #include "cli/backup/commands.h"
 #include "cli/backup/session.h"
 #include "cli/output.h"
-#include "client/backup/catalog.h"
-#include "client/backup/coverage.h"
+#include "client/backup/store/catalog.h"
+#include "client/backup/store/coverage.h"
 #include "client/text/units.h"
 
 /* Adds the point to the coverage, and shows what it lacks of the earlier ones. */

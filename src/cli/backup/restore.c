@@ -5,7 +5,7 @@
 #include "cli/backup/commands.h"
 #include "cli/backup/session.h"
 #include "cli/output.h"
-#include "client/services/arrive.h"
+#include "client/service_copy/arrive.h"
 #include "client/text/units.h"
 
 /* The texts are in the session's arena. */

@@ -1,5 +1,5 @@
-/* ottla cluster resume: the options and the output. The work is in client/services/resume.h. */
-#include "client/services/resume.h"
+/* ottla cluster resume: the options and the output. The work is in client/service_copy/resume.h. */
+#include "client/service_copy/resume.h"
 
 #include <stdio.h>
 

@@ -12,7 +12,7 @@
 #include "base/io/objects/store.h"
 #include "base/io/thread.h"
 #include "client/admin/admin.h"
-#include "client/backup/hasher.h"
+#include "client/backup/store/hasher.h"
 
 enum {
     BACKUP_FAILED = ADMIN_FAILED,

@@ -3,7 +3,7 @@
 #define OTTLA_CLIENT_BACKUP_OMISSIONS_H
 
 #include "client/backup/verbs.h"
-#include "client/services/service.h"
+#include "client/service_copy/service.h"
 
 /* Names each alternative of --topics that matches no topic of either point. `next` may be NULL. The nearest
  * name comes from the cluster's topics, or from the point if `cluster` is NULL. */

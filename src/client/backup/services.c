@@ -1,12 +1,12 @@
 #include "client/backup/services.h"
 
 #include "client/backup/omissions.h"
-#include "client/services/arrive.h"
-#include "client/services/catalog.h"
-#include "client/services/hold.h"
-#include "client/services/missing.h"
-#include "client/services/read.h"
-#include "client/services/store.h"
+#include "client/service_copy/arrive.h"
+#include "client/service_copy/catalog.h"
+#include "client/service_copy/hold.h"
+#include "client/service_copy/missing.h"
+#include "client/service_copy/read.h"
+#include "client/service_copy/store.h"
 
 enum { PATIENCE_MS = 15000 /* for a new leader, and for the end of a source connector's transaction */ };
 
@@ -233,7 +233,7 @@ static bool has_definitions(const struct service_list *list) {
     return list->n && list->at[0].kind < SERVICE_SHARE;
 }
 
-/* Both return a status of client/services. */
+/* Both return a status of client/service_copy. */
 static int ask_whether_may_store(struct service_cluster *cluster, bool *is_allowed) {
     struct service_rights rights;
     if (service_cluster_ask_rights(cluster, SERVICES_TOPIC, &rights)) return ADMIN_FAILED;
@@ -275,7 +275,7 @@ void restore_services_store(struct backup *backup, const struct plan *plan) {
 }
 
 /* A point may have the connectors' topics as ordinary ones: if their names were not known, or if an
- * earlier release has made it. Returns a status of client/services. */
+ * earlier release has made it. Returns a status of client/service_copy. */
 static int hold_restored_connectors(struct service_cluster *cluster, const struct plan *plan,
                                     bool *has_held) {
     if (plan->options->dry_run) return 0;

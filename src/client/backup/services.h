@@ -1,10 +1,10 @@
-/* The part of a backup that client/services does: connectors, continuous queries, alerts, and the positions
+/* The part of a backup that client/service_copy does: connectors, continuous queries, alerts, and the positions
  * of share groups. A point has them as one JSON array. The owner's thread. */
 #ifndef OTTLA_CLIENT_BACKUP_SERVICES_H
 #define OTTLA_CLIENT_BACKUP_SERVICES_H
 
-#include "client/backup/plan.h"
-#include "client/services/cluster.h"
+#include "client/backup/restore/plan.h"
+#include "client/service_copy/cluster.h"
 
 /* ---- create ---- */
 

@@ -6,9 +6,9 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/time/date.h"
+#include "client/backup/create/offline.h"
 #include "client/backup/latest.h"
 #include "client/backup/naming.h"
-#include "client/backup/offline.h"
 #include "client/backup/omissions.h"
 #include "kafka/wire/kerr.h"
 

@@ -3,8 +3,8 @@
 #ifndef OTTLA_CLIENT_BACKUP_SHRINKAGE_H
 #define OTTLA_CLIENT_BACKUP_SHRINKAGE_H
 
-#include "client/backup/catalog.h"
-#include "client/backup/coverage.h"
+#include "client/backup/store/catalog.h"
+#include "client/backup/store/coverage.h"
 
 /* Before anything is written: fails if the cluster remembers a backup at this URL, and the store has none.
  * *is_remembered: the cluster is known to have been saved there before. It may list the points into

@@ -4,8 +4,8 @@
 #define OTTLA_CLIENT_BACKUP_VERBS_H
 
 #include "client/backup/backup.h"
-#include "client/backup/point.h"
-#include "client/services/service.h"
+#include "client/backup/store/point.h"
+#include "client/service_copy/service.h"
 
 struct regex;
 

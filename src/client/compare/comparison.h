@@ -8,7 +8,7 @@
 #include "base/io/thread.h"
 #include "client/compare/facts.h"
 #include "client/fetch/leaders.h"
-#include "client/services/cluster.h"
+#include "client/service_copy/cluster.h"
 
 enum { COMPARE_WORKERS = 4 };
 

@@ -10,7 +10,7 @@
 #include "client/admin/access/acls.h"
 #include "client/admin/groups/shares.h"
 #include "client/compare/comparison.h"
-#include "client/services/store.h"
+#include "client/service_copy/store.h"
 #include "kafka/wire/kerr.h"
 
 #define SHARE_GROUP "share group "

@@ -1,11 +1,11 @@
 /* The facts about services: connectors with their positions, continuous queries, and the rules and silences
- * of alerts. They are read as a copy carries them (client/services/service.h), so what a copy changes on
+ * of alerts. They are read as a copy carries them (client/service_copy/service.h), so what a copy changes on
  * purpose does not count: the pause, the ids, and the secrets that it leaves out. A standby has those that
  * wait in its store. The positions of sinks and queries are their groups' commits, which groups.c
  * compares. */
 #include "base/prefix.h"
 #include "client/compare/comparison.h"
-#include "client/services/read.h"
+#include "client/service_copy/read.h"
 
 #define POSITION ", position"
 

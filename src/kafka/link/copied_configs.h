@@ -1,5 +1,5 @@
 /* Which of a topic's configurations a copy takes from its source. Links take these, and backups
- * at least these (client/backup/configs.h).
+ * at least these (client/backup/restore/configs.h).
  *
  * A copy takes what the topic sets itself, except for throttles and tiering, which name the source's brokers
  * and its store. For some keys it also takes the source's default, if the target has another, which

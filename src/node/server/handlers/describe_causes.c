@@ -15,7 +15,7 @@
  *   wantsLostState   the deleted state topics, and the lowest schema id; a topic needs DESCRIBE on it or
  *                    on the cluster
  *   signatures       which of these queries a token of their owner has signed, so that a backup need not read
- *                    the tokens' secrets (client/services/resume.h); needs READ on the queries' topic
+ *                    the tokens' secrets (client/service_copy/resume.h); needs READ on the queries' topic
  *   rightsOn         what the sender itself may do with a resource, or without a name with at least one of
  *                    the type; needs no right. Only with DESCRIBE on a topic, takesNoRecords says that it is
  *                    missing, or refuses writes as a mirror does. For SQL's catalog, anybody learns from
@@ -35,7 +35,7 @@
 #include "base/io/clock.h"
 #include "base/io/fs/file.h"
 #include "base/io/fs/file_modes.h"
-#include "client/services/logins.h"
+#include "client/service_copy/logins.h"
 #include "kafka/config/own.h"
 #include "kafka/security/own_names.h"
 #include "node/cluster/image/links.h"

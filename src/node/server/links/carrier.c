@@ -16,9 +16,9 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "client/services/positions.h"
-#include "client/services/read.h"
-#include "client/services/store.h"
+#include "client/service_copy/positions.h"
+#include "client/service_copy/read.h"
+#include "client/service_copy/store.h"
 #include "kafka/config/config.h"
 #include "node/server/node.h"
 

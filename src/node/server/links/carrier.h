@@ -1,10 +1,10 @@
 /* Private to links/. The carrier of a link copies its source's services into this cluster's store
- * (src/client/services/README.md). It is a task of its own, so that a slow state topic delays no commit. The
+ * (src/client/service_copy/README.md). It is a task of its own, so that a slow state topic delays no commit. The
  * driver starts it only for a source that has the topics of services. */
 #ifndef OTTLA_NODE_SERVER_LINKS_CARRIER_H
 #define OTTLA_NODE_SERVER_LINKS_CARRIER_H
 
-#include "client/services/cluster.h"
+#include "client/service_copy/cluster.h"
 #include "node/server/links/work.h"
 
 /* ---- for the driver ---- */
@@ -40,7 +40,7 @@ void carrier_find_worker_topics(struct work *w);
 /* What the link copies. The source has been surveyed. */
 struct service_selection carrier_selection(struct link_cluster *source);
 /* Reads the services that the link copies into an empty list. Returns a status
- * (client/services/cluster.h). */
+ * (client/service_copy/cluster.h). */
 int carrier_read(struct link_cluster *source, struct service_list *services);
 /* Is the store of any use for these? Names of users alone do not justify a topic. */
 bool carrier_needs_store(const struct work *w, const struct service_list *services);

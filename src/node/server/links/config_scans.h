@@ -1,9 +1,9 @@
-/* Reads the source's topics that may hold the configurations of connectors (client/services/config_scan.h),
+/* Reads the source's topics that may hold the configurations of connectors (client/service_copy/config_scan.h),
  * and keeps the results for a minute. The work's thread. */
 #ifndef OTTLA_NODE_SERVER_LINKS_CONFIG_SCANS_H
 #define OTTLA_NODE_SERVER_LINKS_CONFIG_SCANS_H
 
-#include "client/services/config_scan.h"
+#include "client/service_copy/config_scan.h"
 #include "node/server/links/work.h"
 
 /* Scans those of the topics that have no result yet. Each has one partition. Blocks. */

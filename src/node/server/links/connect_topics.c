@@ -2,7 +2,7 @@
 
 #include "api/describe_causes.h"
 #include "base/io/clock.h"
-#include "client/services/renamed.h"
+#include "client/service_copy/renamed.h"
 #include "client/state/topic.h"
 #include "node/server/links/config_scans.h"
 

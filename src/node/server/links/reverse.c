@@ -19,7 +19,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/secret.h"
-#include "client/services/service.h"
+#include "client/service_copy/service.h"
 #include "kafka/config/properties.h"
 #include "kafka/link/verbs.h"
 #include "node/server/links/acl_handover.h"

@@ -1,4 +1,4 @@
-/* What the verbs do with connectors, queries, alerts and share groups (src/client/services/README.md). None
+/* What the verbs do with connectors, queries, alerts and share groups (src/client/service_copy/README.md). None
  * of it can fail a verb: the records matter more. What goes wrong is a warning, and `ottla cluster resume`
  * tries again.
  *
@@ -7,9 +7,9 @@
 #include <ctype.h>
 
 #include "base/mem.h"
-#include "client/services/arrive.h"
-#include "client/services/hold.h"
-#include "client/services/missing.h"
+#include "client/service_copy/arrive.h"
+#include "client/service_copy/hold.h"
+#include "client/service_copy/missing.h"
 #include "kafka/config/own.h"
 #include "kafka/link/verbs.h"
 #include "node/server/links/carrier.h"

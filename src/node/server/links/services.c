@@ -9,7 +9,7 @@
 #include "api/describe_acls.h"
 #include "api/describe_causes.h"
 #include "base/io/clock.h"
-#include "client/services/renamed.h"
+#include "client/service_copy/renamed.h"
 #include "client/state/topics.h"
 #include "kafka/config/config.h"
 #include "kafka/security/own_names.h"

@@ -12,7 +12,7 @@
 #include "client/admin/groups/coordinators.h"
 #include "client/admin/groups/shares.h"
 #include "client/admin/send.h"
-#include "client/services/positions.h"
+#include "client/service_copy/positions.h"
 #include "node/server/links/carrier.h"
 #include "node/server/links/verb.h"
 

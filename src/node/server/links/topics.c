@@ -3,7 +3,7 @@
  * is for the copier to judge, because one broker's metadata may be out of date. */
 #include "api/describe_configs.h"
 #include "base/number.h"
-#include "client/services/renamed.h"
+#include "client/service_copy/renamed.h"
 #include "client/state/topics.h"
 #include "kafka/config/topic_config.h"
 #include "kafka/link/copied_configs.h"

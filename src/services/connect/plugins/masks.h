@@ -6,7 +6,7 @@
 #ifndef OTTLA_SERVICES_CONNECT_PLUGINS_MASKS_H
 #define OTTLA_SERVICES_CONNECT_PLUGINS_MASKS_H
 
-#include "client/services/secrets.h"
+#include "client/service_copy/secrets.h"
 #include "services/connect/plugins/layout.h"
 
 #define CONNECT_MASK SECRET_MASK

@@ -2,7 +2,7 @@
  * taken several times. Its records are in the order in which Kafka Connect writes them. */
 #include "base/log.h"
 #include "client/admin/groups/groups.h"
-#include "client/services/secrets.h"
+#include "client/service_copy/secrets.h"
 #include "client/state/topic.h"
 #include "client/text/words.h"
 #include "kafka/wire/kerr.h"

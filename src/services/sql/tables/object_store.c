@@ -2,7 +2,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "client/services/cluster.h"
+#include "client/service_copy/cluster.h"
 #include "client/state/topic.h"
 #include "kafka/wire/kerr.h"
 #include "services/sql/tables/access.h"

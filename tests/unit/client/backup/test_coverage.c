@@ -6,7 +6,7 @@
 
 #include <ctype.h>
 
-#include "client/backup/coverage.h"
+#include "client/backup/store/coverage.h"
 
 static const struct point_selection WHOLE = {.is_known = true}, OLDER_OTTLA = {.is_known = false};
 

@@ -8,7 +8,7 @@
 #include <openssl/sha.h>
 #include <string.h>
 
-#include "client/backup/hasher.h"
+#include "client/backup/store/hasher.h"
 
 struct build {
     void (*init)(struct hasher *hasher);
@@ -46,7 +46,7 @@ static void avx2_init(struct hasher *hasher);
 static void avx2_destroy(struct hasher *hasher);
 static void avx2_sha256(struct hasher *hasher, const uint8_t *bytes, size_t len,
                         uint8_t digest[HASHER_DIGEST]);
-#include "client/backup/hasher.c"
+#include "client/backup/store/hasher.c"
 
 static struct build for_avx2 = {avx2_init, avx2_destroy, avx2_sha256};
 

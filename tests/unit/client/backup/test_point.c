@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "base/io/objects/store.h"
-#include "client/backup/point.h"
+#include "client/backup/store/point.h"
 
 enum { SEAL_AT = 11, SEALED_AT = SEAL_AT + 64 };
 

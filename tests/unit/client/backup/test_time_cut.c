@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "client/backup/time_cut.h"
+#include "client/backup/restore/time_cut.h"
 #include "kafka/record/batch.h"
 
 enum { BATCHES = 5, UNTIL = 150 };

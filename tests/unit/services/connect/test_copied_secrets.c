@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "client/services/secrets.h"
+#include "client/service_copy/secrets.h"
 #include "services/connect/plugins/find.h"
 
 static const char *prefix_of(const struct connect_plugin *plugin) {

@@ -10,7 +10,7 @@
 
 #include "base/number.h"
 #include "base/typo.h"
-#include "client/services/secrets.h"
+#include "client/service_copy/secrets.h"
 #include "services/connect/connectors/postgres/sink/scan.h"
 
 #define URL_KEY "connection.url"

@@ -1,0 +1,3 @@
+sources += files(
+  'copy.c', 'create.c', 'ends.c', 'inherit.c', 'offline.c', 'replay.c', 'save.c', 'survey.c',
+)
