@@ -1,5 +1,5 @@
-/* A consumer of enough partitions to get a watch (node/server/partitions/fetch/fetch_watch.h). It stays at their
- * ends, on any one broker, and pauses some of them now and then.
+/* A consumer of enough partitions to get a watch (node/server/partitions/fetch/fetch_watch.h). It stays at
+ * their ends, on any one broker, and pauses some of them now and then.
  *
  * H17: before and after each fetch it asks the same as Kafka's debugging consumer, which gets no watch. Where
  * those two responses agree, the one between them must say the same. */

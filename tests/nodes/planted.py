@@ -93,7 +93,8 @@ CLUSTER = {
         "src/node/storage/recovery/recover.c", "    if (!err) err = recovery_read_epochs(&c);",
         "    c.written = 0;\n    c.in_order = false;\n    if (!err) err = recovery_read_epochs(&c);", "C"),
     "an open connection keeps the rights that it had": (
-        "src/node/server/network/security/access.c", "if (c->version != atomic_load_explicit(&a->version, memory_order_acquire)) {", "if (!c->version) {",
+        "src/node/server/network/security/access.c",
+        "if (c->version != atomic_load_explicit(&a->version, memory_order_acquire)) {", "if (!c->version) {",
         "H15"),
     "a user that is deleted stays": (
         "src/node/cluster/image/principals.c", "    pmap_del(&r->image->scram, c->key, c->key_len);", "", "H16"),

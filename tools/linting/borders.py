@@ -26,11 +26,12 @@ OUTER = {
 # Inside these, a subfolder includes only those on the lines above its own. A subfolder that is not named counts as its parent.
 LAYERS = {
     "base": [["base"], ["base/java", "base/json", "base/metrics", "base/time"], ["base/io"], ["base/http"]],
-    "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/link", "kafka/remote", "kafka/security"]],
+    "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config", "kafka/diagnosis"],
+              ["kafka/link", "kafka/remote", "kafka/security"]],
     "data": [["data/formats"], ["data/cel", "data/subjects"], ["data/contracts"]],
     "client": [["client", "client/text"], ["client/admin"], ["client/diagnosis", "client/fetch"],
-               ["client/state"], ["client/consumer", "client/scan", "client/schemas", "client/service_copy"], ["client/backup", "client/balance"],
-               ["client/compare"]],
+               ["client/state"], ["client/consumer", "client/scan", "client/schemas", "client/service_copy"],
+               ["client/backup", "client/balance"], ["client/compare"]],
     "services": [["services/host"], ["services/http"], ["services/sql/values"], ["services/sql/stored"],
                  ["services/alerts", "services/registry"], ["services/health", "services/rest"],
                  ["services/sql/libraries", "services/sql/functions"],
@@ -51,6 +52,7 @@ LAYERS = {
         ["node/server/network"],
         ["node/server/control"],
         ["node/server/partitions"],
+        ["node/server/repair", "node/server/observe/symptoms"],
         ["node/server/coordination"],
         ["node/server/links", "node/server/share_fetch", "node/server/tiering", "node/server/validation"],
         ["node/server/observe/history", "node/server/observe/progress"],
@@ -61,11 +63,15 @@ LAYERS = {
 }
 LAYER = {folder: n for layers in LAYERS.values() for n, layer in enumerate(layers) for folder in layer}
 
+# These call the folder on their right, and are called by it. So they count as a part of it.
+PART_OF = {"node/server/observe/clients": "node/server/network",
+           "services/health/rules": "services/alerts", "services/health/survey": "services/alerts"}
+
 # Protocol logic does no I/O and reads no clock. Of the node, it sees only the image of the metadata.
 PURE = {"data/formats", "data/cel", "node/cluster/image", "node/cluster/raft", "node/cluster/controller",
         "node/coordinator/group", "node/coordinator/share", "node/coordinator/txn"}
 SEEN_BY_PURE = {"base", "base/java", "base/json", "base/metrics", "base/time", "kafka/wire", "kafka/features", "kafka/record",
-                "kafka/config", "kafka/link", "data/formats", "node/cluster/image"}
+                "kafka/config", "kafka/diagnosis", "kafka/link", "data/formats", "node/cluster/image"}
 
 # Only base/io calls the operating system, so that everything above it runs in the simulator. The commands may see the terminal.
 SYSTEM_HEADERS = re.compile(r"pthread\.h|threads\.h|ucontext\.h|sys/(?!uio|types)\w+\.h|"
@@ -106,7 +112,7 @@ def crossed_border(folder: str, other: str) -> str | None:
     if other_top != top and other_top not in OUTER[outer]:
         return f"{outer}/ may not include {other_top}/"
 
-    layer, other_layer = nearest(folder, LAYER), nearest(other, LAYER)
+    layer, other_layer = (nearest(PART_OF.get(each, each), LAYER) for each in (folder, other))
     if layer == other_layer:
         return None
     if layer in PURE and other_layer not in SEEN_BY_PURE:

@@ -53,8 +53,9 @@ void thread_give_way(void);
 /* What each thread keeps for itself; all zero at first. */
 struct thread_state {
     void *own; /* it has one user in the program: the network loops */
-    /* While this is set, the thread reads only from the page cache: reads and opens of files (base/io/fs/file.h)
-     * that would need the disk fail with OE_AGAIN. The code that sets it must clear it. */
+    /* While this is set, the thread reads only from the page cache: reads and opens of files
+     * (base/io/fs/file.h) that would need the disk fail with OE_AGAIN. The code that sets it must clear
+     * it. */
     bool hurries;
     uint8_t reserve_claim; /* base/io/fs/full_disk.h */
     unsigned lock_shard;   /* base/io/sharded_lock.h */

@@ -1,5 +1,5 @@
-/* The part of a backup that client/service_copy does: connectors, continuous queries, alerts, and the positions
- * of share groups. A point has them as one JSON array. The owner's thread. */
+/* The part of a backup that client/service_copy does: connectors, continuous queries, alerts, and the
+ * positions of share groups. A point has them as one JSON array. The owner's thread. */
 #ifndef OTTLA_CLIENT_BACKUP_SERVICES_H
 #define OTTLA_CLIENT_BACKUP_SERVICES_H
 

@@ -1,5 +1,5 @@
-/* How far a group is behind, in records and in time, and why (kafka/diagnosis/cause.h). All memory is from the
- * asker's arena. */
+/* How far a group is behind, in records and in time, and why (kafka/diagnosis/cause.h). All memory is from
+ * the asker's arena. */
 #ifndef OTTLA_CLIENT_DIAGNOSIS_LAG_H
 #define OTTLA_CLIENT_DIAGNOSIS_LAG_H
 

@@ -22,8 +22,8 @@ const char *jvm_property(struct arena *a, const char *name);
 /* Is the property "true", in any case? */
 bool jvm_flag(const char *name);
 
-/* The http_proxy_rule (base/io/net/http_client.h) for requests that Apache Kafka makes too. It leaves the choice
- * to the environment if the options name no proxy. */
+/* The http_proxy_rule (base/io/net/http_client.h) for requests that Apache Kafka makes too. It leaves the
+ * choice to the environment if the options name no proxy. */
 char *jvm_proxy_for(const char *host, bool tls);
 
 #endif

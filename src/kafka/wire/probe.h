@@ -1,8 +1,8 @@
 /* A probe is a request by which ottla's console, alerts or commands look at the cluster, and whose refusal
  * they expect: a topic may not exist yet, or the user may lack a right. It carries an empty tagged field in
- * its header, so that a broker can keep it out of the refusals of clients (node/server/observe/clients/complaints.h).
- * The client id has no say in that, because anybody can set it in a file. The tag is sent only to ottla's
- * nodes. */
+ * its header, so that a broker can keep it out of the refusals of clients
+ * (node/server/observe/clients/complaints.h). The client id has no say in that, because anybody can set it in
+ * a file. The tag is sent only to ottla's nodes. */
 #ifndef OTTLA_KAFKA_WIRE_PROBE_H
 #define OTTLA_KAFKA_WIRE_PROBE_H
 

@@ -1,6 +1,6 @@
 /* Answers one partition of a follower's fetch: is the follower entitled to it, does its log match ours
- * (KIP-101), which records are next. Called by node/server/partitions/fetch/follower_fetch.c, with the log's lock
- * held. A fetch that matches is recorded as the follower's progress (leader.c) before its records are
+ * (KIP-101), which records are next. Called by node/server/partitions/fetch/follower_fetch.c, with the log's
+ * lock held. A fetch that matches is recorded as the follower's progress (leader.c) before its records are
  * read. */
 #include "node/replica/serve.h"
 

@@ -104,8 +104,8 @@ struct log_open {
     struct batch_place
         recent[RECENT_BATCHES]; /* of the active segment, the last written: consumers read at the end */
     unsigned recent_next;
-    /* A copy of the last write, if that was small and a reader keeps up with the log (base/io/fs/memory_file.h).
-     * It is valid only for a batch in `recent`. */
+    /* A copy of the last write, if that was small and a reader keeps up with the log
+     * (base/io/fs/memory_file.h). It is valid only for a batch in `recent`. */
     struct file *last_write;      /* NULL: none */
     uint32_t last_write_position; /* in the active segment */
     bool has_tail_reader;         /* a recent batch was read since the last write */

@@ -3,8 +3,8 @@
  *
  * A segment's files are opened when they are needed, and stay open. When too many are open, the files of the
  * segment that was used least recently are closed; its next use opens them again. The number depends on the
- * limit of the process (base/io/process/descriptors.h). Connections, and files that must not fail, have a part of
- * that limit, and the cache gives way to both.
+ * limit of the process (base/io/process/descriptors.h). Connections, and files that must not fail, have a
+ * part of that limit, and the cache gives way to both.
  *
  * Using a file: always with the log's lock. A file that is borrowed from a segment is good until a file of
  * another segment is opened. A reference (file_ref) is good until it is given up; while there is one, the

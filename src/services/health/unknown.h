@@ -1,5 +1,5 @@
-/* What an inspection could not check. It follows from the rules that were blind (services/health/rules/judge.h), so
- * a new rule needs nothing here. Pure. */
+/* What an inspection could not check. It follows from the rules that were blind
+ * (services/health/rules/judge.h), so a new rule needs nothing here. Pure. */
 #ifndef OTTLA_SERVICES_HEALTH_UNKNOWN_H
 #define OTTLA_SERVICES_HEALTH_UNKNOWN_H
 

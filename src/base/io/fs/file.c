@@ -34,7 +34,8 @@ struct real_file {
     struct space_keeper *keeper; /* of its directory, if it is open for writing; may be NULL */
 };
 
-/* After a failed call on the file, or one that makes a name: is it to be repeated (base/io/fs/full_disk.h)? */
+/* After a failed call on the file, or one that makes a name: is it to be repeated
+ * (base/io/fs/full_disk.h)? */
 static bool got_room(struct file *f, int64_t bytes) {
     return full_disk_retries(((struct real_file *)f)->keeper, bytes, false);
 }

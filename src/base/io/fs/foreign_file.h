@@ -1,5 +1,6 @@
-/* Files that other programs write, rename and delete at any time, such as their logs. Unlike base/io/fs/file.h,
- * nothing here logs or waits for a descriptor, and the last name of a path is never followed if it is a link.
+/* Files that other programs write, rename and delete at any time, such as their logs. Unlike
+ * base/io/fs/file.h, nothing here logs or waits for a descriptor, and the last name of a path is never
+ * followed if it is a link.
  *
  * Errors: OE_NOTFOUND, or OE_IO with the reason in errno. Not for a simulation. Any thread; these block. */
 #ifndef OTTLA_BASE_IO_FS_FOREIGN_FILE_H

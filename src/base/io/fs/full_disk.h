@@ -1,9 +1,9 @@
 /* What a write does when its disk has no bytes or inodes left.
  *
- * A directory may have a *keeper*, which holds a reserve. When a call of base/io/fs/file.h below that directory
- * fails for lack of space, the keeper releases a little of the reserve, and the call is repeated. The reserve
- * is released only as it is needed, because another program may take whatever is free. How much of it a call
- * may use depends on the claim of its thread.
+ * A directory may have a *keeper*, which holds a reserve. When a call of base/io/fs/file.h below that
+ * directory fails for lack of space, the keeper releases a little of the reserve, and the call is repeated.
+ * The reserve is released only as it is needed, because another program may take whatever is free. How much
+ * of it a call may use depends on the claim of its thread.
  *
  * Simulated disks have no keepers. */
 #ifndef OTTLA_BASE_IO_FS_FULL_DISK_H

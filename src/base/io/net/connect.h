@@ -5,9 +5,9 @@
 
 #include <stdbool.h>
 
-/* Tries each address of the host until one answers. Returns a non-blocking descriptor for base/io/net/socket.h,
- * or OE_TIMEOUT, OE_NOTFOUND (no such host, or no name server answers), OE_CLOSED (refused, unreachable) with
- * `why` set to a static text. Blocks for at most timeout_ms. */
+/* Tries each address of the host until one answers. Returns a non-blocking descriptor for
+ * base/io/net/socket.h, or OE_TIMEOUT, OE_NOTFOUND (no such host, or no name server answers), OE_CLOSED
+ * (refused, unreachable) with `why` set to a static text. Blocks for at most timeout_ms. */
 int connect_to(const char *host, int port, int timeout_ms, const char **why);
 /* Probes a port. 0: it accepts connections; OE_CLOSED: the host refuses them; OE_NOTFOUND: no answer in time,
  * or no route. Blocks like connect_to. */

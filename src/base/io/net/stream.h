@@ -1,6 +1,6 @@
 /* A connection's bytes: a socket that is plain or speaks TLS, under one interface. Plain, it is the socket
- * and one branch. Results are those of base/io/net/socket.h: bytes > 0, 0 (the peer has closed), OE_AGAIN (wait
- * for the loop's event: LOOP_READ after stream_recv, LOOP_WRITE after a send), OE_CLOSED.
+ * and one branch. Results are those of base/io/net/socket.h: bytes > 0, 0 (the peer has closed), OE_AGAIN
+ * (wait for the loop's event: LOOP_READ after stream_recv, LOOP_WRITE after a send), OE_CLOSED.
  *
  * TLS adds two rules for callers:
  * 1. After OE_AGAIN the bytes may already be encrypted. The next send must begin with

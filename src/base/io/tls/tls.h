@@ -1,7 +1,7 @@
 /* One side of a TLS connection over a socket that never blocks: OpenSSL, whose bytes go through
- * base/io/net/socket.h, so that it runs in the simulator, too. kafka/security/tls_context.h makes the contexts.
- * Between two calls no thread is bound to a connection: its handshake may run on a worker, what follows on a
- * loop. One thread at a time.
+ * base/io/net/socket.h, so that it runs in the simulator, too. kafka/security/tls_context.h makes the
+ * contexts. Between two calls no thread is bound to a connection: its handshake may run on a worker, what
+ * follows on a loop. One thread at a time.
  *
  * What is sent is encrypted in pieces of several records, and each piece leaves in one send. An idle
  * connection holds no buffers. */

@@ -107,7 +107,7 @@ struct point {
     int64_t time_ms; /* just after the ends of the logs were noted */
     const char *cluster_id;
     struct point_selection selection;
-    struct point_names marked;      /* selected, but left out as connectors' topics (service_copy/renamed.h) */
+    struct point_names marked;      /* selected, but left out as connectors' (service_copy/renamed.h) */
     bool is_atomic;                 /* with its markers, it has each transaction wholly or not at all */
     bool is_accepted_smaller;       /* it has much less than the points before it, and the user has agreed */
     VEC(struct point_topic) topics; /* sorted by name */

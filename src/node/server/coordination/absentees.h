@@ -1,4 +1,5 @@
-/* Asks other brokers whether a client that was sent to them has arrived (node/server/observe/clients/arrivals.h). */
+/* Asks other brokers whether a client that was sent to them has arrived
+ * (node/server/observe/clients/arrivals.h). */
 #ifndef OTTLA_NODE_SERVER_COORDINATION_ABSENTEES_H
 #define OTTLA_NODE_SERVER_COORDINATION_ABSENTEES_H
 

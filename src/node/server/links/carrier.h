@@ -1,6 +1,6 @@
 /* Private to links/. The carrier of a link copies its source's services into this cluster's store
- * (src/client/service_copy/README.md). It is a task of its own, so that a slow state topic delays no commit. The
- * driver starts it only for a source that has the topics of services. */
+ * (src/client/service_copy/README.md). It is a task of its own, so that a slow state topic delays no commit.
+ * The driver starts it only for a source that has the topics of services. */
 #ifndef OTTLA_NODE_SERVER_LINKS_CARRIER_H
 #define OTTLA_NODE_SERVER_LINKS_CARRIER_H
 

@@ -1,5 +1,5 @@
-/* Reads the source's topics that may hold the configurations of connectors (client/service_copy/config_scan.h),
- * and keeps the results for a minute. The work's thread. */
+/* Reads the source's topics that may hold the configurations of connectors
+ * (client/service_copy/config_scan.h), and keeps the results for a minute. The work's thread. */
 #ifndef OTTLA_NODE_SERVER_LINKS_CONFIG_SCANS_H
 #define OTTLA_NODE_SERVER_LINKS_CONFIG_SCANS_H
 

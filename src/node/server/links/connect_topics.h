@@ -1,7 +1,7 @@
 /* Keeps a link from mirroring the source's renamed topics of connectors, which hold passwords
- * (client/service_copy/renamed.h). It knows them by the settings of the source's nodes, by their marks, and by
- * their records. A mirror that exists stays, and a topic that --topics lists by name is mirrored. The work's
- * thread. */
+ * (client/service_copy/renamed.h). It knows them by the settings of the source's nodes, by their marks, and
+ * by their records. A mirror that exists stays, and a topic that --topics lists by name is mirrored. The
+ * work's thread. */
 #ifndef OTTLA_NODE_SERVER_LINKS_CONNECT_TOPICS_H
 #define OTTLA_NODE_SERVER_LINKS_CONNECT_TOPICS_H
 

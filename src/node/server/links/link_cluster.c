@@ -1,5 +1,5 @@
-/* Lets the blocking code of client/service_copy use a task's connections (client/relay.h). So it talks only to
- * the link's source and to the hosts that are allowed, and it gives up when the node stops. */
+/* Lets the blocking code of client/service_copy use a task's connections (client/relay.h). So it talks only
+ * to the link's source and to the hosts that are allowed, and it gives up when the node stops. */
 #include <stdio.h>
 
 #include "base/err.h"

@@ -1,6 +1,6 @@
-/* What the verbs do with connectors, queries, alerts and share groups (src/client/service_copy/README.md). None
- * of it can fail a verb: the records matter more. What goes wrong is a warning, and `ottla cluster resume`
- * tries again.
+/* What the verbs do with connectors, queries, alerts and share groups (src/client/service_copy/README.md).
+ * None of it can fail a verb: the records matter more. What goes wrong is a warning, and `ottla cluster
+ * resume` tries again.
  *
  * In this cluster it acts with the node's login. That lends no right, because a verb takes Alter on the
  * cluster, and because nothing starts before somebody resumes it with a login of their own. */

@@ -66,8 +66,8 @@ struct work {
     int64_t metadata_ms;                      /* when it was asked for; monotonic */
     struct hashmap source_topics;             /* name → source_topic */
     struct arena source_arena;
-    char
-        *worker_topics[3]; /* the state topics of its separate workers (client/service_copy/renamed.h), or NULL */
+    /* The state topics of its separate workers (client/service_copy/renamed.h), or NULL. */
+    char *worker_topics[3];
     uint64_t worker_topics_digest;            /* of the topics that it had when those were looked up */
     VEC(struct connect_topic) connect_topics; /* others that get no mirror (connect_topics.h) */
     struct hashmap config_scans;              /* private to config_scans.c */

@@ -4,8 +4,8 @@
  *     checkpoints live on it. Appends are counted, so that no producer can outrun the periodic look.
  *   - The *reserve* is allocated, so that other programs cannot take it: the file .ottla-reserve, and on a
  *     file system with few free inodes the empty files .ottla-reserve-N. It is released in small slices to
- *     writes that have failed (base/io/fs/full_disk.h), and takes back whatever becomes free. Kafka ignores and
- *     keeps these files.
+ *     writes that have failed (base/io/fs/full_disk.h), and takes back whatever becomes free. Kafka ignores
+ *     and keeps these files.
  *
  *   free bytes or inodes   | reserve          | accepted
  *   -----------------------+------------------+---------------------------------

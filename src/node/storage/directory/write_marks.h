@@ -1,8 +1,8 @@
 /* Write marks: how far a process had written each log when it ended. Private to storage/.
  *
  * A clean stop leaves Kafka's marker. A killed process leaves its write marks, in shared memory that lives as
- * long as the machine runs (base/io/process/shmem.h). Each append notes there, by plain stores, how large the files
- * of its log are. The next start relies on every completed write if all of this holds:
+ * long as the machine runs (base/io/process/shmem.h). Each append notes there, by plain stores, how large the
+ * files of its log are. The next start relies on every completed write if all of this holds:
  *   - the memory is there: the machine has not been restarted;
  *   - the file system is mounted as it was (fs_mount_id): a disk that dropped out has lost what was not
  *     synced, and a disk that was put back may hold an older state;

@@ -9,8 +9,8 @@
  * 3. Tasks start, and statuses are written, only while both the definitions and the roster are current. If a
  *    worker that was frozen writes a status nevertheless, the task's owner corrects it in its next round.
  * 4. While the topic of the definitions is a mirror, they are another cluster's, and it acts as if there were
- *    none. When the mirror has ended, it pauses them before any starts (client/service_copy/hold.h). So does the
- *    first worker that starts on a copied topic, because a link or a restore may not recognise it. */
+ *    none. When the mirror has ended, it pauses them before any starts (client/service_copy/hold.h). So does
+ *    the first worker that starts on a copied topic, because a link or a restore may not recognise it. */
 #include "services/connect/runtime/supervisor.h"
 
 #include "base/io/clock.h"

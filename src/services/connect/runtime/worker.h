@@ -49,8 +49,9 @@ void connect_worker_free(struct connect_worker *worker);
 
 /* Sets up the login, the first time. `cluster` may be used once this has succeeded. 0 or OE_AGAIN. */
 int connect_worker_log_in(struct connect_worker *worker, struct connect_error *error);
-/* Lets backups and links know the names of its topics (client/service_copy/renamed.h), or logs why it cannot and
- * returns false. `own` has the worker's login. Not while Kafka Connect's workers use the topics. Blocks. */
+/* Lets backups and links know the names of its topics (client/service_copy/renamed.h), or logs why it cannot
+ * and returns false. `own` has the worker's login. Not while Kafka Connect's workers use the topics.
+ * Blocks. */
 bool connect_worker_announce(struct connect_worker *worker, struct admin *own);
 /* Takes up certificates that have been replaced. One thread. */
 void connect_worker_reload(struct connect_worker *worker);

@@ -1,4 +1,5 @@
-/* The symptoms that last or have an outcome (kafka/diagnosis/symptom.h), as a survey has seen them. Plain data. */
+/* The symptoms that last or have an outcome (kafka/diagnosis/symptom.h), as a survey has seen them. Plain
+ * data. */
 #ifndef OTTLA_SERVICES_HEALTH_SURVEY_SEEN_SYMPTOMS_H
 #define OTTLA_SERVICES_HEALTH_SURVEY_SEEN_SYMPTOMS_H
 

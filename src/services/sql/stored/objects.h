@@ -8,7 +8,8 @@
  * "reads" lists the relations that the text names, as {"schema": …, "name": …, "unqualified": true,
  * "columns": [NAME, …]}.
  * ID is the topic's, so that a new topic of the same name does not inherit the columns. Copies use "origin",
- * "changed_ms" and "topics" (client/service_copy/catalog.h). A record that cannot be read counts as a tombstone.
+ * "changed_ms" and "topics" (client/service_copy/catalog.h). A record that cannot be read counts as a
+ * tombstone.
  *
  * No I/O. Once a list is sorted it never changes, and any thread may read it. */
 #ifndef OTTLA_SERVICES_SQL_STORED_OBJECTS_H

@@ -1,11 +1,11 @@
 /* The listening sockets of a node: they accept connections, enforce the limits, and hand each connection to
  * the next network loop in turn.
  *
- * When there is no room (node/server/network/accept/connection_limits.h), an acceptor ignores its socket until a
- * connection closes. When connections come faster than the listener or the node allows, the newest one waits,
- * and so do those behind it. When an address connects too fast, its connection is closed after the time that
- * it should have waited (node/server/network/accept/connection_rates.h). Accepting runs on one network loop,
- * network->accept_net.
+ * When there is no room (node/server/network/accept/connection_limits.h), an acceptor ignores its socket
+ * until a connection closes. When connections come faster than the listener or the node allows, the newest
+ * one waits, and so do those behind it. When an address connects too fast, its connection is closed after the
+ * time that it should have waited (node/server/network/accept/connection_rates.h). Accepting runs on one
+ * network loop, network->accept_net.
  */
 #ifndef OTTLA_NODE_SERVER_NETWORK_ACCEPT_ACCEPTORS_H
 #define OTTLA_NODE_SERVER_NETWORK_ACCEPT_ACCEPTORS_H

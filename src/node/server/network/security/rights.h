@@ -2,9 +2,9 @@
  * asks for them. A request that names what its sender may not touch is refused as a whole. From a list, only
  * the denied items are taken; the handler does the rest, and its answer gets their errors when it leaves.
  *
- * The handler makes the checks that a row cannot express (node/server/network/security/access.h): rights that depend
- * on what is asked for, names that are found by ids, lists of which only the visible part is shown. Source:
- * KafkaApis, ControllerApis, and getErrorResponse of the requests. */
+ * The handler makes the checks that a row cannot express (node/server/network/security/access.h): rights that
+ * depend on what is asked for, names that are found by ids, lists of which only the visible part is shown.
+ * Source: KafkaApis, ControllerApis, and getErrorResponse of the requests. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_SECURITY_RIGHTS_H
 #define OTTLA_NODE_SERVER_NETWORK_SECURITY_RIGHTS_H
 

@@ -1,5 +1,5 @@
-/* What has happened on this node that explains a symptom (kafka/diagnosis/event.h), in memory, since its start.
- * Any thread; its locks are the last that a thread takes.
+/* What has happened on this node that explains a symptom (kafka/diagnosis/event.h), in memory, since its
+ * start. Any thread; its locks are the last that a thread takes.
  *
  * It is bounded twice, so that a flood pushes out only its own kind: each chapter has a limit, and within a
  * chapter each subject (a group, a topic, a client) has one. An event that repeats is counted, not added;

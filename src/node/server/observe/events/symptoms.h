@@ -1,6 +1,6 @@
-/* What keeps happening to this broker's clients (kafka/diagnosis/symptom.h). The event log lists who was refused
- * what since the start. This table says what is going on now: it counts all clients of a user together, so
- * that short-lived ones add up, and it has the retriable errors and the waits too.
+/* What keeps happening to this broker's clients (kafka/diagnosis/symptom.h). The event log lists who was
+ * refused what since the start. This table says what is going on now: it counts all clients of a user
+ * together, so that short-lived ones add up, and it has the retriable errors and the waits too.
  *
  * Each activity has room for SYMPTOMS_OF_ACTIVITY. A new symptom replaces one that is over, or else one that
  * has occurred little and whose sender has many, so a flood hides nobody else's. Times are monotonic ms. Any

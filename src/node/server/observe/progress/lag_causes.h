@@ -1,5 +1,5 @@
-/* Why each group of this coordinator is behind, for /metrics. It takes the steps of kafka/diagnosis/progress.h, as
- * the commands do. On the thread of group_lags_gather. */
+/* Why each group of this coordinator is behind, for /metrics. It takes the steps of
+ * kafka/diagnosis/progress.h, as the commands do. On the thread of group_lags_gather. */
 #ifndef OTTLA_NODE_SERVER_OBSERVE_PROGRESS_LAG_CAUSES_H
 #define OTTLA_NODE_SERVER_OBSERVE_PROGRESS_LAG_CAUSES_H
 

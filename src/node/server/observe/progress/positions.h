@@ -1,6 +1,6 @@
 /* What a partition's leader knows of a group's position in it: how many records wait there, and for how long
- * by its own clock. kafka/diagnosis/progress.h makes the questions and reads the answers; spec/api/describe_causes
- * explains the fields. Any thread that may block. */
+ * by its own clock. kafka/diagnosis/progress.h makes the questions and reads the answers;
+ * spec/api/describe_causes explains the fields. Any thread that may block. */
 #ifndef OTTLA_NODE_SERVER_OBSERVE_PROGRESS_POSITIONS_H
 #define OTTLA_NODE_SERVER_OBSERVE_PROGRESS_POSITIONS_H
 
