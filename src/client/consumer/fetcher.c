@@ -156,6 +156,21 @@ static void note_batch(void *ctx, const uint8_t *batch) {
                                batch_last_offset(batch));
 }
 
+/* A bare offset beyond the end shows no cut, so it is reset as in Kafka. */
+static bool must_stop(const struct fetcher_poll *poll, const struct position *at,
+                      const struct position_check *check) {
+    if (poll->reports_out_of_range || (check->verdict == POSITION_UNKNOWN && !at->read.epochs_n))
+        return false;
+    return poll->reset == OFFSET_NONE || (check->verdict == POSITION_UNKNOWN && poll->is_reset_default);
+}
+
+static void stop_at_cut(struct fetcher_poll *poll, struct position *at, const struct position_check *check) {
+    at->cut_read_to = at->offset;
+    positions_seek(poll->positions, at, OFFSET_NONE);
+    at->cut = *check;
+    at->committed = -1; /* a seek to the same offset must replace the commit */
+}
+
 /* Returns 0 if the position has moved or stays on purpose, and otherwise KERR_OFFSET_OUT_OF_RANGE. */
 static int16_t handle_cut(struct fetcher_poll *poll, struct position *at,
                           const struct position_check *check) {
@@ -170,6 +185,10 @@ static int16_t handle_cut(struct fetcher_poll *poll, struct position *at,
         if (at->is_recreated && is_unrelated) return KERR_OFFSET_OUT_OF_RANGE;
         LOG_LIMITED(LOG_WARN, "consumer", "group %s: %s", poll->group,
                     divergence_describe(text, at->topic, at->partition, at->offset, check));
+        if (must_stop(poll, at, check)) {
+            stop_at_cut(poll, at, check);
+            return 0;
+        }
         if (check->verdict == POSITION_UNKNOWN || poll->reset == OFFSET_NONE) return KERR_OFFSET_OUT_OF_RANGE;
     }
 

@@ -34,6 +34,7 @@ struct fetcher_poll {
     int64_t reset;                 /* as for positions_resolve */
     bool read_committed;
     bool reports_out_of_range; /* as an error; otherwise such a position goes to `reset` */
+    bool is_reset_default;     /* nobody has chosen `reset`, so it does not decide at an unknown fork */
     /* Gets each record in order; the last epoch of at->read is the record's. false: the poll has no room for
      * it, and is full. */
     bool (*add_record)(struct fetcher_poll *poll, const struct position *at, const struct record *record);
@@ -44,8 +45,9 @@ struct fetcher_poll {
     void (*add_hole)(struct fetcher_poll *poll, const struct position *at, int64_t offset,
                      int64_t last_offset);
     /* The log no longer has what was read up to at->offset. true: continue at check->offset. false: the
-     * position stays, and the poll is full. NULL: continue at a fork with a warning in the log; in other
-     * cases the position is out of range. */
+     * position stays, and the poll is full. NULL: continue at a fork with a warning in the log. If the
+     * fork is unknown, the position is out of range. A position that `reset` may not move becomes
+     * OFFSET_NONE, and keeps the `cut`. */
     bool (*may_go_back)(struct fetcher_poll *poll, const struct position *at,
                         const struct position_check *check);
     /* NULL, unless the reader applies deletes. Some may be missing at at->taken (client/fetch/tombstones.h).

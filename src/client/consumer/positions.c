@@ -13,6 +13,8 @@
 
 enum { COMMIT_BY_NAME = 9, FETCH_ONE_GROUP = 7 }; /* the last versions of that kind */
 
+#define USER_MARK "ottla" /* precedes the position in the metadata of a user's group */
+
 static int compare(const void *a, const void *b) {
     const struct position *x = a, *y = b;
     int order = kstr_compare(x->topic, y->topic);
@@ -78,6 +80,7 @@ bool positions_assign(struct positions *p, struct position *v, int32_t n, bool k
 
 void positions_seek(struct positions *p, struct position *one, int64_t offset) {
     set_offset(one, offset);
+    one->cut.verdict = POSITION_SAME;
     p->epoch++;
 }
 
@@ -172,6 +175,25 @@ struct kstr position_own_metadata(struct kstr metadata) {
     return metadata;
 }
 
+static bool has_user_mark(struct kstr metadata) {
+    return take_last_word(&metadata, "at:").len && kstr_is(metadata, USER_MARK);
+}
+
+struct kstr position_user_metadata(struct kstr metadata) {
+    /* `ottla consume` stores its position without the mark. */
+    struct reader_position stored;
+    bool is_position =
+        has_user_mark(metadata) || (reader_position_parse(&stored, metadata) && stored.epochs_n);
+    return is_position || metadata.len < 0 ? KSTR("") : metadata;
+}
+
+/* A user's position is always committed with its epoch. MirrorMaker drops that, and takes the metadata along
+ * to a log of which it says nothing. */
+static struct reader_position read_commit(int64_t offset, int32_t epoch, struct kstr metadata) {
+    if (epoch < 0 && has_user_mark(metadata)) return reader_position_at(offset, -1);
+    return reader_position_of_commit(offset, epoch, metadata);
+}
+
 static struct tombstone_watch read_watch(struct kstr metadata) {
     struct tombstone_watch watch = {0};
     take_last_word(&metadata, "at:");
@@ -221,7 +243,7 @@ int16_t positions_ask_committed(struct admin *a, const char *group, struct posit
             if (!one || got->error_code) continue;
             one->committed = got->committed_offset;
             one->metadata = got->metadata;
-            one->read = reader_position_of_commit(one->committed, got->committed_leader_epoch, got->metadata);
+            one->read = read_commit(one->committed, got->committed_leader_epoch, got->metadata);
             one->watch = read_watch(got->metadata);
         }
     return code;
@@ -297,8 +319,14 @@ static struct kstr add_position(struct arena *arena, const struct position *one)
                                 reader_position_format(&read, text).s));
 }
 
-static int16_t commit_list(struct admin *a, const struct committer *who, const struct position *v,
-                           int32_t n) {
+/* KSTR_NULL: the arena is full. */
+static struct kstr mark_position(struct arena *arena, const struct reader_position *read) {
+    char text[POSITION_TEXT_MAX];
+    return kstr_of(arena_printf(arena, USER_MARK " %s", reader_position_format(read, text).s));
+}
+
+static int16_t commit_list(struct admin *a, const struct committer *who, const struct position *v, int32_t n,
+                           bool adds_positions) {
     struct offset_commit_request request;
     struct offset_commit_response r;
     if (!n) return 0;
@@ -321,9 +349,11 @@ static int16_t commit_list(struct admin *a, const struct committer *who, const s
             .committed_offset = v[i].offset,
             .committed_leader_epoch = reader_position_last_epoch(&read).epoch,
             .committed_metadata = v[i].metadata};
-        if (!who->stores_positions) continue;
+        bool takes_position = who->stores_positions || (v[i].metadata.len <= 0 && read.epochs_n);
+        if (!adds_positions || !takes_position) continue;
 
-        to[i].committed_metadata = add_position(&a->arena, &v[i]);
+        to[i].committed_metadata =
+            who->stores_positions ? add_position(&a->arena, &v[i]) : mark_position(&a->arena, &read);
         if (!to[i].committed_metadata.s) return KERR_UNKNOWN_SERVER_ERROR;
     }
     int16_t code = ask_briefly(a, &(struct client_call){.key = API_OFFSET_COMMIT,
@@ -338,15 +368,18 @@ static int16_t commit_list(struct admin *a, const struct committer *who, const s
 
 int16_t positions_commit_list(struct admin *a, const struct committer *who, const struct position *v,
                               int32_t n) {
-    int16_t code = commit_list(a, who, v, n);
-    if (code != KERR_OFFSET_METADATA_TOO_LARGE || !who->stores_positions) return code;
+    int16_t code = commit_list(a, who, v, n, true);
+    if (code != KERR_OFFSET_METADATA_TOO_LARGE) return code;
+
+    code = commit_list(a, who, v, n, false);
+    if (code) return code;
 
     LOG_LIMITED(
         LOG_WARN, "consumer",
         "group %s: offset.metadata.max.bytes leaves no room for its positions, so it may not notice a "
         "restored disk. Raise that to 4096",
         who->group);
-    return commit_list(a, &(struct committer){who->group, who->member, who->generation}, v, n);
+    return 0;
 }
 
 int16_t positions_commit(struct positions *p, struct admin *a, const struct committer *who) {

@@ -27,6 +27,9 @@ struct position {
      * to be committed; all zeros if nothing is known of that. */
     struct reader_position read;
     struct tombstone_watch watch; /* only for a poll with missed_tombstones */
+    /* If a cut of the log is why `offset` is OFFSET_NONE: its verdict, and the offset before it. */
+    struct position_check cut;
+    int64_t cut_read_to;
 };
 
 /* What has been read up to this offset, as far as the position knows. */
@@ -48,7 +51,7 @@ struct committer {
     const char *group, *member; /* member "": none */
     int32_t generation;         /* -1: none */
     /* The group is ottla's own, so the time of `watch` and all of `read` go into the metadata, after what the
-     * list has there. A user's group gets only the leader epoch. */
+     * list has there. In a user's group, `read` goes there only if the list has no metadata. */
     bool stores_positions;
 };
 
@@ -72,6 +75,8 @@ void positions_settle(struct positions *p, bool is_delivered);
 int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, struct metadata_response *r);
 /* The part of a commit's metadata that its list had. */
 struct kstr position_own_metadata(struct kstr metadata);
+/* The same in a user's group, where the metadata is either the user's or a position. */
+struct kstr position_user_metadata(struct kstr metadata);
 /* Sets `committed`, `metadata`, `read` and `watch` in a sorted list. */
 int16_t positions_ask_committed(struct admin *a, const char *group, struct position *v, int32_t n);
 /* Looks up the offsets that are not known yet, as far as their leaders answer. reset: for a partition without

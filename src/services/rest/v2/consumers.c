@@ -377,7 +377,7 @@ static void show_committed(struct web_request *q, struct instance *in) {
         if (v[i].committed < 0) continue;
         open_partition(q, &v[i]);
         json_int(&q->json, "offset", v[i].committed);
-        json_str(&q->json, "metadata", v[i].metadata.len < 0 ? KSTR("") : v[i].metadata);
+        json_str(&q->json, "metadata", position_user_metadata(v[i].metadata));
         json_close(&q->json, '}');
     }
     close_list(q);

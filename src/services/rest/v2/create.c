@@ -55,7 +55,7 @@ static bool read_number(struct web_request *q, const struct jvalue *body, const 
 
 static bool read_options(struct web_request *q, const struct jvalue *body, struct instance_options *o) {
     static const int64_t resets[] = {OFFSET_LATEST, OFFSET_EARLIEST, OFFSET_NONE};
-    int format = FORMAT_BINARY, reset = 0, commits = 1, isolation = 0;
+    int format = FORMAT_BINARY, reset = -1, commits = 1, isolation = 0;
     *o = (struct instance_options){.min_bytes = -1, .timeout_ms = POLL_MS, .refresh_ms = REFRESH_MS};
     if (!read_choice(q, body, "format", "avro, jsonschema, protobuf, binary, json", &format) ||
         !read_choice(q, body, "auto.offset.reset", "latest, earliest, none", &reset) ||
@@ -68,7 +68,8 @@ static bool read_options(struct web_request *q, const struct jvalue *body, struc
         !read_number(q, body, "topic.metadata.refresh.interval.ms", REFRESH_LEAST_MS, &o->refresh_ms))
         return false;
     o->format = (enum web_format)format;
-    o->reset = resets[reset];
+    o->is_reset_default = reset < 0;
+    o->reset = reset < 0 ? OFFSET_LATEST : resets[reset];
     o->auto_commit = commits;
     o->read_committed = isolation;
     return true;

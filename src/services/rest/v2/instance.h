@@ -21,7 +21,7 @@ enum { INSTANCE_NAME_MAX = 255, POLL_MAX_MS = 60000 };
 struct instance_options {
     enum web_format format;
     int64_t reset; /* as for positions_resolve */
-    bool auto_commit, read_committed;
+    bool is_reset_default, auto_commit, read_committed;
     int64_t min_bytes, timeout_ms, refresh_ms;
 };
 

@@ -6,6 +6,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "client/fetch/divergence.h"
 #include "client/fetch/fetch.h"
 #include "kafka/wire/kerr.h"
 #include "services/rest/routes.h"
@@ -121,6 +122,21 @@ static const struct position *without_offset(const struct instance *in) {
     return NULL;
 }
 
+static void refuse_without_offset(struct web_request *q, const struct position *stuck) {
+    if (stuck->cut.verdict == POSITION_SAME) {
+        web_refuse(q, 409, V2_ILLEGAL_STATE,
+                   "Illegal state: %s-%d has no valid offset, and auto.offset.reset is none", stuck->topic.s,
+                   stuck->partition);
+        return;
+    }
+
+    char text[DIVERGENCE_TEXT_MAX];
+    web_refuse(q, 409, V2_ILLEGAL_STATE,
+               "Illegal state: %s. Seek with POST positions, or create the instance with "
+               "auto.offset.reset=earliest",
+               divergence_describe(text, stuck->topic, stuck->partition, stuck->cut_read_to, &stuck->cut));
+}
+
 /* Records that it has are given first; the next request meets the problem again. */
 static void finish(struct poll *p, struct visit *v) {
     struct web_request *q = p->q;
@@ -135,9 +151,7 @@ static void finish(struct poll *p, struct visit *v) {
     else if (p->fetch.error)
         web_refuse_kafka(q, p->in->group, p->fetch.error, KSTR_NULL);
     else if (stuck)
-        web_refuse(q, 409, V2_ILLEGAL_STATE,
-                   "Illegal state: %s-%d has no valid offset, and auto.offset.reset is none", stuck->topic.s,
-                   stuck->partition);
+        refuse_without_offset(q, stuck);
     visit_put(v);
     if (p->is_reading) instance_end_reading(p->in);
     p->is_reading = false;
@@ -247,6 +261,7 @@ void v2_records(struct web_request *q) {
                                      .login = &p->in->login,
                                      .client_id = p->in->name,
                                      .reset = o->reset,
+                                     .is_reset_default = o->is_reset_default,
                                      .read_committed = o->read_committed,
                                      .add_record = add_record,
                                      .add_damage = add_damage};
