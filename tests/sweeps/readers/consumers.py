@@ -60,12 +60,6 @@ class Polled(Reader):
 
 
 class RestConsumer(Polled):
-    def limit(self, symptom):
-        made = self.world.dice.made
-        is_blind = made.get("positions") == "kept" and made["mode"] == "stopped"
-        is_skip = symptom in ("skips records", "makes no progress")  # the second, if the log has no later record
-        return "a user's commit has only the epoch, which a restored controller uses again" if is_blind and is_skip else None
-
     def poll(self):
         if not self.session:
             with contextlib.suppress(Failure):
@@ -92,11 +86,12 @@ class ShareGroup(Polled):
         world.home.insist("FindCoordinator", 3, key=name)
         world.ottla("config", "set", "group", name, "share.auto.offset.reset=earliest")
         self.topic = self.member = self.epochs = self.accepted_to = None
+        self.last_kept = []  # the names of the last acknowledgement before the fork
         super().__init__(world, name)
 
-    def limit(self, symptom):
-        is_copy = self.world.home is self.world.standby
-        return "a link copies only the stored start offset" if is_copy and symptom == "repeats records" else None
+    def may_repeat(self):
+        """A link copies the stored start offset. As in Kafka, that lies before the last acknowledgement."""
+        return self.last_kept if self.world.home is self.world.standby else ()
 
     def open(self):
         """A member's heartbeat makes the coordinator initialize the state of a new topic."""
@@ -128,9 +123,14 @@ class ShareGroup(Polled):
 
         for partition in self.call("ShareFetch", [], maxWaitMs=100, minBytes=1, maxBytes=1 << 20, maxRecords=500, batchSize=500):
             acquired = [(one["firstOffset"], one["lastOffset"]) for one in partition["acquiredRecords"]]
+            names = []
             for offset, _, value, _ in records.records_of(partition["records"] or b""):
                 if any(first <= offset <= last for first, last in acquired):
-                    self.names += names_in(value)
+                    names += names_in(value)
+            self.names += names
+            if names and names[-1].startswith("kept") and self.world.home is not self.world.standby:
+                self.last_kept = names
+
             batches = [{"firstOffset": first, "lastOffset": last, "acknowledgeTypes": [ACCEPT]} for first, last in acquired]
             if batches and self.call("ShareAcknowledge", batches):
                 self.accepted_to = acquired[-1][1] + 1

@@ -40,9 +40,9 @@ class Reader:
         """What it says, if it has stopped."""
         return None
 
-    def limit(self, symptom):
-        """The limit of the design that explains this fault in this case, or None. Such faults are counted apart."""
-        del symptom
+    def may_repeat(self):
+        """The names that it has committed, and that may come again all the same."""
+        return ()
 
     def pause(self):
         pass

@@ -131,6 +131,8 @@ def returning_follower(world, readers):
 
 def failover(world, readers):
     """The readers move to a standby that lacks the last records."""
+    world.write(world.new_names("kept", BATCH))  # a share group may repeat these, but no earlier ones
+    readers.catch_up()
     cut, standby = Cut(world, readers), world.standby
 
     def link(*words):

@@ -86,6 +86,7 @@ class Readers:
 
         # A record that equals a lost one may have come as both.
         once = [name for name in wanted if not name.startswith("lost") and (reader.is_exact or name in self.committed)]
+        once = [name for name in once if name not in reader.may_repeat()]
         yield from judge_deliveries(reader.delivered(), wanted, once, bool(failure))
         if not failure and wanted[-1] in reader.delivered() and not reader.has_committed(self.world.end()):
             yield "does not commit its position", f"the log ends at {self.world.end()}"
@@ -109,10 +110,7 @@ class Readers:
         for reader in list(self.active):
             faults = list(self.faults_of(reader, wanted, event))
             for symptom, detail in faults:
-                if limit := reader.limit(symptom):
-                    self.trial.apart.add(f"{reader.name} {symptom}: {limit}")
-                else:
-                    self.trial.find(f"{reader.name} {symptom}", event, detail)
+                self.trial.find(f"{reader.name} {symptom}", event, detail)
             if faults or reader.failure():
                 self.active.remove(reader)
         self.committed |= {name for name in wanted if name.startswith("kept")}
