@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "kafka/record/log_history.h"
 #include "kafka/record/murmur2.h"
 #include "kafka/wire/reader.h"
 #include "records/remote_log.h"
@@ -31,7 +32,12 @@ int32_t remote_metadata_partition(const struct uuid *topic_id, int32_t partition
 
 static int encode_start(const struct remote_segment *s, struct kstr topic, struct writer *w) {
     epoch_entry *epochs = xcalloc((size_t)s->epochs_n + 1, sizeof *epochs);
-    for (int i = 0; i < s->epochs_n; i++) epochs[i] = (epoch_entry){s->epochs[i].epoch, s->epochs[i].offset};
+    struct log_history history;
+    log_history_parse(&history, s->history);
+    for (int i = 0; i < s->epochs_n; i++)
+        epochs[i] = (epoch_entry){.leader_epoch = s->epochs[i].epoch,
+                                  .offset = s->epochs[i].offset,
+                                  .history_tag = (int64_t)log_history_tag_of(&history, s->epochs[i].epoch)};
 
     struct remote_log_segment_metadata_record record = {
         .remote_log_segment_id = {{topic, s->topic_id, s->partition}, s->id},
@@ -132,7 +138,7 @@ static int decode_start(struct reader *r, struct arena *arena, struct remote_seg
     for (int i = 0; i < count; i++) {
         const epoch_entry *entry = &record.segment_leader_epochs[i];
         if (i && entry->offset < epochs[i - 1].offset) return OE_MALFORMED;
-        epochs[i] = (struct remote_epoch){entry->offset, entry->leader_epoch};
+        epochs[i] = (struct remote_epoch){entry->offset, entry->leader_epoch, (uint64_t)entry->history_tag};
     }
 
     *s = (struct remote_segment){.topic_id = record.remote_log_segment_id.topic_id_partition.id,

@@ -13,7 +13,8 @@
  * (RemoteLogMetadataTopicPartitioner). */
 int32_t remote_metadata_partition(const struct uuid *topic_id, int32_t partition, int32_t count);
 
-/* Writes the value that puts the segment into its state. 0 or the writer's error. */
+/* Writes the value that puts the segment into its state. Its epochs get their tags from its history. 0 or the
+ * writer's error. */
 int remote_record_encode(const struct remote_segment *segment, struct writer *w);
 
 /* Reads a value into the arena. In a state other than REMOTE_COPY_STARTED only the ids, the topic, the

@@ -26,7 +26,7 @@ enum remote_state {
 struct remote_epoch {
     int64_t offset; /* where it begins */
     int32_t epoch;
-    uint64_t tag; /* only in a log's lineage (kafka/record/log_history.h) */
+    uint64_t tag; /* in a log's lineage, and from a decoded record (kafka/record/log_history.h) */
 };
 
 /* It borrows what it points at. */

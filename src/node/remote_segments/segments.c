@@ -15,6 +15,7 @@
 #include "base/io/thread.h"
 #include "base/mem.h"
 #include "base/search.h"
+#include "kafka/record/log_history.h"
 #include "kafka/remote/record.h"
 
 enum { MISSED_MAX = 256 };
@@ -22,7 +23,8 @@ enum { MISSED_MAX = 256 };
 struct entry {
     struct uuid id;
     int64_t start, last, max_timestamp;
-    char *key; /* NULL: the usual one */
+    int64_t number; /* those that were listed later have higher ones */
+    char *key;      /* NULL: the usual one */
     int32_t size, epochs_n;
     enum remote_state state;
     bool no_aborts;
@@ -40,6 +42,7 @@ struct tiered_partition {
     VEC(struct entry *) entries;
     int64_t longest; /* no segment has had more offsets; it bounds the search among those that overlap */
     int64_t deleted_to;
+    int64_t listed; /* segments so far */
     bool held;
 };
 
@@ -90,11 +93,12 @@ static int enter(struct remote_segments *all, const struct uuid *topic_id, int32
 
 /* ---- a segment and a lineage ---- */
 
-/* The epoch of an offset, or -1 below the first; *end is where the next one begins. */
-static int32_t epoch_at(const struct remote_epoch *epochs, int count, int64_t offset, int64_t *end) {
+/* The epoch of an offset; its number is -1 below the first. *end is where the next one begins. */
+static struct remote_epoch epoch_at(const struct remote_epoch *epochs, int count, int64_t offset,
+                                    int64_t *end) {
     int begun = lower_bound(i, count, epochs[i].offset <= offset);
     *end = begun < count ? epochs[begun].offset : INT64_MAX;
-    return begun ? epochs[begun - 1].epoch : -1;
+    return begun ? epochs[begun - 1] : (struct remote_epoch){.epoch = -1};
 }
 
 /* Up to where the segment has the log's records, from the offset on. A log that had to rebuild its epochs
@@ -104,16 +108,24 @@ static int64_t agrees_until(const struct entry *e, const struct lineage *log, in
 
     while (offset < end) {
         int64_t ours_end, its_end;
-        int32_t ours = epoch_at(log->at, log->n, offset, &ours_end);
-        int32_t its = epoch_at(e->epochs, e->epochs_n, offset, &its_end);
-        bool fits = ours >= 0 ? its == ours : !log->n || its <= log->at[0].epoch;
-        if (!fits) break;
+        struct remote_epoch ours = epoch_at(log->at, log->n, offset, &ours_end);
+        struct remote_epoch its = epoch_at(e->epochs, e->epochs_n, offset, &its_end);
+        bool fits = ours.epoch >= 0 ? its.epoch == ours.epoch : !log->n || its.epoch <= log->at[0].epoch;
+        if (!fits || tags_contradict(ours.tag, its.tag)) break;
         offset = lower(end, lower(ours_end, its_end));
     }
     return offset;
 }
 
 static int32_t last_epoch(const struct entry *e) { return e->epochs[e->epochs_n - 1].epoch; }
+
+/* Have two histories used the offset, in the same epoch? */
+static bool are_rivals(const struct entry *a, const struct entry *b, int64_t offset) {
+    int64_t end;
+    struct remote_epoch in_a = epoch_at(a->epochs, a->epochs_n, offset, &end);
+    struct remote_epoch in_b = epoch_at(b->epochs, b->epochs_n, offset, &end);
+    return in_a.epoch == in_b.epoch && tags_contradict(in_a.tag, in_b.tag);
+}
 
 /* The finished segment that has most of the log from the offset on; NULL: none has the offset. */
 static const struct entry *find(const struct tiered_partition *p, const struct lineage *log, int64_t offset,
@@ -128,8 +140,15 @@ static const struct entry *find(const struct tiered_partition *p, const struct l
         int64_t until = e->state == REMOTE_COPY_FINISHED ? agrees_until(e, log, offset) : offset;
         if (until == offset) continue;
 
-        bool by_epoch = best && guessing && last_epoch(e) != last_epoch(best);
-        if (by_epoch ? last_epoch(e) < last_epoch(best) : until <= *valid_to) continue;
+        /* Rivals both fit only if the log has no tag there, as with a new replica. A history that was given
+         * up lists no more segments, so the later one is the leader's. */
+        bool is_better = until > *valid_to;
+        if (best && are_rivals(e, best, offset))
+            is_better = e->number > best->number;
+        else if (best && guessing && last_epoch(e) != last_epoch(best))
+            is_better = last_epoch(e) > last_epoch(best);
+        if (!is_better) continue;
+
         best = e;
         *valid_to = until;
     }
@@ -145,6 +164,7 @@ static void copy_out(const struct tiered_partition *p, const struct entry *e, in
                                    .max_timestamp = e->max_timestamp,
                                    .size = e->size,
                                    .last_epoch = last_epoch(e),
+                                   .last_tag = e->epochs[e->epochs_n - 1].tag,
                                    .no_aborts = e->no_aborts,
                                    .state = e->state};
     remote_key(&(struct remote_segment){.topic = p->topic,
@@ -448,6 +468,7 @@ static void add_entry(struct remote_segments *all, struct tiered_partition *p,
                         .start = s->start_offset,
                         .last = s->end_offset,
                         .max_timestamp = s->max_timestamp,
+                        .number = p->listed++,
                         .key = s->key ? xstrdup(s->key) : NULL,
                         .size = s->size,
                         .epochs_n = s->epochs_n,

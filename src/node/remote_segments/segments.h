@@ -1,8 +1,9 @@
 /* The remote segments of each partition, as this node has read them from __remote_log_metadata.
  *
  * Segments of different leaders may overlap, and after an unclean election some have records that the log no
- * longer has. An offset and its leader epoch identify a record (KIP-101). So each lookup takes the log's
- * *lineage*, its list of epochs, and finds only offsets at which a segment agrees with that.
+ * longer has. An offset and its leader epoch identify a record (KIP-101), until a restored controller hands
+ * out the epoch again; then only its tag does. So each lookup takes the log's *lineage*, its list of epochs
+ * and tags, and finds only offsets at which a segment agrees with that. A missing tag contradicts nothing.
  *
  * Any thread, also with a log's lock: no call does I/O or waits for long. Results are copies. Lookups return
  * 0, OE_NOTFOUND, or OE_AGAIN while the partition's records have not been read to their end. The cache is a
@@ -25,7 +26,8 @@ struct remote_found {
     int64_t max_timestamp;
     int32_t size; /* bytes of the .log */
     int32_t last_epoch;
-    bool no_aborts; /* its transaction index is known to be empty */
+    uint64_t last_tag; /* of that epoch */
+    bool no_aborts;    /* its transaction index is known to be empty */
     enum remote_state state;
     char key[REMOTE_KEY_MAX]; /* for remote_name */
 };

@@ -193,10 +193,14 @@ bool log_yields_to_store(const struct log *l, struct strbuf *path) {
 
 /* ---- snapshots of the producers ---- */
 
-/* An offset and its epoch identify a record, and all records before it. */
+/* An offset, its epoch and that epoch's tag identify a record, and all records before it. */
 static bool still_has(const struct log *l, const struct lineage *lineage, int64_t offset) {
     int begun = lower_bound(i, lineage->n, lineage->at[i].offset <= offset);
-    return epochs_for_offset(&l->open->epochs, offset) == (begun ? lineage->at[begun - 1].epoch : -1);
+    int32_t epoch = epochs_for_offset(&l->open->epochs, offset);
+    if (!begun) return epoch < 0;
+
+    const struct remote_epoch *seen = &lineage->at[begun - 1];
+    return epoch == seen->epoch && !tags_contradict(log_find_epoch(l, epoch).tag, seen->tag);
 }
 
 int log_put_snapshot(struct log *l, int64_t base, const void *bytes, size_t len) {
@@ -395,8 +399,12 @@ static int count_droppable(const struct log *l, const struct lineage *lineage, i
     return count;
 }
 
-static int drop_segments(struct log *l, int count, int64_t now_ms) {
+/* stored_to: the caller has seen the records below it in the store. */
+static int drop_segments(struct log *l, int count, int64_t stored_to, int64_t now_ms) {
     int64_t base = l->open->segments[count].base;
+    ASSERT(base <= stored_to && base <= l->high_watermark);
+    ASSERT(producers_has_snapshot(&l->open->producers, base)); /* invariant 1 */
+
     log_admit_readers(l);
     int err = log_begin_changes(l);
     if (err) return err;
@@ -461,7 +469,7 @@ int log_drop_local(struct log *l, const struct lineage *lineage, int64_t to, con
     log_lock(l);
     while (!(err = l->deleted ? OE_OFFLINE : log_open(l, now_ms)) &&
            (count = count_droppable(l, lineage, to))) {
-        err = drop_segments(l, count, now_ms);
+        err = drop_segments(l, count, to, now_ms);
         if (err) break;
         total += count;
         if (count == DROP_SLICE) log_let_others(l);

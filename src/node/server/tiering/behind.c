@@ -11,7 +11,8 @@
  *   records that may be either                 serves nobody until the operator has chosen
  *
  * Each manifest has the log's history, so tags tell the first two apart. Without tags, only a segment that
- * has the log's last batch and goes on after it shows that the log is continued.
+ * has the log's last batch and goes on after it shows that the log is continued. The store may have several
+ * histories, of which the log goes on after one: the others' segments are not listed again.
  *
  * A store that is away must not stop every partition after a restart. So a leader waits for it only if there
  * is a sign of a loss: its log is blank, or the metadata lists later records. Otherwise it serves after a
@@ -276,6 +277,25 @@ static int compare_tags(struct check *c, const struct remote_found *found, const
     return err;
 }
 
+/* Has the log records, and so a history to compare? */
+static bool has_records(const struct check *c) {
+    return c->has_to == c->view.log.end && c->view.log.start < c->view.log.end;
+}
+
+/* The position after a segment that the metadata lists. */
+static struct reader_position position_after(const struct remote_found *listed) {
+    struct reader_position position = reader_position_at(listed->end_offset + 1, listed->last_epoch);
+    position.epochs[0].tag = listed->last_tag;
+    return position;
+}
+
+/* Does the log have the last epoch of a listed segment, but with another tag? */
+static bool has_other_tag(const struct lineage *log, const struct remote_found *listed) {
+    int at = lower_bound(i, log->n, log->at[i].epoch < listed->last_epoch);
+    return at < log->n && log->at[at].epoch == listed->last_epoch &&
+           tags_contradict(log->at[at].tag, listed->last_tag);
+}
+
 /* Where tags are missing. A segment that ends with the log's last batch may be the log's own copy, and so
  * does not show that later ones continue it. */
 static int compare_last_batch(struct check *c, enum relation *relation) {
@@ -322,6 +342,21 @@ static int contradicts_log(struct check *c, const struct remote_found *later, bo
     return err;
 }
 
+/* A dead history may reach further than the log's own, so the store's last segment does not speak for all. */
+static int find_continuation(struct check *c, bool *found) {
+    enum relation relation = RELATION_UNKNOWN;
+    int err = 0;
+
+    for (int i = c->stored.n; !err && relation != CONTINUES_LOG && i-- > 0;) {
+        struct remote_found segment;
+        err = describe_stored(c, i, &segment);
+        if (err || segment.end_offset < c->has_to) break;
+        if (goes_beyond_log(c, &segment)) err = compare_tags(c, &segment, &c->position, &relation);
+    }
+    *found = !err && relation == CONTINUES_LOG;
+    return err;
+}
+
 /* Lists the store. *behind: the log has to start over after it. */
 static int find_later_records(struct check *c, bool *behind) {
     int err = tiering_list_segments(c->tiering, &c->tier->stored, &c->stored, c->problem);
@@ -341,17 +376,18 @@ static int find_later_records(struct check *c, bool *behind) {
         err = read_listed(c);
         if (!err) err = contradicts_log(c, &segment, &contradicts);
     }
-    if (!err) c->tiering->checked_ms = clock_mono_ms();
     if (contradicts) {
         *behind = false;
-        c->keeps_its_log = true;
+        if (has_records(c)) err = find_continuation(c, behind);
+        c->keeps_its_log = !*behind;
     }
+    if (!err) c->tiering->checked_ms = clock_mono_ms();
     return err;
 }
 
 /* ---- starting over after the store ---- */
 
-static int list_all_again(struct check *c) {
+static int list_all_again(struct check *c, const struct lineage *lineage) {
     int restored = 0, err = 0;
 
     for (int i = 0; !err && i < c->stored.n; i++) {
@@ -362,8 +398,10 @@ static int list_all_again(struct check *c) {
         struct arena arena;
         arena_init(&arena, REMOTE_MANIFEST_TREE_MAX);
         err = tiering_read_manifest(c->tiering, &segment, &arena, c->problem);
-        if (!err) err = tiering_list_again(c->tiering, &segment, c->problem);
-        restored += !err;
+        if (!err && !stored_contradicts_log(&segment, lineage, lineage->start)) {
+            err = tiering_list_again(c->tiering, &segment, c->problem);
+            restored += !err;
+        }
         if (err == OE_NOTFOUND) err = 0;
         arena_free(&arena);
     }
@@ -376,22 +414,55 @@ static int list_all_again(struct check *c) {
     return err;
 }
 
-/* The latest leader's last segment; NULL: none is left. *first: where the store's records begin. Metadata
- * from a snapshot also lists segments that were deleted since. */
-static const struct remote_found *find_last_segment(struct check *c, int64_t *first) {
-    const struct remote_found *last = NULL;
-    *first = INT64_MAX;
+/* Moves *last to the latest leader's last segment, among those that the metadata lists, or those that it
+ * lacks. Segments that contradict `from` are left out, unless that is NULL. */
+static int advance_last_segment(struct check *c, bool among_listed, const struct reader_position *from,
+                                struct remote_found *last) {
+    for (int i = c->stored.n; i-- > 0;) {
+        const struct remote_found *listed = find_listed(c, &c->stored.at[i]);
+        if (among_listed != (listed && listed->state == REMOTE_COPY_FINISHED)) continue;
 
+        struct remote_found s;
+        int err = describe_stored(c, i, &s);
+        if (err) return err;
+
+        bool is_later = s.last_epoch > last->last_epoch ||
+                        (s.last_epoch == last->last_epoch && s.end_offset > last->end_offset);
+        if (!is_later || !goes_beyond_log(c, &s)) continue;
+
+        enum relation relation = RELATION_UNKNOWN;
+        if (from && (err = compare_tags(c, &s, from, &relation))) return err;
+        if (relation != CONTRADICTS_LOG) *last = s;
+    }
+    return 0;
+}
+
+/* The segment after which the log goes on. It is of the log's own history, and of the one that the metadata
+ * lists, as far as those are known. OE_AGAIN: none is left. */
+static int find_last_segment(struct check *c, struct remote_found *last) {
+    const struct reader_position *from = has_records(c) ? &c->position : NULL;
+    struct reader_position listed_to;
+    *last = (struct remote_found){.last_epoch = -1};
+
+    int err = advance_last_segment(c, true, from, last);
+    if (last->last_tag != NO_TAG) {
+        listed_to = position_after(last);
+        from = &listed_to;
+    }
+    if (!err) err = advance_last_segment(c, false, from, last);
+    return err || last->last_epoch >= 0 ? err : OE_AGAIN;
+}
+
+/* Where the store's records of this lineage begin. Metadata from a snapshot also lists segments that were
+ * deleted since. */
+static int64_t find_first_offset(struct check *c, const struct lineage *lineage,
+                                 const struct remote_found *last) {
     vec_each (id, &c->stored) {
         const struct remote_found *s = find_listed(c, id);
-        if (!s || s->state != REMOTE_COPY_FINISHED) continue;
-        if (s->start_offset < *first) *first = s->start_offset;
-
-        bool is_later = !last || s->last_epoch > last->last_epoch ||
-                        (s->last_epoch == last->last_epoch && s->end_offset > last->end_offset);
-        if (is_later && goes_beyond_log(c, s)) last = s;
+        if (id->start_offset >= last->start_offset) break;
+        if (s && s->state == REMOTE_COPY_FINISHED && !has_other_tag(lineage, s)) return s->start_offset;
     }
-    return last;
+    return last->start_offset;
 }
 
 /* 0: the partition has that epoch, or cannot get it and has at least `least`. OE_AGAIN, without a line: it
@@ -432,6 +503,7 @@ static int replace_log(struct check *c, const struct lineage *lineage, struct fi
     struct replica *p = c->tier->replica;
     int64_t now_ms = clock_wall_ms();
     int64_t stored_to = tier_copied_to(c->tiering, &c->view.log);
+    ASSERT(lineage->local_start > c->has_to && !c->keeps_its_log); /* the store has more than the log */
 
     log_lock(p->log);
     log_await_flush(p->log); /* */
@@ -449,29 +521,30 @@ static int replace_log(struct check *c, const struct lineage *lineage, struct fi
 
 static int go_on_after_store(struct check *c) {
     struct tiering *t = c->tiering;
-    int64_t first;
+    struct remote_found last;
     int err = tiering_await_controller(t, c->problem);
     if (!err) err = read_listed(c);
     if (!err && remote_segments_held(t->segments, &c->view.log.topic_id, c->view.log.partition))
         err = OE_AGAIN;
-    if (!err) err = list_all_again(c);
+    if (!err) err = find_last_segment(c, &last);
     if (err) return err;
-
-    const struct remote_found *last = find_last_segment(c, &first);
-    if (!last) return OE_AGAIN;
 
     /* A mirror's leader writes no epoch of its own. */
     bool is_mirror = mirror_state_is_mirror(c->view.mirror);
-    err = reach_epoch(c, is_mirror ? last->last_epoch : era_next(last->last_epoch), last->last_epoch);
+    err = reach_epoch(c, is_mirror ? last.last_epoch : era_next(last.last_epoch), last.last_epoch);
     if (err) return err;
 
-    struct lineage lineage = {.start = first > c->view.log.start ? first : c->view.log.start};
+    struct lineage lineage = {.start = c->view.log.start};
     struct file *producers = NULL;
-    err = load_beginning(t->store, last, c->view.leader_epoch, &lineage, &producers, c->problem);
-    if (!err)
+    err = load_beginning(t->store, &last, c->view.leader_epoch, &lineage, &producers, c->problem);
+    if (err == OE_CORRUPT) strbuf_addf(c->problem, " (%s)", last.key);
+    if (!err) err = list_all_again(c, &lineage);
+
+    if (!err) {
+        int64_t first = find_first_offset(c, &lineage, &last);
+        if (first > lineage.start) lineage.start = first;
         err = replace_log(c, &lineage, producers);
-    else if (err == OE_CORRUPT)
-        strbuf_addf(c->problem, " (%s)", last->key);
+    }
 
     file_unref(producers);
     vec_free(&lineage);
@@ -482,6 +555,7 @@ static int go_on_after_store(struct check *c) {
 static int go_on_without_store(struct check *c) {
     struct lineage empty = {.start = c->view.log.end, .local_start = c->view.log.end};
     struct replica *p = c->tier->replica;
+    ASSERT(c->has_to == c->view.log.start); /* the log has no record left */
 
     log_lock(p->log);
     log_await_flush(p->log); /* */
@@ -617,7 +691,8 @@ static int agrees_with_log(struct check *c, struct remote_found *segment, bool *
     const struct lineage *log = &c->view.log;
     int begun = lower_bound(i, log->n, log->at[i].offset <= segment->end_offset);
 
-    *agrees = segment->end_offset < log->end && (!begun || log->at[begun - 1].epoch == segment->last_epoch);
+    *agrees = segment->end_offset < log->end && !has_other_tag(log, segment) &&
+              (!begun || log->at[begun - 1].epoch == segment->last_epoch);
     if (!*agrees || !*may_download) return 0;
     *may_download = false;
 
@@ -663,9 +738,9 @@ static int find_other_history(struct check *c) {
     int err = read_listed(c);
     for (int i = c->stored.n; !err && agrees && i-- > 0;) {
         const struct remote_found *listed = find_listed(c, &c->stored.at[i]);
-        if (listed && !may_be_overwritten(c, listed)) continue;
+        if (listed && !may_be_overwritten(c, listed) && !has_other_tag(&c->view.log, listed)) continue;
 
-        bool never = false; /* the epochs of a listed segment are enough */
+        bool never = false; /* the epochs and tags of a listed segment are enough */
         err = describe_stored(c, i, &segment);
         if (!err && segment.state == REMOTE_COPY_FINISHED && segment.end_offset >= c->view.log.start)
             err = agrees_with_log(c, &segment, listed ? &never : &may_download, &agrees);

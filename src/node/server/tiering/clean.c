@@ -1,7 +1,8 @@
 /* Deletes what is no longer needed:
  *
  *   local segments    by each replica, as local.retention.* says. Only after it has seen their objects in the
- *                     store just now: the metadata alone does not prove that this node's store has them.
+ *                     store just now, with tags that do not contradict its own: the metadata alone does not
+ *                     prove that this node's store has them.
  *                     A damaged segment that is copied goes at once, with those before it
  *   remote segments   by the leader, once they lie below the log start; also failed copies
  *
@@ -126,7 +127,7 @@ static int confirm_copies(struct tiering *t, const struct lineage *log, int64_t 
 
     for (int64_t offset = log->local_start; offset < to; offset = segment.valid_to) {
         err = remote_segments_find(t->segments, log, offset, &segment);
-        if (!err) err = tiering_confirm_objects(t, &segment, problem);
+        if (!err) err = tiering_confirm_objects(t, log, &segment, problem);
         if (err) return err;
     }
     return 0;
@@ -181,10 +182,12 @@ static int delete_obsolete(struct tiering *t, struct tier *tier, const struct ti
     }
 
     int err = obsolete.n ? tiering_await_controller(t, problem) : 0;
-    for (int i = 0; i < obsolete.n && !err; i++)
-        err = tier_still_leads(tier, view)
-                  ? tiering_delete_segment(t, &tier->stored, &obsolete.at[i], problem)
-                  : OE_NOT_LEADER;
+    for (int i = 0; i < obsolete.n && !err; i++) {
+        const struct remote_found *segment = &obsolete.at[i];
+        ASSERT(segment->end_offset < view->log.start || segment->state != REMOTE_COPY_FINISHED);
+        err = tier_still_leads(tier, view) ? tiering_delete_segment(t, &tier->stored, segment, problem)
+                                           : OE_NOT_LEADER;
+    }
 
     *more |= totals.obsolete_count > obsolete.n;
     vec_free(&obsolete);

@@ -48,7 +48,7 @@ static int check_store(struct tiering *t, const struct tier_view *view, int64_t 
         int64_t size;
         int err =
             object_store_size(t->store, remote_name(previous.key, REMOTE_MANIFEST, name), &size, problem);
-        return err == OE_NOTFOUND ? tiering_confirm_objects(t, &previous, problem) : err;
+        return err == OE_NOTFOUND ? tiering_confirm_objects(t, &view->log, &previous, problem) : err;
     }
     return tiering_check_store(t, problem);
 }

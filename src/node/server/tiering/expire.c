@@ -28,8 +28,14 @@ static int64_t remote_share(const struct remote_found *s, int64_t from) {
     return share(s->size, s->start_offset, s->end_offset + 1, from, s->valid_to);
 }
 
-static bool expires(struct expiry *e, int64_t bytes, bool too_old, int64_t end) {
-    if (!too_old && (e->excess <= 0 || e->excess < bytes)) return false;
+/* Moves the planned log start past one segment if retention allows it. Returns false if the segment stays. */
+static bool try_expire_segment(struct expiry *e, int64_t bytes, bool too_old, int64_t end) {
+    ASSERT(end >= e->start); /* the log start never moves back */
+
+    /* retention.bytes deletes a segment only if the log still has that size without it. */
+    bool over_size = e->excess > 0 && e->excess >= bytes;
+    if (!too_old && !over_size) return false;
+
     e->excess -= bytes;
     e->start = end;
     return true;
@@ -65,7 +71,7 @@ static void expire_uncopied(struct tier *tier, const struct tier_view *view, str
     for (int i = 0; i < LOCAL_SEGMENTS_AT_ONCE && tier_is_as_seen(tier, view); i++) {
         if (!log_local_segment(log, e->start, &s) || s.end > log_high_watermark(log)) break;
         bool too_old = e->before_ms >= 0 && log_segment_is_older(log, s.base, e->before_ms, false, 0) > 0;
-        if (!expires(e, share(s.size, s.base, s.end, e->start, s.end), too_old, s.end)) break;
+        if (!try_expire_segment(e, share(s.size, s.base, s.end, e->start, s.end), too_old, s.end)) break;
     }
     log_unlock(log);
 }
@@ -86,7 +92,8 @@ static int64_t retained_from(struct tiering *t, struct tier *tier, const struct 
     while (e.start < copied_to) {
         if (remote_segments_next(t->segments, &view->log, e.start, &from, &s) || from >= copied_to)
             return e.start;
-        if (!expires(&e, remote_share(&s, from), s.max_timestamp < e.before_ms, s.valid_to)) return e.start;
+        if (!try_expire_segment(&e, remote_share(&s, from), s.max_timestamp < e.before_ms, s.valid_to))
+            return e.start;
     }
     expire_uncopied(tier, view, &e);
     return e.start;
@@ -94,6 +101,8 @@ static int64_t retained_from(struct tiering *t, struct tier *tier, const struct 
 
 static void move_start(struct tier *tier, const struct tier_view *view, int64_t start, const char *why) {
     struct replica *p = tier->replica;
+    ASSERT(view->leads); /* followers take the log start from their leader */
+
     log_lock(p->log);
     if (start > log_high_watermark(p->log)) start = log_high_watermark(p->log);
 
@@ -168,7 +177,7 @@ enum outcome tier_expire(struct tier_job *job) {
         return JOB_FAILED;
     }
     int err = metadata_read(t, &view.log.topic_id, view.log.partition, clock_mono_ns(), &job->problem);
-    if (!err) err = tier_check_gaps(t, tier, &view.log, &start, &job->problem);
+    if (!err) err = tier_check_gaps(t, tier, &view.log, view.leads, &start, &job->problem);
     if (!err) tier->true_start = start;
     tier->sound_in = err ? -1 : view.leader_epoch;
     if (!view.leads) tier->retention_waits = false;

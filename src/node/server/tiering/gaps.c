@@ -18,13 +18,12 @@
  * Only segments that begin below the local start are listed again. A later one may be a copy that is under
  * way, which its writer may yet delete; and the leader can copy those records again.
  *
- * The metadata has no tags, so every replica takes a listed segment with its epochs as a copy of its records,
- * and deletes those. After a restore, the store may have segments of a dead history with the same epochs. So
- * only the leader lists a segment again, and only if no tag contradicts its log. A follower's log may itself
- * be of the dead history, or end too early to show the difference. */
+ * After a restore, the store may have segments of a dead history with the same epochs. Brokers that compare
+ * no tags would take them for copies of their records. So only the leader lists a segment again, and only if
+ * no tag contradicts its log. A follower's log may itself be of the dead history, or end too early to show
+ * the difference. */
 #include "base/err.h"
 #include "base/log.h"
-#include "kafka/record/log_history.h"
 #include "kafka/remote/record.h"
 #include "node/replica/replica.h"
 #include "node/server/tiering/internal.h"
@@ -71,24 +70,12 @@ struct search {
     const struct lineage *log;
     struct gap span; /* from the first gap to the last */
     struct strbuf *problem;
-    bool leads;
+    bool may_list;
 
     bool awaits_leader;   /* a follower has found a segment that the metadata lacks */
     int64_t first_stored; /* where the first whole segment begins that reaches into the span */
     int restored;         /* segments that the metadata lists again */
 };
-
-static bool is_of_other_history(const struct lineage *log, const struct remote_segment *segment) {
-    struct log_history stored;
-    if (!log_history_parse(&stored, segment->history)) return false;
-
-    for (int i = 0; i < log->n; i++) {
-        bool is_in_segment = log->at[i].epoch <= segment->epochs[segment->epochs_n - 1].epoch;
-        if (is_in_segment && tags_contradict(log->at[i].tag, log_history_tag_of(&stored, log->at[i].epoch)))
-            return true;
-    }
-    return false;
-}
 
 static int look_at_segment(struct search *search, const struct stored_segment_id *id) {
     struct tiering *t = search->tiering;
@@ -111,9 +98,9 @@ static int look_at_segment(struct search *search, const struct stored_segment_id
     } else if (!err && segment.end_offset >= search->span.from) {
         if (segment.start_offset < search->first_stored) search->first_stored = segment.start_offset;
 
-        bool is_missing = !is_listed && !is_of_other_history(search->log, &segment);
-        search->awaits_leader |= is_missing && !search->leads;
-        if (is_missing && search->leads) {
+        bool is_missing = !is_listed && !stored_contradicts_log(&segment, search->log, search->span.from);
+        search->awaits_leader |= is_missing && !search->may_list;
+        if (is_missing && search->may_list) {
             err = tiering_list_again(t, &segment, search->problem);
             search->restored += !err;
         }
@@ -136,18 +123,15 @@ static int search_store(struct search *search) {
     return err;
 }
 
-int tier_check_gaps(struct tiering *t, struct tier *tier, const struct lineage *log, int64_t *start,
-                    struct strbuf *problem) {
+int tier_check_gaps(struct tiering *t, struct tier *tier, const struct lineage *log, bool may_list,
+                    int64_t *start, struct strbuf *problem) {
     struct gap first, last, next;
     *start = log->start;
     if (!find_gap(t, log, log->start, &first)) return 0;
     for (last = first; find_gap(t, log, last.to, &next);) last = next;
 
-    log_lock(tier->replica->log);
-    bool leads = replica_leads(tier->replica);
-    log_unlock(tier->replica->log);
-
-    struct search search = {t, tier, log, {first.from, last.to}, problem, leads, .first_stored = INT64_MAX};
+    struct search search = {
+        t, tier, log, {first.from, last.to}, problem, may_list, .first_stored = INT64_MAX};
     bool start_may_move = first.from == log->start && !misses_records(t, tier, log, first);
 
     /* A wrong store would have nothing in any gap. */
@@ -155,6 +139,12 @@ int tier_check_gaps(struct tiering *t, struct tier *tier, const struct lineage *
     if (!err) err = search_store(&search);
     if (err) return err;
     strbuf_reset(problem);
+    if (search.awaits_leader)
+        strbuf_addf(problem,
+                    REMOTE_METADATA_TOPIC
+                    " has lost segments from offset %lld on. This replica keeps its local segments until the "
+                    "leader has listed or copied those again",
+                    (long long)first.from);
     if (search.restored || search.awaits_leader) return OE_AGAIN; /* the gaps are others now, or will be */
 
     if (start_may_move && first.to <= search.first_stored && !has_other_history(t, log, first))

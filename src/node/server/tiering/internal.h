@@ -261,8 +261,10 @@ void tier_measure(struct tiering *t, struct tier *tier);
 
 /* Is it the store that has the cluster's segments? If there are none yet, it makes the store's folder. */
 int tiering_check_store(struct tiering *t, struct strbuf *problem);
-/* Does the store have all objects of the segment, with the right sizes? */
-int tiering_confirm_objects(struct tiering *t, const struct remote_found *segment, struct strbuf *problem);
+/* Does the store have all objects of a segment that was found for the log, with the right sizes, and does its
+ * manifest agree with the log's tags? */
+int tiering_confirm_objects(struct tiering *t, const struct lineage *log, const struct remote_found *segment,
+                            struct strbuf *problem);
 int tiering_delete_objects(struct tiering *t, const char *key, struct strbuf *problem);
 /* Commits that a segment's deletion has started or finished. epoch: see metadata_write_as_leader. */
 int tiering_note_deletion(struct tiering *t, const struct remote_partition *of,
@@ -296,6 +298,9 @@ struct remote_segment stored_segment(const struct remote_partition *of, const st
  * and there is no line. OE_MALFORMED: the line says that it cannot be read. */
 int tiering_read_manifest(struct tiering *t, struct remote_segment *segment, struct arena *arena,
                           struct strbuf *problem);
+/* Do the tags in its manifest show that its record at this offset is not the log's? An offset below the
+ * segment stands for its first record. */
+bool stored_contradicts_log(const struct remote_segment *segment, const struct lineage *log, int64_t offset);
 /* Writes the records that the metadata lacks of a whole segment. */
 int tiering_list_again(struct tiering *t, struct remote_segment *segment, struct strbuf *problem);
 
@@ -358,9 +363,9 @@ int tier_compare_with_store(struct tiering *t, struct tier *tier, const struct t
 
 /* Looks for records below the local start that no known segment has. *start: where the log really starts. A
  * gap that stays is reported in *problem, but is no error, unless the store may be the wrong one. OE_AGAIN:
- * lost metadata was restored. */
-int tier_check_gaps(struct tiering *t, struct tier *tier, const struct lineage *log, int64_t *start,
-                    struct strbuf *problem);
+ * lost metadata was restored, or has to be by another replica, because this one has no `may_list`. */
+int tier_check_gaps(struct tiering *t, struct tier *tier, const struct lineage *log, bool may_list,
+                    int64_t *start, struct strbuf *problem);
 
 /* ---- download.c ---- */
 

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/objects/store.h"
+#include "kafka/record/log_history.h"
 #include "kafka/remote/record.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"
@@ -72,10 +73,26 @@ int tiering_read_manifest(struct tiering *t, struct remote_segment *segment, str
     return err;
 }
 
+bool stored_contradicts_log(const struct remote_segment *segment, const struct lineage *log, int64_t offset) {
+    struct log_history stored;
+    log_history_parse(&stored, segment->history);
+    if (offset < segment->start_offset) offset = segment->start_offset;
+
+    for (int i = 0; i < log->n; i++) {
+        int32_t index = log_history_floor(&stored, log->at[i].epoch);
+        if (index < 0) continue;
+
+        struct epoch_start its = log_history_at(&stored, index);
+        if (its.offset > offset) break;
+        if (its.epoch == log->at[i].epoch && tags_contradict(its.tag, log->at[i].tag)) return true;
+    }
+    return false;
+}
+
 int tiering_list_again(struct tiering *t, struct remote_segment *segment, struct strbuf *problem) {
     enum remote_state state;
 
-    /* The other replicas may be doing the same. */
+    /* A former leader may be doing the same. */
     int err = metadata_read(t, &segment->topic_id, segment->partition, clock_mono_ns(), problem);
     if (err) return err;
     bool is_known =

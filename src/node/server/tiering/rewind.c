@@ -56,6 +56,8 @@ static struct boundary find_boundary(const struct rewinding *r, int64_t limit) {
 
 static int cut_locally(struct rewinding *r, int64_t offset) {
     struct replica *p = r->tier->replica;
+    ASSERT(r->view->mirror == MIRROR_REWINDING); /* the source has the records */
+
     log_lock(p->log);
     int err =
         mirror_cut(p, r->turn, offset, "a remote segment is kept or deleted as a whole", clock_wall_ms());
@@ -68,6 +70,7 @@ static int start_over_at(struct rewinding *r, const struct boundary *boundary) {
     struct lineage lineage = r->view->log;
     struct file *epochs = NULL, *producers = NULL;
     int err = 0;
+    ASSERT(r->view->mirror == MIRROR_REWINDING && boundary->offset <= lineage.local_start);
 
     lineage.local_start = lineage.end = boundary->offset;
     if (boundary->offset > lineage.start)
@@ -201,9 +204,11 @@ static int delete_beyond_end(struct rewinding *r) {
 
     int err = beyond.n ? put_aside(r, &beyond) : 0;
     if (!err && beyond.n) err = tiering_await_controller(t, r->problem);
-    for (int i = beyond.n; !err && i-- > 0;)
+    for (int i = beyond.n; !err && i-- > 0;) {
+        ASSERT(r->view->mirror == MIRROR_REWINDING && beyond.at[i].end_offset >= r->view->log.end);
         err = have_followers_cut(r) ? tiering_delete_segment(t, &partition, &beyond.at[i], r->problem)
                                     : OE_AGAIN;
+    }
 
     if (!err && beyond.n)
         LOG_INFO("tiering",

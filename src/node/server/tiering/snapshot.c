@@ -116,6 +116,7 @@ int tier_rebuild_snapshot(struct tiering *t, struct tier *tier, struct strbuf *p
     log_lock(p->log);
     bool awaits = !p->deleted && log_awaits_snapshot(p->log);
     bool takes_risks = log_config(p->log)->unclean_leader_election;
+    bool may_list = replica_leads(p) || p->leader < 0; /* every replica may be waiting for its snapshot */
     if (awaits) log_lineage(p->log, &r.log);
     log_unlock(p->log);
     if (!awaits) return 0;
@@ -125,7 +126,7 @@ int tier_rebuild_snapshot(struct tiering *t, struct tier *tier, struct strbuf *p
     r.log.topic_id = p->topic->id;
     producers_init(&r.producers, 0);
     int err = metadata_read(t, &r.log.topic_id, r.log.partition, clock_mono_ns(), problem);
-    if (!err) err = tier_check_gaps(t, tier, &r.log, &start, problem);
+    if (!err) err = tier_check_gaps(t, tier, &r.log, may_list, &start, problem);
     if (!err) strbuf_reset(problem);
     if (!err) err = replay_remote_part(&r);
 

@@ -129,6 +129,7 @@ static int delete_segments(struct sweeping *s, enum fate fate) {
     struct remote_list all = {0};
     struct remote_totals totals;
     int deleted = 0;
+    ASSERT(fate == TOPIC_GONE || fate == TOPIC_UNTIERED); /* each takes a decision */
 
     int err = tiering_check_alone(t, s->problem);
     if (!err) err = metadata_read(t, &p->topic_id, p->partition, clock_mono_ns(), s->problem);

@@ -185,7 +185,26 @@ static int confirm_size(struct tiering *t, const char *name, int64_t expected, s
     return OE_CORRUPT;
 }
 
-int tiering_confirm_objects(struct tiering *t, const struct remote_found *segment, struct strbuf *problem) {
+/* The lookup has compared the metadata's tags, but an earlier version lists a segment again without them. */
+static int confirm_history(const struct lineage *log, const struct remote_found *found,
+                           const struct strbuf *manifest, struct strbuf *problem) {
+    struct remote_segment segment = {.start_offset = found->start_offset};
+    struct arena arena;
+    arena_init(&arena, REMOTE_MANIFEST_TREE_MAX);
+    remote_manifest_read_segment(strbuf_str(manifest), manifest->len, &arena, &segment);
+    bool contradicts = stored_contradicts_log(&segment, log, found->valid_to - 1);
+    arena_free(&arena);
+    if (!contradicts) return 0;
+
+    strbuf_addf(problem,
+                "local segments stay, because the metadata lists other records than the log's as their copy. "
+                "Delete the records before offset %lld when they are no longer needed (%s)",
+                (long long)found->valid_to, found->key);
+    return OE_INVALID;
+}
+
+int tiering_confirm_objects(struct tiering *t, const struct lineage *log, const struct remote_found *segment,
+                            struct strbuf *problem) {
     char name[REMOTE_NAME_MAX];
     struct remote_manifest manifest;
     struct strbuf text;
@@ -195,6 +214,7 @@ int tiering_confirm_objects(struct tiering *t, const struct remote_found *segmen
         object_store_get_all(t->store, remote_name(segment->key, REMOTE_MANIFEST, name), &text, problem);
     if (!err && (err = remote_manifest_parse(strbuf_str(&text), text.len, &manifest, problem)))
         strbuf_addf(problem, " (%s)", name);
+    if (!err) err = confirm_history(log, segment, &text, problem);
     strbuf_free(&text);
 
     if (!err) err = confirm_size(t, remote_name(segment->key, REMOTE_LOG, name), segment->size, problem);

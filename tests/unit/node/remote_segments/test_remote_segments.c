@@ -128,6 +128,27 @@ static void another_history_is_not_read(void **state) {
     assert_string_equal(walk(&log), "4:120");
 }
 
+/* A restored controller has handed out epoch 2 twice. */
+static void tags_tell_two_histories_apart(void **state) {
+    struct lineage log = log_of(0, EPOCHS({0, 0, 0xa}, {70, 2, 0xc}));
+    copy(1, 49, EPOCHS({0, 0})); /* by Apache Kafka */
+    copy(2, 149, EPOCHS({50, 0, 0xa}, {70, 2, 0xb}));
+    assert_string_equal(walk(&log), "1:50 2:70");
+
+    start_copy(3, 99, EPOCHS({70, 2, 0xc}));
+    assert_string_equal(obsolete(&log), "");
+    set_state(3, REMOTE_COPY_FINISHED);
+    assert_string_equal(walk(&log), "1:50 2:70 3:100");
+
+    /* A new replica knows only the epoch. */
+    struct remote_found found;
+    assert_int_equal(remote_segments_find_in_epoch(all, &topic, 0, 2, 99, &found), 0);
+    assert_int_equal(found.id.b[0], 3);
+    copy(4, 119, EPOCHS({100, 2, 0xc}));
+    copy(5, 199, EPOCHS({150, 2, 0xc}));
+    assert_string_equal(walk(&log), "1:50 2:70 3:100 4:120");
+}
+
 static void an_unfinished_copy_stays_until_others_have_its_offsets(void **state) {
     struct lineage log = log_of(0, EPOCHS({0, 0}));
     start_copy(1, 49, EPOCHS({0, 0}));
@@ -186,6 +207,7 @@ int main(void) {
                                        STORY(only_finished_copies_are_found),
                                        STORY(segments_of_two_leaders_overlap),
                                        STORY(another_history_is_not_read),
+                                       STORY(tags_tell_two_histories_apart),
                                        STORY(an_unfinished_copy_stays_until_others_have_its_offsets),
                                        STORY(a_search_ends_at_a_gap)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -100,6 +100,17 @@ static void another_history_is_not_dropped(void **state) {
     copy_destroy(c);
 }
 
+static void the_same_epoch_with_another_tag_is_not_dropped(void **state) {
+    struct copy *c = tiered_log();
+    struct lineage before;
+    log_lineage(c->l, &before);
+    assert_int_equal(log_truncate_to(c->l, 7, COPY_NOW), 0);
+    copy_append(c, 4, 10);
+    assert_int_equal(log_drop_local(c->l, &before, 10, &never, COPY_NOW), 0);
+    vec_free(&before);
+    copy_destroy(c);
+}
+
 static int drop_some(struct copy *c) { return drop(c, 15) < 0; }
 
 static int start_over(struct copy *c) {
@@ -376,6 +387,7 @@ int main(void) {
                                        cmocka_unit_test(a_start_beyond_the_end_gives_up_no_remote_record),
                                        cmocka_unit_test(retention_is_not_the_logs_business),
                                        cmocka_unit_test(another_history_is_not_dropped),
+                                       cmocka_unit_test(the_same_epoch_with_another_tag_is_not_dropped),
                                        cmocka_unit_test(a_drop_keeps_out_of_the_way_of_starting_over),
                                        cmocka_unit_test(dropping_fails_at_every_point),
                                        cmocka_unit_test(starting_over_fails_at_every_point),
