@@ -29,7 +29,7 @@ from postgres_source import tools as source_tools  # noqa: E402
 COLUMNS = "(id bigint primary key, customer text not null, amount numeric(10, 2), paid boolean, created timestamp)"
 VALUES = "i, 'customer ' || i % 1000, i % 100000 / 100.0, i % 3 > 0, timestamp '2026-01-01' + i * interval '1 second'"
 JVM_OPTIONS = ["-Xms256M", "-Xmx2G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
-TRANSACTION_ROWS, PATIENCE = 1000, 900
+TRANSACTION_ROWS, TIMEOUT = 1000, 900
 # The most that ottla may take, as a part of what Debezium takes.
 SECONDS_GOAL, MEMORY_GOAL = 1 / 5, 1 / 10
 
@@ -70,7 +70,7 @@ def debezium_worker(bootstrap: str, name: str, jars: list[str]) -> Iterator[Work
 
 
 def create(worker: Worker, config: dict[str, str]) -> None:
-    wait_for(lambda: worker.ask("PUT", f"/connectors/{worker.name}/config", config), f"{worker.name} to be created", PATIENCE, 0.5)
+    wait_for(lambda: worker.ask("PUT", f"/connectors/{worker.name}/config", config), f"{worker.name} to be created", TIMEOUT, 0.5)
     wait_for_state(worker, "RUNNING")
 
 
@@ -81,7 +81,7 @@ def wait_for_state(worker: Worker, state: str) -> None:
             sys.exit(f"{worker.name} has failed: {tasks[0]['trace']}")
         return bool(tasks) and tasks[0]["state"] == state
 
-    wait_for(reached, f"{worker.name} to be {state}", PATIENCE, 0.2)
+    wait_for(reached, f"{worker.name} to be {state}", TIMEOUT, 0.2)
 
 
 def figures_of(worker: Worker, seconds: list[float]) -> Figures:
@@ -105,7 +105,7 @@ class Stream:
                   "table.include.list": f"public.{self.name}"}  # fmt: skip
         create(worker, config | dict.fromkeys(("topic.prefix", "slot.name", "publication.name"), self.name) | converters)
         streaming = f"select 1 from pg_replication_slots join pg_stat_replication on pid = active_pid where slot_name = '{self.name}'"
-        wait_for(lambda: database.rows(f"{streaming} and state = 'streaming'"), f"{self.name} to stream", PATIENCE, 0.2)
+        wait_for(lambda: database.rows(f"{streaming} and state = 'streaming'"), f"{self.name} to stream", TIMEOUT, 0.2)
 
     def last_id(self) -> int:
         command = [ottla_binary(), "consume", self.topic, "-e", "--from", "-20", "--isolation", "read_committed", "-b", self.bootstrap]
@@ -118,7 +118,7 @@ class Stream:
         self.database.rows(f"""do $$ begin for start in {first}..{self.rows} by {TRANSACTION_ROWS} loop
             insert into {self.name} select {VALUES} from generate_series(start, least(start + {TRANSACTION_ROWS - 1}, {self.rows})) i;
             commit; end loop; end $$""")
-        wait_for(lambda: self.last_id() == self.rows, f"{self.rows} rows in {self.topic}", PATIENCE, 0.2)
+        wait_for(lambda: self.last_id() == self.rows, f"{self.rows} rows in {self.topic}", TIMEOUT, 0.2)
 
 
 def measure_in(worker: Worker, database: Postgres, bootstrap: str, rows: int, rounds: int) -> Figures:
@@ -143,7 +143,7 @@ def measure_out(worker: Worker, database: Postgres, bootstrap: str, rows: int, r
 
             before = family_seconds(worker.pid)
             worker.ask("PUT", f"/connectors/{worker.name}/resume")
-            wait_for(lambda: database.rows(f"select 1 from {worker.name} where id = {stream.rows}"), "the last row", PATIENCE, 0.2)
+            wait_for(lambda: database.rows(f"select 1 from {worker.name} where id = {stream.rows}"), "the last row", TIMEOUT, 0.2)
             seconds.append(family_seconds(worker.pid) - before)
 
     equal(database.rows(f"select count(*) from (table {stream.name} except table {worker.name}) missing"), [["0"]], "rows that differ")

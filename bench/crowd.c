@@ -29,7 +29,7 @@ enum {
     SOON_MS = 200, /* between the heartbeats of a fenced broker */
     FETCH_WAIT_MS = 500,
     FETCH_BYTES = 1 << 20,
-    PATIENCE_MS = 30000,
+    TIMEOUT_MS = 30000,
     MEMORY = 256 << 20,
 };
 
@@ -89,7 +89,7 @@ static void send(struct line *l, int16_t key, const void *request,
     l->call = (struct channel_call){.key = key,
                                     .at_most = -1,
                                     .request = request,
-                                    .deadline_ms = clock_mono_ms() + PATIENCE_MS,
+                                    .deadline_ms = clock_mono_ms() + TIMEOUT_MS,
                                     .done = done};
     channel_send(l->channel, &l->call);
 }
@@ -338,7 +338,7 @@ static void start_stand_in(struct stand_in *b) {
     struct channel_options o = {.loop = b->rack->loop,
                                 .client_id = "stand-in",
                                 .max_response = MEMORY,
-                                .connect_ms = PATIENCE_MS,
+                                .connect_ms = TIMEOUT_MS,
                                 .backoff_ms = SOON_MS,
                                 .backoff_max_ms = SOON_MS};
     b->life.channel = channel_create(&o, &b->crowd->o.address);

@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	patience = time.Minute // for an answer; a start takes milliseconds
+	answerTimeout = time.Minute // for an answer; a start takes milliseconds
 	lines    = 100         // of the log of a failed test
 )
 
@@ -140,7 +140,7 @@ func (k *Kafka) start(arguments []string) error {
 
 func (k *Kafka) end() {
 	k.input.Close()
-	limit := time.AfterFunc(patience, k.kill)
+	limit := time.AfterFunc(answerTimeout, k.kill)
 	defer limit.Stop()
 	_ = k.process.Wait() // how it ends is in its log
 	if k.t.Failed() {
@@ -170,7 +170,7 @@ func (k *Kafka) command(format string, values ...any) (got reply) {
 
 // answer reads the line of JSON with which the server answers.
 func (k *Kafka) answer(to any) error {
-	limit := time.AfterFunc(patience, k.kill)
+	limit := time.AfterFunc(answerTimeout, k.kill)
 	defer limit.Stop()
 	line, err := k.answers.ReadBytes('\n')
 	if err != nil {

@@ -9,7 +9,7 @@ import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
-const PATIENCE = 60_000; // for an answer; a start takes milliseconds
+const TIMEOUT = 60_000; // for an answer; a start takes milliseconds
 const LINES = 100; // of the log of a failed test
 
 /** @type {Set<Kafka>} */
@@ -137,7 +137,7 @@ export class Kafka {
   }
 
   async #within(promise) {
-    const limit = setTimeout(() => this.#process.kill('SIGKILL'), PATIENCE);
+    const limit = setTimeout(() => this.#process.kill('SIGKILL'), TIMEOUT);
     try {
       return await promise;
     } finally {

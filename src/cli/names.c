@@ -15,7 +15,7 @@
 #include "client/text/suggest.h"
 #include "kafka/diagnosis/event.h"
 
-enum { PATIENCE_MS = 3000 };
+enum { TIMEOUT_MS = 3000 };
 
 struct lookup {
     struct admin *admin;
@@ -29,7 +29,7 @@ static void consider(struct lookup *l, struct kstr name) {
 }
 
 static bool ask(struct lookup *l, int16_t key, const void *request, void *response) {
-    return !admin_send_within(l->admin, PATIENCE_MS, key, request, response);
+    return !admin_send_within(l->admin, TIMEOUT_MS, key, request, response);
 }
 
 /* DescribeCluster would tell it too, but is logged as denied. So on Apache Kafka the answer is always no. */
@@ -87,7 +87,7 @@ static bool ask_node(struct lookup *l, int32_t node, int16_t key, const void *re
                                .node = node,
                                .request = request,
                                .response = response,
-                               .timeout_ms = PATIENCE_MS,
+                               .timeout_ms = TIMEOUT_MS,
                                .arena = &l->admin->arena};
     return !client_do(l->admin->client, &call);
 }

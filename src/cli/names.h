@@ -2,7 +2,7 @@
  *
  * The known names come from lists that a broker filters by the user's rights, or that the user has the right
  * to read. So no lookup reveals a name, or is logged as denied. A lookup reports no failure, and gives up
- * after a few seconds; then nothing is said. Texts are in the asker's arena. Main thread. */
+ * after a few seconds; then nothing is said. Texts are in the admin's arena. Main thread. */
 #ifndef OTTLA_CLI_NAMES_H
 #define OTTLA_CLI_NAMES_H
 

@@ -6,7 +6,7 @@
  *   - another retriable error: the same node again
  *
  * Attempts go on until the deadline, with a pause between them that doubles from 50 ms to 1 s. What waiting
- * will hardly mend fails at once, because a human waits for the answer: every bootstrap server refuses the
+ * will hardly fix fails at once, because a human waits for the answer: every bootstrap server refuses the
  * connection; the cluster does not know the node; the cluster has only one node, and that cannot be reached
  * at the address that it advertises. */
 #include "client/client.h"
@@ -21,7 +21,7 @@
 #include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "client/impatience.h"
+#include "client/fail_fast.h"
 #include "client/known_brokers.h"
 #include "client/node_access.h"
 #include "client/relay.h"
@@ -37,7 +37,7 @@ enum {
     GLANCE_MS = 1000,   /* for one of several, before any is waited for longer */
     GLANCES = 3,        /* at nodes, in one attempt */
 
-    /* See impatience.h. */
+    /* See fail_fast.h. */
     BRIEF_MS = 500,
     TIMEOUTS_MAX = 4,
 };
@@ -47,7 +47,7 @@ struct node {
     struct client_address address;
     struct client_connection connection;
     bool is_met;  /* it was reached at this address */
-    int timeouts; /* while the client is impatient; an answer lowers them to 1 */
+    int timeouts; /* while the client fails fast; an answer lowers them to 1 */
 };
 
 struct client {
@@ -65,7 +65,7 @@ struct client {
     bool has_asked;  /* for the nodes; otherwise they are borrowed, if there are any */
     bool is_reached; /* a server has answered */
     bool is_probing;
-    int impatient_ms; /* 0: it is patient */
+    int fail_fast_ms; /* 0: it does not fail fast */
     int32_t *ids;
     int32_t controller;  /* -1: not known */
     int32_t coordinator; /* of coordinator_for; -1: not known */
@@ -189,8 +189,8 @@ static bool same_address(const struct client_address *a, const struct client_add
 
 /* ---- brokers that hang ---- */
 
-void client_set_impatient(struct client *c, int wait_ms) {
-    c->impatient_ms = wait_ms;
+void client_set_fail_fast(struct client *c, int wait_ms) {
+    c->fail_fast_ms = wait_ms;
     for (int i = 0; i < c->nodes_n; i++) c->nodes[i].timeouts = 0;
 }
 
@@ -203,8 +203,8 @@ static struct node *node_behind(const struct client *c, const struct client_conn
 
 /* n may be NULL. */
 static int64_t limit_wait(const struct client *c, const struct node *n, int64_t deadline) {
-    if (!c->impatient_ms) return deadline;
-    return sooner(deadline, clock_mono_ms() + (n && n->timeouts ? BRIEF_MS : c->impatient_ms));
+    if (!c->fail_fast_ms) return deadline;
+    return sooner(deadline, clock_mono_ms() + (n && n->timeouts ? BRIEF_MS : c->fail_fast_ms));
 }
 
 static bool have_all_timed_out(const struct client *c, int times) {
@@ -244,7 +244,7 @@ static int open_node(struct client *c, struct node *n, int64_t deadline) {
     }
 
     int err = open_connection(c, &n->connection, &n->address, limit_wait(c, n, deadline), CONNECT_MS);
-    if (err == OE_TIMEOUT && c->impatient_ms) note_timeout(c, &n->connection);
+    if (err == OE_TIMEOUT && c->fail_fast_ms) note_timeout(c, &n->connection);
     if (!err) n->is_met = true;
     if (n->is_met || (err != OE_NOTFOUND && err != OE_CLOSED && err != OE_TIMEOUT)) return err;
 
@@ -395,7 +395,7 @@ static int exchange(struct client *c, struct client_connection *k, const struct 
     int err = version;
     if (version >= 0) {
         /* Nothing works without the metadata, so it always gets the longer wait. */
-        struct node *n = c->impatient_ms && call->key != API_METADATA ? node_behind(c, k) : NULL;
+        struct node *n = c->fail_fast_ms && call->key != API_METADATA ? node_behind(c, k) : NULL;
         deadline = limit_wait(c, n, deadline);
 
         c->last_version = (int16_t)version;
@@ -406,7 +406,7 @@ static int exchange(struct client *c, struct client_connection *k, const struct 
         k->client_id = c->client_id;
 
         if (err == OE_CLOSED || err == OE_TIMEOUT) c->unanswered++;
-        if (err == OE_TIMEOUT && c->impatient_ms) note_timeout(c, k);
+        if (err == OE_TIMEOUT && c->fail_fast_ms) note_timeout(c, k);
         if (!err && n && n->timeouts) n->timeouts = 1;
         if (err == OE_CLOSED && k == &c->first && call->key == API_METADATA) leave_first(c);
     }
@@ -686,7 +686,7 @@ int client_do(struct client *c, const struct client_call *call) {
             snprintf(c->why, sizeof c->why, "%s", why_closed);
             return OE_CLOSED;
         }
-        if (is_unreachable || (err == OE_TIMEOUT && c->impatient_ms)) return err;
+        if (is_unreachable || (err == OE_TIMEOUT && c->fail_fast_ms)) return err;
 
         found_no_coordinator = err == OE_AGAIN && has_coordinator(call) && c->coordinator < 0;
         snprintf(why_closed, sizeof why_closed, "%s", err == OE_CLOSED ? c->why : "");

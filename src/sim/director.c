@@ -33,8 +33,8 @@ enum {
     WORK_LEAST_MS = 1000, /* between two steps */
     WORK_MOST_MS = 4000,
     LAG_MS = 1500,
-    COMMIT_MS = 15000,    /* for the next transaction that commits */
-    PATIENCE_MS = 180000, /* of each wait, without faults */
+    COMMIT_MS = 15000,   /* for the next transaction that commits */
+    TIMEOUT_MS = 180000, /* of each wait, without faults */
     LIMIT = 4 << 20
 };
 #define LINK "the-link"
@@ -45,9 +45,9 @@ void director_begin_wait(struct director *d) { d->since_ms = clock_mono_ms(); }
 
 void director_wait(struct director *d, const char *promise, const char *what) {
     if (!d->l->trouble_over) director_begin_wait(d);
-    if (clock_mono_ms() > d->since_ms + PATIENCE_MS)
-        history_broken(d->h, "%s: %d s without trouble are not enough for %s. %s", promise,
-                       PATIENCE_MS / 1000, what, d->problem);
+    if (clock_mono_ms() > d->since_ms + TIMEOUT_MS)
+        history_broken(d->h, "%s: %d s without trouble are not enough for %s. %s", promise, TIMEOUT_MS / 1000,
+                       what, d->problem);
     clock_sleep_ms(LOOK_MS);
 }
 

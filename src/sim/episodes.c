@@ -277,7 +277,7 @@ static void heal(struct episode *e) {
 void episodes_until(struct trouble *t, int64_t ms) {
     struct cluster *c = t->clusters;
     struct episode e = {.t = t, .c = c, .victim = c->victim};
-    trouble_mend_network(t);
+    trouble_heal_network(t);
     await(&e, is_in_sync, "the nodes are not in sync");
 
     while (clock_mono_ms() < ms) {

@@ -19,7 +19,7 @@ enum {
     RECORDS_MOST = 4,
     PAUSE_MS = 200,
     ANSWER_MS = 6000,
-    PATIENCE = 20,
+    MAX_ATTEMPTS = 20,
     END_MS = 60000,
     LIMIT = 1 << 20,
     NO_VALUE = 0,
@@ -147,7 +147,7 @@ static bool transact(struct ledger *l, struct arena *a) {
 
     /* CONCURRENT_TRANSACTIONS means that the previous one is still being completed. */
     int16_t code = produce(l, &w, a);
-    for (int i = 0; i < PATIENCE && code == KERR_CONCURRENT_TRANSACTIONS; i++) {
+    for (int i = 0; i < MAX_ATTEMPTS && code == KERR_CONCURRENT_TRANSACTIONS; i++) {
         sim_client_pause(c, PAUSE_MS / 10);
         code = produce(l, &w, a);
     }

@@ -71,7 +71,7 @@ struct linked {
     struct sim_host *parted[2]; /* these; NULL: none */
     bool wants_held_markers;    /* from the next commit on, no marker gets from one broker to another */
     int64_t markers_held_until; /* monotonic; 0: they are not held */
-    bool healed;                /* the network is mended for good: nothing is parted or held any more */
+    bool healed;                /* the network is healed for good: nothing is parted or held any more */
 
     bool trouble_over, directed; /* the director has ended, with a link that runs */
     int promotions, failovers, reversals, lost_tails, stops; /* counters */

@@ -141,7 +141,7 @@ static void read_all_after_outage(struct run *r, struct cluster *c) {
     sim_store_fail(c->tiered.store);
     start_client(r, c, "last", 0, sim_read_whole);
     clock_sleep_ms(OUTAGE_MS);
-    sim_store_mend(c->tiered.store, true);
+    sim_store_heal(c->tiered.store, true);
     while (c->clients) clock_sleep_ms(LOOK_MS);
 }
 

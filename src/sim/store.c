@@ -32,7 +32,7 @@ enum store_fault {
     /* of the store itself */
     STORE_FULL,
     STORE_WRITE_FAILS,
-    STORE_FLIPS, /* until it is mended, a .log has a flipped bit */
+    STORE_FLIPS, /* until it is healed, a .log has a flipped bit */
     STORE_FAULTS
 };
 
@@ -334,7 +334,7 @@ void sim_store_fail(struct sim_store *s) {
     for (int i = 0; i < s->cluster->brokers_n; i++) s->ways[i] = (struct outage){fault, INT64_MAX};
 }
 
-void sim_store_mend(struct sim_store *s, bool all) {
+void sim_store_heal(struct sim_store *s, bool all) {
     int64_t now = all ? INT64_MAX : sim_now_ns(s->cluster->sim);
     for (int i = 0; i < s->cluster->brokers_n; i++)
         if (s->ways[i].until_ns <= now) s->ways[i].fault = STORE_WORKS;

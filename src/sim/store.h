@@ -43,11 +43,11 @@ int64_t sim_store_reach(const struct sim_store *s, int topic, int32_t partition,
 /* For some seconds, and for one node or for all, the store is slow, hangs, is not mounted, is full, refuses,
  * loses answers, or returns a damaged batch. Call it in the trouble task. */
 void sim_store_cause_fault(struct sim_store *s, struct random *r);
-/* Every call hangs until sim_store_mend. */
+/* Every call hangs until sim_store_heal. */
 void sim_store_hang(struct sim_store *s);
 /* Every call fails until then, in one of the two ways. */
 void sim_store_fail(struct sim_store *s);
 /* Ends the faults whose time is over; with `all`, every fault. */
-void sim_store_mend(struct sim_store *s, bool all);
+void sim_store_heal(struct sim_store *s, bool all);
 
 #endif

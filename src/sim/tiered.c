@@ -101,7 +101,7 @@ void tiered_check_hanging_store(struct cluster *c) {
                 history_broken(h, "T4: while the store hangs, partition %d is not %s beyond offset %lld", p,
                                h->partitions[p].end > ends[p] ? "read" : "written", (long long)ends[p]);
         }
-    sim_store_mend(c->tiered.store, true);
+    sim_store_heal(c->tiered.store, true);
 }
 
 /* ---- T5 ---- */

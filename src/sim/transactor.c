@@ -20,7 +20,14 @@
 #include "kafka/wire/kerr.h"
 #include "sim/client.h"
 
-enum { ANSWER_MS = 6000, PAUSE_MS = 300, RARE_MS = 15000, LINGER_MS = 2000, PATIENCE = 20, LIMIT = 1 << 20 };
+enum {
+    ANSWER_MS = 6000,
+    PAUSE_MS = 300,
+    RARE_MS = 15000,
+    LINGER_MS = 2000,
+    MAX_ATTEMPTS = 20,
+    LIMIT = 1 << 20
+};
 #define ID "the-transactor"
 #define GROUP TRANSACTORS_GROUP
 
@@ -234,7 +241,7 @@ static const struct {
 static int16_t take_step(struct transactor *t, size_t i, struct arena *a) {
     int16_t code = KERR_CONCURRENT_TRANSACTIONS;
     if (steps[i].adds && !t->adds) return KERR_NONE;
-    for (int k = 0; k < PATIENCE && code == KERR_CONCURRENT_TRANSACTIONS; k++) {
+    for (int k = 0; k < MAX_ATTEMPTS && code == KERR_CONCURRENT_TRANSACTIONS; k++) {
         if (k) sim_client_pause(t->c, PAUSE_MS / 10);
         code = sim_client_code(t->c, steps[i].key, steps[i].take(t, steps[i].partition, a));
     }

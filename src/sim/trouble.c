@@ -23,7 +23,7 @@ enum {
     AWAY_MOST_MS = 40000,
     SPARE_MOST_MS = 6000,
     FULL_MOST_MS = 12000,
-    MEND_MS = 300000,
+    HEAL_MS = 300000,
     HEAD_START_MS = 8000,
     LAG_LEAST_MS = 2500,
     GOOD_DELAY_NS = 600000
@@ -36,7 +36,7 @@ static struct member *some_member(struct trouble *t) {
     return &c->members[below(t, (uint64_t)c->members_n)];
 }
 
-void trouble_mend_network(struct trouble *t) {
+void trouble_heal_network(struct trouble *t) {
     sim_net_heal(t->sim);
     sim_net_set(t->sim, &(struct sim_net_settings){
                             .delay_ns = GOOD_DELAY_NS, .loss_per_1000 = 1, .odd_per_1000 = 50});
@@ -146,7 +146,7 @@ static void slow_network(struct trouble *t, struct member *m) {
     t->counts.slow++;
 }
 
-static void mend_network(struct trouble *t, struct member *m) { trouble_mend_network(t); }
+static void heal_network(struct trouble *t, struct member *m) { trouble_heal_network(t); }
 
 static void disk_fault(struct trouble *t, struct member *m) {
     static const enum sim_fault faults[] = {SIM_KILL,  SIM_POWER_CUT,   SIM_KILL,   SIM_POWER_CUT, SIM_EIO,
@@ -242,7 +242,7 @@ static const struct {
              {reset_some, 3},
              {block_it, 3},
              {slow_network, 2},
-             {mend_network, 4},
+             {heal_network, 4},
              {disk_fault, 5},
              {slow_disk, 1},
              {fill_disk, 1},
@@ -265,7 +265,7 @@ static void something(struct trouble *t) {
 }
 
 static void trouble_store(struct trouble *t, struct sim_store *store) {
-    sim_store_mend(store, false);
+    sim_store_heal(store, false);
     if (below(t, 80)) return;
     sim_store_cause_fault(store, &t->random);
     t->counts.store_faults++;
@@ -282,14 +282,14 @@ static void set_line(struct trouble *t, uint64_t ways) {
 }
 
 static void trouble_line(struct trouble *t) {
-    if (t->line_mends_at && clock_mono_ms() >= t->line_mends_at) {
+    if (t->line_heals_at && clock_mono_ms() >= t->line_heals_at) {
         set_line(t, 0);
-        t->line_mends_at = 0;
+        t->line_heals_at = 0;
     }
-    if (t->line_mends_at || below(t, 250)) return;
+    if (t->line_heals_at || below(t, 250)) return;
 
     set_line(t, 1 + below(t, 3));
-    t->line_mends_at = clock_mono_ms() + 1 + (int64_t)below(t, below(t, 6) ? RESTART_MOST_MS : FULL_MOST_MS);
+    t->line_heals_at = clock_mono_ms() + 1 + (int64_t)below(t, below(t, 6) ? RESTART_MOST_MS : FULL_MOST_MS);
     t->counts.broken_lines++;
 }
 
@@ -308,7 +308,7 @@ static void cause_lag(struct trouble *t, struct linked *l) {
     if (!m) return;
 
     for (int i = 0; i < l->active->members_n; i++) sim_net_block(l->active->members[i].host, m->host, true);
-    t->line_mends_at = clock_mono_ms() + LAG_LEAST_MS + (int64_t)below(t, RESTART_MOST_MS);
+    t->line_heals_at = clock_mono_ms() + LAG_LEAST_MS + (int64_t)below(t, RESTART_MOST_MS);
     t->counts.broken_lines++;
     l->wants_lag = false;
 }
@@ -342,7 +342,7 @@ static void release_markers(struct trouble *t, struct linked *l) {
 }
 
 /* All nodes of the source lose power at once, whatever they have flushed. Lost and damaged files must be
- * mended first, because the only good copies may go. */
+ * healed first, because the only good copies may go. */
 static void black_out(struct trouble *t, struct linked *l) {
     struct cluster *c = l->active;
     bool is_damaged = false;
@@ -423,7 +423,7 @@ static void round_of(struct trouble *t, bool at_once) {
 }
 
 static void await_repairs(struct trouble *t, struct member *m) {
-    int64_t until = clock_mono_ms() + MEND_MS;
+    int64_t until = clock_mono_ms() + HEAL_MS;
     while (damage_remains(m, -1, 0) && clock_mono_ms() < until) {
         m->scrubs = true;
         clock_sleep_ms(ROUND_MS);
@@ -431,13 +431,13 @@ static void await_repairs(struct trouble *t, struct member *m) {
     }
     if (damage_remains(m, -1, 0))
         history_broken(&m->cluster->history, "D2: %s is still damaged after %d s without trouble", m->name,
-                       MEND_MS / 1000);
+                       HEAL_MS / 1000);
 }
 
 /* Clears all faults, and restarts what has failed. */
-static void mend(struct trouble *t) {
-    trouble_mend_network(t);
-    if (t->clusters->tiered.store) sim_store_mend(t->clusters->tiered.store, true);
+static void heal(struct trouble *t) {
+    trouble_heal_network(t);
+    if (t->clusters->tiered.store) sim_store_heal(t->clusters->tiered.store, true);
     for (int i = 0; i < t->clusters_n; i++)
         for (int k = 0; k < t->clusters[i].members_n; k++) {
             struct member *m = &t->clusters[i].members[k];
@@ -461,7 +461,7 @@ static void mend(struct trouble *t) {
 
 void trouble_until(struct trouble *t, int64_t ms) {
     struct linked *linked = t->clusters->linked;
-    trouble_mend_network(t);
+    trouble_heal_network(t);
     round_of(t, true);
     while (clock_mono_ms() < ms) {
         clock_sleep_ms(ROUND_MS);
@@ -473,7 +473,7 @@ void trouble_until(struct trouble *t, int64_t ms) {
         if (linked && linked->wants_blackout) black_out(t, linked);
     }
 
-    if (linked) linked->healed = true; /* before mend(), which may take long while the clients go on */
+    if (linked) linked->healed = true; /* before heal(), which may take long while the clients go on */
     if (linked) release_markers(t, linked);
-    mend(t);
+    heal(t);
 }

@@ -20,14 +20,14 @@ struct trouble {
     int clients_n;
     struct random random;
     struct trouble_counts counts;
-    int64_t line_mends_at; /* between two linked clusters; 0: it is not broken */
+    int64_t line_heals_at; /* between two linked clusters; 0: it is not broken */
     bool hit_rewind;       /* a leader has been ended during the present rewind of a mirror */
     int rounds_apart;      /* of two faults, on average */
     bool calm;             /* no faults: only keeps the nodes running */
 };
 
 /* Lifts all blocks, and makes the network as good as it gets. */
-void trouble_mend_network(struct trouble *t);
+void trouble_heal_network(struct trouble *t);
 /* Causes faults until this time (clock_mono_ms), then clears all of them and restarts every node. */
 void trouble_until(struct trouble *t, int64_t ms);
 

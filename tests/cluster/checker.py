@@ -40,7 +40,7 @@ KINDS = {
     "group skipped": "a group's committed offset is behind a record that none of its members was given",
     "copied twice": "a record was processed exactly once, and its result is there twice",
     "not copied": "a record was processed exactly once, and its result is not there",
-    "refused": "a client got an error that it cannot mend by asking again, though nothing had failed",
+    "refused": "a client got an error that it cannot fix by asking again, though nothing had failed",
 }
 SHOWN = 5  # findings of a kind with their text; the others are counted
 

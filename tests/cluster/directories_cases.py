@@ -5,7 +5,7 @@ import glob
 import os
 import struct
 
-from takeover import PATIENCE, diagnose, insist, kafka_3, problems
+from takeover import TIMEOUT, diagnose, insist, kafka_3, problems
 
 from lib.case import case, check, equal, main, wait_for
 from lib.disks import produce_fields
@@ -52,7 +52,7 @@ class Turn:
 
     def write_group(self):
         self.ask("FindCoordinator", 1, key=self.name)
-        protocols = [{"name": "p", "metadata": b"wish"}]
+        protocols = [{"name": "p", "metadata": b"data"}]
         timeouts = {"sessionTimeoutMs": LONG_MS, "rebalanceTimeoutMs": LONG_MS}
         joined = self.ask("JoinGroup", 3, groupId=self.name, **timeouts, protocolType="t", protocols=protocols)
         self.member = {"groupId": self.name, "memberId": joined["memberId"]}
@@ -88,7 +88,7 @@ class Turn:
         def state():
             return self.ask("DescribeTransactions", 0, transactionalIds=[self.name])["transactionStates"][0]["transactionState"]
 
-        wait_for(lambda: state() == "CompleteCommit", "the commit", PATIENCE)
+        wait_for(lambda: state() == "CompleteCommit", "the commit", TIMEOUT)
 
     # ---- checking ----
 
@@ -172,7 +172,7 @@ def take_turns(release, level):
         for kind in ("kafka", "ottla"):
             before = snapshots(broker)
             take_turn(broker, kind, turns)
-            wait_for(lambda before=before: snapshots(broker) - before, f"a snapshot by {kind}", PATIENCE)
+            wait_for(lambda before=before: snapshots(broker) - before, f"a snapshot by {kind}", TIMEOUT)
             broker.kill()
 
         take_turn(broker, "kafka", turns)

@@ -6,7 +6,7 @@ import socket
 import struct
 import threading
 
-from takeover import PATIENCE, diagnose, insist, kafka_3, problems
+from takeover import TIMEOUT, diagnose, insist, kafka_3, problems
 
 from lib import wire
 from lib.broker import ottla_binary, reference
@@ -139,7 +139,7 @@ def settings_and_rights_of_kafka_3_9():
         "example.plugin.password": "secret",
         "group.coordinator.rebalance.protocols": "classic,consumer",
     }
-    with kafka_3("3.9.1", settings) as broker, wire.Connection(broker.start().bootstrap, seconds=PATIENCE) as c:
+    with kafka_3("3.9.1", settings) as broker, wire.Connection(broker.start().bootstrap, seconds=TIMEOUT) as c:
         create(c, "old", message_timestamp_difference_max_ms=1000, segment_bytes=5000)
         insist(broker.bootstrap, "Metadata", 9, topics=[{"name": "old"}], allowAutoTopicCreation=False)
         print(run([ottla_binary(), "doctor", "--migration", "-b", broker.bootstrap], status=1))
@@ -158,7 +158,7 @@ def settings_and_rights_of_kafka_3_9():
         describe = {"resourceType": TOPIC, "resourceName": "old", "operation": 8, **allow}
         cluster_action = {"resourceType": CLUSTER, "resourceName": "kafka-cluster", "operation": 9, **allow}
         insist(broker.bootstrap, "CreateAcls", 3, creations=[describe, cluster_action])
-        wait_for(lambda: not diagnose(broker.bootstrap)["complete"], "the rules to apply", PATIENCE)
+        wait_for(lambda: not diagnose(broker.bootstrap)["complete"], "the rules to apply", TIMEOUT)
 
         report = diagnose(broker.bootstrap)
         equal((report["way"], report["nodes_checked"], report["topics_checked"]), ("unknown", 0, 0), f"{report}")

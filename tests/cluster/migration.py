@@ -9,7 +9,7 @@ from lib.broker import ottla_binary
 from lib.case import Failure, equal, wait_for
 
 RELEASES = ("3.6.2", "3.9.1", "4.3.1", "4.4.0")
-PATIENCE = 120  # seconds until the cluster is healthy with a node that has started
+TIMEOUT = 120  # seconds until the cluster is healthy with a node that has started
 # The reference's own: nobody is given up because many JVMs start on a small machine. librdkafka closes its connection, and fails what
 # else is on its way there, when a member's heartbeat has no answer for as long as the interval of heartbeats is
 SETTINGS = {
@@ -20,7 +20,7 @@ SETTINGS = {
     "group.consumer.heartbeat.interval.ms": 5000,
 }
 # No client may see an error here, so no transaction may time out while JVMs start on a busy machine.
-TRANSACTION_TIMEOUT_MS = PATIENCE * 1000
+TRANSACTION_TIMEOUT_MS = TIMEOUT * 1000
 
 
 def ottla(cluster, *words):
@@ -39,18 +39,18 @@ def replace(cluster, node, kind, say):
         raise Failure(f"{node} did not stop cleanly")
     stopped, node.kind = time.monotonic(), kind
     node.start()
-    wait_for(node.answers, f"{node} to answer", PATIENCE)
-    ottla(cluster, "cluster", "health", "--wait", str(PATIENCE))
+    wait_for(node.answers, f"{node} to answer", TIMEOUT)
+    ottla(cluster, "cluster", "health", "--wait", str(TIMEOUT))
     say(f"{node}: the one before stopped in {stopped - begin:.1f} s, all is well {time.monotonic() - stopped:.1f} s later")
 
 
 def feature_levels(cluster):
-    answer = wait_for(lambda: cluster.ask("ApiVersions", 3, clientSoftwareName="test", clientSoftwareVersion="1"), "the features", PATIENCE)
+    answer = wait_for(lambda: cluster.ask("ApiVersions", 3, clientSoftwareName="test", clientSoftwareVersion="1"), "the features", TIMEOUT)
     return {feature["name"]: feature["maxVersionLevel"] for feature in answer["finalizedFeatures"] if feature["maxVersionLevel"]}
 
 
 def there_and_back(cluster, say):
-    ottla(cluster, "cluster", "health", "--wait", str(PATIENCE))
+    ottla(cluster, "cluster", "health", "--wait", str(TIMEOUT))
     original, levels = cluster.nodes[0].kind, feature_levels(cluster)
     if original == "kafka":
         ottla(cluster, "doctor", "--migration")

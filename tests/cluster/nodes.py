@@ -370,7 +370,7 @@ class Cluster:
 
         wait_for(made, f"the creation of {topic}", 30, 0.5)
 
-    def mend(self):
+    def heal(self):
         """Restarts every node, and removes all faults."""
         self.net.heal()
         for node in self.nodes:

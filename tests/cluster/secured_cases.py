@@ -32,7 +32,7 @@ AUTHORIZER = {
     "super.users": "User:node;User:CN=node;User:kafka;User:alice",
 }
 TOPIC_AUTHORIZATION_FAILED = 29
-PATIENCE = 180  # seconds, for JVMs on a small machine
+TIMEOUT = 180  # seconds, for JVMs on a small machine
 
 
 def for_listeners(mechanism, **keys):
@@ -142,7 +142,7 @@ def under_faults():
 
 
 def start_kafka(node):
-    node.process = reference.start(node.folder, node.port, seconds=PATIENCE, popen=bound.popen)
+    node.process = reference.start(node.folder, node.port, seconds=TIMEOUT, popen=bound.popen)
 
 
 class Users:
@@ -159,7 +159,7 @@ class Users:
         user = {"name": name, "mechanism": 2, "iterations": 4096, "salt": salt, "saltedPassword": sasl.salted("SCRAM-SHA-512", name, salt, 4096)}
         rule = {"resourceType": 2, "resourceName": name, "resourcePatternType": 3, "principal": f"User:{name}", "host": "*",
                 "operation": 8, "permissionType": 3}  # fmt: skip
-        with self.nodes.connect(node.bootstrap, seconds=PATIENCE) as c:
+        with self.nodes.connect(node.bootstrap, seconds=TIMEOUT) as c:
             equal(c.call("AlterUserScramCredentials", 0, upsertions=[user])["results"][0]["errorCode"], 0, "the user")
             equal(c.call("CreateAcls", 3, creations=[rule])["results"][0]["errorCode"], 0, "the rule")
             token = c.call("CreateDelegationToken", 3, ownerPrincipalType="User", ownerPrincipalName=name, renewers=[], maxLifetimeMs=-1)
@@ -190,7 +190,7 @@ def from_apache_kafka_and_back():
         nodes = stack.push(Nodes(BOTH, BOTH, BOTH, delegation_token_secret_key="k", min_insync_replicas=2, **settings))
         with concurrent.futures.ThreadPoolExecutor(len(nodes.all)) as pool:  # none serves before there is a majority
             list(pool.map(start_kafka, nodes.all))
-            nodes.complete(PATIENCE)
+            nodes.complete(TIMEOUT)
             equal(nodes.create(nodes[1], "t", 1, 3), 0, "creation")
             users = Users(nodes, authority.client())
             client = {"security.protocol": "SASL_SSL", "ssl.ca.location": authority.certificate, "sasl.mechanism": "PLAIN",
@@ -200,9 +200,9 @@ def from_apache_kafka_and_back():
                 users.add(name)
                 for node in nodes.all:
                     node.signal(signal.SIGTERM)
-                    check(node.ended(PATIENCE) in (0, 128 + signal.SIGTERM), f"node {node.id} has not stopped cleanly")
+                    check(node.ended(TIMEOUT) in (0, 128 + signal.SIGTERM), f"node {node.id} has not stopped cleanly")
                     start(node)
-                    nodes.complete(PATIENCE)
+                    nodes.complete(TIMEOUT)
                     nodes.in_sync(node, "t", 3)
                     users.check(node)
             load.end()

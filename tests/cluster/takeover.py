@@ -8,7 +8,7 @@ from lib import wire
 from lib.broker import Broker, ottla_binary, reference
 from lib.case import Failure, Skip, check, equal, wait_for
 
-PATIENCE = 180  # seconds
+TIMEOUT = 180  # seconds
 SMALL = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1, "log.cleaner.dedupe.buffer.size": 2 << 20}
 
 
@@ -35,7 +35,7 @@ def insist(address, api, version, /, **fields):
     def attempt():
         nonlocal last
         try:
-            with wire.Connection(address, seconds=PATIENCE) as c:
+            with wire.Connection(address, seconds=TIMEOUT) as c:
                 last = c.call(api, version, **fields)
         except (OSError, wire.Closed) as e:
             last = e
@@ -43,7 +43,7 @@ def insist(address, api, version, /, **fields):
         return wire.errors_in(last) <= {0} and last
 
     try:
-        return wait_for(attempt, f"{api} to succeed", PATIENCE, 0.2)
+        return wait_for(attempt, f"{api} to succeed", TIMEOUT, 0.2)
     except Failure as e:
         raise Failure(f"{e}: {last}") from None
 
@@ -63,7 +63,7 @@ def problems(report, cause):
 
 def refused_start(properties, *words):
     """ottla does not run with this file. It says these words, and offers a link."""
-    got = subprocess.run([ottla_binary(), "server", properties], capture_output=True, text=True, check=False, timeout=PATIENCE)
+    got = subprocess.run([ottla_binary(), "server", properties], capture_output=True, text=True, check=False, timeout=TIMEOUT)
     equal(got.returncode, 1, f"the status after {got.stderr}")
     for word in (*words, "ottla link create"):
         check(word in got.stderr, f"{word!r} is not in {got.stderr}")

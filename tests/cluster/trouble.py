@@ -5,7 +5,7 @@ import time
 
 from lib.case import wait_for
 
-PATIENCE = 90  # seconds until a cluster is as it must be after some time
+TIMEOUT = 90  # seconds until a cluster is as it must be after some time
 
 
 class Trouble:
@@ -33,7 +33,7 @@ class Trouble:
         if not node.stop():
             raise RuntimeError(f"{node} did not stop cleanly")
 
-    # ---- each: what it does; all of it is mended behind it
+    # ---- each: what it does; all of it is healed behind it
 
     def kill_one(self):
         node = self.some()
@@ -124,18 +124,18 @@ class Trouble:
             return "nobody"
         node = self.random.choice(nodes)
         disk = node.disks[-1]
-        wait_for(self.cluster.in_sync, "all replicas to be in sync", PATIENCE, 0.2)
+        wait_for(self.cluster.in_sync, "all replicas to be in sync", TIMEOUT, 0.2)
         node.lose(disk)
-        wait_for(lambda: self.cluster.goes_on_without(node, disk), f"all to go on but for {disk}", PATIENCE, 0.2)
+        wait_for(lambda: self.cluster.goes_on_without(node, disk), f"all to go on but for {disk}", TIMEOUT, 0.2)
         self.hold(0, 4)
         if self.random.random() < 0.5:
             self.stop(node)
             node.start()
-            wait_for(lambda: self.cluster.goes_on_without(node, disk), f"{node} to start without {disk}", PATIENCE, 0.2)
+            wait_for(lambda: self.cluster.goes_on_without(node, disk), f"{node} to start without {disk}", TIMEOUT, 0.2)
         self.stop(node)
         node.replace(disk)
         node.start()
-        wait_for(self.cluster.in_sync, f"{disk} to have everything again", PATIENCE, 0.2)
+        wait_for(self.cluster.in_sync, f"{disk} to have everything again", TIMEOUT, 0.2)
         return node
 
     def restart_one(self):
@@ -174,7 +174,7 @@ class Trouble:
             self.say(f"{begin - self.begin:6.1f} s: {kind.__name__.replace('_', ' ')}, {time.monotonic() - begin:.1f} s: "
                      f"{', '.join(map(str, whom)) if isinstance(whom, list) else whom}")  # fmt: skip
             self.counts[kind.__name__] = self.counts.get(kind.__name__, 0) + 1
-            self.cluster.mend()
+            self.cluster.heal()
             self.hold(1, 6)
             if self.random.random() < 0.5:
                 self.wait(self.cluster.in_sync, 20)

@@ -6,7 +6,7 @@ import os
 import shutil
 import subprocess
 
-from takeover import PATIENCE, SMALL, diagnose, insist, install, problems, refused_start, refused_untouched
+from takeover import TIMEOUT, SMALL, diagnose, insist, install, problems, refused_start, refused_untouched
 
 from lib import bound, wire
 from lib.broker import free_port, ottla_binary, reference
@@ -38,7 +38,7 @@ class Server:
         insist(self.address, "ApiVersions", 0)
 
     def stop(self):
-        check(reference.stop(self.process, PATIENCE), f"{self.folder} did not stop")
+        check(reference.stop(self.process, TIMEOUT), f"{self.folder} did not stop")
 
     def close(self):
         if self.process:
@@ -61,7 +61,7 @@ class Migration:
         )
         self.cluster_id = None
 
-        self.zookeeper = {"zookeeper.connect": self.keeper.address, "zookeeper.connection.timeout.ms": PATIENCE * 1000}
+        self.zookeeper = {"zookeeper.connect": self.keeper.address, "zookeeper.connection.timeout.ms": TIMEOUT * 1000}
         self.migrating = {**self.zookeeper, "zookeeper.metadata.migration.enable": "true"}
         self.quorum = {
             "controller.quorum.voters": f"100@{self.controller.address}",
@@ -78,7 +78,7 @@ class Migration:
         return {"process.roles": role, "node.id": number, "listeners": f"{listener}://{server.address}", **self.quorum}
 
     def check_report(self, mode, way):
-        wait_for(lambda: insist(self.broker.address, "Metadata", 9, topics=[])["brokers"], "the broker", PATIENCE)
+        wait_for(lambda: insist(self.broker.address, "Metadata", 9, topics=[])["brokers"], "the broker", TIMEOUT)
         report = diagnose(self.broker.address)
         equal((report["mode"], report["way"], report["ready"]), (mode, way, way == "node-by-node"), f"{report}")
         return report
@@ -106,7 +106,7 @@ class Migration:
         self.keeper.launch(reference.java("org.apache.zookeeper.server.ZooKeeperServerMain", path, version=RELEASE))
         self.broker.start("kafka", self.old_broker)
         self.check_report("zookeeper", "link")
-        with wire.Connection(self.broker.address, seconds=PATIENCE) as c:
+        with wire.Connection(self.broker.address, seconds=TIMEOUT) as c:
             self.cluster_id = c.call("Metadata", 9, topics=[])["clusterId"]
             create(c, "t")
             await_produce(c, "t", b"zookeeper")
@@ -117,18 +117,18 @@ class Migration:
 
     def add_controller(self):
         path = self.controller.configure(self.new_controller | self.migrating)
-        run(reference.tool("storage", "format", "-c", path, f"--cluster-id={self.cluster_id}", version=RELEASE), seconds=PATIENCE)
+        run(reference.tool("storage", "format", "-c", path, f"--cluster-id={self.cluster_id}", version=RELEASE), seconds=TIMEOUT)
         refused_untouched(path, self.controller.data, "finish the migration")
 
         self.controller.start("kafka", self.new_controller | self.migrating)
-        wait_for(lambda: f'"port":{self.controller.port}' in self.controller.dump(), "the controller's registration", PATIENCE, 0.5)
+        wait_for(lambda: f'"port":{self.controller.port}' in self.controller.dump(), "the controller's registration", TIMEOUT, 0.5)
         self.check_nobody_joins()
 
     def copy_metadata(self):
         settings = self.old_broker | self.quorum | self.migrating
         refused_untouched(self.broker.configure(settings), self.broker.data, *MIGRATING)
         self.broker.start("kafka", settings)
-        wait_for(lambda: '"zkMigrationState":1' in self.broker.dump(), "the metadata to be copied", PATIENCE, 0.5)
+        wait_for(lambda: '"zkMigrationState":1' in self.broker.dump(), "the metadata to be copied", TIMEOUT, 0.5)
         self.check_report("migrating", "link")
 
         self.broker.stop()
@@ -146,7 +146,7 @@ class Migration:
 
     def finish(self):
         self.controller.start("kafka", self.new_controller)
-        wait_for(lambda: '"zkMigrationState":3' in self.broker.dump(), "the end of the migration", PATIENCE, 0.5)
+        wait_for(lambda: '"zkMigrationState":3' in self.broker.dump(), "the end of the migration", TIMEOUT, 0.5)
         equal(self.check_report("kraft", "node-by-node")["nodes_checked"], 2, "the nodes that were checked")
 
     def join(self):
@@ -169,10 +169,10 @@ class Migration:
             self.broker.start(kind, self.new_broker)
 
             written.append(kind.encode())
-            with wire.Connection(self.broker.address, seconds=PATIENCE) as c:
+            with wire.Connection(self.broker.address, seconds=TIMEOUT) as c:
                 await_produce(c, "t", written[-1])
                 equal(values(c, "t"), written, f"the records with {kind}")
-            wait_for(lambda before=before: self.controller.metadata_files("*.checkpoint") != before, "a snapshot", PATIENCE)
+            wait_for(lambda before=before: self.controller.metadata_files("*.checkpoint") != before, "a snapshot", TIMEOUT)
 
 
 @case(seconds=1200, needs=(), alone=True)

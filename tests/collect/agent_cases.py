@@ -14,7 +14,7 @@ from lib import bound
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import ROOT, Skip, case, check, equal, main, run
 from lib.certificates import Secured
-from lib.collect import PATIENCE, SMALL, Host, numbered
+from lib.collect import TIMEOUT, SMALL, Host, numbered
 from lib.proxy import Proxy
 from lib.sasl import Guarded
 
@@ -115,7 +115,7 @@ def losses_of_state():
         host.write("b.log", [b"by the clone"])
         host.once("b.log", "--state", host.state + "-clone")
         host.write("a.log", [b"nine"])
-        equal(host.agent.wait(PATIENCE), 1, "the status of the first agent")
+        equal(host.agent.wait(TIMEOUT), 1, "the status of the first agent")
         check("another agent commits as" in host.said(), host.said())
         host.expect({"a.log": [b"eight"], "b.log": [b"by the clone"]})
 
@@ -164,7 +164,7 @@ def options():
             with open(settings, "w", encoding="utf-8") as out:
                 out.write(file)
             got = subprocess.run([ottla_binary(), "collect", "-b", host.address, "--state", host.state, "--config-file", settings, *words],
-                                 capture_output=True, timeout=PATIENCE, check=False, text=True)
+                                 capture_output=True, timeout=TIMEOUT, check=False, text=True)
             equal((got.returncode, len(got.stderr.splitlines())), (status, 1), f"status and lines of {words}, which said {got.stderr!r}")
             return got.stderr
 
@@ -244,7 +244,7 @@ def status_and_metrics():
         port = free_port()
 
         def metrics():
-            with contextlib.suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=PATIENCE) as answer:
+            with contextlib.suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=TIMEOUT) as answer:
                 return dict(line.rsplit(" ", 1) for line in answer.read().decode().splitlines() if not line.startswith("#"))
             return {}
 

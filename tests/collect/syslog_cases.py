@@ -11,7 +11,7 @@ import socket
 import subprocess
 
 from lib.case import Skip, case, check, equal, frozen, main, run
-from lib.collect import PATIENCE, Host
+from lib.collect import TIMEOUT, Host
 
 LOOPBACK = "127.0.0.1"
 
@@ -90,7 +90,7 @@ def odd_frames_and_a_stop():
                 connection.connect((LOOPBACK, tcp))
                 connection.sendall(b"<13>whole\n<13>unfinished")
                 host.agent.send_signal(signal.SIGTERM)
-            equal(host.agent.wait(PATIENCE), 0, "the status")
+            equal(host.agent.wait(TIMEOUT), 0, "the status")
         equal(sorted(messages(host, 7)[4:]), ["d" * 65_000, "unfinished", "whole"], "what the sockets held")
 
 
@@ -109,7 +109,7 @@ def tcp_waits_and_udp_counts_what_it_drops():
                         rest = rest[connection.send(rest):]
                     sent += 1
                     check(sent < 10_000, "the agent takes 80 MB that it cannot deliver")
-            connection.settimeout(PATIENCE)
+            connection.settimeout(TIMEOUT)
             connection.sendall(rest)
         equal(messages(host, sent + 1), [f"{n} {padding}" for n in range(sent + 1)], "the messages")
         equal(row(host)["lost"], 0, "those lost over TCP")
@@ -143,7 +143,7 @@ def connections_beyond_the_limit_wait():
 @case(seconds=180, needs=())
 def what_cannot_work_is_said():
     def refused(status, *words):
-        got = subprocess.run(host.command(*words), capture_output=True, text=True, timeout=PATIENCE, check=False)
+        got = subprocess.run(host.command(*words), capture_output=True, text=True, timeout=TIMEOUT, check=False)
         equal(got.returncode, status, got.stderr)
         return got.stderr
 
@@ -160,7 +160,7 @@ def what_cannot_work_is_said():
         with socket.create_connection((LOOPBACK, tcp)) as connection:
             connection.sendall(b"<13>one\n<13>two\n")
         host.agent.send_signal(signal.SIGTERM)
-        equal(host.agent.wait(PATIENCE), 1, "the status of a stop without a cluster")
+        equal(host.agent.wait(TIMEOUT), 1, "the status of a stop without a cluster")
         check("2 records that cannot be read again" in host.said(), host.said())
 
 

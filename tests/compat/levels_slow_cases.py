@@ -9,7 +9,7 @@ from lib.grants import ottla
 from lib.nodes import BOTH, Nodes
 from lib.tiering import stop
 
-PATIENCE = 120
+TIMEOUT = 120
 
 
 def levels(node):
@@ -31,13 +31,13 @@ def a_node_with_the_default_format_joins_a_4_3_cluster():
     reference.format_storage(old.folder, "--standalone", version=reference.PREVIOUS)
 
     with nodes:
-        wait_for(lambda: voters(new) == {1, 2}, "the new voter", PATIENCE)
+        wait_for(lambda: voters(new) == {1, 2}, "the new voter", TIMEOUT)
         equal(levels(new), (30, 1), "beside Apache Kafka")
         check("remove-voter 1" in ottla(new, "cluster", "unregister-controller", "1", status=1), "a voter is unregistered")
 
         # ottla leads, and refuses what the old node cannot read.
         ottla(new, "cluster", "remove-voter", "1")
-        wait_for(lambda: voters(new) == {2}, "the new leader", PATIENCE)
+        wait_for(lambda: voters(new) == {2}, "the new leader", TIMEOUT)
         for upgrade in ("-r", "4.4"), ("share.version=2",):
             check("only supports" in ottla(new, "feature", "upgrade", *upgrade, status=1), upgrade)
         check("4.4-IV2" in ottla(new, "cluster", "unregister-controller", "1", status=1), "the level that is needed")
@@ -47,25 +47,25 @@ def a_node_with_the_default_format_joins_a_4_3_cluster():
         stop(new)
         for nodes.kafka in 2, None:
             new.start()
-            nodes.complete(PATIENCE)
+            nodes.complete(TIMEOUT)
             equal(levels(new), (30, 1), "after a restart")
             reference.stop(new.process)
 
         for node in nodes.all:
             node.start()
-        nodes.complete(PATIENCE)
-        wait_for(lambda: "is at level 2" in ottla(new, "feature", "upgrade", "share.version=2", status=None), "the upgrade", PATIENCE)
-        wait_for(lambda: levels(new) == (30, 2), "share.version alone", PATIENCE)
+        nodes.complete(TIMEOUT)
+        wait_for(lambda: "is at level 2" in ottla(new, "feature", "upgrade", "share.version=2", status=None), "the upgrade", TIMEOUT)
+        wait_for(lambda: levels(new) == (30, 2), "share.version alone", TIMEOUT)
         ottla(new, "feature", "upgrade", "-r", "4.4")
 
         # Apache Kafka 4.4 reads the record.
         stop(old)
         equal(json.loads(ottla(new, "cluster", "unregister-controller", "1", "--json")), {"unregistered": 1}, "the output")
-        wait_for(lambda: "controller.unregister" in ottla(new, "audit", status=1), "the audit log, without node 1", PATIENCE)
+        wait_for(lambda: "controller.unregister" in ottla(new, "audit", status=1), "the audit log, without node 1", TIMEOUT)
         new.kill()
         nodes.kafka, nodes.kafka_version = 2, reference.VERSION
         new.start()
-        nodes.complete(PATIENCE)
+        nodes.complete(TIMEOUT)
         equal(levels(new), (33, 2), "in the end")
         check("not currently registered" in ottla(new, "cluster", "unregister-controller", "1", status=1), "it is still registered")
 

@@ -46,11 +46,11 @@ def paths(peer):
     return sorted(r["logDir"] for r in peer.must("DescribeLogDirs", 1, topics=[])["results"])
 
 
-def move(peer, v, *wishes):
-    """wishes: (path, topic, partitions)."""
+def move(peer, v, *moves):
+    """moves: (path, topic, partitions)."""
     return peer.call(
         "AlterReplicaLogDirs", v,
-        dirs=[{"path": path, "topics": [{"name": t, "partitions": ps}]} for path, t, ps in wishes],
+        dirs=[{"path": path, "topics": [{"name": t, "partitions": ps}]} for path, t, ps in moves],
     )  # fmt: skip
 
 

@@ -11,7 +11,7 @@ from lib.broker import Broker, reference
 from lib.case import Failure, case, check, equal, main, run, wait_for
 
 DIRECTORIES = {i: f"QAAAAAAAQACAAAAAAAAAA{'AQgw'[i]}" for i in (1, 2, 3)}
-PATIENCE = 60  # seconds: JVMs are among them
+TIMEOUT = 60  # seconds: JVMs are among them
 
 
 class Quorum:
@@ -63,7 +63,7 @@ class Quorum:
         shutil.rmtree(node.data)
         node.format(None, "--no-initial-controllers")
         self.start(i)
-        wait_for(lambda: self.voters() == set(self.nodes) and self.directory(i) != before, f"node {i} to join again", PATIENCE, 0.3)
+        wait_for(lambda: self.voters() == set(self.nodes) and self.directory(i) != before, f"node {i} to join again", TIMEOUT, 0.3)
 
     def ottla(self, *words, status=0):
         servers = ",".join(n.bootstrap for n in self.nodes.values() if n.alive())
@@ -90,17 +90,17 @@ class Quorum:
         return next((i for i, role in self.roles().items() if role == "leader"), None)
 
     def wait_voters(self, *ids):
-        wait_for(lambda: self.voters() == set(ids), f"the voters to be {ids}", PATIENCE, 0.3)
+        wait_for(lambda: self.voters() == set(ids), f"the voters to be {ids}", TIMEOUT, 0.3)
 
     def add(self, i):
         """Waits until the node has caught up with the quorum."""
-        wait_for(lambda: i in self.roles(), f"node {i} to follow", PATIENCE, 0.3)
+        wait_for(lambda: i in self.roles(), f"node {i} to follow", TIMEOUT, 0.3)
         self.ottla("cluster", "add-voter", i, f"127.0.0.1:{self.nodes[i].controller_port}")
 
     def ask(self, at, name, i, **fields):
         """Sends AddRaftVoter or RemoveRaftVoter to this node, once."""
         directory = base64.urlsafe_b64decode(self.directory(i) + "==").hex()
-        with wire.Connection(self.nodes[at].bootstrap, seconds=PATIENCE) as client:
+        with wire.Connection(self.nodes[at].bootstrap, seconds=TIMEOUT) as client:
             answer = client.call(name, 0, clusterId=None, voterId=i, voterDirectoryId=directory, **fields)
         equal(answer["errorCode"], 0, f"{name} by {self.nodes[at].kind}: {answer['errorMessage']}")
 
@@ -116,7 +116,7 @@ class Quorum:
         self.changes(f"before-{i}-leads")
         self.stop(other)
         self.start(late)
-        wait_for(lambda: self.leader() == i, f"node {i} to lead", PATIENCE, 0.3)
+        wait_for(lambda: self.leader() == i, f"node {i} to lead", TIMEOUT, 0.3)
         self.start(other)
         self.wait_voters(*self.nodes)
 
@@ -132,7 +132,7 @@ class Quorum:
         for node in self.nodes.values():
             if node.alive():
                 at = ["-b", node.bootstrap]
-                wait_for(lambda at=at: topic in self.ottla("topic", "list", *at, status=None).split(), f"{topic} at {node.kind}", PATIENCE, 0.3)
+                wait_for(lambda at=at: topic in self.ottla("topic", "list", *at, status=None).split(), f"{topic} at {node.kind}", TIMEOUT, 0.3)
 
 
 def joins_one(_, i):
@@ -180,7 +180,7 @@ def voters_are_added_and_removed():
         three = quorum.directory(3)
         quorum.reference_tool(3, "remove-controller", "--controller-id", 3, "--controller-directory-id", three)
         quorum.wait_voters(1, 2)
-        wait_for(lambda: quorum.directory(3) == three, "node 3 to follow", PATIENCE, 0.3)
+        wait_for(lambda: quorum.directory(3) == three, "node 3 to follow", TIMEOUT, 0.3)
         quorum.reference_tool(3, "add-controller")
         equal(quorum.leader(), 2, "who leads")
         quorum.ottla("cluster", "remove-voter", 2)
@@ -220,7 +220,7 @@ def configured_voters_are_set_free():
         with Quorum(*kinds, how=lambda *_: [], voters=True) as quorum:
             quorum.start()
             quorum.make_lead(1)
-            wait_for(lambda q=quorum: q.upgraded(), "all voters to have told their directories", PATIENCE, 0.5)
+            wait_for(lambda q=quorum: q.upgraded(), "all voters to have told their directories", TIMEOUT, 0.5)
             equal(quorum.leader(), 1, "who leads")
             quorum.ottla("cluster", "remove-voter", 3)
             quorum.wait_voters(1, 2)

@@ -265,7 +265,7 @@ def sessions(peer):
 def topic_gone(peer):
     """A topic of a session is deleted, and one is asked for that never was. The reference counts the bytes of a topic without a
     name and fails by that: the whole answer is UNKNOWN_SERVER_ERROR, and what was acquired of other topics is lost until its
-    lock ends. 4.3.2 has that mended (KAFKA-20533); as there, the partitions have the errors that the handler gives them, and
+    lock ends. 4.3.2 has that fixed (KAFKA-20533); as there, the partitions have the errors that the handler gives them, and
     the others are served."""
     group, topic, topic_id = filled(peer)
     other = peer.create(peer.name("other"))

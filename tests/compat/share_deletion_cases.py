@@ -16,7 +16,7 @@ from share import (
     summary,
 )
 
-PATIENCE = 60  # seconds
+TIMEOUT = 60  # seconds
 
 
 def delete(peer, v, *groups):
@@ -25,7 +25,7 @@ def delete(peer, v, *groups):
 
 def states(peer, group, n):
     """Waits until the group has states for this many topics."""
-    wait_for(lambda: len(describe_all(peer, group)["groups"][0]["topics"]) == n, f"{peer.kind}: {n} topics with states", PATIENCE)
+    wait_for(lambda: len(describe_all(peer, group)["groups"][0]["topics"]) == n, f"{peer.kind}: {n} topics with states", TIMEOUT)
 
 
 def described(peer, group):
@@ -93,7 +93,7 @@ def of_several_kinds(peer):
 def after_their_topics(peer):
     """When a topic is deleted, its states are, too. The others are deleted with the group."""
     # If a description meets a topic that has just been deleted, Kafka backs off for 15 seconds or more before it answers.
-    peer.connection = peer.connect(seconds=PATIENCE)
+    peer.connection = peer.connect(seconds=TIMEOUT)
     for kept in (1, 0):
         group, one, other = (peer.name(f"{n}-{kept}") for n in ("g", "one", "other"))
         ids = [peer.topic_id(peer.create(t, 2)) for t in (one, other)]

@@ -70,7 +70,7 @@ class Open:
     def write(self, peer, p, version, sequence):
         for partition in (0, 1):
             answer = wait_for(
-                lambda i=partition: p.patient(
+                lambda i=partition: p.unless_retriable(
                     p.produce(
                         "open-transactions",
                         b"sequence %d of %d" % (sequence, version),
@@ -95,7 +95,7 @@ class Open:
             p = self.of(peer, version)
             self.write(peer, p, version, 1)
             ended = wait_for(
-                lambda p=p, v=version: p.patient(p.end(committed, v=4 if v == 1 else 5)), "the end"
+                lambda p=p, v=version: p.unless_retriable(p.end(committed, v=4 if v == 1 else 5)), "the end"
             )
             equal(ended["errorCode"], 0, f"EndTxn {version}")
             p.settle()

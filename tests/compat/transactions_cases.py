@@ -42,10 +42,10 @@ class Producer:
         return answer
 
     def init(self, v=4, **fields):
-        return wait_for(lambda: self.patient(self.ask(v, **fields)), "an initialized producer")
+        return wait_for(lambda: self.unless_retriable(self.ask(v, **fields)), "an initialized producer")
 
     @staticmethod
-    def patient(answer):
+    def unless_retriable(answer):
         return None if answer.get("errorCode") in BUSY else answer
 
     def me(self):

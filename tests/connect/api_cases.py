@@ -12,7 +12,7 @@ import urllib.request
 
 from lib.broker import Broker
 from lib.case import ROOT, case, check, equal, main, shorten, wait_for
-from lib.connect import JSON, PATIENCE, STRING, ConnectNode
+from lib.connect import JSON, TIMEOUT, STRING, ConnectNode
 
 ANSWERS = pathlib.Path(__file__).with_name("api_answers.json")
 SOURCE = "org.apache.kafka.connect.file.FileStreamSourceConnector"
@@ -126,7 +126,7 @@ class Day:
         data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         asked = urllib.request.Request(self.address + path, data, {"Content-Type": "application/json"}, method=method)
         try:
-            answer = urllib.request.urlopen(asked, timeout=PATIENCE)  # pylint: disable=consider-using-with
+            answer = urllib.request.urlopen(asked, timeout=TIMEOUT)  # pylint: disable=consider-using-with
         except urllib.error.HTTPError as e:
             answer = e
         with answer:
@@ -145,7 +145,7 @@ class Day:
             return (not until or (status == 200 and until(answer))) and (status, location, answer, text)
 
         check(step not in self.kept, f"two steps are called {step}")
-        status, location, answer, self.texts[step] = wait_for(answered, step, PATIENCE, 0.1)
+        status, location, answer, self.texts[step] = wait_for(answered, step, TIMEOUT, 0.1)
         self.kept[step] = json.loads(json.dumps([status, location, None if answer is None else keep(answer)]))
 
     def validate(self, step, config, keep=messages):

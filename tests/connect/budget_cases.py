@@ -9,7 +9,7 @@ import socket
 
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, frozen, main, run, wait_for
-from lib.connect import PATIENCE, STRINGS, ConnectNode, ConnectWeb, route
+from lib.connect import TIMEOUT, STRINGS, ConnectNode, ConnectWeb, route
 from lib.family import children, memory, web_metrics
 from lib.http_mock import HttpMock, response
 from lib.rest import QUICK
@@ -23,7 +23,7 @@ def sink(url, tasks=1):
 
 
 def await_record(mock, target, word):
-    wait_for(lambda: any(r.target == target and word.encode() in r.body for r in mock.requests), f"{word} at {target}", PATIENCE)
+    wait_for(lambda: any(r.target == target and word.encode() in r.body for r in mock.requests), f"{word} at {target}", TIMEOUT)
 
 
 @case(seconds=240, needs=())
@@ -40,7 +40,7 @@ def a_crash_ends_only_its_connector():
         killed = set()
 
         def crash(number=signal.SIGILL):
-            (shaky,) = wait_for(lambda: set(children(web_process)) - {steady} - killed, "the connector's process", PATIENCE)
+            (shaky,) = wait_for(lambda: set(children(web_process)) - {steady} - killed, "the connector's process", TIMEOUT)
             killed.add(shaky)
             resource.prlimit(shaky, resource.RLIMIT_CORE, (0, 0))
             os.kill(shaky, number)
@@ -63,7 +63,7 @@ def a_crash_ends_only_its_connector():
             await_record(mock, target, "third")
 
         node.delete("shaky")
-        wait_for(lambda: children(web_process) == [steady], "only the first process to be left", PATIENCE)
+        wait_for(lambda: children(web_process) == [steady], "only the first process to be left", TIMEOUT)
         equal(children(node.broker.process.pid), [web_process], "the web process")
 
 
@@ -97,7 +97,7 @@ def tasks_do_not_outlast_a_frozen_worker():
             worker.create("out", sink(f"{mock.url}/out"))
             await_record(mock, "/out", "first")
             with frozen(worker.web.process):
-                wait_for(lambda: not children(worker.web.process.pid), "the connector's process to end", PATIENCE, 0.2)
+                wait_for(lambda: not children(worker.web.process.pid), "the connector's process to end", TIMEOUT, 0.2)
 
             worker.produce("t", ["second"])
             await_record(mock, "/out", "second")
@@ -147,7 +147,7 @@ def a_task_without_a_thread_waits():
         others = set(children(web_process))
         node.create("wide", sink(mock.url, 16))
         node.wait_trace("wide", "Waiting for memory")
-        wait_for(lambda: running_tasks_have_joined(node, "wide"), "the tasks that fit", PATIENCE, 0.1)
+        wait_for(lambda: running_tasks_have_joined(node, "wide"), "the tasks that fit", TIMEOUT, 0.1)
 
         (wide,) = set(children(web_process)) - others
         limits = resource.prlimit(wide, resource.RLIMIT_AS)

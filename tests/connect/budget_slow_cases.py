@@ -17,7 +17,7 @@ from lib.rest import QUICK
 from postgres_sink.tools import UPSERT, sink_config
 from postgres_source.tools import config_of, logical_postgres
 
-PATIENCE = 600  # seconds
+TIMEOUT = 600  # seconds
 RECORD_BYTES = 800_000
 
 
@@ -61,11 +61,11 @@ def idle_sinks_with_many_tasks():
         node.web.create("t")
         for n in range(32):
             node.create(f"c{n}", {"connector.class": "HttpSink", "topics": "t", "http.api.url": mock.url, "tasks.max": 16, **STRINGS})
-        wait_for(lambda: [t["state"] for t in all_tasks(node)] == ["RUNNING"] * 512, "all tasks to run", PATIENCE, 1)
+        wait_for(lambda: [t["state"] for t in all_tasks(node)] == ["RUNNING"] * 512, "all tasks to run", TIMEOUT, 1)
 
         time.sleep(7)  # they become idle, and must still notice records
         node.produce("t", ["wake up"])
-        wait_for(lambda: len(mock.requests) >= 32, "each connector to deliver", PATIENCE, 0.5)
+        wait_for(lambda: len(mock.requests) >= 32, "each connector to deliver", TIMEOUT, 0.5)
 
 
 def committed(node, name):
@@ -112,9 +112,9 @@ def every_kind_with_large_records():
             node.create(topic, config)
 
         for name in sinks:
-            wait_for(lambda name=name: all_tasks(node) and committed(node, name) == records, f"{name} to commit all", PATIENCE, 1)
+            wait_for(lambda name=name: all_tasks(node) and committed(node, name) == records, f"{name} to commit all", TIMEOUT, 1)
         for topic in sources:
-            wait_for(lambda topic=topic: all_tasks(node) and len(node.records(topic)) >= records, f"all records in {topic}", PATIENCE, 1)
+            wait_for(lambda topic=topic: all_tasks(node) and len(node.records(topic)) >= records, f"all records in {topic}", TIMEOUT, 1)
         for n in range(each):
             equal(len(node.records(f"lines{n}")), records, "each line once")
             equal(database.rows(f"select count(*) from copy{n} where length(v) = {RECORD_BYTES}"), [[str(records)]], "the rows")
@@ -128,7 +128,7 @@ def the_largest_is_evicted():
     with ConnectNode(settings) as node, HttpMock(lambda _: response(503)) as mock, HttpMock(lambda _: response(204)) as other:
         node.produce("small", ["first"])
         node.create("small", {"connector.class": "HttpSink", "topics": "small", "http.api.url": other.url, **STRINGS})
-        wait_for(lambda: other.requests, "the first record", PATIENCE)
+        wait_for(lambda: other.requests, "the first record", TIMEOUT)
         (web_process,) = children(node.broker.process.pid)
         (neighbour,) = children(web_process)
 
@@ -139,7 +139,7 @@ def the_largest_is_evicted():
         check("32 MiB" in trace and "ottla.connect.memory.bytes" in trace, trace)
 
         drop_body(mock)
-        wait_for(lambda: all_tasks(node) and committed(node, "large") == 48, "all records to be committed", PATIENCE, 1)
+        wait_for(lambda: all_tasks(node) and committed(node, "large") == 48, "all records to be committed", TIMEOUT, 1)
         check(neighbour in children(web_process), "the small connector has been stopped")
 
 
@@ -156,12 +156,12 @@ def an_evicted_object_sink_writes_each_record_once():
         # The pause makes all tasks meet their records at once. On a busy machine they would otherwise come one by one, and fit.
         while len(sent) < 500 and not web_metrics(node.address)["restarts_total connect"]:
             node.expect(202, "PUT", route("out", "/pause"))
-            wait_for(lambda: {task["state"] for task in node.status("out")["tasks"]} == {"PAUSED"}, "the pause", PATIENCE)
+            wait_for(lambda: {task["state"] for task in node.status("out")["tasks"]} == {"PAUSED"}, "the pause", TIMEOUT)
             numbers = range(len(sent), len(sent) + 96)
             node.produce("t", [json.dumps({"value": f"{n} {'x' * RECORD_BYTES}", "key": str(n)}) for n in numbers], "-f", "json")
             sent.extend(numbers)
             node.resume("out")
-            wait_for(lambda: all_tasks(node) and committed(node, "out") == len(sent), "all records to be committed", PATIENCE, 1)
+            wait_for(lambda: all_tasks(node) and committed(node, "out") == len(sent), "all records to be committed", TIMEOUT, 1)
 
         check(web_metrics(node.address)["restarts_total connect"], "it was never evicted")
         lines = [line for path in pathlib.Path(node.path("out")).rglob("*.gz") for line in gzip.decompress(path.read_bytes()).splitlines()]
@@ -190,7 +190,7 @@ def connectors_do_not_keep_what_is_not_theirs():
         for name in names:
             start_source(name)
         for name in names:
-            wait_for(lambda name=name: all_tasks(node) and node.records(name), f"the record of {name}", PATIENCE, 1)
+            wait_for(lambda name=name: all_tasks(node) and node.records(name), f"the record of {name}", TIMEOUT, 1)
 
         (web_process,) = children(node.broker.process.pid)
 
@@ -198,7 +198,7 @@ def connectors_do_not_keep_what_is_not_theirs():
             sizes = list(map(memory, children(web_process)))
             return len(sizes) == len(names) + 1 and max(sizes) < 8 << 20
 
-        wait_for(are_all_small, "all connectors to run in little memory", PATIENCE, 1)
+        wait_for(are_all_small, "all connectors to run in little memory", TIMEOUT, 1)
 
 
 if __name__ == "__main__":

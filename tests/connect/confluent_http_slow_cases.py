@@ -8,7 +8,7 @@ from pathlib import Path
 
 from lib.case import case, check, equal, main, wait_for
 from lib.certificates import Authority
-from lib.connect import JSON, PATIENCE, STRINGS, ConnectNode, route
+from lib.connect import JSON, TIMEOUT, STRINGS, ConnectNode, route
 from lib.http_mock import HttpMock, response, server_context
 from lib.sinks import wait_committed
 
@@ -98,7 +98,7 @@ def errors_and_reports():
         wait_committed(node, "log", 4)
         equal([int(r.body) for r in sent(mock, "/log")], [200, 400, 503, 503, 201], "attempts")
         equal([(headers["input_record_offset"], value) for headers, value in reports("errors")], [(n, '"said" [hidden]') for n in "12"], "errors")
-        wait_for(lambda: "skips the offsets 2 to 2" in node.broker.log_tail(1000), "the log", PATIENCE)
+        wait_for(lambda: "skips the offsets 2 to 2" in node.broker.log_tail(1000), "the log", TIMEOUT)
 
         moved = {**node.expect(200, "GET", route("log", "/config")), "reporter.error.topic.name": "mine"}
         check("Give the secret" in node.expect(400, "PUT", route("log", "/config"), moved)["message"], "reports that go elsewhere")
@@ -149,9 +149,9 @@ def a_stop_skips_no_record():
     with ConnectNode() as node, HttpMock(lambda _: released.wait() and response(200)) as mock:
         node.produce("t", ["a"])
         node.create("out", sink(mock.url, {"max.retries": 0, "behavior.on.error": "ignore", "http.request.timeout.ms": 3600000}))
-        wait_for(lambda: mock.requests, "the request", PATIENCE)
+        wait_for(lambda: mock.requests, "the request", TIMEOUT)
         node.restart("out")
-        wait_for(lambda: len(mock.requests) >= 2, "the same request again", PATIENCE)
+        wait_for(lambda: len(mock.requests) >= 2, "the same request again", TIMEOUT)
         released.set()
         wait_committed(node, "out", 1)
 

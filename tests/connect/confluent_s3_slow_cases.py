@@ -11,7 +11,7 @@ from unittest.mock import patch
 from lib import s3, wire
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import PATIENCE, PLAIN_JSON, STRING, ConnectNode, ConnectWeb
+from lib.connect import TIMEOUT, PLAIN_JSON, STRING, ConnectNode, ConnectWeb
 from lib.http_mock import HttpMock
 from lib.sinks import DAY, DEAD_LETTERS, KEEP, NOON, Hold, kill, lines, logical, produce, struct, texts, typed, unscaled, wait_committed
 
@@ -172,7 +172,7 @@ def send_avro(node, schema_id, schema, rows):
     for row in rows:
         fastavro.schemaless_writer(datum := io.BytesIO(), schema, row)
         producer.produce("t", schema_id.to_bytes(5, "big") + datum.getvalue())
-    equal(producer.flush(PATIENCE), 0, "unsent records")
+    equal(producer.flush(TIMEOUT), 0, "unsent records")
 
 
 @case(seconds=300, needs=())
@@ -190,7 +190,7 @@ def an_interrupted_range_keeps_its_names():
             asked = [{"name": "t", "partitions": [{"partitionIndex": 0, "offset": 1}]}]
             equal(wire.errors_in(connection.call("DeleteRecords", 2, topics=asked, timeoutMs=20000)), {0}, "DeleteRecords")
         node.change("out", {"s3.compression.type": None, "flush.size": 1})
-        wait_for(lambda: [o["offset"]["kafka_offset"] for o in node.offsets("out")] == [4], "the commit", PATIENCE, 0.2)
+        wait_for(lambda: [o["offset"]["kafka_offset"] for o in node.offsets("out")] == [4], "the commit", TIMEOUT, 0.2)
         equal(numbers(mock.objects), named(("odd=0", 0, 2), ("odd=1", 1, 3)), "the bucket")
 
 

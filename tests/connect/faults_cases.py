@@ -10,7 +10,7 @@ import threading
 
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.connect import PATIENCE, PLAIN_JSON, STRINGS, Connect, ConnectNode, ConnectWeb, route
+from lib.connect import TIMEOUT, PLAIN_JSON, STRINGS, Connect, ConnectNode, ConnectWeb, route
 from lib.family import frozen_family
 from lib.nodes import BOTH, Nodes, NodeWithClock
 from lib.proxy import Proxy
@@ -64,7 +64,7 @@ class Load(threading.Thread):
                 status, answer = connect.ask("GET", route(f"in-{i}", "/offsets"))
                 return status == 200 and any(o["offset"]["position"] >= size for o in answer["offsets"])
 
-            wait_for(is_stored, f"in-{i} to store {size} bytes", PATIENCE, 0.2)
+            wait_for(is_stored, f"in-{i} to store {size} bytes", TIMEOUT, 0.2)
 
     def check_lines(self, connect):
         self.wait_stored(connect)
@@ -74,7 +74,7 @@ class Load(threading.Thread):
 
         everything = {line for lines in wanted for line in lines}
         copy = pathlib.Path(self.copy)
-        wait_for(lambda: everything <= set(copy.read_text(encoding="ascii").splitlines()), "every line in the sink", PATIENCE, 0.5)
+        wait_for(lambda: everything <= set(copy.read_text(encoding="ascii").splitlines()), "every line in the sink", TIMEOUT, 0.5)
 
 
 def workers_of(connect):
@@ -96,7 +96,7 @@ def wait_workers(connect, without=None):
         workers = workers_of(connect)
         return workers and without not in workers.values() and workers
 
-    return wait_for(placed, f"all sources to run, and none on {without}", PATIENCE, 0.3)
+    return wait_for(placed, f"all sources to run, and none on {without}", TIMEOUT, 0.3)
 
 
 def wait_members(connect, count):
@@ -109,7 +109,7 @@ def wait_members(connect, count):
             [group] = connection.call("DescribeGroups", 5, groups=[GROUP])["groups"]
         return group["groupState"] == "Stable" and len(group["members"]) == count
 
-    wait_for(have_joined, f"{count} workers in the group", PATIENCE, 0.3)
+    wait_for(have_joined, f"{count} workers in the group", TIMEOUT, 0.3)
 
 
 def kill_with_web_process(node):
@@ -204,7 +204,7 @@ def a_commit_without_an_answer():
         for loses in ("answer", "request"):
             proxy.loses = loses
             append("far", loses)
-            wait_for(lambda: proxy.is_down, "the commit to be lost", PATIENCE)
+            wait_for(lambda: proxy.is_down, "the commit to be lost", TIMEOUT)
             append("near", loses)
             check_lines("near")
             near.restart("near")
@@ -229,7 +229,7 @@ def offsets_outlast_their_retention():
 
         def create(connect, name):
             connect.create(name, {"connector.class": "FileStreamSink", "file": f"{files}/{name}", "topics": "t", **PLAIN_JSON})
-            wait_for(lambda: committed(name) == 1, f"the offset of {name}", PATIENCE, 0.2)
+            wait_for(lambda: committed(name) == 1, f"the offset of {name}", TIMEOUT, 0.2)
 
         def committed(name):
             with Connection(bootstrap) as connection:
@@ -263,13 +263,13 @@ def offsets_outlast_their_retention():
         create(worker, "deleted")
         worker.delete("deleted")
         idle = ("homeless", "stopped", "failed")
-        wait_for(lambda: all(map(is_empty, (*idle, "deleted"))), "the tasks to leave their groups", PATIENCE)
+        wait_for(lambda: all(map(is_empty, (*idle, "deleted"))), "the tasks to leave their groups", TIMEOUT)
 
         # The worker keeps real time. So it gets to renew the groups once between the node's jumps.
         before = {name: mentions(name) for name in idle}
         cluster.advance(15_000)
-        wait_for(lambda: all(mentions(name) > before[name] for name in idle), "the worker to renew the groups", PATIENCE, 1)
-        wait_for(has_expired, "the deleted sink's offset to expire", PATIENCE)
+        wait_for(lambda: all(mentions(name) > before[name] for name in idle), "the worker to renew the groups", TIMEOUT, 1)
+        wait_for(has_expired, "the deleted sink's offset to expire", TIMEOUT)
         names = ("homeless", "paused", "stopped", "failed")
         equal({name: committed(name) for name in names}, dict.fromkeys(names, 1), "the offsets")
 
@@ -333,7 +333,7 @@ def an_object_with_more_schemas_than_a_pool_holds():
         config = {"connector.class": "ObjectSink", "topics": "t", "directory": node.path("out"), "file.compression.type": "none"}
         node.create("out", {**config, "rotate.schedule.interval.ms": 3600000})
 
-        [path] = wait_for(lambda: list(pathlib.Path(node.path("out")).rglob("*.jsonl")), "an object", PATIENCE)
+        [path] = wait_for(lambda: list(pathlib.Path(node.path("out")).rglob("*.jsonl")), "an object", TIMEOUT)
         numbers = [int(line) for line in path.read_text(encoding="ascii").split()]
         check(numbers and numbers == list(range(len(numbers))), f"the object has {numbers}")
 

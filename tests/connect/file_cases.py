@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 
 from lib.case import Skip, case, check, equal, main, wait_for
-from lib.connect import JSON, PATIENCE, PLAIN_JSON, STRINGS, ConnectNode, route
+from lib.connect import JSON, TIMEOUT, PLAIN_JSON, STRINGS, ConnectNode, route
 
 
 def source(path, topic, **more):
@@ -30,7 +30,7 @@ def content(path):
 
 
 def expect_content(path, wanted):
-    wait_for(lambda: len(content(path) or "") >= len(wanted), f"{len(wanted)} characters in {path}", PATIENCE)
+    wait_for(lambda: len(content(path) or "") >= len(wanted), f"{len(wanted)} characters in {path}", TIMEOUT)
     equal(content(path), wanted, path)
 
 
@@ -40,7 +40,7 @@ def expect_values(node, topic, wanted):
 
 def stop(node, name):
     node.stop(name)
-    wait_for(lambda: node.status(name)["connector"]["state"] == "STOPPED", f"{name} to stop", PATIENCE)
+    wait_for(lambda: node.status(name)["connector"]["state"] == "STOPPED", f"{name} to stop", TIMEOUT)
 
 
 @case(seconds=300, needs=())
@@ -118,7 +118,7 @@ def sink_writes_whole_lines():
 
         if "user.ottla.lines" not in os.listxattr(path):
             raise Skip("the temporary folder has no extended attributes")
-        wait_for(lambda: [o["offset"] for o in node.offsets("out")] == [{"kafka_offset": 5}], "the commit", PATIENCE)
+        wait_for(lambda: [o["offset"] for o in node.offsets("out")] == [{"kafka_offset": 5}], "the commit", TIMEOUT)
         stop(node, "out")
         node.produce("values", ["123456"])
         append(path, "123")  # what a kill inside the write leaves
@@ -154,7 +154,7 @@ def sink_waits_for_its_folder_and_for_space():
 
         os.remove(node.path("disk/filler"))
         expect_content(path, "".join(f"{line}\n" for line in lines))
-        wait_for(lambda: "trace" not in node.status("out")["tasks"][0], "the status to be clear", PATIENCE)
+        wait_for(lambda: "trace" not in node.status("out")["tasks"][0], "the status to be clear", TIMEOUT)
 
 
 @case(seconds=300, needs=())
@@ -200,11 +200,11 @@ def kills_lose_and_cut_nothing():
             more = [f"line {n:07} " + "é" * 20 for n in range(len(lines), len(lines) + 30_000)]
             lines += more
             append(incoming, "".join(f"{line}\n" for line in more))
-            wait_for(lambda size=size: len(content(outgoing) or "") > size, "the sink to write", 2 * PATIENCE, 0.01)
+            wait_for(lambda size=size: len(content(outgoing) or "") > size, "the sink to write", 2 * TIMEOUT, 0.01)
             node.broker.kill()
             node.start()
 
-        wait_for(lambda: content(outgoing).endswith(lines[-1] + "\n"), "the last line", 2 * PATIENCE, 0.3)
+        wait_for(lambda: content(outgoing).endswith(lines[-1] + "\n"), "the last line", 2 * TIMEOUT, 0.3)
         equal(list(dict.fromkeys(content(outgoing).splitlines())), lines, "the lines, without repeats")
         expect_values(node, "lines", lines)
 

@@ -12,7 +12,7 @@ import tempfile
 from lib import s3
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.connect import PATIENCE, STRINGS, Connect, ConnectNode, ConnectWeb, route
+from lib.connect import TIMEOUT, STRINGS, Connect, ConnectNode, ConnectWeb, route
 from lib.http_mock import HttpMock, response
 from lib.sasl import Guarded
 from lib.web import AUTHORIZER, SCRAM, Web, allow
@@ -60,7 +60,7 @@ def rights():
 def grant_one_by_one(admin, bob, files):
     def grant(operation, name, until, **more):
         equal(admin.web.v3("acls", "POST", {**allow("User:bob", operation, name), **more})[0], 201, f"{operation} on {name}")
-        wait_for(until, f"{operation} on {name} to take effect", PATIENCE)
+        wait_for(until, f"{operation} on {name} to take effect", TIMEOUT)
 
     def validates(config):
         return bob.ask("PUT", f"/connector-plugins/{config['connector.class']}/config/validate", {"name": "v", **config})[0] == 200
@@ -112,7 +112,7 @@ def grant_one_by_one(admin, bob, files):
     refused(bob, source, None, "CREATE on the topic lines", 403)
     refused(bob, {**sink, "topics": "shop-a", "errors.deadletterqueue.topic.name": "lines"}, None, "CREATE on the topic lines", 403)
     admin.web.create("lines")
-    wait_for(lambda: validates(source), "a source of a topic that exists", PATIENCE)
+    wait_for(lambda: validates(source), "a source of a topic that exists", TIMEOUT)
 
     later = {"connector.class": "Scheduler", "topic": "lines", "input.topic": "due"}
     refused(bob, {**later, "topic": "other"}, None, "WRITE on the topic other", 403)
@@ -206,7 +206,7 @@ def swap_paths(connect, allowed, outside):
 
     # Or only while its task runs.
     connect.create("running", file_sink(allowed / "running"))
-    wait_for(lambda: (allowed / "running").exists() and (allowed / "running").read_text() == "one\n", "the first line", PATIENCE)
+    wait_for(lambda: (allowed / "running").exists() and (allowed / "running").read_text() == "one\n", "the first line", TIMEOUT)
     (allowed / "link").symlink_to(outside / "private")
     (allowed / "link").replace(allowed / "running")
     connect.produce("lines", ["two"])
@@ -237,7 +237,7 @@ def hosts():
             check("ottla.connect.allowed.hosts" in connect.wait_failed("other"), "its trace")
 
             connect.create("listed", http_sink(mock.url))
-            wait_for(lambda: mock.requests, "a request to the allowed host", PATIENCE)
+            wait_for(lambda: mock.requests, "a request to the allowed host", TIMEOUT)
             equal((select.select([other], [], [], 0)[0], unlisted.requests), ([], []), "connections to hosts that are not allowed")
 
 
@@ -261,7 +261,7 @@ def topics_of_the_state():
 
         node.produce("own-lines", ["one"])
         node.create("all", {**sink, "topics": "", "topics.regex": "own-(configs|lines)"})
-        offsets = wait_for(lambda: [o for o in node.offsets("all") if o["partition"]["kafka_topic"] == "own-lines"], "a commit", PATIENCE)
+        offsets = wait_for(lambda: [o for o in node.offsets("all") if o["partition"]["kafka_topic"] == "own-lines"], "a commit", TIMEOUT)
         equal(node.offsets("all"), offsets, "the offsets of a pattern")
         equal(pathlib.Path(node.path("out")).read_text(encoding="utf-8"), "one\n", "what it has read")
 
@@ -316,7 +316,7 @@ def next_login(connect, mock, header="Authorization"):
     """Sends a record, and returns the header with which it arrives."""
     word = f"record-{len(mock.requests)}"
     connect.produce("lines", [word])
-    return wait_for(lambda: [r for r in mock.requests if word.encode() in r.body], "the record to arrive", PATIENCE)[0].headers[header]
+    return wait_for(lambda: [r for r in mock.requests if word.encode() in r.body], "the record to arrive", TIMEOUT)[0].headers[header]
 
 
 def keep_a_password(connect, mock, second):

@@ -10,7 +10,7 @@ import threading
 
 from lib.case import case, check, equal, main, wait_for
 from lib.certificates import Authority
-from lib.connect import PATIENCE, PLAIN_JSON, STRINGS, ConnectNode, route
+from lib.connect import TIMEOUT, PLAIN_JSON, STRINGS, ConnectNode, route
 from lib.http_mock import HttpMock, response, server_context
 
 DEAD_LETTERS = {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "dead", "errors.deadletterqueue.topic.replication.factor": 1}
@@ -25,7 +25,7 @@ def committed(node, name):
 
 
 def wait_committed(node, name, offset):
-    wait_for(lambda: committed(node, name) == offset, f"{name} to commit the offset {offset}", PATIENCE, 0.2)
+    wait_for(lambda: committed(node, name) == offset, f"{name} to commit the offset {offset}", TIMEOUT, 0.2)
 
 
 def sent(mock, prefix):
@@ -110,7 +110,7 @@ def a_server_that_is_away():
         times = [r.time for r in mock.requests]
         check(len(got) >= first + 5 and times[-5] - times[-6] >= 2, f"Retry-After was not obeyed: {times}")
         equal(node.records("dead"), [], "dead letters")
-        wait_for(lambda: "trace" not in node.status("out")["tasks"][0], "the cause to go", PATIENCE)
+        wait_for(lambda: "trace" not in node.status("out")["tasks"][0], "the cause to go", TIMEOUT)
 
 
 @case(seconds=240, needs=())
@@ -184,7 +184,7 @@ def a_stop_ends_the_request_and_keeps_the_progress():
     with ConnectNode() as node, HttpMock(answer) as mock:
         node.produce("t", range(8))
         node.create("out", sink("t", mock.url, {"http.request.timeout.ms": 3600000}))
-        wait_for(lambda: len(mock.requests) == 6, "the request that hangs", PATIENCE)
+        wait_for(lambda: len(mock.requests) == 6, "the request that hangs", TIMEOUT)
         node.stop("out")
         wait_committed(node, "out", 5)
 

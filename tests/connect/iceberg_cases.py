@@ -2,7 +2,7 @@
 
 from lib import lake
 from lib.case import case, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectNode
+from lib.connect import TIMEOUT, ConnectNode
 from lib.lake_tables import EXPIRING, MAINTAINED, UPSERTS, Topic, summary
 from lib.sinks import wait_committed
 
@@ -19,7 +19,7 @@ def upserts_are_committed_merged_and_served():
             metadata = lake.metadata(node, "t")
             return metadata and len(metadata["snapshots"]) == 1 and not summary(metadata)["total-delete-files"] and metadata
 
-        metadata = wait_for(merged, "the deleted rows and the old snapshots to be removed", PATIENCE, 0.2)
+        metadata = wait_for(merged, "the deleted rows and the old snapshots to be removed", TIMEOUT, 0.2)
         equal((summary(metadata)["total-records"], lake.position(metadata)["offsets"]), (1, [5]), "the rows and the position")
 
 

@@ -16,7 +16,7 @@ from urllib.parse import parse_qsl
 from lib import aws, lake, s3, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import case, case_folder, check, equal, main, wait_for
-from lib.connect import PATIENCE, Connect, ConnectNode, ConnectWeb, route
+from lib.connect import TIMEOUT, Connect, ConnectNode, ConnectWeb, route
 from lib.dead_port import dead
 from lib.http_mock import HttpMock, response
 from lib.rest_catalog import CatalogMock, answer, refusal
@@ -43,13 +43,13 @@ def says(text, *words):
 
 def ottla(node, *words):
     """Its output, and then its errors."""
-    done = subprocess.run([ottla_binary(), *words, "-b", node.bootstrap], capture_output=True, text=True, timeout=PATIENCE, check=False)
+    done = subprocess.run([ottla_binary(), *words, "-b", node.bootstrap], capture_output=True, text=True, timeout=TIMEOUT, check=False)
     return done.stdout + done.stderr
 
 
 def stop(node, name):
     node.stop(name)
-    wait_for(lambda: node.status(name)["connector"]["state"] == "STOPPED", f"{name} to stop", PATIENCE)
+    wait_for(lambda: node.status(name)["connector"]["state"] == "STOPPED", f"{name} to stop", TIMEOUT)
 
 
 # ---- the built-in catalog ----
@@ -141,7 +141,7 @@ def a_table_needs_read_on_its_topic():
 
             for operation, topic in (("WRITE", "hr.pay"), ("READ", "hr_pay"), ("READ", "orders")):
                 equal(admin.web.v3("acls", "POST", allow("User:bob", operation, topic))[0], 201, "a grant")
-            wait_for(lambda: lake.metadata(bob, "orders"), "the grants", PATIENCE)
+            wait_for(lambda: lake.metadata(bob, "orders"), "the grants", TIMEOUT)
             equal(listed(bob), ["orders"], "bob's tables")
             equal(refused(bob, 404, f"{TABLES}/hr_pay"), refused(bob, 404, f"{TABLES}/none").replace("none", "hr_pay"), "a hidden table")
 
@@ -236,7 +236,7 @@ def describe_shows_the_tables_and_offsets_change_nothing():
         snapshot = wait_served(node, "orders", 3)["snapshots"][0]
         produce(node, "orders", [3], more=1)
         node.produce("orders", ['{"n": 4, "more": "text"}'])
-        wait_for(lambda: [table["rows"] for table in tables()] == [5], "the figures", PATIENCE)
+        wait_for(lambda: [table["rows"] for table in tables()] == [5], "the figures", TIMEOUT)
         stop(node, "lake")
 
         table = lake.load(node, "orders")
@@ -260,7 +260,7 @@ def describe_shows_the_tables_and_offsets_change_nothing():
         says(node.expect(200, "PATCH", route("lake", "/offsets"), {"offsets": offsets}), "altered successfully", "its own position")
         says(ottla(node, "connector", "offsets", "lake", "--reset", "--force"), "its own position", "delete the table")
         node.resume("lake")
-        wait_for(lambda: tables() == [shown], "the figures to return", PATIENCE)
+        wait_for(lambda: tables() == [shown], "the figures to return", TIMEOUT)
 
         stop(node, "lake")
         shutil.rmtree(node.path("lake/kafka/orders"))
@@ -278,12 +278,12 @@ def a_sink_that_commits_each_hour_is_not_stuck():
     with ConnectNode({"ottla.group.patience.ms": 1000}) as node:
         node.web.create("orders", partitions_count=2)
         node.create("lake", lake.sink(node, "orders", {"iceberg.control.commit.interval-ms": 3600000}))
-        wait_for(lambda: len(node.offsets("lake")) == 2, "the sink to start", PATIENCE)
+        wait_for(lambda: len(node.offsets("lake")) == 2, "the sink to start", TIMEOUT)
         for partition in "01":
             node.produce("orders", ['{"n": 1}'] * 2, "-p", partition)
-        time.sleep(3)  # beyond the patience, after which the offsets alone would make it stuck
+        time.sleep(3)  # beyond the stall threshold, after which the offsets alone would make it stuck
 
-        wait_for(lambda: "it keeps up, but has not committed all that it has read" in why(), "the group to keep up", PATIENCE, 1)
+        wait_for(lambda: "it keeps up, but has not committed all that it has read" in why(), "the group to keep up", TIMEOUT, 1)
         health = ottla(node, "cluster", "health")
         check(health.startswith("healthy") and "lake" not in health, health)
         equal([offset["offset"]["kafka_offset"] for offset in node.offsets("lake")], [0, 0], "the offsets, which are the table's")
@@ -292,7 +292,7 @@ def a_sink_that_commits_each_hour_is_not_stuck():
         node.pause("lake")
         node.wait_tasks("lake", "PAUSED")
         node.produce("orders", ['{"n": 1}'] * 2)
-        wait_for(lambda: "stuck" in why(), "a sink that does not read to count as stuck", PATIENCE, 1)
+        wait_for(lambda: "stuck" in why(), "a sink that does not read to count as stuck", TIMEOUT, 1)
 
 
 @case(seconds=400, needs=("browser",))
@@ -439,7 +439,7 @@ def maintenance_keeps_what_another_engine_has_done():
                 return len(table.refresh().snapshots()) == 3 and len(table.scan().plan_files()) < 5
 
         node.change("lake", {"iceberg.maintenance.interval-ms": 500})
-        wait_for(is_tidy, "files to be merged, and snapshots to expire", PATIENCE, 1)
+        wait_for(is_tidy, "files to be merged, and snapshots to expire", TIMEOUT, 1)
         stop(node, "lake")
         equal(lake.rows(table.refresh()), before, "the rows after maintenance")
         equal(numbers_of(lake.rows(table, snapshot_id=tagged)), [0, 1, 2], "the tagged rows")

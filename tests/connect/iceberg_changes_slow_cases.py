@@ -6,7 +6,7 @@ import json
 from lib import lake
 from lib.backups import Cluster
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import PATIENCE, PLAIN_JSON, ConnectNode
+from lib.connect import TIMEOUT, PLAIN_JSON, ConnectNode
 from lib.lake_tables import UPSERTS, check_snapshots, check_unique_keys
 from lib.postgres import Postgres
 from lib.sinks import DEAD_LETTERS, struct
@@ -119,7 +119,7 @@ def large_values_and_defaults():
         # The advice of both messages repairs the table.
         db.change("ALTER TABLE t REPLICA IDENTITY FULL; UPDATE t SET n = n", 4)
         db.node.change("lake", {"errors.tolerance": "all"})
-        wait_for(lambda: [task["state"] for task in db.node.status("lake")["tasks"]] == ["RUNNING"], "the task to run again", PATIENCE)
+        wait_for(lambda: [task["state"] for task in db.node.status("lake")["tasks"]] == ["RUNNING"], "the task to run again", TIMEOUT)
         db.check_equal("lake")
         equal({row["id"]: row["n"] for row in lake.rows(lake.load(db.node, TABLE, "lake"))}, {1: 5, 2: 5, 3: 5, 4: 6}, "the new column")
 

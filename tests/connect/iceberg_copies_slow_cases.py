@@ -6,7 +6,7 @@ from lib import lake
 from lib.backups import Cluster
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.connect import PATIENCE, ConnectNode, route
+from lib.connect import TIMEOUT, ConnectNode, route
 from lib.lake_tables import Topic, summary, wait_metadata
 from lib.sinks import NOON, wait_committed
 
@@ -42,7 +42,7 @@ def failover_and_back():
         write_at(first, topic, "ab", directory)
         standby.ottla("link", "create", "dr", "--from", first.bootstrap)
         second.wait_records("t", 2)
-        wait_for(lambda: "IcebergSink" in str(second.records("__ottla_services")), "the link to copy the connector", PATIENCE, 0.5)
+        wait_for(lambda: "IcebergSink" in str(second.records("__ottla_services")), "the link to copy the connector", TIMEOUT, 0.5)
 
         # The table gets two records that the standby lacks, and the standby gives their offsets to new ones.
         standby.ottla("link", "failover", "dr", "--yes")
@@ -66,9 +66,9 @@ def failover_and_back():
             before = lake.versions(directory, "t")
             cluster.ottla("link", "reverse", "dr", "--yes")
             cluster.ottla("cluster", "resume")
-            wait_for(lambda old=before: lake.versions(directory, "t") != old, "the sink to take the table over", PATIENCE)
+            wait_for(lambda old=before: lake.versions(directory, "t") != old, "the sink to take the table over", TIMEOUT)
             owner = lake.position(lake.metadata_in(directory, "t"))["topic-id"]
-            wait_for(lambda c=cluster, o=owner: o in str(c.commits("connect-lake")), "the sink's commit", PATIENCE)
+            wait_for(lambda c=cluster, o=owner: o in str(c.commits("connect-lake")), "the sink's commit", TIMEOUT)
         write_at(first, topic, "k", directory)
 
 
@@ -89,7 +89,7 @@ def taking_a_table_back_by_hand():
         topic.write("c")
         check("reset its offsets" in first.wait_failed("lake"), "the advice")
         first.stop("lake")
-        wait_for(lambda: first.ask("DELETE", route("lake", "/offsets"))[0] == 200, "the reset", PATIENCE)
+        wait_for(lambda: first.ask("DELETE", route("lake", "/offsets"))[0] == 200, "the reset", TIMEOUT)
         first.resume("lake")
         write_at(first, topic, "d", directory)
 

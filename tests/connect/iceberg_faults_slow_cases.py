@@ -9,7 +9,7 @@ import time
 
 from lib import family, lake, s3
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectNode, ConnectWeb
+from lib.connect import TIMEOUT, ConnectNode, ConnectWeb
 from lib.lake_tables import EXPIRING, MAINTAINED, UPSERTS, Topic, check_snapshots, check_unique_keys
 from lib.nodes import BOTH, Nodes
 from lib.sinks import DAY, NOON, wait_committed
@@ -32,7 +32,7 @@ def stop_all(node, names):
     for name in names:
         node.wait_running(name)
         node.delete(name)
-    wait_for(lambda: not any(family.children(web) for web in family.children(node.broker.process.pid)), "the writers to end", PATIENCE)
+    wait_for(lambda: not any(family.children(web) for web in family.children(node.broker.process.pid)), "the writers to end", TIMEOUT)
 
 
 def race(settings):
@@ -62,7 +62,7 @@ def race(settings):
             elif step % 12 == 10:
                 signal_writer(node, chance, signal.SIGKILL)
             end = topic.end()
-            wait_for(lambda end=end: sum(lake.position(lake.metadata_in(directory, "t"))["offsets"]) == end, f"step {step}", PATIENCE, 0.1)
+            wait_for(lambda end=end: sum(lake.position(lake.metadata_in(directory, "t"))["offsets"]) == end, f"step {step}", TIMEOUT, 0.1)
 
         for name in ("one", "two"):
             wait_committed(node, name, topic.end())
@@ -97,7 +97,7 @@ class Delay:
         return serve()
 
     def wait(self):
-        check(self.has_begun.wait(PATIENCE), "no commit has come")
+        check(self.has_begun.wait(TIMEOUT), "no commit has come")
 
     def end(self):
         self.has_ended.set()
@@ -179,17 +179,17 @@ def an_unclean_election_cuts_the_log_under_a_busy_task():
         topic = Topic(nodes[1].bootstrap)
 
         def wait_leader(number):
-            wait_for(lambda: nodes[number].leads("t", [0]), f"node {number} to lead", PATIENCE)
+            wait_for(lambda: nodes[number].leads("t", [0]), f"node {number} to lead", TIMEOUT)
 
         topic.cluster.insist("AlterPartitionReassignments", 0, topics=[{"name": "t", "partitions": [{"partitionIndex": 0, "replicas": [2, 3]}]}])
-        wait_for(lambda: sorted(nodes[1].partitions("t")[0]["isrNodes"]) == [2, 3], "the replicas", PATIENCE)
+        wait_for(lambda: sorted(nodes[1].partitions("t")[0]["isrNodes"]) == [2, 3], "the replicas", TIMEOUT)
         with ConnectWeb(nodes[1].bootstrap) as web:
             web.create("lake", lake.sink(web, "t", store.settings | {"s3.request.timeout.ms": 3600000}))
             topic.write("a")
             wait_committed(web, "lake", 1)
 
             nodes[3].kill()
-            wait_for(lambda: nodes[1].partitions("t")[0]["isrNodes"] == [2], "node 3 to fall behind", PATIENCE)
+            wait_for(lambda: nodes[1].partitions("t")[0]["isrNodes"] == [2], "node 3 to fall behind", TIMEOUT)
             wait_leader(2)
             store.tricks = [delay := Delay()]
             topic.write("bc")
@@ -197,7 +197,7 @@ def an_unclean_election_cuts_the_log_under_a_busy_task():
 
             nodes[2].kill()
             nodes[3].start()
-            nodes.complete(PATIENCE)
+            nodes.complete(TIMEOUT)
             topic.cluster.ask("ElectLeaders", 2, electionType=1, topicPartitions=[{"topic": "t", "partitions": [0]}], timeoutMs=30000)
             wait_leader(3)
             topic.write("defg")
@@ -205,7 +205,7 @@ def an_unclean_election_cuts_the_log_under_a_busy_task():
             nodes[2].start()
             delay.end()
 
-            wait_for(lambda: lake.position(store.metadata())["offsets"] == [5], "the last records", PATIENCE)
+            wait_for(lambda: lake.position(store.metadata())["offsets"] == [5], "the last records", TIMEOUT)
             topic.check_rows(lake.rows(store.table()))
 
 

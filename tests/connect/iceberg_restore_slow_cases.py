@@ -5,7 +5,7 @@ import shutil
 
 from lib import lake
 from lib.case import case, check, equal, main, run, wait_for
-from lib.connect import PATIENCE, ConnectNode, route
+from lib.connect import TIMEOUT, ConnectNode, route
 from lib.lake_tables import UPSERTS, Topic, summary, wait_metadata
 from lib.sinks import DAY, NOON
 
@@ -28,7 +28,7 @@ def restore_disk(node):
 
 
 def resume(node):
-    wait_for(lambda: node.ask("PUT", route("lake", "/resume"))[0] == 202, "the connector", PATIENCE)
+    wait_for(lambda: node.ask("PUT", route("lake", "/resume"))[0] == 202, "the connector", TIMEOUT)
 
 
 def wait_records(node, count):
@@ -67,7 +67,7 @@ def the_same_disk_again_and_again():
         resume(node)
         check_table(node, topic)
         node.wait_trace("lake", "was truncated at offset 1: the records that were read at offsets 1 to 5 no longer exist")
-        wait_for(lambda: '"truncated": 5' in json.dumps(node.ask("GET", route("lake", "/status?expand=progress"))[1]), "their count", PATIENCE)
+        wait_for(lambda: '"truncated": 5' in json.dumps(node.ask("GET", route("lake", "/status?expand=progress"))[1]), "their count", TIMEOUT)
 
 
 def check_old_timestamps(settings):

@@ -7,7 +7,7 @@ import time
 
 from lib import lake, s3
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectNode, route
+from lib.connect import TIMEOUT, ConnectNode, route
 from lib.lake_tables import EXPIRING, MAINTAINED, UPSERTS, Topic, check_snapshots, check_unique_keys, stored_files, summary, wait_metadata
 from lib.sinks import DAY, DEAD_LETTERS, NOON, wait_committed
 
@@ -28,7 +28,7 @@ def wait_records(node, count):
 
 def stop(node):
     node.stop("lake")
-    wait_for(lambda: node.status("lake")["connector"]["state"] == "STOPPED", "the connector to stop", PATIENCE)
+    wait_for(lambda: node.status("lake")["connector"]["state"] == "STOPPED", "the connector to stop", TIMEOUT)
 
 
 @case(seconds=400, needs=())
@@ -56,7 +56,7 @@ def committed_records_become_rows():
         wait_committed(node, "lake", topic.end())
         versions = lake.versions(node.path("lake"), "t")
         stop(node)
-        wait_for(lambda: node.ask("DELETE", route("lake", "/offsets"))[0] == 200, "the reset", PATIENCE)
+        wait_for(lambda: node.ask("DELETE", route("lake", "/offsets"))[0] == 200, "the reset", TIMEOUT)
         node.resume("lake")
         wait_committed(node, "lake", topic.end())
         node.delete("lake")
@@ -227,7 +227,7 @@ def a_tombstone_outlives_a_restart():
         topic.write(["last"])
         catch_up(node, topic)
         topic.check_rows(read(node), upserts=True)
-        wait_for(lambda: not list(pathlib.Path(node.path("lake")).rglob("*.tombstones")), "the file of tombstones to go", PATIENCE)
+        wait_for(lambda: not list(pathlib.Path(node.path("lake")).rglob("*.tombstones")), "the file of tombstones to go", TIMEOUT)
 
 
 def maintain(upserts):
@@ -254,12 +254,12 @@ def maintain(upserts):
 
         node.change("lake", MAINTAINED | {"buffer.max.bytes": None})
         node.resume("lake")
-        wait_for(lambda: not orphan.exists(), "the orphan to be deleted", PATIENCE)
+        wait_for(lambda: not orphan.exists(), "the orphan to be deleted", TIMEOUT)
         tidy = wait_metadata(directory, lambda m: len(m["snapshots"]) == 1, "snapshots to expire")
         equal((summary(tidy)["total-data-files"], summary(tidy)["total-delete-files"]), (1 if upserts else 3, 0), "the files")
         topic.check_rows(read(node), upserts)
         wanted = check_snapshots(lake.load_from(directory, "t")) | {f"file://{young}", f"file://{foreign}"}
-        wait_for(lambda: stored_files(directory) == wanted, "only the files of the last snapshot to be left", PATIENCE)
+        wait_for(lambda: stored_files(directory) == wanted, "only the files of the last snapshot to be left", TIMEOUT)
         equal(node.status("lake")["tasks"][0].get("trace"), None, "the warnings")
 
 

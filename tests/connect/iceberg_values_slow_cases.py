@@ -9,7 +9,7 @@ from decimal import Decimal
 
 from lib import lake
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectNode
+from lib.connect import TIMEOUT, ConnectNode
 from lib.sinks import DEAD_LETTERS, base64_of, logical, struct, unscaled
 
 from postgres_sink.tools import produce
@@ -78,7 +78,7 @@ class Table:
             self.send(None)
         before = repr(self.cells())
         self.node.change(self.name, {"iceberg.maintenance.interval-ms": 200})
-        wait_for(lambda: self.count_files() == files_left, "the merge", PATIENCE, 0.2)
+        wait_for(lambda: self.count_files() == files_left, "the merge", TIMEOUT, 0.2)
         equal(repr(self.cells()), before, "the rows after the merge")
         self.check_filters(*filtered)
 
@@ -155,7 +155,7 @@ def odd_names():
         upserted = Table(node, {"iceberg.tables.upsert-mode-enabled": "true", "iceberg.maintenance.interval-ms": 200}, "u")
         upserted.send(*((key, values) for key in range(3)))
         upserted.send((0, None), (2, None))
-        wait_for(lambda: upserted.metadata()["snapshots"][-1]["summary"]["total-records"] == "1", "the merge", PATIENCE, 0.2)
+        wait_for(lambda: upserted.metadata()["snapshots"][-1]["summary"]["total-records"] == "1", "the merge", TIMEOUT, 0.2)
         equal((upserted.cells(), lake.rows(upserted.load())[0]["_kafka_key"]), ([values], b"1"), "the row that is left")
 
 

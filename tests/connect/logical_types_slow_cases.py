@@ -4,7 +4,7 @@ import json
 import pathlib
 
 from lib.case import case, equal, main, wait_for
-from lib.connect import PATIENCE, STRING, ConnectNode
+from lib.connect import TIMEOUT, STRING, ConnectNode
 from lib.postgres import Postgres
 
 from conversions import PLAIN, pipeline, run_ours, scalar, typed
@@ -38,7 +38,7 @@ def avro_record(**types):
 def create_sink(node, name, topic, converter, config):
     node.create(name, {"topics": topic, "key.converter": STRING, "value.converter": converter, "value.converter.schemas.enable": "false", **config})
     node.wait_running(name)
-    wait_for(lambda: any(one["offset"]["kafka_offset"] for one in node.offsets(name)), f"{name} to commit", PATIENCE)
+    wait_for(lambda: any(one["offset"]["kafka_offset"] for one in node.offsets(name)), f"{name} to commit", TIMEOUT)
 
 
 def into_table(node, server, table, topic, converter):

@@ -16,7 +16,7 @@ from lib import s3, wire
 from lib.backups import Cluster
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.connect import JSON, PATIENCE, PLAIN_JSON, STRING, STRINGS, ConnectNode, ConnectWeb, route
+from lib.connect import JSON, TIMEOUT, PLAIN_JSON, STRING, STRINGS, ConnectNode, ConnectWeb, route
 from lib.http_mock import HttpMock, response
 from lib.sinks import DAY, DEAD_LETTERS, KEEP, NOON, Hold, base64_of, kill, lines, logical, produce, struct, texts, typed, unscaled, wait_committed
 
@@ -89,7 +89,7 @@ def many_partitions_share_a_buffer():
             names = pathlib.Path(node.path("out")).rglob("*.gz")
             return sorted(line for name in names for line in gzip.decompress(name.read_bytes()).decode().split())
 
-        wait_for(lambda: len(written()) >= 2000 - 250, "all but what fits into the buffer", PATIENCE, 0.3)
+        wait_for(lambda: len(written()) >= 2000 - 250, "all but what fits into the buffer", TIMEOUT, 0.3)
         node.change("out", {"rotate.schedule.interval.ms": 300})
         wait_committed(node, "out", 2000)
         equal(written(), values, "the records")
@@ -170,7 +170,7 @@ def an_interrupted_range_outlives_changes():
             produce(node, "t", range(first, first + 3))
             hold.wait()
             node.stop("out")
-            wait_for(lambda: not node.status("out")["tasks"], "the task to end", PATIENCE)
+            wait_for(lambda: not node.status("out")["tasks"], "the task to end", TIMEOUT)
             with wire.Connection(node.bootstrap) as connection:
                 asked = [{"name": "t", "partitions": [{"partitionIndex": 0, "offset": deleted_before}]}]
                 equal(wire.errors_in(connection.call("DeleteRecords", 2, topics=asked, timeoutMs=20000)), {0}, "DeleteRecords")
@@ -192,7 +192,7 @@ def a_log_that_is_cut_within_an_interrupted_range():
         node.start()
 
         def resume():
-            wait_for(lambda: node.ask("PUT", route("out", "/resume"))[0] == 202, "the connector", PATIENCE)
+            wait_for(lambda: node.ask("PUT", route("out", "/resume"))[0] == 202, "the connector", TIMEOUT)
 
         mock.faults = [hold := Hold(is_stored=True)]
         produce(node, "t", "12")
@@ -240,7 +240,7 @@ def no_object_is_replaced():
 
         # The advice works.
         node.change("folder", {"topics.dir": "again", "flush.size": 3})
-        wait_for(lambda: "again/" + name_at(0) in objects("folder"), "the object under the new prefix", PATIENCE, 0.2)
+        wait_for(lambda: "again/" + name_at(0) in objects("folder"), "the object under the new prefix", TIMEOUT, 0.2)
 
         # Another writer takes the name between the check and the upload.
         taken = "raced/" + name_at(0)
@@ -258,7 +258,7 @@ def a_topic_that_is_created_again():
         wait_committed(node, "out", 2)
 
         equal(node.web.v3("topics/t", "DELETE")[0], 204, "deleting the topic")
-        wait_for(lambda: node.web.v3("topics/t")[0] == 404, "the topic to be gone", PATIENCE)
+        wait_for(lambda: node.web.v3("topics/t")[0] == 404, "the topic to be gone", TIMEOUT)
         produce(node, "t", "78")
         check("never replaced" in node.wait_failed("out"), "the cause")
         equal(texts(read_folder(node.path("out"))), {name_at(0): lines(range(2))}, "the objects")
@@ -424,7 +424,7 @@ def kills_under_load():
                     wait_committed(node, "out", count)
                     break
                 enough = objects() + 40
-                wait_for(lambda enough=enough: objects() >= enough, "more objects", PATIENCE)
+                wait_for(lambda enough=enough: objects() >= enough, "more objects", TIMEOUT)
                 node.change("out", {"flush.size": 37 + life})
                 kill(node)
 

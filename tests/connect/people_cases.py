@@ -11,7 +11,7 @@ import threading
 from lib import pgwire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.connect import PATIENCE, STRINGS, ConnectNode
+from lib.connect import TIMEOUT, STRINGS, ConnectNode
 from lib.postgres import Postgres
 from lib.receiver import Receiver
 from lib.sasl import Guarded
@@ -177,7 +177,7 @@ def an_alert_for_skipped_records():
             [task] = node.expect(200, "GET", "/connectors/keeps/status?expand=progress")["tasks"]
             return task["progress"].get("skipped") == 1
 
-        wait_for(has_skipped, "the dead letter to be counted", PATIENCE, 0.2)
+        wait_for(has_skipped, "the dead letter to be counted", TIMEOUT, 0.2)
         node.create("drops", {**tolerant, "file": node.path("b")})
         alert = receiver.fires("ConnectorSkipping", connector="drops")
         check("private" not in json.dumps(alert), "the alert quotes the record")

@@ -3,7 +3,7 @@
 import json
 
 from lib.case import case, equal, main, wait_for
-from lib.connect import JSON, PATIENCE, ConnectNode
+from lib.connect import JSON, TIMEOUT, ConnectNode
 from postgres_source.tools import logical_postgres, start
 
 PLAIN_VALUES = {"value.converter": JSON, "value.converter.schemas.enable": "false"}
@@ -26,7 +26,7 @@ def a_warning_outlives_the_run_of_its_task():
         node.wait_trace("sink", "TRUNCATE")
 
         node.stop("sink")
-        wait_for(lambda: not node.status("sink")["tasks"], "the sink to stop", PATIENCE, 0.1)
+        wait_for(lambda: not node.status("sink")["tasks"], "the sink to stop", TIMEOUT, 0.1)
         node.broker.stop()
         node.start()
         node.resume("sink")
@@ -39,7 +39,7 @@ def a_warning_outlives_the_run_of_its_task():
         node.wait_trace("sink", "TRUNCATE")
 
         node.restart("sink")
-        wait_for(lambda: "trace" not in node.wait_running("sink")[0], "a restart to clear the warning", PATIENCE, 0.1)
+        wait_for(lambda: "trace" not in node.wait_running("sink")[0], "a restart to clear the warning", TIMEOUT, 0.1)
 
 
 @case(seconds=600, needs=())
@@ -56,7 +56,7 @@ def a_changed_field_wins_over_its_header():
         node.produce("edited", [json.dumps({"value": json.dumps(value), "headers": record["headers"]}) for value in (row, changed)], "-f", "json")
         create_sink(node, database, "edited")
 
-        wait_for(lambda: node.wait_running("sink") and len(database.rows("table copy")) == 2, "both rows", PATIENCE, 0.1)
+        wait_for(lambda: node.wait_running("sink") and len(database.rows("table copy")) == 2, "both rows", TIMEOUT, 0.1)
         expected = [*database.rows("table items"), ["2", None, "0.00", "{1.11,NULL}", "{0.5}"]]
         equal(database.rows("table copy order by id"), expected, "the copy")
 

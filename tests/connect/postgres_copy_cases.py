@@ -11,7 +11,7 @@ import time
 from lib import pgwire
 from lib.broker import Broker
 from lib.case import Failure, case, check, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectWeb
+from lib.connect import TIMEOUT, ConnectWeb
 from lib.postgres import Postgres
 
 from postgres_sink.tools import EVOLVE, JSON, UPSERT, sink_config
@@ -133,7 +133,7 @@ def wait_for_flow(connect, first, second):
             return all(connection.query(f"select 1 from {copy}.marks where id = {mark}").rows for copy in COPIES)
 
     try:
-        wait_for(has_come, f"the mark {mark}", PATIENCE, 0.3)
+        wait_for(has_come, f"the mark {mark}", TIMEOUT, 0.3)
     except Failure:
         print(*connect.expect(200, "GET", "/connectors?expand=status&expand=progress").values(), sep="\n")
         raise
@@ -156,7 +156,7 @@ def check_equal_tables(connect, first, second):
         check(len({key for key, _ in wanted}) > KEYS // 10, f"{table} has few rows")
         for copy in COPIES:
             # The partitions of a table may be behind the last mark.
-            end = time.monotonic() + PATIENCE / 3
+            end = time.monotonic() + TIMEOUT / 3
             while (got := cells_of(second, copy, table)) != wanted and time.monotonic() < end:
                 check_not_failed(connect)
                 time.sleep(2)

@@ -4,7 +4,7 @@ import contextlib
 
 from lib import pgwire
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectNode
+from lib.connect import TIMEOUT, ConnectNode
 from lib.grants import previous_release
 from postgres_sink.tools import EVOLVE, UPSERT, Table, event, produce, schema, sink_config
 from postgres_sink_cases import Sink, row
@@ -44,7 +44,7 @@ def only_changed_rows_are_sent_again():
         with pgwire.Connection(database.port) as migration:
             migration.rows("begin; lock marks")
             database.rows("create table keyless (v int)")
-            wait_for(lambda: migration.rows("select from pg_locks where not granted"), "the connector to meet the lock", PATIENCE, 0.01)
+            wait_for(lambda: migration.rows("select from pg_locks where not granted"), "the connector to meet the lock", TIMEOUT, 0.01)
             database.rows("insert into items values (3)")
             equal(operations(node, "items", 3), "rcc", "the table with harmless changes")
         node.wait_trace("one", "public.keyless")

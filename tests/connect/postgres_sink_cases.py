@@ -12,7 +12,7 @@ import uuid
 from lib import pgwire
 from lib.case import case, check, equal, main, wait_for
 from lib.dead_port import dead
-from lib.connect import PATIENCE, ConnectNode
+from lib.connect import TIMEOUT, ConnectNode
 from lib.postgres import Postgres
 
 from postgres_sink.scenarios import DIFFERENCES, SCENARIOS, SETUP
@@ -54,7 +54,7 @@ def play_scenarios(ask, port):
     pool = {"connection.pool.min_size": "1", "connection.pool.max_size": "2", "connection.pool.acquire_increment": "1"}  # not 32 each
     for name, scenario in SCENARIOS.items():
         config = sink_config(port, name, scenario.settings, pool)
-        wait_for(lambda name=name, config=config: ask("PUT", f"/connectors/{name}/config", config), f"{name} to be taken", PATIENCE)
+        wait_for(lambda name=name, config=config: ask("PUT", f"/connectors/{name}/config", config), f"{name} to be taken", TIMEOUT)
     return {f"task of {name}": wait_for(lambda name=name, n=len(scenario.records): outcome(name, n), f"{name} to end", 600, 0.5)
             for name, scenario in SCENARIOS.items()}  # fmt: skip
 
@@ -111,7 +111,7 @@ class Sink:
             offsets = {entry["partition"]["kafka_topic"]: entry["offset"]["kafka_offset"] for entry in self.node.offsets(self.name)}
             return offsets.get(self.name) == self.sent
 
-        wait_for(is_committed, f"{self.name} to commit {self.sent}", PATIENCE)
+        wait_for(is_committed, f"{self.name} to commit {self.sent}", TIMEOUT)
 
     def write(self, *records):
         self.send(*records)
@@ -250,7 +250,7 @@ def check_update_of_a_missing_row(node, database):
         sink.send((b'{"id": 4}' + b" " * 900_000, None))
     sink.send(deleted(3))
     node.restart("again")
-    wait_for(lambda: database.rows("table again") == [], "the deletes", PATIENCE)
+    wait_for(lambda: database.rows("table again") == [], "the deletes", TIMEOUT)
     sink.wait()
     sink.check_dead_letters({})
 
@@ -273,7 +273,7 @@ def check_refused_rows(node, database):
 
     node.change("strict", {"errors.tolerance": "none"})
     node.stop("strict")
-    wait_for(lambda: not node.status("strict")["tasks"], "the task to stop", PATIENCE)
+    wait_for(lambda: not node.status("strict")["tasks"], "the task to stop", TIMEOUT)
     sink.send(row(200, v="good"), row(201, v="bad"), row(202, v="good"))
     node.resume("strict")
     trace = node.wait_failed("strict")
@@ -323,7 +323,7 @@ def check_topics_into_one_table(node, database):
 
     database.rows("alter table joined add foreign key (up) references joined on delete cascade")
     produce(node.bootstrap, "joined-too", [row(3, up=2), deleted(1), row(5)])
-    wait_for(lambda: database.rows("select 1 from joined where id = 5"), "the second topic", PATIENCE)
+    wait_for(lambda: database.rows("select 1 from joined where id = 5"), "the second topic", TIMEOUT)
     equal(database.rows("select id from joined order by id"), [["2"], ["3"], ["4"], ["5"]], "rows that the delete must not reach")
 
 
@@ -337,7 +337,7 @@ def check_password(node, database):
     def problems(more):
         return node.problems(sink_config(database.port, "t", {"connection.username": "writer"}, more))
 
-    wrong = wait_for(lambda: problems({"connection.password": "mistaken"}), "PostgreSQL to ask for the password", PATIENCE)
+    wrong = wait_for(lambda: problems({"connection.password": "mistaken"}), "PostgreSQL to ask for the password", TIMEOUT)
     check(list(wrong) == ["connection.password"] and "mistaken" not in str(wrong), str(wrong))
     equal(list(problems({})), ["connection.password"], "without a password")
 
@@ -405,7 +405,7 @@ def plain_json_and_bad_records():
 
 def wait_for_lock(database):
     waiting = "select 1 from pg_stat_activity where application_name = 'ottla sink' and wait_event_type = 'Lock'"
-    wait_for(lambda: database.rows(waiting), "the sink to wait for a lock", PATIENCE)
+    wait_for(lambda: database.rows(waiting), "the sink to wait for a lock", TIMEOUT)
 
 
 def check_altered_table(node, database):
@@ -442,7 +442,7 @@ def check_missing_table(node, database):
     database.rows(f"""create table absent (__connect_topic text, __connect_partition int, __connect_offset bigint, v int, primary key ({key}));
                       insert into absent values ('absent', 0, 0, 1)""")
     node.restart("absent")
-    wait_for(lambda: database.rows("select v from absent order by v") == [["1"], ["2"]], "each record once", PATIENCE)
+    wait_for(lambda: database.rows("select v from absent order by v") == [["1"], ["2"]], "each record once", TIMEOUT)
     sink.check_dead_letters({})
 
 
@@ -460,33 +460,33 @@ def check_deadlocks(node, database):
         members = node.web.v3("consumer-groups/connect-crossed/consumers")[1].get("data", [])
         return len(members) == 2 and node.web.v3("consumer-groups/connect-crossed")[1].get("state") == "STABLE"
 
-    wait_for(is_shared, "a partition for each task", PATIENCE)
+    wait_for(is_shared, "a partition for each task", TIMEOUT)
     with pgwire.Connection(database.port) as other:
         other.rows("select pg_advisory_lock(1)")
         for partition, (first, second) in enumerate([(1, 2), (2, 1)]):
             rows = [row(first, v=0, waits=False), row(second, v=0, waits=True), row(3 + partition, v=0, waits=False)]
             produce(node.bootstrap, "crossed", rows, partition)
-        wait_for(lambda: other.rows("select count(*) from pg_locks where locktype = 'advisory' and not granted") == [["2"]], "both tasks", PATIENCE)
+        wait_for(lambda: other.rows("select count(*) from pg_locks where locktype = 'advisory' and not granted") == [["2"]], "both tasks", TIMEOUT)
 
-    wait_for(lambda: [entry["offset"]["kafka_offset"] for entry in node.offsets("crossed")] == [3, 3], "both to commit", PATIENCE)
+    wait_for(lambda: [entry["offset"]["kafka_offset"] for entry in node.offsets("crossed")] == [3, 3], "both to commit", TIMEOUT)
     equal(database.rows("select id from crossed order by id"), [["1"], ["2"], ["3"], ["4"]], "rows")
-    wait_for(lambda: database.rows("select 1 from pg_stat_database where deadlocks > 0"), "PostgreSQL to count the deadlock", PATIENCE)
+    wait_for(lambda: database.rows("select 1 from pg_stat_database where deadlocks > 0"), "PostgreSQL to count the deadlock", TIMEOUT)
     node.delete("crossed")
 
 
 def check_database_away(node, database):
-    database.rows("create table patient (v int)")
-    sink = Sink(node, database, "patient")
+    database.rows("create table delayed (v int)")
+    sink = Sink(node, database, "delayed")
     sink.write((None, {"v": 1}))
 
     database.kill()
     sink.send((None, {"v": 2}))
-    equal(node.wait_trace("patient", "PostgreSQL")["state"], "RUNNING", "the task that waits")
+    equal(node.wait_trace("delayed", "PostgreSQL")["state"], "RUNNING", "the task that waits")
     database.start()
     sink.wait()
-    equal(database.rows("table patient order by v"), [["1"], ["2"]], "rows, although the server does not wait for its log by default")
+    equal(database.rows("table delayed order by v"), [["1"], ["2"]], "rows, although the server does not wait for its log by default")
     sink.check_dead_letters({})
-    wait_for(lambda: not node.status("patient")["tasks"][0].get("trace"), "the cause to leave the status", PATIENCE)
+    wait_for(lambda: not node.status("delayed")["tasks"][0].get("trace"), "the cause to leave the status", TIMEOUT)
 
 
 @case(seconds=600, needs=())

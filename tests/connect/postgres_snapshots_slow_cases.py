@@ -1,7 +1,7 @@
 """The values of snapshot.mode that postgres_source_slow_cases.py does not use."""
 
 from lib.case import case, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectNode
+from lib.connect import TIMEOUT, ConnectNode
 from postgres_source.tools import config_of, logical_postgres, offset_of, set_offset, start, stop, values_of, wait_streaming
 
 ITEMS = "create table items (id int primary key); insert into items values (1)"
@@ -46,7 +46,7 @@ def when_needed():
         def lose_wal():
             database.rows("alter system set max_slot_wal_keep_size = 0")
             database.rows("select pg_reload_conf()")
-            wait_for(is_lost, "the slot to be lost", PATIENCE)
+            wait_for(is_lost, "the slot to be lost", TIMEOUT)
 
         def lose_transaction():
             """The offset names a transaction that the database does not have, as after a restore."""
@@ -73,7 +73,7 @@ def initial_only():
         node.resume("one")
         node.wait_running("one")
         sessions = "select from pg_stat_activity where application_name like 'ottla source%'"
-        wait_for(lambda: not database.rows(sessions), "the task to log out", PATIENCE)
+        wait_for(lambda: not database.rows(sessions), "the task to log out", TIMEOUT)
         check_events(node, "r1")
         equal(database.rows("select pubname from pg_publication union select slot_name from pg_replication_slots"), [], "what is left")
         node.delete("one")

@@ -15,7 +15,7 @@ from lib import pgwire
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.certificates import Authority
-from lib.connect import PATIENCE, ConnectNode, ConnectWeb, route
+from lib.connect import TIMEOUT, ConnectNode, ConnectWeb, route
 from lib.family import children, frozen_family, memory
 from lib.postgres import AS_NOBODY
 from lib.receiver import Receiver
@@ -91,7 +91,7 @@ def wait_for_progress(node):
     """Until two more batches of changes are committed."""
     for _ in range(2):
         before = offset_of(node, "one").get("txId")
-        wait_for(lambda before=before: offset_of(node, "one").get("txId") != before, "a newer offset", PATIENCE, 0.1)
+        wait_for(lambda before=before: offset_of(node, "one").get("txId") != before, "a newer offset", TIMEOUT, 0.1)
 
 
 @case(seconds=900, needs=())
@@ -159,9 +159,9 @@ def idle_slot_and_large_transaction():
             # An open transaction holds the slot back, whichever database it is in.
             with pgwire.Connection(database.port, database="postgres") as other:
                 other.rows("begin; create table elsewhere as select repeat('x', 1000) from generate_series(1, 20000)")
-                wait_for(lambda: (held() or 0) > 16 << 20, "the slot's bytes in the status", PATIENCE, 1)
+                wait_for(lambda: (held() or 0) > 16 << 20, "the slot's bytes in the status", TIMEOUT, 1)
                 other.rows("commit")
-            wait_for(lambda: held() < 1 << 20, "the idle slot to move on", PATIENCE, 1)
+            wait_for(lambda: held() < 1 << 20, "the idle slot to move on", TIMEOUT, 1)
             equal(node.records("one.public.wide"), [], "the records")
 
             database.rows("insert into wide select i, repeat('x', 1500) from generate_series(1, 100000) i; insert into stopper values (1)")
@@ -178,7 +178,7 @@ def idle_slot_and_large_transaction():
                 database.rows("update stopper set id = id + 1; select pg_switch_wal(); checkpoint")
                 return database.rows("select wal_status from pg_replication_slots") == [["lost"]]
 
-            wait_for(is_lost, "the slot to be lost", PATIENCE)
+            wait_for(is_lost, "the slot to be lost", TIMEOUT)
             node.resume("one")
             check("max_slot_wal_keep_size" in node.wait_failed("one"), "the cause")
 
@@ -204,7 +204,7 @@ def slot_that_nobody_reads():
             def check_measured(what):
                 write()
                 exact = int(database.rows("select pg_current_wal_lsn() - restart_lsn from pg_replication_slots")[0][0])
-                wait_for(lambda: exact <= (held() or 0) < exact + 50000, f"the slot of a {what} connector", PATIENCE, 0.5)
+                wait_for(lambda: exact <= (held() or 0) < exact + 50000, f"the slot of a {what} connector", TIMEOUT, 0.5)
 
             node.pause("one")
             node.wait_tasks("one", "PAUSED")
@@ -228,9 +228,9 @@ def slot_that_nobody_reads():
             check("paused, stopped" in alert["annotations"]["description"], f"the cause: {alert}")
 
             database.rows("select pg_drop_replication_slot('one')")
-            wait_for(lambda: held() == 0, "no bytes without a slot", PATIENCE, 2)
+            wait_for(lambda: held() == 0, "no bytes without a slot", TIMEOUT, 2)
             database.kill()
-            wait_for(lambda: held() is None, "no figure without a server", PATIENCE, 2)
+            wait_for(lambda: held() is None, "no figure without a server", TIMEOUT, 2)
 
 
 def check_changes_behind_the_catalog(node, database):
@@ -353,7 +353,7 @@ def restored_database():
         for row in (1, 2):
             back_up()
             passed = pass_time()
-            wait_for(lambda passed=passed: offset_of(node, "one")["lsn_commit"] >= passed, "an offset from a keep-alive", PATIENCE, 0.5)
+            wait_for(lambda passed=passed: offset_of(node, "one")["lsn_commit"] >= passed, "an offset from a keep-alive", TIMEOUT, 0.5)
             restore(f"insert into items values ({row})")
             equal(ids_of(node.wait_records(TOPIC, row)), list(range(1, row + 1)), "the rows")
 
@@ -391,7 +391,7 @@ def changing_the_tables():
         node.wait_failed("one")
         equal(offset_of(node, "one")["messageType"], "INSERT", "an offset within the transaction")
         node.change("one", {"publication.autocreate.mode": "disabled", "publication.name": "narrow"})
-        wait_for(lambda: offset_of(node, "one")["messageType"] == "COMMIT", "the transaction's end", PATIENCE, 0.2)
+        wait_for(lambda: offset_of(node, "one")["messageType"] == "COMMIT", "the transaction's end", TIMEOUT, 0.2)
         check(ids_of(node.records(TOPIC)) == list(range(1, 12002)), "each row once")
 
         # The manual's ways to pass over changes, and to get the rows of a table that is added.
@@ -472,7 +472,7 @@ def another_creates_the_publication_at_the_same_moment():
         with pgwire.Connection(database.port) as other:
             other.rows("begin; create publication one for all tables")
             starting = pool.submit(start, node, database, "one")
-            wait_for(lambda: database.rows("select 1 from pg_locks where not granted"), "the connector to wait for the other", PATIENCE)
+            wait_for(lambda: database.rows("select 1 from pg_locks where not granted"), "the connector to wait for the other", TIMEOUT)
             other.rows("commit")
 
         starting.result()
@@ -498,13 +498,13 @@ def server_goes_away():
 
         # A clean shutdown waits until the connector has confirmed everything.
         database.process.send_signal(signal.SIGINT)
-        equal(database.process.wait(PATIENCE), 0, "the shutdown")
+        equal(database.process.wait(TIMEOUT), 0, "the shutdown")
         database.start()
         write()
 
         # Each of its two sessions goes silent. These are children of the case's own server.
         for backend, words in (("client backend", "has not answered"), ("walsender", "is in use by")):
-            wait_for(lambda: "trace" not in node.status("one")["tasks"][0], "the task to run", PATIENCE)
+            wait_for(lambda: "trace" not in node.status("one")["tasks"][0], "the task to run", TIMEOUT)
             sql = f"select pid from pg_stat_activity where application_name like 'ottla source %' and backend_type = '{backend}'"
             wait_for(lambda sql=sql: len(database.rows(f"{sql} and wait_event_type = 'Client'")) == len(database.rows(sql)) == 1, "a session")
             with frozen_family(int(database.rows(sql)[0][0])):
@@ -575,7 +575,7 @@ def taking_over_and_handing_back():
             offsets = (worker.ask("GET", route(name, "/offsets")) or {}).get("offsets", [])
             return any(condition(entry["offset"]) for entry in offsets if entry["partition"] == {"server": name})
 
-        wait_for(reached, "Debezium's offset", 4 * PATIENCE, 0.5)
+        wait_for(reached, "Debezium's offset", 4 * TIMEOUT, 0.5)
 
     with logical_postgres() as database, Broker("ottla", extra=BROKER) as broker:
         broker.start()
@@ -592,7 +592,7 @@ def taking_over_and_handing_back():
 
         with ConnectWeb(broker.bootstrap, taken) as node:
             with writers(database, 100):
-                wait_for(lambda: "ottla_commit_lsn" in offset_of(node, "one"), "our offset", PATIENCE, 0.2)
+                wait_for(lambda: "ottla_commit_lsn" in offset_of(node, "one"), "our offset", TIMEOUT, 0.2)
             check_replay(all_changes(node, database), database)
 
             node.change("one", STOPPER)
@@ -616,7 +616,7 @@ def taking_over_and_handing_back():
         with debezium(broker.bootstrap, "shared") as worker:
             last = int(database.rows("insert into items values (-1) returning xmin")[0][0])
             for name in ("one", "two"):
-                wait_for(lambda name=name: worker.ask("PUT", route(name, "/resume")) is not None, "Debezium to resume", PATIENCE, 0.5)
+                wait_for(lambda name=name: worker.ask("PUT", route(name, "/resume")) is not None, "Debezium to resume", TIMEOUT, 0.5)
                 wait_for_offset(worker, lambda offset: offset["txId"] == last, name)
             worker.stop()
 

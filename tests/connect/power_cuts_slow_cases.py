@@ -14,7 +14,7 @@ from lib import sql, wire
 from lib.broker import NO_RETENTION, Broker
 from lib.case import ROOT, case, case_folder, check, equal, main, run, wait_for
 from lib.collect import SMALL, Host
-from lib.connect import PATIENCE, STRINGS, ConnectWeb
+from lib.connect import TIMEOUT, STRINGS, ConnectWeb
 from lib.disks import write_marks_of
 from lib.incidents import again_and_again
 from lib.queues import ACCEPT, AGREES, LETTERS, REJECT, Queue
@@ -105,7 +105,7 @@ def expect_once(app, topic, count, number_of=lambda message: int(message.value()
         found = sorted(map(number_of, app.read(topic)))
         return count - 1 in found and found
 
-    found = wait_for(numbers, f"the last record of {topic}", PATIENCE, 0.3)
+    found = wait_for(numbers, f"the last record of {topic}", TIMEOUT, 0.3)
     equal((sorted(set(range(count)) - set(found)), len(found) - len(set(found))), ([], 0), "the lost records, and the number of repeats")
 
 
@@ -177,7 +177,7 @@ def producer_of_durable_input(broker, topic, headers=()):
         return False
 
     def write():
-        wait_for(try_to_write, f"a write to {topic}", PATIENCE)
+        wait_for(try_to_write, f"a write to {topic}", TIMEOUT)
         acknowledged[0] += 1
         return acknowledged[0]
 
@@ -220,7 +220,7 @@ def a_sink_commits_only_behind_durable_dead_letters():
         sink = {"connector.class": "FileStreamSink", "file": os.path.join(case_folder(), "out"), "topics": "in", "errors.tolerance": "all"}
         sink |= {"value.converter": "org.apache.kafka.connect.json.JsonConverter", "errors.deadletterqueue.topic.name": "dead"}
         worker.api.create("out", sink)
-        wait_for(lambda: [one["offset"] for one in worker.api.offsets("out")] == [{"kafka_offset": 1}], "the commit", PATIENCE)
+        wait_for(lambda: [one["offset"] for one in worker.api.offsets("out")] == [{"kafka_offset": 1}], "the commit", TIMEOUT)
 
         broker.cut_power(["in", "__consumer_offsets"], worker.kill)
         equal([letter.value() for letter in app.read("dead")], [b"no JSON"], "the letters")
@@ -292,7 +292,7 @@ class Transactor:
             return connection.call(*request, **fields)
 
     def insist(self, *request, **fields):
-        return wait_for(lambda: wire.errors_in(answer := self.call(*request, **fields)) <= {0} and answer, request[0], PATIENCE)
+        return wait_for(lambda: wire.errors_in(answer := self.call(*request, **fields)) <= {0} and answer, request[0], TIMEOUT)
 
     def fence(self):
         answer = self.insist("InitProducerId", 4, transactionalId="mine", transactionTimeoutMs=600000)
@@ -313,7 +313,7 @@ class Transactor:
             got = self.call("FlushTransaction", 0, transactionalId="mine", groupId=None, partitions=list(partitions), **self.ids)
             return got["errorCode"] not in (6, 14, 15, 16) and (got["errorCode"] or len(got["hasPartitions"]) == len(partitions)) and got
 
-        return wait_for(answer, "a flush", PATIENCE)["errorCode"]
+        return wait_for(answer, "a flush", TIMEOUT)["errorCode"]
 
 
 @story
@@ -395,7 +395,7 @@ def a_busy_log_does_not_hide_its_open_transaction():
             return len(writes) >= 10
 
         with again_and_again(lambda: writes.append(app.write(b"x", topic="t"))):
-            wait_for(is_still_listed, "ten writes", PATIENCE, 0.01)
+            wait_for(is_still_listed, "ten writes", TIMEOUT, 0.01)
 
 
 @story

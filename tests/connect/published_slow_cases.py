@@ -8,7 +8,7 @@ import subprocess
 from lib import pgwire
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import JSON, PATIENCE, ConnectNode, route
+from lib.connect import JSON, TIMEOUT, ConnectNode, route
 from lib.postgres import Postgres
 
 from postgres_sink.tools import Table, produce, schema, sink_config
@@ -20,7 +20,7 @@ UNWRAP = "io.debezium.transforms.ExtractNewRecordState"
 
 def command(node, *words):
     """Returns its standard error."""
-    done = subprocess.run([ottla_binary(), *words, "-b", node.bootstrap], capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
+    done = subprocess.run([ottla_binary(), *words, "-b", node.bootstrap], capture_output=True, text=True, timeout=2 * TIMEOUT, check=False)
     equal(done.returncode, 0, f"the status of {words}, with {done.stderr}")
     return done.stderr
 
@@ -35,8 +35,8 @@ def wait_rows(node, database, name, sql, wanted):
         node.wait_running(name)
         return any(entry["offset"]["kafka_offset"] > 0 for entry in node.offsets(name))
 
-    wait_for(has_committed, f"a commit of {name}", PATIENCE, 0.2)
-    wait_for(lambda: has_committed() and database.rows(sql) == wanted, f"{wanted} from {sql}, at first {database.rows(sql)}", PATIENCE, 0.2)
+    wait_for(has_committed, f"a commit of {name}", TIMEOUT, 0.2)
+    wait_for(lambda: has_committed() and database.rows(sql) == wanted, f"{wanted} from {sql}, at first {database.rows(sql)}", TIMEOUT, 0.2)
 
 
 # ---- the rule for keys ----
@@ -327,7 +327,7 @@ def older_keys_for_deletes():
             sink = {"connector.class": "FileStreamSink", "topics": "changes", "file": str(file)}
             answer = node.create(file.name, sink | transformed_by(UNWRAP, keys))
             equal("warnings" in answer, "delete.tombstone.handling.mode" in keys, f"whether {keys} has a warning")
-            wait_for(lambda file=file: file.exists() and "99" in file.read_text(), "the last record", PATIENCE)
+            wait_for(lambda file=file: file.exists() and "99" in file.read_text(), "the last record", TIMEOUT)
             equal([json.loads(line) for line in file.read_text().splitlines()[:-1]], wanted, f"the records with {keys}")
 
 

@@ -11,7 +11,7 @@ import sys
 
 from lib.case import case, check, equal, main, wait_for
 from lib.dead_port import dead
-from lib.connect import PATIENCE, STRING, ConnectNode
+from lib.connect import TIMEOUT, STRING, ConnectNode
 from lib.postgres import Postgres
 
 from conversions import (
@@ -261,7 +261,7 @@ def through_connectors():
                 text = lines.read()
             return text.count("\n") == 2 and [json.loads(line) for line in text.splitlines()]
 
-        equal(wait_for(written, "two lines", PATIENCE), [{"line": line, "from": "raw-lines"} for line in ("one", "caf\ufffd")], "the file")
+        equal(wait_for(written, "two lines", TIMEOUT), [{"line": line, "from": "raw-lines"} for line in ("one", "caf\ufffd")], "the file")
 
 
 COLUMNS = {
@@ -305,7 +305,7 @@ def from_postgresql_to_postgresql():
                 node.wait_running(f"{name}-out")
                 return database.rows(f"select 1 from by_{name} where id = 4")
 
-            wait_for(has_last_row, f"the last row by {name}", PATIENCE, 0.3)
+            wait_for(has_last_row, f"the last row by {name}", TIMEOUT, 0.3)
             if name == "protobuf":  # it cannot tell a null array from an empty one
                 database.rows("update by_protobuf set c11 = null where c11 = '{}'")
             equal(database.rows(f"select * from by_{name} order by id"), wanted, f"the copy by {name}")

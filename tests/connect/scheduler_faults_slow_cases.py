@@ -7,7 +7,7 @@ import signal
 
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectWeb
+from lib.connect import TIMEOUT, ConnectWeb
 from lib.disks import create
 from lib.family import children, frozen_family
 from lib.incidents import again_and_again
@@ -106,9 +106,9 @@ def commits_go_unanswered():
             with again_and_again(load.write):
                 for loses in ("answer", "request") * 2:
                     proxy.loses = loses
-                    wait_for(lambda: proxy.is_down, "a commit to be lost", PATIENCE)
+                    wait_for(lambda: proxy.is_down, "a commit to be lost", TIMEOUT)
                     written = len(load.bad)
-                    wait_for(lambda written=written: len(load.bad) > written + 60, "the outage to outlast the commit's retries", PATIENCE)
+                    wait_for(lambda written=written: len(load.bad) > written + 60, "the outage to outlast the commit's retries", TIMEOUT)
                     proxy.is_down = False
                     load.advances()
             load.check(worker)
@@ -153,7 +153,7 @@ def input_is_taken_in_while_the_target_is_down():
         app.send(None, cancel="a")
         app.send(b"1", after=0)
         app.write(b"2", after=0)
-        wait_for(lambda: wait_figures(worker, waiting=2, lag=0)["late_ms"] > 1000, "the lateness to show", PATIENCE)
+        wait_for(lambda: wait_figures(worker, waiting=2, lag=0)["late_ms"] > 1000, "the lateness to show", TIMEOUT)
 
         nodes[2].start()
         app.expect(b"1", b"2", topic="far")
@@ -168,7 +168,7 @@ def records_are_delivered_while_the_leader_of_the_letters_is_dead():
         nodes[2].start()
         nodes.complete()
         worker.stop("later")
-        wait_for(lambda: not worker.status("later")["tasks"], "the task to stop", PATIENCE)
+        wait_for(lambda: not worker.status("later")["tasks"], "the task to stop", TIMEOUT)
         app.ottla("topic", "delete", LETTERS)
         with Connection(nodes[1].bootstrap) as connection:
             create(connection, LETTERS, [[2]])

@@ -9,7 +9,7 @@ import time
 
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectNode, route
+from lib.connect import TIMEOUT, ConnectNode, route
 from lib.disks import write_marks_of
 from lib.records import batch
 from lib.scheduler import HOUR, INPUT, LETTERS, SCHEDULER, STATE, TARGET, Application, now_ms, wait_figures
@@ -180,7 +180,7 @@ def the_target_validates_grows_and_is_deleted():
 def only_committed_input_counts():
     with scheduler() as (node, app):
         other = Application(node.bootstrap, {"transactional.id": "shop", "transaction.timeout.ms": 600_000})
-        other.producer.init_transactions(PATIENCE)
+        other.producer.init_transactions(TIMEOUT)
         with paused(node):
             app.write(b"before", id="a", after=0)
             other.producer.begin_transaction()
@@ -189,12 +189,12 @@ def only_committed_input_counts():
         node.wait_trace("later", "A transaction is open at offset 1")
         app.expect(b"before")
 
-        other.producer.abort_transaction(PATIENCE)
+        other.producer.abort_transaction(TIMEOUT)
         other.producer.begin_transaction()
         other.write(b"committed", after=0)
-        other.producer.commit_transaction(PATIENCE)
+        other.producer.commit_transaction(TIMEOUT)
         app.expect(b"before", b"behind", b"committed")
-        wait_for(lambda: "trace" not in node.status("later")["tasks"][0], "the cause to be gone", PATIENCE)
+        wait_for(lambda: "trace" not in node.status("later")["tasks"][0], "the cause to be gone", TIMEOUT)
 
 
 @story
@@ -210,9 +210,9 @@ def the_input_expires_and_the_state_is_compacted():
             app.write(b"moved", id="a", after=HOUR)
             return all(one.key() != b"n:0" for one in app.read(STATE))
 
-        wait_for(is_compacted, "the delivered record and its tombstone to be gone", PATIENCE, 0.3)
+        wait_for(is_compacted, "the delivered record and its tombstone to be gone", TIMEOUT, 0.3)
         app.write(b"kept", id="a", after=5000)
-        wait_for(lambda: b"kept" in [one.value() for one in app.read(STATE)], "the record to be taken in", PATIENCE)
+        wait_for(lambda: b"kept" in [one.value() for one in app.read(STATE)], "the record to be taken in", TIMEOUT)
         with paused(node):
             app.write(b"unread", after=0)
             with Connection(node.bootstrap) as connection:
@@ -344,9 +344,9 @@ def a_forgotten_transaction_in_the_state_is_aborted():
                 data = [{"name": STATE, "partitionData": [{"index": 0, "records": batch([(b"n:9", b"x", ())], attributes=0x10, **ids)}]}]
                 return errors_in(connection.call("Produce", 9, acks=-1, timeoutMs=20000, transactionalId="lost", topicData=data)) == {0}
 
-        wait_for(forget_transaction, "an open transaction", PATIENCE)
+        wait_for(forget_transaction, "an open transaction", TIMEOUT)
         app.write(None, b"behind", topic=STATE)
-        wait_for(lambda: b"behind" in [one.key() for one in app.read(STATE)], "the abort", PATIENCE, 0.5)
+        wait_for(lambda: b"behind" in [one.key() for one in app.read(STATE)], "the abort", TIMEOUT, 0.5)
         app.write(b"after")
         app.expect(b"before", b"after")
 
@@ -382,7 +382,7 @@ def waiting_records_do_not_change_their_target_in_silence():
 
         def update(setting):
             words = [ottla_binary(), "connector", "update", "later", setting, "-b", node.bootstrap]
-            return subprocess.run(words, capture_output=True, text=True, timeout=PATIENCE, check=True).stderr
+            return subprocess.run(words, capture_output=True, text=True, timeout=TIMEOUT, check=True).stderr
 
         check(STATE not in (said := update("delay.ms=1")), said)
         check(f"stay in the topic {STATE}" in (said := update("topic=other")), said)
@@ -410,7 +410,7 @@ def letters_wait_while_their_topic_refuses_them():
         app.ottla("config", "set", "topic", LETTERS, "max.message.bytes=9000")
         app.expect(b"no time", b"no key", topic=LETTERS)
         equal(len(app.read(TARGET, "read_uncommitted")), 2, "the records that any consumer sees")
-        wait_for(lambda: "trace" not in node.status("later")["tasks"][0], "the cause to be gone", PATIENCE)
+        wait_for(lambda: "trace" not in node.status("later")["tasks"][0], "the cause to be gone", TIMEOUT)
 
 
 @story
@@ -425,7 +425,7 @@ def a_letter_that_can_neither_wait_nor_be_written_is_not_lost():
             app.write(b"behind", b"2", after=0)
 
         app.expect(b"before")
-        wait_for(lambda: [one.key() for one in app.read(STATE, "read_uncommitted")].count(b"n:1") > 4, "some retries", PATIENCE, 0.2)
+        wait_for(lambda: [one.key() for one in app.read(STATE, "read_uncommitted")].count(b"n:1") > 4, "some retries", TIMEOUT, 0.2)
         equal([one.value() for one in app.read(TARGET, "read_uncommitted")], [b"before", b"behind", b"before"], "what any consumer sees")
 
         app.ottla("config", "set", "topic", LETTERS, "max.message.bytes=9000")
@@ -448,7 +448,7 @@ def figures_are_shown_while_the_input_is_stuck_or_unsuitable():
 
         app.ottla("topic", "alter", INPUT, "-p", 2)
         fails(node, "has 2 partitions")
-        wait_for(lambda: wait_figures(node, waiting=1).get("lag") is None, "figures without a lag", PATIENCE, 0.2)
+        wait_for(lambda: wait_figures(node, waiting=1).get("lag") is None, "figures without a lag", TIMEOUT, 0.2)
 
 
 @story

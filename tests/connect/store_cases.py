@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from lib.broker import Broker, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.dead_port import dead
-from lib.connect import JSON, PATIENCE, STRINGS, Connect, ConnectNode, ConnectWeb, route
+from lib.connect import JSON, TIMEOUT, STRINGS, Connect, ConnectNode, ConnectWeb, route
 
 RECORDS = pathlib.Path(__file__).with_name("store_records.json")
 SOURCE = "org.apache.kafka.connect.file.FileStreamSourceConnector"
@@ -37,7 +37,7 @@ class Story:
         return [[text and text.replace(self.files, "FILES") for text in (r["key"], r["value"])] for r in self.connect.records(topic)]
 
     def wait_state(self, name, state):
-        wait_for(lambda: self.connect.ask("GET", route(name, "/status"))[1].get("connector", {}).get("state") == state, state, PATIENCE)
+        wait_for(lambda: self.connect.ask("GET", route(name, "/status"))[1].get("connector", {}).get("state") == state, state, TIMEOUT)
         if state != "STOPPED":
             self.connect.wait_tasks(name, state)
 
@@ -64,7 +64,7 @@ class Story:
         self.connect.create("out", {**config, "value.converter": JSON, "value.converter.schemas.enable": "false"})
         self.wait_state("out", "RUNNING")
         self.connect.produce("lines", ["{broken"], "--key", "k", "-H", "own=header")
-        wait_for(lambda: len(self.statuses()) == 6, "the statuses of both, their tasks and their topics", PATIENCE, 0.3)
+        wait_for(lambda: len(self.statuses()) == 6, "the statuses of both, their tasks and their topics", TIMEOUT, 0.3)
         self.kept["statuses while running"] = self.statuses()
 
         [letter] = self.connect.wait_records("dead", 1)
@@ -88,7 +88,7 @@ class Story:
         self.manage_source()
         self.connect.delete(ODD_NAME)
         self.connect.delete("out")
-        wait_for(lambda: not self.statuses(), "the statuses to be deleted", PATIENCE, 0.3)
+        wait_for(lambda: not self.statuses(), "the statuses to be deleted", TIMEOUT, 0.3)
 
         # Connect writes the keys of a task in the order of a Java HashMap, and ottla adds a member to a file's offset, which
         # may change while the position stays.
@@ -113,7 +113,7 @@ class RealConnect(Connect):
             answer = self.api.ask(path, method, body, {"Content-Type": "application/json"})
             return answer[0] not in (404, 409) and answer
 
-        return wait_for(settled, f"{method} {path}", PATIENCE, 0.3)
+        return wait_for(settled, f"{method} {path}", TIMEOUT, 0.3)
 
 
 def record():

@@ -6,7 +6,7 @@ import tempfile
 
 from lib.broker import Broker
 from lib.case import ROOT, case, check, equal, main, wait_for
-from lib.connect import PATIENCE, STRING, STRINGS, ConnectWeb, route
+from lib.connect import TIMEOUT, STRING, STRINGS, ConnectWeb, route
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "apps"))
 from connect import Worker, append_lines, lines_of, sink, source  # noqa: E402  pylint: disable=wrong-import-position
@@ -35,7 +35,7 @@ class Lines:
 
     def wait_copied(self, copy=None):
         copy = copy or self.written
-        wait_for(lambda: lines_of(copy)[-1:] == self.all[-1:], f"the last line in {copy}", PATIENCE, 0.2)
+        wait_for(lambda: lines_of(copy)[-1:] == self.all[-1:], f"the last line in {copy}", TIMEOUT, 0.2)
         equal(lines_of(copy), self.all, copy)
 
 
@@ -51,7 +51,7 @@ def follow_connect(web, lines):
 def run_connectors(web, lines, second_copy):
     lines.add("between")
     for name in ("in", "out"):
-        wait_for(lambda name=name: web.wait_running(name)[0]["worker_id"] in web.web.address, f"ottla to run {name}", PATIENCE)
+        wait_for(lambda name=name: web.wait_running(name)[0]["worker_id"] in web.web.address, f"ottla to run {name}", TIMEOUT)
     lines.add("ottla")
     lines.wait_copied()
 
@@ -96,7 +96,7 @@ def take_over_and_hand_back():
             lines.add("back")
             lines.wait_copied()
             lines.wait_copied(second_copy)
-            wait_for(lambda: worker.ask("GET", "/connectors/paused/status")["connector"]["state"] == "PAUSED", "the pause to hold", PATIENCE)
+            wait_for(lambda: worker.ask("GET", "/connectors/paused/status")["connector"]["state"] == "PAUSED", "the pause to hold", TIMEOUT)
 
 
 main()

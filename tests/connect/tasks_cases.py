@@ -7,7 +7,7 @@ import subprocess
 
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.connect import PATIENCE, PLAIN_JSON, STRINGS, ConnectNode, ConnectWeb, route
+from lib.connect import TIMEOUT, PLAIN_JSON, STRINGS, ConnectNode, ConnectWeb, route
 from lib.http_mock import HttpMock, response
 from lib.sasl import Guarded
 from lib.web import AUTHORIZER, SCRAM, allow
@@ -27,7 +27,7 @@ def wait_lines(path, wanted):
     def lines():
         return pathlib.Path(path).read_text(encoding="utf-8").splitlines() if pathlib.Path(path).exists() else []
 
-    wait_for(lambda: len(lines()) >= len(wanted), f"{len(wanted)} lines in {path}", PATIENCE)
+    wait_for(lambda: len(lines()) >= len(wanted), f"{len(wanted)} lines in {path}", TIMEOUT)
     equal(lines(), wanted, path)
 
 
@@ -44,7 +44,7 @@ def wait_progress(node, name, **wanted):
         [task] = node.expect(200, "GET", route(name, "/status?expand=progress"))["tasks"]
         return all(task.get("progress", {}).get(key) == value for key, value in wanted.items())
 
-    wait_for(reached, f"the progress {wanted} of {name}", PATIENCE, 0.2)
+    wait_for(reached, f"the progress {wanted} of {name}", TIMEOUT, 0.2)
 
 
 @case(seconds=300, needs=())
@@ -64,7 +64,7 @@ def bad_records_of_a_sink():
             equal(node.restart("out")["tasks"][0]["state"], "RESTARTING", "the answer to a restart")
 
         node.change("out", {**DEAD_LETTERS, "errors.log.enable": "true", "errors.log.include.messages": "true"})
-        wait_for(lambda: committed(node, "out") == [5], "all offsets to be committed", PATIENCE)
+        wait_for(lambda: committed(node, "out") == [5], "all offsets to be committed", TIMEOUT)
         letters = [(r["value"], r["headers"][CONTEXT + "offset"], r["headers"][CONTEXT + "stage"]) for r in node.records("dead")]
         wanted = [("{broken", "1", "VALUE_CONVERTER"), ("7", "2", "TRANSFORMATION"), ('{"a":"refused"}', "3", "TASK_PUT")]
         equal(letters, wanted, "the dead letters")
@@ -98,7 +98,7 @@ def topics_of_a_source():
 
         node.change("in", {"errors.tolerance": "all"})
         wait_progress(node, "in", records=0, skipped=2)
-        wait_for(lambda: [o["offset"]["position"] for o in node.offsets("in")] == [8], "the offset after both", PATIENCE)
+        wait_for(lambda: [o["offset"]["position"] for o in node.offsets("in")] == [8], "the offset after both", TIMEOUT)
 
         # A topic that is deleted is created again, and the batch that has met the gap is stored once.
         node.change("in", {"topic": "u", "topic.creation.default.cleanup.policy": None})
@@ -121,7 +121,7 @@ def a_target_that_is_away():
         wait_progress(other, "out", records=0, lag=3)
 
         # A web process without settings for connectors leaves the tasks to the nodes.
-        wait_for(lambda: other.status("out")["tasks"][0]["worker_id"] in node.address, "the node to run it", PATIENCE)
+        wait_for(lambda: other.status("out")["tasks"][0]["worker_id"] in node.address, "the node to run it", TIMEOUT)
         status[0] = 200
         wait_progress(other, "out", records=3, lag=0)
         check("trace" not in other.status("out")["tasks"][0], "the cause is still shown")
@@ -150,7 +150,7 @@ def pausing_stopping_and_offsets():
         equal(node.expect(200, "GET", route("out", "/topics")), {"out": {"topics": ["t"]}}, "the sink's topics")
         node.expect(202, "PUT", route("out", "/topics/reset"))
         node.produce("u", ["new topic"])
-        wait_for(lambda: node.expect(200, "GET", route("out", "/topics"))["out"]["topics"] == ["u"], "the new topic alone", PATIENCE)
+        wait_for(lambda: node.expect(200, "GET", route("out", "/topics"))["out"]["topics"] == ["u"], "the new topic alone", TIMEOUT)
         seen = ["a", "b", "direct", "c", "new topic"]
         wait_lines(sink, seen)
 
@@ -197,14 +197,14 @@ def a_rebalance_takes_a_waiting_batch_away():
         with subprocess.Popen([*command, "-b", node.bootstrap], stdout=subprocess.PIPE, text=True) as rival:
             try:
                 equal(rival.stdout.readline(), "old\n", "what the other member reads")
-                wait_for(lambda: "trace" not in node.status("out")["tasks"][0], "the task to give its batch up", PATIENCE)
+                wait_for(lambda: "trace" not in node.status("out")["tasks"][0], "the task to give its batch up", TIMEOUT)
                 status[0], attempts = 200, len(target.requests)
-                wait_for(lambda: committed(node, "out") == [1], "the other member's commit", PATIENCE, 0.2)
+                wait_for(lambda: committed(node, "out") == [1], "the other member's commit", TIMEOUT, 0.2)
             finally:
                 rival.terminate()
 
         node.produce("t", ["new"])
-        wait_for(lambda: committed(node, "out") == [2], "the task to have the partition again", PATIENCE, 0.2)
+        wait_for(lambda: committed(node, "out") == [2], "the task to have the partition again", TIMEOUT, 0.2)
         equal([b"new" in r.body for r in target.requests[attempts:]], [True], "what the target has taken")
 
 
@@ -249,7 +249,7 @@ def records_that_are_gone_are_told():
             segment.write(b"D")
         scrub = [ottla_binary(), "log", "scrub", "-b", node.bootstrap]
         run(scrub, status=1)
-        wait_for(lambda: "lost" in run([*scrub, "--status", "--json"], status=None), "the node to give the record up", PATIENCE, 0.2)
+        wait_for(lambda: "lost" in run([*scrub, "--status", "--json"], status=None), "the node to give the record up", TIMEOUT, 0.2)
 
         node.resume("out")
         wait_lines(sink, ["read", "kept", "last"])
@@ -272,7 +272,7 @@ def a_topic_is_created_again_while_its_sink_waits():
         wait_for(lambda: node.web.v3("topics/t")[0] == 404, "the topic to be gone")
         node.produce("t", ["first", "second"])
         status[0] = 200
-        wait_for(lambda: committed(node, "out") == [2], "the new topic to be read", PATIENCE, 0.2)
+        wait_for(lambda: committed(node, "out") == [2], "the new topic to be read", TIMEOUT, 0.2)
         equal([r.body for r in target.requests if b"old" not in r.body], [b'"first"', b'"second"'], "what the target has seen of it")
 
 
@@ -316,7 +316,7 @@ def tasks_have_the_login_of_their_process():
             check("TOPIC_AUTHORIZATION_FAILED" in web.expect(503, "GET", "/connectors")["message"], "without rights")
             for kind, prefix in (("GROUP", "ottla-connect"), ("GROUP", "connect-"), ("TOPIC", "__ottla_connect_")):
                 let_bob(kind, prefix)
-            wait_for(lambda: web.ask("GET", "/connectors")[0] == 200, "the rights to hold", PATIENCE)
+            wait_for(lambda: web.ask("GET", "/connectors")[0] == 200, "the rights to hold", TIMEOUT)
 
             web.bootstrap = broker.bootstrap
             web.produce("private", ["1"])
@@ -324,7 +324,7 @@ def tasks_have_the_login_of_their_process():
             check("TOPIC_AUTHORIZATION_FAILED" in web.wait_failed("out"), "a topic that only the creator may read")
             let_bob("TOPIC", "private", "READ")
             web.restart("out")
-            wait_for(lambda: target.requests, "the record", PATIENCE)
+            wait_for(lambda: target.requests, "the record", TIMEOUT)
 
 
 @case(seconds=300, needs=())

@@ -6,7 +6,7 @@ from lib import lake, pgwire
 from lib.backups import Cluster, now_ms
 from lib.broker import free_port
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import PATIENCE, STRINGS, ConnectNode, route
+from lib.connect import TIMEOUT, STRINGS, ConnectNode, route
 from lib.http_mock import HttpMock, response
 from lib.lake_tables import UPSERTS
 from lib.sinks import wait_committed
@@ -32,12 +32,12 @@ def compact_meanwhile(cluster):
         cluster.produce("t", (b"filler", b'{"n": 3}', ()), now=now_ms())
         return cluster.values("t").count(None) < 2 and time.monotonic() - began > 2
 
-    wait_for(is_compacted, "the compaction", PATIENCE, 0.2)
+    wait_for(is_compacted, "the compaction", TIMEOUT, 0.2)
 
 
 def stop(node, name):
     node.stop(name)
-    wait_for(lambda: not node.status(name)["tasks"], f"{name} to stop", PATIENCE)
+    wait_for(lambda: not node.status(name)["tasks"], f"{name} to stop", TIMEOUT)
 
 
 def http_sink(mock):
@@ -67,8 +67,8 @@ def check_sinks(retention_ms):
 
             # As the messages advise.
             offset = {"partition": {"kafka_topic": "t", "kafka_partition": 0}, "offset": {"kafka_offset": 2}}
-            wait_for(lambda: node.ask("PATCH", route("deletes", "/offsets"), {"offsets": [offset]})[0] == 200, "the offset", PATIENCE)
-            wait_for(lambda: node.ask("DELETE", route("lake", "/offsets"))[0] == 200, "the reset", PATIENCE)
+            wait_for(lambda: node.ask("PATCH", route("deletes", "/offsets"), {"offsets": [offset]})[0] == 200, "the offset", TIMEOUT)
+            wait_for(lambda: node.ask("DELETE", route("lake", "/offsets"))[0] == 200, "the reset", TIMEOUT)
             for name in ("deletes", "lake"):
                 node.resume(name)
         for name in ("deletes", "lake"):
@@ -110,12 +110,12 @@ def a_query_that_may_have_missed_one_fails():
         cluster = create(node, 1)
         for target in ("keyed", "plain"):
             cluster.create(target)
-        wait_for(lambda: "connect with: psql" in node.broker.log_tail(200), "the listener", PATIENCE)
+        wait_for(lambda: "connect with: psql" in node.broker.log_tail(200), "the listener", TIMEOUT)
 
         with pgwire.Connection(port) as sql:
             def wait_query(name, condition):
                 query = f"select name from ottla.queries where name = '{name}' and {condition}"
-                wait_for(lambda: sql.rows(query), query, PATIENCE, 0.2)
+                wait_for(lambda: sql.rows(query), query, TIMEOUT, 0.2)
 
             for name, columns in (("keyed", "_key, n"), ("plain", "n")):
                 sql.rows(f"create continuous query {name} with (start = 'earliest') as insert into {name} select {columns} from t")
@@ -126,7 +126,7 @@ def a_query_that_may_have_missed_one_fails():
                 groups = cluster.ask("ListGroups", 4)["groups"]
                 return all(group["groupState"] == "Empty" for group in groups if group["protocolType"] == "consumer")
 
-            wait_for(have_stopped, "the queries to stop", PATIENCE)
+            wait_for(have_stopped, "the queries to stop", TIMEOUT)
             compact_meanwhile(cluster)
             for name in ("keyed", "plain"):
                 sql.rows(f"alter continuous query {name} resume")

@@ -164,7 +164,7 @@ def prune_deletes_nothing_while_a_point_that_stays_is_unreadable():
         equal(backup.files("**/*"), before, "the files")
 
         point.write_bytes(whole)
-        equal(backup.run("prune", "--keep", 2)["deleted_objects"], 1, "the objects that are deleted once it is mended")
+        equal(backup.run("prune", "--keep", 2)["deleted_objects"], 1, "the objects that are deleted once it is repaired")
 
 
 @case(needs=())

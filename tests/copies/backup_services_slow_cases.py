@@ -10,7 +10,7 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from lib.broker import free_port, ottla_binary
 from lib.case import case, case_folder, check, equal, main, run, wait_for
-from lib.connect import PATIENCE
+from lib.connect import TIMEOUT
 from lib.nodes import BOTH, Nodes
 from link_acls import PASSWORDS, grant, secured
 from link_cli import command, create, read, write
@@ -65,7 +65,7 @@ def secrets_stay_out_also_under_other_names_and_the_target_keeps_its_own():
         create(source, "orders", "first")
         source.api.create("keyed", hook.sink(**{"auth.type": "BEARER", "bearer.token": SECRET}))
         source.api.create("twin", hook.sink())
-        wait_for(lambda: source.committed("connect-keyed") == source.committed("connect-twin") == 1, "the sinks' commits", PATIENCE)
+        wait_for(lambda: source.committed("connect-keyed") == source.committed("connect-twin") == 1, "the sinks' commits", TIMEOUT)
         says(command(source, "backup", "create", "--to", store), "'keyed'", "bearer.token")
         check(SECRET.encode() not in all_bytes(store), "the backup has the token")
         source.stop()
@@ -85,7 +85,7 @@ def secrets_stay_out_also_under_other_names_and_the_target_keeps_its_own():
         equal((hook.calls("first"), hook.requests[-1].headers["Authorization"]), (2, "Bearer new"), "the two sinks' calls, and the login")
 
         target.api.delete("twin")
-        wait_for(lambda: not target.has_members("connect-twin"), "the target's sink to end", PATIENCE)
+        wait_for(lambda: not target.has_members("connect-twin"), "the target's sink to end", TIMEOUT)
         equal(target.resume(), {"twin": "resumed"}, "when the name is free")
 
 
@@ -195,11 +195,11 @@ def it_takes_named_grants_and_lends_no_rights():
         latest = {note["key"]: note["value"] for note in map(json.loads, notes) if note["key"].startswith("(signed)/")}
         equal(list(latest.values()), [None], "the note of a signature that has been used")
         write(target, "hers", "new")
-        wait_for(lambda: "new" in command(target, "consume", "out", "-e").stdout, "her query", PATIENCE, 0.3)
+        wait_for(lambda: "new" in command(target, "consume", "out", "-e").stdout, "her query", TIMEOUT, 0.3)
 
         grant(target, "alice write topic out --deny")
         write(target, "hers", "denied")
-        wait_for(lambda: "42501" in command(target, "sql", "SELECT error FROM ottla.queries").stdout, "her query to be denied", PATIENCE, 0.3)
+        wait_for(lambda: "42501" in command(target, "sql", "SELECT error FROM ottla.queries").stdout, "her query to be denied", TIMEOUT, 0.3)
 
 
 @case(needs=(), seconds=300)

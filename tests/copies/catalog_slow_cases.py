@@ -7,7 +7,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from backup_services_slow_cases import add_user, as_user
 from lib.case import case, case_folder, check, equal, main, wait_for
-from lib.connect import PATIENCE
+from lib.connect import TIMEOUT
 from link_acls import grant, link_as_alice, secured
 from link_cli import as_json, comes_to_have, command, create, link
 from sites import sites
@@ -55,7 +55,7 @@ def a_link_carries_them_there_and_back():
         rows(second, "create view rest as select 'own'")
         define(first)
         link(first, second, "--topics", ".*")
-        wait_for(lambda: "view/s.top" in str(second.values("__ottla_services")), "the link to store the views", PATIENCE, 0.3)
+        wait_for(lambda: "view/s.top" in str(second.values("__ottla_services")), "the link to store the views", TIMEOUT, 0.3)
         said = compare(first, second, 1).stdout
         check("view/public.rest" in said and "view/s." not in said, said)
 
@@ -77,7 +77,7 @@ def a_failover_brings_them():
         link(first, second, "--topics", ".*")
         comes_to_have(second, "orders", '{"n": 5}')
         names = "table/orders", "view/s.half", "view/s.top"
-        wait_for(lambda: all(name in str(second.values("__ottla_services")) for name in names), "the link to store them", PATIENCE, 0.3)
+        wait_for(lambda: all(name in str(second.values("__ottla_services")) for name in names), "the link to store them", TIMEOUT, 0.3)
 
         first.stop()
         command(second, "link", "failover", "dr", "--yes")

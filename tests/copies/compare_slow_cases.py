@@ -10,7 +10,7 @@ from lib import records
 from lib.backups import AUTHORIZER, SECURED, Cluster, cluster, folder_backup
 from lib.broker import free_port
 from lib.case import case, case_folder, check, equal, main, unique, wait_for
-from lib.connect import PATIENCE, STRINGS, ConnectNode
+from lib.connect import TIMEOUT, STRINGS, ConnectNode
 from lib.dead_port import dead
 from link_acls import PASSWORDS, grant, secured
 from link_cli import TARGET_ID, command
@@ -317,8 +317,8 @@ def services_count_although_a_copy_pauses_them():
         def add_line(text):
             with open(node.path("a.log"), "a", encoding="utf-8") as out:
                 out.write(text + "\n")
-            wait_for(lambda: text.encode() in source.values("copies"), "the query", PATIENCE)
-            wait_for(lambda: source.offset("copies", isolation=1) == source.offset("copies"), "its commit", PATIENCE)
+            wait_for(lambda: text.encode() in source.values("copies"), "the query", TIMEOUT)
+            wait_for(lambda: source.offset("copies", isolation=1) == source.offset("copies"), "its commit", TIMEOUT)
 
         source.ottla("sql", "CREATE CONTINUOUS QUERY copier WITH (start = 'earliest') AS INSERT INTO copies (_value) SELECT _value FROM lines")
         node.create("in", {"connector.class": "FileStreamSource", "file": node.path("a.log"), "topic": "lines", **STRINGS})

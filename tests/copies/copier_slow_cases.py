@@ -558,7 +558,7 @@ def a_long_line_carries_a_backlog_and_a_trickle_and_may_fall_silent():
         line.cut()
         source.write("orders", [b"late"])
         wait_for(lambda: target.mirror("orders")["lagRecords"] == -1, "the lag to be unknown", 60)
-        line.mend()
+        line.heal()
         becomes_equal(source, target, "orders", seconds=120)
 
 

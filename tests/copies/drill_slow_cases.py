@@ -12,7 +12,7 @@ from lib import s3, tiering
 from lib.backups import SECURED, SMALL, Backup, Cluster, cluster, folder_backup
 from lib.broker import ottla_binary
 from lib.case import case, case_folder, check, equal, main, run, running, unique, wait_for
-from lib.connect import PATIENCE, STRINGS, ConnectNode
+from lib.connect import TIMEOUT, STRINGS, ConnectNode
 from lib.disks import Disk
 from lib.http_mock import HttpMock, response
 
@@ -238,10 +238,10 @@ def services_come_back_and_none_runs():
         source.ottla("share", "reset", "workers", "--topic", "orders", "--to", "earliest", "--execute")
 
         source.produce("orders", b"once")
-        wait_for(lambda: hook.requests, "the sink's first try", PATIENCE)
+        wait_for(lambda: hook.requests, "the sink's first try", TIMEOUT)
         backup.create(source)
         node.delete("out")
-        wait_for(lambda: not source.insist("DescribeGroups", 5, groups=["connect-out"])["groups"][0]["members"], "the sink to stop", PATIENCE)
+        wait_for(lambda: not source.insist("DescribeGroups", 5, groups=["connect-out"])["groups"][0]["members"], "the sink to stop", TIMEOUT)
 
         # The webhook refuses every record, so a restored sink that ran would send this one again.
         tries = len(hook.requests)

@@ -7,7 +7,7 @@ import struct
 
 from backup_services_slow_cases import as_user
 from lib.case import case, case_folder, check, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectWeb
+from lib.connect import TIMEOUT, ConnectWeb
 from lib.queues import DLQ
 from lib.scheduler import HOUR, INPUT, LETTERS, SCHEDULER, STATE, TARGET, Application, now_ms, wait_figures
 from link_acls import grant, secured
@@ -86,7 +86,7 @@ def a_failover_finds_the_state_ahead_of_the_input():
         old.expect(b"copied")
         command(target, "link", "create", "dr", "--from", source.gate.address)
         new.expect(b"copied", topic=INPUT)
-        wait_for(lambda: b"Scheduler" in b"".join(one.value() or b"" for one in new.read("__ottla_services")), "the connector's copy", PATIENCE)
+        wait_for(lambda: b"Scheduler" in b"".join(one.value() or b"" for one in new.read("__ottla_services")), "the connector's copy", TIMEOUT)
 
         slow_down(source, INPUT)
         old.send(b"waits", after=HOUR)
@@ -116,14 +116,14 @@ def linked_scheduler(partitions=1):
         command(target, "link", "create", "dr", "--from", source.gate.address)
         new.expect(b"copied")
         wait_until_copied(old, new, INPUT, STATE)
-        wait_for(lambda: b"Scheduler" in b"".join(one.value() or b"" for one in new.read("__ottla_services")), "the connector's copy", PATIENCE)
+        wait_for(lambda: b"Scheduler" in b"".join(one.value() or b"" for one in new.read("__ottla_services")), "the connector's copy", TIMEOUT)
         yield source, target, old, new
 
 
 def wait_until_copied(old, new, *topics):
     for topic in topics:
         last = old.read(topic, "read_uncommitted")[-1].offset()
-        wait_for(lambda topic=topic, last=last: any(one.offset() >= last for one in new.read(topic)), f"the copy of {topic}", PATIENCE, 0.2)
+        wait_for(lambda topic=topic, last=last: any(one.offset() >= last for one in new.read(topic)), f"the copy of {topic}", TIMEOUT, 0.2)
 
 
 @story
@@ -170,7 +170,7 @@ def a_failover_finds_the_state_ahead_of_the_target():
 
         target.api.change("later", {"on-new-topic": "restart"})  # a second new input must not repeat them
         new.ottla("topic", "delete", INPUT)
-        wait_for(lambda: INPUT in new.ottla("topic", "list").split(), "a new input", PATIENCE, 0.3)
+        wait_for(lambda: INPUT in new.ottla("topic", "list").split(), "a new input", TIMEOUT, 0.3)
         Application(target.bootstrap).write(b"last", after=0)
         equal(sorted(one.value() for one in new.wait(len(wanted) + 1)), sorted([*wanted, b"last"]), "the records")
 
@@ -188,7 +188,7 @@ def a_fail_back_cuts_off_a_delivery():
         source.gate.slow.clear()
         sent = old.read()[1].headers()
         command(target, "link", "reverse", "dr", "--yes")
-        wait_for(lambda: len(old.read()) == 1, "the old target to be cut back", PATIENCE, 0.3)
+        wait_for(lambda: len(old.read()) == 1, "the old target to be cut back", TIMEOUT, 0.3)
         command(source, "link", "reverse", "dr", "--yes")
         command(source, "cluster", "resume")
         back = Application(source.bootstrap)
@@ -202,7 +202,7 @@ def a_failover_finds_the_target_ahead_of_the_state():
     with linked_scheduler() as (source, target, old, new):
         old.write(b"waiting", id="a", after=HOUR)
         old.write(b"taken in", at=(due := now_ms() + 8000))
-        wait_for(lambda: b"taken in" in [one.value() for one in old.read(STATE)], "the record to be taken in", PATIENCE)
+        wait_for(lambda: b"taken in" in [one.value() for one in old.read(STATE)], "the record to be taken in", TIMEOUT)
         wait_until_copied(old, new, STATE)
         slow_down(source, STATE)
         old.write(b"not taken in", at=due)
@@ -225,7 +225,7 @@ def a_failover_finds_the_letters_ahead_of_the_state():
         new.expect(b"sent", topic=LETTERS)
         old.ottla("config", "set", "topic", LETTERS, "max.message.bytes=100")
         old.write(b"waits")
-        wait_for(lambda: b"waits" in [one.value() for one in new.read(STATE)], "the copy of the waiting letter", PATIENCE, 0.2)
+        wait_for(lambda: b"waits" in [one.value() for one in new.read(STATE)], "the copy of the waiting letter", TIMEOUT, 0.2)
         slow_down(source, STATE)
         old.write(b"passes the fetch that was waiting", topic="in")
         new.wait(101, "in")
@@ -257,7 +257,7 @@ def another_scheduler_of_the_target_is_not_taken_for_the_same():
         for name, more in ("later", {}), ("other", {"input.topic": "other"}):
             source.api.create(name, {**SCHEDULER, "delay.ms": "0", **more})
             source.api.wait_running(name)
-        wait_for(lambda: any("ends" in dict(one.headers() or ()) for one in app.read(STATE)), "the target's ends to be noted", PATIENCE, 0.2)
+        wait_for(lambda: any("ends" in dict(one.headers() or ()) for one in app.read(STATE)), "the target's ends to be noted", TIMEOUT, 0.2)
         source.api.pause("later")
         source.api.wait_tasks("later", "PAUSED")
         for topic in INPUT, "other":
@@ -272,7 +272,7 @@ def another_scheduler_of_the_target_is_not_taken_for_the_same():
         target.api.resume("later")
         app = Application(target.bootstrap)
         app.write(b"last")
-        wait_for(lambda: b"last" in [one.value() for one in app.read()], "the last record", PATIENCE, 0.2)
+        wait_for(lambda: b"last" in [one.value() for one in app.read()], "the last record", TIMEOUT, 0.2)
         app.expect(b"same", b"only there", b"same", b"last")
         equal((done_keys(app), target.api.status("later")["tasks"][0].get("trace")), (set(), None), "the notes in the state, and the warnings")
 
@@ -313,7 +313,7 @@ def a_missing_delivery_that_was_compacted_is_reported():
             return b"lost" not in [one.value() for one in new.read(STATE)]
 
         new.ottla("config", "set", "topic", STATE, "segment.ms=1", "min.cleanable.dirty.ratio=0", "min.compaction.lag.ms=0")
-        wait_for(is_compacted, "the cleaner", PATIENCE, 1)
+        wait_for(is_compacted, "the cleaner", TIMEOUT, 1)
         target.api.resume("later")
         target.api.wait_trace("later", "The copy lacks deliveries or dead letters that compaction has removed")
         wait_figures(target.api, skipped=1)
@@ -329,7 +329,7 @@ def comes_to_have_settings(site, group, *wanted):
         [found] = call(site, "DescribeConfigs", 4, resources=[{"resourceType": 32, "resourceName": group, "configurationKeys": None}])["results"]
         return {f"{one['name']}={one['value']}" for one in found["configs"] if one["configSource"] == 8}
 
-    wait_for(lambda: settings() == set(wanted), f"{group} to have {wanted}", PATIENCE)
+    wait_for(lambda: settings() == set(wanted), f"{group} to have {wanted}", TIMEOUT)
 
 
 @case(seconds=300, needs=())

@@ -13,7 +13,7 @@ from lib.aws import Bucket, Role, Sts, demands_encryption, sts_error
 from lib.backups import Backup, cluster
 from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.certificates import Authority
-from lib.connect import PATIENCE, STRINGS, ConnectNode, route
+from lib.connect import TIMEOUT, STRINGS, ConnectNode, route
 from lib.http_mock import HttpMock, response, server_context
 from lib.object_store import Store
 from remote_reading import EARLIEST_LOCAL, configure, create, tiered_broker
@@ -96,7 +96,7 @@ def exports(bucket, more=None):
             check(not failed, f"the task has failed: {failed}")
             return len(bucket.objects) == 2
 
-        wait_for(is_done, "two objects", PATIENCE, 0.2)
+        wait_for(is_done, "two objects", TIMEOUT, 0.2)
 
 
 def uploads_in_parts(bucket, **options):

@@ -11,7 +11,7 @@ from lib import sasl
 from lib.backups import folder_backup
 from lib.broker import ottla_binary
 from lib.case import case, case_folder, check, equal, main, run, wait_for
-from lib.connect import PATIENCE, ConnectWeb
+from lib.connect import TIMEOUT, ConnectWeb
 from lib.grants import SMALL, basic_of, grant, ottla
 from lib.web import AUTHORIZER, SCRAM
 from link_cli import call, command, comes_to_have, create, link, states, write
@@ -27,7 +27,7 @@ def workers(site):
 def add_sink(site, web, hook):
     """`out` has a secret, and has delivered the one record of `orders`."""
     web.create("out", hook.sink(**{"auth.type": "BEARER", "bearer.token": SECRET}))
-    wait_for(lambda: site.committed("connect-out") == 1, "the sink's commit", PATIENCE)
+    wait_for(lambda: site.committed("connect-out") == 1, "the sink's commit", TIMEOUT)
 
 
 def forget_names(site):
@@ -42,7 +42,7 @@ def has_secret(folder, secret=SECRET):
 
 def first_state(web):
     """The first one that a worker of this cluster reports for `out`."""
-    wait_for(lambda: web.status("out")["connector"]["state"] != "UNASSIGNED", "a worker to take the sink", PATIENCE, 0.2)
+    wait_for(lambda: web.status("out")["connector"]["state"] != "UNASSIGNED", "a worker to take the sink", TIMEOUT, 0.2)
     return web.status("out")["connector"]["state"]
 
 
@@ -87,7 +87,7 @@ def a_running_link_carries_them_and_mirrors_none_of_their_topics():
         equal(sorted(states(standby)), ["later", "orders"], "the mirrors")
 
         command(standby, "link", "reverse", "dr", "--yes")
-        wait_for(lambda: old.status("out")["connector"]["state"] == "STOPPED", "the old source's sink to stop", PATIENCE)
+        wait_for(lambda: old.status("out")["connector"]["state"] == "STOPPED", "the old source's sink to stop", TIMEOUT)
         check_waits_for_secret_and_resume(standby, new, hook)
         equal(sorted(states(source)), ["later", "orders"], "the mirrors of the reversed link")
 
@@ -130,7 +130,7 @@ def without_the_note_their_marks_keep_the_topics_out_of_copies():
         saved = command(source, "backup", "create", "--to", store).stderr
         linked = command(standby, "link", "create", "dr", "--from", source.bootstrap).stderr
         comes_to_have(standby, "orders", "first")
-        wait_for(lambda: "connect-config" in command(standby, "link", "describe", "dr").stdout, "the link to name the topic", PATIENCE)
+        wait_for(lambda: "connect-config" in command(standby, "link", "describe", "dr").stdout, "the link to name the topic", TIMEOUT)
         previewed = command(standby, "link", "failover", "dr", "--dry-run").stderr
         promoted = command(standby, "link", "promote", "dr").stderr
         for said in saved, linked, previewed, promoted:
@@ -183,7 +183,7 @@ def a_topic_that_the_workers_cannot_mark_gets_no_new_secret():
         with ConnectWeb(broker.guarded, {**RENAMED, **login, "ottla.connect.group.id": "connect-cluster"}, SCRAM) as web:
             web.web.login = basic_of("alice")
             hook.comes_to_get("first")
-            wait_for(lambda: "{}" in ottla(broker, "consume", "connect-config", "-e").split(), "the workers' stamp", PATIENCE)
+            wait_for(lambda: "{}" in ottla(broker, "consume", "connect-config", "-e").split(), "the workers' stamp", TIMEOUT)
             ottla(broker, "backup", "create", "--to", store)
             check(not has_secret(store, old["bearer.token"]), "the backup has the old token")
 
@@ -197,7 +197,7 @@ def a_topic_that_the_workers_cannot_mark_gets_no_new_secret():
             check(SECRET not in said + ottla(broker, "consume", "connect-config", "-e"), "the token is stored or shown")
 
             ottla(broker, *said.split("run: ottla ")[1].split())
-            wait_for(lambda: web.ask("PATCH", "/connectors/old/config", {"bearer.token": SECRET})[0] == 200, "the change", PATIENCE)
+            wait_for(lambda: web.ask("PATCH", "/connectors/old/config", {"bearer.token": SECRET})[0] == 200, "the change", TIMEOUT)
 
 
 @case(needs=(), seconds=300)

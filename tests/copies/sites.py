@@ -5,7 +5,7 @@ import os
 
 from lib.broker import Broker, free_port
 from lib.case import case_folder, equal, wait_for
-from lib.connect import PATIENCE, STRINGS, Connect
+from lib.connect import TIMEOUT, STRINGS, Connect
 from lib.http_mock import HttpMock, response
 from lib.web import NodeWeb
 from link_cli import as_json, call, command, create, running, write
@@ -39,14 +39,14 @@ class Site(Broker):
         return command(self, "consume", topic, "-e", "--isolation", "read_committed", status=None).stdout.splitlines()
 
     def comes_to_have(self, topic, *values):
-        wait_for(lambda: len(self.values(topic)) >= len(values), f"{topic} to have {values}", PATIENCE, 0.3)
+        wait_for(lambda: len(self.values(topic)) >= len(values), f"{topic} to have {values}", TIMEOUT, 0.3)
         equal(self.values(topic), list(values), f"the records of {topic}")
 
     def connectors(self):
         return sorted(self.api.expect(200, "GET", "/connectors"))
 
     def comes_to_state(self, name, state):
-        wait_for(lambda: self.api.status(name)["connector"]["state"] == state, f"{name} to be {state}", PATIENCE, 0.2)
+        wait_for(lambda: self.api.status(name)["connector"]["state"] == state, f"{name} to be {state}", TIMEOUT, 0.2)
 
     def has_members(self, group):
         return bool(call(self, "DescribeGroups", 5, groups=[group])["groups"][0]["members"])
@@ -75,7 +75,7 @@ class Hook(HttpMock):
         return sum(request.body.count(word.encode()) for request in self.requests)
 
     def comes_to_get(self, word):
-        wait_for(lambda: self.calls(word), f"the webhook to get {word}", PATIENCE)
+        wait_for(lambda: self.calls(word), f"the webhook to get {word}", TIMEOUT)
 
     def sink(self, topic="orders", **more):
         return {"connector.class": "HttpSink", "http.api.url": self.url, "topics": topic, **STRINGS, **more}
@@ -111,7 +111,7 @@ def add_services(site, hook):
     write(site, "orders", "first")
     command(site, "share", "reset", "workers", "--topic", "orders", "--to", "latest", "--execute")
     site.comes_to_have("copies", "first")
-    wait_for(lambda: site.committed("connect-out") == 1, "the sink's commit", PATIENCE)
+    wait_for(lambda: site.committed("connect-out") == 1, "the sink's commit", TIMEOUT)
 
 
 def silenced_rules(site):

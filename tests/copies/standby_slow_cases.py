@@ -14,7 +14,7 @@ import released
 from lib import wire
 from lib.broker import ottla_binary
 from lib.case import case, case_folder, check, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectWeb
+from lib.connect import TIMEOUT, ConnectWeb
 from lib.links import clusters
 from lib.nodes import BOTH
 from link_acls import grant, link_as_alice, secured
@@ -39,7 +39,7 @@ def comes_to_store(site, names):
         found = stored(site)
         return names <= found.keys() and not any(service.get("lost_position") for service in found.values())
 
-    wait_for(has_all, f"the link to store {names}", PATIENCE, 0.3)
+    wait_for(has_all, f"the link to store {names}", TIMEOUT, 0.3)
 
 
 @contextlib.contextmanager
@@ -60,21 +60,21 @@ def a_standby_runs_only_its_own_until_it_is_resumed():
 
         standby.api.create("audit", hook.sink(**{"http.api.url": f"{hook.url}/audit"}))
         command(standby, "alert", "silence", "LinkPaused")
-        wait_for(lambda: source.committed("connect-out") == standby.committed("connect-audit") == 2, "both sinks", PATIENCE)
+        wait_for(lambda: source.committed("connect-out") == standby.committed("connect-audit") == 2, "both sinks", TIMEOUT)
         equal((hook.calls("second"), standby.connectors()), (2, ["audit"]), "the calls of both, and the standby's connectors")
 
         def has_the_newest_positions():
             found = stored(standby)
             return ALL <= found.keys() and [found[name].get("commits", [[0] * 3])[0][2] for name in ("query/copier", "connector/out")] == [2, 2]
 
-        wait_for(has_the_newest_positions, "the positions", PATIENCE, 0.3)
+        wait_for(has_the_newest_positions, "the positions", TIMEOUT, 0.3)
         comes_to_store(standby, ALL)
         source.kill()
         check("would arrive paused: 3 connectors" in warnings_of(standby, "failover", "dr", "--dry-run"), "the dry run")
         check(RESUME in command(standby, "link", "failover", "dr", "--yes").stderr, "failover does not name the command")
 
         standby.api.delete("audit")
-        wait_for(lambda: not standby.has_members("connect-audit"), "the standby's sink to end", PATIENCE)
+        wait_for(lambda: not standby.has_members("connect-audit"), "the standby's sink to end", TIMEOUT)
         standby.append_lines("two")
         check_paused(standby, hook, "third")
         equal(standby.share_start(), {"orders": 1}, "the share group")
@@ -139,20 +139,20 @@ def a_position_waits_for_its_records():
         lines = [f"line {number} {'x' * 20000}" for number in range(40)]
         for count, line in enumerate(lines[:-1:13]):
             source.append_lines(*lines[13 * count : 13 * count + 13])
-            wait_for(lambda line=line: line in source.values("lines"), "the source's lines", PATIENCE, 0.3)
+            wait_for(lambda line=line: line in source.values("lines"), "the source's lines", TIMEOUT, 0.3)
         source.comes_to_have("lines", "one", *lines[:-1])
 
         # Two changes of the alerts show that the link has read the newest position, and has had a round to store it.
         for minutes in 7, 8:
             command(source, "alert", "set", "LinkBehind", f"for={minutes}m")
-            wait_for(lambda m=minutes: stored(standby).get("alert/rule/LinkBehind/for", {}).get("text") == f"{m}m", "a round", PATIENCE, 0.3)
+            wait_for(lambda m=minutes: stored(standby).get("alert/rule/LinkBehind/for", {}).get("text") == f"{m}m", "a round", TIMEOUT, 0.3)
         source.kill()
         command(standby, "link", "failover", "dr", "--yes")
         check(len(standby.values("lines")) < len(lines), "the link has not lagged")
 
         standby.append_lines(lines[-1])
         equal(standby.resume()["in"], "resumed", "the source connector")
-        wait_for(lambda: lines[-1] in standby.values("lines"), "the last line", PATIENCE, 0.3)
+        wait_for(lambda: lines[-1] in standby.values("lines"), "the last line", TIMEOUT, 0.3)
         equal(set(standby.values("lines")), {"one", *lines}, "the lines")
 
 
@@ -183,14 +183,14 @@ def state_topics_with_other_names_arrive_paused():
     with sites(RENAMED, RENAMED) as (source, standby, hook):
         add_services(source, hook)
         link(source, standby, "--topics", "|".join([".*", *RENAMED.values()]))
-        wait_for(lambda: standby.connectors() == ["idle", "in", "out"], "the mirror of the configurations", PATIENCE)
+        wait_for(lambda: standby.connectors() == ["idle", "in", "out"], "the mirror of the configurations", TIMEOUT)
         command(standby, "link", "alter", "dr", "--topics", ".*")  # as if an earlier release had made the mirrors
         standby.api.wait_trace("out", "is a mirror")
 
         check(RESUME in warnings_of(standby, "reverse", "dr", "--yes"), "reverse does not name the command")
         source.api.wait_trace("out", "is a mirror")
         for group in "connect-out", "ottla-connect":
-            wait_for(lambda g=group: not source.has_members(g), f"{group} to be empty at the old source", PATIENCE)
+            wait_for(lambda g=group: not source.has_members(g), f"{group} to be empty at the old source", TIMEOUT)
         check_paused(standby, hook, "second")
         check_resumed(standby.resume())
         hook.comes_to_get("second")
@@ -204,18 +204,18 @@ def mirrors_that_the_last_release_has_made_of_state_topics_arrive_paused():
             source, standby, hook = stack.enter_context(sites({}, {}))
             add_services(source, hook)
             link(source, standby, "--topics", ".*")
-            wait_for(lambda: read(standby, "__ottla_queries") and read(standby, "__ottla_connect_configs"), "the mirrors", PATIENCE)
+            wait_for(lambda: read(standby, "__ottla_queries") and read(standby, "__ottla_connect_configs"), "the mirrors", TIMEOUT)
             standby.stop()
 
         standby.start()
         standby.api.wait_trace("out", "is a mirror")
         write(source, "orders", "second")
         source.comes_to_have("copies", "first", "second")
-        wait_for(lambda: source.committed("connect-out") == 2, "the source's sink", PATIENCE)
+        wait_for(lambda: source.committed("connect-out") == 2, "the source's sink", TIMEOUT)
         equal(states(standby)["__ottla_connect_configs"], "following", "the old mirror")
 
-        wait_for(lambda: "no continuous query runs" in standby.log_tail(1000), "the queries to be left alone", PATIENCE)
-        wait_for(lambda: read(standby, "__ottla_alerts"), "the mirror of the alerts", PATIENCE)
+        wait_for(lambda: "no continuous query runs" in standby.log_tail(1000), "the queries to be left alone", TIMEOUT)
+        wait_for(lambda: read(standby, "__ottla_alerts"), "the mirror of the alerts", TIMEOUT)
         equal((standby.has_members("connect-out"), silenced_rules(standby), hook.calls("second")), (False, [], 1), "the standby's work")
         for verb in "promote", "failover":
             said = warnings_of(standby, verb, "dr", "--dry-run")
@@ -239,7 +239,7 @@ def they_are_carried_between_clusters_of_three_when_the_driver_dies():
             source.produce("orders", [b"first"], partition)
         with ConnectWeb(source.bootstrap) as api:
             api.create("out", hook.sink())
-            wait_for(lambda: [source.committed("connect-out", "orders", p) for p in range(3)] == [1] * 3, "the sink's commits", PATIENCE)
+            wait_for(lambda: [source.committed("connect-out", "orders", p) for p in range(3)] == [1] * 3, "the sink's commits", TIMEOUT)
 
         # Only the sink's position brings its commits.
         command(standby, "link", "create", "dr", "--from", source.bootstrap, "--groups", "workers")
@@ -248,12 +248,12 @@ def they_are_carried_between_clusters_of_three_when_the_driver_dies():
         def has_stored(words):
             return words in command(standby, "consume", "__ottla_services", "-e", status=None).stdout
 
-        wait_for(lambda: has_stored('"name":"out"'), "the link to store the sink", PATIENCE, 0.3)
+        wait_for(lambda: has_stored('"name":"out"'), "the link to store the sink", TIMEOUT, 0.3)
         driver = standby[standby.link()["driver"]]
         driver.kill()
         standby.complete()
         command(source, "share", "reset", "workers", "--topic", "orders", "--to", "latest", "--execute")
-        wait_for(lambda: has_stored("orders/workers"), "the next driver to store the share group", PATIENCE, 0.3)
+        wait_for(lambda: has_stored("orders/workers"), "the next driver to store the share group", TIMEOUT, 0.3)
         driver.start()
         standby.complete()
 
@@ -279,7 +279,7 @@ def a_stopped_mirror_keeps_its_share_positions():
         for name in names:
             call(source, "DeleteTopics", 5, topicNames=[name], timeoutMs=30000)
             create(source, name)
-            wait_for(lambda name=name: states(standby)[name] == "stopped", "the mirror to stop", PATIENCE, 0.2)
+            wait_for(lambda name=name: states(standby)[name] == "stopped", "the mirror to stop", TIMEOUT, 0.2)
         command(standby, "link", "failover", "dr", "--yes")
         equal(standby.share_start(), dict.fromkeys(names, 1), "the share group")
 
@@ -321,7 +321,7 @@ def the_store_is_checked_like_other_state_topics():
         command(standby, "topic", "create", "__ottla_services", "-p", 1, "-c", "cleanup.policy=delete")
         link(source, standby)
         advice = "config set topic __ottla_services cleanup.policy=compact"
-        wait_for(lambda: advice in command(standby, "link", "describe", "dr", status=None).stdout, "the link to report it", PATIENCE, 1)
+        wait_for(lambda: advice in command(standby, "link", "describe", "dr", status=None).stdout, "the link to report it", TIMEOUT, 1)
         equal(read(standby, "__ottla_services"), [], "what is stored under retention")
 
         command(standby, *advice.split())
@@ -354,7 +354,7 @@ class ShareMember:
 
     def fetch_through(self, last):
         got = set()
-        wait_for(lambda: got.update(self.fetch()) or last in got, f"the offset {last}", PATIENCE)
+        wait_for(lambda: got.update(self.fetch()) or last in got, f"the offset {last}", TIMEOUT)
         return got
 
 

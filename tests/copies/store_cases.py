@@ -14,7 +14,7 @@ from lib.certificates import Authority
 from lib.http_mock import HttpMock, response, server_context
 from lib.object_store import Store, check_contract
 
-PATIENT = 60000  # ms of retries
+RETRY_MS = 60000  # ms of retries
 
 
 @case(needs=())
@@ -36,7 +36,7 @@ def urls():
 def folder():
     with Store() as store:
         root = store.folder / "deep/root"
-        store.open(root.as_uri(), PATIENT).expect_all_fail("refused", "does not exist")
+        store.open(root.as_uri(), RETRY_MS).expect_all_fail("refused", "does not exist")
         check_contract(store)
         equal([path.name for path in root.rglob("*")], [".partial"], "what deletions leave")
 
@@ -94,7 +94,7 @@ def bucket():
 @case(needs=())
 def a_failure_is_not_an_absence():
     with s3.S3Mock() as mock, Store(mock.env) as store:
-        store.open("s3://another", PATIENT).expect_all_fail("refused", "404 NoSuchBucket: create the bucket")
+        store.open("s3://another", RETRY_MS).expect_all_fail("refused", "404 NoSuchBucket: create the bucket")
         store.expect("refused", "prepare", saying="create the bucket")
 
         for fault, code, saying in (
@@ -124,7 +124,7 @@ def a_failure_is_not_an_absence():
 @case(needs=())
 def requests_are_repeated():
     with s3.S3Mock() as mock, Store(mock.env) as store:
-        store.open(retry_ms=PATIENT)
+        store.open(retry_ms=RETRY_MS)
         mock.faults = [lambda _: s3.error(409, "ConditionalRequestConflict"), lambda _: s3.error(200, "InternalError"), lambda work: work() and b""]
         store.put("a", b"0123456789")
         equal((mock.objects, mock.faults), ({"p/a": b"0123456789"}, []), "the bucket, after its own write was in the way")

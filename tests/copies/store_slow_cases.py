@@ -8,7 +8,7 @@ from lib.case import case, check, equal, main, wait_for
 from lib.http_mock import response
 from lib.object_store import Store, check_contract
 
-PATIENT = 120000  # ms of retries
+RETRY_MS = 120000  # ms of retries
 
 
 def large_content():
@@ -20,7 +20,7 @@ def large_content():
 def uploads_in_parts():
     content = large_content()
     with s3.S3Mock() as mock, Store(mock.env) as store:
-        store.open(retry_ms=PATIENT)
+        store.open(retry_ms=RETRY_MS)
         mock.faults_of["begin"] = [lambda _: response(500)]
         mock.faults_of["part"] = [lambda _: response(503), lambda work: work() and b""]
         mock.faults_of["complete"] = [lambda _: s3.error(200, "InternalError"), lambda _: response(200, b"  "), lambda work: work() and b""]
@@ -45,7 +45,7 @@ def an_upload_that_is_never_answered():
     released = threading.Event()
     with s3.S3Mock() as mock, Store(mock.env) as store:
         mock.faults = [lambda _: released.wait() and b""]
-        store.open(retry_ms=PATIENT).put("a", b"1")
+        store.open(retry_ms=RETRY_MS).put("a", b"1")
         equal((mock.objects, len(mock.calls)), ({"p/a": b"1"}, 2), "the bucket, and the requests")
 
         mock.faults_of["part"] = [lambda _: released.wait() and b""] * 4
@@ -75,7 +75,7 @@ def a_large_folder():
 def seaweedfs():
     content = large_content()
     with s3.seaweedfs() as url, Store(s3.environment(url)) as store:
-        check_contract(store.open(f"s3://{s3.BUCKET}/a b/ü/", PATIENT))
+        check_contract(store.open(f"s3://{s3.BUCKET}/a b/ü/", RETRY_MS))
 
         for name, size in (("parts", len(content)), ("one", 2 << 20), ("two", 2 << 20), ("more-parts", len(content))):
             store.put(name, content[:size])

@@ -319,9 +319,9 @@ ON = {"remote_storage_enable": "true", "local_retention_bytes": 1}
 
 @case(needs=(), seconds=300)
 def tiering_is_turned_on_while_the_deletion_waits_for_its_commit():
-    patient = {"broker_session_timeout_ms": 600_000, "replica_lag_time_max_ms": 600_000}
+    long_timeouts = {"broker_session_timeout_ms": 600_000, "replica_lag_time_max_ms": 600_000}
     with tempfile.TemporaryDirectory() as store:
-        values = tiering.settings(f"file://{store}", rlmm_config_remote_log_metadata_topic_num_partitions=1, **patient)
+        values = tiering.settings(f"file://{store}", rlmm_config_remote_log_metadata_topic_num_partitions=1, **long_timeouts)
         with Nodes("broker", "broker", "controller", **values) as nodes:
             Partition(nodes, "first")
             node = nodes[nodes.in_sync(nodes[1], tiering.METADATA, 2)[0]["leaderId"]]
@@ -401,7 +401,7 @@ def tiering_is_turned_off_and_on_while_a_broker_is_cut_off():
             p.write(4)
             wait_for(lambda: p.tier()["localStartOffset"] > 2 or p.tier()["problem"], "an attempt to delete local segments", 60)
 
-            line.mend()
+            line.heal()
             wait_for(lambda: not p.tier(), "the broker to hear that tiering is off", 120)
             equal(p.start(), 2, "the start")
 

@@ -237,7 +237,7 @@ def until_between_two_markers_completes_the_transaction():
 
 
 @case(600)
-def a_torn_point_of_the_last_release_is_mended_or_named():
+def a_torn_point_of_the_last_release_is_repaired_or_named():
     for version in VERSIONS:
         with gated_source() as source, Cluster() as target, folder_backup() as backup:
             producer = Transactor(source, version)

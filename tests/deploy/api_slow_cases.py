@@ -2,7 +2,7 @@
 import json
 
 from chart_slow_cases import EVERYTHING
-from control_plane import APPS, CORE, PATIENCE, ControlPlane
+from control_plane import APPS, CORE, TIMEOUT, ControlPlane
 from lib.case import case, check, equal, main, wait_for
 from manual.pages import block
 from programs import CHART, RELEASE
@@ -60,16 +60,16 @@ def from_installation_to_removal() -> None:
         equal(cluster.started, [], "hooks that have drained a broker for a refused upgrade")
 
         cluster.ask("PATCH", f"{APPS}/statefulsets/kafka/scale", {"spec": {"replicas": 5}}, manager="kubectl")
-        wait_for(lambda: "kafka-4" in cluster.started, "the pod that kubectl has added", PATIENCE)
+        wait_for(lambda: "kafka-4" in cluster.started, "the pod that kubectl has added", TIMEOUT)
         cluster.upgrade("replicas=3", "--force-conflicts")
-        wait_for(lambda: not {"kafka-3", "kafka-4"} & set(cluster.names(f"{CORE}/pods")), "two pods to go", PATIENCE, 0.5)
+        wait_for(lambda: not {"kafka-3", "kafka-4"} & set(cluster.names(f"{CORE}/pods")), "two pods to go", TIMEOUT, 0.5)
 
         cluster.held.add("kafka-0")
-        wait_for(lambda: evict(cluster, "kafka-0") == 201, "an eviction", PATIENCE, 0.5)
+        wait_for(lambda: evict(cluster, "kafka-0") == 201, "an eviction", TIMEOUT, 0.5)
         equal(evict(cluster, "kafka-1"), 429, "a second eviction")
 
         cluster.helm("uninstall", RELEASE)
-        wait_for(lambda: not cluster.names(f"{CORE}/pods"), "all pods to go", PATIENCE, 0.5)
+        wait_for(lambda: not cluster.names(f"{CORE}/pods"), "all pods to go", TIMEOUT, 0.5)
         claims = [claim["metadata"] for claim in cluster.get(f"{CORE}/persistentvolumeclaims")["items"]]
         equal([claim["name"] for claim in claims if "deletionTimestamp" not in claim], [f"data-kafka-{i}" for i in range(5)], "claims")
 

@@ -7,7 +7,7 @@ import urllib.request
 from pathlib import Path
 
 import programs
-from engine import PATIENCE, Container, Engine, running_engine
+from engine import TIMEOUT, Container, Engine, running_engine
 from lib import bound
 from lib.case import ROOT, case, check, equal, main, run, wait_for
 from programs import Json
@@ -31,7 +31,7 @@ class Service(Container):
 
     def is_healthy(self) -> bool:
         self.check_running()
-        return subprocess.run(self.command(*self.health_check), check=False, capture_output=True, timeout=PATIENCE).returncode == 0
+        return subprocess.run(self.command(*self.health_check), check=False, capture_output=True, timeout=TIMEOUT).returncode == 0
 
     def down(self) -> None:
         self.proxy.kill()
@@ -45,7 +45,7 @@ def up(engine: Engine, specs: Json) -> list[Service]:
     services: list[Service] = []
     for depends in (False, True):
         services += [Service(engine, name, spec) for name, spec in specs.items() if ("depends_on" in spec) == depends]
-        wait_for(lambda: all(each.is_healthy() for each in services), "healthy services", PATIENCE, pause=0.5)
+        wait_for(lambda: all(each.is_healthy() for each in services), "healthy services", TIMEOUT, pause=0.5)
     return services
 
 
@@ -167,9 +167,9 @@ def health_checks_for_other_images() -> None:
 def wait_until_healthy(node: Container) -> None:
     def is_healthy() -> bool:
         node.check_running()
-        return subprocess.run(node.command("/etc/kafka/docker/health"), check=False, timeout=PATIENCE).returncode == 0
+        return subprocess.run(node.command("/etc/kafka/docker/health"), check=False, timeout=TIMEOUT).returncode == 0
 
-    wait_for(is_healthy, "a healthy node", PATIENCE, pause=0.3)
+    wait_for(is_healthy, "a healthy node", TIMEOUT, pause=0.3)
 
 
 @case(seconds=120, needs=())

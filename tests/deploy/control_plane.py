@@ -17,7 +17,7 @@ from lib.case import Failure, Skip, check, wait_for
 from lib.certificates import Authority
 from programs import CHART, NAMESPACE, RELEASE, Json, helm
 
-PORT, NODES, PATIENCE = 6443, 6, 180
+PORT, NODES, TIMEOUT = 6443, 6, 180
 EVENTS = 20  # the last ones are shown after a failure
 ETCD = "http://127.0.0.1:2379"
 CORE, APPS = f"/api/v1/namespaces/{NAMESPACE}", f"/apis/apps/v1/namespaces/{NAMESPACE}"
@@ -88,7 +88,7 @@ class ControlPlane(contextlib.ExitStack):
                    f"--tls-cert-file={self.store}", f"--tls-private-key-file={self.store}", "--token-auth-file=tokens",
                    f"--service-account-key-file={self.store}", f"--service-account-signing-key-file={self.store}",
                    "--service-account-issuer=test", "--authorization-mode=RBAC", "--disable-admission-plugins=TaintNodesByCondition")  # fmt: skip
-        wait_for(self.is_ready, "the API server", PATIENCE, 0.5)
+        wait_for(self.is_ready, "the API server", TIMEOUT, 0.5)
 
         options = ("--kubeconfig=admin.config", "--leader-elect=false", "--secure-port=0")
         self.start(f"{self.programs}/kube-controller-manager", *options, f"--controllers={CONTROLLERS}", "--flex-volume-plugin-dir=plugins")
@@ -103,7 +103,7 @@ class ControlPlane(contextlib.ExitStack):
         self.create(f"{rbac}/namespaces/{NAMESPACE}/rolebindings", "team", roleRef={"kind": "ClusterRole", "name": "edit"},
                     subjects=[{"kind": "User", "name": "team"}])  # fmt: skip
         wait_for(lambda: self.is_ready() and self.get(f"{rbac}/clusterroles/edit")["rules"] and self.names(f"{CORE}/serviceaccounts"),
-                 "the controllers", PATIENCE, 0.5)  # fmt: skip
+                 "the controllers", TIMEOUT, 0.5)  # fmt: skip
 
     def add_nodes(self) -> None:
         for i in range(NODES):
@@ -166,7 +166,7 @@ class ControlPlane(contextlib.ExitStack):
         """As the cluster's administrator. manager: who then owns the fields that are written."""
         headers = {"Authorization": f"Bearer {self.tokens['admin']}", "User-Agent": manager,
                    "Content-Type": "application/merge-patch+json" if method == "PATCH" else "application/json"}  # fmt: skip
-        with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", PORT, context=self.tls, timeout=PATIENCE)) as connection:
+        with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", PORT, context=self.tls, timeout=TIMEOUT)) as connection:
             connection.request(method, path, json.dumps(body) if body else None, headers)
             answer = connection.getresponse()
             return answer.status, answer.read().decode()
@@ -185,7 +185,7 @@ class ControlPlane(contextlib.ExitStack):
 
     def helm(self, *words: str, values: str = "", refusal: str = "") -> None:
         """Must succeed without a warning, or else fail with the words of `refusal`."""
-        command = [self.helm_program, *words, "--kubeconfig=team.config", "--wait", f"--timeout={PATIENCE}s"]
+        command = [self.helm_program, *words, "--kubeconfig=team.config", "--wait", f"--timeout={TIMEOUT}s"]
         got = subprocess.run(command, input=values, cwd=self.folder, env={"HOME": str(self.folder)}, capture_output=True, text=True, check=False)
         as_wanted = (got.returncode and refusal in got.stderr) if refusal else not (got.returncode or got.stderr)
         check(as_wanted, f"helm {' '.join(words)} {values}: status {got.returncode}, wanted {refusal!r}:\n{got.stderr}")

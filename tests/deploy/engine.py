@@ -18,14 +18,14 @@ from lib import bound
 from lib.case import ROOT, Skip, check, run
 
 USER = 1000
-PATIENCE = 120  # seconds
+TIMEOUT = 120  # seconds
 LOADED_LIBRARIES = ("libmicrohttpd.so.12", "librdkafka.so.1")  # a release contains them, and build/ottla loads them
 
 
 def unpack_image(folder: Path) -> Path:
     """Returns the root. The image has no SQL, because its libraries are not beside the link."""
     (folder / "ottla").symlink_to(os.path.abspath(os.environ["OTTLA"]))
-    run([f"{ROOT}/packaging/image/build", "--for-tests", folder / "ottla", folder], seconds=PATIENCE)
+    run([f"{ROOT}/packaging/image/build", "--for-tests", folder / "ottla", folder], seconds=TIMEOUT)
     root = folder / "root"
     for name in ("proc", "dev"):
         (root / name).mkdir(parents=True)
@@ -90,7 +90,7 @@ class Container:
         return self.process
 
     def exec(self, *words: str, stdin: str = "", status: int = 0) -> str:
-        return run(self.command(*words), stdin=stdin.encode(), status=status, seconds=PATIENCE)
+        return run(self.command(*words), stdin=stdin.encode(), status=status, seconds=TIMEOUT)
 
     def check_running(self) -> None:
         check(self.process and self.process.poll() is None, f"{self.hostname} has ended")
@@ -101,7 +101,7 @@ class Container:
         if self.process.poll() is None:
             for pid in Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().split():
                 os.kill(int(pid), how)
-        return self.process.wait(PATIENCE)
+        return self.process.wait(TIMEOUT)
 
     def remove(self) -> None:
         """Its names no longer resolve, and packets to its address are lost."""

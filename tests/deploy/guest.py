@@ -20,7 +20,7 @@ from pathlib import Path
 from lib import bound, conda
 from lib.case import ROOT, Failure, Skip, check, run, wait_for
 
-PATIENCE = 900  # seconds; without KVM everything takes about twenty times as long
+TIMEOUT = 900  # seconds; without KVM everything takes about twenty times as long
 SHARED = "/mnt"  # where the guest has the files that it was given
 
 # Reads a script in base64 from each line, and answers with a line that has its exit status and its output in base64.
@@ -62,23 +62,23 @@ def built_root() -> Path:
     """The folder with the files `kernel` and `disk`."""
     if platform.machine() != "x86_64" or os.geteuid():
         raise Skip("the guest is built by root on x86_64")
-    run([f"{ROOT}/tools/deps", "guest"], seconds=PATIENCE)
+    run([f"{ROOT}/tools/deps", "guest"], seconds=TIMEOUT)
 
     folder = Path(conda.CACHE, f"guest-{hashlib.sha256(RECIPE.encode()).hexdigest()[:12]}")
-    conda.install_once(folder, ["bash", "-ec", RECIPE, "recipe", str(folder)], seconds=2 * PATIENCE)
+    conda.install_once(folder, ["bash", "-ec", RECIPE, "recipe", str(folder)], seconds=2 * TIMEOUT)
     return folder
 
 
 class Guest:
     def __init__(self, line: socket.socket):
         self.line, self.answers = line, line.makefile("rb")
-        line.settimeout(PATIENCE)
+        line.settimeout(TIMEOUT)
 
     def read_answer(self, what: str) -> tuple[int, str]:
         try:
             answer = self.answers.readline()
         except TimeoutError:
-            raise Failure(f"the guest has not answered in {PATIENCE} s: {what}") from None
+            raise Failure(f"the guest has not answered in {TIMEOUT} s: {what}") from None
         check(answer.endswith(b"\n"), f"the guest has ended: {what}")
 
         status, _, output = answer.partition(b" ")
@@ -98,7 +98,7 @@ class Guest:
         return output
 
     def wait_until(self, script: str) -> None:
-        wait_for(lambda: self.attempt(script)[0] == 0, script, PATIENCE, pause=2)
+        wait_for(lambda: self.attempt(script)[0] == 0, script, TIMEOUT, pause=2)
 
 
 def has_kvm() -> bool:

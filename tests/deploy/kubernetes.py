@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import programs
-from engine import PATIENCE, USER, Container, Engine, running_engine
+from engine import TIMEOUT, USER, Container, Engine, running_engine
 from lib.case import check, equal, wait_for
 from programs import NAMESPACE, RELEASE, Json
 
@@ -55,7 +55,7 @@ class Pod(Container):
 
     def wait_until_ready(self) -> None:
         for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
-            wait_for(lambda: self.passes(probe), f"{probe} of {self.hostname}", PATIENCE, pause=0.2)
+            wait_for(lambda: self.passes(probe), f"{probe} of {self.hostname}", TIMEOUT, pause=0.2)
 
     def delete(self) -> None:
         if "lifecycle" in self.spec:
@@ -158,7 +158,7 @@ class Release:
             if event in each["metadata"].get("annotations", {}).get("helm.sh/hook", "").split(","):
                 pod = Pod(self, each["metadata"]["name"], each["spec"]["template"])
                 assert pod.process
-                if pod.process.wait(PATIENCE):
+                if pod.process.wait(TIMEOUT):
                     raise HookFailed(pod.log.read_text())
 
     def apply(self, objects: dict[str, Json]) -> None:
@@ -182,7 +182,7 @@ class Release:
         self.reconcile_brokers()
         for job in jobs:
             assert job.process
-            equal(job.process.wait(PATIENCE), 0, f"the exit status of {job.hostname}")
+            equal(job.process.wait(TIMEOUT), 0, f"the exit status of {job.hostname}")
         for pod in self.deployments.values():
             pod.wait_until_ready()
 

@@ -11,7 +11,7 @@ import threading
 from collections.abc import Iterator
 from pathlib import Path
 
-from engine import PATIENCE, Container, running_engine
+from engine import TIMEOUT, Container, running_engine
 from kubernetes import SERVICE, HookFailed, Pod, Release, new_release
 from lib.case import Failure, case, check, equal, main, wait_for
 from lib.certificates import Authority
@@ -57,7 +57,7 @@ def lose_with_volume(pod: Pod) -> None:
 
 
 def wait_for_line(pod: Container, text: str) -> None:
-    wait_for(lambda: text in pod.log.read_text(), f"{pod.hostname} says {text}", PATIENCE)
+    wait_for(lambda: text in pod.log.read_text(), f"{pod.hostname} says {text}", TIMEOUT)
 
 
 @contextlib.contextmanager
@@ -65,7 +65,7 @@ def load(release: Release) -> Iterator[None]:
     """Another pod writes numbers to `orders` meanwhile. In the end each must be there once."""
     ottla(release, "topic", "create", "orders", "-p", "6")
     client = Container(release.engine, "producer", {}, {})
-    producer = client.start("ottla", "produce", "orders", "--idempotent", "-k", ":", "-b", BOOTSTRAP, "--timeout-ms", f"{PATIENCE}000")
+    producer = client.start("ottla", "produce", "orders", "--idempotent", "-k", ":", "-b", BOOTSTRAP, "--timeout-ms", f"{TIMEOUT}000")
     done = threading.Event()
     sent: list[int] = []
 
@@ -79,11 +79,11 @@ def load(release: Release) -> Iterator[None]:
 
     threading.Thread(target=feed, daemon=True).start()
     try:
-        wait_for(lambda: all(each["end"] > 0 for each in partitions(release)), "the first records", PATIENCE, pause=0.5)
+        wait_for(lambda: all(each["end"] > 0 for each in partitions(release)), "the first records", TIMEOUT, pause=0.5)
         yield
     finally:
         done.set()
-    equal(producer.wait(PATIENCE), 0, "the producer's exit status")
+    equal(producer.wait(TIMEOUT), 0, "the producer's exit status")
     equal(sorted(map(int, client.exec("ottla", "consume", "orders", "-e", "-b", BOOTSTRAP).split())), sent, "records")
 
 
@@ -102,7 +102,7 @@ def restarts_lose_nothing() -> None:
 
             release.delete_brokers(0, 1, 2)
             alone = release.create_broker(1)
-            wait_for(lambda: alone.passes("livenessProbe"), "a pod without a quorum is alive", PATIENCE)
+            wait_for(lambda: alone.passes("livenessProbe"), "a pod without a quorum is alive", TIMEOUT)
             check(not alone.passes("readinessProbe"), "a pod without a quorum is ready")
             release.delete_brokers(1)
             release.reconcile_brokers()
@@ -194,7 +194,7 @@ def scaling_keeps_replicas_and_quorum() -> None:
             check_whole(release)
 
             release.upgrade(replicas=4, balance={"enabled": True})
-            wait_for(lambda: 3 in holders(), "the pod that is back with its old volume gets replicas", PATIENCE, pause=1)
+            wait_for(lambda: 3 in holders(), "the pod that is back with its old volume gets replicas", TIMEOUT, pause=1)
 
 
 @case(seconds=400, needs=())
@@ -258,7 +258,7 @@ def tls_and_logins() -> None:
         client.exec(*consume, f"{SERVICE}:9094", status=1)
 
         def connect(pod: Pod, port: int) -> ssl.SSLSocket:
-            return authority.client().wrap_socket(socket.create_connection((pod.host.address, port), PATIENCE), server_hostname=pod.names[0])
+            return authority.client().wrap_socket(socket.create_connection((pod.host.address, port), TIMEOUT), server_hostname=pod.names[0])
 
         def status_of(path: str, login: bytes) -> int:
             connection = http.client.HTTPConnection("kafka-console", 8080)
@@ -268,7 +268,7 @@ def tls_and_logins() -> None:
 
         equal(status_of("/topics", b"admin:wrong"), 401, "the console with a wrong password")
         for path in ("/topics", "/subjects", "/connectors", "/api/alerts"):
-            wait_for(lambda: status_of(path, b"admin:secret") == 200, f"the console's {path}", PATIENCE, pause=1)
+            wait_for(lambda: status_of(path, b"admin:secret") == 200, f"the console's {path}", TIMEOUT, pause=1)
 
         console = release.deployments["kafka-console"]
         equal(console.exec("ls", "/etc/kafka/secrets", "/mnt/shared/config").split()[1::2], ["ca.crt", "console.properties"], "its files")
@@ -282,7 +282,7 @@ def tls_and_logins() -> None:
         before = [(pod, port, serial_number(pod, port)) for pod, port in ((release.brokers[0], 9092), (console, 8080))]
         issue_certificate(release, authority)
         for pod, port, old in before:
-            wait_for(lambda: serial_number(pod, port) != old, f"the renewed certificate on {pod.hostname}", PATIENCE, pause=0.5)
+            wait_for(lambda: serial_number(pod, port) != old, f"the renewed certificate on {pod.hostname}", TIMEOUT, pause=0.5)
 
 
 @case(seconds=400, needs=())
@@ -307,7 +307,7 @@ def the_consoles_user_takes_over_from_the_nodes_key() -> None:
         console = release.deployments["kafka-console"]
         ottla(release, "produce", "orders", stdin="two\n")
         copy = console.mounts["/tmp"] / "copy"
-        wait_for(lambda: copy.exists() and "two" in copy.read_text(), "the connector to go on", PATIENCE)
+        wait_for(lambda: copy.exists() and "two" in copy.read_text(), "the connector to go on", TIMEOUT)
 
         header = "Authorization: Basic " + base64.b64encode(b"admin:secret").decode()
         request = ("wget", "-qO-", "--header", header, "--header", "Content-Type: application/json", "--post-data")

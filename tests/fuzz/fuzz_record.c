@@ -13,7 +13,7 @@
 
 enum { PLAIN = 1 << 20, MEMORY = 4 << 20 };
 
-static void mend(uint8_t *b, size_t n) {
+static void fix_up(uint8_t *b, size_t n) {
     if (n < LEGACY_HEADER_V1) return;
     put_i32(b + 8, (int32_t)(n - BATCH_OVERHEAD));
     if (b[16] >= 2 && n >= BATCH_HEADER)
@@ -65,7 +65,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     uint8_t *b = malloc(n);
     struct codec *c = codec_create();
     memcpy(b, data + 1, n);
-    if (!(data[0] & 64)) mend(b, n);
+    if (!(data[0] & 64)) fix_up(b, n);
     if (n >= BATCH_PREFIX) read_all(c, b, n);
     validate(c, data[0], b, n);
     codec_destroy(c);

@@ -8,7 +8,7 @@ from incidents.clients_slow_cases import await_finding, findings_of, ottla
 from lib import wire
 from lib.broker import free_port
 from lib.case import case, check, equal, main, wait_for
-from lib.incidents import PATIENCE, again_and_again
+from lib.incidents import TIMEOUT, again_and_again
 from lib.line import Line
 from lib.nodes import BOTH, Nodes
 from lib.web import NodeWeb
@@ -58,7 +58,7 @@ def a_leader_remembers_which_follower_it_has_waited_for() -> None:
             waking.join()
             return findings_of(nodes, "WritesSlow")
 
-        (found,) = wait_for(pause_and_look, "writes to count as slow", PATIENCE)
+        (found,) = wait_for(pause_and_look, "writes to count as slow", TIMEOUT)
         check("held up waiting for broker 2" in found["problem"] and found["command"] == "ottla why node 2", found)
 
 
@@ -85,19 +85,19 @@ def a_deleted_subject_is_named_only_to_those_who_may_see_it() -> None:
         web, subject = NodeWeb(address), "/subjects/secret-value"
         create(c, "secret")
         ottla(nodes, "alert", "set", "ServiceFailing", "window=10m")
-        wait_for(lambda: web.ask(f"{subject}/versions", "POST", {"schema": '"string"'}, as_json)[0] == 200, "the schema", PATIENCE)
+        wait_for(lambda: web.ask(f"{subject}/versions", "POST", {"schema": '"string"'}, as_json)[0] == 200, "the schema", TIMEOUT)
         equal(web.ask(subject, "DELETE", None, as_json)[0], 200, "the deletion")
 
         with again_and_again(lambda: web.ask(f"{subject}/versions/latest")):
             await_finding(nodes, "ServiceFailing", "subject secret-value", "does not exist", "the subject was deleted")
         check("secret-value" in ottla(nodes, "why", "topic", "secret"), "the topic is not tied to its subject")
 
-        wait_for(lambda: b"40401" in saved_alerts(), "the alert", PATIENCE, 0.5)
+        wait_for(lambda: b"40401" in saved_alerts(), "the alert", TIMEOUT, 0.5)
         check(b"secret-value" not in saved_alerts(), "the alert names the subject")
 
         c.call("CreateAcls", 3, creations=[{"resourceType": topic, "resourceName": "secret", "resourcePatternType": 3, "host": "*",
                                             "principal": "User:ANONYMOUS", "operation": describe, "permissionType": deny}])  # fmt: skip
-        wait_for(lambda: "secret" not in str(c.call("ScrubLogs", 0, controllerId=-1)), "the broker to hide the subject", PATIENCE)
+        wait_for(lambda: "secret" not in str(c.call("ScrubLogs", 0, controllerId=-1)), "the broker to hide the subject", TIMEOUT)
         found = str(await_finding(nodes, "ServiceFailing", "40401"))
         check("secret" not in found and "deleted" not in found, found)
 

@@ -7,7 +7,7 @@ from contextlib import suppress
 from lib import tiering, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.incidents import PATIENCE, Finding, again_and_again
+from lib.incidents import TIMEOUT, Finding, again_and_again
 from lib.nodes import BOTH, Nodes
 from lib.web import NodeWeb
 from lib.why import ask_for_leaders, create, fill, produce
@@ -22,7 +22,7 @@ def findings_of(nodes: Nodes, cause: str) -> list[Finding]:
 
 
 def await_finding(nodes: Nodes, cause: str, *saying: str) -> Finding:
-    (found,) = wait_for(lambda: findings_of(nodes, cause), cause, PATIENCE, 1)
+    (found,) = wait_for(lambda: findings_of(nodes, cause), cause, TIMEOUT, 1)
     equal([part for part in saying if part not in found["problem"]], [], f"what is missing in: {found['problem']}")
     return found
 
@@ -49,7 +49,7 @@ def a_client_no_longer_reaches_one_broker() -> None:
 
         with again_and_again(lambda: second.call("ListGroups", 0)), again_and_again(lambda: ask_for_leaders(eager, "t")):
             began = node_time()
-            wait_for(lambda: node_time() > began + 17000, "the client to have worked for a while", PATIENCE, 0.5)
+            wait_for(lambda: node_time() > began + 17000, "the client to have worked for a while", TIMEOUT, 0.5)
 
             with again_and_again(lambda: ask_for_leaders(first, "t")):
                 await_finding(nodes, "WrongAddress", "does not reach broker 3", "shop at", outside[3], "OUTSIDE")
@@ -57,15 +57,15 @@ def a_client_no_longer_reaches_one_broker() -> None:
                 check("WrongAddress" not in ottla(nodes, "why", "client", "eager"), "a client that only refreshes is named")
 
                 with again_and_again(lambda: third.call("ListGroups", 0)):
-                    wait_for(lambda: not findings_of(nodes, "WrongAddress"), "its end", PATIENCE, 1)
+                    wait_for(lambda: not findings_of(nodes, "WrongAddress"), "its end", TIMEOUT, 1)
 
 
 @case(needs=(), seconds=300)
 def a_failing_remote_store_is_no_disk_error() -> None:
-    with tiering.tiered() as nodes, wire.Connection(nodes[1].bootstrap, seconds=PATIENCE) as c:
+    with tiering.tiered() as nodes, wire.Connection(nodes[1].bootstrap, seconds=TIMEOUT) as c:
         partition = tiering.Partition(nodes, local_retention_ms=1)
         partition.write(5)
-        wait_for(lambda: partition.local_bases(nodes[1])[0] > 0, "records that are only in the store", PATIENCE)
+        wait_for(lambda: partition.local_bases(nodes[1])[0] > 0, "records that are only in the store", TIMEOUT)
         os.rename(nodes.store, f"{nodes.store}.away")
 
         asked = [{"topic": "t", "partitions": [{"partitionMaxBytes": 1000}]}]
@@ -82,7 +82,7 @@ def the_registry_and_the_rest_api_keep_refusing_a_client() -> None:
         web = NodeWeb(address)
         ottla(nodes, "topic", "create", "t")
         as_json = {"Content-Type": "application/json"}
-        wait_for(lambda: web.ask("/mode", "PUT", {"mode": "READONLY"}, as_json)[0] == 200, "the mode", PATIENCE)
+        wait_for(lambda: web.ask("/mode", "PUT", {"mode": "READONLY"}, as_json)[0] == 200, "the mode", TIMEOUT)
 
         def ask() -> None:
             web.ask("/subjects/secret/versions", "POST", {"schema": '"string"'}, as_json)
@@ -90,10 +90,10 @@ def the_registry_and_the_rest_api_keep_refusing_a_client() -> None:
             web.ask("/topics/t", "POST", {"records": []}, {"Content-Type": "application/vnd.kafka.json.v2+json"})
 
         with again_and_again(ask):
-            wait_for(lambda: "the rest service has refused" in str(findings_of(nodes, "ServiceFailing")), "the REST API", PATIENCE, 1)
-            wait_for(lambda: "READONLY" in str(findings_of(nodes, "ServiceFailing")), "the registry's reason", PATIENCE, 1)
+            wait_for(lambda: "the rest service has refused" in str(findings_of(nodes, "ServiceFailing")), "the REST API", TIMEOUT, 1)
+            wait_for(lambda: "READONLY" in str(findings_of(nodes, "ServiceFailing")), "the registry's reason", TIMEOUT, 1)
             await_finding(nodes, "ServiceFailing", "a client at 127.0.0.1", "42205", "subject secret", "the mode was changed", "topic t")
-            wait_for(lambda: nodes[1].says("42205 for the subject secret"), "the log to name the subject", PATIENCE)
+            wait_for(lambda: nodes[1].says("42205 for the subject secret"), "the log to name the subject", TIMEOUT)
 
 
 @case(needs=(), seconds=300)

@@ -12,7 +12,7 @@ from lib.broker import free_port
 from lib.case import case, case_folder, check, main, wait_for
 from lib.family import children, frozen_family
 from lib.http_mock import HttpMock, response
-from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, incident, quoted_commands
+from lib.incidents import TIMEOUT, Scene, again_and_again, commands_in, incident, quoted_commands
 from lib.postgres import Postgres
 from lib.web import NodeWeb
 from lib.why import why
@@ -45,7 +45,7 @@ def repair(shop: HttpMock) -> None:
 
 
 def await_tea(shop: HttpMock) -> None:
-    wait_for(lambda: any(b"tea" in request.body for request in shop.requests), "the record to arrive", PATIENCE)
+    wait_for(lambda: any(b"tea" in request.body for request in shop.requests), "the record to arrive", TIMEOUT)
 
 
 @incident("ConnectorFailed")
@@ -101,7 +101,7 @@ def a_producer_sends_a_number_as_text() -> None:
         def figures() -> list[tuple[int, int]]:
             return [(t["rows"], t["misfits"]) for t in json.loads(scene.ottla("connector", "describe", "to lake", "--json"))["tables"] or []]
 
-        wait_for(lambda: figures() == [(rows, misfits)], f"{rows} rows with {misfits} misfits", PATIENCE, 0.5)
+        wait_for(lambda: figures() == [(rows, misfits)], f"{rows} rows with {misfits} misfits", TIMEOUT, 0.5)
 
     with scene_with_a_worker() as scene:
         scene.ottla("topic", "create", "orders", "-p", "1")
@@ -113,7 +113,7 @@ def a_producer_sends_a_number_as_text() -> None:
 
         scene.ottla("produce", "orders", stdin=b'{"price": "6"}\n')
         finding = scene.all_name("TableMisfits", saying="Cast", connector="to lake")
-        wait_for(lambda: "price" in scene.follow(finding), "the field to be named", PATIENCE, 0.5)
+        wait_for(lambda: "price" in scene.follow(finding), "the field to be named", TIMEOUT, 0.5)
 
         scene.ottla("connector", "update", "to lake", "transforms=cast", "transforms.cast.type=Cast$Value", "transforms.cast.spec=price:int64")
         scene.ottla("produce", "orders", stdin=b'{"price": "7"}\n')
@@ -126,7 +126,7 @@ def a_paused_scheduler_is_forgotten() -> None:
     with scene_with_a_worker(SchedulerLate={"threshold": "1"}) as scene:
         scene.ottla("connector", "create", "for later", "connector.class=Scheduler", "topic=jobs")
         scene.ottla("produce", "jobs.later", "-H", "ottla.deliver.after.ms=20000", stdin=b"tea\n")
-        wait_for(lambda: "tea" in scene.ottla("consume", "jobs.later.state", "-e"), "the record to be taken in", PATIENCE)
+        wait_for(lambda: "tea" in scene.ottla("consume", "jobs.later.state", "-e"), "the record to be taken in", TIMEOUT)
 
         scene.ottla("connector", "pause", "for later")
         finding = scene.all_name("SchedulerLate", saying="it is paused", connector="for later")
@@ -134,7 +134,7 @@ def a_paused_scheduler_is_forgotten() -> None:
 
         (resume,) = commands_in(finding["advice"])
         scene.shell(resume)
-        wait_for(lambda: scene.ottla("consume", "jobs", "-e") == "tea\n", "the record to arrive", PATIENCE)
+        wait_for(lambda: scene.ottla("consume", "jobs", "-e") == "tea\n", "the record to arrive", TIMEOUT)
         scene.all_clear()
 
 
@@ -185,7 +185,7 @@ def a_slow_sink_works_on_a_batch_that_ends_in_dead_letters() -> None:
         shop.answer = answer_slowly
         scene.ottla("alert", "set", "ConnectorStalled", "threshold=1")
         scene.ottla("produce", "orders", "-X", "linger.ms=1000", stdin=b'"tea"\n' * 400 + b"tea\n" * 20)
-        wait_for(lambda: len(shop.requests) > 50, "the put to last for a while", PATIENCE)
+        wait_for(lambda: len(shop.requests) > 50, "the put to last for a while", TIMEOUT)
         scene.none_names("ConnectorStalled")
         scene.none_names("ConnectorRejecting")
 
@@ -214,7 +214,7 @@ def a_replication_slot_holds_the_log() -> None:
                 def query_in_the_alert() -> str:
                     return str(scene.receiver.fires("SlotGrowing")["description"].partition("end the oldest of: ")[2])
 
-                pid, _ = min(database.rows(wait_for(query_in_the_alert, "the query", PATIENCE)), key=lambda row: row[1])
+                pid, _ = min(database.rows(wait_for(query_in_the_alert, "the query", TIMEOUT)), key=lambda row: row[1])
                 database.rows(f"select pg_terminate_backend({pid})")
                 scene.all_clear()
 
@@ -234,12 +234,12 @@ def a_continuous_query_divides_by_zero() -> None:
         check("prices" in said and "22012" in said, said)
 
         # Deleting its group would make it lose its position.
-        (group,) = wait_for(lambda: [g for g in why(scene, "group") if g["cause"] == "gone"], "its group to be empty", PATIENCE)
+        (group,) = wait_for(lambda: [g for g in why(scene, "group") if g["cause"] == "gone"], "its group to be empty", TIMEOUT)
         (look,) = quoted_commands(why(scene, "group", group["name"])["mend"])
         check("22012" in scene.shell(look), look)
 
         scene.ottla("sql", define.format("nullif(items, 0)"))
-        wait_for(lambda: '"price":3' in scene.ottla("consume", "prices", "-e"), "the next result", PATIENCE, 0.5)
+        wait_for(lambda: '"price":3' in scene.ottla("consume", "prices", "-e"), "the next result", TIMEOUT, 0.5)
         scene.all_clear()
 
 

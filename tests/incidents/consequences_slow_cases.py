@@ -7,7 +7,7 @@ from incidents.members_slow_cases import join_as
 from incidents.progress_slow_cases import fetch, node_with_topic
 from lib.broker import free_port
 from lib.case import case, check, equal, main, wait_for
-from lib.incidents import PATIENCE, Scene, again_and_again
+from lib.incidents import TIMEOUT, Scene, again_and_again
 from lib.why import Classic, create, fill, why
 
 slow_case = case(needs=(), seconds=300)
@@ -18,7 +18,7 @@ def await_findings(scene: Scene, *rules: str) -> dict[str, Any]:
         found = {f["cause"]: f for f in json.loads(scene.ottla("cluster", "health", "--json", status=None))}
         return found if found.keys() >= set(rules) else None
 
-    return dict(wait_for(look, f"health to name {rules}", PATIENCE))
+    return dict(wait_for(look, f"health to name {rules}", TIMEOUT))
 
 
 @slow_case

@@ -14,7 +14,7 @@ from lib import backups, links, s3, tiering
 from lib.case import ROOT, case, check, equal, main, wait_for
 from lib.disks import Disk
 from lib.family import frozen_family
-from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, incident
+from lib.incidents import TIMEOUT, Scene, again_and_again, commands_in, incident
 from lib.subjects import avro
 
 
@@ -174,7 +174,7 @@ def an_upload_to_s3_hangs() -> None:
         stall = Stall()
         mock.faults_of["put"] = [stall] * 100
         partition.write(4)
-        wait_for(lambda: "[TierBehind]" in Scene(nodes).ottla("cluster", "health"), "health to tell of the upload", PATIENCE, 1)
+        wait_for(lambda: "[TierBehind]" in Scene(nodes).ottla("cluster", "health"), "health to tell of the upload", TIMEOUT, 1)
         stall.released.set()
 
 

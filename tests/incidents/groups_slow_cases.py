@@ -10,7 +10,7 @@ from typing import Any
 from lib import wire
 from lib.broker import Broker, free_port
 from lib.case import case, check, equal, main, wait_for
-from lib.incidents import PATIENCE, Scene, again_and_again, incident, quoted_commands
+from lib.incidents import TIMEOUT, Scene, again_and_again, incident, quoted_commands
 from lib.nodes import BOTH, Nodes, NodeWithClock
 from lib.records import batch
 from lib.why import HOUR_MS, LONG_SESSIONS, Classic, Modern, commit, coordinated, create, fill, why
@@ -30,7 +30,7 @@ def scene_with_topic(partitions: int = 1, nodes: int | NodeWithClock = 1) -> Ite
 
 
 def await_group(scene: Scene, holds: Callable[[dict[str, Any]], bool], what: str) -> Any:
-    return wait_for(lambda: holds(said := why(scene, *GROUP)) and said, what, PATIENCE, 0.2)
+    return wait_for(lambda: holds(said := why(scene, *GROUP)) and said, what, TIMEOUT, 0.2)
 
 
 def await_cause(scene: Scene, cause: str) -> Any:
@@ -93,9 +93,9 @@ def a_client_asks_before_all_brokers_have_joined() -> None:
         def is_reported() -> bool:
             return "NoCoordinator" in Scene(nodes).ottla("cluster", "health", status=None)
 
-        wait_for(lambda: nodes[1].ask("FindCoordinator", 3, key="g") and is_reported(), "NoCoordinator", PATIENCE)
+        wait_for(lambda: nodes[1].ask("FindCoordinator", 3, key="g") and is_reported(), "NoCoordinator", TIMEOUT)
         nodes[2].start()
-        nodes.complete(PATIENCE)
+        nodes.complete(TIMEOUT)
         check(not is_reported(), "NoCoordinator, although there are enough brokers now")
 
 
@@ -128,7 +128,7 @@ def retention_deletes_unread_records() -> None:
 
 @incident("GroupLostRecords")
 def a_consumer_goes_on_without_deleted_records() -> None:
-    """With the default patience, the loss is reported for an hour."""
+    """With the default stall threshold, the loss is reported for an hour."""
     node = NodeWithClock({"log.retention.check.interval.ms": 200, "log.initial.task.delay.ms": 0})
     with scene_with_topic(nodes=node) as (scene, c):
         lose_777_records(scene, c)
@@ -279,7 +279,7 @@ def a_slow_member_does_not_hide_a_stuck_one() -> None:
     causes = {"classic": "stuck", "modern": "stuck", "alone": "slow"}
 
     def metrics_agree() -> bool:
-        with urllib.request.urlopen(f"http://{http}/metrics", timeout=PATIENCE) as answer:
+        with urllib.request.urlopen(f"http://{http}/metrics", timeout=TIMEOUT) as answer:
             text = answer.read().decode()
         return all(f'ottla_group_lag_cause{{group="{group}",cause="{cause}"}} 1' in text for group, cause in causes.items())
 
@@ -292,8 +292,8 @@ def a_slow_member_does_not_hide_a_stuck_one() -> None:
         offsets = itertools.count()
 
         with again_and_again(lambda: [commit_to({0: next(offsets), 1: 7}) for commit_to in committers]):
-            wait_for(lambda: {g["name"]: g["cause"] for g in why(broker, "group")} == causes, "the causes", PATIENCE, 0.2)
-            wait_for(metrics_agree, "the same causes in /metrics", PATIENCE, 0.2)
+            wait_for(lambda: {g["name"]: g["cause"] for g in why(broker, "group")} == causes, "the causes", TIMEOUT, 0.2)
+            wait_for(metrics_agree, "the same causes in /metrics", TIMEOUT, 0.2)
 
 
 @case(needs=(), seconds=300)

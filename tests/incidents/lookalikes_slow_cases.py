@@ -9,7 +9,7 @@ from incidents.progress_slow_cases import fetch, join_with, node_with_topic
 from incidents.symptoms_slow_cases import await_finding, clients, findings_of
 from lib import sasl, wire
 from lib.case import case, check, equal, main, wait_for
-from lib.incidents import PATIENCE, again_and_again
+from lib.incidents import TIMEOUT, again_and_again
 from lib.nodes import BOTH, Nodes
 from lib.why import HOUR_MS, Classic, ask_for_leaders, commit, create, fill
 
@@ -62,7 +62,7 @@ def a_denied_transactional_id_is_named_to_those_who_may_see_it() -> None:
             check("pay-1" not in found and "you need Describe on it" in found, found)
 
             c.call("CreateAcls", 3, creations=[{**acl, "operation": describe, "permissionType": allow}])
-            wait_for(lambda: "transactional id pay-1" in str(findings_of(to)), "the id to be named", PATIENCE, 0.5)
+            wait_for(lambda: "transactional id pay-1" in str(findings_of(to)), "the id to be named", TIMEOUT, 0.5)
 
 
 @slow_case
@@ -100,7 +100,7 @@ def old_and_new_clients_miss_the_same_topic() -> None:
             return problem if "billing" in problem and "checkout" in problem else ""
 
         with again_and_again(lambda: ask_for_leaders(c, "t")), clients(to, checkout=lambda new: ask_for_leaders(new, "t")):
-            problem = wait_for(names_both, "both clients", PATIENCE, 0.5)
+            problem = wait_for(names_both, "both clients", TIMEOUT, 0.5)
         equal(problem.count("the topic was deleted"), 1, problem)
 
 

@@ -5,7 +5,7 @@ import json
 from incidents.progress_slow_cases import ACCEPT, Clocked, ShareMember, fetch, findings_of_groups, join_with, node_with_topic
 from lib import wire
 from lib.case import case, check, equal, main, wait_for
-from lib.incidents import PATIENCE, Scene, incident
+from lib.incidents import TIMEOUT, Scene, incident
 from lib.why import HOUR_MS, Classic, Modern, causes, commit, coordinated, create, fill, why
 
 REJECT = 3
@@ -39,7 +39,7 @@ def a_deployment_is_no_crash_loop() -> None:
         members = [Modern(scene, "g", "t", f"old-{i}") for i in range(6)]
 
         def settle() -> None:
-            wait_for(lambda: [m.beat() for m in members] and why(scene, "group", "g")["state"] == "Stable", "the rebalance", PATIENCE)
+            wait_for(lambda: [m.beat() for m in members] and why(scene, "group", "g")["state"] == "Stable", "the rebalance", TIMEOUT)
 
         for i in range(6):
             members.pop(0).leave()
@@ -237,7 +237,7 @@ def offsets_are_changed_for_a_group() -> None:
         for group in ("expired", "abandoned"):
             read_and_leave(scene, group)
         scene.wait(3700)
-        wait_for(lambda: not c.call("ListGroups", 4)["groups"], "the offsets to expire", PATIENCE)
+        wait_for(lambda: not c.call("ListGroups", 4)["groups"], "the offsets to expire", TIMEOUT)
 
         for group in ("deleted", "rewound", "undone", "one-skipped"):
             read_and_leave(scene, group)

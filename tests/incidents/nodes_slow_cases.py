@@ -9,7 +9,7 @@ from typing import Any
 from lib import wire
 from lib.broker import free_port, ottla_binary, reference
 from lib.case import Failure, case, check, equal, main, run, wait_for
-from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, incident
+from lib.incidents import TIMEOUT, Scene, again_and_again, commands_in, incident
 from lib.nodes import BOTH, Node, Nodes
 from lib.receiver import Receiver, options
 from lib.web import Web
@@ -30,7 +30,7 @@ def await_voters(scene: Scene, count: int) -> None:
     def voters() -> int:
         return sum(n["role"] != "observer" for n in json.loads(scene.ottla("cluster", "quorum", "--json"))["nodes"])
 
-    wait_for(lambda: voters() == count, f"{count} voters", PATIENCE)
+    wait_for(lambda: voters() == count, f"{count} voters", TIMEOUT)
 
 
 # ---- the quorum is lost ----
@@ -79,11 +79,11 @@ def dead_controllers_that_are_no_brokers_are_named() -> None:
             return run([ottla_binary(), *words, "-b", nodes[4].bootstrap], status=None)
 
         with wire.Connection(nodes[4].bootstrap) as c:
-            wait_for(lambda: len(c.call("DescribeCauses", 0, wantsLayout=True)["layout"]["controllers"]) == 3, "three registrations", PATIENCE)
+            wait_for(lambda: len(c.call("DescribeCauses", 0, wantsLayout=True)["layout"]["controllers"]) == 3, "three registrations", TIMEOUT)
         for node in (2, 3):
             nodes[node].kill()
 
-        wait_for(lambda: "NoController" in said("cluster", "health"), "the lost quorum", PATIENCE)
+        wait_for(lambda: "NoController" in said("cluster", "health"), "the lost quorum", TIMEOUT)
         for words in (("cluster", "health"), ("why", "node", "2")):
             equal(sorted(re.findall(r"Controller (\d) at \S+ cannot be reached", said(*words))), ["2", "3"], f"those named by {words}")
 
@@ -119,9 +119,9 @@ def a_missed_probe_does_not_end_the_start_delay() -> None:
         rules = json.loads(Scene(nodes).ottla("alert", "rules", "--json"))
 
         with Web(nodes[1].bootstrap) as web:
-            wait_for(lambda: state(web, "SingleVoter") and web.ask("/api/alerts/rules")[1] == rules, "a probe and the rules", PATIENCE)
+            wait_for(lambda: state(web, "SingleVoter") and web.ask("/api/alerts/rules")[1] == rules, "a probe and the rules", TIMEOUT)
             nodes[3].kill()
-            wait_for(lambda: state(web, "NodeDown"), "a missed probe", PATIENCE)
+            wait_for(lambda: state(web, "NodeDown"), "a missed probe", TIMEOUT)
             equal(state(web, "SingleVoter"), ["pending"], "an alert that only the delay holds back")
 
 
@@ -131,7 +131,7 @@ def a_node_dies_just_after_the_alerts_have_started() -> None:
     with Nodes(BOTH, BOTH) as nodes, Receiver() as receiver:
         to = nodes[1].bootstrap
         with Web(to, "-X", "ottla.alerts.start.delay.ms=60000") as fixed, Web(to, "-X", f"ottla.alerts.alertmanagers={receiver.url}") as usual:
-            wait_for(lambda: state(usual, "EvenVoters"), "a look at both nodes", PATIENCE)
+            wait_for(lambda: state(usual, "EvenVoters"), "a look at both nodes", TIMEOUT)
             nodes[2].kill()
             receiver.fires("NodeDown", node=2)
             equal(wait_for(lambda: state(fixed, "NodeDown"), "the other one to notice"), ["pending"], "with a delay that was set")
@@ -170,7 +170,7 @@ class Standalone(Nodes):
             shutil.rmtree(node.data)
             run([ottla_binary(), "storage", "format", "-c", node.properties, "-t", cluster_id, "--standalone"])
 
-    def complete(self, seconds: float = PATIENCE) -> None:
+    def complete(self, seconds: float = TIMEOUT) -> None:
         wait_for(lambda: all(node.brokers() for node in self.all), "the nodes", seconds)
 
 
@@ -286,7 +286,7 @@ def a_voter_comes_back_with_an_empty_disk() -> None:
         shutil.rmtree(node.data)
         node.format({"controller.quorum.auto.join.enable": "false"})
         node.start()
-        scene.nodes.complete(PATIENCE)
+        scene.nodes.complete(TIMEOUT)
 
         finding = scene.all_name("ControllerLagging", why=("node", "3"))
         scene.follow(finding)
@@ -308,7 +308,7 @@ def a_silenced_node_is_stopped() -> None:
         scene.ottla("topic", "create", "lonely", "--assignment", "3")
         scene.ottla("topic", "create", "strict", "--assignment", "1:2:3", "-c", "min.insync.replicas=3")
         scene.ottla("alert", "silence", "all", "--node", "3", "--for", "1h")
-        wait_for(lambda: scene.web.ask("/api/alerts")[1]["silences"], "the web process to know the silence", PATIENCE)
+        wait_for(lambda: scene.web.ask("/api/alerts")[1]["silences"], "the web process to know the silence", TIMEOUT)
 
         scene.stop(3)
         wanted = {"NodeDown", "PartitionOffline", "UnderMinIsr", "UnderReplicated"}
@@ -330,7 +330,7 @@ def the_active_controller_is_silenced_and_stopped() -> None:
         scene.ottla("alert", "silence", "all", "--node", str(leader), "--for", "1h")
 
         with Web(scene.nodes[leader].bootstrap, *options(alertmanagers=scene.receiver.url, interval_ms=200)) as second:
-            wait_for(lambda: all(web.ask("/api/alerts")[1]["silences"] for web in (scene.web, second)), "the silence", PATIENCE)
+            wait_for(lambda: all(web.ask("/api/alerts")[1]["silences"] for web in (scene.web, second)), "the silence", TIMEOUT)
             scene.stop(leader)
             scene.follow(scene.all_name("UnderMinIsr", topic="orders"))
             scene.all_clear("NoSpareReplica")
@@ -349,7 +349,7 @@ def run_once_voters_have_reported(scene: Scene, command: str) -> None:
             return False
         return True
 
-    wait_for(succeeds, command, PATIENCE)
+    wait_for(succeeds, command, TIMEOUT)
 
 
 def remove_one_of_three(nodes: Nodes) -> None:

@@ -7,7 +7,7 @@ from typing import Any
 
 from cli.scrub_cases import flip_bit, write_batches
 from lib.case import case, check, equal, main, wait_for
-from lib.incidents import PATIENCE, Finding, Scene, again_and_again, incident
+from lib.incidents import TIMEOUT, Finding, Scene, again_and_again, incident
 from lib.nodes import BOTH, Nodes
 from web.alert_rules_cases import commit, write
 
@@ -63,7 +63,7 @@ def the_last_replica_in_sync_is_lost() -> None:
         check("elect" not in finding["mend"], f"an election without a candidate: {finding}")
 
         scene.nodes[3].start()
-        scene.nodes.complete(PATIENCE)
+        scene.nodes.complete(TIMEOUT)
         scene.shell(last_resort(scene.all_name("PartitionOffline", topic="pair")))
         scene.follow(scene.all_name("NodeDown", node=2))
 
@@ -155,7 +155,7 @@ def the_producers_of_a_busy_topic_are_refused() -> None:
         accepted: list[bool] = []
 
         with again_and_again(lambda: accepted.append(write(scene.bootstrap, "orders"))):
-            wait_for(lambda: sum(accepted) > 120, "the topic to be busy for several windows", PATIENCE)
+            wait_for(lambda: sum(accepted) > 120, "the topic to be busy for several windows", TIMEOUT)
             scene.ottla("config", "set", "topic", "orders", "max.message.bytes=1")
             said = scene.follow(scene.all_name("TopicSilent", why=("topic", "orders"), topic="orders"))
             check("MESSAGE_TOO_LARGE" in said, said)
@@ -216,7 +216,7 @@ def more_topics_are_offline_than_a_rule_names() -> None:
             said = json.loads(scene.ottla(*words, "--json", status=None))
             return {f["labels"].get("topic") for f in (said["findings"] if "why" in words else said) if f["cause"] == "PartitionOffline"}
 
-        wait_for(lambda: None in offline("cluster", "health"), "the finding that counts the rest", PATIENCE)
+        wait_for(lambda: None in offline("cluster", "health"), "the finding that counts the rest", TIMEOUT)
         unnamed = min(names - offline("cluster", "health"))
         equal(offline("why", "topic", unnamed), {unnamed}, "what `why` says of one of the rest")
         check(len(scene.ottla("cluster", "health", status=1).splitlines()) < 40, "the effects are not folded")
@@ -228,7 +228,7 @@ def a_lagging_group_does_not_hold_up_a_restart() -> None:
     group = "it's  # $(mine)"
     with Scene(rules={"GroupBehind": {"all": "true", "threshold": "1"}}) as scene:
         scene.ottla("topic", "create", "orders", "-p", "1")
-        wait_for(lambda: write(scene.bootstrap, "orders", 5), "records", PATIENCE)
+        wait_for(lambda: write(scene.bootstrap, "orders", 5), "records", TIMEOUT)
         commit(scene.bootstrap, group, "orders", 1)
 
         finding = scene.all_name("GroupBehind", why=("group", group), group=group)

@@ -14,7 +14,7 @@ from typing import Any
 from lib import certificates, records, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.incidents import PATIENCE, Finding, Scene, again_and_again, incident
+from lib.incidents import TIMEOUT, Finding, Scene, again_and_again, incident
 from lib.nodes import BOTH, Nodes
 from lib.why import create, fill, produce
 
@@ -28,7 +28,7 @@ def findings_of(to: str) -> list[Finding]:
 
 
 def await_finding(to: str, cause: str, saying: str) -> Finding:
-    return wait_for(lambda: next((f for f in findings_of(to) if f["cause"] == cause and saying in f["problem"]), None), saying, PATIENCE, 1)
+    return wait_for(lambda: next((f for f in findings_of(to) if f["cause"] == cause and saying in f["problem"]), None), saying, TIMEOUT, 1)
 
 
 def topics_with(scene: Scene, cause: str) -> set[str]:
@@ -43,7 +43,7 @@ def begin_transaction(c: wire.Connection, name: str, topic: str, timeout_ms: int
         answer = c.call("InitProducerId", 4, transactionalId=name, transactionTimeoutMs=timeout_ms)
         return None if answer["errorCode"] else answer
 
-    ids = wait_for(ask, "a producer id", PATIENCE)
+    ids = wait_for(ask, "a producer id", TIMEOUT)
     c.call("AddPartitionsToTxn", 3, v3AndBelowTransactionalId=name, v3AndBelowProducerId=ids["producerId"],
            v3AndBelowProducerEpoch=ids["producerEpoch"], v3AndBelowTopics=[{"name": topic, "partitions": [0]}])  # fmt: skip
     return {"transactionalId": name, "producerId": ids["producerId"], "producerEpoch": ids["producerEpoch"], "committed": True}
@@ -255,7 +255,7 @@ def a_broker_starts_with_an_address_that_no_client_reaches() -> None:
         def is_long_unused() -> bool:
             return any(one.get("unusedMs", 0) > 15000 for one in nodes[1].ask("DescribeCauses", 0, wantsSymptoms=True)["usedListeners"])
 
-        wait_for(is_long_unused, "an unused listener", PATIENCE, 1)
+        wait_for(is_long_unused, "an unused listener", TIMEOUT, 1)
         check("ListenerBlocked" not in str(findings_of(nodes[1].bootstrap)), "a listener that nobody uses is reported")
         equal(gates[1].connections, 0, "the connections")
 
@@ -286,7 +286,7 @@ def idle_gates(own_host: str, gate_host: str) -> Iterator[tuple[str, list[Gate]]
         def is_idle() -> bool:
             return any(used["silentMs"] > 15000 for used in nodes[2].ask("DescribeCauses", 0, wantsSymptoms=True)["usedListeners"])
 
-        wait_for(is_idle, "idle listeners", PATIENCE, 1)
+        wait_for(is_idle, "idle listeners", TIMEOUT, 1)
         yield nodes[1].bootstrap, gates
 
 
@@ -325,7 +325,7 @@ def a_broker_starts_with_a_certificate_for_another_host() -> None:
             with wire.Connection(broker.bootstrap) as c:
                 return dict(c.call("DescribeCauses", 0, wantsSymptoms=True))
 
-        wait_for(lambda: any(used["silentMs"] > 15000 for used in describe()["usedListeners"]), "an idle listener", PATIENCE, 1)
+        wait_for(lambda: any(used["silentMs"] > 15000 for used in describe()["usedListeners"]), "an idle listener", TIMEOUT, 1)
         check("ListenerBlocked" not in str(findings_of(broker.bootstrap)), "an idle listener is reported")
         equal(describe()["symptoms"], [], "the symptoms after that listener was tried")
 

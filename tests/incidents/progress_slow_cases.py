@@ -13,7 +13,7 @@ from lib import wire
 from lib.broker import free_port
 from lib.case import case, check, equal, main, wait_for
 from lib.http_mock import HttpMock, response
-from lib.incidents import PATIENCE, Scene, quoted_commands
+from lib.incidents import TIMEOUT, Scene, quoted_commands
 from lib.nodes import BOTH, Nodes, NodeWithClock
 from lib.records import batch
 from lib.validation import ORDER, Cluster, order
@@ -26,7 +26,7 @@ slow_case = case(needs=(), seconds=300)
 
 
 def causes_in_metrics(address: str, group: str) -> list[str]:
-    with urllib.request.urlopen(f"http://{address}/metrics", timeout=PATIENCE) as answer:
+    with urllib.request.urlopen(f"http://{address}/metrics", timeout=TIMEOUT) as answer:
         lines = answer.read().decode().splitlines()
     return [line.split('"')[3] for line in lines if line.startswith(f'ottla_group_lag_cause{{group="{group}"')]
 
@@ -79,7 +79,7 @@ def join_streams(scene: Scene, c: wire.Connection, group: str) -> Callable[[dict
         epoch = c.call("StreamsGroupHeartbeat", 0, **beat, memberEpoch=epoch)["memberEpoch"]
         return bool(epoch >= 2 and why(scene, "group", group)["state"] == "Stable")
 
-    wait_for(is_stable, "the tasks", PATIENCE)
+    wait_for(is_stable, "the tasks", TIMEOUT)
     return lambda offsets: commit(c, group, "t", offsets, "m", epoch)
 
 
@@ -173,7 +173,7 @@ def the_group_of_a_waiting_sink_is_an_effect() -> None:
         scene.ottla("connector", "create", "shop", "connector.class=HttpSink", "topics=t", f"http.api.url={shop.url}/",
                     "value.converter=StringConverter")
         scene.ottla("produce", "t", stdin=b"tea\n")
-        wait_for(lambda: shop.requests, "the first record", PATIENCE)
+        wait_for(lambda: shop.requests, "the first record", TIMEOUT)
 
         shop.answer = lambda _: response(503)
 
@@ -182,7 +182,7 @@ def the_group_of_a_waiting_sink_is_an_effect() -> None:
             found = {f["cause"]: f for f in json.loads(scene.ottla("cluster", "health", "--json", status=None))}
             return {"GroupStuck", "ConnectorWaiting"} <= set(found) and found["GroupStuck"]["effect_of"] == found["ConnectorWaiting"]["id"]
 
-        wait_for(is_an_effect, "the group below its connector", PATIENCE, pause=1)
+        wait_for(is_an_effect, "the group below its connector", TIMEOUT, pause=1)
 
         scene.ottla("alert", "set", "GroupStuck", "enabled=false")
         check("[ConnectorWaiting]" in scene.ottla("why", "group", "connect-shop"), "the group's connector is left out")
@@ -483,11 +483,11 @@ def a_high_watermark_stands_still() -> None:
         nodes[3].signal(signal.SIGTERM)
         nodes[3].ended()
         fill(leader, "t", 3)
-        wait_for(lambda: why(nodes[1], "group", "g")["cause"] == "held", "the cause", PATIENCE)
-        wait_for(lambda: causes_in_metrics(http[0], "g") == ["held"], "the same in /metrics", PATIENCE)
+        wait_for(lambda: why(nodes[1], "group", "g")["cause"] == "held", "the cause", TIMEOUT)
+        wait_for(lambda: causes_in_metrics(http[0], "g") == ["held"], "the same in /metrics", TIMEOUT)
 
         nodes[3].start()
-        wait_for(lambda: why(scene, "group", "g")["cause"] == "stuck", "the records to be readable", PATIENCE)
+        wait_for(lambda: why(scene, "group", "g")["cause"] == "stuck", "the records to be readable", TIMEOUT)
 
 
 @slow_case

@@ -6,7 +6,7 @@ from typing import Any
 
 from incidents.progress_slow_cases import node_with_topic, slow_case
 from lib.case import check, equal, main, wait_for
-from lib.incidents import PATIENCE, Scene, incident, quoted_commands
+from lib.incidents import TIMEOUT, Scene, incident, quoted_commands
 from lib.nodes import BOTH, Nodes
 from lib.queues import ACCEPT, AGREES, BACKOFF, LETTERS, REJECT, RELEASE, TOPIC, Queue, Worker
 
@@ -80,7 +80,7 @@ def a_record_that_backs_off_is_no_problem_until_it_is_due() -> None:
         scene.wait(400)
         check("1 failed record will be retried" in scene.expect("workers", "none")["why"], "`why` does not count it")
         equal(json.loads(scene.ottla("share", "describe", "workers", "--json"))[0]["partitions"][0]["waiting"], 1, "waiting")
-        with urllib.request.urlopen(f"http://{scene.http}/metrics", timeout=PATIENCE) as answer:
+        with urllib.request.urlopen(f"http://{scene.http}/metrics", timeout=TIMEOUT) as answer:
             check(b'ottla_share_partition_waitingrecords{group="workers",topic="jobs",partition="0"} 1' in answer.read(), "the metric")
 
         scene.wait(200)

@@ -8,7 +8,7 @@ import urllib.request
 from lib import sasl, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
-from lib.connect import PATIENCE, STRINGS, ConnectNode
+from lib.connect import TIMEOUT, STRINGS, ConnectNode
 from lib.grants import basic_of, grant
 from lib.messages import write
 from lib.nodes import Nodes
@@ -79,7 +79,7 @@ def use_sql(node: ConnectNode) -> None:
         node.produce("orders", ["y"])
         return node.records("copies")
 
-    wait_for(has_copied, "the query to run", PATIENCE, 0.5)
+    wait_for(has_copied, "the query to run", TIMEOUT, 0.5)
     node.expect(200, "POST", "/api/sql", {"sql": "SELECT * FROM ottla.queries"})
     run([ottla_binary(), "sql", "DROP CONTINUOUS QUERY copier", "-b", node.bootstrap])
 
@@ -89,11 +89,11 @@ def use_connectors(node: ConnectNode) -> None:
     source, sink = pathlib.Path(node.path("in")), pathlib.Path(node.path("out"))
     source.write_bytes(b"line\n")
     node.create("in", {"connector.class": "FileStreamSource", "file": str(source), "topic": "lines", **STRINGS})
-    wait_for(lambda: "lines" in str(node.expect(200, "GET", "/api/topics")), "the source's topic", PATIENCE)
+    wait_for(lambda: "lines" in str(node.expect(200, "GET", "/api/topics")), "the source's topic", TIMEOUT)
 
     tolerant = {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "dead", "errors.deadletterqueue.topic.replication.factor": "1"}
     node.create("out", {"connector.class": "FileStreamSink", "file": str(sink), "topics": "lines", **STRINGS, **tolerant})
-    wait_for(lambda: sink.exists() and sink.read_bytes(), "the line to pass both connectors", PATIENCE)
+    wait_for(lambda: sink.exists() and sink.read_bytes(), "the line to pass both connectors", TIMEOUT)
     node.offsets("out")
     node.delete("in")
 
@@ -148,7 +148,7 @@ def services_with_an_authorizer() -> None:
         equal(all_refusals(node), [], "refusals")
 
         node.create("typo", {"connector.class": "FileStreamSink", "file": node.path("typo"), "topics": "ordres", **STRINGS})
-        wait_for(lambda: "ordres" in str(all_refusals(node)), "a sink's missing topic to be a refusal", PATIENCE, 0.3)
+        wait_for(lambda: "ordres" in str(all_refusals(node)), "a sink's missing topic to be a refusal", TIMEOUT, 0.3)
 
 
 @case(needs=("browser",), seconds=400)
@@ -263,9 +263,9 @@ def a_user_without_rights_still_sees_that_no_controller_answers() -> None:
 
     with nodes, Web(guarded, *SCRAM) as web:
         web.login = basic_of("bob")
-        wait_for(lambda: web.ask("/api/overview")[1].get("stale") is False, "a fresh overview", PATIENCE)
+        wait_for(lambda: web.ask("/api/overview")[1].get("stale") is False, "a fresh overview", TIMEOUT)
         nodes[1].kill()
-        wait_for(lambda: web.ask("/api/overview")[1].get("stale"), "a stale overview", PATIENCE)
+        wait_for(lambda: web.ask("/api/overview")[1].get("stale"), "a stale overview", TIMEOUT)
 
 
 @case(needs=(), seconds=300)
@@ -275,7 +275,7 @@ def a_denial_that_fails_the_work_is_logged() -> None:
     with sasl.Guarded(**settings).start() as broker, Web(broker.bootstrap) as admins:
         equal(admins.v3("acls", "POST", {**allow("User:bob", "READ", "readers"), "resource_type": "GROUP"})[0], 201, "a grant")
         admins.create("secret")
-        wait_for(Modern(broker, "readers", "secret", "member").beat, "an assignment", PATIENCE)
+        wait_for(Modern(broker, "readers", "secret", "member").beat, "an assignment", TIMEOUT)
 
         with sasl.Connection(broker.guarded, "PLAIN", "bob", "b") as bob:
             bob.call("ConsumerGroupDescribe", 0, groupIds=["readers"])

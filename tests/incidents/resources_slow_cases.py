@@ -14,7 +14,7 @@ from lib import certificates, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.disks import Disk
-from lib.incidents import PATIENCE, Finding, Scene, again_and_again, incident
+from lib.incidents import TIMEOUT, Finding, Scene, again_and_again, incident
 from lib.nodes import BOTH, Nodes
 from lib.why import HOUR_MS, create, produce
 from server.directories_cases import disk
@@ -29,14 +29,14 @@ def scene_on_a_small_disk(**rules: dict[str, Any]) -> Iterator[tuple[Scene, wire
         settings = {"log.dirs": f"{folder}/disk/data", "metadata.log.dir": f"{folder}/metadata", "log.initial.task.delay.ms": 0,
                     "log.retention.check.interval.ms": 200, "log.segment.delete.delay.ms": 0}  # fmt: skip
         with Scene(settings=settings, rules=rules) as scene, wire.Connection(scene.bootstrap) as c:
-            wait_for(lambda: os.path.exists(f"{folder}/disk/data/.ottla-reserve"), "the node to set its reserve aside", PATIENCE)
+            wait_for(lambda: os.path.exists(f"{folder}/disk/data/.ottla-reserve"), "the node to set its reserve aside", TIMEOUT)
             scene.ottla("topic", "create", "audit", "clicks", "orders", "-p", "1")
             scene.ottla("produce", "orders", stdin=b"kept\n")
             yield scene, c
 
 
 def write_clicks(c: wire.Connection, kib: int) -> None:
-    wait_for(lambda: not produce(c, "clicks", [bytes(kib << 10)], age_ms=HOUR_MS), "the topic to take records", PATIENCE)
+    wait_for(lambda: not produce(c, "clicks", [bytes(kib << 10)], age_ms=HOUR_MS), "the topic to take records", TIMEOUT)
 
 
 def lower_retention(scene: Scene, finding: Finding) -> None:
@@ -68,7 +68,7 @@ def a_disk_is_nearly_full() -> None:
 def a_disk_is_full() -> None:
     with scene_on_a_small_disk() as (scene, c):
         write_clicks(c, 1)
-        wait_for(lambda: produce(c, "clicks", [bytes(512 << 10)], age_ms=HOUR_MS), "the disk to fill", PATIENCE, pause=0)
+        wait_for(lambda: produce(c, "clicks", [bytes(512 << 10)], age_ms=HOUR_MS), "the disk to fill", TIMEOUT, pause=0)
 
         lower_retention(scene, scene.all_name("DiskFull", why=("node", "1"), node=1))
         scene.all_clear()
@@ -115,11 +115,11 @@ def a_client_leaks_connections() -> None:
         def is_reported() -> bool:
             leak(16)
             equal(produce(c, "clicks", [b"x"]), 0, "a write during the leak")
-            said = run([ottla_binary(), "cluster", "health", "-b", broker.bootstrap], status=None, seconds=PATIENCE)
+            said = run([ottla_binary(), "cluster", "health", "-b", broker.bootstrap], status=None, seconds=TIMEOUT)
             return "127.0.0.2" in said and "out of file descriptors" in said
 
         leak(260)
-        wait_for(is_reported, "health to name the client", PATIENCE, 0.5)
+        wait_for(is_reported, "health to name the client", TIMEOUT, 0.5)
         equal(idle.call("ApiVersions", 0)["errorCode"], 0, "another client's idle connection")
 
 

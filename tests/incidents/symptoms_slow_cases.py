@@ -12,7 +12,7 @@ from typing import Any
 from lib import certificates, records, sasl, wire
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.incidents import PATIENCE, Finding, Scene, again_and_again, incident
+from lib.incidents import TIMEOUT, Finding, Scene, again_and_again, incident
 from lib.nodes import BOTH, Nodes
 from lib.web import AUTHORIZER
 from lib.why import Classic, ask_for_leaders, commit, coordinated, create, fill, produce
@@ -28,7 +28,7 @@ def clients(to: str, **actions: Action) -> Iterator[None]:
 
     def client(name: str, action: Action) -> Callable[[], None]:
         def once() -> None:
-            with suppress(wire.Closed, ConnectionError), wire.Connection(to, client_id=name, seconds=PATIENCE) as c:
+            with suppress(wire.Closed, ConnectionError), wire.Connection(to, client_id=name, seconds=TIMEOUT) as c:
                 action(c)
 
         return once
@@ -110,7 +110,7 @@ def every_kind_of_request_is_refused() -> None:
                      typo=lambda c: ask_for_leaders(c, "ordres"),
                      early=lambda c: ask_for_leaders(c, "later", allow=False),
                      wordy=lambda c: c.call("OffsetCommit", 9, groupId="g", topics=wordy),
-                     patient=lambda c: c.call("InitProducerId", 4, transactionalId="tx", transactionTimeoutMs=HOUR_MS)):  # fmt: skip
+                     lengthy=lambda c: c.call("InitProducerId", 4, transactionalId="tx", transactionTimeoutMs=HOUR_MS)):  # fmt: skip
             scene.all_name("ReadsRefused", ["topic", "gone"], saying="the topic was deleted", topic="gone")
             scene.all_name("ReadsRefused", saying="OFFSET_OUT_OF_RANGE", topic="t")
             scene.all_name("WritesRefused", saying="cleanup.policy", topic="keyed")
@@ -164,11 +164,11 @@ def a_rebalance_waits_for_replication() -> None:
         def advice() -> str:
             return run([ottla_binary(), "why", "group", "g", "-b", scene.nodes[1].bootstrap], status=None)
 
-        wait_for(lambda: "must poll" in advice(), "the member to be blamed", PATIENCE)
+        wait_for(lambda: "must poll" in advice(), "the member to be blamed", TIMEOUT)
         scene.nodes[2].freeze()
         with clients(scene.nodes[1].bootstrap, first=lambda c: commit(c, "g", "t", {0: 0}, first.id, first.generation)):
             try:
-                wait_for(lambda: "its coordinator is slow" in advice(), "the coordinator to be blamed", PATIENCE, 1)
+                wait_for(lambda: "its coordinator is slow" in advice(), "the coordinator to be blamed", TIMEOUT, 1)
                 check("must poll" not in advice(), "the member is still blamed")
             finally:
                 scene.nodes[2].signal(signal.SIGCONT)
@@ -186,7 +186,7 @@ def quotas_hold_clients_back() -> None:
         scene.ottla("quota", "set", "--client-id", "reader", "consumer_byte_rate=1000")
 
         with ExitStack() as stack:
-            bulk, shop, reader = (stack.enter_context(wire.Connection(scene.bootstrap, name, PATIENCE)) for name in ("bulk", "shop", "reader"))
+            bulk, shop, reader = (stack.enter_context(wire.Connection(scene.bootstrap, name, TIMEOUT)) for name in ("bulk", "shop", "reader"))
             fill(bulk, "t", 300)
             stack.enter_context(again_and_again(lambda: produce(bulk, "t", [b"x" * 3000])))
             stack.enter_context(again_and_again(lambda: produce(shop, "t", [b"x" * 2000])))
@@ -220,7 +220,7 @@ def findings_of(to: str) -> dict[str, Finding]:
 
 
 def await_finding(to: str, cause: str) -> Finding:
-    return wait_for(lambda: findings_of(to).get(cause), cause, PATIENCE, 0.5)
+    return wait_for(lambda: findings_of(to).get(cause), cause, TIMEOUT, 0.5)
 
 
 @case(needs=(), seconds=300)
@@ -277,7 +277,7 @@ def one_long_throttle_ends_with_its_client() -> None:
             produce(c, "t", [b"x" * 5000])
             send(c, "t", acks=1)
             check_says(await_finding(to, "WritesSlow"), "shop at", "the quota was set to 1")
-        wait_for(lambda: "WritesSlow" not in findings_of(to), "its end", PATIENCE, 0.5)
+        wait_for(lambda: "WritesSlow" not in findings_of(to), "its end", TIMEOUT, 0.5)
 
 
 @case(needs=(), seconds=300)
@@ -289,7 +289,7 @@ def a_listener_is_full() -> None:
 
         found = await_finding(broker.bootstrap, "ConnectionsRefused")
         run([ottla_binary(), *found["command"].split()[1:], "-b", broker.bootstrap])
-        wait_for(lambda: "ConnectionsRefused" not in findings_of(broker.bootstrap), "its end", PATIENCE, 0.5)
+        wait_for(lambda: "ConnectionsRefused" not in findings_of(broker.bootstrap), "its end", TIMEOUT, 0.5)
 
 
 @case(needs=(), seconds=300)
@@ -339,7 +339,7 @@ def a_deleted_topic_is_an_error_only_if_it_is_in_use() -> None:
 
         with again_and_again(lambda: ask_for_leaders(c, "busy")):
             check_says(await_finding(to, "MetadataRefused"), "busy")
-            wait_for(is_long_ago, "the deletion to be past", PATIENCE, 0.5)
+            wait_for(is_long_ago, "the deletion to be past", TIMEOUT, 0.5)
 
         with again_and_again(lambda: ask_for_leaders(c, "idle")), clients(to, **{"`reboot`\x1b": lambda c: ask_for_leaders(c, "wanted")}):
             check_says(await_finding(to, "TopicMissing"), "idle", "the topic was deleted")
@@ -348,7 +348,7 @@ def a_deleted_topic_is_an_error_only_if_it_is_in_use() -> None:
 
 @case(needs=(), seconds=300)
 def a_new_quota_that_works_as_intended_is_no_error() -> None:
-    with Nodes(BOTH) as nodes, wire.Connection(to := nodes[1].bootstrap, "bulk", PATIENCE) as c:
+    with Nodes(BOTH) as nodes, wire.Connection(to := nodes[1].bootstrap, "bulk", TIMEOUT) as c:
         run([ottla_binary(), "quota", "set", "--client-id", "bulk", "producer_byte_rate=100000", "-b", to])
         create(c, "t")
         with again_and_again(lambda: produce(c, "t", [b"x" * 200_000])):
@@ -389,7 +389,7 @@ def the_waits_of_a_client_that_gives_up_add_up() -> None:
             symptoms = nodes[1].ask("DescribeCauses", 0, wantsSymptoms=True)["symptoms"]
             return any(s["resource"] == "g" and s["firstAgoMs"] > 8000 for s in symptoms)
 
-        wait_for(give_up_and_look, "one streak of several waits", PATIENCE)
+        wait_for(give_up_and_look, "one streak of several waits", TIMEOUT)
 
 
 @case(needs=(), seconds=300)

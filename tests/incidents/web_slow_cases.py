@@ -8,7 +8,7 @@ from lib.case import check, main, wait_for
 from lib.dead_port import DeadPort
 from lib.family import children
 from lib.http_mock import HttpMock, response
-from lib.incidents import PATIENCE, Scene, again_and_again, incident
+from lib.incidents import TIMEOUT, Scene, again_and_again, incident
 from lib.nodes import BOTH, Nodes
 from lib.receiver import options
 from lib.web import NodeWeb, Web
@@ -42,12 +42,12 @@ def the_registry_cannot_write_its_topic() -> None:
     with Scene(Nodes(BOTH, "broker")) as scene:
         scene.restart(1, f"ottla.web.listeners={address}", "ottla.alerts.enable=false", "ottla.rest.schemas.timeout.ms=2000")
         registry = NodeWeb(address)
-        scene.nodes.complete(PATIENCE)
+        scene.nodes.complete(TIMEOUT)
 
         def register(subject: str) -> int:
             return int(registry.ask(f"/subjects/{subject}/versions", "POST", {"schema": '"string"'}, {"Content-Type": "application/json"})[0])
 
-        wait_for(lambda: register("first") == 200, "a registration", PATIENCE)
+        wait_for(lambda: register("first") == 200, "a registration", TIMEOUT)
         scene.ottla("config", "set", "topic", "_schemas", "min.insync.replicas=2")
         scene.stop(2)
         with again_and_again(lambda: register("second")):
@@ -79,7 +79,7 @@ def a_separate_web_process_fails() -> None:
         def register(subject: str) -> int:
             return int(web.ask(f"/subjects/{subject}/versions", "POST", {"schema": '"string"'}, {"Content-Type": "application/json"})[0])
 
-        wait_for(lambda: register("first") == 200, "a registration", PATIENCE)
+        wait_for(lambda: register("first") == 200, "a registration", TIMEOUT)
         scene.ottla("config", "set", "topic", "_schemas", "min.insync.replicas=2")
         scene.stop(2)
         with again_and_again(lambda: register("second")):

@@ -13,7 +13,7 @@ from incidents.progress_slow_cases import node_with_topic
 from lib.broker import free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.family import web_metrics
-from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, incident
+from lib.incidents import TIMEOUT, Scene, again_and_again, commands_in, incident
 from lib.line import Line
 from lib.nodes import BOTH, Nodes
 from lib.records import batch, crc32c
@@ -49,7 +49,7 @@ def a_stalled_reassignment_without_a_web_process() -> None:
         scene.ottla("topic", "create", "t", "--assignment", "1")
         write_much(scene)
         scene.ottla("reassign", "apply", "--throttle", "1k", "t:0=1,2")
-        wait_for(lambda: "[ReassignmentStalled]" in scene.ottla("cluster", "health"), "health to tell of the stall", PATIENCE, 1)
+        wait_for(lambda: "[ReassignmentStalled]" in scene.ottla("cluster", "health"), "health to tell of the stall", TIMEOUT, 1)
 
 
 @incident("CatchUpStalled")
@@ -87,7 +87,7 @@ def all_followers_reach_their_leader_slowly() -> None:
             return "all its followers alike" in Scene(nodes).ottla("why", "broker", "3", status=None)
 
         with again_and_again(lambda: leader.ask("Produce", 9, acks=-1, timeoutMs=10000, topicData=data)):
-            wait_for(is_blamed, "the leader to be named", PATIENCE, 1)
+            wait_for(is_blamed, "the leader to be named", TIMEOUT, 1)
 
 
 @incident("RepairStalled")
@@ -118,10 +118,10 @@ def commands_say_that_nobody_follows_trends() -> None:
         equal([ask("cluster", "health"), ask("doctor"), ask("cluster", "health", "--json")], [(0, True)] * 3, "the status and the note")
 
         with Web(scene.bootstrap):
-            wait_for(lambda: ask("cluster", "health") == (0, False), "a separate web process to end the note", PATIENCE, 1)
+            wait_for(lambda: ask("cluster", "health") == (0, False), "a separate web process to end the note", TIMEOUT, 1)
 
         scene.restart(1, f"ottla.web.listeners=http://127.0.0.1:{free_port()}")
-        wait_for(lambda: ask("cluster", "health") == (0, False), "the note to end", PATIENCE, 1)
+        wait_for(lambda: ask("cluster", "health") == (0, False), "the note to end", TIMEOUT, 1)
 
 
 @case(seconds=300, needs=())
@@ -155,7 +155,7 @@ def the_cleaner_cannot_read_a_batch() -> None:
         struct.pack_into(">I", batch, checksum_at, crc32c(bytes(batch[attributes_at:])))
         segment.write_bytes(batch)
         scene.nodes[1].start()
-        scene.nodes.complete(PATIENCE)
+        scene.nodes.complete(TIMEOUT)
 
         scene.ottla("config", "set", "topic", "t", "cleanup.policy=compact")
         scene.follow(scene.all_name("CleanerStopped", saying="1 partition", node=1))
@@ -184,7 +184,7 @@ def commands_name_the_loss(nodes: Nodes) -> bool:
 def an_unclean_election_without_a_web_process() -> None:
     with Nodes(BOTH, "broker", "broker") as nodes:
         elect_uncleanly(nodes)
-        wait_for(lambda: commands_name_the_loss(nodes), "the commands to name the loss", PATIENCE, 0.4)
+        wait_for(lambda: commands_name_the_loss(nodes), "the commands to name the loss", TIMEOUT, 0.4)
 
 
 def elect_while_the_leader_is_away(scene: Scene, *topics: str) -> None:
@@ -210,7 +210,7 @@ def an_unclean_election_is_found_harmless_or_accepted() -> None:
 
         topics = ("harmless", "lossy", "wiped")
         elect_while_the_leader_is_away(scene, *topics)
-        wait_for(lambda: elections() == dict.fromkeys(topics, "error"), "all elections to be in doubt", PATIENCE, 0.4)
+        wait_for(lambda: elections() == dict.fromkeys(topics, "error"), "all elections to be in doubt", TIMEOUT, 0.4)
         for topic in topics:
             scene.ottla("produce", topic, stdin=b"later\n")
 
@@ -243,16 +243,16 @@ def what_only_a_web_process_remembers_shows_everywhere() -> None:
         scene.restart(1, f"ottla.web.listeners={console}", f"ottla.http.listeners={scraped}",
                       "ottla.alerts.start.delay.ms=0", "ottla.alerts.interval.ms=100")  # fmt: skip
         NodeWeb(console)
-        nodes.complete(PATIENCE)
+        nodes.complete(TIMEOUT)
 
         sample = "findings UncleanElection critical firing"
-        wait_for(lambda: web_metrics(scraped).get(sample) == 0, "the metric", PATIENCE)
+        wait_for(lambda: web_metrics(scraped).get(sample) == 0, "the metric", TIMEOUT)
         check(not nodes[1].partitions("__ottla_alerts"), "the topic was created without a need")
 
         elect_uncleanly(nodes)
-        wait_for(lambda: web_metrics(scraped).get(sample) == 1, "the metric to count the alert", PATIENCE)
+        wait_for(lambda: web_metrics(scraped).get(sample) == 1, "the metric to count the alert", TIMEOUT)
         scene.restart(3)
-        wait_for(lambda: commands_name_the_loss(nodes), "the commands to name the loss", PATIENCE, 0.4)
+        wait_for(lambda: commands_name_the_loss(nodes), "the commands to name the loss", TIMEOUT, 0.4)
         check(web_metrics(scraped).get("findings DiskFull critical unknown"), "the disk of broker 2 counts as checked")
 
 

@@ -14,7 +14,7 @@ from lib.broker import Broker, ottla_binary
 from lib.case import Failure, check, equal, run, unique, wait_for
 from lib.records import headers_of, records_of
 
-PATIENCE = 90  # seconds
+TIMEOUT = 90  # seconds
 TRANSACTIONAL, CONTROL = 16, 32  # attributes of a batch
 SMALL = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 
@@ -46,7 +46,7 @@ class Reader:
         """True if it has come to the end, and no transaction is open."""
         asked = [{"partition": p, "fetchOffset": offset, "partitionMaxBytes": 16 << 20} for p, offset in enumerate(self.offsets)]
         try:
-            with wire.Connection(self.bootstrap, seconds=PATIENCE) as connection:
+            with wire.Connection(self.bootstrap, seconds=TIMEOUT) as connection:
                 answers = connection.call("Fetch", 12, maxWaitMs=0, minBytes=1, maxBytes=48 << 20, isolationLevel=1, sessionEpoch=-1,
                                           topics=[{"topic": self.topic, "partitions": asked}])["responses"][0]["partitions"]
         except (OSError, wire.Closed):
@@ -106,14 +106,14 @@ class Host:
 
     def once(self, *words, status=0):
         """Returns what it has said."""
-        got = subprocess.run(self.command("--once", *words), capture_output=True, timeout=PATIENCE, check=False, cwd=self.logs)
+        got = subprocess.run(self.command("--once", *words), capture_output=True, timeout=TIMEOUT, check=False, cwd=self.logs)
         said = got.stderr.decode(errors="replace")
         equal(got.returncode, status, f"the status of a run that said {said!r}")
         return said
 
     def stop(self):
         self.agent.send_signal(signal.SIGTERM)
-        equal(self.agent.wait(PATIENCE), 0, f"the status after SIGTERM; it said {self.said()!r}")
+        equal(self.agent.wait(TIMEOUT), 0, f"the status after SIGTERM; it said {self.said()!r}")
 
     def kill(self):
         if self.agent:
@@ -127,7 +127,7 @@ class Host:
 
     def wait(self, condition, what):
         try:
-            return wait_for(condition, what, PATIENCE)
+            return wait_for(condition, what, TIMEOUT)
         except Failure as e:
             raise Failure(f"{e}; the agent said:\n{self.said()[-2000:]}") from None
 
@@ -170,7 +170,7 @@ class Host:
             return self.reader.read() and (len(self.reader.records) >= count or not is_running)
 
         with contextlib.suppress(Failure):
-            wait_for(has_all, "", PATIENCE)
+            wait_for(has_all, "", TIMEOUT)
 
         got = self.values(by_key)
         for path in sorted({*got, *wanted}):

@@ -21,7 +21,7 @@ JSON = "org.apache.kafka.connect.json.JsonConverter"
 STRINGS = {"key.converter": STRING, "value.converter": STRING}
 PLAIN_JSON = {"key.converter": JSON, "key.converter.schemas.enable": "false",
               "value.converter": JSON, "value.converter.schemas.enable": "false"}  # fmt: skip
-PATIENCE = 90  # seconds; never a measure
+TIMEOUT = 90  # seconds; never a measure
 
 
 def route(name, rest=""):
@@ -91,7 +91,7 @@ class Connect:
             check(state == "FAILED" or not failed, lambda: f"{name} has failed: {failed[0].get('trace')}")
             return [t["state"] for t in status["tasks"]] == [state] * tasks and status
 
-        return wait_for(reached, f"{tasks} task(s) of {name} to be {state}", PATIENCE, 0.1)["tasks"]
+        return wait_for(reached, f"{tasks} task(s) of {name} to be {state}", TIMEOUT, 0.1)["tasks"]
 
     def wait_running(self, name, tasks=1):
         return self.wait_tasks(name, "RUNNING", tasks)
@@ -106,7 +106,7 @@ class Connect:
         def said():
             return next((t for t in self.status(name)["tasks"] if words in t.get("trace", "")), None)
 
-        return wait_for(said, f"{words!r} in the status of {name}", PATIENCE, 0.1)
+        return wait_for(said, f"{words!r} in the status of {name}", TIMEOUT, 0.1)
 
     def records(self, topic, *options):
         """The committed ones, as objects of `ottla consume --format json`; none if there is no such topic."""
@@ -122,7 +122,7 @@ class Connect:
             records = self.records(topic, *options)
             return len(records) >= count and records
 
-        return wait_for(enough, f"{count} records in {topic}", PATIENCE, 0.3)
+        return wait_for(enough, f"{count} records in {topic}", TIMEOUT, 0.3)
 
     def produce(self, topic, lines, *options):
         """Each line is a value, unless options of `ottla produce` say otherwise. Creates the topic if need be."""

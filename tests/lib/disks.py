@@ -19,7 +19,7 @@ from lib.broker import ottla_binary
 from lib.case import Skip, check, equal, run, wait_for
 from lib.records import batch, records_of
 
-PATIENCE = 90  # seconds
+TIMEOUT = 90  # seconds
 STORAGE_ERROR = 56  # KAFKA_STORAGE_ERROR, which clients retry
 
 
@@ -157,7 +157,7 @@ def produce(c: wire.Connection, topic: str, value: Any = b"x", partition: int = 
 
 
 def await_produce(c: wire.Connection, topic: str, value: Any = b"x", partition: int = 0, **header: Any) -> None:
-    wait_for(lambda: not produce(c, topic, value, partition, **header), f"{topic}:{partition} to take a record", PATIENCE)
+    wait_for(lambda: not produce(c, topic, value, partition, **header), f"{topic}:{partition} to take a record", TIMEOUT)
 
 
 def values(c: wire.Connection, topic: str, partition: int = 0) -> list[bytes]:
@@ -170,20 +170,20 @@ def values(c: wire.Connection, topic: str, partition: int = 0) -> list[bytes]:
 
     found: list[bytes] = []
     while True:
-        more = list(records_of(wait_for(lambda: fetch(len(found)), f"records of {topic}:{partition}", PATIENCE)["records"] or b""))
+        more = list(records_of(wait_for(lambda: fetch(len(found)), f"records of {topic}:{partition}", TIMEOUT)["records"] or b""))
         if not more:
             return found
         found += [value for _offset, _key, value, _headers in more]
 
 
 def health(bootstrap: str, status: int | None) -> str:
-    return run([ottla_binary(), "cluster", "health", "-b", bootstrap], status=status, seconds=PATIENCE)
+    return run([ottla_binary(), "cluster", "health", "-b", bootstrap], status=status, seconds=TIMEOUT)
 
 
 def readiness(port: int, question: str = "ready") -> tuple[int, list[str]]:
     """The status and the causes."""
     try:
-        answer = urllib.request.urlopen(f"http://127.0.0.1:{port}/health/{question}", timeout=PATIENCE)
+        answer = urllib.request.urlopen(f"http://127.0.0.1:{port}/health/{question}", timeout=TIMEOUT)
     except urllib.error.HTTPError as e:
         answer = e
     with answer:
@@ -192,6 +192,6 @@ def readiness(port: int, question: str = "ready") -> tuple[int, list[str]]:
 
 def metric(port: int, name: str) -> float:
     """The sum of its values."""
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=PATIENCE) as answer:
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=TIMEOUT) as answer:
         lines = answer.read().decode().splitlines()
     return sum(float(line.rpartition(" ")[2]) for line in lines if line.startswith(name + "{"))

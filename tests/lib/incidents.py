@@ -21,7 +21,7 @@ from lib.web import Web
 Finding = dict[str, Any]
 Testimony = dict[str, list[Finding]]  # by witness
 
-PATIENCE = 120  # seconds
+TIMEOUT = 120  # seconds
 START = "ottla server "
 # Other tests share the disk.
 RULES = {"DiskLow": {"threshold": "0"}, "DiskFilling": {"enabled": "false"}}
@@ -121,17 +121,17 @@ class Scene:
     def await_rules(self) -> None:
         """The web process must have read the changed rules before an incident takes their topic away."""
         wanted = json.loads(self.ottla("alert", "rules", "--json"))
-        wait_for(lambda: self.web.ask("/api/alerts/rules")[1] == wanted, "the web process to know the rules", PATIENCE)
+        wait_for(lambda: self.web.ask("/api/alerts/rules")[1] == wanted, "the web process to know the rules", TIMEOUT)
 
     # ---- what an operator does ----
 
     def ottla(self, *words: str, status: int | None = 0, stdin: bytes | None = None) -> str:
-        return run([ottla_binary(), *words, "-b", self.bootstrap], status=status, stdin=stdin, seconds=PATIENCE)
+        return run([ottla_binary(), *words, "-b", self.bootstrap], status=status, stdin=stdin, seconds=TIMEOUT)
 
     def shell(self, line: str, status: int | None = 0) -> str:
         """Pastes a line into a shell whose `ottla` talks to this cluster. Returns all that it prints."""
         script = f'exec 2>&1; set -e; ottla() {{ "$0" "$@" -b {self.bootstrap}; }}; {line}'
-        return run(["sh", "-c", script, ottla_binary()], status=status, seconds=PATIENCE)
+        return run(["sh", "-c", script, ottla_binary()], status=status, seconds=TIMEOUT)
 
     def stop(self, node: int) -> None:
         """In order, as a service manager does."""
@@ -197,7 +197,7 @@ class Scene:
             return all(holds(findings) for findings in said.values())
 
         try:
-            wait_for(all_agree, what, PATIENCE, 0.4)
+            wait_for(all_agree, what, TIMEOUT, 0.4)
         except Failure as e:
             others = {name: [(f["cause"], f["problem"]) for f in findings] for name, findings in said.items() if not holds(findings)}
             raise Failure(f"{e}; these say otherwise: {json.dumps(others, indent=1)}") from None

@@ -17,7 +17,7 @@ import sys
 
 from lib import conda
 from lib.case import check, wait_for
-from lib.connect import JSON, PATIENCE
+from lib.connect import JSON, TIMEOUT
 
 VERSION = "0.12.0"
 REQUIREMENTS = (f"pyiceberg[pyarrow,sql-sqlite,pyiceberg-core]=={VERSION}", "pyarrow==27.0.0")
@@ -117,7 +117,7 @@ def wait_position(node, read_metadata, total, connector="lake"):
         check(not failed, f"{connector} has failed: {failed}")
         return None
 
-    return wait_for(reached, f"{connector} to commit {total} records to its table", PATIENCE, 0.2)
+    return wait_for(reached, f"{connector} to commit {total} records to its table", TIMEOUT, 0.2)
 
 
 def wait_rows(node, table, total, connector="lake", namespace="kafka", properties=None):

@@ -6,7 +6,7 @@ import pathlib
 from lib import lake
 from lib.backups import Cluster
 from lib.case import check, equal, wait_for
-from lib.connect import PATIENCE
+from lib.connect import TIMEOUT
 from lib.sinks import NOON
 
 UPSERTS = {"iceberg.tables.upsert-mode-enabled": "true"}
@@ -47,7 +47,7 @@ def wait_metadata(directory, condition, what, table="t"):
         metadata = lake.metadata_in(directory, table)
         return metadata and condition(metadata) and metadata
 
-    return wait_for(reached, what, PATIENCE, 0.1)
+    return wait_for(reached, what, TIMEOUT, 0.1)
 
 
 def summary(metadata):

@@ -38,7 +38,7 @@ class Line:
     def cut(self):
         self.is_cut, self.silent_below = True, self.connections
 
-    def mend(self):
+    def heal(self):
         """New connections work; the old ones stay silent."""
         self.is_cut, self.silent_below = False, self.connections
 

@@ -5,7 +5,7 @@ import time
 
 from lib.broker import ottla_binary
 from lib.case import check, equal, run, wait_for
-from lib.connect import PATIENCE, route
+from lib.connect import TIMEOUT, route
 
 SCHEDULER = {"connector.class": "Scheduler", "topic": "jobs"}
 TARGET, INPUT, STATE, LETTERS = "jobs", "jobs.later", "jobs.later.state", "jobs.later.dlq"
@@ -23,7 +23,7 @@ def progress_of(connect, name="later"):
 
 def wait_figures(connect, name="later", **wanted):
     """Returns all of the task's figures."""
-    return wait_for(lambda: wanted.items() <= (got := progress_of(connect, name)).items() and got, f"the figures {wanted}", PATIENCE, 0.2)
+    return wait_for(lambda: wanted.items() <= (got := progress_of(connect, name)).items() and got, f"the figures {wanted}", TIMEOUT, 0.2)
 
 
 class Application:
@@ -36,7 +36,7 @@ class Application:
         self.producer = self.kafka.Producer({**self.common, **own, **(settings or {})})
 
     def ottla(self, *words):
-        return run([ottla_binary(), *map(str, words), "-b", self.bootstrap], seconds=PATIENCE)
+        return run([ottla_binary(), *map(str, words), "-b", self.bootstrap], seconds=TIMEOUT)
 
     def send(self, value, key=None, headers=(), topic=INPUT, **asked):
         """asked: by the short names of HEADERS."""
@@ -44,7 +44,7 @@ class Application:
         self.producer.produce(topic, value, key, headers=headers, on_delivery=lambda error, _: error and self.errors.append(error))
 
     def flush(self):
-        equal((self.producer.flush(PATIENCE), self.errors), (0, []), "the records that are not stored, and the errors")
+        equal((self.producer.flush(TIMEOUT), self.errors), (0, []), "the records that are not stored, and the errors")
 
     def write(self, *record, **more):
         self.send(*record, **more)
@@ -55,10 +55,10 @@ class Application:
         own = {"group.id": "unused", "enable.auto.commit": False, "enable.partition.eof": True, "fetch.wait.max.ms": 10}
         consumer = self.kafka.Consumer({**self.common, **own, "isolation.level": isolation})
         try:
-            unread, found = set(consumer.list_topics(topic, PATIENCE).topics[topic].partitions), []
+            unread, found = set(consumer.list_topics(topic, TIMEOUT).topics[topic].partitions), []
             consumer.assign([self.kafka.TopicPartition(topic, partition, self.kafka.OFFSET_BEGINNING) for partition in unread])
             while unread:
-                message = consumer.poll(PATIENCE)
+                message = consumer.poll(TIMEOUT)
                 check(message is not None, f"{topic} cannot be read to its end")
                 if not message.error():
                     found.append(message)
@@ -69,7 +69,7 @@ class Application:
             consumer.close()
 
     def wait(self, count, topic=TARGET):
-        return wait_for(lambda: len(found := self.read(topic)) >= count and found, f"{count} records in {topic}", PATIENCE, 0.2)
+        return wait_for(lambda: len(found := self.read(topic)) >= count and found, f"{count} records in {topic}", TIMEOUT, 0.2)
 
     def expect(self, *values, topic=TARGET):
         """Waits for as many messages, which must have these values. Returns them."""

@@ -6,7 +6,7 @@ import json
 import threading
 
 from lib.case import check, wait_for
-from lib.connect import PATIENCE
+from lib.connect import TIMEOUT
 
 DAY, NOON = 86400000, 1709208000000  # 2024-02-29T12:00Z
 KEEP = {"log.retention.ms": -1}  # the records have old timestamps
@@ -23,7 +23,7 @@ def wait_committed(node, name, total):
         check(not failed, f"{name} has failed: {failed}")
         return sum(o["offset"]["kafka_offset"] for o in node.offsets(name)) == total
 
-    wait_for(has_committed, f"{name} to commit {total} records", PATIENCE, 0.2)
+    wait_for(has_committed, f"{name} to commit {total} records", TIMEOUT, 0.2)
 
 
 def texts(objects):
@@ -47,7 +47,7 @@ class Hold:
         threading.Event().wait()
 
     def wait(self):
-        check(self.is_reached.wait(PATIENCE), "no upload has come")
+        check(self.is_reached.wait(TIMEOUT), "no upload has come")
 
 
 def kill(node):

@@ -8,7 +8,7 @@ from lib.broker import reference
 from lib.case import ROOT, Skip, case, check, equal, main, wait_for
 from lib.http_mock import HttpMock, response
 from pages import block
-from reader import PATIENCE, Reader, stop
+from reader import TIMEOUT, Reader, stop
 
 page = case(needs=(), seconds=300)
 ORDER = '{"type": "record", "name": "Order", "namespace": "com.acme", "fields": [%s]}'
@@ -149,7 +149,7 @@ def proxy():
         reader.waits_for("curl 127.0.0.1:8080/subjects", "[]")
 
         reader.start("until ottla alert test --web http://127.0.0.1:8080 -b h1:9092; do sleep 1; done")
-        request = wait_for(lambda: mock.requests, "a request at the proxy", PATIENCE)[0]
+        request = wait_for(lambda: mock.requests, "a request at the proxy", TIMEOUT)[0]
         check(request.target == reader.localize("h1:9093") and "Proxy-Authorization" in request.headers, f"the proxy has got {request}")
 
 

@@ -3,7 +3,7 @@ starts the node itself."""
 
 from lib.case import case, main, wait_for
 from pages import block
-from reader import PATIENCE, Reader, stop
+from reader import TIMEOUT, Reader, stop
 
 page = case(needs=(), seconds=400)
 PAGES = ("guides/deploy/cluster.md", "guides/deploy/from-kafka.md", "guides/operate/monitoring.md", "guides/operate/nodes.md",
@@ -32,7 +32,7 @@ def start_node(reader, number, more=""):
 
 def start_voter(reader, number):
     node = start_node(reader, number)
-    wait_for(lambda: "observer" not in reader.shell("ottla cluster quorum").lower(), "the node to become a voter", PATIENCE, 0.5)
+    wait_for(lambda: "observer" not in reader.shell("ottla cluster quorum").lower(), "the node to become a voter", TIMEOUT, 0.5)
     return node
 
 

@@ -19,7 +19,7 @@ from lib.broker import ottla_binary
 from lib.case import ROOT, Failure, Skip, check, wait_for
 from pages import blocks_of
 
-PATIENCE = 120  # seconds
+TIMEOUT = 120  # seconds
 HOSTS = {"h1": 11, "h2": 12, "h3": 13, "h4": 14, "main1": 11, "standby1": 12, "broker:": 11, "new-broker:": 12,
          "kafka1": 11, "kafka-1": 11, "kafka-2": 12}
 AS_MAKE_RUN = ("ottla.web.listeners=HTTP://127.0.0.1:8080", "ottla.sql.listeners=PLAINTEXT://127.0.0.1:5432")
@@ -90,7 +90,7 @@ class Reader:
     def gives_time(condition, pause=0.5):
         """Waits until it holds, or long enough. The caller then checks, and so can say what it has got instead."""
         with contextlib.suppress(Failure):
-            wait_for(condition, "it", PATIENCE, pause)
+            wait_for(condition, "it", TIMEOUT, pause)
 
     def start(self, script, host=""):
         """Returns its process, and a function that gives its output so far. What it leaves running ends with the reader."""
@@ -147,7 +147,7 @@ class Reader:
 def stop(process):
     """As `systemctl stop` would."""
     process.terminate()
-    check(process.wait(PATIENCE) == 0, f"the exit status after SIGTERM is {process.returncode}")
+    check(process.wait(TIMEOUT) == 0, f"the exit status after SIGTERM is {process.returncode}")
 
 
 def end_group(process):

@@ -9,7 +9,7 @@ import sysconfig
 from lib import bound
 from lib.case import case, check, equal, main, wait_for
 from pages import text_of
-from reader import PATIENCE, Reader, end_group
+from reader import TIMEOUT, Reader, end_group
 
 PAGE = "tutorial.md"
 
@@ -102,8 +102,8 @@ def tutorial():
                 reader.waits_for(f"curl '{shown.strip()}api/topics/orders/messages?key=carol'", "coffee")
 
         os.killpg(cluster.pid, signal.SIGINT)  # Ctrl-C
-        cluster.wait(PATIENCE)
-        wait_for(lambda: "LISTEN" not in reader.shell("ss -Htl"), "all that the tutorial has started to stop", PATIENCE)
+        cluster.wait(TIMEOUT)
+        wait_for(lambda: "LISTEN" not in reader.shell("ss -Htl"), "all that the tutorial has started to stop", TIMEOUT)
         terminal.types(deletes_files, "")
         equal(sorted(path.name for path in reader.folder.iterdir() if path.name[0] != "."), ["bin", "build", "tools", "typed"], "what is left")
 

@@ -25,7 +25,7 @@ import org.apache.kafka.common.utils.internals.Exit;
  * output and standard error, the latter two in base64. The process ends with its standard input.
  *
  * A call is a thread group, so that all of a tool's threads are known to be its own: what they print is the call's, and the
- * shutdown hooks that they add run at its end. What a thread prints after its wish to exit is dropped, as it would not be
+ * shutdown hooks that they add run at its end. What a thread prints after its request to exit is dropped, as it would not be
  * printed in a process of its own.
  */
 public class KafkaTools {

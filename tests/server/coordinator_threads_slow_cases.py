@@ -8,7 +8,7 @@ from typing import Any
 from lib import wire
 from lib.broker import free_port
 from lib.case import case, equal, main, wait_for
-from lib.disks import PATIENCE, create, metric, produce_fields
+from lib.disks import TIMEOUT, create, metric, produce_fields
 from lib.nodes import BOTH, Node, Nodes
 from lib.records import batch
 
@@ -53,9 +53,9 @@ def groups_are_divided_among_threads() -> None:
         node = nodes[1]
         with wire.Connection(node.bootstrap) as c:
             create(c, "t")
-            wait_for(lambda: not c.call("FindCoordinator", 3, key="any")["errorCode"], "a coordinator", PATIENCE)
+            wait_for(lambda: not c.call("FindCoordinator", 3, key="any")["errorCode"], "a coordinator", TIMEOUT)
             for group in GROUPS:
-                wait_for(lambda group=group: commit(c, group), f"a commit of {group}", PATIENCE)
+                wait_for(lambda group=group: commit(c, group), f"a commit of {group}", TIMEOUT)
 
         equal(count_writing_threads(node), 4, "threads that have written commits")
         equal(metric(http, "kafka_server_group_coordinator_metrics_num_partitions"), 50, "partitions in the metrics")
@@ -69,14 +69,14 @@ def groups_are_divided_among_threads() -> None:
             f.write("\ngroup.coordinator.threads=3\n")
         node.start()
         nodes.complete()
-        wait_for(lambda: offsets(node) == GROUPS, "the offsets to be loaded by three threads", PATIENCE)
+        wait_for(lambda: offsets(node) == GROUPS, "the offsets to be loaded by three threads", TIMEOUT)
 
         deleted, kept = sorted(GROUPS)[::2], sorted(GROUPS)[1::2]
         equal({r["errorCode"] for r in node.ask("DeleteGroups", 2, groupsNames=deleted)["results"]}, {0}, "errors of the deletion")
         equal(listed(node), kept, "the groups that are left")
 
         node.ask("DeleteTopics", 5, topicNames=["t"], timeoutMs=10000)
-        wait_for(lambda: not offsets(node), "every thread to forget the topic", PATIENCE)
+        wait_for(lambda: not offsets(node), "every thread to forget the topic", TIMEOUT)
 
 
 def insist(c: wire.Connection, name: str, version: int, **fields: Any) -> Any:
@@ -86,7 +86,7 @@ def insist(c: wire.Connection, name: str, version: int, **fields: Any) -> Any:
         answer = c.call(name, version, **fields)
         return wire.errors_in(answer) <= {0} and answer
 
-    return wait_for(attempt, name, PATIENCE, pause=0.01)
+    return wait_for(attempt, name, TIMEOUT, pause=0.01)
 
 
 def stop_cleanly(nodes: Nodes) -> None:
@@ -128,7 +128,7 @@ def transactions_are_divided_among_threads() -> None:
             for name, producer in producers.items():
                 insist(c, "EndTxn", 5, transactionalId=name, committed=name not in aborted, **producer)
             outcomes = {name: "CompleteAbort" if name in aborted else "CompleteCommit" for name in TRANSACTIONS}
-            wait_for(lambda: states() == outcomes, "all transactions to complete", PATIENCE)
+            wait_for(lambda: states() == outcomes, "all transactions to complete", TIMEOUT)
 
             described = insist(c, "DescribeTransactions", 0, transactionalIds=TRANSACTIONS)["transactionStates"]
             equal({t["transactionalId"]: t["transactionState"] for t in described}, outcomes, "the descriptions")

@@ -14,7 +14,7 @@ from lib.case import case, check, equal, frozen, main, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.records import CRC_FROM, batch, crc32c, headers_of, records_of
 
-PATIENCE = 90
+TIMEOUT = 90
 FAST = {"broker_session_timeout_ms": 6000, "broker_heartbeat_interval_ms": 200}
 RECORDS = [(b"key %d" % n, b"<%d>" % n + b"." * 30000) for n in range(90)]  # three segments of 1 MiB
 TRUSTED = 1.2  # seconds; for one second a node sends bytes that it has written or verified without reading them again
@@ -54,7 +54,7 @@ def ask_any(nodes, api, version, **fields):
         answers = (node.ask(api, version, **fields) for node in brokers(nodes))
         return next((answer for answer in answers if answer and wire.errors_in(answer) == {0}), None)
 
-    return wait_for(accepted, f"a broker to accept {api}", PATIENCE)
+    return wait_for(accepted, f"a broker to accept {api}", TIMEOUT)
 
 
 def write(nodes, records, acks=-1, transactional_id=None, **header):
@@ -62,13 +62,13 @@ def write(nodes, records, acks=-1, transactional_id=None, **header):
     for key, value in records:
         data = [{"name": "t", "partitionData": [{"index": 0, "records": batch([(key, value, ())], **header)}]}]
         fields = {"transactionalId": transactional_id, "acks": acks, "timeoutMs": 10000, "topicData": data}
-        answer = wait_for(lambda f=fields: ask_leader(nodes, "Produce", 9, **f), "a write", PATIENCE)
+        answer = wait_for(lambda f=fields: ask_leader(nodes, "Produce", 9, **f), "a write", TIMEOUT)
     return answer["responses"][0]["partitionResponses"][0]["baseOffset"]
 
 
 def offset_at(nodes, timestamp):
     asked = [{"name": "t", "partitions": [{"partitionIndex": 0, "timestamp": timestamp}]}]
-    answer = wait_for(lambda: ask_leader(nodes, "ListOffsets", 7, replicaId=-1, topics=asked), "an offset", PATIENCE)
+    answer = wait_for(lambda: ask_leader(nodes, "ListOffsets", 7, replicaId=-1, topics=asked), "an offset", TIMEOUT)
     return answer["topics"][0]["partitions"][0]["offset"]
 
 
@@ -82,7 +82,7 @@ def batches(nodes, offset, end, isolation=0):
         return partition and [(*found, partition["abortedTransactions"] or []) for found in headers_of(partition["records"] or b"")]
 
     while offset < end:
-        for fields, raw, aborted in wait_for(fetched, f"the record at offset {offset}", PATIENCE):
+        for fields, raw, aborted in wait_for(fetched, f"the record at offset {offset}", TIMEOUT):
             equal(crc32c(raw[CRC_FROM:]), fields["crc"], f"the CRC of the batch at offset {fields['baseOffset']}")
             offset = fields["baseOffset"] + fields["lastOffsetDelta"] + 1
             yield fields, raw, aborted
@@ -118,7 +118,7 @@ def each_leader(nodes, order=(1, 2, 3)):
 
     for number in order:
         assign(nodes, [number, *(other for other in order if other != number)])
-        wait_for(lambda n=number: leads(n), f"node {number} to lead", PATIENCE)
+        wait_for(lambda n=number: leads(n), f"node {number} to lead", TIMEOUT)
         yield number
 
 
@@ -143,7 +143,7 @@ def stop(*nodes):
 def start(nodes):
     for node in nodes.all:
         node.start()
-    nodes.complete(PATIENCE)
+    nodes.complete(TIMEOUT)
 
 
 def ottla(node, *words, status=0):
@@ -153,7 +153,7 @@ def ottla(node, *words, status=0):
 def start_in_turn(nodes, *numbers):
     for number in numbers:
         nodes[number].start()
-        nodes.complete(PATIENCE)
+        nodes.complete(TIMEOUT)
 
 
 @contextlib.contextmanager
@@ -178,7 +178,7 @@ def flip_bit(path, position, bit=0):
 
 def await_compaction(nodes, replicas, replaced):
     for number in replicas:
-        wait_for(lambda n=number: replaced not in (stored(nodes[n]) or replaced), f"node {number} to compact", PATIENCE)
+        wait_for(lambda n=number: replaced not in (stored(nodes[n]) or replaced), f"node {number} to compact", TIMEOUT)
 
 
 def create_with_gaps(nodes, replicas):
@@ -278,7 +278,7 @@ def write_and_abort(nodes, key, value):
             v3AndBelowProducerEpoch=given["producerEpoch"], v3AndBelowTopics=[{"name": "t", "partitions": [0]}])
     offset = write(nodes, [(key, value)], transactional_id="x", attributes=TRANSACTIONAL, baseSequence=0, **producer)
     ask_any(nodes, "EndTxn", 3, transactionalId="x", committed=False, **producer)
-    wait_for(lambda: offset_at(nodes, -1) == offset + 2, "the marker", PATIENCE)
+    wait_for(lambda: offset_at(nodes, -1) == offset + 2, "the marker", TIMEOUT)
 
 
 @case(seconds=240, needs=())
@@ -335,7 +335,7 @@ def a_rotten_record_is_read_back(read_back):
             return stored(nodes[1]) == whole
 
         read_back(nodes, now)
-        wait_for(is_repaired, "the repair", PATIENCE)
+        wait_for(is_repaired, "the repair", TIMEOUT)
         for leader in each_leader(nodes):
             check(read(nodes, 0, 20) == RECORDS[:20], f"node {leader} serves other records")
 
@@ -370,9 +370,9 @@ def bytes_that_rot_in_the_page_cache_are_not_sent():
 
         asked = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": 19, "partitionMaxBytes": 1 << 20}]}]
         wait_for(lambda: nodes[1].ask("Fetch", 12, replicaId=-1, topics=asked) and nodes[1].says("offsets 19 to 19 are damaged"),
-                 "a read of the newest batch to find its damage", PATIENCE)
+                 "a read of the newest batch to find its damage", TIMEOUT)
         equal(read(nodes, 0, 20) == RECORDS[:20], True, "whether the records are those that were written")
-        wait_for(lambda: stored(nodes[1]) == whole, "the repair", PATIENCE)
+        wait_for(lambda: stored(nodes[1]) == whole, "the repair", TIMEOUT)
 
 
 @case(seconds=240, needs=())
@@ -385,9 +385,9 @@ def a_folder_is_removed_under_a_running_node():
             os.rename(folder(nodes[victim]), f"{nodes[victim].folder}/removed")
             write(nodes, RECORDS[-1:])
 
-            wait_for(lambda n=nodes, v=victim: n[v].says("t-0 is complete again"), "the rebuilding", PATIENCE)
+            wait_for(lambda n=nodes, v=victim: n[v].says("t-0 is complete again"), "the rebuilding", TIMEOUT)
             equal(read(nodes, 0, len(RECORDS)) == RECORDS, True, "whether the records are those that were written")
-            wait_for(lambda n=nodes, v=victim: stored(n[v]) == stored(n[3]), "equal replicas", PATIENCE)
+            wait_for(lambda n=nodes, v=victim: stored(n[v]) == stored(n[3]), "equal replicas", TIMEOUT)
             nodes.in_sync(nodes[3], "t", 3)
 
 
@@ -403,7 +403,7 @@ def a_single_node_loses_a_folder(end):
             start(nodes)
 
         for _ in range(2):  # a restart accepts nothing
-            wait_for(lambda: (node.partitions("t") or [{"leaderId": 1}])[0]["leaderId"] < 0, "the partition to be offline", PATIENCE)
+            wait_for(lambda: (node.partitions("t") or [{"leaderId": 1}])[0]["leaderId"] < 0, "the partition to be offline", TIMEOUT)
             check("cluster elect --unclean" in ottla(node, "cluster", "health", status=1), "health does not name the command")
             stop(node)
             start(nodes)
@@ -411,7 +411,7 @@ def a_single_node_loses_a_folder(end):
         ottla(node, "cluster", "elect", "--unclean", "t:0")
         equal(write(nodes, RECORDS[:1]), 5, "the next offset")
         equal(read(nodes, 5, 1) == RECORDS[:1], True, "whether the record is the one that was written")
-        wait_for(lambda: "healthy" in ottla(node, "cluster", "health", status=None), "health", PATIENCE)
+        wait_for(lambda: "healthy" in ottla(node, "cluster", "health", status=None), "health", TIMEOUT)
 
 
 @case(seconds=240, needs=())

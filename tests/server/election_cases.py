@@ -15,7 +15,7 @@ from lib.case import case, check, equal, main, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.records import batch, headers_of, records_of
 
-PATIENCE = 90
+TIMEOUT = 90
 LOST = 2  # enum summary_state
 VALUES = [b"value %d" % n for n in range(30)]
 FAST = {"broker_session_timeout_ms": 6000, "broker_heartbeat_interval_ms": 200}
@@ -46,7 +46,7 @@ def write(nodes, via, values):
         answer = leader and nodes[leader].ask("Produce", 9, acks=-1, timeoutMs=10000, topicData=data)
         return answer and wire.errors_in(answer) == {0} and answer["responses"][0]["partitionResponses"][0]
 
-    return [wait_for(lambda v=value: acknowledged(v), "a write", PATIENCE) for value in values][-1]["baseOffset"]
+    return [wait_for(lambda v=value: acknowledged(v), "a write", TIMEOUT) for value in values][-1]["baseOffset"]
 
 
 def read(nodes, via):
@@ -61,7 +61,7 @@ def read(nodes, via):
 
     values, offset = [], 0
     while offset <= end:
-        for fields, raw in wait_for(lambda at=offset: fetch(at), f"the records from offset {offset} on", PATIENCE):
+        for fields, raw in wait_for(lambda at=offset: fetch(at), f"the records from offset {offset} on", TIMEOUT):
             values += [value for _, _, value, _ in records_of(raw) if value != b"probe"]
             offset = fields["baseOffset"] + fields["lastOffsetDelta"] + 1
     return values
@@ -89,9 +89,9 @@ def boot_in_order(nodes, *numbers):
     for number in numbers[:-1]:
         nodes[number].start()
     for number in numbers[:-1]:
-        wait_for(lambda n=number: n in (nodes[n].brokers() or ()), f"broker {number} to serve", PATIENCE)
+        wait_for(lambda n=number: n in (nodes[n].brokers() or ()), f"broker {number} to serve", TIMEOUT)
     nodes[numbers[-1]].start()
-    nodes.complete(PATIENCE)
+    nodes.complete(TIMEOUT)
 
 
 def ottla(node, *words, status=0):
@@ -107,7 +107,7 @@ def last_to_boot_has_lost(damage, **options):
         write(nodes, nodes[1], VALUES[:-1])
         stop(nodes[3])  # so that its journal cannot rebuild the whole log
         nodes[3].start()
-        nodes.complete(PATIENCE)
+        nodes.complete(TIMEOUT)
         nodes.in_sync(nodes[1], "t", 3)
         write(nodes, nodes[1], VALUES[-1:])
         cut_power(*nodes.all)
@@ -186,7 +186,7 @@ def a_new_controller_hears_from_the_replicas_again():
         remove_folder(nodes[6])
         nodes[4].start()
         nodes[5].start()
-        nodes.complete(PATIENCE)
+        nodes.complete(TIMEOUT)
 
         quorum = [{"topicName": "__cluster_metadata", "partitions": [{"partitionIndex": 0}]}]
         stop(nodes[nodes[4].ask("DescribeQuorum", 0, topics=quorum)["topics"][0]["partitions"][0]["leaderId"]])
@@ -270,11 +270,11 @@ def the_command_compares_a_replica_on_apache_kafka_by_its_offsets():
         stop(nodes[2])
         write(nodes, nodes[4], VALUES)
         nodes[3].freeze()
-        wait_for(lambda: nodes[1].partitions("t")[0]["isrNodes"] == [4], "broker 3 to be fenced", PATIENCE)
+        wait_for(lambda: nodes[1].partitions("t")[0]["isrNodes"] == [4], "broker 3 to be fenced", TIMEOUT)
         stop(nodes[4])
         nodes[3].signal(signal.SIGCONT)
         nodes[2].start()
-        nodes.complete(PATIENCE)
+        nodes.complete(TIMEOUT)
 
         said = ottla(nodes[1], "cluster", "elect", "--unclean", "t:0")
         check("broker 3 leads, and new records begin at offset 30" in said and "compared by offsets only" in said, said)
@@ -297,8 +297,8 @@ def wait_for_report_of_loss(node):
         check(status != 0, f"health is content: {said}")
         return "records of t:0 are lost" in said and "ottla cluster elect --unclean t:0" in said
 
-    wait_for(is_reported, "health to report the loss", PATIENCE)
-    wait_for(lambda: not leader_of(node), "the partition to have no leader", PATIENCE)
+    wait_for(is_reported, "health to report the loss", TIMEOUT)
+    wait_for(lambda: not leader_of(node), "the partition to have no leader", TIMEOUT)
 
 
 def restart_without_folder(nodes, order, losers):
@@ -308,7 +308,7 @@ def restart_without_folder(nodes, order, losers):
         remove_folder(nodes[number])
     for number in order:
         nodes[number].start()
-    nodes.complete(PATIENCE)
+    nodes.complete(TIMEOUT)
 
 
 @case(seconds=240, needs=())
@@ -324,7 +324,7 @@ def a_single_node_keeps_a_lost_partition_offline_until_the_loss_is_accepted():
         said = ottla(nodes[1], "cluster", "elect", "--unclean", "t:0")
         check("lost: offsets 0 to 29" in said and "1 leader elected" in said, said)
         equal(write(nodes, nodes[1], [b"new"]), len(VALUES), "the offset of the next record")
-        wait_for(lambda: health(nodes[1])[0] == 0, "health to be content", PATIENCE)
+        wait_for(lambda: health(nodes[1])[0] == 0, "health to be content", TIMEOUT)
         check("loss.accept" in ottla(nodes[1], "audit", "t"), "the audit log does not have it")
 
 
@@ -337,14 +337,14 @@ def a_folder_that_is_put_back_is_served_again():
         stop(nodes[1])
         folder.rename(saved)
         nodes[1].start()
-        nodes.complete(PATIENCE)
+        nodes.complete(TIMEOUT)
         wait_for_report_of_loss(nodes[1])
 
         stop(nodes[1])
         shutil.rmtree(folder, ignore_errors=True)
         saved.rename(folder)
         nodes[1].start()
-        nodes.complete(PATIENCE)
+        nodes.complete(TIMEOUT)
         equal(read(nodes, nodes[1]), VALUES, "the records")
 
 
@@ -386,7 +386,7 @@ def the_command_ends_a_repair_that_waits_for_a_broker_that_is_down():
             f.seek(segment.read_bytes().index(VALUES[-1]))
             f.write(b"V")
         nodes[2].start()
-        wait_for(lambda: nodes[2].says_since_start("gives up the leadership") and not leader_of(nodes[2]), "the hand-over", PATIENCE)
+        wait_for(lambda: nodes[2].says_since_start("gives up the leadership") and not leader_of(nodes[2]), "the hand-over", TIMEOUT)
 
         said = ottla(nodes[2], "cluster", "elect", "--unclean", "t:0")
         check("lost: the damaged records of broker 2" in said and "1 leader elected" in said, said)

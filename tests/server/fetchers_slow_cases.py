@@ -11,7 +11,7 @@ from typing import Any
 from unittest import mock
 
 from lib.case import Skip, case, check, equal, main, wait_for
-from lib.disks import PATIENCE, await_produce, create, error_of, produce_fields
+from lib.disks import TIMEOUT, await_produce, create, error_of, produce_fields
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
 from server.full_disk_cases import connect, state
@@ -95,7 +95,7 @@ def stalled(nodes: Nodes, topic: str, leader: int) -> Iterator[str]:
     flag.touch()
     with connect(nodes[leader]) as c:
         equal(error_of(c.call("Produce", 9, **produce_fields(topic, batch([b"stalls"]), acks=1))), 0, "the leader's write")
-    yield wait_for(flag.read_text, f"node 1 to write to {topic}", PATIENCE)
+    yield wait_for(flag.read_text, f"node 1 to write to {topic}", TIMEOUT)
     flag.unlink()
 
 
@@ -128,7 +128,7 @@ def a_stalled_write_delays_no_other_leader() -> None:
             topics = [{"name": "c", "partitions": [{"partitionIndex": 0, "replicas": [3, 2, 1]}]}]
             nodes[3].ask("AlterPartitionReassignments", 0, topics=topics, timeoutMs=30000)
             nodes[3].ask("ElectLeaders", 2, electionType=0, topicPartitions=[{"topic": "c", "partitions": [0]}], timeoutMs=30000)
-            wait_for(lambda: nodes[3].leads("c", [0]) and nodes[3].partitions("c")[0]["leaderId"] == 3, "node 3 to lead", PATIENCE)
+            wait_for(lambda: nodes[3].leads("c", [0]) and nodes[3].partitions("c")[0]["leaderId"] == 3, "node 3 to lead", TIMEOUT)
             replicate(nodes, "c")
         check_copies(nodes, "abc")
 

@@ -8,7 +8,7 @@ import time
 
 from lib.case import case, equal, main, wait_for
 from lib.nodes import Nodes
-from election_cases import FAST, PATIENCE, VALUES, create, cut_power, leader_of, ottla, read, stop, wait_for_flush_notes, write
+from election_cases import FAST, TIMEOUT, VALUES, create, cut_power, leader_of, ottla, read, stop, wait_for_flush_notes, write
 
 GRACE = 2  # seconds after the last report in which the controller would elect
 
@@ -24,7 +24,7 @@ def lose_unflushed_records(nodes, before_writing=lambda: None):
     for node in nodes[2], nodes[3]:
         stop(node)
         node.start()
-        nodes.complete(PATIENCE)
+        nodes.complete(TIMEOUT)
         nodes.in_sync(nodes[4], "t", 3)
     write(nodes, nodes[4], VALUES[5:6])
     for node in nodes[2], nodes[3]:
@@ -37,13 +37,13 @@ def lose_unflushed_records(nodes, before_writing=lambda: None):
     for node in nodes[2], nodes[3]:
         shutil.rmtree(node.data)
         pathlib.Path(f"{node.data}.flushed").rename(node.data)
-    wait_for(lambda: nodes[4].partitions("t")[0]["isrNodes"] == [4], "brokers 2 and 3 to be fenced", PATIENCE)
+    wait_for(lambda: nodes[4].partitions("t")[0]["isrNodes"] == [4], "brokers 2 and 3 to be fenced", TIMEOUT)
 
 
 def third_broker_is_awaited(nodes):
     nodes[2].start()
     nodes[3].start()
-    wait_for(lambda: {2, 3} <= set(nodes[2].brokers() or ()), "brokers 2 and 3 to serve", PATIENCE)
+    wait_for(lambda: {2, 3} <= set(nodes[2].brokers() or ()), "brokers 2 and 3 to serve", TIMEOUT)
     time.sleep(3 * GRACE)
     equal(leader_of(nodes[2]), None, "the leader while the only complete log is away")
 

@@ -9,7 +9,7 @@ from typing import Any
 from lib import wire
 from lib.broker import Broker, free_port
 from lib.case import case, check, equal, frozen, main, wait_for
-from lib.disks import PATIENCE, STORAGE_ERROR, Disk, await_produce, create, error_of, health, metric, produce, produce_fields, readiness, values
+from lib.disks import TIMEOUT, STORAGE_ERROR, Disk, await_produce, create, error_of, health, metric, produce, produce_fields, readiness, values
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
 from server.slow_disk_cases import commit, committed_by
@@ -20,11 +20,11 @@ GROUP = "readers"
 
 def await_reserve(folder: str) -> None:
     path = os.path.join(folder, ".ottla-reserve")
-    wait_for(lambda: os.path.exists(path) and os.path.getsize(path), "the node to set its reserve aside", PATIENCE)
+    wait_for(lambda: os.path.exists(path) and os.path.getsize(path), "the node to set its reserve aside", TIMEOUT)
 
 
 def connect(node: Any) -> wire.Connection:
-    return wire.Connection(node.bootstrap, seconds=PATIENCE)
+    return wire.Connection(node.bootstrap, seconds=TIMEOUT)
 
 
 @contextlib.contextmanager
@@ -48,7 +48,7 @@ def node_on(disk: Disk, **settings: Any) -> Iterator[Broker]:
 
 
 def await_commit(node: Broker, offset: int) -> None:
-    wait_for(lambda: not commit(node.bootstrap, GROUP, offset), "a commit", PATIENCE)
+    wait_for(lambda: not commit(node.bootstrap, GROUP, offset), "a commit", TIMEOUT)
 
 
 def produce_until_refused(c: wire.Connection, topic: str, keys: int = 0) -> list[bytes]:
@@ -137,7 +137,7 @@ def a_transaction_ends_on_a_full_disk() -> None:
                 answer = c.call(name, version, **fields)
                 return wire.errors_in(answer) <= {0} and answer
 
-            return wait_for(attempt, name, PATIENCE)
+            return wait_for(attempt, name, TIMEOUT)
 
         def stable_end() -> int:
             asked = [{"name": "t", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}]
@@ -151,10 +151,10 @@ def a_transaction_ends_on_a_full_disk() -> None:
         succeeds("Produce", 9, transactionalId="tx", **produce_fields("t", batch([b"open"], attributes=0x10, baseSequence=0, **producer)))
 
         disk.fill()
-        wait_for(lambda: "is on a full disk" in node.log_tail(), "the node to notice", PATIENCE)
+        wait_for(lambda: "is on a full disk" in node.log_tail(), "the node to notice", TIMEOUT)
         equal(stable_end(), 1, "the last stable offset")
         succeeds("EndTxn", 2, transactionalId="tx", committed=True, **producer)
-        wait_for(lambda: stable_end() == 3, "the marker", PATIENCE)
+        wait_for(lambda: stable_end() == 3, "the marker", TIMEOUT)
 
 
 def another_program_fills(disk: Disk) -> None:
@@ -246,7 +246,7 @@ def many_starts_without_a_free_inode() -> None:
             create(c, "wide", [[1]] * 100)
             for partition in range(100):
                 await_produce(c, "wide", bytes(5 * KIB), partition)
-        wait_for(lambda: os.path.exists(f"{disk.at}/data/.ottla-reserve-500"), "spare inodes for them", PATIENCE)
+        wait_for(lambda: os.path.exists(f"{disk.at}/data/.ottla-reserve-500"), "spare inodes for them", TIMEOUT)
 
         restart_while_full(disk, node, disk.fill_inodes)
 
@@ -261,17 +261,17 @@ def the_reserve_is_used_up() -> None:
             disk.fill()
             return wire.errors_in(c.call("OffsetCommit", 7, groupId=GROUP, generationIdOrMemberEpoch=-1, topics=topics)) != {0}
 
-        wait_for(commit_is_refused, "commits to be refused", PATIENCE, pause=0)
+        wait_for(commit_is_refused, "commits to be refused", TIMEOUT, pause=0)
         configure(c, "t", "retention.ms", "-1")
 
         def change_waits() -> bool:
             disk.fill()
             configs = [{"name": "leader.replication.throttled.replicas", "configOperation": 0, "value": next(long_lists)}]
             admin.send("IncrementalAlterConfigs", 1, resources=[{"resourceType": 2, "resourceName": "t", "configs": configs}])
-            return wait_for(lambda: is_answered(admin) or ("reserve is used up" in node.log_tail() and "waits"), "either", PATIENCE) == "waits"
+            return wait_for(lambda: is_answered(admin) or ("reserve is used up" in node.log_tail() and "waits"), "either", TIMEOUT) == "waits"
 
         long_lists = (",".join(f"{k}:{i}" for k in range(3000)) for i in range(10000))
-        wait_for(change_waits, "a change to wait for room", PATIENCE, pause=0)
+        wait_for(change_waits, "a change to wait for room", TIMEOUT, pause=0)
         equal(values(c, "t"), [b"first"], "the records")
 
         disk.remove_fillers()
@@ -290,7 +290,7 @@ def is_answered(c: wire.Connection) -> bool:
 
 def state(nodes: Nodes, topic: str) -> tuple[int, set[int]]:
     """The leader and the ISR."""
-    (partition,) = wait_for(lambda: nodes[2].partitions(topic), "metadata", PATIENCE)
+    (partition,) = wait_for(lambda: nodes[2].partitions(topic), "metadata", TIMEOUT)
     return partition["leaderId"], set(partition["isrNodes"])
 
 
@@ -312,14 +312,14 @@ def a_full_broker_makes_way() -> None:
             await_produce(two, "led", b"after")
             await_produce(two, "followed", bytes(100 * KIB))
             for topic in "led", "followed":
-                wait_for(lambda topic=topic: state(nodes, topic) == (2, {2, 3}), f"broker 1 to leave {topic}", PATIENCE)
+                wait_for(lambda topic=topic: state(nodes, topic) == (2, {2, 3}), f"broker 1 to leave {topic}", TIMEOUT)
             equal(values(two, "led"), [b"before", b"after"], "the records")
             equal(state(nodes, "pair"), (1, {1, 2}), "a partition that could not take writes without it")
             equal(values(one, "pair"), [b"before"], "its records")
 
             disk.remove_fillers()
             for topic in "led", "followed":
-                wait_for(lambda topic=topic: state(nodes, topic)[1] == {1, 2, 3}, f"broker 1 to rejoin {topic}", PATIENCE)
+                wait_for(lambda topic=topic: state(nodes, topic)[1] == {1, 2, 3}, f"broker 1 to rejoin {topic}", TIMEOUT)
 
 
 @case(seconds=300, needs=())
@@ -334,12 +334,12 @@ def all_brokers_are_full() -> None:
                 create(one, "big", [[1, 2, 3]])
                 taken = fill_with(one, "big")
 
-            wait_for(lambda: state(nodes, "big")[0] > 1, "another leader", PATIENCE)
+            wait_for(lambda: state(nodes, "big")[0] > 1, "another leader", TIMEOUT)
             with connect(nodes[state(nodes, "big")[0]]) as leader:
                 check(values(leader, "big") == taken, "other records than those that were acknowledged")
                 delete_all_records(leader, "big")
                 await_produce(leader, "big")
-            wait_for(lambda: state(nodes, "big")[1] == {1, 2, 3}, "all to be in sync", PATIENCE)
+            wait_for(lambda: state(nodes, "big")[1] == {1, 2, 3}, "all to be in sync", TIMEOUT)
 
 
 if __name__ == "__main__":

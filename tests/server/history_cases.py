@@ -67,13 +67,13 @@ def a_disk_that_hangs():
             slow.freeze(True)
             wait_for(lambda: "D" in states_of_history(broker), "the history's thread to hang")
             waiting = [wire.Connection(broker.bootstrap) for _ in range(20)]
-            for asker in waiting:
-                asker.send("DescribeHistory", 0, spanMs=30000, points=10)
+            for requester in waiting:
+                requester.send("DescribeHistory", 0, spanMs=30000, points=10)
             check(all(produce(c) for _ in range(20)), "a producer is refused")
             slow.freeze(False)
-            for asker in waiting:
-                with asker:
-                    equal(asker.receive()["errorCode"], 0, "when the disk is back")
+            for requester in waiting:
+                with requester:
+                    equal(requester.receive()["errorCode"], 0, "when the disk is back")
         goes_on(broker)
 
 

@@ -10,7 +10,7 @@ from typing import Any
 from lib import wire
 from lib.broker import free_port
 from lib.case import case, check, equal, main, wait_for
-from lib.disks import PATIENCE, STORAGE_ERROR, Disk, await_produce, create, error_of, health, metric, produce, produce_fields, readiness, values
+from lib.disks import TIMEOUT, STORAGE_ERROR, Disk, await_produce, create, error_of, health, metric, produce, produce_fields, readiness, values
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
 from server.full_disk_cases import connect, state
@@ -44,7 +44,7 @@ def create_on_each_disk(nodes: Nodes, disk: Disk, name: str, replicas: list[int]
 
 
 def await_finding(bootstrap: str, text: str) -> None:
-    wait_for(lambda: text in health(bootstrap, status=None), f"health to say: {text}", PATIENCE)
+    wait_for(lambda: text in health(bootstrap, status=None), f"health to say: {text}", TIMEOUT)
 
 
 def send_record(c: wire.Connection, topic: str, acks: int = -1) -> None:
@@ -70,7 +70,7 @@ def its_partitions_move_and_come_back() -> None:
         await_produce(two, led, b"after")
         check(is_closed_or_refused(stuck), "the write that hangs is acknowledged")
         for topic in led, followed:
-            wait_for(lambda topic=topic: state(nodes, topic) == (2, {2, 3}), f"broker 1 to leave {topic}", PATIENCE)
+            wait_for(lambda topic=topic: state(nodes, topic) == (2, {2, 3}), f"broker 1 to leave {topic}", TIMEOUT)
 
         # Each acknowledgement needs all three replicas, so the fetchers and sessions of the other disk work.
         with connect(nodes[1]) as one:
@@ -83,11 +83,11 @@ def its_partitions_move_and_come_back() -> None:
         def count_waits() -> int:
             return sum(s["count"] for s in nodes[1].ask("DescribeCauses", 0, wantsSymptoms=True)["symptoms"] if s["cause"] == "slow")
 
-        wait_for(lambda: count_waits() == count_waits(), "the client whose connection was closed to count no more as waiting", PATIENCE)
+        wait_for(lambda: count_waits() == count_waits(), "the client whose connection was closed to count no more as waiting", TIMEOUT)
 
         disk.freeze(False)
         for topic in led, followed:
-            wait_for(lambda topic=topic: state(nodes, topic)[1] == {1, 2, 3}, f"broker 1 to rejoin {topic}", PATIENCE)
+            wait_for(lambda topic=topic: state(nodes, topic)[1] == {1, 2, 3}, f"broker 1 to rejoin {topic}", TIMEOUT)
         two.call("ElectLeaders", 2, electionType=0, topicPartitions=[{"topic": led, "partitions": [0]}], timeoutMs=30000)
         with connect(nodes[1]) as one:
             await_produce(one, led, b"back")
@@ -124,7 +124,7 @@ def a_short_freeze_moves_nothing() -> None:
         topic, _ = create_on_each_disk(nodes, disk, "t", [1, 2])
         for _ in range(3):
             disk.freeze(True)
-            wait_for(lambda: waits_for_a_disk(nodes[1].process.pid), "a probe that hangs", PATIENCE)
+            wait_for(lambda: waits_for_a_disk(nodes[1].process.pid), "a probe that hangs", TIMEOUT)
             send_record(c, topic)
             disk.freeze(False)
             equal(error_of(c.receive()), 0, "the write that has waited")
@@ -155,7 +155,7 @@ def a_busy_disk_moves_nothing() -> None:
         equal((nodes[2].partitions(topic)[0]["leaderEpoch"], state(nodes, topic)), (0, (1, {1, 2})), "the epoch, leader and ISR")
 
         disk.freeze(True)
-        wait_for(lambda: state(nodes, topic) == (2, {2}), "the partition to move when the device writes nothing", PATIENCE)
+        wait_for(lambda: state(nodes, topic) == (2, {2}), "the partition to move when the device writes nothing", TIMEOUT)
 
 
 @case(seconds=400, needs=())
@@ -173,18 +173,18 @@ def it_holds_the_metadata_log() -> None:
         disk.freeze(True)
         for topic in topics:
             await_produce(two, topic, b"after")
-        wait_for(lambda: nodes[1].brokers() is None, "broker 1 to stop giving out its stale metadata", PATIENCE)
+        wait_for(lambda: nodes[1].brokers() is None, "broker 1 to stop giving out its stale metadata", TIMEOUT)
         await_finding(nodes[2].bootstrap, f"{disk.at}/data of broker 1 hangs")
         for doubt in "may be fenced", "cannot tell whether it is in sync":
-            wait_for(lambda doubt=doubt: doubt in str(readiness(port, "in-sync")), f"the probe to say: {doubt}", PATIENCE)
+            wait_for(lambda doubt=doubt: doubt in str(readiness(port, "in-sync")), f"the probe to say: {doubt}", TIMEOUT)
 
         nodes[1].signal(signal.SIGTERM)
-        wait_for(lambda: os.path.exists(f"{nodes[1].folder}/own/{MARKER}"), "the other directory to be closed", PATIENCE)
+        wait_for(lambda: os.path.exists(f"{nodes[1].folder}/own/{MARKER}"), "the other directory to be closed", TIMEOUT)
         disk.freeze(False)
         nodes[1].ended()
         nodes[1].start()
         for topic in topics:
-            wait_for(lambda topic=topic: state(nodes, topic)[1] == {1, 2, 3}, f"broker 1 to rejoin {topic}", PATIENCE)
+            wait_for(lambda topic=topic: state(nodes, topic)[1] == {1, 2, 3}, f"broker 1 to rejoin {topic}", TIMEOUT)
 
 
 @case(seconds=400, needs=())
@@ -203,7 +203,7 @@ def it_holds_only_metadata_logs() -> None:
             await_finding(nodes[1].bootstrap, f"{disk.at}/4 of broker 4 hangs")
 
             disk.freeze(False)
-            wait_for(lambda: "hangs" not in health(nodes[1].bootstrap, status=None), "the disk to answer", PATIENCE)
+            wait_for(lambda: "hangs" not in health(nodes[1].bootstrap, status=None), "the disk to answer", TIMEOUT)
             disk.fill()
             await_finding(nodes[1].bootstrap, f"{disk.at}/3 of controller 3 is full")
             await_finding(nodes[1].bootstrap, f"{disk.at}/4 of broker 4 is full")
@@ -216,7 +216,7 @@ def create_until_fenced(nodes: Nodes, broker: int) -> None:
         nodes[1].ask("CreateTopics", 7, topics=[{"name": "t", "numPartitions": 1, "replicationFactor": 1}], timeoutMs=1000)
         return broker not in (nodes[1].brokers() or {broker})
 
-    wait_for(is_fenced, f"broker {broker} to be fenced", PATIENCE)
+    wait_for(is_fenced, f"broker {broker} to be fenced", TIMEOUT)
 
 
 @case(seconds=400, needs=())
@@ -233,9 +233,9 @@ def it_holds_every_replica() -> None:
                 await_produce(one, "t", b"before")
 
             disk.freeze(True)
-            wait_for(lambda: all(node.says("hangs") for node in nodes.all) and len(state(nodes, "t")[1]) < 2, "the hang", PATIENCE)
+            wait_for(lambda: all(node.says("hangs") for node in nodes.all) and len(state(nodes, "t")[1]) < 2, "the hang", TIMEOUT)
             disk.freeze(False)
-            wait_for(lambda: state(nodes, "t")[1] == {1, 2, 3}, "all to be in sync", PATIENCE)
+            wait_for(lambda: state(nodes, "t")[1] == {1, 2, 3}, "all to be in sync", TIMEOUT)
             with connect(nodes[state(nodes, "t")[0]]) as leader:
                 await_produce(leader, "t", b"after")
                 equal(values(leader, "t"), [b"before", b"after"], "the records")

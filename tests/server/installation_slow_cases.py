@@ -15,7 +15,7 @@ from lib.collect import Host
 from lib.nodes import BOTH, Node, Nodes
 from lib.web import AUTHORIZER, Web, allow
 
-PATIENCE = 120  # seconds
+TIMEOUT = 120  # seconds
 SERVICE_USER = 65534
 
 
@@ -55,7 +55,7 @@ def advice_for_node_2(*launcher: str) -> tuple[dict[str, Any], str]:
             said = run([ottla_binary(), "cluster", "health", "--json", "-b", nodes[1].bootstrap], status=None)
             return [f for f in json.loads(said or "[]") if f["cause"] == "NodeDown" and "like that of broker 1" in f["mend"]]
 
-        return wait_for(node_down, "advice for node 2", PATIENCE, 0.5)[0], os.path.realpath(nodes[2].properties)
+        return wait_for(node_down, "advice for node 2", TIMEOUT, 0.5)[0], os.path.realpath(nodes[2].properties)
 
 
 @case(seconds=300, needs=())
@@ -85,14 +85,14 @@ def the_path_is_quoted_and_needs_describe() -> None:
     with nodes, Web(nodes[1].bootstrap) as web:
         nodes[2].process.terminate()
         nodes[2].ended()
-        wait_for(lambda: "$odd" in str(web.ask("/api/alerts")[1]), "the alert with the path", PATIENCE, 0.5)
+        wait_for(lambda: "$odd" in str(web.ask("/api/alerts")[1]), "the alert with the path", TIMEOUT, 0.5)
         for words in ("cluster", "health"), ("alert", "list"):
             said = as_bob(*words)
             check("NodeDown" in said and "$odd" not in said, said)
 
         rule = {**allow("User:bob", "DESCRIBE", "kafka-cluster"), "resource_type": "CLUSTER"}
         equal(web.v3("acls", "POST", rule)[0], 201, "a grant")
-        found = wait_for(lambda: [f for f in json.loads(as_bob("cluster", "health")) if "$odd" in str(f)], "the path", PATIENCE, 0.5)
+        found = wait_for(lambda: [f for f in json.loads(as_bob("cluster", "health")) if "$odd" in str(f)], "the path", TIMEOUT, 0.5)
         equal(shlex.split(found[0]["command"]), ["ottla", "server", os.path.realpath(nodes[2].properties)], "the command")
 
 
@@ -162,7 +162,7 @@ def root_deletes_through_a_link_only_what_the_owner_may() -> None:
         kept.touch()
         link_of_service(deleted, kept.parent)
         node.start()
-        wait_for(lambda: not deleted.is_symlink() or "Permission denied" in Path(node.log).read_text(), "the deletion", PATIENCE)
+        wait_for(lambda: not deleted.is_symlink() or "Permission denied" in Path(node.log).read_text(), "the deletion", TIMEOUT)
         check(kept.exists(), "root's file is gone")
         node.kill()
 
@@ -215,7 +215,7 @@ def root_lends_the_owner_no_right() -> None:
             host.write("app.log", [what.encode()])
 
             command = host.command("--once", host.path("app.log"))
-            said = subprocess.run(command, extra_groups=[roots_group], capture_output=True, text=True, timeout=PATIENCE, check=False).stderr
+            said = subprocess.run(command, extra_groups=[roots_group], capture_output=True, text=True, timeout=TIMEOUT, check=False).stderr
             check("only with that user's rights" in said, f"{what}: {said}")
             equal(private.read_bytes(), content, f"the target of {what}")
 

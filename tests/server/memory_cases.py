@@ -251,7 +251,7 @@ def a_whole_request_waits_for_its_turn():
         def connect():
             return stack.enter_context(wire.Connection(broker.bootstrap, seconds=60))
 
-        patient, holder, small = connect(), connect(), connect()
+        waiter, holder, small = connect(), connect(), connect()
         create(broker, "full")
         create(broker, "t")
         for _ in range(10):
@@ -259,11 +259,11 @@ def a_whole_request_waits_for_its_turn():
         wait_for(lambda: not small.call("Fetch", 11, **{**fetch("t"), "maxWaitMs": 0})["responses"][0]["partitions"][0]["errorCode"], "a leader")
 
         # The two requests arrive together. The second stays in the buffer until the long answer to the first has been read.
-        patient.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
-        patient.send("Fetch", 11, **fetch("full"))
-        patient.send("Produce", 9, **produce_fields("t", large))
-        patient.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)
-        patient.socket.recv(1, socket.MSG_PEEK)
+        waiter.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
+        waiter.send("Fetch", 11, **fetch("full"))
+        waiter.send("Produce", 9, **produce_fields("t", large))
+        waiter.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)
+        waiter.socket.recv(1, socket.MSG_PEEK)
 
         # Incomplete requests use up the memory, and a fetch that waits keeps the turn.
         for _ in range(3):
@@ -272,10 +272,10 @@ def a_whole_request_waits_for_its_turn():
         holder.send("Fetch", 11, **fetch("t"), rackId="x" * large)
         wait_for(lambda: metric(port, 'numdelayedoperations{delayedoperation="fetch"') == 1, "the fetch to wait")
 
-        patient.receive()
+        waiter.receive()
         equal(offset_of(small.call("Produce", 9, **produce_fields("t", 1))), 0, "the offset of a small record, which needs no turn")
         holder.receive()
-        equal(offset_of(patient.receive()), 1, "the offset of the record that has waited")
+        equal(offset_of(waiter.receive()), 1, "the offset of the record that has waited")
 
 
 @case(seconds=90, needs=())

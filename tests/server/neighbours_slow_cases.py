@@ -13,7 +13,7 @@ from unittest import mock
 from lib import wire
 from lib.broker import Broker, free_port
 from lib.case import Skip, case, check, equal, main, wait_for
-from lib.disks import PATIENCE, await_produce, create, error_of, produce, produce_fields, values
+from lib.disks import TIMEOUT, await_produce, create, error_of, produce, produce_fields, values
 from lib.records import batch
 
 MB = 1 << 20
@@ -105,7 +105,7 @@ def node(**settings: str) -> Iterator[tuple[Broker, wire.Connection]]:
     subprocess.run(["cc", "-shared", "-fPIC", "-o", library, "-xc", "-", "-ldl"], input=SLOW_DISK, text=True, check=True)
     with mock.patch.dict(os.environ, {"LD_PRELOAD": library, "STALLS": broker.folder}):
         broker.start()
-    with broker, wire.Connection(broker.bootstrap, seconds=PATIENCE) as c:
+    with broker, wire.Connection(broker.bootstrap, seconds=TIMEOUT) as c:
         yield broker, c
 
 
@@ -128,10 +128,10 @@ def first_writes_and_rolls() -> None:
         await_produce(neighbour, "quiet")
 
         for what in "the first write", "a roll":
-            with wire.Connection(broker.bootstrap, seconds=PATIENCE) as writer, wire.Connection(broker.bootstrap, seconds=PATIENCE) as second:
+            with wire.Connection(broker.bootstrap, seconds=TIMEOUT) as writer, wire.Connection(broker.bootstrap, seconds=TIMEOUT) as second:
                 with stalled(broker, "create", "slow") as flag:
                     writer.send("Produce", 9, **produce_fields("slow", batch([LARGE])))
-                    wait_for(flag.read_text, f"{what} to wait for the disk", PATIENCE)
+                    wait_for(flag.read_text, f"{what} to wait for the disk", TIMEOUT)
                     second.send("Produce", 9, **produce_fields("slow", batch([b"waits for the lock"])))
 
                     equal(produce(neighbour, "quiet", what.encode()), 0, f"the neighbour's write during {what}")
@@ -139,7 +139,7 @@ def first_writes_and_rolls() -> None:
                 equal([error_of(writer.receive()), error_of(second.receive())], [0, 0], f"the answers after {what}")
         check(values(neighbour, "slow") == [LARGE, b"waits for the lock"] * 2, "the records that have waited differ")
 
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=PATIENCE) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=TIMEOUT) as answer:
             (stall,) = re.findall(r"^ottla_network_longest_stall_seconds\S* (\S+)$", answer.read().decode(), re.M)
         check(float(stall) > 0, f"the longest stall is {stall}")
 
@@ -150,14 +150,14 @@ def one_log_takes_one_flush_job() -> None:
     with node() as (broker, c), stalled(broker, "sync", "slow") as slow:
         create(c, "slow", flush_ms=0)
         await_produce(c, "slow")
-        wait_for(slow.read_text, "the slow flush", PATIENCE)
+        wait_for(slow.read_text, "the slow flush", TIMEOUT)
 
         for topic in (f"other-{i}" for i in range(8)):
             equal(produce(c, "slow"), 0, "a write during the slow flush")
             create(c, topic, flush_ms=0)
             with stalled(broker, "sync", topic) as other:
                 await_produce(c, topic)
-                wait_for(other.read_text, f"the flush of {topic}", PATIENCE)
+                wait_for(other.read_text, f"the flush of {topic}", TIMEOUT)
 
 
 @case(seconds=200, needs=())
@@ -168,8 +168,8 @@ def an_error_of_the_write_back_fails_the_directory() -> None:
         with stalled(broker, "fail", "t") as flag:
             for _ in range(20):
                 await_produce(c, "t", LARGE)
-            wait_for(flag.read_text, "the write-back of the rolled segment", PATIENCE)
-        wait_for(lambda: broker.process.poll() is not None, "the node to stop without its only directory", PATIENCE)
+            wait_for(flag.read_text, "the write-back of the rolled segment", TIMEOUT)
+        wait_for(lambda: broker.process.poll() is not None, "the node to stop without its only directory", TIMEOUT)
 
 
 @case(seconds=200, needs=())
@@ -184,7 +184,7 @@ def only_many_dirty_pages_start_the_write_back() -> None:
             before = looks.read_text()
             for _ in range(16 * MB // len(LARGE) + 1):
                 await_produce(c, "t", LARGE)
-            wait_for(lambda: looks.read_text() != before, "the node to look at the dirty pages", PATIENCE)
+            wait_for(lambda: looks.read_text() != before, "the node to look at the dirty pages", TIMEOUT)
 
         vmstat.write_text("nr_dirty 500\nnr_dirty_threshold 2000\nnr_dirty_background_threshold 1000\n")
         for _ in range(3):
@@ -194,7 +194,7 @@ def only_many_dirty_pages_start_the_write_back() -> None:
         vmstat.write_text("nr_dirty 501\nnr_dirty_threshold 2000\nnr_dirty_background_threshold 1000\n")
         write_piece()
         oldest_first = [str(16 * MB * piece) for piece in range(4)]
-        wait_for(lambda: written_back.read_text().split() == oldest_first, "the write-back of all pieces", PATIENCE)
+        wait_for(lambda: written_back.read_text().split() == oldest_first, "the write-back of all pieces", TIMEOUT)
 
 
 @case(seconds=200, needs=())

@@ -466,10 +466,10 @@ def a_batch_that_is_repeated_late_is_a_success_when_it_is_committed():
             move_leader(nodes[1], "t", [node.id, 3 - node.id])
             wait_for(lambda: nodes.in_sync(node, "t", 2)[0]["leaderId"] == node.id, f"{node.id} to lead")
 
-        def put(leader, sequence, patience=LONG):
+        def put(leader, sequence, timeout_ms=LONG):
             producer = {"producerId": 0, "producerEpoch": 0, "baseSequence": sequence}
             data = [{"name": "t", "partitionData": [{"index": 0, "records": batch([b"x"], **producer)}]}]
-            answer = leader.ask("Produce", 9, acks=-1, timeoutMs=patience, topicData=data)["responses"][0]["partitionResponses"][0]
+            answer = leader.ask("Produce", 9, acks=-1, timeoutMs=timeout_ms, topicData=data)["responses"][0]["partitionResponses"][0]
             return answer["errorCode"], answer["baseOffset"]
 
         leader, follower = nodes[1], nodes[2]
@@ -489,9 +489,9 @@ def a_batch_that_is_repeated_late_is_a_success_when_it_is_committed():
 def a_follower_knows_at_once_what_is_committed():
     """Consumers learn from which replica they may read (KIP-392), even if nothing else is written that would
     bring the news."""
-    patient = {f"replica_{k}_ms": LONG for k in ("fetch_wait_max", "socket_timeout", "lag_time_max")}
+    long_timeouts = {f"replica_{k}_ms": LONG for k in ("fetch_wait_max", "socket_timeout", "lag_time_max")}
     selector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
-    with Nodes(BOTH, "broker", replica_selector_class=selector, **patient) as nodes:
+    with Nodes(BOTH, "broker", replica_selector_class=selector, **long_timeouts) as nodes:
         equal(nodes.create(nodes[1], "t", 1, 2), 0, "the creation")
         leader = nodes[nodes.in_sync(nodes[1], "t", 2)[0]["leaderId"]]
         for offset in range(3):

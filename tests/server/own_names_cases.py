@@ -10,7 +10,7 @@ from pathlib import Path
 from lib import sasl, wire
 from lib.broker import Broker, free_port
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import PATIENCE, STRINGS, Connect, ConnectNode, ConnectWeb
+from lib.connect import TIMEOUT, STRINGS, Connect, ConnectNode, ConnectWeb
 from lib.grants import CONNECT_NAMES, EVERYTHING, SMALL, basic_of, grant, login_of, ottla
 from lib.http_mock import HttpMock, response
 from lib.records import batch
@@ -65,7 +65,7 @@ def deliver(broker: sasl.Guarded, target: HttpMock, word: str) -> None:
     """One record through each partition, and so through each task."""
     for partition in "01":
         ottla(broker, "produce", "orders", "-p", partition, stdin=f"{word}{partition}\n")
-        wait_for(lambda p=partition: any(f"{word}{p}".encode() in r.body for r in target.requests), f"the record {word}", PATIENCE)
+        wait_for(lambda p=partition: any(f"{word}{p}".encode() in r.body for r in target.requests), f"the record {word}", TIMEOUT)
 
 
 def check_wildcards(settings: dict[str, str], connect_topics: list[str], workers: str, strangers: list[str]) -> None:
@@ -135,7 +135,7 @@ def chosen_names_are_claimed_before_the_first_connector() -> None:
         grant(broker, "alice", "all topic connect-*", "all group connect-*")
         grant(broker, "bob", *EVERYTHING)
         with ConnectWeb(broker.bootstrap, {**CONNECT_NAMES, **login, "ottla.connect.client.bootstrap.servers": broker.guarded}):
-            wait_for(lambda: ottla(broker, "acl", "list").count("Ottla:connect-configs") == 5, "the claims", PATIENCE)
+            wait_for(lambda: ottla(broker, "acl", "list").count("Ottla:connect-configs") == 5, "the claims", TIMEOUT)
         ottla(broker, "topic", "create", "connect-configs", user="bob", status=1)
         ottla(broker, "topic", "create", "connect-configs", user="alice")
 
@@ -190,7 +190,7 @@ def a_sinks_pattern_passes_the_state_over() -> None:
         node.produce("orders", ["one"])
         node.create("all", {"connector.class": "FileStreamSink", "file": node.path("out"), "topics.regex": ".*", **STRINGS})
 
-        offsets = wait_for(lambda: node.offsets("all"), "a commit", PATIENCE, 0.2)
+        offsets = wait_for(lambda: node.offsets("all"), "a commit", TIMEOUT, 0.2)
         equal([each["partition"]["kafka_topic"] for each in offsets], ["orders"], "the topics that it has read")
 
 
@@ -223,7 +223,7 @@ def a_consumers_web_process_gets_no_tasks() -> None:
             with stderr_to(log):
                 stranger = ConnectWeb(broker.guarded, own, SCRAM)
             with stranger:
-                wait_for(lambda: "this process runs no tasks" in log.read_text(), "the consumer's process to stand back", PATIENCE)
+                wait_for(lambda: "this process runs no tasks" in log.read_text(), "the consumer's process to stand back", TIMEOUT)
                 deliver(broker, target, "beside it")
                 with wire.Connection(broker.bootstrap) as admin:
                     equal(len(admin.call("DescribeGroups", 5, groups=["ottla-connect"])["groups"][0]["members"]), 1, "the workers")

@@ -9,7 +9,7 @@ from pathlib import Path
 from lib import sasl
 from lib.broker import Broker, free_port, ottla_binary, reference
 from lib.case import ROOT, case, check, equal, main, run, wait_for
-from lib.connect import PATIENCE, STRINGS, ConnectWeb
+from lib.connect import TIMEOUT, STRINGS, ConnectWeb
 from lib.grants import CONNECT_NAMES, EVERYTHING, SMALL, basic_of, grant, login_of, ottla, previous_release
 from lib.http_mock import HttpMock, response
 from lib.nodes import BOTH, Node, Nodes
@@ -56,19 +56,19 @@ class Users:
 
     def work(self, word: str) -> None:
         deliver(self.node, self.target, word)
-        wait_for(lambda: f"{word}1" in ottla(self.standby, "consume", "orders", "-e", status=None), "the mirror", PATIENCE, 0.5)
+        wait_for(lambda: f"{word}1" in ottla(self.standby, "consume", "orders", "-e", status=None), "the mirror", TIMEOUT, 0.5)
 
         schema = {"schema": '"int"'}
-        wait_for(lambda: self.api.ask("POST", f"/subjects/{word}-value/versions", schema)[0] == 200, "a new schema", PATIENCE, 0.5)
+        wait_for(lambda: self.api.ask("POST", f"/subjects/{word}-value/versions", schema)[0] == 200, "a new schema", TIMEOUT, 0.5)
         ottla(self.node, "alert", "silence", "GroupBehind", "--group", word)
-        wait_for(lambda: word in str(self.api.ask("GET", "/api/alerts")[1]["silences"]), "the alerts to read a silence", PATIENCE, 0.5)
+        wait_for(lambda: word in str(self.api.ask("GET", "/api/alerts")[1]["silences"]), "the alerts to read a silence", TIMEOUT, 0.5)
 
         with previous_release():
             said = ottla(self.node, "backup", "create", f"file://{self.folder}/backup", user="backup")
             check("__ottla_backups" not in said, said)
             append_lines(f"{self.folder}/a.log", [word])
             ottla(self.node, "collect", f"{self.folder}/a.log", "-t", "logs", "--once", "--state", f"{self.folder}/state", user="collect")
-        wait_for(lambda: word in ottla(self.node, "consume", "logs", "-e"), "the agent's line", PATIENCE, 0.5)
+        wait_for(lambda: word in ottla(self.node, "consume", "logs", "-e"), "the agent's line", TIMEOUT, 0.5)
 
 
 def start_web(node: Node) -> ConnectWeb:
@@ -79,10 +79,10 @@ def start_web(node: Node) -> ConnectWeb:
 
 def upgrade(nodes: Nodes, node: Node) -> None:
     node.process.terminate()
-    equal(node.ended(PATIENCE), 0, "the exit status")
+    equal(node.ended(TIMEOUT), 0, "the exit status")
     node.start()
-    nodes.complete(PATIENCE)
-    ottla(node, "cluster", "health", "--wait", str(PATIENCE))
+    nodes.complete(TIMEOUT)
+    ottla(node, "cluster", "health", "--wait", str(TIMEOUT))
 
 
 def check_mixed(node: Node) -> None:
@@ -109,7 +109,7 @@ def a_cluster_of_the_previous_release_is_upgraded() -> None:
             grant(first, "bob", "read topic logs --deny --host 127.0.0.0/8", "read topic orders --deny --host bob.example.org")
 
             api = stack.enter_context(start_web(first))
-            wait_for(lambda: api.ask("PUT", "/connectors/out/config", sink_to(target))[0] in (200, 201), "a connector", PATIENCE, 0.5)
+            wait_for(lambda: api.ask("PUT", "/connectors/out/config", sink_to(target))[0] in (200, 201), "a connector", TIMEOUT, 0.5)
             standby = stack.enter_context(Broker("ottla").start())
             Path(folder, "link.properties").write_text("\n".join(login_of("mirror")[1::2]) + "\n", encoding="utf-8")
             ottla(standby, "link", "create", "dr", "--from", first.guarded, "--source-config", f"{folder}/link.properties")
@@ -184,7 +184,7 @@ def a_network_holds_beside_apache_kafka_4_4() -> None:
         ottla(nodes[1], "topic", "create", "t")
         for network, error in ("10.0.0.0/8", 29), ("127.0.0.0/8", 0):
             ottla(nodes[1], "acl", "add", "ANONYMOUS", "read", "topic", "t", "--host", network)
-            wait_for(lambda e=error: errors() == {e}, f"both nodes to apply {network}", PATIENCE)
+            wait_for(lambda e=error: errors() == {e}, f"both nodes to apply {network}", TIMEOUT)
         check("ignores" not in ottla(nodes[1], "acl", "list") and not nodes[1].says("ignores the ACLs"), "a false warning")
 
 
@@ -216,7 +216,7 @@ def kafka_connect_keeps_working_with_wildcards() -> None:
 
                 worker.stop()
                 copy("by ottla")
-                wait_for(lambda: "connect-out" in ottla(broker, "acl", "list"), "the claims", PATIENCE)
+                wait_for(lambda: "connect-out" in ottla(broker, "acl", "list"), "the claims", TIMEOUT)
                 ottla(broker, "consume", "connect-config", "-e", user="bob", status=1)
 
         ottla(broker, "acl", "remove", "Ottla:connect-config")

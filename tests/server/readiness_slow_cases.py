@@ -2,13 +2,13 @@
 
 from lib.broker import free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.disks import PATIENCE, readiness
+from lib.disks import TIMEOUT, readiness
 from lib.line import Line
 from lib.nodes import BOTH, Nodes
 
 
 def await_status(port: int, question: str, status: int) -> None:
-    wait_for(lambda: readiness(port, question)[0] == status, f"/health/{question} to answer {status}", PATIENCE)
+    wait_for(lambda: readiness(port, question)[0] == status, f"/health/{question} to answer {status}", TIMEOUT)
 
 
 @case(seconds=300, needs=())
@@ -30,7 +30,7 @@ def a_broker_is_cut_off_from_the_controller() -> None:
         equal(readiness(port, "in-sync")[0], 503, "/health/in-sync")
         equal(readiness(port, "can-stop")[0], 200, "/health/can-stop")
 
-        line.mend()
+        line.heal()
         await_status(port, "in-sync", 200)
 
 
@@ -51,7 +51,7 @@ def only_the_controller_is_away() -> None:
         nodes[3].freeze()
         await_status(ports[1], "ready", 503)
         nodes[2].process.terminate()
-        equal(nodes[2].ended(PATIENCE), 0, "the exit status of a broker that is asking the others")
+        equal(nodes[2].ended(TIMEOUT), 0, "the exit status of a broker that is asking the others")
 
 
 @case(seconds=300, needs=())
@@ -66,7 +66,7 @@ def wait_for_the_vote_of_a_new_controller() -> None:
             said = cluster("health", status=None)
             return "has 2 voters" in said and "add-voter 3" in said
 
-        wait_for(lacks_only_the_third, "node 2 to vote", PATIENCE, 0.5)
+        wait_for(lacks_only_the_third, "node 2 to vote", TIMEOUT, 0.5)
         said = cluster("health", "--wait", "3", status=1)
         check("controller 3 does not vote yet" in said, said)
 

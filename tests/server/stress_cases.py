@@ -237,7 +237,7 @@ def clients_that_come_and_go():
         check(broker.stop(), lambda: f"status {broker.process.returncode}\n{broker.log_tail(400)}")
 
 
-class Asker(threading.Thread):
+class Requester(threading.Thread):
     """Sends requests to all coordinators at once, each on its own connection. The responses do not matter."""
 
     def __init__(self, broker, seed):
@@ -290,8 +290,8 @@ def coordinators_are_asked_until_it_stops():
                     c.call("CreateTopics", 7, timeoutMs=3000, topics=[{"name": "asked", "numPartitions": 2, "replicationFactor": 1}])
                 for kind, key in ((0, "group-0"), (1, "txn-0")):
                     c.call("FindCoordinator", 3, key=key, keyType=kind)
-            for asker in [Asker(broker, seed) for seed in range(8)]:
-                asker.start()
+            for requester in [Requester(broker, seed) for seed in range(8)]:
+                requester.start()
             time.sleep(2.5 if not round_ else 1)
             check(broker.stop(), lambda: f"status {broker.process.returncode}\n{broker.log_tail(400)}")
 

@@ -235,7 +235,7 @@ def an_open_window_is_no_stuck_group():
         write(service, "t", [event(0), event(1), event(2)])
         start(service, c, "q", "select date_trunc('hour', at) w, count(*) from t group by 1")
         wait_until(c, "q", "error, lag", "∅|0")
-        time.sleep(1)  # more than the patience
+        time.sleep(1)  # more than the stall threshold
 
         (group,) = (g["name"] for g in why(service, "group") if g["name"].startswith("ottla-sql-q-"))
         said = why(service, "group", group)

@@ -13,7 +13,7 @@ BROKER = {"transaction.state.log.num.partitions": 1, "offsets.topic.num.partitio
           "group.min.session.timeout.ms": 100}  # fmt: skip
 WEB = ("-X", "ottla.sql.continuous.session.timeout.ms=1500", "-X", "ottla.sql.threads=1")
 TOKENS = {"delegation.token.secret.key": "for tests"}
-PATIENCE = 40  # seconds
+TIMEOUT = 40  # seconds
 
 
 def now():
@@ -27,13 +27,13 @@ def shown(connection, name, columns):
 def wait_until(connection, name, columns, wanted):
     got = []
     with contextlib.suppress(Failure):  # the comparison below says more
-        wait_for(lambda: got.append(shown(connection, name, columns)) or got[-1] == wanted, "", seconds=PATIENCE, pause=0.2)
+        wait_for(lambda: got.append(shown(connection, name, columns)) or got[-1] == wanted, "", seconds=TIMEOUT, pause=0.2)
     equal(got[-1], wanted, f"{columns} of {lines(connection, 'select name, state, error from ottla.queries')}")
 
 
 def wait_for_rows(connection, topic, count):
     """A transaction's markers may reach the group's partition before the topic's."""
-    wait_for(lambda: int(connection.rows(f"select count(*) from {topic}")[0][0]) >= count, f"{count} records in {topic}", seconds=PATIENCE, pause=0.1)
+    wait_for(lambda: int(connection.rows(f"select count(*) from {topic}")[0][0]) >= count, f"{count} records in {topic}", seconds=TIMEOUT, pause=0.1)
 
 
 def log_in(service, user, password):

@@ -7,7 +7,7 @@ from lib.broker import Broker, ottla_binary
 from lib.case import ROOT, case, check, main, run, wait_for
 from lib.web import Web
 
-from queries import BROKER, PATIENCE
+from queries import BROKER, TIMEOUT
 from topics import ottla
 
 
@@ -24,7 +24,7 @@ def a_console_without_a_sql_listener() -> None:
 
         settings = re.findall(r"-X (\S+)", Path(ROOT, "packaging/compose/compose.yaml").read_text(encoding="utf-8"))
         with Web(broker.bootstrap, *(word for setting in settings for word in ("-X", setting))):
-            wait_for(lambda: "7" in ottla(broker.bootstrap, "consume", "copies", "-e"), "the query's result", PATIENCE, 0.5)
+            wait_for(lambda: "7" in ottla(broker.bootstrap, "consume", "copies", "-e"), "the query's result", TIMEOUT, 0.5)
 
 
 if __name__ == "__main__":

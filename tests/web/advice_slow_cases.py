@@ -7,7 +7,7 @@ from lib import wire
 from lib.broker import Broker
 from lib.case import ROOT, case, equal, main, wait_for
 from lib.connect import PLAIN_JSON, ConnectNode
-from lib.incidents import PATIENCE, Scene
+from lib.incidents import TIMEOUT, Scene
 from lib.links import Cluster
 from lib.nodes import BOTH, Nodes
 from lib.postgres import Postgres
@@ -35,7 +35,7 @@ def replicas_leaders_and_brokers() -> None:
         scene.ottla("topic", "create", "alone", "--assignment", "1")
 
         def restart() -> None:
-            wait_for(lambda: len(scene.nodes[1].partitions("alone")[0]["isrNodes"]) == 2, "the second replica", PATIENCE)
+            wait_for(lambda: len(scene.nodes[1].partitions("alone")[0]["isrNodes"]) == 2, "the second replica", TIMEOUT)
             scene.stop(2)
             scene.nodes[2].start()
             scene.ottla("cluster", "health", "--wait", "100")
@@ -74,7 +74,7 @@ def a_link() -> None:
     with Cluster(BOTH) as source, Scene(rules={"LinkBehind": {"threshold": "1"}}) as scene:
         source.create_topic("orders")
         scene.ottla("link", "create", "east", "--from", source.bootstrap)
-        wait_for(lambda: scene.web.v3("topics/orders")[0] == 200, "the mirror", PATIENCE)
+        wait_for(lambda: scene.web.v3("topics/orders")[0] == 200, "the mirror", TIMEOUT)
         scene.ottla("link", "pause", "east")
 
         scene.web.browse("advice", "link", kill=source[1].kill)

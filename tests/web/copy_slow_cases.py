@@ -8,7 +8,7 @@ import struct
 
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.connect import PATIENCE, PLAIN_JSON, STRINGS, ConnectNode
+from lib.connect import TIMEOUT, PLAIN_JSON, STRINGS, ConnectNode
 from lib.messages import NOW, create, stored, write
 from lib.nodes import BOTH, Nodes
 from lib.proxy import PRODUCE, Proxy
@@ -350,14 +350,14 @@ def a_connector_gets_its_dead_letter_again():
         node.wait_records("dead", 2)
         equal([r["dead_letter"]["returned"] for r in web.messages("dead")[:-1]], [True, False], "it has failed again")
 
-        wait_for(lambda: any(o["offset"]["kafka_offset"] == 2 for o in node.offsets("out")), "the connector to pass both", PATIENCE)
+        wait_for(lambda: any(o["offset"]["kafka_offset"] == 2 for o in node.offsets("out")), "the connector to pass both", TIMEOUT)
         node.stop("out")
-        wait_for(lambda: not node.status("out")["tasks"], "the task's end", PATIENCE)
+        wait_for(lambda: not node.status("out")["tasks"], "the task's end", TIMEOUT)
         node.change("out", STRINGS)
         node.resume("out")
         node.wait_running("out")
         equal(total(portions(web, "dead/replay", execute=True, topics=["lines"], include_returned=True), "written"), 1, "the second replay")
-        wait_for(lambda: file.exists() and b"{broken" in file.read_bytes(), "the line in the sink's file", PATIENCE)
+        wait_for(lambda: file.exists() and b"{broken" in file.read_bytes(), "the line in the sink's file", TIMEOUT)
 
 
 @story
@@ -388,7 +388,7 @@ def a_broker_dies_in_a_copy():
 
             broker.start()
             proxy.is_down = False
-            wait_for(lambda: web.ask("/api/topics/from/copy", "POST", {"to": "to"})[0] == 200, "the broker", PATIENCE)
+            wait_for(lambda: web.ask("/api/topics/from/copy", "POST", {"to": "to"})[0] == 200, "the broker", TIMEOUT)
             equal(failures(portions(web, "from/copy", **body)), [], "failures in the rest")
             equal(stored(web, "to"), records[:1] + records[resume_at:], "the target")
 

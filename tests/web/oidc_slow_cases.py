@@ -218,13 +218,13 @@ def a_session_and_its_live_view_outlive_their_token() -> None:
 @case(seconds=120, needs=())
 def after_a_token_has_expired() -> None:
     with console() as (provider, web, _):
-        revoked, without_refresh, replaced, busy, patient = (Visitor(web) for _ in range(5))
+        revoked, without_refresh, replaced, busy, waiter = (Visitor(web) for _ in range(5))
         with patch.object(provider, "seconds", SHORT_LIFE):
             equal(revoked.log_in(provider)[0], 200, "login")
             provider.refresh_tokens.clear()
             with patch.object(provider, "answer", {"refresh_token": None}):
                 equal(without_refresh.log_in(provider)[0], 200, "login")
-            equal([visitor.log_in(provider)[0] for visitor in (replaced, busy, patient)], [200] * 3, "logins")
+            equal([visitor.log_in(provider)[0] for visitor in (replaced, busy, waiter)], [200] * 3, "logins")
         wait_for(lambda: has_expired(web, provider.last_tokens["access_token"]), "the tokens' end", 60, 0.5)
 
         with ThreadPoolExecutor(8) as pool:
@@ -237,8 +237,8 @@ def after_a_token_has_expired() -> None:
         equal(provider.refusals, 1, "attempts with the revoked token")
 
         with patch.object(provider, "is_down", True):
-            equal((patient.is_logged_in(), busy.is_logged_in()), (False, True), "an expired and a valid token, without the provider")
-        wait_for(patient.is_logged_in, "the session, now that the provider is back")
+            equal((waiter.is_logged_in(), busy.is_logged_in()), (False, True), "an expired and a valid token, without the provider")
+        wait_for(waiter.is_logged_in, "the session, now that the provider is back")
 
 
 @case(needs=())

@@ -451,8 +451,8 @@ def the_rights_of_a_subject_are_those_of_its_topic():
 @case(seconds=120, needs=())
 def few_changes_wait_for_the_cluster_and_their_rights_are_checked_again():
     port = free_port()
-    patient = {"ottla.web.listeners": f"HTTP://127.0.0.1:{port}", "ottla.rest.schemas.timeout.ms": "3600000"}
-    with Guarded(**AUTHORIZER, **patient).start() as broker, Web(broker.bootstrap) as web:
+    web_settings = {"ottla.web.listeners": f"HTTP://127.0.0.1:{port}", "ottla.rest.schemas.timeout.ms": "3600000"}
+    with Guarded(**AUTHORIZER, **web_settings).start() as broker, Web(broker.bootstrap) as web:
         alice = Registry(f"http://127.0.0.1:{port}", basic("alice", "secret"))
         equal(web.v3("acls", "POST", allow("User:alice", "WRITE", "orders"))[0], 201, "an ACL")
         broker.wait_for_log("console and REST on")

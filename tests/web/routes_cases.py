@@ -194,8 +194,8 @@ def a_move_from_its_plan_to_its_end():
         for _ in range(8):
             web.v3("topics/t/records", "POST", {"value": {"type": "STRING", "data": "x" * 900000}})
 
-        for wish, status in (({"brokers": [9]}, 400), ({"brokers": []}, 400), ({"topics": ["none"]}, 400), ({"decommission": 9}, 400)):
-            equal(web.ask("/api/moves/plan", "POST", wish)[0], status, json.dumps(wish))
+        for goal, status in (({"brokers": [9]}, 400), ({"brokers": []}, 400), ({"topics": ["none"]}, 400), ({"decommission": 9}, 400)):
+            equal(web.ask("/api/moves/plan", "POST", goal)[0], status, json.dumps(goal))
         (move,) = web.ask("/api/moves/plan", "POST", {"decommission": 1})[1]["moves"]
         equal((move["from"], move["to"], move["size"] // 900000), ([1], [2], 8), "the plan")
         equal(web.ask("/api/moves", "POST", {"moves": [{**move, "from": [2]}]})[0], 409, "a plan that is out of date")

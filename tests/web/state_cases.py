@@ -7,7 +7,7 @@ from lib.broker import Broker
 from lib.case import case, check, main, wait_for
 from lib.proxy import Proxy
 
-from state_topics import PATIENCE, SMALL, TOPICS, Catalog, Process, create_data, for_each
+from state_topics import TIMEOUT, SMALL, TOPICS, Catalog, Process, create_data, for_each
 
 
 def race_at(proxy):
@@ -23,7 +23,7 @@ def race_at(proxy):
         with ThreadPoolExecutor(1) as pool:
             slow = pool.submit(first)
             try:
-                wait_for(lambda: is_held.is_set() or slow.done(), "a Produce request", PATIENCE)
+                wait_for(lambda: is_held.is_set() or slow.done(), "a Produce request", TIMEOUT)
                 check(is_held.is_set(), lambda: f"nothing has been written: {slow.result()}")
                 fast = second()
             finally:

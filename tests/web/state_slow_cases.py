@@ -16,7 +16,7 @@ from lib.nodes import BOTH, Nodes
 from lib.web import AUTHORIZER, SCRAM
 
 from state_cases import racing_writers
-from state_topics import PATIENCE, SMALL, TOPICS, Backups, Process, Queries, Refused, create_data, for_each, own_configs, patiently
+from state_topics import TIMEOUT, SMALL, TOPICS, Backups, Process, Queries, Refused, create_data, for_each, own_configs, with_retries
 
 DURABILITY = ("cleanup.policy", "min.insync.replicas", "flush.messages", "unclean.leader.election.enable")
 REPLICATED = {**SMALL, "offsets.topic.replication.factor": 3, "transaction.state.log.replication.factor": 3}
@@ -79,7 +79,7 @@ def weak_topics_are_strengthened():
             def story(topic, process=process, name=name, wanted=wanted, replicas=replicas):
                 topic.put(process, 1)
                 is_meant = topic.is_never_flushed if replicas == 1 else topic.prefers_availability
-                wait_for(lambda: own_configs(process, topic).get(name) == (None if is_meant else wanted), f"{name} to be right", PATIENCE)
+                wait_for(lambda: own_configs(process, topic).get(name) == (None if is_meant else wanted), f"{name} to be right", TIMEOUT)
 
             for_each(story)
             check("Run:" not in process.warnings, process.warnings)
@@ -100,7 +100,7 @@ def what_cannot_be_strengthened_is_told():
         advice = f"config set topic {queries.name} flush.messages=1"
         check(advice in process.warnings and advice in notice(process), (process.warnings, notice(process)))
         ottla(process.bootstrap, *advice.split())
-        wait_for(lambda: not notice(process), "the notice to go", PATIENCE, 0.5)
+        wait_for(lambda: not notice(process), "the notice to go", TIMEOUT, 0.5)
 
         backups.put(process, 1)
         check(f"ottla reassign apply $(ottla reassign propose -r 2 {backups.name})" in process.warnings, process.warnings)
@@ -129,12 +129,12 @@ def retention_is_noticed():
                     return advice in str(refusal)
 
             try:
-                wait_for(lambda: advice in notice(process), "the notice", PATIENCE, 0.5)
+                wait_for(lambda: advice in notice(process), "the notice", TIMEOUT, 0.5)
                 if topic.survives_retention:
                     topic.add(process, 2)
                     topic.expect(process, {1, 2}, "what it has")
                 else:
-                    wait_for(is_refused, "a refusal", PATIENCE, 0.5)
+                    wait_for(is_refused, "a refusal", TIMEOUT, 0.5)
             finally:
                 ottla(broker.bootstrap, *advice.split())
             topic.put(process, 0)
@@ -223,7 +223,7 @@ def a_leader_that_is_cut_off_is_left():
             topic.expect(misled, {1}, "before")
 
         def after(topic):
-            wait_for(lambda: all(nodes[n].partitions(topic.name)[0]["leaderId"] in (3, 4) for n in (3, 4)), "a new leader", PATIENCE)
+            wait_for(lambda: all(nodes[n].partitions(topic.name)[0]["leaderId"] in (3, 4) for n in (3, 4)), "a new leader", TIMEOUT)
             topic.put(other, 2)
             check(old.leads(topic.name, [0]), "the old leader has given up")
             topic.expect(misled, {1, 2}, "what the new leader has taken")
@@ -274,12 +274,12 @@ def a_leader_that_is_alone_in_sync_needs_no_confirmation():
 @contextlib.contextmanager
 def mute_listener(port):
     """Answers nothing. Yields the client ids of those who have asked."""
-    askers = []
+    client_ids = []
 
     def listen(connection):
         with connection, contextlib.suppress(OSError):
             request = connection.recv(1 << 16)
-            askers.append(request[14 : 14 + int.from_bytes(request[12:14], "big")].decode())
+            client_ids.append(request[14 : 14 + int.from_bytes(request[12:14], "big")].decode())
             while connection.recv(1 << 16):
                 pass
 
@@ -290,7 +290,7 @@ def mute_listener(port):
 
     with socket.create_server(("127.0.0.1", port)) as server:
         threading.Thread(target=accept, args=(server,), daemon=True).start()
-        yield askers
+        yield client_ids
         server.shutdown(socket.SHUT_RDWR)
 
 
@@ -305,14 +305,14 @@ def a_silent_follower_is_named_and_delays_no_diagnosis():
         nodes[1].kill()
 
         def try_to(*words):
-            return subprocess.run([ottla_binary(), *words, "-b", nodes[2].bootstrap], capture_output=True, text=True, check=False, timeout=PATIENCE)
+            return subprocess.run([ottla_binary(), *words, "-b", nodes[2].bootstrap], capture_output=True, text=True, check=False, timeout=TIMEOUT)
 
         refusal = try_to("backup", "forget", "file:///nonexistent").stderr
         check("no other replica confirms" in refusal, refusal)
 
-        with mute_listener(nodes[1].port) as askers:
+        with mute_listener(nodes[1].port) as client_ids:
             check("NoController" in try_to("alert", "list").stdout, "there is no diagnosis")
-            equal(set(askers), {"ottla-alerts"}, "who has waited for the broker; the probe has to")
+            equal(set(client_ids), {"ottla-alerts"}, "who has waited for the broker; the probe has to")
 
 
 @case(seconds=400, needs=())
@@ -336,13 +336,13 @@ def a_power_cut_loses_nothing():
 
         def story(topic):
             if topic.is_never_flushed and not topic.heals:
-                check(1 in patiently(lambda: topic.kept(fresh), "an answer"), "what had reached the disk is lost")
+                check(1 in with_retries(lambda: topic.kept(fresh), "an answer"), "what had reached the disk is lost")
             else:
                 topic.expect(fresh, {1, 2}, "after the power cut")
 
             # The first process may have read more than is left.
             topic.put(fresh, 3)
-            topic.expect(process, patiently(lambda: topic.kept(fresh), "an answer") | {3}, "in a process that has lived through it")
+            topic.expect(process, with_retries(lambda: topic.kept(fresh), "an answer") | {3}, "in a process that has lived through it")
 
         for_each(story)
 

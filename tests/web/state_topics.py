@@ -15,7 +15,7 @@ from lib.connect import STRINGS, Connect, route
 from lib.sql import Sql
 from lib.subjects import Registry, avro
 
-PATIENCE = 90  # seconds; never a measure
+TIMEOUT = 90  # seconds; never a measure
 NUMBERS = 10
 SMALL = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
 
@@ -42,7 +42,7 @@ class Process(Sql):
         self.connectors, self.registry = Connect(self, bootstrap), Registry(self.address)
 
     def command(self, *words):
-        got = subprocess.run([self.program, *words, "-b", self.bootstrap], capture_output=True, text=True, check=False, timeout=PATIENCE)
+        got = subprocess.run([self.program, *words, "-b", self.bootstrap], capture_output=True, text=True, check=False, timeout=TIMEOUT)
         self.warnings += got.stderr
         if got.returncode:
             raise Refused(got.stderr)
@@ -68,7 +68,7 @@ def program_is(path):
         os.environ["OTTLA"] = usual
 
 
-def patiently(action, what):
+def with_retries(action, what):
     """Tries again while it is refused, as a client does whose cluster is changing."""
     refusals = []
 
@@ -80,7 +80,7 @@ def patiently(action, what):
             return None
 
     try:
-        return wait_for(attempt, what, PATIENCE, 0.2)[0]
+        return wait_for(attempt, what, TIMEOUT, 0.2)[0]
     except Failure as failure:
         raise Failure(f"{failure}: {refusals[-1:]}") from None
 
@@ -113,18 +113,18 @@ class Topic:
         raise NotImplementedError
 
     def put(self, process, n):
-        patiently(lambda: self.add(process, n), f"{self.name} to take {n}")
+        with_retries(lambda: self.add(process, n), f"{self.name} to take {n}")
 
     def expect(self, process, wanted, what):
         """Unless it lags, the first answer counts."""
         got = []
 
         def is_final():
-            got.append(patiently(lambda: self.kept(process), f"{self.name} to be read"))
+            got.append(with_retries(lambda: self.kept(process), f"{self.name} to be read"))
             return got[-1] == wanted or not self.lags
 
         with contextlib.suppress(Failure):  # the comparison says more
-            wait_for(is_final, what, PATIENCE, 0.2)
+            wait_for(is_final, what, TIMEOUT, 0.2)
         equal(got[-1:], [wanted], what)
 
 
@@ -313,5 +313,5 @@ def for_each(story, topics=None):
 
 def own_configs(process, topic):
     """What is set on the topic itself."""
-    configs = patiently(lambda: accepted(*process.v3(f"topics/{topic.name}/configs")), f"{topic.name} to exist")["data"]
+    configs = with_retries(lambda: accepted(*process.v3(f"topics/{topic.name}/configs")), f"{topic.name} to exist")["data"]
     return {c["name"]: c["value"] for c in configs if c["source"] == "DYNAMIC_TOPIC_CONFIG"}

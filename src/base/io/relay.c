@@ -2,12 +2,12 @@
  * makes it even again has the loop, or has freed it for another. A thread that returns and finds `turns`
  * changed has lost the loop.
  *
- * A leave sets the alarm to twice the relay's patience, unless that was done within that patience. So a loop
- * that is left when its alarm is due has been left for at least that long. A leave changes `turns` and then
- * reads `renew_ns`; the watch clears `renew_ns` and then reads `turns`. So one of them sees the other.
+ * A leave sets the alarm to twice the relay's grace period, unless that was done within that period. So a
+ * loop that is left when its alarm is due has been left for at least that long. A leave changes `turns` and
+ * then reads `renew_ns`; the watch clears `renew_ns` and then reads `turns`. So one of them sees the other.
  *
- * Little patience costs a quiet loop a system call and a wake-up for each request. So it is little only for a
- * while after a stall: a disk that has made one write to the page cache wait will do so again.
+ * A short grace period costs a quiet loop a system call and a wake-up for each request. So it is little only
+ * for a while after a stall: a disk that has made one write to the page cache wait will do so again.
  *
  * The alarm is a timerfd: putting it off costs far less than waking a thread. In a simulation the watch
  * wakes at the time that it knows, and finds that the alarm was put off.
@@ -30,7 +30,7 @@
 #include "base/mem.h"
 
 enum { STACK = 64 << 10, SIM_TAKEN = 16, EVENTS = 64 };
-enum { PATIENCE_NS = 10000000, LITTLE_PATIENCE_NS = 500000, SECOND_NS = 1000000000 };
+enum { GRACE_NS = 10000000, SHORT_GRACE_NS = 500000, SECOND_NS = 1000000000 };
 
 struct relay_watch {
     struct mutex lock;
@@ -125,12 +125,12 @@ void relay_note_stall(struct relay *r, int64_t now_ns) { atomic_store(&r->stalle
 /* With the relay's lock. */
 static void set_alarm(struct relay *r, int64_t now_ns) {
     bool hurries = has_stalled_lately(r, now_ns) && atomic_load(&r->away) < RELAY_FEW;
-    int64_t patience_ns = hurries ? LITTLE_PATIENCE_NS : PATIENCE_NS;
+    int64_t grace_ns = hurries ? SHORT_GRACE_NS : GRACE_NS;
 
-    atomic_store(&r->renew_ns, now_ns + patience_ns);
-    r->alarm_ns = now_ns + 2 * patience_ns;
+    atomic_store(&r->renew_ns, now_ns + grace_ns);
+    r->alarm_ns = now_ns + 2 * grace_ns;
     if (r->alarm_fd >= 0)
-        timerfd_settime(r->alarm_fd, 0, &(struct itimerspec){.it_value.tv_nsec = 2 * patience_ns}, NULL);
+        timerfd_settime(r->alarm_fd, 0, &(struct itimerspec){.it_value.tv_nsec = 2 * grace_ns}, NULL);
 }
 
 /* Takes over a loop whose alarm is due and that is still left. Returns when its next alarm is, or

@@ -5,7 +5,7 @@
 #include "services/connect/runtime/service.h"
 #include "services/connector_alerts.h"
 
-enum { PATIENCE_MS = 5000 };
+enum { TIMEOUT_MS = 5000 };
 
 static struct connect_status read_status(const struct jvalue *told) {
     struct connect_status status = {.trace = connector_text(told, "trace"), .progress = CONNECT_NO_PROGRESS};
@@ -48,7 +48,7 @@ static struct seen_connector see_connector(const struct jmember *one) {
 const char *connector_judge_all(struct cli *c, struct admin *admin, struct judge *judge, struct moment now) {
     struct connector_link link;
     connector_link_init(&link, c, admin);
-    if (link.timeout_ms > PATIENCE_MS) link.timeout_ms = PATIENCE_MS;
+    if (link.timeout_ms > TIMEOUT_MS) link.timeout_ms = TIMEOUT_MS;
 
     int err = connector_link_locate(&link);
     const struct jvalue *all = err ? NULL : connector_link_ask(&link, "GET", CONNECTORS_WITH_PROGRESS, NULL);
@@ -68,7 +68,7 @@ const char *connector_judge_all(struct cli *c, struct admin *admin, struct judge
 void connector_note_unknown(struct cli *c, struct admin *admin, const char *name) {
     struct connector_link link;
     connector_link_init(&link, c, admin);
-    if (link.timeout_ms > PATIENCE_MS) link.timeout_ms = PATIENCE_MS;
+    if (link.timeout_ms > TIMEOUT_MS) link.timeout_ms = TIMEOUT_MS;
 
     struct suggestion nearest = suggest_for_name(name);
     if (!connector_link_locate(&link) && connector_link_suggest(&link, &nearest) && !nearest.is_known)

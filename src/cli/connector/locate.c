@@ -20,7 +20,7 @@
 #define LISTENERS_KEY "ottla.web.listeners"
 #define ADVICE "specify a web process with --web URL"
 
-enum { SOURCE_OF_FILE = 4, PATIENCE_MS = 5000 };
+enum { SOURCE_OF_FILE = 4, TIMEOUT_MS = 5000 };
 
 struct search {
     struct connector_link *link;
@@ -179,7 +179,7 @@ int connector_link_locate(struct connector_link *link) {
 
     /* One node that hangs must leave time for the others. */
     int timeout_ms = link->timeout_ms;
-    if (metadata.brokers_n > 1 && timeout_ms > PATIENCE_MS) link->timeout_ms = PATIENCE_MS;
+    if (metadata.brokers_n > 1 && timeout_ms > TIMEOUT_MS) link->timeout_ms = TIMEOUT_MS;
 
     struct search search = {link, metadata.cluster_id};
     bool is_found = try_brokers(&search, &metadata, true) || try_brokers(&search, &metadata, false);

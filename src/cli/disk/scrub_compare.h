@@ -1,5 +1,5 @@
 /* The last step of `ottla log scrub`: compares the replicas of each partition by their digests (DigestLogs).
- * It changes nothing. All memory of the result is from the asker's arena. */
+ * It changes nothing. All memory of the result is from the admin's arena. */
 #ifndef OTTLA_CLI_DISK_SCRUB_COMPARE_H
 #define OTTLA_CLI_DISK_SCRUB_COMPARE_H
 

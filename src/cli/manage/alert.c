@@ -20,7 +20,7 @@
 #include "client/text/suggest.h"
 #include "cli/connector/connector.h"
 
-enum { PATIENCE_MS = 3000 };
+enum { TIMEOUT_MS = 3000 };
 
 /* A command's connection, and what the topic holds. */
 struct session {
@@ -40,7 +40,7 @@ static int begin(struct cli *c, struct session *s) {
 
     struct state_news saved;
     struct state_log log = {&state_topics[STATE_ALERTS]};
-    int16_t code = state_log_read_once(log, &s->admin, PATIENCE_MS, &saved);
+    int16_t code = state_log_read_once(log, &s->admin, TIMEOUT_MS, &saved);
     if (code) s->unread = state_log_why(&s->admin, code);
     for (int i = 0; i < saved.n; i++) book_apply(&s->book, &saved.records[i], clock_wall_ms());
     return 0;
@@ -84,7 +84,7 @@ static void print_alert(const struct board_alert *b) {
     int64_t age = clock_wall_ms() - a->starts_ms;
     print_escaped("%-8s  %s: %s", severity_names[a->severity], alert_rules[a->rule].name, a->summary);
     if (!strcmp(b->state, "firing")) printf(" (for %s)", format_duration(time, age > 0 ? age : 0));
-    print_escaped("%s\n%10s%s\n%10s$ %s\n", b->silenced ? " (silenced)" : "", "", a->cause, "", a->mend);
+    print_escaped("%s\n%10s%s\n%10s$ %s\n", b->silenced ? " (silenced)" : "", "", a->cause, "", a->fix);
 }
 
 static void print_board(const struct cli *c, const struct board *b) {

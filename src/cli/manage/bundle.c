@@ -25,7 +25,7 @@
 #include "kafka/wire/kerr.h"
 #include "kafka/security/authorizer.h"
 
-enum { NODE_PATIENCE_MS = 10000, TOPICS_MAX = 1000 };
+enum { NODE_TIMEOUT_MS = 10000, TOPICS_MAX = 1000 };
 enum { SET_ON_TOPIC = 1, SET_BY_DEFAULT = 5 }; /* sources in DescribeConfigs, and its types: */
 enum { TYPE_UNKNOWN = 0, TYPE_BOOLEAN = 1, TYPE_INT = 3, TYPE_DOUBLE = 6 };
 
@@ -144,7 +144,7 @@ static void add_report(struct bundle *b, int32_t id, int32_t broker) {
     q.span_ms = q.points = 1;
     if (id != broker) q.controller_id = id;
 
-    int err = admin_send_node(b->admin, broker, NODE_PATIENCE_MS, API_DESCRIBE_HISTORY, &q, &r);
+    int err = admin_send_node(b->admin, broker, NODE_TIMEOUT_MS, API_DESCRIBE_HISTORY, &q, &r);
     const char *why = failure_text(err, r.error_code);
     if (!why && id == broker) {
         b->controllers = r.controllers;
@@ -174,8 +174,8 @@ static const char *add_features(struct bundle *b, int32_t id) {
     q.client_software_name = KSTR("ottla");
     q.client_software_version = KSTR(OTTLA_VERSION);
 
-    int patience_ms = b->admin->timeout_ms < NODE_PATIENCE_MS ? b->admin->timeout_ms : NODE_PATIENCE_MS;
-    int err = admin_send_node(b->admin, id, patience_ms, API_API_VERSIONS, &q, &r);
+    int max_wait_ms = b->admin->timeout_ms < NODE_TIMEOUT_MS ? b->admin->timeout_ms : NODE_TIMEOUT_MS;
+    int err = admin_send_node(b->admin, id, max_wait_ms, API_API_VERSIONS, &q, &r);
     if (err) return failure_text(err, 0);
 
     json_open_member(&b->json, "features", '{');
@@ -208,7 +208,7 @@ static void note_fenced_brokers(struct bundle *b) {
     struct describe_cluster_response r;
     describe_cluster_request_init(&q);
     q.include_fenced_brokers = true;
-    if (admin_send_within(b->admin, NODE_PATIENCE_MS, API_DESCRIBE_CLUSTER, &q, &r)) return;
+    if (admin_send_within(b->admin, NODE_TIMEOUT_MS, API_DESCRIBE_CLUSTER, &q, &r)) return;
 
     for (int32_t i = 0; i < r.brokers_n; i++)
         if (r.brokers[i].is_fenced)

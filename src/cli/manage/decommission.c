@@ -72,28 +72,28 @@ int cluster_decommission(struct cli *c) {
     if (c->failed) return c->failed;
     if (cli_parse_number(c->args[0], 0, INT32_MAX, &id))
         return cli_wrong_usage("'%s' is not a broker id", c->args[0]);
-    const struct plan_wish wish = {.gone = (int32_t)id};
+    const struct plan_goal goal = {.gone = (int32_t)id};
     int status = admin_begin(c, &a);
     if (!status) status = dry ? moves_none(&a) : wait_for_others(&a, rate, &waited);
-    if (!status) status = moves_plan(&a, &wish, &moves, &moves_n);
+    if (!status) status = moves_plan(&a, &goal, &moves, &moves_n);
     if (!status && dry) moves_show(c, moves, moves_n);
 
     /* A balancer leaves the broker's partitions alone from now on, but may have begun a step meanwhile. */
-    if (!status && !dry && broker_cordon(&a, wish.gone)) {
+    if (!status && !dry && broker_cordon(&a, goal.gone)) {
         status = wait_for_others(&a, rate, &moved);
         waited += moved;
-        if (!status) status = moves_plan(&a, &wish, &moves, &moves_n);
+        if (!status) status = moves_plan(&a, &goal, &moves, &moves_n);
     }
 
     while (!status && !dry && moves_n > 0) {
         status = moves_run(&a, moves, moves_n, false, rate, &moved);
         all += all ? moved : moves_n;
-        if (!status) status = moves_plan(&a, &wish, &moves, &moves_n); /* new replicas since then */
+        if (!status) status = moves_plan(&a, &goal, &moves, &moves_n); /* new replicas since then */
     }
 
     /* What an interrupted decommission has set cannot be told from the operator's own throttles. */
     if (!status && !dry && waited > 0) status = moves_limit(&a, 0);
-    if (!status && !dry) status = show_end(c, &a, wish.gone, waited + all);
+    if (!status && !dry) status = show_end(c, &a, goal.gone, waited + all);
     admin_end(&a);
     return status;
 }

@@ -27,9 +27,9 @@ static void print_finding(const struct finding *f, const struct finding *root) {
     /* An effect repeats its cause's command only if its comment offers another one. */
     bool is_same = f != root && f->command && root->command && !strcmp(f->command, root->command);
     bool is_repeated = is_same && !(f->advice && strstr(f->advice, "ottla "));
-    if (!*f->mend || is_repeated) return;
+    if (!*f->fix || is_repeated) return;
     print_escaped("%9s%s%s %s\n", "", f == root ? "" : "  ", f->command ? "$" : "→",
-                  f->command ? f->mend : f->advice);
+                  f->command ? f->fix : f->advice);
 }
 
 void findings_print(const struct finding *findings, int32_t n) {

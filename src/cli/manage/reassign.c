@@ -200,7 +200,7 @@ static int reassign_propose(struct cli *c) {
     int status = admin_begin(c, &a);
     if (!status && list && (admin_parse_ints(&a, list, strlen(list), ',', &brokers, &n) || n == 0))
         status = cli_wrong_usage("'%s' is not a list of brokers", list);
-    const struct plan_wish wish = {.gone = -1,
+    const struct plan_goal goal = {.gone = -1,
                                    .brokers = brokers,
                                    .brokers_n = n,
                                    .topics = c->args,
@@ -208,7 +208,7 @@ static int reassign_propose(struct cli *c) {
                                    .factor = (int32_t)factor,
                                    .even = true};
     if (!status) status = moves_none(&a);
-    if (!status) status = moves_plan(&a, &wish, &moves, &n);
+    if (!status) status = moves_plan(&a, &goal, &moves, &n);
     if (!status) moves_show(c, moves, n);
     if (!status && n == 0) fputs("nothing needs to move\n", stderr);
     admin_end(&a);

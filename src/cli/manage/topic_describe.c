@@ -16,7 +16,7 @@
 #include "client/admin/tiers.h"
 #include "kafka/wire/kerr.h"
 
-enum { PATIENCE_MS = 1000 /* for a node that may be down */ };
+enum { TIMEOUT_MS = 1000 /* for a node that may be down */ };
 
 /* One partition with what was asked about it. */
 struct detail {
@@ -94,7 +94,7 @@ static int ask_sizes(struct view *v) {
     /* If a node is down, its sizes stay unknown. */
     for (int i = 0; i < n; i++) {
         struct describe_log_dirs_response r;
-        if (!broker_try_logs(v->a, nodes[i], topics, v->meta.topics_n, PATIENCE_MS, &r))
+        if (!broker_try_logs(v->a, nodes[i], topics, v->meta.topics_n, TIMEOUT_MS, &r))
             keep_sizes(v, nodes[i], &r);
     }
     return 0;

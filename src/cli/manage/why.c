@@ -34,8 +34,8 @@ static const char *time_of(int64_t ms, char text[DATE_TEXT]) {
     return text;
 }
 
-static void print_mend(struct admin *a, int indent, const char *mend) {
-    if (*mend) printf("%*s→ %s\n", indent, "", harmless(a, mend));
+static void print_fix(struct admin *a, int indent, const char *fix) {
+    if (*fix) printf("%*s→ %s\n", indent, "", harmless(a, fix));
 }
 
 /* ---- events ---- */
@@ -52,7 +52,7 @@ static void print_events(struct admin *a, const struct node_event *v, int32_t n,
         putchar('\n');
         for (int32_t k = i + 1; k < n && is_last; k++) is_last = !kstr_equal(v[k].is.cause, v[i].is.cause);
         if (is_last && v[i].is.chapter != EVENTS_ADDRESS)
-            print_mend(a, with_time ? SECONDS_TEXT + 3 : 2, event_mend(a, &v[i]));
+            print_fix(a, with_time ? SECONDS_TEXT + 3 : 2, event_fix(a, &v[i]));
     }
 }
 
@@ -135,7 +135,7 @@ static void print_group(const struct cli *c, struct admin *a, const struct expla
     if (l->verdict.unknown) printf("; unknown in %s", format_count(records, l->verdict.unknown, "partition"));
     if (l->verdict.lost) printf("\nlost:  %s", format_count(records, l->verdict.lost, "record"));
     printf("\ncause: %s: %s\n", lag_cause_names[l->verdict.cause], harmless(a, lag_sentence(a, l)));
-    print_mend(a, 7, lag_mend(a, l));
+    print_fix(a, 7, lag_fix(a, l));
     print_partitions(c, a, l);
     print_rebalances(c, a, x);
 }
@@ -191,7 +191,7 @@ static void print_findings(struct admin *a, const struct explanation *x) {
 
     for (int32_t i = 0; i < x->findings_n; i++) {
         shown[i] = x->findings[i];
-        if (own && !strcmp(shown[i].mend, own)) shown[i].mend = "";
+        if (own && !strcmp(shown[i].fix, own)) shown[i].fix = "";
     }
     findings_print(shown, x->findings_n);
 }

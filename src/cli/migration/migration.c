@@ -69,7 +69,7 @@ static struct finding finding_of(struct admin *a, const struct survey_note *note
     struct finding f = {.severity = note->severity,
                         .cause = note->cause,
                         .text = note->text,
-                        .mend = note->advice,
+                        .fix = note->advice,
                         .advice = *note->advice ? note->advice : NULL,
                         .node = -1};
     if (!note->kind) return f;

@@ -38,7 +38,7 @@ struct consumer {
     int64_t from_time; /* -1: start by `from` */
     int64_t limit;     /* records; 0: none */
     int timeout_ms;
-    int64_t patience_ms;     /* how long to wait for the next record; -1: forever */
+    int64_t idle_timeout_ms; /* how long to wait for the next record; -1: forever */
     rd_kafka_queue_t *queue; /* this and the next: without a group */
     rd_kafka_topic_partition_list_t *started;
     struct consume_positions *positions;
@@ -294,7 +294,7 @@ static int handle_message(struct consumer *k, const rd_kafka_message_t *m) {
 
 /* No record has arrived for as long as the user wants to wait. This is a failure if the user wants to read to
  * the end, or if a partition has no leader. */
-static int out_of_patience(struct consumer *k) {
+static int report_idle_timeout(struct consumer *k) {
     rd_kafka_topic_partition_list_t *mine = k->started;
     int status = k->until_end ? CLI_FAILED : CLI_DONE;
     if (k->group && rdk()->assignment(k->rk, &mine)) return status;
@@ -305,7 +305,7 @@ static int out_of_patience(struct consumer *k) {
     else if (k->until_end && !kafka_check_every(k->c))
         cli_fail(
             "no record arrived for %lld ms, and the end was not reached; --timeout-ms sets how long to wait",
-            (long long)k->patience_ms);
+            (long long)k->idle_timeout_ms);
     if (k->group) rdk()->topic_partition_list_destroy(mine);
     return status;
 }
@@ -363,11 +363,11 @@ static int read_all(struct consumer *k) {
         if (m ? is_news(m) : !is_waiting) heard_ms = clock_mono_ms(); /* writing takes time, too */
         if (!m && !status && reader_has_exited()) status = SEEN_ENOUGH;
         if (m) rdk()->message_destroy(m);
-        if (k->patience_ms >= 0 && clock_mono_ms() - heard_ms >= k->patience_ms) {
-            if (!status) status = out_of_patience(k);
+        if (k->idle_timeout_ms >= 0 && clock_mono_ms() - heard_ms >= k->idle_timeout_ms) {
+            if (!status) status = report_idle_timeout(k);
             break;
         }
-        if (k->patience_ms < 0 && explained_ms != heard_ms && clock_mono_ms() - heard_ms >= QUIET_MS) {
+        if (k->idle_timeout_ms < 0 && explained_ms != heard_ms && clock_mono_ms() - heard_ms >= QUIET_MS) {
             explained_ms = heard_ms;
             tell_held_back(k);
         }
@@ -391,7 +391,7 @@ static int parse_options(struct consumer *k) {
     k->until_end = cli_has(c, "until-end");
     k->limit = cli_number(c, "count", 1, INT64_MAX, 0);
     k->timeout_ms = (int)cli_number(c, "timeout-ms", 1, 3600000, 30000);
-    k->patience_ms = k->until_end || cli_has(c, "timeout-ms") ? k->timeout_ms : -1;
+    k->idle_timeout_ms = k->until_end || cli_has(c, "timeout-ms") ? k->timeout_ms : -1;
     k->format = c->json || (format && !strcmp(format, "json")) ? CONSUME_JSON
                 : format && !strcmp(format, "key-value")       ? CONSUME_KEY_VALUE
                                                                : CONSUME_VALUE;

@@ -9,7 +9,7 @@
 #include "client/admin/send.h"
 #include "kafka/security/authorizer.h"
 
-enum { PATIENCE_MS = 5000, SET_ON_TOPIC = 1 };
+enum { TIMEOUT_MS = 5000, SET_ON_TOPIC = 1 };
 
 #define FOR_BATCHES "; it applies to a whole batch, which -X batch.size=BYTES keeps smaller"
 #define SEE_REPLICAS "; `ottla cluster health` shows which replicas are missing"
@@ -30,11 +30,11 @@ static bool may_read_settings(struct admin *a, struct kstr topic) {
     struct metadata_request_metadata_request_topic name = {.name = topic};
     struct metadata_request q = {.topics = &name, .topics_n = 1, .include_topic_authorized_operations = true};
     struct metadata_response r;
-    return !admin_send_within(a, PATIENCE_MS, API_METADATA, &q, &r) && r.topics_n == 1 &&
+    return !admin_send_within(a, TIMEOUT_MS, API_METADATA, &q, &r) && r.topics_n == 1 &&
            (r.topics->topic_authorized_operations & 1 << ACL_DESCRIBE_CONFIGS);
 }
 
-/* In the asker's arena; NULL: the value is not known. */
+/* In the admin's arena; NULL: the value is not known. */
 static const char *describe_setting(struct admin *a, struct kstr topic, const struct topic_limit *limit) {
     struct describe_configs_response r;
     if (!may_read_settings(a, topic) || config_try(a, CONFIG_TOPIC, &topic, 1, false, &r) || r.results_n != 1)

@@ -98,12 +98,12 @@ static enum read_result open_file(struct lines *l) {
 /* May the look ahead read from its pipe once more? */
 static bool wait_for_pipe(struct lines *l) {
     if (l->stream->kept.len >= LOOK_AHEAD_MAX) return false;
-    if (l->patience_ms < 0) return true;
+    if (l->max_wait_ms < 0) return true;
 
     int64_t began = clock_mono_ms();
-    bool is_ready = poll(&(struct pollfd){l->stream->fd, POLLIN, 0}, 1, l->patience_ms) == 1;
+    bool is_ready = poll(&(struct pollfd){l->stream->fd, POLLIN, 0}, 1, l->max_wait_ms) == 1;
     int64_t waited = clock_mono_ms() - began;
-    l->patience_ms = waited < l->patience_ms ? l->patience_ms - (int)waited : 0;
+    l->max_wait_ms = waited < l->max_wait_ms ? l->max_wait_ms - (int)waited : 0;
     return is_ready;
 }
 
@@ -414,7 +414,7 @@ void lines_close(struct lines *l) {
 
 void lines_look_ahead(struct lines *l) {
     l->is_looking_ahead = true;
-    l->patience_ms = -1;
+    l->max_wait_ms = -1;
     *l->why = 0;
 }
 

@@ -42,7 +42,7 @@ struct lines {
 
     char why[LINES_WHY];
     bool is_looking_ahead;
-    int patience_ms; /* while it looks ahead: how long it may still wait for a pipe; -1: forever */
+    int max_wait_ms; /* while it looks ahead: how long it may still wait for a pipe; -1: forever */
     struct lines_stream *stream;
 };
 
@@ -53,7 +53,7 @@ void lines_close(struct lines *l);
 enum read_result lines_next(struct lines *l);
 
 /* Call it before the first read. What is read from now on comes again after lines_rewind. Of a pipe that is
- * kept in memory, so the look ahead stops after 64 MiB, or when `patience_ms` is used up. */
+ * kept in memory, so the look ahead stops after 64 MiB, or when `max_wait_ms` is used up. */
 void lines_look_ahead(struct lines *l);
 void lines_rewind(struct lines *l); /* keeps `why`; another look ahead may follow */
 

@@ -276,7 +276,7 @@ static int check_input(struct producer *p, struct input *in) {
 
     while (!status && (result = read_record(p, in)) <= READ_BAD_RECORD) {
         bool is_dump = !result && p->keeps_partitions && p->record.partition >= 0;
-        if (l->patience_ms < 0) l->patience_ms = is_dump ? PRODUCE_PIPE_PATIENCE_MS : 0;
+        if (l->max_wait_ms < 0) l->max_wait_ms = is_dump ? PRODUCE_PIPE_MAX_WAIT_MS : 0;
         if (is_dump) status = check_partition(p, in->place);
     }
     if (result == READ_FAILED) status = cli_fail("%s: %s", l->name, l->why);

@@ -7,7 +7,7 @@
 #include "base/strbuf.h"
 
 enum { PRODUCE_HEADERS_MAX = 100, PRODUCE_LINE_MAX = 1 << 30, PRODUCE_WHY = 200 };
-enum { PRODUCE_PIPE_PATIENCE_MS = 1000 }; /* how long in all a check waits for more of a pipe */
+enum { PRODUCE_PIPE_MAX_WAIT_MS = 1000 }; /* how long in all a check waits for more of a pipe */
 /* What produce_parse_json returns for the lines between the records of /api/topics/T/messages. */
 enum { PRODUCE_NO_RECORD = 1 };
 

@@ -108,7 +108,7 @@ static enum read_result read_header(struct csv_reader *c) {
             return lines_fail(l, "the input is JSON, not CSV: use -f json");
 
         /* A sheet has no such header, and a pipe may take long to bring the lines that would prove it. */
-        if (strpbrk(l->text, separators) && ++rows == 2) l->patience_ms = PRODUCE_PIPE_PATIENCE_MS;
+        if (strpbrk(l->text, separators) && ++rows == 2) l->max_wait_ms = PRODUCE_PIPE_MAX_WAIT_MS;
     }
 
     c->lacks_header = true;

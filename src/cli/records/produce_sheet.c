@@ -202,7 +202,7 @@ enum read_result sheet_survey(struct sheet *sheet) {
     if (result) return result;
 
     lines_look_ahead(l);
-    l->patience_ms = PRODUCE_PIPE_PATIENCE_MS;
+    l->max_wait_ms = PRODUCE_PIPE_MAX_WAIT_MS;
     result = read_header(sheet);
     while (result <= READ_BAD_RECORD)
         if (!(result = read_row(sheet))) count_forms(sheet);

@@ -65,8 +65,8 @@ static void count_votes(struct sample *sample) {
     if (first && (split < 2 || 2 * split <= sample->n - first)) sample->cells = sample->votes = 0;
 }
 
-/* patience_ms: how long to wait for a pipe once two rows are there. READ_FAILED: a line cannot be read. */
-static enum read_result take_sample(struct csv_row *row, char separator, int64_t first_line, int patience_ms,
+/* max_wait_ms: how long to wait for a pipe once two rows are there. READ_FAILED: a line cannot be read. */
+static enum read_result take_sample(struct csv_row *row, char separator, int64_t first_line, int max_wait_ms,
                                     struct sample *sample) {
     struct lines *l = row->lines;
     enum read_result result = READ_OK;
@@ -88,7 +88,7 @@ static enum read_result take_sample(struct csv_row *row, char separator, int64_t
         if (!shape.filled) continue;
 
         sample->rows[sample->n++] = shape;
-        if (sample->n == 2) l->patience_ms = patience_ms;
+        if (sample->n == 2) l->max_wait_ms = max_wait_ms;
     }
 
     lines_rewind(l);
@@ -135,7 +135,7 @@ enum read_result sheet_find_header(struct csv_row *row, char *separator, int64_t
     /* At a tie the comma loses, because it is the likeliest within a cell. */
     for (const char *candidate = CSV_SEPARATORS; *candidate; candidate++) {
         bool is_first = *candidate == *CSV_SEPARATORS;
-        if (take_sample(row, *candidate, *line, is_first ? PRODUCE_PIPE_PATIENCE_MS : 0, &sample))
+        if (take_sample(row, *candidate, *line, is_first ? PRODUCE_PIPE_MAX_WAIT_MS : 0, &sample))
             return READ_FAILED;
 
         bool wins_tie = sample.votes && sample.votes == best.votes && sample.cells >= best.cells;

@@ -1,4 +1,4 @@
-/* Admin queries for the commands and the web console. A failure is passed to the asker's `fail` as one line,
+/* Admin queries for the commands and the web console. A failure is passed to the admin's `fail` as one line,
  * and the function returns ADMIN_FAILED. One owner, one thread; blocks. */
 #ifndef OTTLA_CLIENT_ADMIN_ADMIN_H
 #define OTTLA_CLIENT_ADMIN_ADMIN_H
@@ -17,7 +17,7 @@ struct admin {
     void (*fail)(struct admin *a, const char *line);
 };
 
-/* A `fail` for an asker that only needs to know whether a query has failed. */
+/* A `fail` for a caller that only needs to know whether a query has failed. */
 void admin_ignore_failure(struct admin *a, const char *line);
 
 /* Tells one line; returns ADMIN_FAILED. */

@@ -12,8 +12,8 @@
 #include "client/text/words.h"
 #include "kafka/wire/kerr.h"
 
-enum { PATIENCE_MS = 2000 }; /* for a broker that may be down */
-enum { PREFERRED = 0 };      /* ElectionType */
+enum { TIMEOUT_MS = 2000 }; /* for a broker that may be down */
+enum { PREFERRED = 0 };     /* ElectionType */
 
 int broker_try_logs(struct admin *a, int32_t id, broker_logs_wanted *topics, int32_t n, int timeout_ms,
                     struct describe_log_dirs_response *r) {
@@ -31,7 +31,7 @@ bool broker_cordon(struct admin *a, int32_t id) {
     config_resource broker = {CONFIG_BROKER, kstr_of(arena_printf(&a->arena, "%d", id)), &all, 1};
     struct incremental_alter_configs_request q = {.resources = &broker, .resources_n = 1};
     struct incremental_alter_configs_response r = {0};
-    int err = admin_send_node(a, id, PATIENCE_MS, API_INCREMENTAL_ALTER_CONFIGS, &q, &r);
+    int err = admin_send_node(a, id, TIMEOUT_MS, API_INCREMENTAL_ALTER_CONFIGS, &q, &r);
     return !err && r.responses_n == 1 && !r.responses[0].error_code;
 }
 

@@ -4,7 +4,7 @@
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
-enum { PATIENCE_MS = 3000, CONTROLLERS_MAX = 64, ANSWER_MAX = 256 << 20 };
+enum { TIMEOUT_MS = 3000, CONTROLLERS_MAX = 64, ANSWER_MAX = 256 << 20 };
 
 const char *const damage_state_names[DAMAGE_STATES] = {"damaged", "incomplete", "lost", "unknown", "dropped"};
 
@@ -20,7 +20,7 @@ void damage_ask_node(struct admin *a, struct node_damage *node, bool start) {
     struct scrub_logs_request request = {.controller_id = node->via == node->id ? -1 : node->id,
                                          .start = start};
     struct scrub_logs_response *answer = &node->answer;
-    int err = admin_send_node(a, node->via, a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS,
+    int err = admin_send_node(a, node->via, a->timeout_ms < TIMEOUT_MS ? a->timeout_ms : TIMEOUT_MS,
                               API_SCRUB_LOGS, &request, answer);
 
     int16_t code = err ? KERR_NONE : answer->error_code;

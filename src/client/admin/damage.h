@@ -1,5 +1,5 @@
 /* Damage to the nodes' logs, as ScrubLogs tells it, and the words for it that health, `ottla why` and `ottla
- * log scrub` share. All memory is from the asker's arena. Texts hold what a node has sent. */
+ * log scrub` share. All memory is from the admin's arena. Texts hold what a node has sent. */
 #ifndef OTTLA_CLIENT_ADMIN_DAMAGE_H
 #define OTTLA_CLIENT_ADMIN_DAMAGE_H
 

@@ -1,5 +1,5 @@
 /* The links of a cluster, for the commands, the console and the alerts: DescribeLinks, AlterLink, and their
- * answers as JSON. kafka/link/verbs.h says what the fields mean. All memory is from the asker's arena. Texts
+ * answers as JSON. kafka/link/verbs.h says what the fields mean. All memory is from the admin's arena. Texts
  * hold what a node has sent. */
 #ifndef OTTLA_CLIENT_ADMIN_LINKS_H
 #define OTTLA_CLIENT_ADMIN_LINKS_H
@@ -20,7 +20,7 @@ struct json;
 int links_ask(struct admin *a, const char *name, bool with_partitions,
               struct describe_links_response *answer);
 
-/* Starts a request with nothing given but the verb. It takes the asker's timeout. */
+/* Starts a request with nothing given but the verb. It takes the admin's timeout. */
 void link_request_init(struct admin *a, enum link_verb verb, const char *name,
                        struct alter_link_request *request);
 /* Sends it, and returns as links_ask does. An error in the answer is final: the broker has tried for as long

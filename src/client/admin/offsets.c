@@ -7,7 +7,7 @@
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
-enum { PATIENCE_MS = 2000 /* for a leader that may be down, or cut off from its followers */ };
+enum { TIMEOUT_MS = 2000 /* for a leader that may be down, or cut off from its followers */ };
 
 /* What "latest" means. Followers can also report the end of the log. */
 enum latest { HIGH_WATERMARK, LAST_STABLE, LOG_END };
@@ -99,7 +99,7 @@ static int ask_within(struct admin *a, struct offset_at *q, int n, enum latest l
 }
 
 static int ask(struct admin *a, struct offset_at *q, int n, enum latest latest, bool all_must_answer) {
-    int timeout_ms = all_must_answer || a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS;
+    int timeout_ms = all_must_answer || a->timeout_ms < TIMEOUT_MS ? a->timeout_ms : TIMEOUT_MS;
     return ask_within(a, q, n, latest, all_must_answer, timeout_ms);
 }
 

@@ -5,7 +5,7 @@
 
 #define REPLICA struct describe_quorum_response_replica_state
 
-enum { PATIENCE_MS = 5000 /* an election takes less */ };
+enum { TIMEOUT_MS = 5000 /* an election takes less */ };
 
 /* Finds a replica by node id. A node that has lost its disk is listed twice for a while: with its old
  * directory and with the new one. */
@@ -52,7 +52,7 @@ int quorum_ask(struct admin *a, struct quorum_view *q) {
 }
 
 bool quorum_try(struct admin *a, struct quorum_view *q) {
-    int timeout_ms = a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS;
+    int timeout_ms = a->timeout_ms < TIMEOUT_MS ? a->timeout_ms : TIMEOUT_MS;
     return !ask(a, q, timeout_ms) && quorum_read(q);
 }
 

@@ -1,6 +1,6 @@
 /* The topics that refuse writes: mirrors, topics that are being restored, and those that the reversal of a
  * link holds. Metadata does not show them, so one broker is asked by DescribeLinks. All memory is from the
- * asker's arena. Texts hold what a node has sent. */
+ * admin's arena. Texts hold what a node has sent. */
 #ifndef OTTLA_CLIENT_ADMIN_READ_ONLY_H
 #define OTTLA_CLIENT_ADMIN_READ_ONLY_H
 

@@ -1,4 +1,4 @@
-/* Sends a request on an asker's connection. The response is in the asker's arena. Nothing is reported: each
+/* Sends a request on an admin's connection. The response is in the admin's arena. Nothing is reported: each
  * function returns what client_do does, which admin_done can turn into a line. A request is repeated while
  * admin_response_error is retriable. */
 #ifndef OTTLA_CLIENT_ADMIN_SEND_H

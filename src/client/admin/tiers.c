@@ -7,7 +7,7 @@
 #include "base/search.h"
 #include "client/admin/send.h"
 
-enum { PATIENCE_MS = 2000 }; /* for a node that may be down */
+enum { TIMEOUT_MS = 2000 }; /* for a node that may be down */
 
 static int compare_partition(const struct tier_replica *r, struct kstr topic, int32_t partition) {
     int order = kstr_compare(r->told.topic, topic);
@@ -34,10 +34,10 @@ int tiers_ask(struct admin *a, struct kstr *topics, int32_t n, struct cluster_ti
     for (int i = 0; i < nodes_n; i++) nodes[i] = listed[i]; /* the list lives only until the next call */
 
     struct describe_tiers_request request = {.topics = topics, .topics_n = n};
-    int patience_ms = a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS;
+    int max_wait_ms = a->timeout_ms < TIMEOUT_MS ? a->timeout_ms : TIMEOUT_MS;
     size_t count = 0;
     for (int i = 0; i < nodes_n; i++) {
-        if (admin_send_node(a, nodes[i], patience_ms, API_DESCRIBE_TIERS, &request, &answers[i]) ||
+        if (admin_send_node(a, nodes[i], max_wait_ms, API_DESCRIBE_TIERS, &request, &answers[i]) ||
             answers[i].error_code) {
             answers[i].partitions_n = 0;
             tiers->unanswered++;

@@ -1,4 +1,4 @@
-/* How tiered storage is doing, as the brokers tell it by DescribeTiers. All memory is from the asker's arena.
+/* How tiered storage is doing, as the brokers tell it by DescribeTiers. All memory is from the admin's arena.
  * Texts hold what a node has sent. */
 #ifndef OTTLA_CLIENT_ADMIN_TIERS_H
 #define OTTLA_CLIENT_ADMIN_TIERS_H

@@ -1,6 +1,6 @@
 /* Transactions, as their coordinators and their partitions know them. A transaction hangs if no coordinator
  * knows that it is open in a partition, so that it will never end (KIP-664, TransactionsCommand). An int is 0
- * or ADMIN_FAILED. Results are in the asker's arena. On the asker's thread; blocks. */
+ * or ADMIN_FAILED. Results are in the admin's arena. On the admin's thread; blocks. */
 #ifndef OTTLA_CLIENT_ADMIN_TRANSACTIONS_H
 #define OTTLA_CLIENT_ADMIN_TRANSACTIONS_H
 

@@ -58,27 +58,27 @@ static bool decide_note(void *context, const struct state_table *table, struct s
     return true;
 }
 
-static int16_t write_unread(struct admin *admin, const struct note *note, int patience_ms) {
+static int16_t write_unread(struct admin *admin, const struct note *note, int max_wait_ms) {
     struct json value;
     struct state_message ignored;
     write_value(note, &value);
     struct state_record record = {note->key, note->time_ms < 0 ? NULL : strbuf_str(&value.out)};
 
-    int16_t code = state_log_write(&state_topics[STATE_BACKUPS], admin, &record, 1, patience_ms, &ignored);
+    int16_t code = state_log_write(&state_topics[STATE_BACKUPS], admin, &record, 1, max_wait_ms, &ignored);
     strbuf_free(&value.out);
     return code;
 }
 
 static const char *write_note(struct admin *admin, struct note note) {
-    int patience_ms = admin->timeout_ms < NOTE_MS ? admin->timeout_ms : NOTE_MS;
+    int max_wait_ms = admin->timeout_ms < NOTE_MS ? admin->timeout_ms : NOTE_MS;
     struct state_table table;
     struct state_message ignored;
     state_table_init(&table, &state_topics[STATE_BACKUPS]);
-    int16_t code = state_table_change(&table, admin, decide_note, &note, patience_ms, &ignored);
+    int16_t code = state_table_change(&table, admin, decide_note, &note, max_wait_ms, &ignored);
     state_table_free(&table);
 
     /* A backup's user needs only Create and Write on the topic. */
-    if (code == KERR_TOPIC_AUTHORIZATION_FAILED) code = write_unread(admin, &note, patience_ms);
+    if (code == KERR_TOPIC_AUTHORIZATION_FAILED) code = write_unread(admin, &note, max_wait_ms);
     return code ? state_log_why(admin, code) : NULL;
 }
 

@@ -1,6 +1,6 @@
 /* When a cluster was last backed up, and where to. `ottla backup create` notes it in a compacted topic, which
  * works with Apache Kafka too: the key is the URL without a final slash, and the value is {"time_ms":…}. A
- * tombstone withdraws a place. Blocks; the asker's thread. */
+ * tombstone withdraws a place. Blocks; the admin's thread. */
 #ifndef OTTLA_CLIENT_BACKUP_LATEST_H
 #define OTTLA_CLIENT_BACKUP_LATEST_H
 
@@ -11,13 +11,13 @@ enum { LATEST_BACKUPS_MAX = 32 };
 
 struct latest_backups {
     struct latest_backup {
-        const char *url;      /* in the asker's arena. Whoever may write the topic has chosen it */
+        const char *url;      /* in the admin's arena. Whoever may write the topic has chosen it */
         int64_t time_ms;      /* of its last point */
     } at[LATEST_BACKUPS_MAX]; /* of more places, the oldest are left out */
     int n;
 };
 
-/* Makes the topic if it is missing. NULL, or why it failed; nothing goes to the asker's `fail`. After NULL,
+/* Makes the topic if it is missing. NULL, or why it failed; nothing goes to the admin's `fail`. After NULL,
  * `warning` says why the topic might lose the note, or is empty. */
 const char *latest_backup_note(struct admin *admin, const char *url, int64_t time_ms,
                                struct state_message *warning);

@@ -8,13 +8,13 @@
 #include "client/service_copy/read.h"
 #include "client/service_copy/store.h"
 
-enum { PATIENCE_MS = 15000 /* for a new leader, and for the end of a source connector's transaction */ };
+enum { MAX_WAIT_MS = 15000 /* for a new leader, and for the end of a source connector's transaction */ };
 
 static void pass_warning(void *backup, const char *sentence) { backup_warn(backup, "%s", sentence); }
 
 static void open_cluster(struct backup *backup, struct service_cluster *cluster) {
     service_cluster_init(cluster, backup->main.admin.client, backup->main.admin.timeout_ms, &backup->failed);
-    if (cluster->patience_ms > PATIENCE_MS) cluster->patience_ms = PATIENCE_MS;
+    if (cluster->max_wait_ms > MAX_WAIT_MS) cluster->max_wait_ms = MAX_WAIT_MS;
     cluster->warn = pass_warning;
     cluster->context = backup;
 }

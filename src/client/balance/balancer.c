@@ -33,7 +33,7 @@ struct balancer {
     struct balance_result *result;
     struct balance_lock lock;
 
-    struct snapshot now; /* in the asker's arena */
+    struct snapshot now; /* in the admin's arena */
     int64_t look_ms;     /* how long it took to get */
     struct arena kept;   /* of the plan and the step */
     struct balance_plan plan;
@@ -85,7 +85,7 @@ static int pause_and_look(struct balancer *b) {
     return b->options->is_stopped() ? GIVE_UP : look(b);
 }
 
-/* Lets what is in the asker's arena outlive the next looks, in place of what was kept before. */
+/* Lets what is in the admin's arena outlive the next looks, in place of what was kept before. */
 static void keep_arena(struct balancer *b) {
     arena_free(&b->kept);
     b->kept = b->admin->arena;

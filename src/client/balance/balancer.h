@@ -1,5 +1,5 @@
 /* Balances a cluster: takes the lock, waits until the cluster is well, plans, and carries the plan out step
- * by step. One thread; blocks. Both functions reset the asker's arena. */
+ * by step. One thread; blocks. Both functions reset the admin's arena. */
 #ifndef OTTLA_CLIENT_BALANCE_BALANCER_H
 #define OTTLA_CLIENT_BALANCE_BALANCER_H
 
@@ -10,7 +10,7 @@ struct balance_options {
     int64_t rate;            /* bytes a second that each broker copies */
     int64_t window_ms;       /* over which traffic is averaged */
     int64_t wait_ms;         /* for the lock, and each time for the cluster to be well */
-    const int32_t *excluded; /* ids of brokers that take no part; not in the asker's arena */
+    const int32_t *excluded; /* ids of brokers that take no part; not in the admin's arena */
     int32_t excluded_n;
 
     bool (*is_stopped)(void);                           /* the user wants it to end */
@@ -24,7 +24,7 @@ struct balance_result {
     bool is_even;  /* by the last plan */
 };
 
-/* Only plans; the plan is in the asker's arena. 0, or ADMIN_FAILED, also if the cluster is not well. */
+/* Only plans; the plan is in the admin's arena. 0, or ADMIN_FAILED, also if the cluster is not well. */
 int balancer_preview(struct admin *a, const struct balance_options *o, struct balance_plan *plan);
 /* 0 when a whole plan is carried out. Otherwise it cancels the running step, removes its throttles, and
  * returns ADMIN_FAILED: after a line, unless it was stopped. */

@@ -17,7 +17,7 @@ struct balance_lock {
 
 /* 0, and `is_held` is false if another balancer has it; or ADMIN_FAILED. */
 int balance_lock_try(struct admin *a, struct balance_lock *lock);
-/* Extends a held lock by the asker's timeout, at least 10 s; call it before each change to the cluster. Does
+/* Extends a held lock by the admin's timeout, at least 10 s; call it before each change to the cluster. Does
  * nothing for one that is not held. 0, or ADMIN_FAILED if it may be lost. */
 int balance_lock_renew(struct admin *a, struct balance_lock *lock);
 void balance_lock_release(struct admin *a, struct balance_lock *lock);

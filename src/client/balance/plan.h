@@ -23,7 +23,7 @@ struct balance_plan {
     bool is_even;  /* afterwards */
 };
 
-/* The snapshot must have no obstacle. The plan borrows from it, and is in the asker's arena. 0 or
+/* The snapshot must have no obstacle. The plan borrows from it, and is in the admin's arena. 0 or
  * ADMIN_FAILED. */
 int balance_plan_make(struct admin *a, const struct snapshot *s, struct planner_limits limits,
                       struct balance_plan *plan);

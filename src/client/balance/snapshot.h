@@ -1,5 +1,5 @@
 /* What the balancer knows of a cluster at one moment: the planner's layout, and beside each of its arrays one
- * with names and states. It uses only Kafka's requests. All memory is from the asker's arena; blocks. */
+ * with names and states. It uses only Kafka's requests. All memory is from the admin's arena; blocks. */
 #ifndef OTTLA_CLIENT_BALANCE_SNAPSHOT_H
 #define OTTLA_CLIENT_BALANCE_SNAPSHOT_H
 

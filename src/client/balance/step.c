@@ -87,7 +87,7 @@ void step_choose(struct step *step, struct balance_plan *plan, struct snapshot *
 
 /* ---- beginning ---- */
 
-/* Moves the broker's replica to the directory. A broker that has none yet remembers the wish (KIP-113). */
+/* Moves the broker's replica to the directory. A broker that has none yet remembers the request (KIP-113). */
 static int assign_directory(struct admin *a, int32_t broker, struct move_to at, struct kstr path) {
     struct alter_replica_log_dirs_request_alter_replica_log_dir_topic topic = {at.topic, &at.partition, 1};
     struct alter_replica_log_dirs_request_alter_replica_log_dir directory = {path, &topic, 1};

@@ -1,4 +1,4 @@
-/* A step: the few moves of a plan that run at the same time. One thread; functions with an asker block, and
+/* A step: the few moves of a plan that run at the same time. One thread; functions with an admin block, and
  * return 0 or ADMIN_FAILED. */
 #ifndef OTTLA_CLIENT_BALANCE_STEP_H
 #define OTTLA_CLIENT_BALANCE_STEP_H

@@ -17,7 +17,7 @@ int balance_throttle_set(struct admin *a, const struct step *step, const struct 
 /* Removes what any balancer has set. */
 int balance_throttle_clear(struct admin *a, const struct snapshot *s);
 /* Rebuilds the step that an earlier balancer left running, for step_check and step_cancel. It borrows from
- * the snapshot and the asker's arena. */
+ * the snapshot and the admin's arena. */
 int balance_throttle_find_step(struct admin *a, const struct snapshot *s, struct step *step);
 
 #endif

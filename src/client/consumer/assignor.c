@@ -17,7 +17,7 @@ typedef struct metadata_response_metadata_response_topic topic;
 
 struct candidate {
     struct kstr id;
-    struct consumer_protocol_subscription wish; /* its topics are sorted */
+    struct consumer_protocol_subscription subscription; /* its topics are sorted */
     struct consumer_protocol_assignment gets;
     int32_t count; /* of the topic at hand */
 };
@@ -75,22 +75,22 @@ bool assigning_begin(struct assigning *s, struct arena *a, const struct join_gro
     for (size_t i = 0; i < n; i++) {
         struct candidate *c = &s->members[i];
         c->id = joined->members[i].member_id;
-        decode(a, &consumer_protocol_subscription_message, joined->members[i].metadata, &c->wish);
-        c->wish.topics_n = topic_names_sort(c->wish.topics, c->wish.topics_n);
-        if (c->wish.owned_partitions_n > 0)
-            qsort(c->wish.owned_partitions, (size_t)c->wish.owned_partitions_n,
-                  sizeof *c->wish.owned_partitions, by_text);
+        decode(a, &consumer_protocol_subscription_message, joined->members[i].metadata, &c->subscription);
+        c->subscription.topics_n = topic_names_sort(c->subscription.topics, c->subscription.topics_n);
+        if (c->subscription.owned_partitions_n > 0)
+            qsort(c->subscription.owned_partitions, (size_t)c->subscription.owned_partitions_n,
+                  sizeof *c->subscription.owned_partitions, by_text);
         c->gets.user_data = KBYTES_NULL;
         c->gets.assigned_partitions =
-            arena_calloc(a, (size_t)c->wish.topics_n + 1, sizeof *c->gets.assigned_partitions);
+            arena_calloc(a, (size_t)c->subscription.topics_n + 1, sizeof *c->gets.assigned_partitions);
         if (!c->gets.assigned_partitions) return false;
-        names_n += (size_t)c->wish.topics_n;
+        names_n += (size_t)c->subscription.topics_n;
     }
     qsort(s->members, n, sizeof *s->members, by_text);
     if (!(s->topics = arena_calloc(a, names_n + 1, sizeof *s->topics))) return false;
     for (size_t i = 0; i < n; i++)
-        for (int32_t k = 0; k < s->members[i].wish.topics_n; k++)
-            s->topics[s->topics_n++] = s->members[i].wish.topics[k];
+        for (int32_t k = 0; k < s->members[i].subscription.topics_n; k++)
+            s->topics[s->topics_n++] = s->members[i].subscription.topics[k];
     s->topics_n = topic_names_sort(s->topics, s->topics_n);
     return true;
 }
@@ -101,9 +101,9 @@ static void *find(struct kstr name, void *v, int32_t n, size_t size) {
 
 static void withhold_owned(const struct assigning *s, const topic *t, int32_t *owners) {
     for (int32_t i = 0; i < s->joined->members_n; i++) {
-        const struct consumer_protocol_subscription *wish = &s->members[i].wish;
+        const struct consumer_protocol_subscription *subscription = &s->members[i].subscription;
         const struct consumer_protocol_subscription_topic_partition *owned =
-            find(t->name, wish->owned_partitions, wish->owned_partitions_n, sizeof *owned);
+            find(t->name, subscription->owned_partitions, subscription->owned_partitions_n, sizeof *owned);
         for (int32_t k = 0; owned && k < owned->partitions_n; k++) {
             int32_t p = owned->partitions[k];
             if (p >= 0 && p < t->partitions_n && owners[p] != i) owners[p] = NOBODY;
@@ -136,7 +136,8 @@ static bool hand_out(struct assigning *s, const topic *t, const int32_t *owners)
 static bool assign_topic(struct assigning *s, const topic *t, int32_t *readers, int64_t *turn) {
     int32_t n = 0, *owners = arena_calloc(s->arena, (size_t)t->partitions_n + 1, sizeof *owners);
     for (int32_t i = 0; i < s->joined->members_n; i++)
-        if (find(t->name, s->members[i].wish.topics, s->members[i].wish.topics_n, sizeof(struct kstr)))
+        if (find(t->name, s->members[i].subscription.topics, s->members[i].subscription.topics_n,
+                 sizeof(struct kstr)))
             readers[n++] = i;
     if (!owners || !n) return owners != NULL;
 

@@ -27,7 +27,7 @@ enum {
     IDLE_BEAT_MS = 3000,
     IDLE_JITTER_PART = 4,
     IDLE_REFRESH_MS = 60000,
-    REBALANCE_MS = 60000, /* the coordinator waits as long as the most patient member allows */
+    REBALANCE_MS = 60000, /* the coordinator waits for the longest timeout of any member */
     JOIN_MS = 30 * 60000, /* so another member may make it wait for this long */
     SOON_MS = 10,
     RETRY_MS = 100,

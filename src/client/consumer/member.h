@@ -47,7 +47,7 @@ void member_set_idle(struct member *m, bool is_idle);
 struct member_view {
     uint64_t serial; /* changes with the assignment */
     bool is_stable;  /* the assignment is its own right now */
-    int16_t error;   /* Kafka's code for a problem that waiting does not mend */
+    int16_t error;   /* Kafka's code for a problem that waiting does not fix */
     /* Only if the serial has changed; in the arena: */
     const char *id;     /* NULL: no memory */
     int32_t generation; /* -1: it is in no group */

@@ -68,7 +68,7 @@ void positions_resume(struct positions *p, struct position *one, const struct re
 void positions_settle(struct positions *p, bool is_delivered);
 
 /* Sets `leader` in a sorted list; *r has the brokers' addresses. An error is one that waiting does not
- * mend. */
+ * fix. */
 int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, struct metadata_response *r);
 /* The part of a commit's metadata that its list had. */
 struct kstr position_own_metadata(struct kstr metadata);

@@ -7,7 +7,7 @@
 #include "kafka/diagnosis/symptom.h"
 #include "kafka/wire/acl.h"
 
-enum { PATIENCE_MS = 3000, MINUTE_MS = 60000 };
+enum { TIMEOUT_MS = 3000, MINUTE_MS = 60000 };
 
 /* ---- asking ---- */
 
@@ -63,7 +63,7 @@ int events_ask(struct admin *a, int32_t chapters, const char *name, struct event
     e->offered = true;
     all[0] = first;
     call.target = CLIENT_NODE;
-    call.timeout_ms = a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS;
+    call.timeout_ms = a->timeout_ms < TIMEOUT_MS ? a->timeout_ms : TIMEOUT_MS;
     for (int32_t i = 0; i < meta.brokers_n; i++) {
         call.node = meta.brokers[i].node_id;
         call.response = &all[n];
@@ -201,7 +201,7 @@ const char *event_advice_for_text(struct kstr cause, const char *text) {
     return event_advice(cause);
 }
 
-const char *event_mend(struct admin *a, const struct node_event *e) {
+const char *event_fix(struct admin *a, const struct node_event *e) {
     if (e->is.chapter != EVENTS_ADDRESS) return event_advice_for_text(e->is.cause, admin_cstr(a, e->is.text));
     const char *text = arena_printf(
         &a->arena,

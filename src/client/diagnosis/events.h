@@ -1,4 +1,4 @@
-/* Reads the brokers' recent events (kafka/diagnosis/event.h). All memory is from the asker's arena. */
+/* Reads the brokers' recent events (kafka/diagnosis/event.h). All memory is from the admin's arena. */
 #ifndef OTTLA_CLIENT_DIAGNOSIS_EVENTS_H
 #define OTTLA_CLIENT_DIAGNOSIS_EVENTS_H
 
@@ -38,7 +38,7 @@ bool event_is_due_to_cluster(const struct describe_causes_response_event *e);
 
 /* The event as a sentence, and what to do about it ("": nothing). They hold names that clients chose. */
 const char *event_sentence(struct admin *a, const struct node_event *e);
-const char *event_mend(struct admin *a, const struct node_event *e);
+const char *event_fix(struct admin *a, const struct node_event *e);
 /* The message of a refusal at that time of the broker's clock, with a raw timestamp put into words. */
 const char *refusal_in_words(struct admin *a, struct kstr message, int64_t at_ms);
 /* What to do about a cause, whatever the event; "": nothing. */

@@ -12,7 +12,7 @@
 enum { TEXT = 4096, IDS_TEXT = 200 };
 
 struct finding *explain_find(struct admin *a, struct explanation *x, enum health_severity severity,
-                             const char *mend, const char *format, ...) {
+                             const char *fix, const char *format, ...) {
     char text[TEXT];
     va_list args;
     va_start(args, format);
@@ -22,7 +22,7 @@ struct finding *explain_find(struct admin *a, struct explanation *x, enum health
     if (x->findings_n < FINDINGS_MAX) x->findings_n++;
     struct finding *f = &x->findings[x->findings_n - 1];
     *f = (struct finding){severity, admin_cstr(a, kstr_of(text)), "", .node = -1};
-    if (mend && *mend) f->mend = f->advice = mend;
+    if (fix && *fix) f->fix = f->advice = fix;
     return f;
 }
 
@@ -63,7 +63,7 @@ void explain_find_absentees(struct admin *a, struct explanation *x) {
     for (const struct node_event *e = x->events.v; e != x->events.v + x->events.n; e++) {
         if (e->is.chapter != EVENTS_ADDRESS || !event_is_recent(e)) continue;
 
-        struct finding *f = explain_find(a, x, HEALTH_ERROR, event_mend(a, e), "%s", event_sentence(a, e));
+        struct finding *f = explain_find(a, x, HEALTH_ERROR, event_fix(a, e), "%s", event_sentence(a, e));
         f->cause = "WrongAddress";
         f->node = e->is.broker;
     }

@@ -1,5 +1,5 @@
 /* What the brokers know of a group, a topic, a node or a client: its state in detail, and the events that led
- * there. services/health/why.h adds the verdict. All memory is from the asker's arena. Texts hold names that
+ * there. services/health/why.h adds the verdict. All memory is from the admin's arena. Texts hold names that
  * clients chose. */
 #ifndef OTTLA_CLIENT_DIAGNOSIS_EXPLAIN_H
 #define OTTLA_CLIENT_DIAGNOSIS_EXPLAIN_H
@@ -57,7 +57,7 @@ int explain_addresses(struct admin *a, struct explanation *x);
 
 /* One object. Offsets are strings, because JavaScript's numbers end at 2^53. */
 void explanation_json(struct admin *a, const struct explanation *x, struct json *j);
-/* Adds lag, lag_seconds, lost, cause, why and mend to the open object. */
+/* Adds lag, lag_seconds, lost, cause, why and "mend" to the open object. */
 void explanation_lag_json(struct admin *a, const struct group_lag *lag, struct json *j);
 /* Adds lag_seconds, still_seconds and cause of the view's partition i. */
 void explanation_partition_json(const struct group_lag *lag, int32_t i, struct json *j);
@@ -65,9 +65,9 @@ void explanation_partition_json(const struct group_lag *lag, int32_t i, struct j
 /* ---- for those who add to an explanation ---- */
 
 /* Adds a finding, and returns it so that its cause and node can be set. Beyond FINDINGS_MAX it replaces the
- * last one. mend: advice in prose. */
+ * last one. fix: advice in prose. */
 struct finding *explain_find(struct admin *a, struct explanation *x, enum health_severity severity,
-                             const char *mend, const char *format, ...) __attribute__((format(printf, 5, 6)));
+                             const char *fix, const char *format, ...) __attribute__((format(printf, 5, 6)));
 /* Asks for the events, and notes what is missing of them. what: "rebalances", for that note. */
 int explain_events(struct admin *a, struct explanation *x, int32_t chapters, const char *name,
                    const char *what);

@@ -136,9 +136,9 @@ static void tell_alike(struct admin *a, struct explanation *x, const struct meta
                  format_duration(time, now > r->left_ms ? now - r->left_ms : 0));
 
     /* The verdict knows what helps a broker that is down. */
-    const char *mend = up && !was_away ? event_advice(r->cause) : "";
+    const char *fix = up && !was_away ? event_advice(r->cause) : "";
     struct finding *f =
-        explain_find(a, x, HEALTH_ADVICE, mend, "broker %d is out of the ISR of %s (%s): %s%s%s", r->broker,
+        explain_find(a, x, HEALTH_ADVICE, fix, "broker %d is out of the ISR of %s (%s): %s%s%s", r->broker,
                      format_count(count, n, "partition"), names, reason_of(r->cause), ago,
                      up && was_away ? "; it is running again, and catching up" : "");
     f->cause = "UnderReplicated";
@@ -185,9 +185,9 @@ static void tell_mirror(struct admin *a, struct explanation *x) {
     const struct read_only_topic *t = read_only_find(&topics, kstr_of(x->name));
     if (!t || t->link.len <= 0) return;
 
-    const char *mend = arena_printf(&a->arena, "`ottla link describe %s` shows how far it is behind, and why",
-                                    format_shell_word(&a->arena, t->link));
-    explain_find(a, x, HEALTH_ADVICE, mend, "the topic is %s", read_only_words(a, t))->cause = "Mirror";
+    const char *fix = arena_printf(&a->arena, "`ottla link describe %s` shows how far it is behind, and why",
+                                   format_shell_word(&a->arena, t->link));
+    explain_find(a, x, HEALTH_ADVICE, fix, "the topic is %s", read_only_words(a, t))->cause = "Mirror";
 }
 
 static void tell_held_back(struct admin *a, struct explanation *x) {
@@ -195,10 +195,10 @@ static void tell_held_back(struct admin *a, struct explanation *x) {
     if (!held) return;
 
     /* A producer at work nearly always has a transaction open. */
-    const char *mend =
+    const char *fix =
         "consumers with read_committed wait until it ends, which is normal for a new transaction";
-    if (held->id.len < 0 || held->open_ms >= CAUSE_PATIENCE_MS) mend = held_back_mend(a, held);
-    explain_find(a, x, HEALTH_ADVICE, mend, "%s", held_back_sentence(a, held));
+    if (held->id.len < 0 || held->open_ms >= CAUSE_STALL_THRESHOLD_MS) fix = held_back_fix(a, held);
+    explain_find(a, x, HEALTH_ADVICE, fix, "%s", held_back_sentence(a, held));
 }
 
 int explain_topic(struct admin *a, const char *name, struct explanation *x) {

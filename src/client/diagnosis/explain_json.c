@@ -32,7 +32,7 @@ static void add_events(struct admin *a, struct json *j, const struct node_event 
         add_name(j, "request", e->is.request);
         if (e->is.chapter == EVENTS_THROTTLE) json_int(j, "throttled_ms", e->is.amount);
         json_text(j, "text", event_sentence(a, e));
-        add_name(j, "mend", kstr_of(event_mend(a, e)));
+        add_name(j, "mend", kstr_of(event_fix(a, e)));
         json_close(j, '}');
     }
     json_close(j, ']');
@@ -56,7 +56,7 @@ void explanation_lag_json(struct admin *a, const struct group_lag *l, struct jso
     json_int_or_nil(j, "lost", l->verdict.unreachable && !l->verdict.lost ? -1 : l->verdict.lost);
     json_text(j, "cause", lag_cause_names[l->verdict.cause]);
     json_text(j, "why", lag_sentence(a, l));
-    add_name(j, "mend", kstr_of(lag_mend(a, l)));
+    add_name(j, "mend", kstr_of(lag_fix(a, l)));
 
     struct queue_facts queue = queue_totals(l);
     add_queue(j, &queue);

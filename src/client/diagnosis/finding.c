@@ -45,7 +45,7 @@ static const char *read_word(const char *at, char word[WORD_MAX]) {
     return at + strspn(at, " ");
 }
 
-void finding_set_mend(struct arena *arena, struct finding *f, const char *line) {
+void finding_set_fix(struct arena *arena, struct finding *f, const char *line) {
     char word[WORD_MAX];
     const char *comment = line;
     while (*comment && *comment != '#') comment = read_word(comment, word);
@@ -53,7 +53,7 @@ void finding_set_mend(struct arena *arena, struct finding *f, const char *line) 
     size_t length = (size_t)(comment - line);
     while (length && line[length - 1] == ' ') length--;
 
-    f->mend = line;
+    f->fix = line;
     f->command = length ? arena_strndup(arena, line, length) : NULL;
     f->advice = *comment ? comment + strspn(comment, "# ") : NULL;
 }
@@ -135,7 +135,7 @@ void findings_json(struct json *j, const struct finding *findings, int32_t n) {
         else
             json_nil(j, "since");
 
-        json_text(j, "mend", *f->mend ? f->mend : NULL);
+        json_text(j, "mend", *f->fix ? f->fix : NULL);
         json_text(j, "command", f->command);
         json_text(j, "advice", f->advice);
         add_action(j, f->command);

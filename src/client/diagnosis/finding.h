@@ -16,9 +16,9 @@ extern const char *const health_severities[]; /* "error", "warning", "advice" */
 /* All texts after the first two may be NULL. */
 struct finding {
     enum health_severity severity;
-    const char *text, *mend;      /* mend "": none */
+    const char *text, *fix;       /* fix "": none */
     const char *summary, *detail; /* the parts of `text` */
-    const char *command, *advice; /* the parts of `mend`; the command runs as it is */
+    const char *command, *advice; /* the parts of `fix`; the command runs as it is */
 
     const char *cause;          /* a name that stays the same in every release: mostly that of a rule */
     const char *id, *effect_of; /* the latter: the id of the finding that causes this one */
@@ -35,8 +35,8 @@ struct finding {
     } unchecked; /* with FINDING_UNKNOWN */
 };
 
-/* Sets mend, command and advice from a line for a shell: "COMMAND", "COMMAND  # advice" or "# advice". */
-void finding_set_mend(struct arena *arena, struct finding *f, const char *line);
+/* Sets fix, command and advice from a line for a shell: "COMMAND", "COMMAND  # advice" or "# advice". */
+void finding_set_fix(struct arena *arena, struct finding *f, const char *line);
 /* Adds an object for each to the open array. */
 void findings_json(struct json *j, const struct finding *findings, int32_t n);
 /* HEALTH_SEVERITIES if there are none. */

@@ -8,7 +8,7 @@
 #include "client/admin/transactions.h"
 #include "client/text/words.h"
 
-enum { PATIENCE_MS = 2000 };
+enum { TIMEOUT_MS = 2000 };
 
 /* ---- asking ---- */
 
@@ -50,7 +50,7 @@ static void ask_producer(struct admin *a, int32_t leader, struct held_back *h) {
         .name = h->topic, .partition_indexes = &h->partition, .partition_indexes_n = 1};
     struct describe_producers_request q = {.topics = &topic, .topics_n = 1};
     struct describe_producers_response r;
-    if (admin_send_node(a, leader, PATIENCE_MS, API_DESCRIBE_PRODUCERS, &q, &r)) return;
+    if (admin_send_node(a, leader, TIMEOUT_MS, API_DESCRIBE_PRODUCERS, &q, &r)) return;
     if (r.topics_n != 1 || r.topics[0].partitions_n != 1) return;
 
     /* It begins before the stable offset if retention has deleted its first records. */
@@ -67,13 +67,13 @@ static void ask_coordinator(struct admin *a, int32_t node, struct held_back *h) 
     list_transactions_request_init(&list);
     list.producer_id_filters = &h->producer_id;
     list.producer_id_filters_n = 1;
-    if (admin_send_node(a, node, PATIENCE_MS, API_LIST_TRANSACTIONS, &list, &listed)) return;
+    if (admin_send_node(a, node, TIMEOUT_MS, API_LIST_TRANSACTIONS, &list, &listed)) return;
     if (listed.transaction_states_n != 1) return;
 
     struct describe_transactions_request q = {
         .transactional_ids = &listed.transaction_states->transactional_id, .transactional_ids_n = 1};
     struct describe_transactions_response r;
-    if (admin_send_node(a, node, PATIENCE_MS, API_DESCRIBE_TRANSACTIONS, &q, &r)) return;
+    if (admin_send_node(a, node, TIMEOUT_MS, API_DESCRIBE_TRANSACTIONS, &q, &r)) return;
     const struct txn_found place = {h->topic, h->partition, .p.producer_id = h->producer_id};
     if (r.transaction_states_n != 1 || !txn_writes_to(r.transaction_states, &place)) return;
 
@@ -128,7 +128,7 @@ const char *held_back_sentence(struct admin *a, const struct held_back *h) {
         h->partitions, h->topic.s, h->partition, (long long)h->offset, transaction));
 }
 
-const char *held_back_mend(struct admin *a, const struct held_back *h) {
+const char *held_back_fix(struct admin *a, const struct held_back *h) {
     char time[DURATION_TEXT];
     if (h->id.len < 0)
         return or_nothing(

@@ -1,6 +1,6 @@
 /* The records that open transactions hold back from readers with read_committed: all that a partition has
  * from the first record of its oldest open transaction on, also those of other producers. It uses only
- * Kafka's requests. All memory is from the asker's arena. */
+ * Kafka's requests. All memory is from the admin's arena. */
 #ifndef OTTLA_CLIENT_DIAGNOSIS_HELD_BACK_H
 #define OTTLA_CLIENT_DIAGNOSIS_HELD_BACK_H
 
@@ -27,6 +27,6 @@ const struct held_back *held_back_ask(struct admin *a, const char *topic, int32_
  * chose. */
 const char *held_back_sentence(struct admin *a, const struct held_back *h);
 /* What to do about it, with commands in backquotes. */
-const char *held_back_mend(struct admin *a, const struct held_back *h);
+const char *held_back_fix(struct admin *a, const struct held_back *h);
 
 #endif

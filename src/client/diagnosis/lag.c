@@ -20,7 +20,7 @@
 enum {
     FETCHED_MAX = 32,
     FETCH_BY_NAME = 12,
-    PATIENCE_MS = 2000,
+    TIMEOUT_MS = 2000,
     POSITIONS_A_REQUEST = 10000,
     BATCH_MEMORY = 256 << 20
 };
@@ -52,7 +52,7 @@ static void take_view(struct group_lag *l) {
                                     .awake_ms = -1,
                                     .left_ms = -1,
                                     .rebalanced_ms = -1,
-                                    .patience_ms = CAUSE_PATIENCE_MS};
+                                    .stall_threshold_ms = CAUSE_STALL_THRESHOLD_MS};
     for (int32_t i = 0; i < g->partitions_n; i++) l->facts.has_offsets |= g->partitions[i].committed >= 0;
     l->facts.has_offsets |= l->facts.is_share; /* its members commit nothing */
     for (int32_t i = 0, end; i < g->partitions_n; i = end) {
@@ -246,7 +246,7 @@ static void fetch_next(struct admin *a, struct question *b) {
                                                          .request = &q,
                                                          .response = &r,
                                                          .arena = &memory,
-                                                         .timeout_ms = PATIENCE_MS});
+                                                         .timeout_ms = TIMEOUT_MS});
     const struct fetch_response_partition_data *p =
         !err && r.responses_n == 1 && r.responses[0].partitions_n == 1 ? r.responses[0].partitions : NULL;
     int64_t size = p && !p->error_code && p->records.len >= BATCH_HEADER ? batch_size(p->records.p) : 0;
@@ -331,7 +331,7 @@ static void ask_obstacle(struct admin *a, struct group_lag *l, int32_t coordinat
 
     int32_t nodes[] = {coordinator, l->view.partitions[l->verdict.worst].leader};
     for (int i = nodes[0] == nodes[1]; i < 2 && !l->obstacle; i++)
-        if (!admin_send_node(a, nodes[i], PATIENCE_MS, API_DESCRIBE_CAUSES, &q, &r))
+        if (!admin_send_node(a, nodes[i], TIMEOUT_MS, API_DESCRIBE_CAUSES, &q, &r))
             lag_find_obstacle(a, l, &r);
 }
 
@@ -371,7 +371,7 @@ int64_t lag_records(const struct group_lag *l) {
 }
 
 void lag_compare(struct group_lag *l, const struct group_lag *earlier, int64_t ms) {
-    if (ms < l->facts.patience_ms) l->facts.patience_ms = ms;
+    if (ms < l->facts.stall_threshold_ms) l->facts.stall_threshold_ms = ms;
 
     for (int32_t i = 0; i < l->view.partitions_n; i++) {
         const struct group_partition *now = &l->view.partitions[i];
@@ -380,7 +380,7 @@ void lag_compare(struct group_lag *l, const struct group_lag *earlier, int64_t m
         l->partitions[i].still_ms = then->committed == now->committed ? ms : 0;
         l->partitions[i].from_outside = !earlier->facts.members && now->committed > then->committed;
         l->partitions[i].was_in_backlog =
-            earlier->partitions[then - earlier->view.partitions].age_ms >= l->facts.patience_ms;
+            earlier->partitions[then - earlier->view.partitions].age_ms >= l->facts.stall_threshold_ms;
     }
 
     judge(l);

@@ -1,5 +1,5 @@
 /* How far a group is behind, in records and in time, and why (kafka/diagnosis/cause.h). All memory is from
- * the asker's arena. */
+ * the admin's arena. */
 #ifndef OTTLA_CLIENT_DIAGNOSIS_LAG_H
 #define OTTLA_CLIENT_DIAGNOSIS_LAG_H
 
@@ -61,7 +61,7 @@ long long lag_next_offset(const struct group_lag *l);
 const char *lag_stall_details(struct admin *a, const struct group_lag *lag);
 /* The verdict as a sentence, and what to do about it ("": nothing). They hold names that clients chose. */
 const char *lag_sentence(struct admin *a, const struct group_lag *lag);
-const char *lag_mend(struct admin *a, const struct group_lag *lag);
+const char *lag_fix(struct admin *a, const struct group_lag *lag);
 /* The sentence for a group that churns or is rebalancing, whatever its verdict. */
 const char *lag_rebalance_sentence(struct admin *a, const struct group_lag *lag);
 

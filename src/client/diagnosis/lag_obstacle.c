@@ -12,9 +12,9 @@
 #include "kafka/wire/acl.h"
 
 enum {
-    MANY_REFUSALS = 3,     /* a rebalance causes one or two */
-    THROTTLE_SHARE = 10,   /* of the patience: a shorter delay explains nothing */
-    COMMIT_PATIENCES = 80, /* a job may commit only once an hour */
+    MANY_REFUSALS = 3,      /* a rebalance causes one or two */
+    THROTTLE_SHARE = 10,    /* of the stall threshold: a shorter delay explains nothing */
+    COMMIT_THRESHOLDS = 80, /* a job may commit only once an hour */
 };
 
 typedef struct describe_causes_response_event event;
@@ -49,9 +49,9 @@ static bool throttles(const struct group_lag *l, const event *e, int64_t ago_ms)
     static const char *const quotas[] = {"consumer_byte_rate", "request_percentage", NULL};
 
     /* The client may still be waiting out its last delay. */
-    bool goes_on = e->count > 0 && ago_ms - e->amount / e->count < l->facts.patience_ms / 2;
-    return goes_on && e->amount >= l->facts.patience_ms / THROTTLE_SHARE && is_one_of(e->cause, quotas) &&
-           is_from_reader(l, e);
+    bool goes_on = e->count > 0 && ago_ms - e->amount / e->count < l->facts.stall_threshold_ms / 2;
+    return goes_on && e->amount >= l->facts.stall_threshold_ms / THROTTLE_SHARE &&
+           is_one_of(e->cause, quotas) && is_from_reader(l, e);
 }
 
 static bool is_denial(const event *e) { return kstr_is(e->cause, "not-authorized"); }
@@ -92,11 +92,11 @@ static bool explains_exit(const struct group_lag *l, const event *e, int64_t ago
     const struct group_facts *g = &l->facts;
 
     /* A member that dies is removed only after its session timeout. */
-    if (ago_ms - g->left_ms > (g->timed_out ? 2 : 1) * g->patience_ms) return false;
+    if (ago_ms - g->left_ms > (g->timed_out ? 2 : 1) * g->stall_threshold_ms) return false;
 
     /* Client ids are often a library's default, so a much later request for the topic may be anybody's. */
     int64_t first_ago_ms = ago_ms + (e->last_ms - e->first_ms);
-    if (e->resource_type == ACL_TOPIC && g->left_ms - first_ago_ms > g->patience_ms) return false;
+    if (e->resource_type == ACL_TOPIC && g->left_ms - first_ago_ms > g->stall_threshold_ms) return false;
 
     /* A share group has no commits that would show whether it got over an error. */
     return g->is_share ? is_denial(e) : !has_advanced_since(l, ago_ms);
@@ -105,7 +105,7 @@ static bool explains_exit(const struct group_lag *l, const event *e, int64_t ago
 /* librdkafka rejoins without a topic that it may no longer describe, and works on with the others. */
 static bool explains_unsubscribing(const struct group_lag *l, const event *e, int64_t ago_ms) {
     return is_denial(e) && e->resource_type == ACL_TOPIC &&
-           ago_ms - l->facts.rebalanced_ms <= l->facts.patience_ms;
+           ago_ms - l->facts.rebalanced_ms <= l->facts.stall_threshold_ms;
 }
 
 /* Members may read different topics. If the only reader of one cannot join, the others work on without it. */
@@ -118,7 +118,7 @@ static bool keeps_reader_out(const struct group_lag *l, const event *e, int64_t 
 
     /* A topic that was given up long before the first refusal has nothing to do with it. */
     int64_t first_ago_ms = ago_ms + (e->last_ms - e->first_ms),
-            recent_ms = RECENT_PATIENCES * l->facts.patience_ms;
+            recent_ms = RECENT_THRESHOLDS * l->facts.stall_threshold_ms;
     return ago_ms < recent_ms && l->partitions[l->verdict.worst].age_ms - first_ago_ms < recent_ms &&
            !has_advanced_since(l, ago_ms);
 }
@@ -126,14 +126,15 @@ static bool keeps_reader_out(const struct group_lag *l, const event *e, int64_t 
 /* A consumer that uses assign() may still read the topic, but cannot commit while the group has members. */
 static bool keeps_commits_out(const struct group_lag *l, const event *e, int64_t ago_ms) {
     return kstr_is(e->text, REFUSAL_OF_OUTSIDER) && e->resource_type == ACL_GROUP &&
-           kstr_equal(e->resource, l->view.name) && ago_ms / COMMIT_PATIENCES < l->facts.patience_ms &&
-           !has_advanced_since(l, ago_ms);
+           kstr_equal(e->resource, l->view.name) &&
+           ago_ms / COMMIT_THRESHOLDS < l->facts.stall_threshold_ms && !has_advanced_since(l, ago_ms);
 }
 
 /* Some clients give up after one denial, so all count that came since the offset last moved. */
 static bool explains_stall(const struct group_lag *l, const event *e, int64_t ago_ms) {
-    if (!is_denial(e)) return e->count >= MANY_REFUSALS && ago_ms <= l->facts.patience_ms / 2;
-    return ago_ms - lag_stalled_ms(&l->facts, &l->partitions[l->verdict.worst]) <= l->facts.patience_ms / 2;
+    if (!is_denial(e)) return e->count >= MANY_REFUSALS && ago_ms <= l->facts.stall_threshold_ms / 2;
+    return ago_ms - lag_stalled_ms(&l->facts, &l->partitions[l->verdict.worst]) <=
+           l->facts.stall_threshold_ms / 2;
 }
 
 static bool is_obstacle(const struct group_lag *l, const event *e, int64_t ago_ms) {

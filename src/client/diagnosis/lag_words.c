@@ -92,13 +92,13 @@ static const char *churn(struct admin *a, const struct group_lag *l) {
             l->facts.exceeded_poll_ms ? "dropped out" : "timed out", l->facts.expulsions, late_polls(a, l)));
 
     if (l->facts.brief_runs && l->facts.recent_rebalances < CHURN_REBALANCES)
-        return or_nothing(
-            arena_printf(&a->arena,
-                         "%d times in a row, a member has replaced another and then stayed for less than %s; "
-                         "a consumer keeps restarting or rejoining%s",
-                         l->facts.brief_runs, format_duration(time, l->facts.patience_ms), late_polls(a, l)));
+        return or_nothing(arena_printf(
+            &a->arena,
+            "%d times in a row, a member has replaced another and then stayed for less than %s; "
+            "a consumer keeps restarting or rejoining%s",
+            l->facts.brief_runs, format_duration(time, l->facts.stall_threshold_ms), late_polls(a, l)));
 
-    int64_t ms = RECENT_PATIENCES * l->facts.patience_ms;
+    int64_t ms = RECENT_THRESHOLDS * l->facts.stall_threshold_ms;
     if (l->progress && l->progress->recent_ms > 0) ms = l->progress->recent_ms;
     return or_nothing(arena_printf(&a->arena, "it has rebalanced %s%d times within %s%s",
                                    l->facts.recent_rebalances >= REBALANCES_COUNTED ? "at least " : "",
@@ -125,10 +125,10 @@ static const char *awaited(struct admin *a, const struct group_lag *l) {
 static const char *time_in_rebalances(struct admin *a, const struct group_lag *l) {
     const struct group_facts *g = &l->facts;
     char spent[DURATION_TEXT], window[DURATION_TEXT];
-    if (g->rebalancing_ms - g->rebalanced_ms < g->patience_ms / 4) return "";
+    if (g->rebalancing_ms - g->rebalanced_ms < g->stall_threshold_ms / 4) return "";
     return or_nothing(arena_printf(&a->arena, "; rebalances have taken %s of the last %s%s",
                                    format_duration(spent, g->rebalancing_ms),
-                                   format_duration(window, REBALANCING_PATIENCES * g->patience_ms),
+                                   format_duration(window, REBALANCING_THRESHOLDS * g->stall_threshold_ms),
                                    g->timed_out ? ", and the last member to go had timed out" : ""));
 }
 
@@ -302,12 +302,12 @@ static const char *keeps_up(struct admin *a, const struct group_lag *l) {
     if (l->held_back)
         return arena_printf(&a->arena, "it keeps up, but %s", held_back_sentence(a, l->held_back));
 
-    char stalled[DURATION_TEXT], patience[DURATION_TEXT];
+    char stalled[DURATION_TEXT], threshold[DURATION_TEXT];
     int64_t ms = l->verdict.worst < 0 ? 0 : lag_stalled_ms(&l->facts, &l->partitions[l->verdict.worst]);
-    if (ms >= l->facts.patience_ms / 2 && ms < l->facts.patience_ms)
+    if (ms >= l->facts.stall_threshold_ms / 2 && ms < l->facts.stall_threshold_ms)
         return arena_printf(&a->arena, "it has not advanced in %s for %s, which counts as a problem after %s",
                             place(a, l), format_duration(stalled, ms),
-                            format_duration(patience, l->facts.patience_ms));
+                            format_duration(threshold, l->facts.stall_threshold_ms));
 
     if (l->facts.members && l->verdict.read_ahead)
         return "it keeps up, but has not committed all that it has read";
@@ -379,7 +379,7 @@ static const char *unstick(struct admin *a, const struct group_lag *l, const cha
     const char *topic = format_shell_word(&a->arena, p->topic);
     if (l->partitions[l->verdict.worst].queue.is_full)
         return queue_advice(a, &l->partitions[l->verdict.worst].queue, group);
-    if (l->held_back) return held_back_mend(a, l->held_back);
+    if (l->held_back) return held_back_fix(a, l->held_back);
     if (l->partitions[l->verdict.worst].in_transaction)
         return arena_printf(&a->arena,
                             "consumers with read_committed wait until it ends; `ottla why topic %s` names it",
@@ -456,8 +456,8 @@ static const char *restart(struct admin *a, const struct group_lag *l, const cha
 }
 
 static const char *remove_obstacle(struct admin *a, const struct group_lag *l) {
-    const char *mend = event_mend(a, l->obstacle);
-    return *mend ? mend : "`ottla why client` lists what the brokers have refused";
+    const char *fix = event_fix(a, l->obstacle);
+    return *fix ? fix : "`ottla why client` lists what the brokers have refused";
 }
 
 /* A service runs its own consumers, and knows why they fail. NULL: the group is an application's, or the
@@ -482,7 +482,7 @@ static const char *ask_service(struct admin *a, const struct group_lag *l) {
                         format_shell_word(&a->arena, kstr_of(group + strlen(SINK_GROUPS))));
 }
 
-const char *lag_mend(struct admin *a, const struct group_lag *l) {
+const char *lag_fix(struct admin *a, const struct group_lag *l) {
     const char *group = format_shell_word(&a->arena, l->view.name), *text = NULL;
     if (l->obstacle) return remove_obstacle(a, l);
     if (is_held_by_coordinator(l))

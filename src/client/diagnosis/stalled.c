@@ -12,7 +12,7 @@
 
 #define PARTITION struct metadata_response_metadata_response_partition
 
-enum { PATIENCE_MS = 2000, PAUSE_MS = 100 };
+enum { TIMEOUT_MS = 2000, PAUSE_MS = 100 };
 
 /* A partition whose high watermark is checked. The `offset_at` with the same index has it. */
 struct looked_at {
@@ -74,7 +74,7 @@ void stalled_find(struct admin *a, const struct metadata_response *meta,
     struct looked_at *all;
     int n = list(a, meta, &q, &all);
     if (!n || offsets_try_written(a, q, n)) return;
-    int64_t until = clock_mono_ms() + PATIENCE_MS;
+    int64_t until = clock_mono_ms() + TIMEOUT_MS;
     for (int i = 0; i < n; i++) all[i].end = q[i].error ? -1 : q[i].offset;
     for (;;) {
         if (offsets_try(a, q, n)) return;

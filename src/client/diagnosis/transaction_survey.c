@@ -19,7 +19,7 @@
 #include "kafka/wire/kerr.h"
 
 enum {
-    PATIENCE_MS = 5000,
+    TIMEOUT_MS = 5000,
     HANGING_MS = TXN_HANGING_MINUTES * 60000,
     PARTITIONS_MAX = 50000, /* a broker opens each log that it is asked about */
 };
@@ -84,7 +84,7 @@ static bool ask_leader(struct admin *a, const struct metadata_response *metadata
     struct describe_producers_request request = {0};
     struct describe_producers_response answer;
     if (!fill_request(a, metadata, node, PARTITIONS_MAX - *checked, &request)) return false;
-    if (!request.topics_n || admin_send_node(a, node, PATIENCE_MS, API_DESCRIBE_PRODUCERS, &request, &answer))
+    if (!request.topics_n || admin_send_node(a, node, TIMEOUT_MS, API_DESCRIBE_PRODUCERS, &request, &answer))
         return true;
 
     for (int32_t t = 0; t < answer.topics_n; t++)
@@ -151,7 +151,7 @@ static int ask_coordinator(struct admin *a, int32_t node, const struct describe_
                            struct txn_survey *survey) {
     struct describe_transactions_response answer;
     int status =
-        admin_done(a, admin_send_node(a, node, PATIENCE_MS, API_DESCRIBE_TRANSACTIONS, request, &answer));
+        admin_done(a, admin_send_node(a, node, TIMEOUT_MS, API_DESCRIBE_TRANSACTIONS, request, &answer));
     if (status) return status;
     if (answer.transaction_states_n != request->transactional_ids_n)
         return admin_fail(a, "the answer of broker %d is about other transactions", node);
@@ -228,7 +228,7 @@ static const char *doubt_coordinators(struct admin *a, const struct cluster_befo
 
     for (int i = 0; i < before->asked_n; i++) {
         struct metadata_response now;
-        if (admin_send_node(a, before->asked[i], PATIENCE_MS, API_METADATA, &request, &now) ||
+        if (admin_send_node(a, before->asked[i], TIMEOUT_MS, API_METADATA, &request, &now) ||
             now.topics_n != 1)
             return away;
         if (now.topics->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
@@ -264,7 +264,7 @@ static const char *doubt_rights(struct admin *a) {
         ACL_TRANSACTIONAL_ID, KSTR_NULL, ACL_ANY, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
     struct describe_acls_response acls;
     if (hidden_on_cluster(a, ACL_DESCRIBE)) return unchecked;
-    if (admin_send_within(a, PATIENCE_MS, API_DESCRIBE_ACLS, &filter, &acls)) return hidden;
+    if (admin_send_within(a, TIMEOUT_MS, API_DESCRIBE_ACLS, &filter, &acls)) return hidden;
     if (acls.error_code == KERR_SECURITY_DISABLED) return NULL;
     if (acls.error_code) return unchecked;
 

@@ -1,5 +1,5 @@
 /* All open transactions of a cluster: what the coordinators know of them, joined with where they begin in
- * their partitions. On the asker's thread; blocks. Results are in its arena. */
+ * their partitions. On the admin's thread; blocks. Results are in its arena. */
 #ifndef OTTLA_CLIENT_DIAGNOSIS_TRANSACTION_SURVEY_H
 #define OTTLA_CLIENT_DIAGNOSIS_TRANSACTION_SURVEY_H
 

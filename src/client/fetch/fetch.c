@@ -13,7 +13,7 @@
 #include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
 
-enum { BY_NAME = 12, MEMORY_MAX = 1 << 30, PLAIN_MAX = 256 << 20, PATIENCE_MS = 2000, CHECK_ATTEMPTS = 3 };
+enum { BY_NAME = 12, MEMORY_MAX = 1 << 30, PLAIN_MAX = 256 << 20, TIMEOUT_MS = 2000, CHECK_ATTEMPTS = 3 };
 
 typedef struct fetch_response_aborted_transaction aborted;
 
@@ -247,7 +247,7 @@ int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
     if ((code = ask_whether_remote(a, f, &is_remote))) return code;
     if (!is_remote && !damage_is_withheld(a, f->leader)) return 0;
 
-    code = fetch_checked(a, f, a->timeout_ms / 2 < PATIENCE_MS ? a->timeout_ms / 2 : PATIENCE_MS);
+    code = fetch_checked(a, f, a->timeout_ms / 2 < TIMEOUT_MS ? a->timeout_ms / 2 : TIMEOUT_MS);
     if (code || !is_empty_too_early(f)) return code;
     if (is_remote) return KERR_REQUEST_TIMED_OUT;
 

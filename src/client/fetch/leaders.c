@@ -20,10 +20,10 @@
 #include "kafka/wire/kerr.h"
 
 enum {
-    BRIEF_MS = 1000,   /* for a broker that others can stand in for */
-    PATIENT_MS = 3000, /* for one whose answer is needed */
-    SURVEY_MS = 5000,  /* for so long, one follower is asked in the place of all */
-    DOUBT_MS = 1000,   /* the client stays with a broker for so long, which may only lag a little */
+    BRIEF_MS = 1000,     /* for a broker that others can stand in for */
+    FULL_WAIT_MS = 3000, /* for one whose answer is needed */
+    SURVEY_MS = 5000,    /* for so long, one follower is asked in the place of all */
+    DOUBT_MS = 1000,     /* the client stays with a broker for so long, which may only lag a little */
     PAUSE_FIRST_MS = 5,
     PAUSE_DOUBLINGS = 6,
     AT_ONCE_MAX = 16, /* requests to followers */
@@ -180,7 +180,7 @@ static bool lists_broker(const struct view *view, int32_t broker) {
 static void prefer_broker(struct admin *admin, int32_t broker) {
     client_prefer_node(admin->client, broker);
     /* This also renews the client's list of brokers, which may name one that the cluster has fenced. */
-    client_connect_node(admin->client, broker, clock_mono_ms() + PATIENT_MS);
+    client_connect_node(admin->client, broker, clock_mono_ms() + FULL_WAIT_MS);
 }
 
 /* ---- confirming ---- */
@@ -282,7 +282,8 @@ bool leaders_confirm(struct leaders *leaders) {
 
     /* Where nobody has answered, they get a second chance. */
     survey.asked.n = 0;
-    if (!leaders->is_hasty && leaders->admin->timeout_ms > BRIEF_MS) ask_followers(&survey, true, PATIENT_MS);
+    if (!leaders->is_hasty && leaders->admin->timeout_ms > BRIEF_MS)
+        ask_followers(&survey, true, FULL_WAIT_MS);
     vec_free(&survey.asked);
 
     int64_t now = clock_mono_ms();
@@ -352,7 +353,7 @@ static int16_t look_up(struct leaders *leaders, const struct view *first) {
     const struct metadata_response *metadata = &first->metadata;
     for (int32_t i = 0; unknown && metadata->brokers_n > 1 && i < metadata->brokers_n; i++) {
         struct view other;
-        if (ask_broker(leaders, metadata->brokers[i].node_id, was_seen ? PATIENT_MS : BRIEF_MS, &other))
+        if (ask_broker(leaders, metadata->brokers[i].node_id, was_seen ? FULL_WAIT_MS : BRIEF_MS, &other))
             unknown = take_over_unknown(leaders, &other, codes);
         else
             is_one_silent = true;
@@ -378,7 +379,7 @@ int16_t leaders_find(struct leaders *leaders) {
 
     /* Between two attempts, a silent broker must not use up the time that is left. */
     struct view view;
-    if (!ask_broker(leaders, ANY_BROKER, leaders->attempts ? PATIENT_MS : 0, &view)) {
+    if (!ask_broker(leaders, ANY_BROKER, leaders->attempts ? FULL_WAIT_MS : 0, &view)) {
         arena_free(&view.arena);
         return KERR_NETWORK_EXCEPTION;
     }
@@ -421,7 +422,8 @@ void leaders_avoid_cut_off_broker(struct admin *admin) {
     bool is_one_fenced = false;
     for (int32_t i = 0; n > 1 && i < n; i++) {
         struct view other;
-        standings[i].has_answered = ask_broker(&none, first.metadata.brokers[i].node_id, PATIENT_MS, &other);
+        standings[i].has_answered =
+            ask_broker(&none, first.metadata.brokers[i].node_id, FULL_WAIT_MS, &other);
         for (int32_t k = 0; standings[i].has_answered && k < n; k++) {
             if (!lists_broker(&other, first.metadata.brokers[k].node_id))
                 standings[k].is_fenced = is_one_fenced = true;
@@ -509,7 +511,7 @@ int16_t leaders_ask_offsets(struct leaders *leaders, struct offset_at *queries, 
 
     /* A silent leader is left soon, to look for its successor. A slow one gets more time in each try. */
     int most_ms = leaders->admin->timeout_ms;
-    int timeout_ms = leaders->retry_ms && PATIENT_MS < most_ms ? PATIENT_MS : most_ms;
+    int timeout_ms = leaders->retry_ms && FULL_WAIT_MS < most_ms ? FULL_WAIT_MS : most_ms;
     for (leaders->attempts = 0;;) {
         int64_t began_ms = clock_mono_ms();
         int16_t code = ask_for_missing_offsets(leaders, queries, committed, timeout_ms);

@@ -1,5 +1,5 @@
 /* Replays a compacted partition into its reader's state, up to the end of what is committed. The reader
- * follows the leader, and keeps the offset between two calls. Blocks; the asker's thread. */
+ * follows the leader, and keeps the offset between two calls. Blocks; the admin's thread. */
 #ifndef OTTLA_CLIENT_FETCH_REPLAY_H
 #define OTTLA_CLIENT_FETCH_REPLAY_H
 

@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 
-enum { PARTITIONS_MOST = 1024 /* of a request */, PATIENCE_MS = 5000, MEMORY_MAX = 256 << 20 };
+enum { PARTITIONS_MOST = 1024 /* of a request */, TIMEOUT_MS = 5000, MEMORY_MAX = 256 << 20 };
 
 static int by_leader(const void *x, const void *y) {
     const struct located *a = *(struct located *const *)x, *b = *(struct located *const *)y;
@@ -47,7 +47,7 @@ static void ask_leader(struct admin *a, struct locate_key_request *q, struct loc
                                                          .request = q,
                                                          .response = &r,
                                                          .arena = &memory,
-                                                         .timeout_ms = PATIENCE_MS});
+                                                         .timeout_ms = TIMEOUT_MS});
     for (int i = 0; i < q->partitions_n; i++) {
         struct located *l = v[i];
         const struct locate_key_response_partition *p = !err && i < r.partitions_n ? &r.partitions[i] : NULL;

@@ -26,9 +26,9 @@
 #include "kafka/wire/kerr.h"
 
 enum {
-    CALL_MS = 4000,     /* for one request, or a quarter of the whole time if that is more */
-    PATIENCE_MS = 3000, /* of a read that has something to fall back on */
-    REST_MS = 500,      /* after a failure, such reads do not ask at all */
+    CALL_MS = 4000,    /* for one request, or a quarter of the whole time if that is more */
+    TIMEOUT_MS = 3000, /* of a read that has something to fall back on */
+    REST_MS = 500,     /* after a failure, such reads do not ask at all */
     PAUSE_MS = 20,
     YIELD_MS = 1000, /* to a store that has announced a change */
     LOSSES = 4,      /* in a row, before a store does so */
@@ -172,7 +172,7 @@ static bool read_view(struct schema_store *s, int64_t deadline, bool is_hasty, s
     uint64_t wanted = s->begun + 1;
     int64_t now = clock_mono_ms();
     is_hasty &= s->view.snapshot != NULL;
-    if (is_hasty && now + PATIENCE_MS < deadline) deadline = now + PATIENCE_MS;
+    if (is_hasty && now + TIMEOUT_MS < deadline) deadline = now + TIMEOUT_MS;
     bool gives_up =
         is_hasty && client_retriable(s->failure) && (s->is_reading || now < s->failed_ms + REST_MS);
     while (!gives_up && s->ended < wanted) {

@@ -47,7 +47,7 @@ static void name_connect_topic(struct service_cluster *cluster, int i, struct ks
 void service_cluster_init(struct service_cluster *cluster, struct client *client, int timeout_ms,
                           const atomic_bool *is_cancelled) {
     *cluster = (struct service_cluster){.admin = {client, .timeout_ms = timeout_ms, .fail = keep_problem},
-                                        .patience_ms = timeout_ms};
+                                        .max_wait_ms = timeout_ms};
     arena_init(&cluster->admin.arena, SIZE_MAX / 2); /* the client limits each response */
 
     for (enum state_topic_id id = 0; id < STATE_TOPICS; id++) {
@@ -224,7 +224,7 @@ int service_cluster_read(struct service_cluster *cluster, enum state_topic_id id
     }
     if (!is_listed || *is_refused) return 0;
 
-    int16_t code = state_table_lock(table, &cluster->admin, cluster->patience_ms, &cluster->problem);
+    int16_t code = state_table_lock(table, &cluster->admin, cluster->max_wait_ms, &cluster->problem);
     *is_refused = code == KERR_TOPIC_AUTHORIZATION_FAILED;
     if (code) return *is_refused ? 0 : ADMIN_FAILED;
 
@@ -237,7 +237,7 @@ int service_cluster_read(struct service_cluster *cluster, enum state_topic_id id
 int service_cluster_change(struct service_cluster *cluster, enum state_topic_id id, state_decision *decide,
                            void *context) {
     int16_t code = state_table_change(&cluster->tables[id], &cluster->admin, decide, context,
-                                      cluster->patience_ms, &cluster->problem);
+                                      cluster->max_wait_ms, &cluster->problem);
     return code ? ADMIN_FAILED : 0;
 }
 
@@ -283,7 +283,7 @@ int service_cluster_write(struct service_cluster *cluster, enum state_topic_id i
     ASSERT(table->topic.guard == STATE_GUARD_NONE);
 
     int16_t code = 0;
-    for (int64_t until_ms = clock_mono_ms() + cluster->patience_ms; batch->list.n; clock_sleep_ms(PAUSE_MS)) {
+    for (int64_t until_ms = clock_mono_ms() + cluster->max_wait_ms; batch->list.n; clock_sleep_ms(PAUSE_MS)) {
         code = append_by_partition(cluster, table, batch);
         bool is_cancelled = table->is_cancelled && *table->is_cancelled;
         if (!state_is_retriable(code) || is_cancelled || clock_mono_ms() >= until_ms) break;
@@ -323,7 +323,7 @@ int service_cluster_ask_ends(struct service_cluster *cluster, bool stable, struc
     if (!cluster->watched.n) return 0;
 
     struct leaders leaders = {&cluster->admin,      cluster->watched.at,      cluster->watched.n,
-                              cluster->patience_ms, .gives_up = is_cancelled, .ctx = cluster};
+                              cluster->max_wait_ms, .gives_up = is_cancelled, .ctx = cluster};
     int16_t code = leaders_ask_offsets(&leaders, asked, stable);
     if (!code) return 0;
 

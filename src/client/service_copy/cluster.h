@@ -24,7 +24,7 @@ struct service_topic {
 
 struct service_cluster {
     struct admin admin; /* borrows its client */
-    int patience_ms;    /* for an error that may pass */
+    int max_wait_ms;    /* for an error that may pass */
     bool is_copied;     /* so a read fails if the list of its share groups may be incomplete */
     struct state_message problem;
     bool is_group_refused; /* that is the last problem */

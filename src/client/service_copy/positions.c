@@ -291,7 +291,7 @@ static int send_commits(struct service_cluster *cluster, const struct group_view
     }
 
     /* A sink that has just been stopped takes a moment to leave, and workers join its group now and then. */
-    for (int64_t until_ms = clock_mono_ms() + cluster->patience_ms;; clock_sleep_ms(PAUSE_MS)) {
+    for (int64_t until_ms = clock_mono_ms() + cluster->max_wait_ms;; clock_sleep_ms(PAUSE_MS)) {
         if (admin_call(&cluster->admin, &(struct client_call){.key = API_OFFSET_COMMIT,
                                                               .at_most = COMMIT_BY_NAME,
                                                               .target = CLIENT_GROUP,

@@ -60,7 +60,7 @@ static bool is_broker_silent(void *context, int32_t broker) {
     return log->is_silent && log->is_silent(log->ctx, broker);
 }
 
-int16_t state_log_read(struct state_log *log, struct admin *admin, int patience_ms, struct state_news *news) {
+int16_t state_log_read(struct state_log *log, struct admin *admin, int max_wait_ms, struct state_news *news) {
     struct state_reader *reader = &log->reader;
     reader->topic = log->topic;
     reader->each = keep_record;
@@ -75,7 +75,7 @@ int16_t state_log_read(struct state_log *log, struct admin *admin, int patience_
 
     int16_t code;
     struct state_message ignored;
-    for (int64_t until_ms = clock_mono_ms() + patience_ms;; clock_sleep_ms(PAUSE_MS)) {
+    for (int64_t until_ms = clock_mono_ms() + max_wait_ms;; clock_sleep_ms(PAUSE_MS)) {
         code = state_reader_catch_up(reader, admin, &ignored);
         if (!state_is_retriable(code) || clock_mono_ms() >= until_ms) break;
     }
@@ -90,9 +90,9 @@ int16_t state_log_read(struct state_log *log, struct admin *admin, int patience_
     return 0;
 }
 
-int16_t state_log_read_once(struct state_log log, struct admin *admin, int patience_ms,
+int16_t state_log_read_once(struct state_log log, struct admin *admin, int max_wait_ms,
                             struct state_news *news) {
-    int16_t code = state_log_read(&log, admin, patience_ms, news);
+    int16_t code = state_log_read(&log, admin, max_wait_ms, news);
     state_log_free(&log);
     return code;
 }
@@ -123,9 +123,9 @@ static int16_t find_leader_and_append(const struct state_topic *topic, struct ad
 }
 
 int16_t state_log_write(const struct state_topic *topic, struct admin *admin,
-                        const struct state_record *records, int n, int patience_ms,
+                        const struct state_record *records, int n, int max_wait_ms,
                         struct state_message *message) {
-    for (int64_t until_ms = clock_mono_ms() + patience_ms;; clock_sleep_ms(PAUSE_MS)) {
+    for (int64_t until_ms = clock_mono_ms() + max_wait_ms;; clock_sleep_ms(PAUSE_MS)) {
         int16_t code = state_topic_prepare(topic, admin, message);
         if (!code && (code = find_leader_and_append(topic, admin, records, n)))
             state_fail(message, admin, code, "write to", topic->name);

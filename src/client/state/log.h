@@ -37,11 +37,11 @@ struct state_log {
 
 void state_log_free(struct state_log *log);
 
-/* Reads on to the end, and retries for patience_ms, which may be 0. After an error, or
+/* Reads on to the end, and retries for max_wait_ms, which may be 0. After an error, or
  * without the topic, the news are all zeros. */
-int16_t state_log_read(struct state_log *log, struct admin *admin, int patience_ms, struct state_news *news);
+int16_t state_log_read(struct state_log *log, struct admin *admin, int max_wait_ms, struct state_news *news);
 /* The same for a log that is read only once: it frees the log. */
-int16_t state_log_read_once(struct state_log log, struct admin *admin, int patience_ms,
+int16_t state_log_read_once(struct state_log log, struct admin *admin, int max_wait_ms,
                             struct state_news *news);
 
 /* Both store all of the records or none, whatever others have written. After an error they may be stored
@@ -49,9 +49,9 @@ int16_t state_log_read_once(struct state_log log, struct admin *admin, int patie
 int16_t state_log_append(const struct state_log *log, struct admin *admin, const struct state_record *records,
                          int n);
 /* This one needs no read, nor the right to read. It begins with state_topic_prepare, whose warning it leaves
- * in the message, and retries for patience_ms. */
+ * in the message, and retries for max_wait_ms. */
 int16_t state_log_write(const struct state_topic *topic, struct admin *admin,
-                        const struct state_record *records, int n, int patience_ms,
+                        const struct state_record *records, int n, int max_wait_ms,
                         struct state_message *message);
 
 /* A short reason for a code of these functions, without the topic's name. In the admin's arena. */

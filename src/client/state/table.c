@@ -183,9 +183,9 @@ static bool is_out_of_time(const struct state_table *table, int64_t until_ms) {
     return clock_mono_ms() >= until_ms || (table->is_cancelled && *table->is_cancelled);
 }
 
-int16_t state_table_lock(struct state_table *table, struct admin *admin, int patience_ms,
+int16_t state_table_lock(struct state_table *table, struct admin *admin, int max_wait_ms,
                          struct state_message *message) {
-    for (int64_t until_ms = clock_mono_ms() + patience_ms;; clock_sleep_ms(READ_PAUSE_MS)) {
+    for (int64_t until_ms = clock_mono_ms() + max_wait_ms;; clock_sleep_ms(READ_PAUSE_MS)) {
         if (!mutex_lock_until(&table->lock, (until_ms + admin->timeout_ms) * NS_PER_MS))
             return state_say(message, KERR_REQUEST_TIMED_OUT, "reading the topic %s takes too long",
                              table->topic.name);
@@ -389,9 +389,9 @@ static int16_t try_batch(const struct change *change, struct state_batch *batch,
 }
 
 int16_t state_table_change(struct state_table *table, struct admin *admin, state_decision *decide,
-                           void *context, int patience_ms, struct state_message *message) {
-    struct change change = {table, admin, clock_mono_ms() + patience_ms, message};
-    int16_t code = state_table_lock(table, admin, patience_ms, message);
+                           void *context, int max_wait_ms, struct state_message *message) {
+    struct change change = {table, admin, clock_mono_ms() + max_wait_ms, message};
+    int16_t code = state_table_lock(table, admin, max_wait_ms, message);
     if (code == KERR_TOPIC_AUTHORIZATION_FAILED) hidden_log_denial(admin, table->topic.name);
     if (code) return code;
 

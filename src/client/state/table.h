@@ -62,9 +62,9 @@ void state_table_free(struct state_table *table);
 /* Before the first read: a leader that no follower confirms is no error. */
 void state_table_trust_leader(struct state_table *table);
 
-/* Reads to the end, and leaves the table locked. Without the topic it is empty. For about patience_ms it
+/* Reads to the end, and leaves the table locked. Without the topic it is empty. For about max_wait_ms it
  * tries again after errors, and waits for open transactions. After an error it is not locked. */
-int16_t state_table_lock(struct state_table *table, struct admin *admin, int patience_ms,
+int16_t state_table_lock(struct state_table *table, struct admin *admin, int max_wait_ms,
                          struct state_message *message);
 void state_table_unlock(struct state_table *table);
 
@@ -100,8 +100,8 @@ typedef bool state_decision(void *context, const struct state_table *table, stru
 /* Reads, decides, and stores all of the records, unless another process has written meanwhile: then it reads
  * and decides again. If there are records, it creates a topic that is missing. It does not read them back
  * into the table. 0 also if the last decision has failed. After a retriable error, which comes after about
- * patience_ms, the records may be stored. */
+ * max_wait_ms, the records may be stored. */
 int16_t state_table_change(struct state_table *table, struct admin *admin, state_decision *decide,
-                           void *context, int patience_ms, struct state_message *message);
+                           void *context, int max_wait_ms, struct state_message *message);
 
 #endif

@@ -99,7 +99,7 @@ struct facts {
 struct weakness {
     const char *name, *wanted;
     const char *risk; /* what can lose an acknowledged change */
-    bool is_mendable; /* nobody has chosen it for this topic, and the topic stays writable */
+    bool is_fixable;  /* nobody has chosen it for this topic, and the topic stays writable */
 };
 
 static int16_t describe_partitions(const struct state_topic *topic, struct admin *admin, struct facts *facts,
@@ -186,7 +186,7 @@ static int16_t check_layout(const struct state_topic *topic, const struct facts 
                      topic->name, policy.len, policy.s, topic->name);
 }
 
-static bool try_mend(const struct state_topic *topic, struct admin *admin, const struct weakness *weakness) {
+static bool try_fix(const struct state_topic *topic, struct admin *admin, const struct weakness *weakness) {
     config_change change = {kstr_of(weakness->name), CONFIG_SET, kstr_of(weakness->wanted)};
     config_resource resource = {CONFIG_TOPIC, kstr_of(topic->name), &change, 1};
     struct incremental_alter_configs_request request = {.resources = &resource, .resources_n = 1};
@@ -198,8 +198,8 @@ static bool try_mend(const struct state_topic *topic, struct admin *admin, const
 
 /* Nobody has asked for the change, and it can make writes slower or refuse them. So the user hears of it,
  * before whatever the message holds. */
-static void tell_mended(const struct state_topic *topic, const struct weakness *weakness,
-                        struct state_message *message) {
+static void report_fixed(const struct state_topic *topic, const struct weakness *weakness,
+                         struct state_message *message) {
     struct state_message rest = *message;
     state_say(message, 0, "the topic %s has been given %s=%s, so that %s loses no acknowledged change%s%s",
               topic->name, weakness->name, weakness->wanted, weakness->risk, *rest.text ? "; also, " : "",
@@ -208,14 +208,14 @@ static void tell_mended(const struct state_topic *topic, const struct weakness *
 
 /* Puts the worst that is left into the message. The next check names the next one. */
 static void check_durability(const struct state_topic *topic, struct admin *admin, const struct facts *facts,
-                             bool mends, struct state_message *message) {
+                             bool may_fix, struct state_message *message) {
     struct weakness weaknesses[2];
-    bool is_mended[2];
+    bool is_fixed[2];
     int n = find_weaknesses(topic, facts, weaknesses);
     for (int i = n; i--;) {
         const struct weakness *weakness = &weaknesses[i];
-        is_mended[i] = mends && weakness->is_mendable && facts->may_alter && try_mend(topic, admin, weakness);
-        if (is_mended[i]) continue;
+        is_fixed[i] = may_fix && weakness->is_fixable && facts->may_alter && try_fix(topic, admin, weakness);
+        if (is_fixed[i]) continue;
 
         state_say(message, 0,
                   "%s can lose acknowledged changes of the topic %s. Run: ottla config set topic %s %s=%s",
@@ -231,7 +231,7 @@ static void check_durability(const struct state_topic *topic, struct admin *admi
                   topic->name, facts->replicas, wanted, wanted, topic->name);
 
     for (int i = n; i--;)
-        if (is_mended[i]) tell_mended(topic, &weaknesses[i], message);
+        if (is_fixed[i]) report_fixed(topic, &weaknesses[i], message);
 }
 
 int16_t state_topic_mark(const struct state_topic *topic, struct admin *admin,
@@ -245,7 +245,7 @@ int16_t state_topic_mark(const struct state_topic *topic, struct admin *admin,
     if (code) return state_fail(message, admin, code, "check", topic->name);
     if (kstr_is(config_value(&facts, STATE_MARK_KEY, NULL), STATE_MARK_VALUE)) return 0;
 
-    if (facts.may_alter && try_mend(topic, admin, &(struct weakness){STATE_MARK_KEY, STATE_MARK_VALUE}))
+    if (facts.may_alter && try_fix(topic, admin, &(struct weakness){STATE_MARK_KEY, STATE_MARK_VALUE}))
         return state_say(message, 0,
                          "the topic %s has been given " STATE_MARK_KEY "=" STATE_MARK_VALUE
                          ", which tells backups and links that it holds the state of connectors",

@@ -30,7 +30,7 @@ int16_t state_topic_create(const struct state_topic *topic, struct admin *admin,
 
 /* Call it before a change. It creates the topic if that is missing. If rule 3 or 4 is broken only by the
  * cluster's defaults, it sets the topic's own configuration, if the login may. After 0, the message says
- * what it has set, and what is still unsafe, with the command that mends that; or it is empty.
+ * what it has set, and what is still unsafe, with the command that fixes that; or it is empty.
  * KERR_INVALID_CONFIG: rule 1 is broken. KERR_INVALID_PARTITIONS: the topic has too many. */
 int16_t state_topic_prepare(const struct state_topic *topic, struct admin *admin,
                             struct state_message *message);

@@ -64,9 +64,9 @@ static bool read_step(struct association_step *s, const struct jvalue *x, enum a
     s->cascades = records_flag_at(x, "cascadeLifecycle");
     if (s->verb == ASSOCIATION_DELETE) return !a->code;
     s->subject = text_of(x, "subject", a);
-    s->strong =
-        (enum association_wish)(WISH_NO + choice_of(x, "lifecycle", lifecycles, "must be STRONG or WEAK", a));
-    if (jvalue_is_bool(frozen)) s->frozen = frozen->kind == J_TRUE ? WISH_YES : WISH_NO;
+    s->strong = (enum association_flag)(ASSOCIATION_NO +
+                                        choice_of(x, "lifecycle", lifecycles, "must be STRONG or WEAK", a));
+    if (jvalue_is_bool(frozen)) s->frozen = frozen->kind == J_TRUE ? ASSOCIATION_YES : ASSOCIATION_NO;
     if (!jvalue_is_absent(frozen) && !s->frozen) association_refuse(a, "frozen", "must be a boolean");
     s->has_draft = !jvalue_is_absent(schema);
     if (s->has_draft && !jvalue_is(schema, J_OBJECT)) association_refuse(a, "schema", "must be an object");
@@ -112,7 +112,7 @@ static const struct association *existing(const struct registry *r, const struct
 }
 
 static bool is_strong(const struct association_step *s, const struct association *old) {
-    return s->strong ? s->strong == WISH_YES : old ? old->is_strong : s->has_draft;
+    return s->strong ? s->strong == ASSOCIATION_YES : old ? old->is_strong : s->has_draft;
 }
 
 static bool has_same_name(const struct resource *a, const struct resource *b) {
@@ -227,9 +227,10 @@ static bool has_room(struct run *u, const char *name) {
 static bool associate(struct run *u, const struct association_step *s, const struct association *old) {
     struct registry_answer *a = u->answer;
     char guid[GUID_TEXT];
-    struct association x = {u->request->resource, s->type,
-                            s->subject,           old ? old->guid : guid_format(s->guid, guid),
-                            is_strong(s, old),    s->frozen ? s->frozen == WISH_YES : old && old->is_frozen};
+    struct association x = {
+        u->request->resource, s->type,
+        s->subject,           old ? old->guid : guid_format(s->guid, guid),
+        is_strong(s, old),    s->frozen ? s->frozen == ASSOCIATION_YES : old && old->is_frozen};
     if (!x.resource.id) x.resource.id = old ? old->resource.id : "";
     if (!x.subject) return association_refuse(a, "subject", "must be provided for WEAK associations");
     if (!settings_check_subject(x.subject, false, a) || !settings_allow_change(u->fork, x.subject, a))

@@ -58,7 +58,7 @@ void association_answer_end(struct json *j, struct registry_answer *a);
 /* ---- changes ---- */
 
 enum association_verb { ASSOCIATION_CREATE, ASSOCIATION_UPSERT, ASSOCIATION_DELETE, ASSOCIATION_VERBS };
-enum association_wish { WISH_UNSAID, WISH_NO, WISH_YES };
+enum association_flag { ASSOCIATION_UNSET, ASSOCIATION_NO, ASSOCIATION_YES };
 
 struct association_step {
     enum association_verb verb;
@@ -66,7 +66,7 @@ struct association_step {
     /* The caller qualifies it, or fills it in, before the decision. So the decision touches no subject but
      * those whose rights were checked. A deletion without one does nothing. */
     const char *subject;
-    enum association_wish strong, frozen;
+    enum association_flag strong, frozen;
     bool cascades; /* a deletion takes the subject of a strong association along */
     bool has_draft;
     struct registry_draft draft; /* is registered first */

@@ -129,7 +129,7 @@ const struct listeners *config_listeners(const struct config *c);
  * force. */
 struct config_layer config_layer(const struct config *c, enum config_source source);
 /* ottla.group.patience.ms: how long a record may wait for a group before the lag needs a cause. */
-int64_t config_group_patience_ms(const struct config *c);
+int64_t config_group_stall_threshold_ms(const struct config *c);
 /* ottla.arrival.timeout.ms: how long a client may take to arrive at an advertised address; 0: forever. */
 int64_t config_arrival_timeout_ms(const struct config *c);
 /* ottla.scrub.interval.ms: every byte of the logs is read within this time; 0: only on request. */

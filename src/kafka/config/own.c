@@ -289,7 +289,7 @@ int config_own_bool(const struct config *c, const char *name, bool *value, struc
     return text ? own_parse_bool((enum own_id)own_find(name), text, value, error) : 0;
 }
 
-int64_t config_group_patience_ms(const struct config *c) {
+int64_t config_group_stall_threshold_ms(const struct config *c) {
     return config_own_number(c, OWN_GROUP_PATIENCE_MS);
 }
 

@@ -2,18 +2,18 @@
  *   1. its leader does not answer                                            unknown
  *   2. the offset points to deleted records                                  lost
  *   3. the offset is beyond the log end                                      ahead
- *   4. the offset has kept going back for the patience                       circling
- *   5. no record waits, but the high watermark has stayed for the patience   held
+ *   4. the offset has kept going back for the threshold                      circling
+ *   5. no record waits, but the high watermark has stayed for the threshold  held
  *   6. no record waits                                                       none
  *   7. the offset has stayed through several restarts of members             crashing
  *   8. the members do not subscribe to the topic                             unsubscribed
  *   9. nobody reads: no members, and no recent commit from outside           gone
  *  10. no offset is known, though the group has had time to commit           never-committed
- *  11. the next record has waited for less than the patience                 none
+ *  11. the next record has waited for less than the threshold                none
  *  12. the group is rebalancing                                              rebalancing
  *  13. it is not known when the offset moved                                 behind
- *  14. the offset has stayed for the patience, and no member has it          unassigned
- *  15. the offset has stayed for the patience, while there were members      stuck
+ *  14. the offset has stayed for the threshold, and no member has it         unassigned
+ *  15. the offset has stayed for the threshold, while there were members     stuck
  *      but the consumer fetches, and is not known to commit more often       uncommitted
  *  16. the group has rebalanced again and again                              rebalancing
  *  17. otherwise                                                             slow
@@ -33,7 +33,7 @@
 enum {
     MANY_REBALANCES = 3,
     GROWTH_SHARE = 20, /* a lag grows if each half of the trend adds this share of all that has arrived, */
-    DELAY_SHARE = 6,   /* and a record had waited for this share of the patience at the last commit */
+    DELAY_SHARE = 6,   /* and a record had waited for this share of the stall threshold at the last commit */
 };
 
 const char *const lag_cause_names[LAG_CAUSES] = {
@@ -47,12 +47,13 @@ static int64_t add_capped(int64_t a, int64_t b) { return b > INT64_MAX - a ? INT
 
 /* A process may well be killed twice, but a poll that is late twice will be late again. */
 bool group_keeps_expelling(const struct group_facts *g) {
-    return g->expulsions >= (g->exceeded_poll_ms ? 2 : CRASH_RESTARTS) && g->left_ms < g->patience_ms;
+    return g->expulsions >= (g->exceeded_poll_ms ? 2 : CRASH_RESTARTS) && g->left_ms < g->stall_threshold_ms;
 }
 
 bool group_churns(const struct group_facts *g) {
     if (group_keeps_expelling(g) || g->brief_runs) return true;
-    return !g->is_routine && g->recent_rebalances >= CHURN_REBALANCES && g->rebalanced_ms < g->patience_ms;
+    return !g->is_routine && g->recent_rebalances >= CHURN_REBALANCES &&
+           g->rebalanced_ms < g->stall_threshold_ms;
 }
 
 /* ---- a partition ---- */
@@ -67,7 +68,7 @@ static bool waits(const struct partition_facts *p) {
 static int64_t without_marker(int64_t offsets) { return offsets > 1 ? offsets : 0; }
 
 static bool is_read(const struct group_facts *g, const struct partition_facts *p) {
-    return g->members || p->has_outside_readers || (p->from_outside && p->still_ms < g->patience_ms);
+    return g->members || p->has_outside_readers || (p->from_outside && p->still_ms < g->stall_threshold_ms);
 }
 
 /* What the members subscribe to is known only once they have rebalanced. */
@@ -79,7 +80,7 @@ int64_t lag_lost_ahead(const struct group_facts *g, const struct partition_facts
     if (g->members && lag_is_unsubscribed(g, p)) return 0;
 
     /* A consumer that is at work may have fetched them in time, and only not have committed yet. */
-    bool is_at_work = is_read(g, p) && p->still_ms >= 0 && p->still_ms < g->patience_ms;
+    bool is_at_work = is_read(g, p) && p->still_ms >= 0 && p->still_ms < g->stall_threshold_ms;
     return is_at_work && !p->was_missed ? 0 : without_marker(p->deleted);
 }
 
@@ -107,13 +108,13 @@ static bool may_commit_rarely(const struct group_facts *g, const struct partitio
     if (!p->may_prefetch || p->in_transaction) return false;
 
     int64_t ms = lag_stalled_ms(g, p);
-    return g->commit_gap_ms ? ms / 2 < g->commit_gap_ms : ms / RECENT_PATIENCES < g->patience_ms;
+    return g->commit_gap_ms ? ms / 2 < g->commit_gap_ms : ms / RECENT_THRESHOLDS < g->stall_threshold_ms;
 }
 
 static bool is_crashing(const struct group_facts *g, const struct partition_facts *p) {
     if (lag_is_unsubscribed(g, p)) return false;
 
-    int64_t ms = g->restarts_ms > g->patience_ms ? g->restarts_ms : g->patience_ms;
+    int64_t ms = g->restarts_ms > g->stall_threshold_ms ? g->restarts_ms : g->stall_threshold_ms;
     return g->keeps_restarting && !p->in_transaction && p->age_ms >= ms && has_stalled_for(p, ms);
 }
 
@@ -122,14 +123,14 @@ static enum lag_cause offset_cause(const struct group_facts *g, const struct par
     if (lag_is_unsubscribed(g, p)) return CAUSE_NONE;
 
     /* A tool that copies a cluster may commit before it writes the records. */
-    if (p->ahead && (g->members || p->still_ms >= g->patience_ms)) return CAUSE_AHEAD;
-    if (p->rewinds && g->members && p->still_ms >= g->patience_ms) return CAUSE_CIRCLING;
-    if (!waits(p) && g->members && p->held_ms >= g->patience_ms) return CAUSE_HELD;
+    if (p->ahead && (g->members || p->still_ms >= g->stall_threshold_ms)) return CAUSE_AHEAD;
+    if (p->rewinds && g->members && p->still_ms >= g->stall_threshold_ms) return CAUSE_CIRCLING;
+    if (!waits(p) && g->members && p->held_ms >= g->stall_threshold_ms) return CAUSE_HELD;
     return CAUSE_NONE;
 }
 
 static enum lag_cause present_cause(const struct group_facts *g, const struct partition_facts *p) {
-    bool had_time = g->awake_ms < 0 || g->awake_ms >= g->patience_ms;
+    bool had_time = g->awake_ms < 0 || g->awake_ms >= g->stall_threshold_ms;
 
     if (p->is_unreachable) return CAUSE_UNKNOWN;
     if (lag_lost_ahead(g, p)) return CAUSE_LOST;
@@ -138,11 +139,12 @@ static enum lag_cause present_cause(const struct group_facts *g, const struct pa
     if (g->members && lag_is_unsubscribed(g, p)) return CAUSE_UNSUBSCRIBED;
     if (!is_read(g, p)) return CAUSE_GONE;
     if (!g->has_offsets && !p->read_ahead) return had_time ? CAUSE_NEVER_COMMITTED : CAUSE_NONE;
-    if (p->age_ms >= 0 && p->age_ms < g->patience_ms) return CAUSE_NONE;
+    if (p->age_ms >= 0 && p->age_ms < g->stall_threshold_ms) return CAUSE_NONE;
     if (g->rebalancing) return CAUSE_REBALANCING;
     if (p->still_ms < 0) return CAUSE_BEHIND;
-    if (had_time && g->members && p->is_unassigned && p->still_ms >= g->patience_ms) return CAUSE_UNASSIGNED;
-    if (had_time && has_stalled_for(p, g->patience_ms)) {
+    if (had_time && g->members && p->is_unassigned && p->still_ms >= g->stall_threshold_ms)
+        return CAUSE_UNASSIGNED;
+    if (had_time && has_stalled_for(p, g->stall_threshold_ms)) {
         if (may_commit_rarely(g, p)) return CAUSE_UNCOMMITTED;
         return p->is_unassigned && !p->in_transaction ? CAUSE_UNASSIGNED : CAUSE_STUCK;
     }
@@ -153,7 +155,7 @@ static enum lag_cause present_cause(const struct group_facts *g, const struct pa
 /* Between two runs of a job, its absence says less than a loss does. */
 static enum lag_cause weight_of(enum lag_cause cause, const struct group_facts *g,
                                 const struct partition_facts *p) {
-    return cause == CAUSE_GONE && p->age_ms >= 0 && p->age_ms < g->patience_ms ? CAUSE_SLOW : cause;
+    return cause == CAUSE_GONE && p->age_ms >= 0 && p->age_ms < g->stall_threshold_ms ? CAUSE_SLOW : cause;
 }
 
 enum lag_cause lag_cause_of(const struct group_facts *g, const struct partition_facts *p) {
@@ -167,23 +169,23 @@ enum lag_cause lag_cause_of(const struct group_facts *g, const struct partition_
 
 /* In the newer kinds of groups, most members work on during a rebalance.
  *
- * A dead member holds a rebalance up only for the rest of its session, which is less than the patience. If it
- * is in a crash loop, the next rebalance follows at once, so their times are added up. */
+ * A dead member holds a rebalance up only for the rest of its session, which is less than the stall
+ * threshold. If it is in a crash loop, the next rebalance follows at once, so their times are added up. */
 bool lag_rebalance_hangs(const struct group_facts *g, const struct partition_facts *v, int32_t n) {
     int64_t ms = g->rebalanced_ms < 0 ? g->awake_ms : g->rebalanced_ms;
-    bool adds_up = g->rebalancing_ms >= g->patience_ms - g->patience_ms / 3;
-    if (!g->rebalancing || (ms < g->patience_ms && !adds_up)) return false;
+    bool adds_up = g->rebalancing_ms >= g->stall_threshold_ms - g->stall_threshold_ms / 3;
+    if (!g->rebalancing || (ms < g->stall_threshold_ms && !adds_up)) return false;
 
     /* Between two rebalances, the members catch up. */
-    int64_t limit_ms = adds_up ? g->patience_ms / DELAY_SHARE : g->patience_ms;
-    if (adds_up && g->is_routine) limit_ms = g->patience_ms / 2;
+    int64_t limit_ms = adds_up ? g->stall_threshold_ms / DELAY_SHARE : g->stall_threshold_ms;
+    if (adds_up && g->is_routine) limit_ms = g->stall_threshold_ms / 2;
 
     bool any_moves = false;
     for (int32_t i = 0; i < n; i++) {
         if (!lag_is_unsubscribed(g, &v[i]) && lag_stalled_ms(g, &v[i]) >= limit_ms) return true;
-        any_moves |= v[i].offset >= 0 && v[i].still_ms < g->patience_ms;
+        any_moves |= v[i].offset >= 0 && v[i].still_ms < g->stall_threshold_ms;
     }
-    return !any_moves && (ms >= g->patience_ms || !g->is_routine);
+    return !any_moves && (ms >= g->stall_threshold_ms || !g->is_routine);
 }
 
 /* Members that have not skipped the old records of one partition owe those of the others, too. */
@@ -192,7 +194,7 @@ static void count_old_records(const struct group_facts *g, struct partition_fact
     for (int32_t i = 0; i < n; i++) reads_old_records |= v[i].began_with_old_records;
 
     for (int32_t i = 0; reads_old_records && i < n; i++) {
-        if (!v[i].stored || v[i].read_ahead || v[i].still_ms < g->patience_ms) continue;
+        if (!v[i].stored || v[i].read_ahead || v[i].still_ms < g->stall_threshold_ms) continue;
         v[i].records = v[i].stored;
         v[i].age_ms = v[i].stored_ms;
     }
@@ -207,8 +209,8 @@ static void find_other_backlogs(const struct group_facts *g, struct partition_fa
     for (int32_t i = 0; i < n; i++) {
         const struct partition_facts *p = &v[i];
         ASSERT(p->member >= 0 && p->member <= g->members);
-        bool is_backlog =
-            p->age_ms - p->still_ms >= g->patience_ms / 2 || p->age_ms >= g->patience_ms || p->was_in_backlog;
+        bool is_backlog = p->age_ms - p->still_ms >= g->stall_threshold_ms / 2 ||
+                          p->age_ms >= g->stall_threshold_ms || p->was_in_backlog;
         if (is_backlog && (p->offset >= 0 || p->read_ahead) && p->still_ms >= 0 &&
             p->still_ms < still_ms[p->member])
             still_ms[p->member] = p->still_ms;
@@ -273,8 +275,8 @@ static void add_trend(struct lag_verdict *verdict, const struct group_facts *g,
         const struct partition_facts *p = &v[i];
         if (!waits(p) || !is_read(g, p) || lag_is_unsubscribed(g, p)) continue;
 
-        commits_late |=
-            p->still_ms < g->patience_ms && p->age_ms - p->still_ms >= g->patience_ms / DELAY_SHARE;
+        commits_late |= p->still_ms < g->stall_threshold_ms &&
+                        p->age_ms - p->still_ms >= g->stall_threshold_ms / DELAY_SHARE;
         sum->earliest = add_capped(sum->earliest, p->trend.earliest);
         sum->earlier = add_capped(sum->earlier, p->trend.earlier);
         sum->now = add_capped(sum->now, p->trend.now);

@@ -36,14 +36,14 @@ enum lag_cause {
 extern const char *const lag_cause_names[LAG_CAUSES]; /* "none", "unsubscribed", …, "never-committed" */
 
 enum {
-    CAUSE_PATIENCE_MS = 45000, /* the default of ottla.group.patience.ms */
-    RECENT_PATIENCES = 7,      /* rebalances are counted over so many times the patience, */
-    REBALANCES_COUNTED = 32,   /* up to this number */
-    REBALANCING_PATIENCES = 2, /* the time that they take is added up over so many */
-    CHURN_REBALANCES = 10,     /* so many are a problem even if the group keeps up */
-    CRASH_RESTARTS = 3,        /* so many at one offset are no accident */
-    RESTART_PATIENCES = 27,    /* for all of them: Kubernetes waits up to five minutes before each */
-    LOSS_PATIENCES = 80,       /* for so long a loss is told after the group has moved past it */
+    CAUSE_STALL_THRESHOLD_MS = 45000, /* the default of ottla.group.patience.ms */
+    RECENT_THRESHOLDS = 7,            /* rebalances are counted over so many times the stall threshold, */
+    REBALANCES_COUNTED = 32,          /* up to this number */
+    REBALANCING_THRESHOLDS = 2,       /* the time that they take is added up over so many */
+    CHURN_REBALANCES = 10,            /* so many are a problem even if the group keeps up */
+    CRASH_RESTARTS = 3,               /* so many at one offset are no accident */
+    RESTART_THRESHOLDS = 27,          /* for all of them: Kubernetes waits up to five minutes before each */
+    LOSS_THRESHOLDS = 80,             /* for so long a loss is told after the group has moved past it */
 };
 
 /* The causes of the events that tell how a group's offsets were changed for it. */
@@ -59,15 +59,16 @@ struct group_facts {
     bool rebalancing, has_offsets, is_share;
     bool knows_assignment; /* the coordinator can tell which partitions no member has */
     int64_t awake_ms;      /* for how long it has had members, short gaps aside */
-    int64_t patience_ms;   /* how long a record may wait, and an offset stay, before that needs a cause */
-    int64_t rebalanced_ms; /* since its last rebalance began */
-    int64_t settled_ms;    /* since one last ended */
-    int64_t left_ms;       /* since a member last left */
-    bool timed_out;        /* that member did not say goodbye */
-    bool keeps_restarting; /* members have lately come and left CRASH_RESTARTS times, */
-    int64_t restarts_ms;   /* the first time so long ago */
+    int64_t
+        stall_threshold_ms; /* how long a record may wait, and an offset stay, before that needs a cause */
+    int64_t rebalanced_ms;  /* since its last rebalance began */
+    int64_t settled_ms;     /* since one last ended */
+    int64_t left_ms;        /* since a member last left */
+    bool timed_out;         /* that member did not say goodbye */
+    bool keeps_restarting;  /* members have lately come and left CRASH_RESTARTS times, */
+    int64_t restarts_ms;    /* the first time so long ago */
 
-    int64_t rebalancing_ms;   /* how much of REBALANCING_PATIENCES it has spent in rebalances */
+    int64_t rebalancing_ms;   /* how much of REBALANCING_THRESHOLDS it has spent in rebalances */
     bool is_routine;          /* its recent rebalances look like those of a deployment */
     int32_t expulsions;       /* runs of members in a row that a timeout has ended */
     int32_t brief_runs;       /* if members keep being replaced at once, and going again soon; else 0 */
@@ -76,7 +77,7 @@ struct group_facts {
     const struct describe_causes_response_progress *told; /* by the coordinator; may be NULL */
 };
 
-/* The records that waited a patience ago, half of it ago, and now. All 0: not known. */
+/* The records that waited one stall threshold ago, half of it ago, and now. All 0: not known. */
 struct lag_trend {
     int64_t earliest, earlier, now;
     int64_t arrived; /* in that time */

@@ -12,8 +12,8 @@
 enum {
     ROUNDING_MS = 2,
     REJECTED_MIN = 10,   /* so many records in a row are not just some bad ones, */
-    REJECTING_SHARE = 3, /* if that goes on for this share of the patience */
-    START_SHARE = 20,    /* a consumer has this share of the patience to find its first offset */
+    REJECTING_SHARE = 3, /* if that goes on for this share of the stall threshold */
+    START_SHARE = 20,    /* a consumer has this share of the stall threshold to find its first offset */
 };
 
 typedef struct describe_causes_response_record record;
@@ -37,7 +37,7 @@ struct group_facts progress_group_facts(const struct describe_causes_response_pr
                             .has_offsets = is_share, /* its members commit nothing */
                             .knows_assignment = told->knows_assignment,
                             .awake_ms = told->awake_ms,
-                            .patience_ms = told->patience_ms,
+                            .stall_threshold_ms = told->stall_threshold_ms,
                             .rebalanced_ms = told->rebalanced_ms,
                             .settled_ms = told->settled_ms,
                             .left_ms = told->left_ms,
@@ -48,8 +48,9 @@ struct group_facts progress_group_facts(const struct describe_causes_response_pr
                             .brief_runs = told->brief_runs,
                             .commit_gap_ms = told->commit_gap_ms,
                             .exceeded_poll_ms = told->exceeded_poll_ms,
-                            .keeps_restarting = told->restarts_ms >= 0 &&
-                                                told->restarts_ms / RESTART_PATIENCES < told->patience_ms,
+                            .keeps_restarting =
+                                told->restarts_ms >= 0 &&
+                                told->restarts_ms / RESTART_THRESHOLDS < told->stall_threshold_ms,
                             .restarts_ms = told->restarts_ms};
 
     for (int32_t t = 0; t < told->topics_n && !g.has_offsets; t++)
@@ -61,12 +62,14 @@ struct group_facts progress_group_facts(const struct describe_causes_response_pr
 /* For how long the members have had their partitions. Those that keep restarting count as the same ones. */
 static int64_t assigned_ms(const struct group_facts *g) {
     int64_t ms = g->settled_ms;
-    if (g->keeps_restarting && (ms < g->patience_ms || !g->members)) ms = g->restarts_ms + 2 * g->patience_ms;
+    if (g->keeps_restarting && (ms < g->stall_threshold_ms || !g->members))
+        ms = g->restarts_ms + 2 * g->stall_threshold_ms;
     return ms >= 0 && ms < g->awake_ms ? ms : g->awake_ms;
 }
 
-bool progress_is_read_from_outside(const struct describe_causes_response_topic *topic, int64_t patience_ms) {
-    return topic->outside_ran_ms > 0 && topic->outside_still_ms < patience_ms / 2;
+bool progress_is_read_from_outside(const struct describe_causes_response_topic *topic,
+                                   int64_t stall_threshold_ms) {
+    return topic->outside_ran_ms > 0 && topic->outside_still_ms < stall_threshold_ms / 2;
 }
 
 void progress_take_commit(const struct group_facts *g, struct partition_facts *p,
@@ -81,7 +84,7 @@ void progress_take_commit(const struct group_facts *g, struct partition_facts *p
     p->rewinds = told->rewinds;
 
     p->outside_ran_ms = topic->outside_ran_ms;
-    p->has_outside_readers = progress_is_read_from_outside(topic, g->patience_ms);
+    p->has_outside_readers = progress_is_read_from_outside(topic, g->stall_threshold_ms);
     if (p->has_outside_readers && told->offset < 0) {
         p->is_unassigned = true;
         p->still_ms = topic->outside_ran_ms;
@@ -107,7 +110,7 @@ static void ask_for_fetches(const struct group_facts *g, const struct partition_
         (struct describe_causes_request_consumer){.key = progress_client_key(reader->client, reader->host),
                                                   .member_ms = assigned_ms(g),
                                                   .poll_interval_ms = reader->poll_interval_ms,
-                                                  .patience_ms = g->patience_ms};
+                                                  .stall_threshold_ms = g->stall_threshold_ms};
 }
 
 struct describe_causes_request_position progress_question(const struct group_facts *g,
@@ -120,9 +123,10 @@ struct describe_causes_request_position progress_question(const struct group_fac
                                                   .share_group = g->is_share ? group : KSTR("")};
     bool had_members = g->members || g->left_ms >= 0 || p->outside_ran_ms > 0;
 
-    if (had_members && (g->is_share || p->still_ms >= g->patience_ms)) at.header_after_ms = g->patience_ms;
-    if (had_members && p->offset < 0) at.assigned_ms = p->still_ms - g->patience_ms / START_SHARE;
-    if (g->awake_ms >= g->patience_ms) at.trend_ms = g->patience_ms;
+    if (had_members && (g->is_share || p->still_ms >= g->stall_threshold_ms))
+        at.header_after_ms = g->stall_threshold_ms;
+    if (had_members && p->offset < 0) at.assigned_ms = p->still_ms - g->stall_threshold_ms / START_SHARE;
+    if (g->awake_ms >= g->stall_threshold_ms) at.trend_ms = g->stall_threshold_ms;
     if (!p->told) return at;
 
     at.first_commit = p->told->first_commit;
@@ -188,15 +192,16 @@ static void take_share(const struct group_facts *g, struct partition_facts *p, c
     p->records = distance(share->done > r->start_offset ? share->done : r->start_offset, r->end_offset);
     p->still_ms = share->still_ms;
     take_trend(p, r, share->done_earlier, share->done_earliest);
-    if (share->deleted_ms / LOSS_PATIENCES < g->patience_ms) p->passed = share->deleted;
+    if (share->deleted_ms / LOSS_THRESHOLDS < g->stall_threshold_ms) p->passed = share->deleted;
 
-    p->is_rejecting =
-        share->rejected >= REJECTED_MIN && share->last_rejected_ms / RECENT_PATIENCES < g->patience_ms &&
-        distance(share->last_rejected_ms, share->first_rejected_ms) >= g->patience_ms / REJECTING_SHARE;
+    p->is_rejecting = share->rejected >= REJECTED_MIN &&
+                      share->last_rejected_ms / RECENT_THRESHOLDS < g->stall_threshold_ms &&
+                      distance(share->last_rejected_ms, share->first_rejected_ms) >=
+                          g->stall_threshold_ms / REJECTING_SHARE;
     if (p->is_rejecting) {
         p->dropped = share->rejected;
         p->dropped_offset = share->rejected_offset;
-    } else if (share->dropped_ms / LOSS_PATIENCES < g->patience_ms) {
+    } else if (share->dropped_ms / LOSS_THRESHOLDS < g->stall_threshold_ms) {
         p->dropped = share->dropped;
         p->dropped_offset = share->dropped_offset;
     }
@@ -219,8 +224,9 @@ static void take_committed(const struct group_facts *g, struct partition_facts *
     p->deleted = distance(p->offset, r->start_offset);
     p->records = distance(p->offset + p->deleted, r->end_offset);
     p->ahead = distance(r->unreplicated, distance(r->end_offset, p->offset));
-    p->was_in_backlog = r->last_read_ms - p->still_ms >= g->patience_ms;
-    p->began_with_old_records = g->awake_ms >= 0 && r->first_read_ms > g->awake_ms + g->patience_ms / 100;
+    p->was_in_backlog = r->last_read_ms - p->still_ms >= g->stall_threshold_ms;
+    p->began_with_old_records =
+        g->awake_ms >= 0 && r->first_read_ms > g->awake_ms + g->stall_threshold_ms / 100;
     if (p->told)
         take_trend(p, r, distance(p->told->moved_since_earlier, p->offset),
                    distance(p->told->moved_since_earliest, p->offset));
@@ -230,7 +236,7 @@ static void take_uncommitted(const struct group_facts *g, struct partition_facts
     p->stored = distance(r->start_offset, r->end_offset);
     p->stored_ms = r->waited_ms;
     p->age_ms = r->new_waited_ms;
-    p->records = !p->stored || !g->has_offsets || p->age_ms >= g->patience_ms ? p->stored : -1;
+    p->records = !p->stored || !g->has_offsets || p->age_ms >= g->stall_threshold_ms ? p->stored : -1;
 }
 
 static void take_read_ahead(struct partition_facts *p, const record *r) {

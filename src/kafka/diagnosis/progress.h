@@ -14,7 +14,8 @@ uint32_t progress_client_key(struct kstr client, struct kstr host);
 struct group_facts progress_group_facts(const struct describe_causes_response_progress *told, bool is_share);
 
 /* Are consumers without membership, as with assign(), at work in some of its partitions? */
-bool progress_is_read_from_outside(const struct describe_causes_response_topic *topic, int64_t patience_ms);
+bool progress_is_read_from_outside(const struct describe_causes_response_topic *topic,
+                                   int64_t stall_threshold_ms);
 
 /* Adds to `p`, which borrows `told`. */
 void progress_take_commit(const struct group_facts *g, struct partition_facts *p,

@@ -253,7 +253,7 @@ bool compress_is_portable(enum compression how, const void *bytes, size_t n) {
 
 /* The first clients with lz4 summed the frame's magic number, too: the right header checksum is found by
  * trying all. */
-static int lz4_mend_header(struct codec *c) {
+static int lz4_fix_header(struct codec *c) {
     enum { MOST = 19 };
     uint8_t header[MOST];
     size_t n = (size_t)(c->end - c->at);
@@ -276,7 +276,7 @@ static int lz4_start(struct codec *c, bool legacy) {
     if (!c->lz4_in && LZ4F_isError(LZ4F_createDecompressionContext(&c->lz4_in, LZ4F_VERSION)))
         return OE_NOMEM;
     LZ4F_resetDecompressionContext(c->lz4_in);
-    return legacy ? lz4_mend_header(c) : 0;
+    return legacy ? lz4_fix_header(c) : 0;
 }
 
 static int64_t lz4_read(struct codec *c, void *to, size_t cap) {

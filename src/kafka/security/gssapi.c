@@ -47,9 +47,10 @@ static int take_choice(struct gss_server *s, const uint8_t *in, size_t n) {
                     strbuf_str(&principal));
         good = false;
     }
-    size_t wish = choice.len > CHOICE ? choice.len - CHOICE : 0;
-    if (good && wish && (wish != principal.len || memcmp(choice.s + CHOICE, principal.s, wish) != 0) &&
-        (wish != user.len || memcmp(choice.s + CHOICE, user.s, wish) != 0))
+    size_t authzid_len = choice.len > CHOICE ? choice.len - CHOICE : 0;
+    if (good && authzid_len &&
+        (authzid_len != principal.len || memcmp(choice.s + CHOICE, principal.s, authzid_len) != 0) &&
+        (authzid_len != user.len || memcmp(choice.s + CHOICE, user.s, authzid_len) != 0))
         good = false;
     if (good) {
         s->base.user_len = user.len;

@@ -83,7 +83,7 @@ static bool take(struct text *t, char first, char last, struct kstr *out) {
 
 static bool take_nonce(struct text *t, struct kstr *out) { return take(t, 0x21, 0x7e, out); }
 
-static bool is_token_wish(struct kstr name, struct kstr value) {
+static bool asks_for_token(struct kstr name, struct kstr value) {
     return kstr_is(name, "tokenauth") && value.len == 4 && !strncasecmp(value.s, "true", 4);
 }
 
@@ -95,7 +95,7 @@ static bool take_extensions(struct text *t, bool *token) {
         while (t->at < t->end && isalpha((unsigned char)*t->at)) t->at++;
         name.len = (int32_t)(t->at - name.s);
         if (!name.len || !skip(t, "=") || !take(t, 0x01, 0x7f, &value)) return false;
-        *token |= is_token_wish(name, value);
+        *token |= asks_for_token(name, value);
     }
     return t->at == t->end;
 }

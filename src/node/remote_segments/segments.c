@@ -173,18 +173,18 @@ static void note_miss(struct remote_segments *all, const struct lineage *log) {
                  (struct remote_partition){.topic_id = log->topic_id, .partition = log->partition});
 }
 
-enum wish { IN_EPOCH, ANY, LATE_ENOUGH, WITH_ABORTS };
+enum criterion { IN_EPOCH, ANY, LATE_ENOUGH, WITH_ABORTS };
 
-static int walk(struct remote_segments *all, const struct lineage *log, int64_t offset, enum wish wish,
-                int64_t timestamp, struct remote_found *found) {
+static int walk(struct remote_segments *all, const struct lineage *log, int64_t offset,
+                enum criterion criterion, int64_t timestamp, struct remote_found *found) {
     const struct tiered_partition *p;
     const struct entry *e = NULL;
     int64_t until;
     int err = enter(all, &log->topic_id, log->partition, &p);
 
     for (; !err && (e = find(p, log, offset, &until)); offset = until) {
-        bool is_passed =
-            wish == LATE_ENOUGH ? e->max_timestamp < timestamp : wish == WITH_ABORTS && e->no_aborts;
+        bool is_passed = criterion == LATE_ENOUGH ? e->max_timestamp < timestamp
+                                                  : criterion == WITH_ABORTS && e->no_aborts;
         if (!is_passed) break;
     }
 
@@ -192,7 +192,7 @@ static int walk(struct remote_segments *all, const struct lineage *log, int64_t 
         copy_out(p, e, until, found);
     else
         found->valid_to = offset;
-    if (!e && wish == IN_EPOCH) note_miss(all, log);
+    if (!e && criterion == IN_EPOCH) note_miss(all, log);
     mutex_unlock(&all->lock);
     return err || e ? err : OE_NOTFOUND;
 }

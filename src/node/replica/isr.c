@@ -27,21 +27,21 @@ enum {
     HELD_MS = 5,     /* a log's lock, before its disk is thought to hang */
 };
 
-struct wish {
-    struct wish *next;
+struct isr_change {
+    struct isr_change *next;
     struct replica *replica; /* a reference */
     uint32_t number;
 };
 
 struct isr {
     struct replicas *all;
-    _Atomic(struct wish *) queued;
+    _Atomic(struct isr_change *) queued;
     _Atomic bool posted;
     struct mail mail;
     struct timer timer;
     /* control thread */
-    struct wish *waiting;
-    struct wish **sent; /* in order of topic ids and partitions; NULL: nothing is in flight */
+    struct isr_change *waiting;
+    struct isr_change **sent; /* in order of topic ids and partitions; NULL: nothing is in flight */
     int32_t sent_n;
     struct arena arena; /* of the request */
     struct alter_partition_request request;
@@ -49,18 +49,18 @@ struct isr {
     bool stopped;
 };
 
-static void drop(struct wish *w) {
+static void drop(struct isr_change *w) {
     replica_unref(w->replica);
     free(w);
 }
 
-static void queue_wish(struct isr *s, struct wish *w) {
+static void queue_change(struct isr *s, struct isr_change *w) {
     w->next = s->waiting;
     s->waiting = w;
 }
 
-static struct wish *copy_wish(const struct wish *w) {
-    struct wish *copy = xmalloc(sizeof *copy);
+static struct isr_change *copy_change(const struct isr_change *w) {
+    struct isr_change *copy = xmalloc(sizeof *copy);
     *copy = *w;
     replica_ref(copy->replica);
     return copy;
@@ -74,28 +74,28 @@ static int compare(const struct uuid *topic, int32_t partition, const struct rep
 }
 
 static int by_place(const void *a, const void *b) {
-    const struct wish *x = *(struct wish *const *)a, *y = *(struct wish *const *)b;
+    const struct isr_change *x = *(struct isr_change *const *)a, *y = *(struct isr_change *const *)b;
     return compare(&x->replica->topic->id, x->replica->index, y->replica);
 }
 
 /* False: the change is obsolete, or waits for the next request. */
-static bool fill_partition(struct isr *s, const struct wish *w,
+static bool fill_partition(struct isr *s, const struct isr_change *w,
                            struct alter_partition_request_partition_data *out) {
     struct replica *p = w->replica;
     struct leading *l;
     alter_partition_request_partition_data_init(out);
     if (!log_lock_within(p->log, s->held ? 0 : HELD_MS)) {
         s->held = true;
-        queue_wish(s, copy_wish(w));
+        queue_change(s, copy_change(w));
         return false;
     }
     l = p->leading;
-    bool stands = l && l->wish == w->number;
+    bool stands = l && l->pending_isr_change == w->number;
     if (stands) {
         int32_t *ids = arena_calloc(&s->arena, (size_t)l->n + 1, sizeof *ids);
         int64_t *epochs = arena_calloc(&s->arena, (size_t)l->n + 1, sizeof *epochs);
         ASSERT(ids && epochs);
-        int32_t n = leading_wished_isr(p, s->all->ops.broker_epoch(s->all->ops.arg), ids, epochs);
+        int32_t n = leading_proposed_isr(p, s->all->ops.broker_epoch(s->all->ops.arg), ids, epochs);
         out->partition_index = p->index;
         out->leader_epoch = p->leader_epoch;
         out->partition_epoch = p->partition_epoch;
@@ -115,7 +115,7 @@ static bool fill_partition(struct isr *s, const struct wish *w,
 }
 
 /* The changes that are still wanted, in order; the others are dropped. */
-static void fill_request(struct isr *s, struct wish **all, int32_t n) {
+static void fill_request(struct isr *s, struct isr_change **all, int32_t n) {
     struct alter_partition_request *r = &s->request;
     struct alter_partition_request_partition_data *partitions =
         arena_calloc(&s->arena, (size_t)n, sizeof *partitions);
@@ -154,9 +154,9 @@ static void on_answer(void *arg, int err, const struct alter_partition_response 
 static void send_some(struct isr *s) {
     int32_t n = 0;
     ASSERT(!s->sent && s->waiting);
-    for (const struct wish *w = s->waiting; w && n < AT_MOST; w = w->next) n++;
+    for (const struct isr_change *w = s->waiting; w && n < AT_MOST; w = w->next) n++;
     s->sent = xcalloc((size_t)n, sizeof *s->sent);
-    struct wish **all = xcalloc((size_t)n, sizeof *all);
+    struct isr_change **all = xcalloc((size_t)n, sizeof *all);
     for (int32_t i = 0; i < n; i++) {
         all[i] = s->waiting;
         s->waiting = s->waiting->next;
@@ -183,12 +183,13 @@ static void send(struct isr *s) {
 
 /* ---- the answer ---- */
 
-static struct wish **find(struct isr *s, const struct uuid *topic, int32_t partition) {
+static struct isr_change **find(struct isr *s, const struct uuid *topic, int32_t partition) {
     int32_t at = binary_search(i, s->sent_n, -compare(topic, partition, s->sent[i]->replica));
     return at < 0 ? NULL : &s->sent[at];
 }
 
-static bool deliver_answer(const struct wish *w, const struct alter_partition_response_partition_data *r) {
+static bool deliver_answer(const struct isr_change *w,
+                           const struct alter_partition_response_partition_data *r) {
     struct isr_answer a = {.error = r->error_code,
                            .leader_epoch = r->leader_epoch,
                            .partition_epoch = r->partition_epoch,
@@ -214,7 +215,8 @@ static void on_answer(void *arg, int err, const struct alter_partition_response 
     bool *decided = xcalloc((size_t)s->sent_n, sizeof *decided);
     for (int32_t t = 0; !err && !error && t < r->topics_n; t++)
         for (int32_t i = 0; i < r->topics[t].partitions_n; i++) {
-            struct wish **w = find(s, &r->topics[t].topic_id, r->topics[t].partitions[i].partition_index);
+            struct isr_change **w =
+                find(s, &r->topics[t].topic_id, r->topics[t].partitions[i].partition_index);
             if (w && !decided[w - s->sent])
                 decided[w - s->sent] = !deliver_answer(*w, &r->topics[t].partitions[i]);
         }
@@ -223,7 +225,7 @@ static void on_answer(void *arg, int err, const struct alter_partition_response 
         if (decided[i] || s->stopped)
             drop(s->sent[i]);
         else {
-            queue_wish(s, s->sent[i]);
+            queue_change(s, s->sent[i]);
             all = false;
         }
     }
@@ -240,13 +242,13 @@ static void on_answer(void *arg, int err, const struct alter_partition_response 
 static void on_timer(struct timer *t) { send(container_of(t, struct isr, timer)); }
 
 static void take_queued(struct isr *s) {
-    struct wish *w = atomic_exchange(&s->queued, NULL);
-    for (struct wish *next; w; w = next) {
+    struct isr_change *w = atomic_exchange(&s->queued, NULL);
+    for (struct isr_change *next; w; w = next) {
         next = w->next;
         if (s->stopped)
             drop(w);
         else
-            queue_wish(s, w);
+            queue_change(s, w);
     }
 }
 
@@ -257,10 +259,10 @@ static void on_mail(struct mail *m) {
     send(s);
 }
 
-void isr_wish(struct isr *s, struct replica *p, uint32_t wish) {
-    struct wish *w = xcalloc(1, sizeof *w);
+void isr_request_change(struct isr *s, struct replica *p, uint32_t number) {
+    struct isr_change *w = xcalloc(1, sizeof *w);
     w->replica = replica_ref(p);
-    w->number = wish;
+    w->number = number;
     w->next = atomic_load(&s->queued);
     while (!atomic_compare_exchange_weak(&s->queued, &w->next, w))
         ;
@@ -279,7 +281,7 @@ void isr_stop(struct isr *s) {
     s->stopped = true;
     loop_timer_cancel(s->all->ops.control, &s->timer);
     take_queued(s);
-    for (struct wish *w; (w = s->waiting);) {
+    for (struct isr_change *w; (w = s->waiting);) {
         s->waiting = w->next;
         drop(w);
     }

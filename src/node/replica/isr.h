@@ -16,6 +16,6 @@ void isr_stop(struct isr *s);
 void isr_destroy(struct isr *s); /* only when nothing is in flight any more */
 /* Any thread, with the log's lock held: the leader of p wants another ISR. Which one is asked when the
  * request is sent. */
-void isr_wish(struct isr *s, struct replica *p, uint32_t wish);
+void isr_request_change(struct isr *s, struct replica *p, uint32_t number);
 
 #endif

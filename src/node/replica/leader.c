@@ -34,8 +34,8 @@ static void leading_check(const struct replica *p) {
     for (int32_t i = 0; i < l->n; i++) {
         const struct follower *f = &l->followers[i];
         isr_n += f->in_isr;
-        ASSERT(!f->joining || (l->wish && !f->in_isr));
-        ASSERT(!f->leaving || (l->wish && f->in_isr));
+        ASSERT(!f->joining || (l->pending_isr_change && !f->in_isr));
+        ASSERT(!f->leaving || (l->pending_isr_change && f->in_isr));
         ASSERT(f->broker && f->broker->id != p->all->node_id);
         ASSERT(!f->heard || (f->end >= 0 && f->end <= f->leader_end));
     }
@@ -167,7 +167,7 @@ static struct leading *new_leading(struct replica *p, const struct partition *no
     struct leading *l = xcalloc_lines(sizeof *l + (size_t)(now->replicas_n - 1) * sizeof *l->followers);
     l->epoch_start = old && same_epoch ? old->epoch_start : -1;
     l->end = old ? old->end : -1;
-    l->last_wish = old ? old->last_wish : 0;
+    l->last_isr_change = old ? old->last_isr_change : 0;
 
     for (int32_t i = 0; i < now->replicas_n; i++) {
         int32_t id = now->replicas[i];
@@ -407,11 +407,11 @@ int32_t leading_closest(const struct replica *p, int64_t offset, bool (*is_near)
 
 static void request_isr_change(struct replica *p) {
     struct leading *l = p->leading;
-    ASSERT(!l->wish); /* one change at a time */
+    ASSERT(!l->pending_isr_change); /* one change at a time */
 
-    if (!++l->last_wish) l->last_wish = 1; /* 0 means none */
-    l->wish = l->last_wish;
-    isr_wish(p->all->isr, p, l->wish);
+    if (!++l->last_isr_change) l->last_isr_change = 1; /* 0 means none */
+    l->pending_isr_change = l->last_isr_change;
+    isr_request_change(p->all->isr, p, l->pending_isr_change);
     leading_check(p);
 }
 
@@ -428,7 +428,7 @@ static bool may_join(const struct replica *p, const struct follower *f) {
 
 void leading_look_for_joiners(struct replica *p) {
     struct leading *l = p->leading;
-    if (!l || l->wish || l->epoch_start < 0) return;
+    if (!l || l->pending_isr_change || l->epoch_start < 0) return;
     if (l->not_before_ms && l->not_before_ms > replicas_now(p->all)) return;
 
     int32_t joining = 0;
@@ -458,7 +458,7 @@ bool leading_look_for_laggards(struct replica *p, int64_t now_ms) {
     if (log_is_open(p->log) && p->begun) replica_move_mark(p);
     wake_low_waiters(p);
     leading_look_for_joiners(p);
-    if (l->wish) return true;
+    if (l->pending_isr_change) return true;
 
     bool any_behind = false, any_leaving = false;
     for (int32_t i = 0; i < l->n; i++) {
@@ -480,7 +480,7 @@ bool leading_look_for_laggards(struct replica *p, int64_t now_ms) {
     return true;
 }
 
-int32_t leading_wished_isr(const struct replica *p, int64_t own_epoch, int32_t *ids, int64_t *epochs) {
+int32_t leading_proposed_isr(const struct replica *p, int64_t own_epoch, int32_t *ids, int64_t *epochs) {
     const struct leading *l = p->leading;
     int32_t n = 1;
     ids[0] = p->all->node_id;
@@ -499,7 +499,7 @@ int32_t leading_wished_isr(const struct replica *p, int64_t own_epoch, int32_t *
 }
 
 static void end_isr_change(struct leading *l) {
-    l->wish = 0;
+    l->pending_isr_change = 0;
     for (int32_t i = 0; i < l->n; i++) l->followers[i].joining = l->followers[i].leaving = false;
 }
 
@@ -514,7 +514,7 @@ static bool is_shrinking(const struct leading *l) {
  * everything (R-203). */
 static void adopt_isr(struct replica *p, const struct isr_answer *a) {
     struct leading *l = p->leading;
-    ASSERT(l && l->wish && a->leader_epoch == p->leader_epoch);
+    ASSERT(l && l->pending_isr_change && a->leader_epoch == p->leader_epoch);
 
     bool shrinks = is_shrinking(l);
     atomic_fetch_add(shrinks ? &p->all->counts.isr_shrinks : &p->all->counts.isr_expands, 1);
@@ -535,9 +535,9 @@ static void adopt_isr(struct replica *p, const struct isr_answer *a) {
     leading_look_for_joiners(p);
 }
 
-bool leading_answered(struct replica *p, uint32_t wish, const struct isr_answer *a) {
+bool leading_answered(struct replica *p, uint32_t number, const struct isr_answer *a) {
     struct leading *l = p->leading;
-    if (!l || l->wish != wish) return false; /* the metadata was faster */
+    if (!l || l->pending_isr_change != number) return false; /* the metadata was faster */
     if (a->error) atomic_fetch_add(&p->all->counts.isr_failed, 1);
 
     switch (a->error) {

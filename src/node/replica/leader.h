@@ -47,10 +47,10 @@ struct follower {
 };
 
 struct leading {
-    int64_t epoch_start; /* log end when this epoch began here; -1: the log was not opened since */
-    int64_t end;         /* log end after the last append */
-    uint32_t wish;       /* number of the requested ISR change; 0: none */
-    uint32_t last_wish;
+    int64_t epoch_start;         /* log end when this epoch began here; -1: the log was not opened since */
+    int64_t end;                 /* log end after the last append */
+    uint32_t pending_isr_change; /* number of the requested ISR change; 0: none */
+    uint32_t last_isr_change;
     int64_t not_before_ms;   /* no new request before that time, because the last one was refused */
     struct commit_waits low; /* for the low watermark (DeleteRecords) */
     int32_t n;
@@ -130,7 +130,7 @@ bool leading_look_for_laggards(struct replica *p, int64_t now_ms);
 
 /* The requested ISR: broker ids and the broker epochs that they fetched with (-1: not known), this node
  * included with `own_epoch`. Both arrays hold n + 1 entries. Returns their number. */
-int32_t leading_wished_isr(const struct replica *p, int64_t own_epoch, int32_t *ids, int64_t *epochs);
+int32_t leading_proposed_isr(const struct replica *p, int64_t own_epoch, int32_t *ids, int64_t *epochs);
 /* The controller's answer to a requested change (R-132, R-234): code 0 with the partition as it is now, or an
  * error. True: the request stands and must be sent again. An answer to any other request than the current one
  * is ignored. */
@@ -140,6 +140,6 @@ struct isr_answer {
     const int32_t *isr;
     int32_t isr_n;
 };
-bool leading_answered(struct replica *p, uint32_t wish, const struct isr_answer *a);
+bool leading_answered(struct replica *p, uint32_t number, const struct isr_answer *a);
 
 #endif

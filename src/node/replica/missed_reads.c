@@ -8,7 +8,7 @@
 #include "kafka/diagnosis/cause.h"
 #include "node/replica/replica.h"
 
-enum { KEPT_MS = LOSS_PATIENCES * CAUSE_PATIENCE_MS };
+enum { KEPT_MS = LOSS_THRESHOLDS * CAUSE_STALL_THRESHOLD_MS };
 
 static int64_t width_of(const struct missed_read *m) { return m->log_start - m->offset; }
 

@@ -11,7 +11,7 @@
 #include "services/health/rules/advice.h"
 #include "services/health/rules/label.h"
 
-enum { PATIENCE_MS = 3000, BY_NAME = 9 };
+enum { TIMEOUT_MS = 3000, BY_NAME = 9 };
 
 static const char *kept(struct board *b, const char *text) {
     return text ? admin_cstr(b->admin, kstr_of(text)) : NULL;
@@ -45,7 +45,7 @@ void board_add(struct board *b, const struct alert *a, const char *state, const 
     keep_subject(b, &to->alert.subject);
     to->alert.summary = kept(b, a->summary);
     to->alert.cause = kept(b, a->cause);
-    to->alert.mend = kept(b, a->mend);
+    to->alert.fix = kept(b, a->fix);
 }
 
 /* ---- rights ---- */
@@ -65,7 +65,7 @@ static bool call_cluster(struct rights *r, int16_t key, int16_t at_most, const v
                                .request = request,
                                .response = response,
                                .arena = &a->arena,
-                               .timeout_ms = PATIENCE_MS};
+                               .timeout_ms = TIMEOUT_MS};
     if (r->board->notice) return false;
     if (!client_do(a->client, &call)) return true;
     r->board->notice =
@@ -181,8 +181,8 @@ static void hide(struct board *b) {
     /* The advice to start a node names its file, which is only for those who may describe the cluster. */
     for (int i = 0; i < alerts && !r.cluster; i++) {
         struct alert *a = &b->alerts[i].alert;
-        if (a->mend && strstr(a->mend, "ottla server ") == a->mend)
-            a->mend = advice_command(&b->admin->arena, a->rule, &a->subject);
+        if (a->fix && strstr(a->fix, "ottla server ") == a->fix)
+            a->fix = advice_command(&b->admin->arena, a->rule, &a->subject);
     }
 
     if (!r.cluster) b->receivers_n = 0;

@@ -60,7 +60,7 @@ void alert_history_begin(struct alert_history *h, const struct alert *a, bool si
         if (is_open_for(entry, a)) open = entry;
 
     if (open) {
-        alert_set_texts(&open->alert, a->summary, a->cause, a->mend);
+        alert_set_texts(&open->alert, a->summary, a->cause, a->fix);
     } else {
         open = add_entry(h, a, silenced);
         open->changes++;

@@ -88,7 +88,7 @@ static void apply_note(struct ledger *o, struct judge *judge, const char *id, bo
 
     /* What this process has found out itself says more than the texts that follow from the labels. */
     if (n && n->alert.starts_ms == a.starts_ms)
-        alert_set_texts(&a, n->alert.summary, n->alert.cause, n->alert.mend);
+        alert_set_texts(&a, n->alert.summary, n->alert.cause, n->alert.fix);
     n = strcmp(a.id, id) ? NULL : put(o, &a, cluster, mono_ms);
     alert_free(&a);
     if (!n) return;
@@ -142,7 +142,7 @@ static bool note_firing(struct ledger *o, const struct ledger_facts *f, bool may
         bool is_open = n && !n->gone && !n->ends_ms;
         if (is_open) {
             judge_adopt(f->judge, &n->alert);
-            alert_set_texts(&n->alert, a->alert.summary, a->alert.cause, a->alert.mend);
+            alert_set_texts(&n->alert, a->alert.summary, a->alert.cause, a->alert.fix);
             n->alert.blamed = a->alert.blamed;
             n->confirmed = true;
         }
@@ -277,7 +277,7 @@ static bool gather(const struct ledger *o, const struct ledger_facts *f, enum wa
         alert_copy(&copy->alert, &n->alert);
         copy->cluster = xstrdup(n->cluster);
         bytes +=
-            strlen(n->alert.summary) + strlen(n->alert.cause) + strlen(n->alert.mend) + strlen(n->cluster);
+            strlen(n->alert.summary) + strlen(n->alert.cause) + strlen(n->alert.fix) + strlen(n->cluster);
         for (int i = 0; i < LABELS; i++)
             bytes += n->alert.subject.labels[i] ? strlen(n->alert.subject.labels[i]) : 0;
     }

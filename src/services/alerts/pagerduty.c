@@ -36,7 +36,7 @@ static void add_payload(struct json *j, const struct note *n) {
 
     json_open_member(j, "custom_details", '{');
     json_text(j, "description", n->alert.cause);
-    json_text(j, "mend", n->alert.mend);
+    json_text(j, "mend", n->alert.fix);
     subject_write(j, &n->alert.subject);
     json_close(j, '}');
     json_close(j, '}');

@@ -17,7 +17,7 @@
 #include "services/http/target.h"
 
 enum {
-    PATIENCE_MS = 10000,
+    TIMEOUT_MS = 10000,
     CONNECT_MS = 3000,
     LINE_MAX_BYTES = 8 << 10,
     ANSWER_SHOWN = 200,
@@ -126,7 +126,7 @@ static struct pairs labels_of(const struct note *n) {
 
 static struct pairs annotations_of(const struct note *n) {
     return (struct pairs){{"summary", "description", "mend"},
-                          {n->alert.summary, n->alert.cause, n->alert.mend}};
+                          {n->alert.summary, n->alert.cause, n->alert.fix}};
 }
 
 /* Writes the pairs that all n notes have in common. */
@@ -258,7 +258,7 @@ static enum delivery post(const struct receiver *r, const struct sending *s, con
                                    .body = strbuf_str(body),
                                    .body_len = body->len,
                                    .connect_ms = CONNECT_MS,
-                                   .timeout_ms = PATIENCE_MS};
+                                   .timeout_ms = TIMEOUT_MS};
     struct http_response response;
     struct strbuf error;
     strbuf_init(&error, LINE_MAX_BYTES);
@@ -301,7 +301,7 @@ enum delivery receiver_send(const struct receiver *r, const struct sending *s, c
     enum delivery result = DELIVERY_ACCEPTED;
     if (r->kind != RECEIVER_PROGRAM)
         result = post(r, s, &j.out, retry_after_ms, why);
-    else if (program_run(r->target, strbuf_str(&j.out), PATIENCE_MS, why))
+    else if (program_run(r->target, strbuf_str(&j.out), TIMEOUT_MS, why))
         result = DELIVERY_FAILED;
     strbuf_free(&j.out);
     return result;

@@ -89,7 +89,7 @@ static void add_alert(struct json *j, const struct sending *s, const struct note
     free(what);
 
     /* Half a command may do something else than the whole one. */
-    if (!resolved) add_plain_section(j, n->alert.mend, "ottla alert list");
+    if (!resolved) add_plain_section(j, n->alert.fix, "ottla alert list");
 }
 
 void slack_body(const struct sending *s, const struct message_alerts *m, struct json *j) {

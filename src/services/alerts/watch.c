@@ -26,7 +26,7 @@ static void on_alert_changed(void *ctx, const struct alert *a, bool fires) {
 
     if (fires)
         log_event(is_silenced ? LOG_INFO : level_of(a->severity), "alerts", "%s fires%s: %s: %s; run: %s",
-                  rule, is_silenced ? " (silenced)" : "", a->summary, a->cause, a->mend);
+                  rule, is_silenced ? " (silenced)" : "", a->summary, a->cause, a->fix);
     else
         LOG_INFO("alerts", "%s is resolved: %s", rule, a->summary);
 

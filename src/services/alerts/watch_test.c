@@ -53,7 +53,7 @@ void watch_test(struct watch *w, enum severity severity, struct json *j) {
     struct note note = {.alert = {.severity = severity,
                                   .summary = "this is a test of ottla's alerts",
                                   .cause = "an operator has asked for it; nothing needs to be done",
-                                  .mend = "ottla alert list",
+                                  .fix = "ottla alert list",
                                   .starts_ms = clock_wall_ms()},
                         .is_test = true};
     snprintf(note.alert.id, ALERT_ID, "%016" PRIx64, clock_entropy());

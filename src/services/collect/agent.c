@@ -31,7 +31,7 @@ enum {
     KEEP_ALIVE_MS = 3600 * 1000,
     PAUSE_FIRST_MS = 50,
     PAUSE_LAST_MS = 1000,
-    PATIENCE_MS = 1000, /* a failure is told only if it lasts so long: a new topic has no leader at first */
+    GRACE_MS = 1000, /* a failure is told only if it lasts so long: a new topic has no leader at first */
     RETELL_MS = 60000,
     STATUS_MS = 500,
     STATUS_MS_PER_ROW = 2,
@@ -111,14 +111,14 @@ static int pause_after(struct agent *a, int err) {
     if (!a->failing_since_ms) a->failing_since_ms = now_ms;
     int64_t failing_ms = now_ms - a->failing_since_ms;
 
-    /* A login that has worked before is more likely to be mended than the agent's settings. */
+    /* A login that has worked before is more likely to be fixed than the agent's settings. */
     bool is_hopeless = err == OE_MALFORMED || err == OE_CORRUPT || (err == OE_INVALID && !a->has_connected);
     if (is_hopeless || (a->options->is_once && failing_ms >= a->options->give_up_ms)) {
         strbuf_adds(a->error, strbuf_str(&a->why));
         return err;
     }
 
-    if (failing_ms >= PATIENCE_MS && (!a->told_ms || now_ms - a->told_ms >= RETELL_MS)) {
+    if (failing_ms >= GRACE_MS && (!a->told_ms || now_ms - a->told_ms >= RETELL_MS)) {
         LOG_WARN("collect", "waiting: %s", strbuf_str(&a->why));
         a->told_ms = now_ms;
     }

@@ -9,7 +9,7 @@
  *
  * Errors come with one line in *why:
  *
- *   OE_AGAIN       waiting may mend it
+ *   OE_AGAIN       waiting may fix it
  *   OE_INVALID     the cluster refuses the login, or it lacks a right
  *   OE_MALFORMED   the topic refuses a record, and always will */
 #ifndef OTTLA_SERVICES_COLLECT_DELIVERY_H

@@ -1,4 +1,4 @@
-/* Adds to the verdict what it takes to mend an address, for a client on this machine:
+/* Adds to the verdict what it takes to fix an address, for a client on this machine:
  *   1. Which bootstrap addresses do not answer?
  *   2. Is the address that each broker advertises its own? One that does not answer is blamed only if the
  *      broker is known to run.
@@ -16,7 +16,7 @@
 
 #define BROKER struct metadata_response_metadata_response_broker
 
-enum { PATIENCE_MS = 3000, LINE_MAX_BYTES = 4096 };
+enum { TIMEOUT_MS = 3000, LINE_MAX_BYTES = 4096 };
 
 struct doctor {
     struct admin *a;
@@ -84,12 +84,12 @@ static struct finding *tell_wrong_address(struct doctor *d, const BROKER *b, con
     struct strbuf line;
     strbuf_init(&line, LINE_MAX_BYTES);
     const char *listener = list ? replace_address(a, list, b, right, &line) : NULL;
-    const char *mend = arena_printf(&a->arena, "set `advertised.listeners=%s` for broker %d, and restart it",
-                                    strbuf_str(&line), b->node_id);
+    const char *fix = arena_printf(&a->arena, "set `advertised.listeners=%s` for broker %d, and restart it",
+                                   strbuf_str(&line), b->node_id);
     strbuf_free(&line);
 
     if (listener && strcmp(right, wrong) != 0)
-        return explain_find(a, d->x, HEALTH_ERROR, mend,
+        return explain_find(a, d->x, HEALTH_ERROR, fix,
                             "listener %s of broker %d answers at %s, but advertises %s, %s", listener,
                             b->node_id, right, wrong, problem);
     return explain_find(
@@ -111,7 +111,7 @@ static void check_silent_broker(struct doctor *d, const BROKER *b, const struct 
 static bool leads_to_other_cluster(struct doctor *d, const BROKER *b) {
     struct metadata_request q = {0};
     struct metadata_response r;
-    return !admin_send_node(d->a, b->node_id, PATIENCE_MS, API_METADATA, &q, &r) &&
+    return !admin_send_node(d->a, b->node_id, TIMEOUT_MS, API_METADATA, &q, &r) &&
            !kstr_equal(r.cluster_id, d->meta.cluster_id);
 }
 
@@ -161,7 +161,7 @@ static void tell_refusals(struct doctor *d) {
     if (!last) return;
 
     struct finding *f = explain_find(d->a, d->x, HEALTH_ADVICE,
-                                     n > 1 ? "`ottla why client` lists the others" : event_mend(d->a, last),
+                                     n > 1 ? "`ottla why client` lists the others" : event_fix(d->a, last),
                                      "%lld times, most recently in the last ten minutes: %s",
                                      (long long)last->is.count, event_sentence(d->a, last));
     f->cause = "ClientRefused";
@@ -175,8 +175,7 @@ static void tell_open_directories(struct doctor *d, int32_t broker) {
     struct describe_causes_response r;
     describe_causes_request_init(&q);
     q.wants_open_directories = true;
-    if (admin_send_node(d->a, broker, PATIENCE_MS, API_DESCRIBE_CAUSES, &q, &r) || r.node_id != broker)
-        return;
+    if (admin_send_node(d->a, broker, TIMEOUT_MS, API_DESCRIBE_CAUSES, &q, &r) || r.node_id != broker) return;
 
     for (int32_t i = 0; i < r.open_directories_n; i++) {
         const struct describe_causes_response_open_directory *dir = &r.open_directories[i];

@@ -3,14 +3,14 @@
 #include "api/describe_causes.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "client/impatience.h"
+#include "client/fail_fast.h"
 #include "services/alerts/ledger.h"
 #include "services/alerts/watch.h"
 #include "services/health/survey/prober.h"
 #include "services/health/unknown.h"
 
 enum {
-    PATIENCE_MS = 3000,
+    TIMEOUT_MS = 3000,
     SECOND_PROBE_MS = 1500,   /* a node that runs fetches twice in this time */
     FRESH_MS = 2 * 60 * 1000, /* notes whose lease is older were left by a web process that no longer runs */
     RECEIVERS_READ = 100,
@@ -32,8 +32,8 @@ void inspection_free(struct inspection *in) {
 
 /* ---- the nodes ---- */
 
-static int patience_of(const struct admin *a) {
-    return a->timeout_ms > 0 && a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS;
+static int max_wait_of(const struct admin *a) {
+    return a->timeout_ms > 0 && a->timeout_ms < TIMEOUT_MS ? a->timeout_ms : TIMEOUT_MS;
 }
 
 /* An election may be under way, or a broker that does not answer may have fetched just before it died. */
@@ -50,7 +50,7 @@ int inspection_probe(struct inspection *in) {
     in->surveyor.awaits_moves = in->wait != NULL;
     in->surveyor.skips_routes = in->wait && in->skips_groups; /* such a look is not printed */
 
-    int err = prober_create_for(a->client, patience_of(a), &in->prober);
+    int err = prober_create_for(a->client, max_wait_of(a), &in->prober);
     bool is_down = err == OE_CLOSED || err == OE_TIMEOUT || err == OE_NOTFOUND;
     if (err) {
         in->probe = (struct probe_result){.why = admin_cstr(a, kstr_of(client_why(a->client)))};
@@ -59,7 +59,7 @@ int inspection_probe(struct inspection *in) {
 
     int64_t began_ms = clock_mono_ms();
     in->probe = *prober_run(in->prober, 0);
-    if (!in->wait && is_in_doubt(&in->probe, clock_mono_ms() - began_ms < patience_of(a))) {
+    if (!in->wait && is_in_doubt(&in->probe, clock_mono_ms() - began_ms < max_wait_of(a))) {
         clock_sleep_ms(SECOND_PROBE_MS);
         in->probe = *prober_run(in->prober, 0);
     }
@@ -113,9 +113,9 @@ static bool is_silent(void *probe, int32_t id) {
 
 static void recall_from_topic(struct inspection *in, struct memory *m) {
     struct state_log log = {&state_topics[STATE_ALERTS], is_silent, &in->probe};
-    int patience_ms = all_brokers_answer(&in->probe) ? PATIENCE_MS : 0;
+    int max_wait_ms = all_brokers_answer(&in->probe) ? TIMEOUT_MS : 0;
 
-    int16_t code = state_log_read_once(log, in->admin, patience_ms, &m->saved);
+    int16_t code = state_log_read_once(log, in->admin, max_wait_ms, &m->saved);
     in->board.trouble = code ? state_log_why(in->admin, code) : NULL;
     for (int i = 0; i < m->saved.n; i++) book_apply(&m->book, &m->saved.records[i], clock_wall_ms());
 }
@@ -211,19 +211,19 @@ static void look_at_connectors(struct inspection *in, struct judge *judge, struc
 
 /* ---- judging ---- */
 
-/* A look does not wait as an alert does. Unless the operator has chosen a time, it has the patience of
+/* A look does not wait as an alert does. Unless the operator has chosen a time, it has the stall threshold of
  * `ottla why group`. */
 static void shorten_default_times(struct judge *judge) {
     static const char *const by_threshold[] = {"TransactionOpen", "LinkBehind"};
 
     int stuck = rule_find("GroupStuck");
     if (judge->values[stuck].window_ms == alert_rules[stuck].standard.window_ms)
-        judge->values[stuck].window_ms = CAUSE_PATIENCE_MS;
+        judge->values[stuck].window_ms = CAUSE_STALL_THRESHOLD_MS;
 
     for (size_t i = 0; i < sizeof by_threshold / sizeof *by_threshold; i++) {
         int rule = rule_find(by_threshold[i]);
         if (judge->values[rule].threshold == alert_rules[rule].standard.threshold)
-            judge->values[rule].threshold = CAUSE_PATIENCE_MS / 1000;
+            judge->values[rule].threshold = CAUSE_STALL_THRESHOLD_MS / 1000;
     }
 }
 
@@ -282,34 +282,34 @@ static bool knows_brokers(struct client *client) {
 
 /* 0 or ADMIN_FAILED, as the probe has gone. *failure: what has failed after it, or NULL. */
 static int look_once(struct inspection *in, const char **failure) {
-    struct admin *a = in->admin, asker = *a;
+    struct admin *a = in->admin, original = *a;
     in->board = (struct board){a, .is_own = true};
     int status = inspection_probe(in);
     if (status) return status;
 
     /* A broker whose disk hangs may pass the probe, and then answer only some requests. */
     int wait_ms = a->timeout_ms / WAITS_PER_TIMEOUT;
-    if (wait_ms < PATIENCE_MS) wait_ms = PATIENCE_MS;
-    client_set_impatient(a->client, wait_ms);
+    if (wait_ms < TIMEOUT_MS) wait_ms = TIMEOUT_MS;
+    client_set_fail_fast(a->client, wait_ms);
 
-    /* The asker's client would wait long for a broker that is away, or believe one that is cut off. */
+    /* The caller's client would wait long for a broker that is away, or believe one that is cut off. */
     struct client *brisk = NULL;
     if (in->probe.reached && !(all_brokers_answer(&in->probe) && knows_brokers(a->client))) {
         struct client_options options = *client_options_of(a->client);
         options.bootstrap = prober_addresses(in->prober);
-        options.timeout_ms = a->timeout_ms = 2 * patience_of(a);
+        options.timeout_ms = a->timeout_ms = 2 * max_wait_of(a);
         if (!client_create(&options, &brisk)) a->client = brisk;
         client_set_probing(brisk, true);
-        client_set_impatient(brisk, wait_ms);
+        client_set_fail_fast(brisk, wait_ms);
     }
 
     a->fail = admin_ignore_failure; /* those of single groups, which the survey marks as unknown */
     *failure = judge_cluster(in);
 
-    client_set_impatient(asker.client, 0);
-    a->fail = asker.fail;
-    a->client = asker.client;
-    a->timeout_ms = asker.timeout_ms;
+    client_set_fail_fast(original.client, 0);
+    a->fail = original.fail;
+    a->client = original.client;
+    a->timeout_ms = original.timeout_ms;
     client_destroy(brisk);
     return 0;
 }

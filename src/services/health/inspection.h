@@ -21,7 +21,7 @@ struct restart_wait {
 };
 
 /* The caller sets the first paragraph, of which only `admin` is needed. Results are valid until
- * inspection_free, and while the asker's arena is. */
+ * inspection_free, and while the admin's arena is. */
 struct inspection {
     struct admin *admin;
     struct watch

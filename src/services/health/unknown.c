@@ -197,7 +197,7 @@ static bool add_finding(struct inspection *in, const struct gap *gap) {
 
     in->unknowns[in->unknowns_n++] = (struct finding){.severity = HEALTH_ADVICE,
                                                       .text = text,
-                                                      .mend = "",
+                                                      .fix = "",
                                                       .summary = summary,
                                                       .detail = gap->why,
                                                       .cause = FINDING_UNKNOWN,

@@ -5,7 +5,7 @@
 
 #include "services/health/inspection.h"
 
-/* Sets in->unknowns, in the asker's arena, after the rules have run. false: the arena is full. */
+/* Sets in->unknowns, in the admin's arena, after the rules have run. false: the arena is full. */
 bool unknowns_gather(struct inspection *in, const struct judge *judge);
 
 #endif

@@ -270,7 +270,7 @@ static struct finding finding_of(struct arena *arena, const struct entry *e) {
                         .silenced = e->found->silenced,
                         .since_ms = strcmp(e->found->state, "found") ? alert->starts_ms : 0};
 
-    finding_set_mend(arena, &f, alert->mend);
+    finding_set_fix(arena, &f, alert->fix);
     return f;
 }
 

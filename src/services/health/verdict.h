@@ -1,5 +1,5 @@
 /* Turns the alerts of an inspection into findings: the worst cause first, and its effects under it. It judges
- * nothing itself. Pure. All memory is from the arena of the board's asker. */
+ * nothing itself. Pure. All memory is from the arena of the board's admin. */
 #ifndef OTTLA_SERVICES_HEALTH_VERDICT_H
 #define OTTLA_SERVICES_HEALTH_VERDICT_H
 

@@ -1,11 +1,11 @@
 #include "services/health/why.h"
 
 #include "client/admin/transactions.h"
-#include "client/impatience.h"
+#include "client/fail_fast.h"
 #include "data/subjects/subject.h"
 #include "services/health/rules/label.h"
 
-enum { TRANSACTIONS_ASKED = 8, PATIENCE_MS = 2000 };
+enum { TRANSACTIONS_ASKED = 8, TIMEOUT_MS = 2000 };
 
 /* ---- which findings concern a subject ---- */
 
@@ -64,10 +64,10 @@ static bool has_written_to(struct admin *a, const char *transactional_id, const 
     /* This only adds to an answer, and must not turn it into a failure. */
     void (*fail)(struct admin *, const char *) = a->fail;
     a->fail = admin_ignore_failure;
-    client_set_impatient(a->client, PATIENCE_MS);
+    client_set_fail_fast(a->client, TIMEOUT_MS);
     if (!txn_ask(a, transactional_id, &state) && !state->error_code)
         txn_ask_producers(a, &producers, topic, -1);
-    client_set_impatient(a->client, 0);
+    client_set_fail_fast(a->client, 0);
     a->fail = fail;
 
     for (int32_t i = 0; i < producers.n; i++)
@@ -142,8 +142,8 @@ static void append_in_detail(struct explanation *x, const struct finding *f, str
         struct finding both = *f;
         both.text = both.detail = d->text;
         if (d->severity < f->severity) both.severity = d->severity;
-        if (*d->mend) {
-            both.mend = both.advice = d->mend;
+        if (*d->fix) {
+            both.fix = both.advice = d->fix;
             both.command = NULL;
         }
         append(x, both);

@@ -58,7 +58,7 @@ struct duplex {
     /* the loop's */
     struct duplex *next, **link;
     struct loop_fd socket; /* its own descriptor, since the HTTP server may close the other at any time */
-    struct timer patience;
+    struct timer timeout;
     struct holder holder;
     struct strbuf out;
     size_t sent; /* of `out` */
@@ -206,7 +206,7 @@ static void watch(struct duplex *d, bool wanted) {
 
 static void destroy(struct duplex *d) {
     watch(d, false);
-    loop_timer_cancel(d->all->loop, &d->patience);
+    loop_timer_cancel(d->all->loop, &d->timeout);
     holders_note(d->all->o.holders, &d->holder, d->socket.fd, 0);
     socket_close(d->socket.fd);
     *d->link = d->next;
@@ -268,9 +268,9 @@ static void advance(struct duplex *d) {
     watch(d, waits && d->has_header && d->out.len);
     if (waits && !d->is_working) {
         bool is_silent = !d->has_heard && !d->has_header && !d->expects;
-        loop_timer_set(all->loop, &d->patience, d->since_ms + (is_silent ? FIRST_BYTE_MS : all->o.idle_ms));
+        loop_timer_set(all->loop, &d->timeout, d->since_ms + (is_silent ? FIRST_BYTE_MS : all->o.idle_ms));
     } else {
-        loop_timer_cancel(all->loop, &d->patience);
+        loop_timer_cancel(all->loop, &d->timeout);
     }
     if (!goes_on) return;
     if (d->is_broken) socket_break(d->socket.fd);
@@ -283,8 +283,8 @@ static void on_writable(struct loop_fd *f, uint32_t events) {
     advance(container_of(f, struct duplex, socket));
 }
 
-static void on_patience(struct timer *t) {
-    struct duplex *d = container_of(t, struct duplex, patience);
+static void on_timeout(struct timer *t) {
+    struct duplex *d = container_of(t, struct duplex, timeout);
     if (!d->has_heard && !d->has_header && !d->expects)
         begin_answer(d);
     else if (d->is_finished || d->out.len)
@@ -348,7 +348,7 @@ struct duplex *duplex_begin(struct duplexes *all, struct web_request *q, int fd,
                              .expects = expects,
                              .mail.deliver = on_mail,
                              .socket = {on_writable, own},
-                             .patience.on_due = on_patience,
+                             .timeout.on_due = on_timeout,
                              .status = 200};
         strbuf_init(&d->inbox, all->o.unread_max);
         strbuf_init(&d->unread, 2 * all->o.unread_max);

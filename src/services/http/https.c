@@ -33,7 +33,7 @@ struct tunnel {
     struct tunnel *next, *before;
     struct loop_fd outer, inner; /* inner.fd -1: the handshake goes on */
     struct stream stream;        /* of the outer side */
-    struct timer patience;
+    struct timer timeout;
     struct socket_peer peer;
     int listener;
     struct pipe in, out;
@@ -66,7 +66,7 @@ struct https {
 static void end_tunnel(struct tunnel *t) {
     struct https *h = t->https;
     h->tunnels_n -= !t->is_evicted;
-    loop_timer_cancel(h->loop, &t->patience);
+    loop_timer_cancel(h->loop, &t->timeout);
     loop_remove(h->loop, &t->outer);
     stream_end(&t->stream);
     socket_close(t->outer.fd);
@@ -132,7 +132,7 @@ static void on_inner(struct loop_fd *f, uint32_t events) {
     if (events & LOOP_HANGUP) {
         t->listens = false; /* the loop would tell of it again and again */
         loop_remove(l, &t->inner);
-        loop_timer_set(l, &t->patience, loop_now(l) + REST_MS);
+        loop_timer_set(l, &t->timeout, loop_now(l) + REST_MS);
     }
     run_tunnel(t);
 }
@@ -159,7 +159,7 @@ static void shake(struct tunnel *t) {
         loop_change(t->https->loop, &t->outer, tls_waits_to_write(t->stream.tls) ? LOOP_WRITE : LOOP_READ);
         return;
     }
-    loop_timer_cancel(t->https->loop, &t->patience);
+    loop_timer_cancel(t->https->loop, &t->timeout);
     if (err == OE_INVALID)
         LOG_LIMITED(LOG_INFO, "web", "%s: %s", t->peer.host,
                     tls_peer_is_plain(t->stream.tls) ? "speaks HTTP to an HTTPS address"
@@ -180,7 +180,7 @@ static void on_outer(struct loop_fd *f, uint32_t events) {
         run_tunnel(t);
 }
 
-static void on_patience(struct timer *timer) { end_tunnel(container_of(timer, struct tunnel, patience)); }
+static void on_timeout(struct timer *timer) { end_tunnel(container_of(timer, struct tunnel, timeout)); }
 
 /* ---- new connections ---- */
 
@@ -209,7 +209,7 @@ static void begin_tunnel(struct listening *l, int fd, const struct socket_peer *
                          .outer = {on_outer, fd},
                          .inner = {.fd = -1},
                          .stream = {fd, tls},
-                         .patience.on_due = on_patience,
+                         .timeout.on_due = on_timeout,
                          .peer = *peer,
                          .listener = l->listener};
     if (!tls || loop_add(h->loop, &t->outer, LOOP_READ)) {
@@ -223,7 +223,7 @@ static void begin_tunnel(struct listening *l, int fd, const struct socket_peer *
     if (t->next) t->next->before = t;
     h->tunnels = t;
     h->tunnels_n++;
-    loop_timer_set(h->loop, &t->patience, loop_now(h->loop) + HANDSHAKE_MS);
+    loop_timer_set(h->loop, &t->timeout, loop_now(h->loop) + HANDSHAKE_MS);
 }
 
 static void on_retry(struct timer *timer) {

@@ -158,8 +158,9 @@ static bool may_associate(struct ask *k, const struct association_request *q) {
             ok = !s->cascades || rights_need(k, s->subject, ACL_DELETE);
             continue;
         }
-        ok = rights_need(k, s->subject, s->has_draft || s->strong == WISH_YES ? ACL_WRITE : ACL_DESCRIBE) &&
-             (s->frozen != WISH_YES || rights_need(k, s->subject, ACL_ALTER_CONFIGS)) &&
+        ok = rights_need(k, s->subject,
+                         s->has_draft || s->strong == ASSOCIATION_YES ? ACL_WRITE : ACL_DESCRIBE) &&
+             (s->frozen != ASSOCIATION_YES || rights_need(k, s->subject, ACL_ALTER_CONFIGS)) &&
              may_refer(k, s->subject, &s->draft, true);
     }
     return ok;

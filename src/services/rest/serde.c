@@ -51,24 +51,25 @@ static int find_message(const struct schema *s, const char *name, struct message
 }
 
 /* For the strategies that need the record's name. */
-static int name_subject(struct web_request *q, struct kstr topic, const struct schema_wish *wish,
+static int name_subject(struct web_request *q, struct kstr topic, const struct schema_selector *selector,
                         const char **subject, struct schema_problem *why) {
     struct web_schema found = {0};
     struct schema *parsed = NULL;
     struct message_indexes message;
     struct strbuf name;
     int code = 0;
-    if (wish->id) {
-        code = code_of(web_schema_by_id(q, wish->id, NULL, &found, why));
-    } else if (wish->text.len < 0) {
+    if (selector->id) {
+        code = code_of(web_schema_by_id(q, selector->id, NULL, &found, why));
+    } else if (selector->text.len < 0) {
         code = refuse(why, SERDE_BAD_REQUEST, "this subject_name_strategy needs schema or schema_id");
     } else {
-        struct schema_source source = {(enum schema_type)wish->format, wish->text.s, (size_t)wish->text.len};
+        struct schema_source source = {(enum schema_type)selector->format, selector->text.s,
+                                       (size_t)selector->text.len};
         if (schema_parse(&source, &parsed, why)) code = SERDE_BAD_SCHEMA;
     }
     strbuf_init(&name, SUBJECT_MAX);
-    if (wish->strategy == BY_TOPIC_AND_RECORD) strbuf_addf(&name, "%.*s-", topic.len, topic.s);
-    if (!code) code = find_message(parsed ?: found.parsed, wish->message, &message, why);
+    if (selector->strategy == BY_TOPIC_AND_RECORD) strbuf_addf(&name, "%.*s-", topic.len, topic.s);
+    if (!code) code = find_message(parsed ?: found.parsed, selector->message, &message, why);
     if (!code && (!schema_name(parsed ?: found.parsed, &message, &name) || !strbuf_ok(&name)))
         code = refuse(why, SERDE_BAD_REQUEST, "the schema has no name that could be its subject");
     *subject = arena_strndup(&q->admin.arena, strbuf_str(&name), name.len);
@@ -78,22 +79,22 @@ static int name_subject(struct web_request *q, struct kstr topic, const struct s
     return code;
 }
 
-static int find_in_subject(struct web_request *q, const char *subject, const struct schema_wish *wish,
+static int find_in_subject(struct web_request *q, const char *subject, const struct schema_selector *selector,
                            struct web_schema *out, struct schema_problem *why) {
-    if (wish->text.len >= 0) {
-        struct registry_draft d = {.schema = {.type = schema_type_name((enum schema_type)wish->format),
-                                              .text = wish->text.s,
-                                              .len = (size_t)wish->text.len}};
+    if (selector->text.len >= 0) {
+        struct registry_draft d = {.schema = {.type = schema_type_name((enum schema_type)selector->format),
+                                              .text = selector->text.s,
+                                              .len = (size_t)selector->text.len}};
         return code_of(web_schema_register(q, subject, &d, out, why));
     }
-    if (!wish->id) {
-        int refusal =
-            web_schema_by_version(q, subject, wish->version ? wish->version : VERSION_LATEST, out, why);
-        return wish->is_optional && refusal != REGISTRY_TIMED_OUT ? 0 : code_of(refusal);
+    if (!selector->id) {
+        int refusal = web_schema_by_version(q, subject,
+                                            selector->version ? selector->version : VERSION_LATEST, out, why);
+        return selector->is_optional && refusal != REGISTRY_TIMED_OUT ? 0 : code_of(refusal);
     }
-    int code = code_of(web_schema_by_id(q, wish->id, subject, out, why));
+    int code = code_of(web_schema_by_id(q, selector->id, subject, out, why));
     if (code) return code;
-    const struct registry_version *v = registry_id_in_subject(out->snapshot, subject, wish->id);
+    const struct registry_version *v = registry_id_in_subject(out->snapshot, subject, selector->id);
     if (!v) { /* a peer may have just added it */
         struct registry_draft d = {.schema = *out->version->schema};
         struct web_schema fresh;
@@ -103,29 +104,31 @@ static int find_in_subject(struct web_request *q, const char *subject, const str
         if (refusal && code_of(refusal) != SERDE_NOT_REGISTERED) return code_of(refusal);
         v = fresh.version;
     }
-    if (!v || v->id != wish->id)
-        return refuse(why, SERDE_NOT_REGISTERED, "schema %d is not a version of the subject %s", wish->id,
+    if (!v || v->id != selector->id)
+        return refuse(why, SERDE_NOT_REGISTERED, "schema %d is not a version of the subject %s", selector->id,
                       subject);
     out->version = v;
     return 0;
 }
 
-int web_schema_for(struct web_request *q, struct kstr topic, bool is_key, const struct schema_wish *wish,
-                   struct web_choice *choice, struct schema_problem *why) {
+int web_schema_for(struct web_request *q, struct kstr topic, bool is_key,
+                   const struct schema_selector *selector, struct web_choice *choice,
+                   struct schema_problem *why) {
     struct web_schema *out = &choice->schema;
-    const char *subject = wish->subject ? wish->subject : topic_subject(q, topic, is_key);
+    const char *subject = selector->subject ? selector->subject : topic_subject(q, topic, is_key);
     int code = 0;
     *out = (struct web_schema){0};
-    if (wish->text.len >= 0 && !web_format_has_schema(wish->format))
+    if (selector->text.len >= 0 && !web_format_has_schema(selector->format))
         return refuse(why, SERDE_BAD_REQUEST, "a schema needs the type AVRO, JSONSCHEMA or PROTOBUF");
-    if (!wish->subject && wish->strategy != BY_TOPIC) code = name_subject(q, topic, wish, &subject, why);
+    if (!selector->subject && selector->strategy != BY_TOPIC)
+        code = name_subject(q, topic, selector, &subject, why);
     if (!code && !(subject && (subject = subject_qualify(&q->admin.arena, subject, NULL))))
         code = refuse(why, SERDE_UNAVAILABLE, "there is no memory");
-    if (!code) code = find_in_subject(q, subject, wish, out, why);
-    if (out->parsed && !code && wish->format != FORMAT_NONE && (int)out->parsed->type != wish->format)
+    if (!code) code = find_in_subject(q, subject, selector, out, why);
+    if (out->parsed && !code && selector->format != FORMAT_NONE && (int)out->parsed->type != selector->format)
         code = refuse(why, SERDE_BAD_SCHEMA, "schema %d has the type %s, not %s", out->version->id,
-                      names[out->parsed->type], names[wish->format]);
-    if (out->parsed && !code) code = find_message(out->parsed, wish->message, &choice->message, why);
+                      names[out->parsed->type], names[selector->format]);
+    if (out->parsed && !code) code = find_message(out->parsed, selector->message, &choice->message, why);
     if (code) web_schema_release(out);
     return code;
 }

@@ -36,7 +36,7 @@ static inline bool web_format_has_schema(int f) { return f >= 0 && f < FORMAT_BI
 enum subject_strategy { BY_TOPIC, BY_RECORD, BY_TOPIC_AND_RECORD };
 
 /* How a request names a schema: by at most one of text, id and version; by none, it is the latest one. */
-struct schema_wish {
+struct schema_selector {
     int format;          /* FORMAT_NONE: whichever the schema has */
     const char *subject; /* NULL: by the strategy */
     enum subject_strategy strategy;
@@ -53,8 +53,9 @@ struct web_choice {
 };
 
 /* The schema for the keys or values of a topic, as a version of its subject. 0 or an enum serde_code. */
-int web_schema_for(struct web_request *q, struct kstr topic, bool is_key, const struct schema_wish *wish,
-                   struct web_choice *choice, struct schema_problem *why);
+int web_schema_for(struct web_request *q, struct kstr topic, bool is_key,
+                   const struct schema_selector *selector, struct web_choice *choice,
+                   struct schema_problem *why);
 
 /* A key or value in a request: a member of an object. */
 struct web_data {

@@ -14,7 +14,7 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, json_format, message_factory
 from grpc_tools import protoc
 from lib.case import equal
-from lib.connect import PATIENCE
+from lib.connect import TIMEOUT
 
 __all__ = ["AvroDeserializer", "AvroSerializer", "JSONDeserializer", "JSONSerializer", "ProtobufDeserializer", "ProtobufSerializer", "json_format"]
 
@@ -33,7 +33,7 @@ def consumed(node, topic, values):
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
     for value in values:
         producer.produce(topic, value, partition=0)
-    equal(producer.flush(PATIENCE), 0, "records that were not sent")
+    equal(producer.flush(TIMEOUT), 0, "records that were not sent")
     return [r["value"] for r in node.records(topic)]
 
 

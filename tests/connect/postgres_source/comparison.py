@@ -7,7 +7,7 @@ import json
 import os
 
 from lib.case import check, equal, wait_for
-from lib.connect import PATIENCE
+from lib.connect import TIMEOUT
 from lib.postgres import VERSION
 from postgres_source.tools import HERE, config_of, values_of, wait_streaming
 
@@ -48,8 +48,8 @@ def play(node, database, create):
         return [v["payload"] for v in values_of(node.records(topic))[-1:]]
 
     for name in CONNECTORS:
-        wait_for(lambda name=name: [v for v in last_values(f"{name}.public.zz_end") if v["op"] == "c"], f"{name}'s end", PATIENCE, 0.3)
-    wait_for(lambda: last_values("shaped.transaction")[0]["status"] == "END", "the last commit", PATIENCE, 0.3)
+        wait_for(lambda name=name: [v for v in last_values(f"{name}.public.zz_end") if v["op"] == "c"], f"{name}'s end", TIMEOUT, 0.3)
+    wait_for(lambda: last_values("shaped.transaction")[0]["status"] == "END", "the last commit", TIMEOUT, 0.3)
 
     names = sorted(t["topic_name"] for t in node.web.v3("topics")[1]["data"] if t["topic_name"].split(".")[0] in CONNECTORS)
     records = node.records(*names)

@@ -10,7 +10,7 @@ import tempfile
 
 from lib import pgwire
 from lib.case import ROOT, Skip, check, equal, run, wait_for
-from lib.connect import PATIENCE, PLAIN_JSON, route
+from lib.connect import TIMEOUT, PLAIN_JSON, route
 from lib.postgres import Postgres
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -36,7 +36,7 @@ def config_of(database, name, more=None):
 
 def wait_streaming(database, connectors=1):
     sql = "select count(*) from pg_stat_replication where state = 'streaming'"
-    wait_for(lambda: database.rows(sql) == [[str(connectors)]], f"{connectors} stream(s)", 3 * PATIENCE, 0.2)
+    wait_for(lambda: database.rows(sql) == [[str(connectors)]], f"{connectors} stream(s)", 3 * TIMEOUT, 0.2)
 
 
 def start(node, database, name, more=None):
@@ -49,8 +49,8 @@ def start(node, database, name, more=None):
 def stop(node, database, name):
     """Returns once its slot is free."""
     node.stop(name)
-    wait_for(lambda: node.status(name)["connector"]["state"] == "STOPPED", f"{name} to stop", PATIENCE)
-    wait_for(lambda: not database.rows("select from pg_replication_slots where active"), "a free slot", PATIENCE)
+    wait_for(lambda: node.status(name)["connector"]["state"] == "STOPPED", f"{name} to stop", TIMEOUT)
+    wait_for(lambda: not database.rows("select from pg_replication_slots where active"), "a free slot", TIMEOUT)
 
 
 def offset_of(node, name):

@@ -112,7 +112,7 @@ static void replay_from_beyond_the_end(struct admin *a) {
 static void a_replay_waits_for_the_first_offset_as_long_as_for_records(struct world *w) {
     struct admin a = world_admin(w);
     world_create_topic(w, "t");
-    a.client = world_patient_client(w, SETTLE_MS);
+    a.client = world_client_with_timeout(w, SETTLE_MS);
     a.timeout_ms = SETTLE_MS;
 
     /* Connects first: the slow network's longest delays exceed the time that a new connection gets. */

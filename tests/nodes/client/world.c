@@ -35,7 +35,7 @@ int draw_below(int n) { return (int)(sim_draw(sim_running) % (uint64_t)n); }
 
 /* ---- the cluster ---- */
 
-struct client *world_patient_client(const struct world *w, int timeout_ms) {
+struct client *world_client_with_timeout(const struct world *w, int timeout_ms) {
     char bootstrap[256] = "";
     for (int i = 0; i < w->cluster.members_n; i++) {
         size_t at = strlen(bootstrap);
@@ -49,7 +49,7 @@ struct client *world_patient_client(const struct world *w, int timeout_ms) {
 }
 
 struct client *world_client(const struct world *w) {
-    return world_patient_client(w, CALL_MS);
+    return world_client_with_timeout(w, CALL_MS);
 }
 
 static void log_failure(struct admin *a, const char *line) { LOG_INFO("story", "%s", line); }

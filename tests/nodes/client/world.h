@@ -44,7 +44,7 @@ void expect_code(int16_t code, int16_t expected, const char *what);
 int draw_below(int n);
 
 struct client *world_client(const struct world *w);
-struct client *world_patient_client(const struct world *w, int timeout_ms);
+struct client *world_client_with_timeout(const struct world *w, int timeout_ms);
 /* Has a client of its own. */
 struct admin world_admin(const struct world *w);
 /* Returns when the nodes serve it. */

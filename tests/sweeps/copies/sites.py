@@ -14,7 +14,7 @@ import typing
 from lib import bound, wire
 from lib.broker import free_port, ottla_binary, reference
 from sweeps.copies.gate import Gate
-from sweeps.damage.cluster import FOR_EVER, PATIENCE, Stuck, pauses
+from sweeps.damage.cluster import FOR_EVER, TIMEOUT, Stuck, pauses
 
 DAY = 24 * 3600 * 1000
 ERRORS = wire.errors()
@@ -96,7 +96,7 @@ class Operator:
     def run(self, *words, is_quiet=False):
         words = [str(word) for word in words]
         done = subprocess.run([ottla_binary(), *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace",
-                              env=self.env, timeout=5 * PATIENCE, check=False)  # fmt: skip
+                              env=self.env, timeout=5 * TIMEOUT, check=False)  # fmt: skip
         if not is_quiet:
             lines = [f"$ ottla {shlex.join(words)}: status {done.returncode}", *done.stderr.splitlines()[:12]]
             self.trial.step("\n               ".join(lines).replace(f"{self.trial.folder}/", ""))
@@ -144,7 +144,7 @@ class Site:
     def start(self):
         """Formats the disks that are empty."""
         words = ["storage", "format", "--cluster-id", self.cluster_id, "--config", self.properties, "--ignore-formatted"]
-        subprocess.run([ottla_binary(), *words], check=True, capture_output=True, timeout=PATIENCE)
+        subprocess.run([ottla_binary(), *words], check=True, capture_output=True, timeout=TIMEOUT)
         with open(self.log, "ab") as log:
             self.process = bound.popen([ottla_binary(), "server", self.properties], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
@@ -163,7 +163,7 @@ class Site:
         self.disconnect()
         if self.process:
             self.process.terminate()
-            self.process.wait(PATIENCE)
+            self.process.wait(TIMEOUT)
             self.process = None
 
     def close(self):
@@ -185,7 +185,7 @@ class Site:
         self.connection = None
 
     def ask(self, api, version, /, **fields):
-        self.connection = self.connection or wire.Connection(self.address, "sweep", PATIENCE)
+        self.connection = self.connection or wire.Connection(self.address, "sweep", TIMEOUT)
         return self.connection.call(api, version, **fields)
 
     def insist(self, api, version, accepted=(), /, **fields):

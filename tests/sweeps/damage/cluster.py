@@ -15,7 +15,7 @@ from lib import bound, wire
 from lib.broker import free_port, ottla_binary, reference
 from lib.case import freeze, run
 
-PATIENCE = float(os.environ.get("PATIENCE", 60))  # seconds for anything that must happen; only a case that fails waits so long
+TIMEOUT = float(os.environ.get("TEST_TIMEOUT", 60))  # seconds for anything that must happen; only a case that fails waits so long
 FOR_EVER = 2_000_000_000  # ms
 
 SETTINGS = {
@@ -63,7 +63,7 @@ class Stuck(Exception):
     """Something that must happen has not."""
 
 
-def pauses(seconds=PATIENCE):
+def pauses(seconds=TIMEOUT):
     """For a loop that tries again: sleeps longer and longer between its rounds, and ends after `seconds`."""
     end, pause = time.monotonic() + seconds, 0.01
     yield
@@ -189,7 +189,7 @@ class Node:
 
     def wait_for_end(self):
         try:
-            status = self.process.wait(2 * PATIENCE)
+            status = self.process.wait(2 * TIMEOUT)
         except subprocess.TimeoutExpired:
             raise Stuck(f"{self} does not stop") from None
         self.process = None
@@ -234,7 +234,7 @@ class Cluster:
     def others(self, *nodes):
         return [node for node in self.nodes if node not in nodes]
 
-    def attempts(self, seconds=PATIENCE):
+    def attempts(self, seconds=TIMEOUT):
         """Like pauses(). Meanwhile it watches for nodes that end."""
         for count, _ in enumerate(pauses(seconds)):
             for node in self.nodes:

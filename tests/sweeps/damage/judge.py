@@ -7,7 +7,7 @@ import time
 
 from lib import wire
 from sweeps.damage.clients import IDEMPOTENT, OFFSETS, TRANSACTIONS, Overwritten, error_names
-from sweeps.damage.cluster import PATIENCE, Stuck
+from sweeps.damage.cluster import TIMEOUT, Stuck
 from sweeps.damage.harm import METADATA, topic_of
 from sweeps.damage.reading import NotYet, Reader, Wrong, batches_of
 
@@ -27,7 +27,7 @@ class Judge:
         self.failed.add(topic)
         self.trial.find(symptom, topic, detail)
 
-    def settle(self, topics, check, prepare=None, seconds=PATIENCE, must_answer=True):
+    def settle(self, topics, check, prepare=None, seconds=TIMEOUT, must_answer=True):
         """Calls check(topic) until it raises NotYet no more. prepare(topics) comes before each round."""
         waiting = dict.fromkeys(topic for topic in topics if topic not in self.failed)
         for _ in self.cluster.attempts(seconds):
@@ -111,7 +111,7 @@ class Judge:
 
     # ---- the cluster as it is ----
 
-    def read_from_leaders(self, seconds=PATIENCE, must_answer=True):
+    def read_from_leaders(self, seconds=TIMEOUT, must_answer=True):
         """Whoever leads must answer right. Unless must_answer, it is no failure if nobody does."""
 
         def check(topic):

@@ -67,7 +67,7 @@ def broker_cut_off(world):
     line.cut()
     world.wait_for(lambda: first.brokers() == {first.id}, "the broker to be fenced")
     yield Event(nodes=(first.id, second.id), seconds=15)
-    line.mend()
+    line.heal()
 
 
 @happening(nodes=(1, 3))

@@ -121,7 +121,7 @@ def query(world):
 def line_silent(_, service):
     service.line.cut()
     yield BROKEN
-    service.line.mend()
+    service.line.heal()
 
 
 def paused(world, service):

@@ -6,7 +6,7 @@ import threading
 import time
 
 from sweeps.health import judge
-from sweeps.health.world import PATIENCE
+from sweeps.health.world import TIMEOUT
 
 INTERVAL = 4  # seconds between looks
 LOST_CONNECTION = re.compile(r"_TRANSPORT|_ALL_BROKERS_DOWN")
@@ -70,7 +70,7 @@ class Watch:
                 return got.returncode, json.loads(got.stdout)
             if event.is_outage and len(self.world.nodes.all) == 1 and self.world.bootstrap in got.stderr:
                 return got.returncode, [{**NO_NODE, "problem": got.stderr.strip()}]
-            if got.returncode != 1 or time.monotonic() - start > PATIENCE:
+            if got.returncode != 1 or time.monotonic() - start > TIMEOUT:
                 raise Wrong("health gives no answer", f"status {got.returncode}", got.stderr)
 
             self.trial.step(got.stderr.strip())
@@ -116,7 +116,7 @@ class Watch:
             suffering_since = {client.name: suffering_since.get(client.name, now) for client in sufferers}
             omissions = {client.name: omission for client in sufferers if (omission := self.omission(findings, client, event))}
             for name, omission in omissions.items():
-                if now - suffering_since[name] > PATIENCE:
+                if now - suffering_since[name] > TIMEOUT:
                     raise omission
             if omissions or not event.is_over():
                 continue
@@ -180,7 +180,7 @@ class Watch:
         """A client that is still behind after a while is restarted, because it may be sitting out a long throttle or backoff."""
         start, may_restart = time.monotonic(), True
         while behind := [client for client in self.look(event)[1] if client.delay > judge.SUFFERING]:
-            if time.monotonic() - start > 30 + PATIENCE:
+            if time.monotonic() - start > 30 + TIMEOUT:
                 raise Wrong("a client does not recover", behind[0].name, behind[0].last_error)
 
             if may_restart and time.monotonic() - start > 30:
@@ -200,5 +200,5 @@ class Watch:
             left = judge.leftovers(findings, self.reports, looking_back)
             if not left:
                 return
-            if time.monotonic() - start > PATIENCE:
+            if time.monotonic() - start > TIMEOUT:
                 raise Wrong("a finding outlasts the trouble", left[0]["cause"], shown(left))

@@ -18,7 +18,7 @@ from lib.nodes import BOTH, Nodes
 from lib.web import AUTHORIZER, Web
 from sweeps.health.clients import PARTITIONS, PASSWORD, Consumer, Producer
 
-PATIENCE = float(os.environ.get("PATIENCE", 150))  # seconds for anything that must happen; only a case that fails waits so long
+TIMEOUT = float(os.environ.get("TEST_TIMEOUT", 150))  # seconds for anything that must happen; only a case that fails waits so long
 USERS = ["checkout", "invoicer", "tracker", "counter", "importer"]
 
 
@@ -85,7 +85,7 @@ class World:
             self.configure(node, f"listeners=PLAINTEXT://{node.bootstrap},APPS://{address},CONTROLLER://{node.controller}")
             self.configure(node, f"ottla.http.listeners=HTTP://{self.probes[node]}")
             node.start()
-        self.nodes.complete(PATIENCE)
+        self.nodes.complete(TIMEOUT)
 
         self.ottla("topic", "create", "orders", "clicks", "archive")
         if self.service:
@@ -119,7 +119,7 @@ class World:
         return web
 
     def wait_for(self, condition, what):
-        return wait_for(condition, what, PATIENCE, 0.5)
+        return wait_for(condition, what, TIMEOUT, 0.5)
 
     def await_records(self, count):
         """Until so many more records are acknowledged in each partition of `orders`."""
@@ -130,7 +130,7 @@ class World:
 
     def run(self, *words, stdin=""):
         command = [ottla_binary(), *map(str, words), "-b", self.bootstrap]
-        return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
+        return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=2 * TIMEOUT, check=False)
 
     def ottla(self, *words, stdin=""):
         got = self.run(*words, stdin=stdin)
@@ -153,11 +153,11 @@ class World:
 
     def stop(self, node):
         node.signal(signal.SIGTERM)
-        node.ended(PATIENCE)
+        node.ended(TIMEOUT)
 
     def restart(self, node):
         if node.alive():
             self.stop(node)
         node.start()
-        self.nodes.complete(PATIENCE)
-        self.ottla("cluster", "health", "--wait", int(PATIENCE))
+        self.nodes.complete(TIMEOUT)
+        self.ottla("cluster", "health", "--wait", int(TIMEOUT))

@@ -18,7 +18,7 @@ from lib.collect import SMALL, Host
 from sweeps.damage.sweep import find_older_program
 from sweeps.logs import java, native
 
-PATIENCE = float(os.environ.get("PATIENCE") or 90)
+TIMEOUT = float(os.environ.get("TEST_TIMEOUT") or 90)
 LOGGERS = {"logback": java.Logback, "log4j2": java.Log4j2, "jul": java.JavaUtilLogging, "python": native.Python,
            "logrotate": native.Logrotate, "rotatelogs": native.Rotatelogs, "kubelet": native.Kubelet}
 TURNS = [*LOGGERS, "logback", "log4j2"]
@@ -64,7 +64,7 @@ class Story:
             self.host.reader.read()
             return any(record.value == self.wanted[-1] for record in self.host.reader.records)
 
-        wait_for(has_arrived, f"line {len(self.wanted) - 1}", PATIENCE)
+        wait_for(has_arrived, f"line {len(self.wanted) - 1}", TIMEOUT)
 
     def begin(self):
         """The previous release may write the first state, for the kinds of files that it can read."""

@@ -1,7 +1,7 @@
 """Set-ups for which a connector may name the cause instead of copying. Each is a generator, with its `yield` where the connectors start."""
 
 from lib.case import wait_for
-from lib.connect import PATIENCE
+from lib.connect import TIMEOUT
 
 REFUSED = "configuration is invalid"  # a warning would come too late
 
@@ -54,7 +54,7 @@ def second_connector(world):
     world.migrate("create schema other; create table other.first (id int primary key)")
     own = {"topic.prefix": "first", "slot.name": "first", "publication.autocreate.mode": "filtered", "schema.include.list": "other"}
     world.start("first", world.source_config | own)
-    wait_for(lambda: world.source.rows("select from pg_publication"), "the first connector's publication", PATIENCE)
+    wait_for(lambda: world.source.rows("select from pg_publication"), "the first connector's publication", TIMEOUT)
 
     if world.dice.chance("include-list", 5):
         world.source_config["table.include.list"] = r"public\..*"

@@ -6,7 +6,7 @@ import time
 
 from sweeps.postgres.tables import literal, quote
 
-PATIENCE = float(os.environ.get("PATIENCE") or 120)
+TIMEOUT = float(os.environ.get("TEST_TIMEOUT") or 120)
 COLUMNS = """select attname, format_type(atttypid, -1) from pg_attribute
              where attrelid = {}::regclass and attnum > 0 and not attisdropped order by attnum"""
 
@@ -40,7 +40,7 @@ def differences(source, copy):
 
 def wait_until(world, is_done):
     """Meanwhile the operator looks after the connectors. False: the time is up."""
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + TIMEOUT
     while not is_done():
         if time.monotonic() > end:
             return False

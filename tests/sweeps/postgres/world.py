@@ -4,7 +4,7 @@ import itertools
 
 from lib import pgwire
 from lib.case import wait_for
-from lib.connect import JSON, PATIENCE, ConnectNode
+from lib.connect import JSON, TIMEOUT, ConnectNode
 from lib.postgres import Postgres
 from sweeps.postgres.tables import ODD_NAMES, PLAIN_NAMES, TYPES, Table
 
@@ -132,4 +132,4 @@ class World:
 
     def stop(self, name):
         self.node.stop(name)
-        wait_for(lambda: not self.node.status(name)["tasks"], f"{name} to stop", PATIENCE, 0.1)
+        wait_for(lambda: not self.node.status(name)["tasks"], f"{name} to stop", TIMEOUT, 0.1)

@@ -17,7 +17,7 @@ from lib import bound, wire
 from lib.broker import reference
 from lib.case import freeze
 from sweeps.copies.dump import read_log
-from sweeps.copies.sites import PATIENCE, SETTINGS, Site, Stuck, port_of, wait_for
+from sweeps.copies.sites import TIMEOUT, SETTINGS, Site, Stuck, port_of, wait_for
 from sweeps.damage.cluster import copy_tree
 
 IDS = {"keeper": 1, "first": 2, "second": 3, "controller": 9, "standby": 1}
@@ -66,7 +66,7 @@ class Process:
             self.process.send_signal(number)
             self.thaw()
             try:
-                self.process.wait(PATIENCE)
+                self.process.wait(TIMEOUT)
             except subprocess.TimeoutExpired:
                 raise Stuck(f"{self.name} to stop") from None
         self.process = None
@@ -100,7 +100,7 @@ class Node(Process, Site):
     def start(self):
         if not self.metadata.exists():
             words = ["storage", "format", "--cluster-id", self.cluster_id, "--config", self.properties]
-            subprocess.run([self.world.program, *words], check=True, capture_output=True, timeout=PATIENCE)
+            subprocess.run([self.world.program, *words], check=True, capture_output=True, timeout=TIMEOUT)
         self.spawn("server", self.properties)
         if self.is_broker:
             wait_for(self.serves, f"{self.name} to start")

@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 from lib.case import wait_for
 from lib.dead_port import dead
-from sweeps.rights.cluster import PATIENCE, Http
+from sweeps.rights.cluster import TIMEOUT, Http
 from sweeps.rights.marks import WRITTEN
 from sweeps.rights.users import GUEST
 from sweeps.rights.world import ORDINARY, TABLES, V2
@@ -120,7 +120,7 @@ def check_allowed(judge, web):
 def check_tables(judge, web):
     """Metadata has no records, and so no mark. The judge looks at which tables are shown."""
     path = "/iceberg/v1/namespaces/kafka/tables"
-    wait_for(lambda: all(judge.world.web.ask("GET", f"{path}/{table}")[0] == 200 for table in TABLES), "the tables", PATIENCE, 0.2)
+    wait_for(lambda: all(judge.world.web.ask("GET", f"{path}/{table}")[0] == 200 for table in TABLES), "the tables", TIMEOUT, 0.2)
 
     listed = web.ask("GET", path)[1]
     for table, topic in TABLES.items():

@@ -17,7 +17,7 @@ from lib import bound, pgwire, records, sasl, wire
 from lib.broker import free_port, is_held, ottla_binary
 from lib.case import check, run, wait_for
 
-PATIENCE = float(os.environ.get("PATIENCE") or 60)
+TIMEOUT = float(os.environ.get("TEST_TIMEOUT") or 60)
 MECHANISM = "SCRAM-SHA-512"
 FEW_PARTITIONS = {f"{topic}.num.partitions": 1 for topic in ("offsets.topic", "transaction.state.log", "share.coordinator.state.topic")}
 
@@ -54,13 +54,13 @@ def started(words, log, ports, env=None):
         command = [ottla_binary(), *map(str, words)]
         process = bound.popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=out, env={**os.environ, **(env or {})})
     try:
-        wait_for(lambda: process.poll() is not None or all(map(listens, ports)), f"ottla {words[0]} to listen", PATIENCE)
+        wait_for(lambda: process.poll() is not None or all(map(listens, ports)), f"ottla {words[0]} to listen", TIMEOUT)
         check(process.poll() is None, lambda: f"ottla {words[0]} has ended: {log.read_text()[-2000:]}")
         yield process
     finally:
         process.terminate()
         try:
-            process.wait(PATIENCE)
+            process.wait(TIMEOUT)
         finally:
             process.kill()
 
@@ -90,7 +90,7 @@ class Node:
 
         process = stack.enter_context(started(["server", file], self.log, [self.port, *ports], env))
         stack.callback(self.admin.close)
-        wait_for(lambda: "Kafka Server started" in self.log.read_text(), "the node to start", PATIENCE)
+        wait_for(lambda: "Kafka Server started" in self.log.read_text(), "the node to start", TIMEOUT)
         return process
 
     def add_user(self, name, rules=()):
@@ -138,7 +138,7 @@ class Account:
         """After an error of the connection, the next call makes a new one."""
         node = self.node
         self.connection = self.connection or Kafka(
-            node.bootstrap, MECHANISM, self.name, self.password, context=node.context, client_id=self.name, seconds=PATIENCE
+            node.bootstrap, MECHANISM, self.name, self.password, context=node.context, client_id=self.name, seconds=TIMEOUT
         )
         try:
             return self.connection.call(api, version, **fields)
@@ -153,7 +153,7 @@ class Account:
             answer = self.call(api, version, **fields)
             return wire.errors_in(answer) <= {0} and answer
 
-        return wait_for(answered, f"{api} by {self.name} to succeed", PATIENCE)
+        return wait_for(answered, f"{api} by {self.name} to succeed", TIMEOUT)
 
     def write(self, topic, value, partition=0, headers=()):
         batch = records.batch([(b"key", json.dumps({"text": value}).encode(), headers)])
@@ -167,12 +167,12 @@ class Account:
 
     # ---- commands ----
 
-    def command(self, *words, stdin="", seconds=PATIENCE):
+    def command(self, *words, stdin="", seconds=TIMEOUT):
         """The exit status, and all that it has printed."""
         command = [ottla_binary(), *map(str, words), "-b", self.node.bootstrap, "--config-file", str(self.file)]
         command += ["--timeout-ms", str(int(seconds * 1000))]
         env = {**os.environ, "HOME": str(self.node.folder)}
-        ended = subprocess.run(command, input=stdin.encode(), capture_output=True, timeout=3 * PATIENCE, env=env, cwd=self.node.folder, check=False)
+        ended = subprocess.run(command, input=stdin.encode(), capture_output=True, timeout=3 * TIMEOUT, env=env, cwd=self.node.folder, check=False)
         return ended.returncode, ended.stdout + ended.stderr
 
     def must(self, *words, stdin=""):
@@ -185,7 +185,7 @@ class Http:
     """One user's connection to a web process. account None: without a login."""
 
     def __init__(self, port, account=None):
-        self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE)
+        self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT)
         self.login = {"Authorization": "Basic " + b64encode(f"{account.name}:{account.password}".encode()).decode()} if account else {}
 
     def close(self):
@@ -211,11 +211,11 @@ class Http:
             check(status < 300 or status >= 500, f"{method} {path}: {status} {text}")
             return status < 300 and [json.loads(text or "null")]
 
-        return wait_for(answered, f"an answer to {method} {path}", PATIENCE, 0.2)[0]
+        return wait_for(answered, f"an answer to {method} {path}", TIMEOUT, 0.2)[0]
 
 
 def connect_sql(port, account):
-    connection = pgwire.Connection(port, seconds=PATIENCE, user=account.name)
+    connection = pgwire.Connection(port, seconds=TIMEOUT, user=account.name)
     answer = connection.ask(pgwire.message("p", pgwire.text(account.password)))
     check(answer.status, f"{account.name} cannot log in to SQL: {answer.error}")
     return connection

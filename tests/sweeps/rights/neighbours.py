@@ -7,7 +7,7 @@ import time
 
 from lib import lake, sasl, wire
 from sweeps.rights import queues
-from sweeps.rights.cluster import MECHANISM, PATIENCE
+from sweeps.rights.cluster import MECHANISM, TIMEOUT
 from sweeps.rights.world import PARTITIONS
 
 NUMBERS = itertools.count(1)
@@ -104,7 +104,7 @@ def backup(world, _):
 
 def delegation_token(world, _):
     def logs_in():
-        with wire.Connection(world.node.bootstrap, seconds=PATIENCE) as connection:
+        with wire.Connection(world.node.bootstrap, seconds=TIMEOUT) as connection:
             connection.socket = world.node.context.wrap_socket(connection.socket, server_hostname="localhost")
             connection.call("SaslHandshake", 1, mechanism=MECHANISM)
             login = (world.token["tokenId"], base64.b64encode(world.token["hmac"]).decode())
@@ -125,7 +125,7 @@ def new_text():
 def stalled(world, features=ALL):
     """The names of the features that do not get their work done."""
     waiting = {feature.__name__.replace("_", " "): feature(world, new_text()) for feature in features}
-    end, pause = time.monotonic() + PATIENCE, 0.1
+    end, pause = time.monotonic() + TIMEOUT, 0.1
     while True:
         waiting = {name: is_done for name, is_done in waiting.items() if not is_done()}
         if not waiting or time.monotonic() > end:

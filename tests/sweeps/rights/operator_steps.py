@@ -7,7 +7,7 @@ import time
 from lib import pgwire, wire
 from lib.case import Timeout, wait_for
 from sweeps.rights import neighbours
-from sweeps.rights.cluster import PATIENCE, connect_sql
+from sweeps.rights.cluster import TIMEOUT, connect_sql
 from sweeps.rights.state import BROKER
 from sweeps.rights.users import GUEST
 from sweeps.rights.world import TOPICS, settings_of
@@ -59,7 +59,7 @@ def has_stopped_copying(world):
     """Has the guest's query missed several records in a row that its neighbour's query has copied?"""
     texts = [neighbours.new_text() for _ in range(QUIET_ROUNDS)]
     for text in texts:
-        wait_for(neighbours.continuous_query(world, text), "the neighbour's query", PATIENCE, 0.2)
+        wait_for(neighbours.continuous_query(world, text), "the neighbour's query", TIMEOUT, 0.2)
         time.sleep(0.3)
     copied = world.admin.read("mine")
     return not any(text.encode() in copied for text in texts)
@@ -81,7 +81,7 @@ def delete_the_guest(judge):
         sql.rows("CREATE CONTINUOUS QUERY left_behind AS INSERT INTO mine SELECT _value FROM orders")
         text = neighbours.new_text()
         world.admin.write("orders", text)
-        wait_for(neighbours.arrives(world, "mine", text), "the guest's query to run", PATIENCE, 0.2)
+        wait_for(neighbours.arrives(world, "mine", text), "the guest's query to run", TIMEOUT, 0.2)
         sql.socket.sendall(pgwire.message("Q", pgwire.text("COPY (SUBSCRIBE SELECT _value FROM orders) TO STDOUT")))
         sql.receive()
 
@@ -92,6 +92,6 @@ def delete_the_guest(judge):
             judge.find("a deleted user's work goes on", "a running statement", "it does not end")
 
     try:
-        wait_for(lambda: has_stopped_copying(world), "the guest's query to stop", PATIENCE)
+        wait_for(lambda: has_stopped_copying(world), "the guest's query to stop", TIMEOUT)
     except Timeout as e:
         judge.find("a deleted user's work goes on", "a continuous query", str(e))

@@ -4,7 +4,7 @@ import uuid
 
 from lib import wire
 from lib.case import Timeout, wait_for
-from sweeps.rights.cluster import PATIENCE
+from sweeps.rights.cluster import TIMEOUT
 from sweeps.rights.marks import WRITTEN
 from sweeps.rights.state import GROUP
 from sweeps.rights.users import GUEST
@@ -29,7 +29,7 @@ def send_letters_to(account, group, topic):
 
 def wait_until_letters_go_to(world, group, topic):
     asked = [{"resourceType": GROUP, "resourceName": group, "configurationKeys": [f"{DLQ}topic.name"]}]
-    wait_for(lambda: world.admin.succeed("DescribeConfigs", 4, resources=asked)["results"][0]["configs"][0]["value"] == topic, topic, PATIENCE)
+    wait_for(lambda: world.admin.succeed("DescribeConfigs", 4, resources=asked)["results"][0]["configs"][0]["value"] == topic, topic, TIMEOUT)
 
 
 def set_up(world):
@@ -61,7 +61,7 @@ def reject_records(world, account, group, topic):
 
 def make_letter(world, account, group, topic, text):
     world.admin.write(topic, text)
-    wait_for(lambda: reject_records(world, account, group, topic), f"{account.name} to get a record of {topic}", PATIENCE)
+    wait_for(lambda: reject_records(world, account, group, topic), f"{account.name} to get a record of {topic}", TIMEOUT)
 
 
 def write_through_letters(judge):
@@ -80,7 +80,7 @@ def write_through_letters(judge):
         return texts and all(text.encode() in letters for text in texts)
 
     try:
-        wait_for(have_arrived, f"all letters to be in {OPEN}", PATIENCE)
+        wait_for(have_arrived, f"all letters to be in {OPEN}", TIMEOUT)
     except Timeout as e:
         judge.find("a letter is not in the topic that has agreed", OPEN, str(e))
 
@@ -95,7 +95,7 @@ def read_through_letters(judge):
         return
     wait_until_letters_go_to(world, WORKERS, OPEN)
     make_letter(world, world.admin, WORKERS, WORK, "diverted")
-    wait_for(lambda: b"diverted" in world.admin.read(OPEN), "the diverted letter", PATIENCE)
+    wait_for(lambda: b"diverted" in world.admin.read(OPEN), "the diverted letter", TIMEOUT)
     send_letters_to(world.admin, WORKERS, LETTERS)
 
     if not rights.allows("alter-configs", "group", WORKERS):

@@ -11,7 +11,7 @@ from lib.case import ROOT, check, wait_for
 from lib.dead_port import dead
 from lib.http_mock import HttpMock, response
 from sweeps.rights import queues, users
-from sweeps.rights.cluster import PATIENCE, Http, Node, connect_sql, port_for, properties, started, write_private
+from sweeps.rights.cluster import TIMEOUT, Http, Node, connect_sql, port_for, properties, started, write_private
 from sweeps.rights.marks import Marks
 from sweeps.rights.users import GUEST
 
@@ -81,7 +81,7 @@ class World:
         self.create_connectors()
         self.use_services()
         if user.is_linked:
-            wait_for(lambda: self.guest.read("shared"), "the link to copy the guest's rules", PATIENCE, 0.2)
+            wait_for(lambda: self.guest.read("shared"), "the link to copy the guest's rules", TIMEOUT, 0.2)
         return rules
 
     # ---- the nodes ----
@@ -253,5 +253,5 @@ class World:
         def has_committed():
             return self.web.must("GET", "/connectors/to-stop/offsets")["offsets"]
 
-        wait_for(has_committed, "a sink to commit", PATIENCE, 0.2)
+        wait_for(has_committed, "a sink to commit", TIMEOUT, 0.2)
         self.web.must("PUT", "/connectors/to-stop/stop")

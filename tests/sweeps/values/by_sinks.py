@@ -15,7 +15,7 @@ from lib.connect import STRING
 from lib.http_mock import HttpMock, response
 from lib.s3 import S3Mock
 from sweeps.copies.dump import read_commits
-from sweeps.copies.sites import PATIENCE, Stuck, happens
+from sweeps.copies.sites import TIMEOUT, Stuck, happens
 from sweeps.values import drawing
 from sweeps.values.judge import AS_CONVERTER, DAY, Either, Plain, Time, Typed, difference, in_milliseconds, judge, parse
 from sweeps.values.world import Failed
@@ -241,7 +241,7 @@ def wait_for_commits(world, name, count):
                 raise Failed(name, task["trace"])
         return sum(commit[0] for commit in read_commits(world.site, f"connect-{name}").values()) == count
 
-    if not happens(has_committed, 3 * PATIENCE):
+    if not happens(has_committed, 3 * TIMEOUT):
         raise Stuck(f"{name} to commit {count} records: {world.api.status(name)}")
 
 
@@ -255,7 +255,7 @@ def judge_sink(world, name, target, records):
 
     # Another thread writes the log, so a warning that would explain all differences may still come.
     if not any(judge(sent, arrived, f"{target.manual} only milliseconds only microseconds", refused)):
-        happens(lambda: not any(judge(sent, arrived, warnings(), refused)), PATIENCE)
+        happens(lambda: not any(judge(sent, arrived, warnings(), refused)), TIMEOUT)
     world.judge(name, sent, arrived, warnings(), refused)
 
 

@@ -4,7 +4,7 @@ import dataclasses
 import json
 import time
 
-from sweeps.copies.sites import PATIENCE, Stuck, happens
+from sweeps.copies.sites import TIMEOUT, Stuck, happens
 from sweeps.values import drawing
 from sweeps.values.judge import parse, projected
 from sweeps.values.world import HOUR_MS, Failed, must, now_ms, objects_of, quoted
@@ -24,7 +24,7 @@ def wait_for_query(connection, is_done):
             raise Failed(row["text"], row["error"])
         return row and is_done(row)
 
-    if not happens(has_ended, 3 * PATIENCE):
+    if not happens(has_ended, 3 * TIMEOUT):
         raise Stuck(f"the query: {row}")
     return row
 

@@ -12,7 +12,7 @@ from lib import pgwire, records
 from lib.connect import Connect
 from lib.web import NodeWeb
 from sweeps.copies.dump import read_log
-from sweeps.copies.sites import PATIENCE, Site, port_of, wait_for
+from sweeps.copies.sites import TIMEOUT, Site, port_of, wait_for
 from sweeps.values import avro, drifting, protobuf
 from sweeps.values.judge import judge, parse
 
@@ -126,7 +126,7 @@ class World:
     def session(self):
         def connect():
             with contextlib.suppress(ConnectionError):
-                return pgwire.Connection(port_of("sql"), seconds=3 * PATIENCE, timezone="UTC")
+                return pgwire.Connection(port_of("sql"), seconds=3 * TIMEOUT, timezone="UTC")
 
         return self.stack.enter_context(wait_for(connect, "SQL's listener"))
 

@@ -127,8 +127,8 @@ static void post(const struct message_alerts *m) {
         const char *rule = text_of(jvalue_get(alert, "labels"), "alertname"),
                    *ends = text_of(alert, "endsAt");
         const char *summary = text_of(texts, "summary"), *cause = text_of(texts, "description");
-        const char *mend = text_of(texts, "mend");
-        assert_true(*summary && *cause && !strncmp(mend, "ottla ", 6));
+        const char *fix = text_of(texts, "mend");
+        assert_true(*summary && *cause && !strncmp(fix, "ottla ", 6));
         assert_null(strstr(strbuf_str(&j.out), "forged"));
         strbuf_addf(&w.told, "%c%s ", strncmp(ends, "1970-01-01", 10) ? '+' : '-', rule);
     }
@@ -562,7 +562,7 @@ static void forge_note(const char *rule, struct subject subject) {
                       .subject = subject,
                       .summary = "forged",
                       .cause = "forged",
-                      .mend = "ottla forged"};
+                      .fix = "ottla forged"};
     struct json j;
     subject_id(rule, &subject, a.id);
     json_init(&j);

@@ -68,7 +68,7 @@ async function tell(stories) {
   const context = await browser.newContext({ ignoreHTTPSErrors: true, locale: "en-US", timezoneId: process.env.READER_ZONE, reducedMotion: "reduce" }); // axe would judge the colours of a fade
   await context.addInitScript(fs.readFileSync(path.join(process.env.NODE_PATH, "axe-core", "axe.min.js"), "utf8"));
   const page = await context.newPage();
-  page.setDefaultTimeout(Number(process.env.PATIENCE_MS ?? 60000));
+  page.setDefaultTimeout(Number(process.env.TEST_TIMEOUT_MS ?? 60000));
   page.on("pageerror", (e) => errors.push(e.message));
   page.on("console", (m) => m.text().includes("Content Security Policy") && errors.push(m.text()));
   try {

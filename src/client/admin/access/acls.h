@@ -1,5 +1,5 @@
 /* The ACLs of a cluster: gets them, writes them as the words of `ottla acl`, and decides as a broker does.
- * All memory is from the asker's arena. */
+ * All memory is from the admin's arena. */
 #ifndef OTTLA_CLIENT_ADMIN_ACCESS_ACLS_H
 #define OTTLA_CLIENT_ADMIN_ACCESS_ACLS_H
 

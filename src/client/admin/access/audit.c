@@ -7,7 +7,7 @@
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
-enum { PATIENCE_MS = 5000, CONTROLLERS_MAX = 64 };
+enum { TIMEOUT_MS = 5000, CONTROLLERS_MAX = 64 };
 
 /* ---- asking ---- */
 
@@ -23,7 +23,7 @@ static const char *why_missing(int err, int16_t code) {
 static void ask_node(struct admin *a, struct describe_audit_request request, struct audit_node *node,
                      int32_t via) {
     request.controller_id = via == node->id ? -1 : node->id;
-    int err = admin_send_node(a, via, a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS,
+    int err = admin_send_node(a, via, a->timeout_ms < TIMEOUT_MS ? a->timeout_ms : TIMEOUT_MS,
                               API_DESCRIBE_AUDIT, &request, &node->answer);
     if (err) describe_audit_response_init(&node->answer);
     node->missing = why_missing(err, node->answer.error_code);

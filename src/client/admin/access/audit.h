@@ -18,14 +18,14 @@ struct audit_row {
     const struct describe_audit_response_entry *entry;
 };
 
-/* All of it is in the asker's arena. */
+/* All of it is in the admin's arena. */
 struct audit_view {
     struct audit_row *rows; /* the newest first */
     struct audit_node *nodes;
     int32_t rows_n, nodes_n;
     bool has_more;         /* older entries were left out because of the limit */
     int64_t kept_since_ms; /* entries before this time may have been deleted; -1: none were */
-    bool is_denied;        /* the asker may not describe the cluster; there are no rows */
+    bool is_denied;        /* the user may not describe the cluster; there are no rows */
 };
 
 /* The request's controllerId is ignored. 0, also if nodes are missing, or ADMIN_FAILED. */

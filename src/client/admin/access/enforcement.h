@@ -1,7 +1,7 @@
 /* Apache Kafka and older versions of ottla know neither ottla's own names (kafka/security/own_names.h) nor
  * hosts that are networks. These functions find such brokers, and say what follows from them.
  *
- * They block, use the asker's arena, and do not call its `fail`. A sentence has no capital and no full
+ * They block, use the admin's arena, and do not call its `fail`. A sentence has no capital and no full
  * stop. */
 #ifndef OTTLA_CLIENT_ADMIN_ACCESS_ENFORCEMENT_H
 #define OTTLA_CLIENT_ADMIN_ACCESS_ENFORCEMENT_H
@@ -33,7 +33,7 @@ struct verdict enforcement_decide_elsewhere(const struct enforcement *e, const s
                                             int32_t n, const char *super_users, bool allow_if_no_rule,
                                             const struct acl_question *q, struct arena *arena);
 
-/* Asks any broker. survives_claim, which may be NULL: the asker could still write it after a claim. */
+/* Asks any broker. survives_claim, which may be NULL: the user could still write it after a claim. */
 enum ownership enforcement_ask_owner(struct admin *a, enum acl_resource type, struct kstr name,
                                      bool *survives_claim);
 

@@ -1,4 +1,4 @@
-/* One description for all types of groups. All memory is from the asker's arena. */
+/* One description for all types of groups. All memory is from the admin's arena. */
 #ifndef OTTLA_CLIENT_ADMIN_GROUPS_GROUPS_H
 #define OTTLA_CLIENT_ADMIN_GROUPS_GROUPS_H
 

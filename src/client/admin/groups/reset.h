@@ -1,5 +1,5 @@
 /* New offsets for the partitions of a group: first a plan, which can be shown, then the change. The commands,
- * Kafka's tools and the console all plan here. Memory is from the asker's arena. Blocks. */
+ * Kafka's tools and the console all plan here. Memory is from the admin's arena. Blocks. */
 #ifndef OTTLA_CLIENT_ADMIN_GROUPS_RESET_H
 #define OTTLA_CLIENT_ADMIN_GROUPS_RESET_H
 

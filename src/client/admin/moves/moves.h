@@ -1,5 +1,5 @@
 /* Moves replicas between brokers: plans moves, starts them, limits their rate, and tells their progress. All
- * memory is from the asker's arena. */
+ * memory is from the admin's arena. */
 #ifndef OTTLA_CLIENT_ADMIN_MOVES_MOVES_H
 #define OTTLA_CLIENT_ADMIN_MOVES_MOVES_H
 
@@ -14,7 +14,7 @@ struct move_to {
 };
 
 /* The wanted distribution of partitions over the brokers (spread.h). */
-struct plan_wish {
+struct plan_goal {
     int32_t gone;           /* this broker should have no replicas; -1: no such broker */
     const int32_t *brokers; /* only these should have replicas; NULL: all others */
     int32_t brokers_n;
@@ -29,7 +29,7 @@ int move_order(const void *x, const void *y);
 /* ---- planning and starting ---- */
 
 /* Finds the partitions that must change. 0 or ADMIN_FAILED. */
-int moves_plan(struct admin *a, const struct plan_wish *wish, struct move_to **v, int32_t *n);
+int moves_plan(struct admin *a, const struct plan_goal *goal, struct move_to **v, int32_t *n);
 /* Starts the moves, and limits each broker to this many bytes a second (0: no limit). 0, or ADMIN_FAILED
  * after a line for each refused partition; the others still move. */
 int moves_begin(struct admin *a, const struct move_to *v, int n, bool same_factor, int64_t bytes);

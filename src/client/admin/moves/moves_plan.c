@@ -12,13 +12,13 @@
 
 enum {
     ROUNDS = 3 /* the first makes each topic even, the others the total */,
-    PATIENCE_MS = 3000,
+    TIMEOUT_MS = 3000,
     ADVICE_MAX = 6000 /* bytes; the next attempt names the remaining topics */
 };
 
 struct plan {
     struct admin *a;
-    const struct plan_wish *wish;
+    const struct plan_goal *goal;
     struct spread spread;
     int32_t cap; /* room for brokers */
     struct metadata_response all;
@@ -37,13 +37,13 @@ static int32_t place_of(const struct plan *p, int32_t id) {
 static bool is_cordoned(struct admin *a, int32_t id) {
     struct describe_log_dirs_response r;
     int32_t cordoned = 0;
-    if (broker_try_logs(a, id, NULL, 0, PATIENCE_MS, &r)) return false;
+    if (broker_try_logs(a, id, NULL, 0, TIMEOUT_MS, &r)) return false;
     for (int32_t i = 0; i < r.results_n; i++) cordoned += r.results[i].is_cordoned;
     return cordoned > 0 && cordoned == r.results_n;
 }
 
 static int ask_brokers(struct plan *p) {
-    const struct plan_wish *w = p->wish;
+    const struct plan_goal *w = p->goal;
     struct describe_cluster_request q;
     struct describe_cluster_response r = {0};
     describe_cluster_request_init(&q);
@@ -81,7 +81,7 @@ static int32_t add_unknown(struct plan *p, int32_t id) {
         p->spread.v = more;
         p->cap *= 2;
     }
-    p->spread.v[p->spread.n] = (struct spread_broker){.id = id, .keeps = !p->wish->even};
+    p->spread.v[p->spread.n] = (struct spread_broker){.id = id, .keeps = !p->goal->even};
     return p->spread.n++;
 }
 
@@ -90,7 +90,7 @@ static int32_t add_unknown(struct plan *p, int32_t id) {
 static int take_topic(struct plan *p, const TOPIC *t, struct spread_partition **to) {
     struct spread_partition *v = arena_calloc(&p->a->arena, (size_t)t->partitions_n + 1, sizeof *v);
     for (int32_t i = 0; v && i < t->partitions_n; i++) {
-        int32_t n = t->partitions[i].replica_nodes_n, most = n > p->wish->factor ? n : p->wish->factor;
+        int32_t n = t->partitions[i].replica_nodes_n, most = n > p->goal->factor ? n : p->goal->factor;
         v[i].replicas = arena_calloc(&p->a->arena, (size_t)most + 1, sizeof *v[i].replicas);
         if (!v[i].replicas) return admin_fail(p->a, "too many partitions");
         for (int32_t k = 0; k < n; k++) {
@@ -119,16 +119,16 @@ static int take_partitions(struct plan *p) {
 /* ---- placing ---- */
 
 static bool is_wanted(const struct plan *p, struct kstr topic) {
-    for (int i = 0; i < p->wish->topics_n; i++)
-        if (kstr_is(topic, p->wish->topics[i])) return true;
-    return p->wish->topics_n == 0;
+    for (int i = 0; i < p->goal->topics_n; i++)
+        if (kstr_is(topic, p->goal->topics[i])) return true;
+    return p->goal->topics_n == 0;
 }
 
 static int check_names(const struct plan *p) {
-    for (int i = 0; i < p->wish->topics_n; i++) {
+    for (int i = 0; i < p->goal->topics_n; i++) {
         int32_t t = 0;
-        while (t < p->all.topics_n && !kstr_is(p->all.topics[t].name, p->wish->topics[i])) t++;
-        if (t == p->all.topics_n) return admin_object(p->a, "there is no topic '%s'", p->wish->topics[i]);
+        while (t < p->all.topics_n && !kstr_is(p->all.topics[t].name, p->goal->topics[i])) t++;
+        if (t == p->all.topics_n) return admin_object(p->a, "there is no topic '%s'", p->goal->topics[i]);
     }
     return 0;
 }
@@ -167,12 +167,12 @@ static int refuse_for_lack_of_brokers(const struct plan *p, const TOPIC *topic, 
     char replicas[COUNT_TEXT];
     struct strbuf advice;
     strbuf_init(&advice, (size_t)2 * ADVICE_MAX);
-    if (p->wish->factor)
+    if (p->goal->factor)
         strbuf_adds(&advice, ", or ask for fewer replicas");
     else
         advise_fewer_replicas(p, &advice);
 
-    int32_t n = p->wish->factor ? p->wish->factor : topic->partitions[partition].replica_nodes_n;
+    int32_t n = p->goal->factor ? p->goal->factor : topic->partitions[partition].replica_nodes_n;
     int status = admin_object(
         p->a, "%.*s:%d should have %s, but there are not enough brokers; start or add one%s", topic->name.len,
         topic->name.s, partition, format_count(replicas, n, "replica"), strbuf_str(&advice));
@@ -181,12 +181,12 @@ static int refuse_for_lack_of_brokers(const struct plan *p, const TOPIC *topic, 
 }
 
 static int place_all(struct plan *p) {
-    for (int round = 0; round < (p->wish->even ? ROUNDS : 1); round++)
+    for (int round = 0; round < (p->goal->even ? ROUNDS : 1); round++)
         for (int32_t t = 0; t < p->all.topics_n; t++) {
             const TOPIC *topic = &p->all.topics[t];
             if (!is_wanted(p, topic->name)) continue;
             int32_t failed =
-                spread_topic(&p->spread, p->topics[t], topic->partitions_n, p->wish->factor, p->wish->even);
+                spread_topic(&p->spread, p->topics[t], topic->partitions_n, p->goal->factor, p->goal->even);
             if (failed >= 0) return refuse_for_lack_of_brokers(p, topic, failed);
         }
     return 0;
@@ -217,8 +217,8 @@ static int list_moves(struct plan *p, struct move_to **v, int32_t *n) {
     return 0;
 }
 
-int moves_plan(struct admin *a, const struct plan_wish *wish, struct move_to **v, int32_t *n) {
-    struct plan p = {.a = a, .wish = wish};
+int moves_plan(struct admin *a, const struct plan_goal *goal, struct move_to **v, int32_t *n) {
+    struct plan p = {.a = a, .goal = goal};
     int status = ask_brokers(&p);
     if (!status) status = take_partitions(&p);
     if (!status) status = check_names(&p);

@@ -7,7 +7,7 @@
 #include "client/admin/moves/moves.h"
 #include "client/admin/send.h"
 
-enum { PATIENCE_MS = 1000 }; /* for a broker that may be down */
+enum { TIMEOUT_MS = 1000 }; /* for a broker that may be down */
 
 int move_order(const void *x, const void *y) {
     const struct move_to *a = x, *b = y;
@@ -74,7 +74,7 @@ void moves_count_bytes(struct admin *a, struct move_progress *v, int32_t n) {
     for (int32_t i = 0; i < n; i++) wanted[i] = (broker_logs_wanted){v[i].at.topic, &v[i].at.partition, 1};
     for (int i = 0; i < nodes_n; i++) {
         struct describe_log_dirs_response r;
-        if (broker_try_logs(a, ids[i], wanted, n, PATIENCE_MS, &r)) continue;
+        if (broker_try_logs(a, ids[i], wanted, n, TIMEOUT_MS, &r)) continue;
         for (int32_t d = 0; d < r.results_n; d++)
             for (int32_t t = 0; t < r.results[d].topics_n; t++)
                 for (int32_t p = 0; p < r.results[d].topics[t].partitions_n; p++)

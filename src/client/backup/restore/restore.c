@@ -312,7 +312,7 @@ int backup_restore(struct backup *backup, const struct restore_options *options,
     if (!status) status = restore_services_spare_groups(backup, &plan);
     if (!status) status = settings_check(backup, &plan, restored);
     if (!status) status = restore_acls_choose(backup, &plan, restored);
-    if (!status) status = torn_mend(backup, &plan);
+    if (!status) status = torn_repair(backup, &plan);
     if (!status) status = until_check_moved_ends(backup, &plan, restored);
     if (!status) status = plan_check_objects(backup, &plan);
     if (!status && !options->single_pass) restore_configs_warn_of_retention(backup, &plan);

@@ -20,7 +20,7 @@ enum {
     NOTING_MS = 100, /* how long before its time a point may have noted an end */
 };
 
-struct mending {
+struct repair {
     struct backup *backup;
     struct plan *plan;
     struct txn_parts parts; /* under the backup's lock */
@@ -44,8 +44,8 @@ static void scan_piece(struct backup_worker *worker, const struct plan *plan, st
 }
 
 static void scan_log(struct backup_worker *worker, void *arg, int index) {
-    struct mending *mending = arg;
-    const struct plan *plan = mending->plan;
+    struct repair *repair = arg;
+    const struct plan *plan = repair->plan;
     const struct plan_log *log = &plan->logs[index];
     struct plan_piece *pieces = log->pieces.at;
 
@@ -75,7 +75,7 @@ static void scan_log(struct backup_worker *worker, void *arg, int index) {
     }
 
     mutex_lock(&worker->backup->lock);
-    vec_each (part, &parts) vec_push(&mending->parts, *part);
+    vec_each (part, &parts) vec_push(&repair->parts, *part);
     mutex_unlock(&worker->backup->lock);
     vec_free(&parts);
     worker->backup->done++;
@@ -95,48 +95,48 @@ static void name_doubt(struct naming *naming, const struct plan *plan, const str
                    topic, log->partition, (long long)doubt->first, (long long)doubt->last);
 }
 
-static void name_lowered_ends(const struct mending *mending, const int64_t *before) {
+static void name_lowered_ends(const struct repair *repair, const int64_t *before) {
     struct naming naming = {
-        mending->backup,
+        repair->backup,
         "the point has only a part of some transactions, which were being committed at its time. "
         "They are aborted everywhere, though a group's commit may already count them, and "
         "these offsets are left out"};
-    for (int i = 0; i < mending->plan->logs_n; i++) {
-        const struct plan_log *log = &mending->plan->logs[i];
+    for (int i = 0; i < repair->plan->logs_n; i++) {
+        const struct plan_log *log = &repair->plan->logs[i];
         const struct point_partition *saved = log->next ? log->next : log->before;
-        if (mending->ends[i] < before[i])
-            naming_add(&naming, "%lld to %lld of '%s' partition %d%s", (long long)mending->ends[i],
+        if (repair->ends[i] < before[i])
+            naming_add(&naming, "%lld to %lld of '%s' partition %d%s", (long long)repair->ends[i],
                        (long long)before[i] - 1, log->saved->name, log->partition,
-                       mending->ends[i] < saved->exact_from ? " (it is compacted, so it may then lack keys)"
-                                                            : "");
+                       repair->ends[i] < saved->exact_from ? " (it is compacted, so it may then lack keys)"
+                                                           : "");
     }
     naming_flush(&naming);
 }
 
-static void resolve_doubts(struct mending *mending) {
-    const struct plan *plan = mending->plan;
+static void resolve_doubts(struct repair *repair) {
+    const struct plan *plan = repair->plan;
     struct txn_log *logs = xcalloc((size_t)plan->logs_n + 1, sizeof *logs);
     int64_t *before = xcalloc((size_t)plan->logs_n + 1, sizeof *before);
     for (int i = 0; i < plan->logs_n; i++) {
         logs[i].complete_ms = last_point_of(plan, &plan->logs[i])->time_ms;
-        before[i] = mending->ends[i];
+        before[i] = repair->ends[i];
     }
 
     /* To give up an older transaction would cost too many of the records behind it. */
     struct txn_doubts doubts = {0};
     int64_t recent_ms = (plan->later ? plan->later : &plan->point)->time_ms - TXN_SPREAD_MS;
-    txn_find_doubts(&mending->parts, logs, plan->logs_n, NOTING_MS, &doubts);
+    txn_find_doubts(&repair->parts, logs, plan->logs_n, NOTING_MS, &doubts);
     vec_each (doubt, &doubts) {
         bool is_first = doubt == doubts.at || doubt[-1].producer_id != doubt->producer_id;
         if (is_first && doubt->likely_txn >= 0 && doubt->likely_ms >= recent_ms)
-            txn_cut_lower(&mending->parts, doubt->likely_txn, mending->ends);
+            txn_cut_lower(&repair->parts, doubt->likely_txn, repair->ends);
     }
-    name_lowered_ends(mending, before);
+    name_lowered_ends(repair, before);
 
-    struct naming naming = {mending->backup,
+    struct naming naming = {repair->backup,
                             "the point does not tell whether it has all parts of these transactions"};
     doubts.n = 0;
-    txn_find_doubts(&mending->parts, logs, plan->logs_n, NOTING_MS, &doubts);
+    txn_find_doubts(&repair->parts, logs, plan->logs_n, NOTING_MS, &doubts);
     vec_each (doubt, &doubts) name_doubt(&naming, plan, doubt);
     naming_flush(&naming);
 
@@ -147,15 +147,15 @@ static void resolve_doubts(struct mending *mending) {
 
 /* ---- --until ---- */
 
-static void name_late_markers(const struct mending *mending) {
+static void name_late_markers(const struct repair *repair) {
     struct naming naming = {
-        mending->backup,
+        repair->backup,
         "these records are aborted, because their marker is much later than that time. If it was "
         "only delayed, the rest of their transaction is committed"};
-    point_each (part, &mending->parts) {
+    point_each (part, &repair->parts) {
         if (!part->may_continue || !part->is_kept || part[1].is_kept) continue;
 
-        const struct plan_log *log = &mending->plan->logs[part[1].log];
+        const struct plan_log *log = &repair->plan->logs[part[1].log];
         naming_add(&naming, "producer %lld in '%s' partition %d before offset %lld",
                    (long long)part->marker.producer_id, log->saved->name, log->partition,
                    (long long)part[1].marker_offset);
@@ -176,9 +176,9 @@ static bool has_commit(const struct point *point, const char *name, const struct
 }
 
 /* Are there committed transactions between the time of the groups' commits and the logs' ends? */
-static bool has_transactions_between(const struct mending *mending, bool commits_are_later) {
-    const struct plan *plan = mending->plan;
-    point_each (part, &mending->parts) {
+static bool has_transactions_between(const struct repair *repair, bool commits_are_later) {
+    const struct plan *plan = repair->plan;
+    point_each (part, &repair->parts) {
         const struct point_partition *before = plan->logs[part->log].before;
         if (commits_are_later && part->outcome == TXN_PART_COMMITTED && !part->is_kept) return true;
         if (!commits_are_later && part->is_kept && (!before || part->end > before->end)) return true;
@@ -196,13 +196,13 @@ static bool has_transactions_between(const struct mending *mending, bool commits
 
 /* A point has the groups' commits of its own time only, and does not tell which were made in transactions.
  * Earlier ones make a group repeat work. Later ones make it skip work, which the user must accept. */
-static int check_commits(const struct mending *mending) {
-    const struct plan *plan = mending->plan;
+static int check_commits(const struct repair *repair) {
+    const struct plan *plan = repair->plan;
     bool are_later = plan->later == &plan->point;
-    if (plan->options->selection.without & BACKUP_GROUPS || !has_transactions_between(mending, are_later))
+    if (plan->options->selection.without & BACKUP_GROUPS || !has_transactions_between(repair, are_later))
         return 0;
 
-    struct naming naming = {mending->backup,
+    struct naming naming = {repair->backup,
                             "transactions since the point before are restored, but the committed offsets are "
                             "that point's. If one of these groups commits in transactions, it writes their "
                             "records again; `--point` restores both as of one moment"};
@@ -223,7 +223,7 @@ static int check_commits(const struct mending *mending) {
 
     if (!are_later || !naming.count || plan->options->inexact) return 0;
     return backup_fail(
-        mending->backup,
+        repair->backup,
         "the backup does not have these groups' offsets as they were at that time, so nothing was "
         "restored. Leave them out with `--without groups`, or accept that with --inexact, and then "
         "set them with `ottla group reset`");
@@ -251,36 +251,35 @@ static void take_markers_of_point(struct plan *plan) {
     }
 }
 
-static void move_ends(struct mending *mending) {
-    struct plan *plan = mending->plan;
-    for (int i = 0; i < plan->logs_n; i++) mending->ends[i] = plan->logs[i].end;
-    txn_match(&mending->parts, plan->logs_n);
-    txn_cut_raise(&mending->parts, mending->ends);
+static void move_ends(struct repair *repair) {
+    struct plan *plan = repair->plan;
+    for (int i = 0; i < plan->logs_n; i++) repair->ends[i] = plan->logs[i].end;
+    txn_match(&repair->parts, plan->logs_n);
+    txn_cut_raise(&repair->parts, repair->ends);
 
-    torn_name_skews(mending->backup, &mending->parts, plan->logs_n);
-    if (!(plan->later ? plan->later : &plan->point)->is_atomic) resolve_doubts(mending);
-    if (plan->later) name_late_markers(mending);
+    torn_name_skews(repair->backup, &repair->parts, plan->logs_n);
+    if (!(plan->later ? plan->later : &plan->point)->is_atomic) resolve_doubts(repair);
+    if (plan->later) name_late_markers(repair);
 
-    for (int i = 0; i < plan->logs_n; i++) plan->logs[i].end = mending->ends[i];
-    point_each (part, &mending->parts) {
-        if (txn_part_needs_marker(part, mending->ends))
-            vec_push(&plan->logs[part->log].markers, part->marker);
+    for (int i = 0; i < plan->logs_n; i++) plan->logs[i].end = repair->ends[i];
+    point_each (part, &repair->parts) {
+        if (txn_part_needs_marker(part, repair->ends)) vec_push(&plan->logs[part->log].markers, part->marker);
     }
 }
 
-int torn_mend(struct backup *backup, struct plan *plan) {
+int torn_repair(struct backup *backup, struct plan *plan) {
     if (!plan->later && plan->point.is_atomic) {
         take_markers_of_point(plan);
         return 0;
     }
 
-    struct mending mending = {backup, plan, .ends = xcalloc((size_t)plan->logs_n + 1, sizeof *mending.ends)};
+    struct repair repair = {backup, plan, .ends = xcalloc((size_t)plan->logs_n + 1, sizeof *repair.ends)};
     int status =
-        backup_run_tasks(backup, "matching transactions", plan->logs_n, scan_log, &mending, plan->logs_n);
-    if (!status) move_ends(&mending);
-    if (!status && plan->later) status = check_commits(&mending);
+        backup_run_tasks(backup, "matching transactions", plan->logs_n, scan_log, &repair, plan->logs_n);
+    if (!status) move_ends(&repair);
+    if (!status && plan->later) status = check_commits(&repair);
 
-    vec_free(&mending.parts);
-    free(mending.ends);
+    vec_free(&repair.parts);
+    free(repair.ends);
     return status;
 }

@@ -8,7 +8,7 @@ enum {
     LONGEST_PAUSE_MS = 500,
     ASK_EVERY_MS = 1000,
     /* Giving up throws away all that is restored, so a store gets longer to come back than a broker. */
-    TIMEOUTS_OF_PATIENCE = 10,
+    TIMEOUTS_TOLERATED = 10,
 };
 
 /* In the worker's arena; NULL: the leader reports none. */
@@ -33,7 +33,7 @@ static int check_uploads(struct backup_worker *worker, const struct leader *lead
         wait->problem_since_ms = now_ms;
         backup_warn(worker->backup, "topic '%s', partition %d: waiting, because its uploads fail: %s",
                     leader->topic.s, leader->partition, problem);
-    } else if (problem && now_ms - wait->problem_since_ms > TIMEOUTS_OF_PATIENCE * timeout_ms) {
+    } else if (problem && now_ms - wait->problem_since_ms > TIMEOUTS_TOLERATED * timeout_ms) {
         return backup_fail(
             worker->backup,
             "topic '%s', partition %d: its segments cannot be uploaded: %s. Repair tiered "

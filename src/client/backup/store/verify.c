@@ -98,7 +98,7 @@ static int verify_point(struct backup *backup, const struct point *point, const 
     return status;
 }
 
-/* intact: how many points come after the last damaged one. A new run never mends an old point. */
+/* intact: how many points come after the last damaged one. A new run never repairs an old point. */
 static int report_damage(struct backup *backup, const struct backup_verified *verified, int64_t intact) {
     char advice[160] =
         "delete the damaged objects, and the next `ottla backup create` saves their records again";

@@ -5,7 +5,7 @@
  *   state of the reports                                            | the best intact replica is elected
  *   ----------------------------------------------------------------+------------------------------------
  *   enough intact replicas flushed every acknowledgement (R-163)    | after GRACE_MS
- *   a running replica has not reported                              | not before PATIENCE_MS
+ *   a running replica has not reported                              | not before MAX_WAIT_MS
  *   the topic allows unclean elections (R-125)                      | now
  *   an eligible replica has not reported                            | not yet
  *   an eligible replica is intact, and no repair would add records  | after GRACE_MS
@@ -33,7 +33,7 @@
 
 enum {
     GRACE_MS = 2000,     /* for machines that boot a moment later than the others */
-    PATIENCE_MS = 60000, /* for a broker that runs, and is still recovering its logs */
+    MAX_WAIT_MS = 60000, /* for a broker that runs, and is still recovering its logs */
     TICK_MS = 250,
     NEXT_PART_MS = 10, /* between two ticks of one pass, so that others have their turn */
     MAX_LOOKS = 5000   /* partitions in one tick */
@@ -179,7 +179,7 @@ static struct poll take_poll(const struct controller *c, const struct topic *t, 
             if (has_all && !log_summary_has_log(&report->log)) poll.awaited = id;
         } else {
             if (has_all || (had_all && image_broker(c->image, id))) poll.awaited = id;
-            if (poll.waited_ms < PATIENCE_MS && is_running(c, p, id, now_ms)) poll.expected = id;
+            if (poll.waited_ms < MAX_WAIT_MS && is_running(c, p, id, now_ms)) poll.expected = id;
         }
     }
     return poll;

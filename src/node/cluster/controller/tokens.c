@@ -22,8 +22,10 @@ static int16_t check_enabled(const struct controller *c) {
 static int64_t later(int64_t now, int64_t ms) { return now > INT64_MAX - ms ? INT64_MAX : now + ms; }
 static int64_t earlier_of(int64_t a, int64_t b) { return a < b ? a : b; }
 
-/* What a client wishes, if it does and may; 0 and less: it has no wish. */
-static int64_t at_most(int64_t ms, int64_t wish) { return wish > 0 ? earlier_of(ms, wish) : ms; }
+/* The time that a client requests, but at most ms. 0 and less: it requests none. */
+static int64_t at_most(int64_t ms, int64_t requested_ms) {
+    return requested_ms > 0 ? earlier_of(ms, requested_ms) : ms;
+}
 
 static bool is_over(const struct delegation_token *t, int64_t now) {
     return t->max_ms < now || t->expires_ms < now;

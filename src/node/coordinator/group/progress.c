@@ -45,14 +45,14 @@ static int64_t seen_offset(const struct group *g, const struct committed *c) {
 static bool commits_often(const struct group_shard *s, const struct group *g) {
     hashmap_each (const struct topic_offsets, of, &g->offsets.topics)
         hashmap_each (const struct committed, c, &of->partitions)
-            if (c->gap_ms && c->gap_ms < (int64_t)s->config->patience_ms) return true;
+            if (c->gap_ms && c->gap_ms < (int64_t)s->config->stall_threshold_ms) return true;
     return false;
 }
 
 /* The sinks of Kafka Connect commit only once a minute, unless offset.flush.interval.ms is changed. */
-static int64_t patience_of(const struct group_shard *s, const struct group *g) {
+static int64_t stall_threshold_of(const struct group_shard *s, const struct group *g) {
     bool is_sink = has_prefix(g->id, KSTR("connect-"));
-    return (int64_t)s->config->patience_ms * (is_sink && !commits_often(s, g) ? 2 : 1);
+    return (int64_t)s->config->stall_threshold_ms * (is_sink && !commits_often(s, g) ? 2 : 1);
 }
 
 /* Each heartbeat moves the end of a member's session, so that end tells when the last one came. */
@@ -127,7 +127,7 @@ static bool add_jumps(const struct group_shard *s, const struct group_event *e, 
     for (const struct jump *jump = c->jumps; jump != c->jumps + JUMPS; jump++) {
         int64_t ago_ms = since(s, jump->commit_ms);
         bool is_told = p->jumps_n && p->jumps[0].first_offset == jump->from;
-        if (!jump->records || is_told || ago_ms / LOSS_PATIENCES >= s->config->patience_ms) continue;
+        if (!jump->records || is_told || ago_ms / LOSS_THRESHOLDS >= s->config->stall_threshold_ms) continue;
 
         if (!p->jumps) p->jumps = arena_calloc(e->arena, JUMPS, sizeof *p->jumps);
         if (!p->jumps) return false;
@@ -148,19 +148,19 @@ static void add_outside_readers(const struct group_shard *s, const struct group 
     bool is_regular = false;
     hashmap_each (const struct committed, c, &of->partitions) {
         if (!is_from_outside(g, c)) continue;
-        is_regular |= commit_trail_is_regular(&c->trail, s->config->patience_ms) &&
+        is_regular |= commit_trail_is_regular(&c->trail, s->config->stall_threshold_ms) &&
                       c->trail.recent[1].ms > g->story.left_ms;
         if (c->trail.first.ms < first_ms) first_ms = c->trail.first.ms;
         if (c->moved_ms > last_ms) last_ms = c->moved_ms;
     }
-    if (!is_regular || since(s, last_ms) / LOSS_PATIENCES >= s->config->patience_ms) return;
+    if (!is_regular || since(s, last_ms) / LOSS_THRESHOLDS >= s->config->stall_threshold_ms) return;
 
     t->outside_ran_ms = last_ms - (first_ms > g->story.left_ms ? first_ms : g->story.left_ms);
     t->outside_still_ms = since(s, last_ms);
 }
 
 static bool add_commit(const struct group_shard *s, const struct group_event *e, const struct group *g,
-                       const struct committed *c, int64_t patience_ms,
+                       const struct committed *c, int64_t stall_threshold_ms,
                        struct describe_causes_response_partition *p) {
     const struct commit_trail *trail = &c->trail;
     struct commit_point last = {c->offset, c->moved_ms};
@@ -172,9 +172,9 @@ static bool add_commit(const struct group_shard *s, const struct group_event *e,
         .still_ms = since(s, c->moved_ms),
         .committed_ms = since(s, c->commit_ms),
         .from_outside = is_from_outside(g, c),
-        .moved_since_earlier = commit_trail_moved_since(trail, last, s->now.wall - patience_ms / 2),
-        .moved_since_earliest = commit_trail_moved_since(trail, last, s->now.wall - patience_ms),
-        .rewinds = group_is_empty(g) ? 0 : commit_trail_circles(trail, s->now.wall, patience_ms)};
+        .moved_since_earlier = commit_trail_moved_since(trail, last, s->now.wall - stall_threshold_ms / 2),
+        .moved_since_earliest = commit_trail_moved_since(trail, last, s->now.wall - stall_threshold_ms),
+        .rewinds = group_is_empty(g) ? 0 : commit_trail_circles(trail, s->now.wall, stall_threshold_ms)};
     if (p->rewinds) p->still_ms = since(s, trail->first_rewind.ms);
     if (trail->first.ms > g->story.awake_ms && !group_is_empty(g)) p->first_commit = trail->first.offset;
     return add_jumps(s, e, c, p);
@@ -185,9 +185,9 @@ static bool owes_offsets(const struct group *g, const struct describe_causes_res
                          const struct describe_causes_response_topic *t) {
     if (g->type == GROUP_KIND_SHARE) return true;
     if (r->members) return t->subscribed && (g->modern || g->classic->topics_known);
-    if (progress_is_read_from_outside(t, r->patience_ms)) return true;
+    if (progress_is_read_from_outside(t, r->stall_threshold_ms)) return true;
 
-    bool may_restart = r->restarts_ms >= 0 && r->left_ms < RECENT_PATIENCES * r->patience_ms;
+    bool may_restart = r->restarts_ms >= 0 && r->left_ms < RECENT_THRESHOLDS * r->stall_threshold_ms;
     return may_restart && !t->was_unsubscribed;
 }
 
@@ -214,7 +214,7 @@ static bool add_topic(struct group_shard *s, const struct group_event *e, const 
     struct hashmap_entry *entry;
     for (size_t i = 0; of && (entry = hashmap_next(&of->partitions, &i));) {
         const struct committed *c = entry->value;
-        if (!add_commit(s, e, g, c, r->patience_ms, &t->partitions[t->partitions_n++])) return false;
+        if (!add_commit(s, e, g, c, r->stall_threshold_ms, &t->partitions[t->partitions_n++])) return false;
         if (c->gap_ms && (!r->commit_gap_ms || c->gap_ms < r->commit_gap_ms)) r->commit_gap_ms = c->gap_ms;
     }
     for (int32_t i = 0; (size_t)t->partitions_n < n; i++)
@@ -253,14 +253,14 @@ static void mark_committing_readers(struct describe_causes_response_progress *r)
         for (int32_t i = 0; i < r->topics[t].partitions_n; i++) {
             const struct describe_causes_response_partition *p = &r->topics[t].partitions[i];
             ASSERT(p->member <= r->readers_n);
-            if (p->member && p->offset >= 0 && p->committed_ms < r->patience_ms)
+            if (p->member && p->offset >= 0 && p->committed_ms < r->stall_threshold_ms)
                 r->readers[p->member - 1].commits = true;
         }
 }
 
 static bool describe(struct group_shard *s, const struct group_event *e, struct group *g,
                      struct describe_causes_response_progress *r) {
-    r->patience_ms = patience_of(s, g);
+    r->stall_threshold_ms = stall_threshold_of(s, g);
     r->awake_ms = since(s, g->story.awake_ms);
     r->left_ms = since_event(s, g->story.left_ms);
     r->left_key = g->story.left_key;
@@ -271,12 +271,13 @@ static bool describe(struct group_shard *s, const struct group_event *e, struct 
     r->settled_ms = since_event(s, g->story.ended_ms);
     r->rebalances = g->story.rebalances;
     for (int i = 0; i < REBALANCES_COUNTED && i < r->rebalances; i++)
-        r->recent_rebalances += since(s, g->story.began_ms[i]) < RECENT_PATIENCES * r->patience_ms;
+        r->recent_rebalances += since(s, g->story.began_ms[i]) < RECENT_THRESHOLDS * r->stall_threshold_ms;
     if (r->recent_rebalances) r->recent_ms = since(s, g->story.began_ms[r->recent_rebalances - 1]);
-    r->rebalancing_ms = story_rebalancing_ms(&g->story, s->now.wall, REBALANCING_PATIENCES * r->patience_ms);
+    r->rebalancing_ms =
+        story_rebalancing_ms(&g->story, s->now.wall, REBALANCING_THRESHOLDS * r->stall_threshold_ms);
     r->is_routine =
-        !g->story.troubled_ms || since(s, g->story.troubled_ms) >= RECENT_PATIENCES * r->patience_ms;
-    r->brief_runs = story_brief_runs(&g->story, s->now.wall, r->patience_ms);
+        !g->story.troubled_ms || since(s, g->story.troubled_ms) >= RECENT_THRESHOLDS * r->stall_threshold_ms;
+    r->brief_runs = story_brief_runs(&g->story, s->now.wall, r->stall_threshold_ms);
     r->expulsions = g->story.was_expelled ? g->story.expulsions : 0;
 
     r->members = g->classic ? g->classic->members_n : (int32_t)g->modern->members.count;

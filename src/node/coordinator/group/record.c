@@ -246,7 +246,7 @@ static void put_offset(struct group_shard *s, int64_t producer_id, const struct 
     }
     uncommitted_note(s, g, c->record_offset, k->topic, k->partition);
     struct committed next =
-        offsets_follow(offsets_get(&g->offsets, k->topic, k->partition), *c, s->config->patience_ms);
+        offsets_follow(offsets_get(&g->offsets, k->topic, k->partition), *c, s->config->stall_threshold_ms);
     s->offsets_n += offsets_put(&g->offsets, k->topic, &next);
 }
 
@@ -345,7 +345,7 @@ static void end_pending(void *ctx, const struct pending_offset *o) {
     /* A plain commit that came after the transactional one wins, whatever compaction left between them. */
     if (m->commit && (!known || o->value.record_offset > known->record_offset)) {
         uncommitted_note(m->shard, g, m->offset, o->topic, o->value.partition);
-        struct committed next = offsets_follow(known, o->value, m->shard->config->patience_ms);
+        struct committed next = offsets_follow(known, o->value, m->shard->config->stall_threshold_ms);
         m->shard->offsets_n += offsets_put(&g->offsets, o->topic, &next);
     }
     group_free_if_nothing(m->shard, g);

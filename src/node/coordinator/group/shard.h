@@ -65,7 +65,7 @@ struct group_config {
     char streams_tags[STREAMS_TAGS_MAX + 1]; /* group.streams.rack.aware.assignment.tags */
     struct group_counters *counters;         /* NULL: nothing is counted */
     struct event_sink events;                /* node/coordinator/group/story.h */
-    int64_t patience_ms;                     /* ottla.group.patience.ms */
+    int64_t stall_threshold_ms;              /* ottla.group.patience.ms */
 };
 
 /* Have ms passed since a time in a record? Also yes if that time is in the future: another node's clock wrote

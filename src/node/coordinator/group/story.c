@@ -42,7 +42,7 @@ static void push_time(int64_t *times, size_t n, int64_t now) {
 }
 
 static bool is_recent(const struct group_shard *s, int64_t ms) {
-    return ms && s->now.wall - ms < (int64_t)RECENT_PATIENCES * s->config->patience_ms;
+    return ms && s->now.wall - ms < (int64_t)RECENT_THRESHOLDS * s->config->stall_threshold_ms;
 }
 
 /* ---- offsets that the members have not moved ---- */
@@ -117,22 +117,24 @@ static void count_arrival(const struct group_shard *s, struct story *y, struct s
 
     for (struct successor *place = y->successors; place < y->successors + SUCCESSORS; place++) {
         if (is_recent(s, place->came_ms)) continue;
-        bool came_at_once = s->now.wall - y->left_ms < s->config->patience_ms / 3;
+        bool came_at_once = s->now.wall - y->left_ms < s->config->stall_threshold_ms / 3;
         *place = (struct successor){member_key(m), came_at_once, s->now.wall, y->rested_ms};
         return;
     }
 }
 
 static void count_brief_run(const struct group_shard *s, struct brief_runs *runs, int64_t came_ms) {
-    if (came_ms - runs->ended_ms >= s->config->patience_ms) *runs = (struct brief_runs){.began_ms = came_ms};
+    if (came_ms - runs->ended_ms >= s->config->stall_threshold_ms)
+        *runs = (struct brief_runs){.began_ms = came_ms};
     if (runs->count < INT32_MAX) runs->count++;
     runs->ended_ms = s->now.wall;
 }
 
-int32_t story_brief_runs(const struct story *y, int64_t now_ms, int64_t patience_ms) {
+int32_t story_brief_runs(const struct story *y, int64_t now_ms, int64_t stall_threshold_ms) {
     const struct brief_runs *runs = &y->brief_runs;
-    bool has_lasted = runs->count >= CRASH_RESTARTS - 1 && runs->ended_ms - runs->began_ms >= patience_ms / 2;
-    return has_lasted && now_ms - runs->ended_ms < patience_ms ? runs->count : 0;
+    bool has_lasted =
+        runs->count >= CRASH_RESTARTS - 1 && runs->ended_ms - runs->began_ms >= stall_threshold_ms / 2;
+    return has_lasted && now_ms - runs->ended_ms < stall_threshold_ms ? runs->count : 0;
 }
 
 /* A periodic job leaves its group empty for a good part of the time. If it gets nowhere, its offsets show
@@ -146,7 +148,7 @@ static void remove_successor(const struct group_shard *s, struct story *y, struc
     for (struct successor *place = y->successors; place < y->successors + SUCCESSORS; place++) {
         if (place->key != member_key(m) || !is_recent(s, place->came_ms)) continue;
 
-        bool was_brief = place->came_at_once && s->now.wall - place->came_ms < s->config->patience_ms;
+        bool was_brief = place->came_at_once && s->now.wall - place->came_ms < s->config->stall_threshold_ms;
         if (timed_out || !is_run_of_job(place, s->now.wall)) {
             if (was_brief && y->has_newcomer) count_brief_run(s, &y->brief_runs, place->came_ms);
             y->troubled_ms = s->now.wall;
@@ -173,7 +175,7 @@ static void count_exit(const struct group_shard *s, struct story *y, struct stor
 /* A consumer that crashes and returns again and again has been there all the time. */
 void story_came(struct group_shard *s, struct kstr group, struct story_member m) {
     struct group *g = group_find(s, group);
-    if (g && group_is_empty(g) && group_elapsed(s->now, g->story.left_ms, s->config->patience_ms))
+    if (g && group_is_empty(g) && group_elapsed(s->now, g->story.left_ms, s->config->stall_threshold_ms))
         g->story.awake_ms = s->now.wall;
     if (g) {
         if (group_is_empty(g) && !g->story.timed_out) g->story.rested_ms = s->now.wall - g->story.left_ms;

@@ -42,7 +42,7 @@ struct story {
     int32_t expected_rebalances; /* that the last arrival or exit still explains */
     int64_t troubled_ms;         /* the last event that a deployment does not cause */
 
-    /* A series of successors that came at once, and went again within the patience. */
+    /* A series of successors that came at once, and went again within the stall threshold. */
     struct brief_runs {
         int32_t count;
         int64_t began_ms, ended_ms;
@@ -93,7 +93,7 @@ void story_ended(struct group_shard *s, struct group *g, int32_t generation, int
 void story_replayed(struct group_shard *s, struct group *g, int32_t epoch);
 
 /* How many runs the present series of brief ones has; 0: there is none, or it has not lasted yet. */
-int32_t story_brief_runs(const struct story *y, int64_t now_ms, int64_t patience_ms);
+int32_t story_brief_runs(const struct story *y, int64_t now_ms, int64_t stall_threshold_ms);
 /* How much of the last window_ms the group has spent in rebalances. */
 int64_t story_rebalancing_ms(const struct story *y, int64_t now_ms, int64_t window_ms);
 

@@ -100,7 +100,7 @@ void coord_partition_set_due(struct coord_partition *p) {
     if (p->state == COORD_ACTIVE) at = c->kind->deadline(p->shard);
     if (p->state == COORD_ACTIVE && at != INT64_MAX) at -= clock_ahead_ms();
     if (p->due_first && p->due_first->deadline_ms < at) at = p->due_first->deadline_ms;
-    if (p->reads && p->patient_until < at) at = p->patient_until;
+    if (p->reads && p->reads_wait_until < at) at = p->reads_wait_until;
     if (heap_has(&p->due)) {
         if (p->due.key == at) return;
         heap_remove(&c->due, &p->due);

@@ -30,9 +30,9 @@ struct coord_kind {
     const char *family; /* the file in spec/records that has its records: "group" */
     const char *things; /* what `count` counts, for the log: "groups" */
     /* What happens when appended records are not committed in time. The request is answered with an error in
-     * any case. A patient shard learns of its records (`written`) only when they are committed; an impatient
-     * one learns at once that they are not. */
-    bool patient;
+     * any case. If set, the shard learns of its records (`written`) only when they are committed; otherwise
+     * it learns at once that they are not. */
+    bool waits_for_commit;
 
     void *(*create)(const struct coord_place *place);
     void (*destroy)(void *shard); /* called after unload, if the shard was loaded */

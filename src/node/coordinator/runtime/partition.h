@@ -40,7 +40,7 @@ struct coord_partition {
     int64_t unsettled;          /* the log's end at the end of the load, until that is committed; then -1 */
     /* Reads that wait for that, and until when (monotonic ms) they do. */
     struct mail *reads;
-    int64_t patient_until;
+    int64_t reads_wait_until;
     struct coord_wait *waiting, *last;
     struct coord_wait *due_first; /* the first of them that still has a deadline; NULL: none has */
     struct heap_node due;         /* of coord->due */

@@ -80,7 +80,7 @@ static void step(struct coord_partition *p, struct coord_op *op) {
     ASSERT(r.answer || !has_siblings);
     if (has_siblings) coord_unlock_arena(op);
 
-    if (r.read && p->unsettled >= 0 && loop_now(p->coord->loop) < p->patient_until) {
+    if (r.read && p->unsettled >= 0 && loop_now(p->coord->loop) < p->reads_wait_until) {
         op->mail = (struct mail){.deliver = on_held, .next = p->reads};
         p->reads = &op->mail;
     } else {

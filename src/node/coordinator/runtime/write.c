@@ -20,7 +20,7 @@
 #include "node/coordinator/runtime/partition.h"
 
 enum { MARKER_BYTES = 128 };
-enum { PATIENCE = 5 }; /* reads wait for a fifth of the time that a write may take */
+enum { READ_WAIT_SHARE = 5 }; /* reads wait for a fifth of the time that a write may take */
 
 /* ---- append ---- */
 
@@ -230,7 +230,7 @@ static void settle_loaded(struct coord_partition *p) {
 void coord_ask_committed(struct coord_partition *p) {
     struct coord_log_ops *ops = &p->coord->ops;
     p->unsettled = p->written;
-    p->patient_until = loop_now(p->coord->loop) + p->coord->config->write_timeout_ms / PATIENCE;
+    p->reads_wait_until = loop_now(p->coord->loop) + p->coord->config->write_timeout_ms / READ_WAIT_SHARE;
     coord_partition_begin_write(p);
     bool committed = !ops->committed || ops->committed(ops->arg, p->index, p->written);
     coord_partition_end_write(p);
@@ -247,7 +247,7 @@ void coord_on_committed(struct coord_partition *p, int64_t offset) {
     coord_partition_set_due(p);
 }
 
-/* A patient shard continues to wait, but no request does. */
+/* A shard with waits_for_commit continues to wait, but no request does. */
 static void give_up(struct coord_partition *p, struct coord_wait *w) {
     struct coord_op *op = w->op;
     ASSERT(p->due_first == w); /* all wait for the same time */
@@ -257,8 +257,8 @@ static void give_up(struct coord_partition *p, struct coord_wait *w) {
 }
 
 void coord_expire_waits(struct coord_partition *p, int64_t now_ms) {
-    if (p->patient_until <= now_ms) coord_release_reads(p);
-    if (!p->coord->kind->patient)
+    if (p->reads_wait_until <= now_ms) coord_release_reads(p);
+    if (!p->coord->kind->waits_for_commit)
         while (p->waiting && p->waiting->deadline_ms <= now_ms) end_wait(p, KERR_REQUEST_TIMED_OUT);
     else
         while (p->due_first && p->due_first->deadline_ms <= now_ms) give_up(p, p->due_first);

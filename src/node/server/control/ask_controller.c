@@ -48,7 +48,7 @@ struct question {
 
 /* ---- the end; loop thread ---- */
 
-/* The other node's wish that the client be silent for a while is ours. */
+/* The other node's request that the client be silent for a while is ours. */
 static void take_throttle(struct request *r, const struct question *q) {
     int32_t ms = 0;
     if (q->sent && r->handler->throttle_at >= 0)

@@ -377,7 +377,7 @@ static void heartbeat_answered(struct controller_call *call, int err, const void
 
 /* A registration that is given up is carried out all the same, and its repetition is one more record for a
  * controller that is slow already. So each attempt waits longer, up to the time of a session. */
-static int64_t patience_ms(const struct broker_life *l) {
+static int64_t call_timeout_ms(const struct broker_life *l) {
     int64_t interval = setting(l, CFG_BROKER_HEARTBEAT_INTERVAL_MS), ms = interval * (l->timeouts + 1);
     int64_t session = setting(l, CFG_BROKER_SESSION_TIMEOUT_MS),
             most = session > interval ? session : interval;
@@ -391,7 +391,7 @@ static void send_to_controller(struct broker_life *l) {
     }
     l->under_way = true;
     l->asked_here = l->node->control->active;
-    l->call = (struct controller_call){.deadline_ms = clock_mono_ms() + patience_ms(l)};
+    l->call = (struct controller_call){.deadline_ms = clock_mono_ms() + call_timeout_ms(l)};
     if (l->registered) {
         fill_heartbeat(l);
         l->call.key = API_BROKER_HEARTBEAT;

@@ -24,7 +24,7 @@
 enum {
     SHORT = 100, /* ids that are left when the next block is asked for */
     /* without a controller: waiting requests are answered then, and their clients ask again */
-    PATIENCE_MS = 5000
+    TIMEOUT_MS = 5000
 };
 
 /* A request that waits for a block. */
@@ -106,7 +106,7 @@ static void request_block(struct producer_ids *p) {
     p->in.broker_epoch = p->node->broker_epoch;
     p->call = (struct controller_call){.key = API_ALLOCATE_PRODUCER_IDS,
                                        .request = &p->in,
-                                       .deadline_ms = clock_mono_ms() + PATIENCE_MS,
+                                       .deadline_ms = clock_mono_ms() + TIMEOUT_MS,
                                        .done = on_answer};
     to_controller_send(p->node, &p->call);
 }

@@ -13,7 +13,7 @@
 #include "node/server/network/request.h"
 #include "node/server/node.h"
 
-enum { PATIENCE_MS = 1500, FORWARD_PATIENCE_MS = 4000, RESPONSE_MAX = 8 << 20 };
+enum { TIMEOUT_MS = 1500, FORWARD_TIMEOUT_MS = 4000, RESPONSE_MAX = 8 << 20 };
 
 int32_t *pure_controllers_list(struct request *r, const struct image *image, int32_t *count) {
     int32_t *ids = request_array(r, (size_t)image_controllers_n(image) + 1, sizeof *ids);
@@ -38,13 +38,13 @@ static bool find_address(const struct node *n, const struct controller_node *c, 
 
 /* key: the API of `passed`. The controller must also offer that of the client's request. */
 static int16_t call_controller(struct request *r, const struct image *image, int16_t key,
-                               const struct passed_request *passed, int patience_ms) {
+                               const struct passed_request *passed, int timeout_ms) {
     struct client_address at;
     if (!find_address(r->node, image_controller(image, passed->controller), &at))
         return KERR_BROKER_NOT_AVAILABLE;
 
     struct client_connection *c = xmalloc(sizeof *c);
-    int64_t deadline = clock_mono_ms() + patience_ms;
+    int64_t deadline = clock_mono_ms() + timeout_ms;
     client_connection_init(c, "passed-on", RESPONSE_MAX, r->node->network->to_controllers);
     int err = client_connection_open(c, &at, deadline);
     if (!err && client_version(c, r->handler->key, -1) < 0) err = OE_UNSUPPORTED;
@@ -61,7 +61,7 @@ static int16_t call_controller(struct request *r, const struct image *image, int
 
 int16_t pure_controller_ask(struct request *r, const struct image *image,
                             const struct passed_request *passed) {
-    return call_controller(r, image, r->handler->key, passed, PATIENCE_MS);
+    return call_controller(r, image, r->handler->key, passed, TIMEOUT_MS);
 }
 
 int16_t pure_controller_forward(struct request *r, const struct image *image,
@@ -71,7 +71,7 @@ int16_t pure_controller_forward(struct request *r, const struct image *image,
 
     struct envelope_response answer = {0};
     struct passed_request envelope = {passed->controller, &forwarding->envelope, &answer};
-    int16_t code = call_controller(r, image, API_ENVELOPE, &envelope, FORWARD_PATIENCE_MS);
+    int16_t code = call_controller(r, image, API_ENVELOPE, &envelope, FORWARD_TIMEOUT_MS);
     if (code) return code;
     if (answer.error_code) return answer.error_code;
 

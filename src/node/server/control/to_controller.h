@@ -3,7 +3,7 @@
  * another. While there is none, or while it moves, the call waits and is repeated until its deadline. So it
  * may be carried out twice; each of these APIs allows that.
  *
- *     struct wish { struct controller_call call; struct alter_partition_request in; … } *w = …;
+ *     struct task { struct controller_call call; struct alter_partition_request in; … } *w = …;
  *     w->call = (struct controller_call){
  *         .key = API_ALTER_PARTITION, .request = &w->in, .deadline_ms = INT64_MAX, .done = answered};
  *     to_controller_send(node, &w->call);

@@ -12,7 +12,7 @@
 #include "node/server/observe/clients/arrivals.h"
 #include "node/server/observe/clients/lost_route.h"
 
-enum { PATIENCE_MS = 5000 };
+enum { TIMEOUT_MS = 5000 };
 
 struct question {
     struct peer_call call;
@@ -54,7 +54,7 @@ static void ask_next(struct question *q) {
     q->call = (struct peer_call){.broker = q->absentee.others.ids[--q->absentee.others.n],
                                  .key = API_DESCRIBE_CAUSES,
                                  .request = &q->request,
-                                 .deadline_ms = clock_mono_ms() + PATIENCE_MS,
+                                 .deadline_ms = clock_mono_ms() + TIMEOUT_MS,
                                  .done = q->absentee.searching_ms ? answered_on_silence : answered};
     peers_send(coordinators_peers(q->node->coordinators), &q->call);
 }

@@ -495,7 +495,7 @@ static void set_up_groups(struct coordinator_thread *t, const struct config *k) 
     t->group = group_settings(k);
     t->group.counters = &t->counters;
     t->group.events = event_log_sink(t->all->node->event_log);
-    t->group.patience_ms = config_group_patience_ms(k);
+    t->group.stall_threshold_ms = config_group_stall_threshold_ms(k);
     t->kinds[COORDINATOR_GROUP] = (struct coordinator){
         .config = {.kind = &coord_group_kind,
                    .shard = &t->group,

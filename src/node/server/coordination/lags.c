@@ -60,13 +60,13 @@ static int64_t time_of(const struct log_slice *slice) {
                                                      : batch_base_timestamp(head);
 }
 
-bool lag_in_replica(struct replica *p, int64_t offset, struct lag_times *times, int *patience_ms,
+bool lag_in_replica(struct replica *p, int64_t offset, struct lag_times *times, int *lock_timeout_ms,
                     struct measure_lags_response_lag *lag) {
     struct log_slice slice = {0};
     measure_lags_response_lag_init(lag);
     if (!p->log || replica_recovers(p)) return true;
-    if (!log_lock_to_read_within(p->log, *patience_ms)) {
-        *patience_ms = HURRIED_MS;
+    if (!log_lock_to_read_within(p->log, *lock_timeout_ms)) {
+        *lock_timeout_ms = HURRIED_MS;
         return false;
     }
     int64_t end = 0;
@@ -198,7 +198,7 @@ static void add_lag(struct gathering *g, const struct topic *t, int32_t partitio
         ask_later(g, t, l->n - 1);
         return;
     }
-    if (!lag_in_replica(p, committed, g->o.times, &g->o.patience_ms, &found)) {
+    if (!lag_in_replica(p, committed, g->o.times, &g->o.lock_timeout_ms, &found)) {
         l->incomplete = true;
         l->locked++;
     }

@@ -19,7 +19,7 @@ struct lag_times;
 struct node;
 struct replica;
 
-enum { LAG_PATIENCE_MS = 500 }; /* for the lock of a log, which a disk that hangs may hold */
+enum { LAG_LOCK_TIMEOUT_MS = 500 }; /* for the lock of a log, which a disk that hangs may hold */
 
 struct lag {
     int64_t committed, records; /* records −1: not known */
@@ -49,7 +49,7 @@ struct group_lags {
 struct lags_options {
     const struct image *image; /* must outlive the result, which borrows names from it */
     struct lag_times *times;   /* the caller's, from one call to the next */
-    int patience_ms;           /* for the first log that is locked */
+    int lock_timeout_ms;       /* for the first log that is locked */
     bool progress;             /* ask for that, too */
 };
 
@@ -61,9 +61,9 @@ void group_lags_free(struct group_lags *l); /* NULL: nothing */
 int group_lags_next_group(const struct group_lags *l, int t);
 
 /* What a reader at `offset` has yet to read in a replica of this node; values that are not known are −1.
- * times may be NULL. False: the log stayed locked for *patience_ms, which is then lowered, so that a disk
+ * times may be NULL. False: the log stayed locked for *lock_timeout_ms, which is then lowered, so that a disk
  * that hangs is waited for only once. */
-bool lag_in_replica(struct replica *p, int64_t offset, struct lag_times *times, int *patience_ms,
+bool lag_in_replica(struct replica *p, int64_t offset, struct lag_times *times, int *lock_timeout_ms,
                     struct measure_lags_response_lag *lag);
 
 #endif

@@ -12,7 +12,7 @@
 #include "node/server/partitions/mover.h"
 #include "node/server/partitions/partitions.h"
 
-struct wish {
+struct requested_move {
     struct kstr topic, path;
     int32_t partition, order;
 };
@@ -24,12 +24,12 @@ struct state {
     const struct alter_replica_log_dirs_request *in;
     struct alter_replica_log_dirs_response out;
     ANSWER *answers; /* of all topics */
-    struct wish *wishes;
+    struct requested_move *requested;
     size_t n;
 };
 
 static int by_place(const void *x, const void *y) {
-    const struct wish *a = x, *b = y;
+    const struct requested_move *a = x, *b = y;
     int c = kstr_compare(a->topic, b->topic);
     if (!c) c = (a->partition > b->partition) - (a->partition < b->partition);
     return c ? c : (a->order > b->order) - (a->order < b->order);
@@ -40,11 +40,12 @@ static void collect(struct state *s) {
     for (int32_t d = 0; d < in->dirs_n; d++)
         for (int32_t t = 0; t < in->dirs[d].topics_n; t++)
             for (int32_t p = 0; p < in->dirs[d].topics[t].partitions_n; p++) {
-                s->wishes[s->n] = (struct wish){in->dirs[d].topics[t].name, in->dirs[d].path,
-                                                in->dirs[d].topics[t].partitions[p], (int32_t)s->n};
+                s->requested[s->n] =
+                    (struct requested_move){in->dirs[d].topics[t].name, in->dirs[d].path,
+                                            in->dirs[d].topics[t].partitions[p], (int32_t)s->n};
                 s->n++;
             }
-    qsort(s->wishes, s->n, sizeof *s->wishes, by_place);
+    qsort(s->requested, s->n, sizeof *s->requested, by_place);
 }
 
 static void command(struct control *c, struct request *r) {
@@ -52,7 +53,7 @@ static void command(struct control *c, struct request *r) {
     struct alter_replica_log_dirs_response_alter_replica_log_dir_topic_result *t = NULL;
     ANSWER *answer = s->answers;
     for (size_t i = 0; i < s->n; i++) {
-        const struct wish *w = &s->wishes[i], *next = w + 1;
+        const struct requested_move *w = &s->requested[i], *next = w + 1;
         if (i + 1 < s->n && kstr_equal(w->topic, next->topic) && w->partition == next->partition) continue;
         if (!t || !kstr_equal(t->topic_name, w->topic)) {
             t = &s->out.results[s->out.results_n++];
@@ -78,10 +79,10 @@ void handle_alter_replica_log_dirs(struct request *r, const struct alter_replica
     s->allowed = access_cluster(r, ACL_ALTER);
     for (int32_t d = 0; d < in->dirs_n; d++)
         for (int32_t t = 0; t < in->dirs[d].topics_n; t++) n += (size_t)in->dirs[d].topics[t].partitions_n;
-    s->wishes = request_array(r, n, sizeof *s->wishes);
+    s->requested = request_array(r, n, sizeof *s->requested);
     s->answers = request_array(r, n, sizeof *s->answers);
     s->out.results = request_array(r, n, sizeof *s->out.results);
-    if (!s->wishes || !s->answers || !s->out.results) {
+    if (!s->requested || !s->answers || !s->out.results) {
         request_fail(r, "AlterReplicaLogDirs: too many partitions");
         return;
     }

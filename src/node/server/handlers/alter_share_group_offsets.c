@@ -105,7 +105,7 @@ static void call_states(struct request *r, struct altering *a, enum share_state_
             s->state_epoch = epoch;
             s->start_offset = a->starts[at];
         }
-    share_state_call_send_patiently(call, finish);
+    share_state_call_send_with_retries(call, finish);
 }
 
 static void on_altered(struct request *r) {

@@ -111,7 +111,7 @@ static void delete_states(struct request *r, struct deletions *d, int32_t n) {
                 s->partition = gone->topics[t].partitions[p];
             }
     }
-    share_state_call_send_patiently(call, on_states_gone);
+    share_state_call_send_with_retries(call, on_states_gone);
 }
 
 static void on_told(struct request *r) {

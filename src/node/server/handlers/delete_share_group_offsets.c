@@ -94,7 +94,7 @@ static void delete_states(struct request *r, struct deleting *d, int32_t n) {
             s->topic = d->gone->topics[t].id;
             s->partition = d->gone->topics[t].partitions[i];
         }
-    share_state_call_send_patiently(call, on_deleted);
+    share_state_call_send_with_retries(call, on_deleted);
 }
 
 /* The group has no states at all: the answer lists only the topics that the client may not read. */

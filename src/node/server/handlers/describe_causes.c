@@ -146,7 +146,7 @@ static bool add_records(struct request *r, const struct describe_causes_request 
     out->records = request_array(r, (size_t)n, sizeof *out->records);
     if (!out->records) return false;
 
-    struct position_reader reader = {r->node, &r->arena, in->keeps_logs_closed, LAG_PATIENCE_MS};
+    struct position_reader reader = {r->node, &r->arena, in->keeps_logs_closed, LAG_LOCK_TIMEOUT_MS};
     bool is_broker = access_allowed_quietly(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
     uint32_t left = loop_leave(r->net->loop);
     for (; out->records_n < n; out->records_n++) {

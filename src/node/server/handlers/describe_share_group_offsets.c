@@ -260,7 +260,7 @@ static void request_summaries(struct request *r, struct describing *d, int32_t n
                 d->answers[d->n++] = &topic->partitions[i];
             }
         }
-    share_state_call_send_patiently(call, finish);
+    share_state_call_send_with_retries(call, finish);
 }
 
 static void ask_states(struct request *r, struct describing *d) {

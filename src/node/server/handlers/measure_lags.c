@@ -25,14 +25,14 @@ static void finish(struct request *r) { request_finish(r, &((struct measuring *)
 static void work(struct job *j) { /* a worker */
     struct measuring *m = (struct measuring *)j;
     struct replicas *all = m->request->node->partitions->replicas;
-    int patience_ms = LAG_PATIENCE_MS;
+    int lock_timeout_ms = LAG_LOCK_TIMEOUT_MS;
     for (int32_t i = 0; i < m->out.lags_n; i++) {
         const struct measure_lags_request_position *at = &m->in->positions[i];
         const struct topic *t = image_topic_by_id(m->image, &at->topic_id);
         struct replica *p = t ? replicas_get(all, t->name, (size_t)t->name_len, at->partition_index) : NULL;
         measure_lags_response_lag_init(&m->out.lags[i]);
         if (!p) continue;
-        lag_in_replica(p, at->offset, NULL, &patience_ms, &m->out.lags[i]);
+        lag_in_replica(p, at->offset, NULL, &lock_timeout_ms, &m->out.lags[i]);
         replica_unref(p);
     }
     request_resume(m->request, finish);

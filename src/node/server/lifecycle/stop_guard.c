@@ -16,7 +16,7 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/logdir_watch.h"
 
-enum { PATIENCE_MS = 10000, CLOSE_MS = 60000, CHECK_MS = 500, STACK = 512 << 10 };
+enum { TIMEOUT_MS = 10000, CLOSE_MS = 60000, CHECK_MS = 500, STACK = 512 << 10 };
 
 enum state { WAITS, RUNS, DONE };
 
@@ -110,7 +110,7 @@ static void *watch(void *arg) {
     while (!g->handed_over && !logdir_hangs(g->metadata))
         cond_wait_until(&g->changed, &g->lock, clock_mono_ns() + CHECK_MS * INT64_C(1000000));
 
-    int64_t until = clock_mono_ns() + PATIENCE_MS * INT64_C(1000000);
+    int64_t until = clock_mono_ns() + TIMEOUT_MS * INT64_C(1000000);
     while (!g->over && cond_wait_until(&g->changed, &g->lock, until)) continue;
     if (!g->over) {
         g->acts = true;

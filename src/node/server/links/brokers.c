@@ -22,8 +22,8 @@ enum {
     BACKOFF_MS = 20,
     BACKOFF_MAX_MS = 200,
     /* A silent broker is given up soon, as long as there is hope of a better one. */
-    FIRST_PATIENCE_MS = 2000,
-    LAST_PATIENCE_MS = 8000,
+    FIRST_TIMEOUT_MS = 2000,
+    LAST_TIMEOUT_MS = 8000,
     METADATA_WITHOUT_CREATION = 4, /* the first version that can forbid the creation of topics */
 };
 
@@ -43,7 +43,7 @@ struct link_brokers {
     struct client_security *security;
     VEC(struct broker_line *) lines;
     int any; /* the line that link_brokers_ask_any tries first */
-    int patience_ms;
+    int timeout_ms;
     struct metadata_request no_topics;
 };
 
@@ -258,12 +258,12 @@ int link_brokers_ask_any(struct link_brokers *b, struct broker_call *call, int64
     bool timed_out = false;
 
     for (int tries = 0; tries < b->lines.n && !task_is_stopping(b->task); tries++) {
-        int64_t began = clock_mono_ms(), until = began + b->patience_ms;
+        int64_t began = clock_mono_ms(), until = began + b->timeout_ms;
         if (began >= deadline_ms) break;
 
         send_on(b->lines.at[b->any], call, until < deadline_ms ? until : deadline_ms);
         link_brokers_await(b, call, 1);
-        if (!call->err && clock_mono_ms() - began < FIRST_PATIENCE_MS / 2) b->patience_ms = FIRST_PATIENCE_MS;
+        if (!call->err && clock_mono_ms() - began < FIRST_TIMEOUT_MS / 2) b->timeout_ms = FIRST_TIMEOUT_MS;
         if (!call->err || call->err == OE_UNSUPPORTED) return call->err;
 
         if (!first_why) first_why = call->why;
@@ -271,7 +271,7 @@ int link_brokers_ask_any(struct link_brokers *b, struct broker_call *call, int64
         b->any = (b->any + 1) % b->lines.n;
     }
 
-    if (timed_out && b->patience_ms < LAST_PATIENCE_MS) b->patience_ms *= 2;
+    if (timed_out && b->timeout_ms < LAST_TIMEOUT_MS) b->timeout_ms *= 2;
     if (first_why) call->why = first_why;
     return call->err;
 }
@@ -280,7 +280,7 @@ int link_brokers_ask_any(struct link_brokers *b, struct broker_call *call, int64
 
 static struct link_brokers *create(struct task *t, struct client_security *security) {
     struct link_brokers *b = xcalloc(1, sizeof *b);
-    *b = (struct link_brokers){.task = t, .security = security, .patience_ms = FIRST_PATIENCE_MS};
+    *b = (struct link_brokers){.task = t, .security = security, .timeout_ms = FIRST_TIMEOUT_MS};
     return b;
 }
 

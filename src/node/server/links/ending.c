@@ -79,10 +79,10 @@ static void warn_of_uncopied_topics(struct verb *v) {
 /* The copiers know only what the source last told them: nothing since a pause began, and nothing of a source
  * that fell silent a moment ago. So a dry run takes a moment to ask. A real failover never waits. */
 static void ask_source_for_losses(struct verb *v) {
-    enum { PATIENCE_MS = 2000 };
+    enum { TIMEOUT_MS = 2000 };
     struct work *w = &v->work;
     int64_t deadline_ms = w->deadline_ms;
-    w->deadline_ms = clock_mono_ms() + work_timeout(w, PATIENCE_MS);
+    w->deadline_ms = clock_mono_ms() + work_timeout(w, TIMEOUT_MS);
 
     struct source_partitions ends = {0};
     int *first_of = work_array(&v->arena, v->effects.n + 1, sizeof *first_of);

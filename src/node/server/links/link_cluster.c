@@ -8,7 +8,7 @@
 #include "node/server/links/carrier.h"
 #include "node/server/node.h"
 
-enum { CALL_MS = 5000, SOURCE_PATIENCE_MS = 1000, RESPONSE_MAX = 256 << 20 };
+enum { CALL_MS = 5000, SOURCE_MAX_WAIT_MS = 1000, RESPONSE_MAX = 256 << 20 };
 
 static int exchange(void *context, int32_t node, const struct client_call *asked, int64_t deadline_ms,
                     char why[CLIENT_WHY_MAX]) {
@@ -56,7 +56,7 @@ void link_cluster_open(struct link_cluster *cluster, struct work *w, bool is_sou
     cluster->services.is_copied = is_source;
 
     /* A transaction that stays open in the connectors' offsets must not hold up each round for long. */
-    if (is_source) cluster->services.patience_ms = SOURCE_PATIENCE_MS;
+    if (is_source) cluster->services.max_wait_ms = SOURCE_MAX_WAIT_MS;
 }
 
 void link_cluster_close(struct link_cluster *cluster) {

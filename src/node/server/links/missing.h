@@ -1,5 +1,5 @@
-/* Private to links/: finds out what the mirrors lack when they end, mends what can be mended, and names the
- * rest. Nothing here keeps a failover from happening: whatever fails becomes a warning. */
+/* Private to links/: finds out what the mirrors lack when they end, repairs what can be repaired, and names
+ * the rest. Nothing here keeps a failover from happening: whatever fails becomes a warning. */
 #ifndef OTTLA_NODE_SERVER_LINKS_MISSING_H
 #define OTTLA_NODE_SERVER_LINKS_MISSING_H
 

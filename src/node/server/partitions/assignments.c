@@ -191,10 +191,10 @@ static void send_request(struct assignments *a) {
     fill_request(a);
     a->waiting.n = 0;
     a->under_way = true;
-    int64_t patience = config_int(a->node->config, CFG_REQUEST_TIMEOUT_MS);
+    int64_t timeout_ms = config_int(a->node->config, CFG_REQUEST_TIMEOUT_MS);
     a->call = (struct controller_call){.key = API_ASSIGN_REPLICAS_TO_DIRS,
                                        .request = &a->in,
-                                       .deadline_ms = clock_mono_ms() + patience,
+                                       .deadline_ms = clock_mono_ms() + timeout_ms,
                                        .done = answered};
     to_controller_ask(a->node->control->to, &a->call);
 }

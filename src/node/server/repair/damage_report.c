@@ -18,7 +18,7 @@
 
 #define METADATA_TOPIC "__cluster_metadata"
 
-enum { PATIENCE_MS = 500 };
+enum { TIMEOUT_MS = 500 };
 
 struct gathering {
     struct node *node;
@@ -130,7 +130,7 @@ static int by_place(const void *x, const void *y) {
 /* Damage comes before losses: a range that is given up in between is then reported twice, and not missed. */
 void damage_report_gather(struct node *n, struct damage_report *report) {
     struct scrubber *scrubber = n->partitions->scrubber;
-    struct gathering g = {n, node_image(n), report, clock_mono_ms() + PATIENCE_MS};
+    struct gathering g = {n, node_image(n), report, clock_mono_ms() + TIMEOUT_MS};
     struct scrub_status status;
     *report = (struct damage_report){0};
 

@@ -55,7 +55,7 @@ struct attempt {
     enum kinship *kinships; /* one for each replica of the partition */
     /* The replica cannot lead, and its topic prefers losing records to that
      * (unclean.leader.election.enable). */
-    bool impatient;
+    bool accepts_loss;
     /* It follows, and has not heard yet whether its log matches the leader's: the range may be about to be
      * cut. */
     bool unmatched;
@@ -70,7 +70,7 @@ static bool is_peer(const struct attempt *a, int32_t id) {
 
 static void note_unknown(struct attempt *a, int32_t id) {
     const struct broker *b = image_broker(a->round->image, id);
-    if (a->impatient && b->fenced) return;
+    if (a->accepts_loss && b->fenced) return;
     snprintf(a->obstacle, sizeof a->obstacle, "broker %d may have an intact copy, but gives no answer: %s",
              id, copies_why(a->round->copies));
 }
@@ -133,7 +133,7 @@ static void note_refused(struct attempt *a, int32_t i, const struct repair_copy 
                  "broker %d has records there, but it may have missed a truncation of the mirror. To use "
                  "them anyway, set unclean.leader.election.enable=true for the topic",
                  id);
-    else if (may_lead && !a->impatient)
+    else if (may_lead && !a->accepts_loss)
         snprintf(a->obstacle, sizeof a->obstacle,
                  "broker %d has other records there; an election must decide", id);
 }
@@ -167,7 +167,7 @@ static bool take_from_peers(struct attempt *a) {
             a->obstacle[0] = 0;
             return true;
         }
-        if (verdict == REPAIR_OTHER_HISTORY && !a->impatient)
+        if (verdict == REPAIR_OTHER_HISTORY && !a->accepts_loss)
             snprintf(a->obstacle, sizeof a->obstacle,
                      "broker %d has records of another leader there; an election must decide", id);
     }
@@ -218,7 +218,7 @@ static enum txn_report ask_coordinator(void *ctx, int64_t producer_id, int16_t e
     if (a->partition->replicas_n == 1)
         report = copies_ask_coordinator(a->round->copies, a->replica, producer_id, epoch);
 
-    if (report == TXN_NO_ANSWER && !a->impatient) {
+    if (report == TXN_NO_ANSWER && !a->accepts_loss) {
         snprintf(
             a->obstacle, sizeof a->obstacle,
             "they may have ended a transaction of producer %lld, but its coordinator gives no answer: %s",
@@ -290,7 +290,7 @@ static bool repair_range(struct attempt *a, int n, bool *exists) {
     if (!a->repair) return false;
 
     log_lock(log);
-    a->impatient =
+    a->accepts_loss =
         log_loss_is_accepted(log) || (log_is_incomplete(log) && log_config(log)->unclean_leader_election);
     a->unmatched = !a->replica->leads && a->replica->leader >= 0 && a->replica->lag < 0;
     log_unlock(log);

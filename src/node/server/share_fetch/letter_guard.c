@@ -77,7 +77,7 @@ static void on_partitions_listed(struct request *r) {
                                              .topic = topics[t].id,
                                              .partition = topics[t].partitions[i],
                                              .leader_epoch = -1};
-    share_state_call_send_patiently(call, on_states_read);
+    share_state_call_send_with_retries(call, on_states_read);
 }
 
 static void check_next_group(struct request *r, struct inquiry *inquiry) {

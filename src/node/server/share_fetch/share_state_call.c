@@ -15,7 +15,7 @@
 enum { LONGEST_PAUSE_MS = 500, GIVE_UP_MS = 10000 };
 
 /* Around a call that is repeated. The operations that are done wait for the others in `all`. */
-struct patient {
+struct retries {
     struct coord_call *all; /* the caller's, as it sees it in the end */
     void (*finish)(struct request *r);
     struct timer timer;
@@ -99,7 +99,7 @@ static bool waits(const struct coord_op *op) {
     return r && share_retry_helps(r->error);
 }
 
-static void end_patient(struct request *r, struct patient *p) {
+static void end_retries(struct request *r, struct retries *p) {
     r->cancel = NULL;
     r->state = p->all;
     p->finish(r);
@@ -108,11 +108,11 @@ static void end_patient(struct request *r, struct patient *p) {
 static void on_some_done(struct request *r);
 
 /* Those that wait, as a call of their own. */
-static void send_again(struct request *r, struct patient *p) {
+static void send_again(struct request *r, struct retries *p) {
     struct coord_call *all = p->all, *some = coord_call_begin(r, COORDINATOR_SHARE, all->n);
     r->state = all;
     if (!some) {
-        end_patient(r, p);
+        end_retries(r, p);
         return;
     }
     some->n = 0;
@@ -128,21 +128,21 @@ static void send_again(struct request *r, struct patient *p) {
 }
 
 static void on_again(struct timer *t) {
-    struct patient *p = container_of(t, struct patient, timer);
+    struct retries *p = container_of(t, struct retries, timer);
     struct request *r = p->all->request;
     r->cancel = NULL;
     send_again(r, p);
 }
 
 static void on_cancel(struct request *r) {
-    struct patient *p = ((struct coord_call *)r->state)->context;
+    struct retries *p = ((struct coord_call *)r->state)->context;
     loop_timer_cancel(r->net->loop, &p->timer);
     request_finish_silent(r);
 }
 
 static void on_some_done(struct request *r) {
     struct coord_call *some = r->state;
-    struct patient *p = some->context;
+    struct retries *p = some->context;
     int16_t error = 0; /* of one that still waits */
     int32_t at = 0;
     for (int32_t i = 0; i < p->all->n; i++) {
@@ -151,7 +151,7 @@ static void on_some_done(struct request *r) {
         if (waits(&p->all->ops[i])) error = got->error;
     }
     if (!r->conn || !share_retry_wanted(&p->retry, r->node, error)) {
-        end_patient(r, p);
+        end_retries(r, p);
         return;
     }
     p->timer.on_due = on_again;
@@ -159,11 +159,11 @@ static void on_some_done(struct request *r) {
     loop_timer_set(r->net->loop, &p->timer, loop_now(r->net->loop) + share_retry_pause(&p->retry));
 }
 
-bool share_state_call_send_patiently(struct coord_call *c, void (*finish)(struct request *r)) {
+bool share_state_call_send_with_retries(struct coord_call *c, void (*finish)(struct request *r)) {
     struct request *r = c->request;
-    struct patient *p = request_alloc(r, sizeof *p);
+    struct retries *p = request_alloc(r, sizeof *p);
     struct share_state_response *none = request_alloc(r, sizeof *none);
-    *p = (struct patient){
+    *p = (struct retries){
         .all = c, .finish = finish, .retry = share_retry_begin(LONGEST_PAUSE_MS, GIVE_UP_MS)};
     none->error = KERR_NOT_COORDINATOR; /* what has not been asked yet, waits */
     if (!set_keys(c)) return false;

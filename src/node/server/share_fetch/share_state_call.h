@@ -13,7 +13,7 @@ struct share_state_request *share_state_call_at(struct coord_call *c, int32_t i)
 /* Like share_state_call_send, but reaches the coordinator on any broker, and tries again for a while if it is
  * not available (its topic is being created, its partition loads or moves), as the reference's persister does
  * for its own requests. */
-bool share_state_call_send_patiently(struct coord_call *c, void (*finish)(struct request *r));
+bool share_state_call_send_with_retries(struct coord_call *c, void (*finish)(struct request *r));
 /* Sets the key of each; false: no memory, request_fail was called. */
 bool share_state_call_send(struct coord_call *c, void (*finish)(struct request *r));
 /* In finish: the i-th response. NULL: no memory, call request_fail. */

@@ -438,8 +438,8 @@ void shared_rest(struct shared_partition *p) {
     if (p->writes) atomic_store(&p->rests, true);
 
     /* Only this node knows of dropped records, and their alert must not end because the consumers have. */
-    bool has_dropped =
-        p->dropped && offset_times_now() - p->dropped_ms < (int64_t)LOSS_PATIENCES * CAUSE_PATIENCE_MS;
+    bool has_dropped = p->dropped && offset_times_now() - p->dropped_ms <
+                                         (int64_t)LOSS_THRESHOLDS * CAUSE_STALL_THRESHOLD_MS;
     bool stays = p->state == SHARED_ACTIVE && (has_dropped || share_partition_has_pending_work(p->core));
     if (stays && !p->is_idle) {
         p->is_idle = true;

@@ -28,7 +28,7 @@
 #include "node/server/validation/validator.h"
 
 enum {
-    PATIENCE_MS = 3000,
+    TIMEOUT_MS = 3000,
     RECENT_MS = 5000, /* after a question was asked, its answer makes snapshots SNAPSHOT_RECENT */
     PAUSE_MS = 2,
     BACKOFF_MS = 100,
@@ -54,7 +54,7 @@ struct schemas {
     bool unpublished, has_deletions; /* since the last snapshot */
     bool woken, rests;               /* this node's own log: something has happened; all is read */
     /* Catching up. */
-    struct probe asker;
+    struct probe end_probe;
     struct schemas_wait *first, **last;
     int64_t round, asked_ms, ask_at_ms;       /* of the last question; when the next may begin */
     int64_t answered_round, answered_ms, end; /* the last answer; round 0: none */
@@ -205,7 +205,7 @@ static void take_answer(struct schemas *s, int16_t error, int64_t end) {
 }
 
 static void on_end(struct probe *p, const struct probe_answer *a) {
-    struct schemas *s = container_of(p, struct schemas, asker);
+    struct schemas *s = container_of(p, struct schemas, end_probe);
     take_answer(s, uuid_equal(&p->topic_id, &s->topic_id) ? a->error : KERR_UNKNOWN_TOPIC_ID, a->offset);
 }
 
@@ -228,9 +228,9 @@ static void ask_controller(struct schemas *s) {
     *a = (struct absence){
         .call = {.key = API_CREATE_TOPICS,
                  .request = &a->request,
-                 .deadline_ms = now_of(s) + PATIENCE_MS,
+                 .deadline_ms = now_of(s) + TIMEOUT_MS,
                  .done = on_absence},
-        .request = {.topics = &a->topic, .topics_n = 1, .timeout_ms = PATIENCE_MS, .validate_only = true},
+        .request = {.topics = &a->topic, .topics_n = 1, .timeout_ms = TIMEOUT_MS, .validate_only = true},
         .topic = {.name = KSTR(SCHEMAS_TOPIC), .num_partitions = 1, .replication_factor = 1},
         .busy = true};
     to_controller_send(s->validator->node, &a->call);
@@ -239,7 +239,7 @@ static void ask_controller(struct schemas *s) {
 /* As read_on. */
 static int64_t request_end_offset(struct schemas *s, const struct topic *topic) {
     bool exists = !uuid_is_zero(&s->topic_id);
-    if (!s->first || s->first->round <= s->answered_round || s->asker.busy || s->absence.busy)
+    if (!s->first || s->first->round <= s->answered_round || s->end_probe.busy || s->absence.busy)
         return INT64_MAX;
     if (exists && !topic) {
         s->error = KERR_LEADER_NOT_AVAILABLE;
@@ -249,7 +249,7 @@ static int64_t request_end_offset(struct schemas *s, const struct topic *topic) 
     s->round++;
     s->asked_ms = now_of(s);
     if (exists)
-        probe_send(&s->asker, PROBE_END, topic, 0);
+        probe_send(&s->end_probe, PROBE_END, topic, 0);
     else
         ask_controller(s);
     return INT64_MAX;
@@ -281,7 +281,7 @@ static void on_wait(struct mail *m) {
     struct schemas *s = w->schemas;
     w->next = NULL;
     w->round = s->round + 1;
-    w->deadline_ms = now_of(s) + PATIENCE_MS;
+    w->deadline_ms = now_of(s) + TIMEOUT_MS;
     *s->last = w;
     s->last = &w->next;
     step(s);
@@ -325,7 +325,7 @@ static void on_changed(struct mail *m) {
     struct schemas *s = container_of(m, struct schemas, changed);
     atomic_store(&s->changing, false);
     peers_changed(s->reader.peers);
-    peers_changed(s->asker.peers);
+    peers_changed(s->end_probe.peers);
     step(s);
 }
 
@@ -344,24 +344,24 @@ struct schemas *schemas_create(struct validator *v) {
                           .state = registry_create(),
                           .codec = codec_create(),
                           .unpublished = true,
-                          .asker = {.validator = v, .answered = on_end},
+                          .end_probe = {.validator = v, .answered = on_end},
                           .last = &s->first};
     mutex_init(&s->lock);
     probe_init(&s->reader);
-    probe_init(&s->asker);
+    probe_init(&s->end_probe);
     return s;
 }
 
 void schemas_stop(struct schemas *s) {
     loop_timer_cancel(s->validator->loop, &s->timer);
     peers_stop(s->reader.peers);
-    peers_stop(s->asker.peers);
+    peers_stop(s->end_probe.peers);
     step(s);
 }
 
 void schemas_destroy(struct schemas *s) {
     probe_free(&s->reader);
-    probe_free(&s->asker);
+    probe_free(&s->end_probe);
     registry_release(s->published);
     registry_release(s->state);
     codec_destroy(s->codec);

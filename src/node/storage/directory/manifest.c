@@ -62,7 +62,7 @@ static int write_copy(struct fs *fs, const char *dir, int copy, const struct str
     free(path);
     if (err) return err;
 
-    /* The spare room is only a wish. Without it, the write shows whether the content fits. */
+    /* The spare room is optional. Without it, the write shows whether the content fits. */
     int64_t size = file_size(file), needed = (int64_t)content->len;
     enum reserve_claim claim = full_disk_set_claim(CLAIM_NONE);
     if (size < needed + needed / (2 * SPARE_SHARE))

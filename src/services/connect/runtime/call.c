@@ -8,7 +8,7 @@ enum { RETRY_MS = 200 };
 int connect_call_begin(struct connect_call *call, struct connect_service *service,
                        struct connect_error *error) {
     *call =
-        (struct connect_call){.worker = &service->worker, .error = error, .patience_ms = CONNECT_PATIENCE_MS};
+        (struct connect_call){.worker = &service->worker, .error = error, .max_wait_ms = CONNECT_MAX_WAIT_MS};
     int err = connect_worker_log_in(call->worker, error);
     if (!err) connect_cluster_borrow(&call->worker->cluster, &call->admin);
     return err;
@@ -27,7 +27,7 @@ int connect_call_end(struct connect_call *call, int err) {
 }
 
 int connect_call_lock(struct connect_call *call, struct state_table *table) {
-    return connect_store_lock(table, &call->admin, call->patience_ms, call->error);
+    return connect_store_lock(table, &call->admin, call->max_wait_ms, call->error);
 }
 
 int connect_call_find(struct connect_call *call, const char *name, struct arena *arena,
@@ -42,7 +42,7 @@ int connect_call_find(struct connect_call *call, const char *name, struct arena 
 }
 
 int connect_call_ask_roster(struct connect_call *call, struct connect_roster *out) {
-    for (int64_t until_ms = clock_mono_ms() + call->patience_ms;; clock_sleep_ms(RETRY_MS)) {
+    for (int64_t until_ms = clock_mono_ms() + call->max_wait_ms;; clock_sleep_ms(RETRY_MS)) {
         int err = connect_roster_ask(call->worker, &call->admin, &call->admin.arena, out, call->error);
         bool is_refused = connect_cluster_is_refusal(client_refusal(call->admin.client));
         if (!err || is_refused || clock_mono_ms() >= until_ms) return err;

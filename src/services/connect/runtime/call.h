@@ -4,7 +4,7 @@
 
 #include "services/connect/runtime/roster.h"
 
-enum { CONNECT_PATIENCE_MS = 15000 }; /* long enough for a dead leader to be replaced */
+enum { CONNECT_MAX_WAIT_MS = 15000 }; /* long enough for a dead leader to be replaced */
 
 struct offset_fetch_response;
 
@@ -17,7 +17,7 @@ struct connect_call {
     struct connect_worker *worker;
     struct admin admin; /* client NULL: the call has not begun */
     struct connect_error *error;
-    int patience_ms; /* for reading a table or the roster; it begins as CONNECT_PATIENCE_MS */
+    int max_wait_ms; /* for reading a table or the roster; it begins as CONNECT_MAX_WAIT_MS */
 };
 
 /* It must be ended whatever the result. */

@@ -103,8 +103,8 @@ static const char *check_login(struct attempt *attempt) {
 }
 
 /* Leaves only the claims that can be added now. Returns a sentence if others are needed too, or NULL.
- * `asker` looks at the ACLs. */
-static const char *choose_claims(struct attempt *attempt, struct admin *asker) {
+ * `acl_admin` looks at the ACLs. */
+static const char *choose_claims(struct attempt *attempt, struct admin *acl_admin) {
     const char *topic = attempt->worker->settings.configs_topic, *obstacle = NULL;
     if (enforcement_ask_owner(attempt->own, ACL_TOPIC, kstr_of(topic), NULL) == OWNERSHIP_NO_AUTHORIZER) {
         attempt->missing.n = 0;
@@ -116,7 +116,7 @@ static const char *choose_claims(struct attempt *attempt, struct admin *asker) {
         bool has_answers = brokers.older >= 0 || brokers.kafka >= 0;
         attempt->pause_ms = has_answers ? WAITING_MS : SOON_MS;
         attempt->missing.n = 0;
-        return enforcement_check_topic(asker, topic);
+        return enforcement_check_topic(acl_admin, topic);
     }
 
     drop_present_claims(attempt);

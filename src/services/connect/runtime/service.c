@@ -83,7 +83,7 @@ int connect_service_list_once(struct connect_service *service, struct arena *are
                               struct connect_stored **all, int *n, struct connect_error *error) {
     struct connect_call call;
     int err = connect_call_begin(&call, service, error);
-    call.patience_ms = 0;
+    call.max_wait_ms = 0;
     if (!err) err = list_connectors(&call, CONNECT_WITH_STATUS, arena, all, n);
     return connect_call_end(&call, err);
 }

@@ -34,7 +34,7 @@ static int find_definition(struct change *change, const struct state_table *tabl
 static int store_change(struct change *change, connect_decision *decide) {
     struct connect_call *call = &change->call;
     int err = connect_configs_change(&call->worker->store.configs, &call->admin, decide, change,
-                                     CONNECT_PATIENCE_MS, call->error);
+                                     CONNECT_MAX_WAIT_MS, call->error);
     connect_worker_wake(call->worker);
     return err;
 }

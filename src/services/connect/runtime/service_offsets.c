@@ -36,7 +36,7 @@ static int begin_call(struct offsets_call *request, struct connect_service *serv
 
     request->is_sink = connect_definition_is_sink(&request->definition);
     request->group = arena_printf(request->arena, CONNECT_SINK_GROUP, name);
-    request->until_ms = clock_mono_ms() + 2 * (int64_t)CONNECT_PATIENCE_MS;
+    request->until_ms = clock_mono_ms() + 2 * (int64_t)CONNECT_MAX_WAIT_MS;
     return request->group ? 0 : connect_call_fail_memory(call);
 }
 
@@ -83,7 +83,7 @@ static int list_sink_offsets(struct offsets_call *request, struct arena *arena,
                              struct source_offset **offsets, int *n) {
     struct connect_call *call = &request->call;
     struct offset_fetch_response response;
-    int err = connect_call_fetch_offsets(call, request->group, CONNECT_PATIENCE_MS, &response);
+    int err = connect_call_fetch_offsets(call, request->group, CONNECT_MAX_WAIT_MS, &response);
     if (err) return err;
 
     VEC(struct position) found = {0};

@@ -133,7 +133,7 @@ void connect_sink_reader_close(struct connect_sink_reader *reader) {
 
 /* ---- offsets of its partitions ---- */
 
-/* The first or the last offset of each, in their order and in the asker's arena; -1 where a leader does not
+/* The first or the last offset of each, in their order and in the admin's arena; -1 where a leader does not
  * answer. NULL: the cluster does not. */
 static struct offset_at *ask_offsets(const struct connect_sink_reader *reader, struct admin *admin,
                                      int64_t which, bool committed) {

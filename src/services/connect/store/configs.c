@@ -232,10 +232,10 @@ static bool call_decision(void *context, const struct state_table *table, struct
 }
 
 int connect_configs_change(struct state_table *table, struct admin *admin, connect_decision *decide,
-                           void *context, int patience_ms, struct connect_error *error) {
+                           void *context, int max_wait_ms, struct connect_error *error) {
     struct deciding deciding = {decide, context, error};
     struct state_message message;
-    int16_t code = state_table_change(table, admin, call_decision, &deciding, patience_ms, &message);
+    int16_t code = state_table_change(table, admin, call_decision, &deciding, max_wait_ms, &message);
 
     if (code == KERR_MESSAGE_TOO_LARGE)
         return connect_fail(error, OE_INVALID, "The configuration is too large for the topic %s",

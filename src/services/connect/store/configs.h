@@ -61,8 +61,8 @@ typedef int connect_decision(void *context, const struct state_table *table, int
 
 /* Decides, and stores all of the records, unless another process has written meanwhile: then it decides
  * again. 0, an error of `decide`, OE_INVALID: the records are too large, or
- * OE_AGAIN after about patience_ms: they may be stored. */
+ * OE_AGAIN after about max_wait_ms: they may be stored. */
 int connect_configs_change(struct state_table *table, struct admin *admin, connect_decision *decide,
-                           void *context, int patience_ms, struct connect_error *error);
+                           void *context, int max_wait_ms, struct connect_error *error);
 
 #endif

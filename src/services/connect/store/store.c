@@ -49,10 +49,10 @@ int connect_store_prepare(const struct connect_store *store, struct admin *admin
     return 0;
 }
 
-int connect_store_lock(struct state_table *table, struct admin *admin, int patience_ms,
+int connect_store_lock(struct state_table *table, struct admin *admin, int max_wait_ms,
                        struct connect_error *error) {
     struct state_message message;
-    return state_table_lock(table, admin, patience_ms, &message) ? connect_store_fail(error, &message) : 0;
+    return state_table_lock(table, admin, max_wait_ms, &message) ? connect_store_fail(error, &message) : 0;
 }
 
 int connect_store_write(const struct state_table *table, struct admin *admin, struct state_batch *records,

@@ -23,7 +23,7 @@ void connect_store_free(struct connect_store *store);
 int connect_store_prepare(const struct connect_store *store, struct admin *admin,
                           struct connect_error *error);
 /* As state_table_lock. */
-int connect_store_lock(struct state_table *table, struct admin *admin, int patience_ms,
+int connect_store_lock(struct state_table *table, struct admin *admin, int max_wait_ms,
                        struct connect_error *error);
 /* Stores each record in its key's partition, whatever others have written; the table has them after its next
  * read. It needs no lock. After an error, some may be stored. */

@@ -7,7 +7,7 @@
 #include "services/console/routes.h"
 #include "services/host/services.h"
 
-enum { PATIENCE_MS = 3000 };
+enum { TIMEOUT_MS = 3000 };
 
 /* The release of the broker that answers. Null: it does not tell, as Apache Kafka does not. */
 static struct kstr ask_release(struct admin *a) {
@@ -15,7 +15,7 @@ static struct kstr ask_release(struct admin *a) {
     struct describe_causes_response answer;
     describe_causes_request_init(&request);
 
-    if (admin_send_within(a, PATIENCE_MS, API_DESCRIBE_CAUSES, &request, &answer)) return KSTR_NULL;
+    if (admin_send_within(a, TIMEOUT_MS, API_DESCRIBE_CAUSES, &request, &answer)) return KSTR_NULL;
     return answer.release;
 }
 
@@ -26,7 +26,7 @@ static const char *ask_metadata_version(struct admin *a) {
     api_versions_request_init(&request);
     request.client_software_name = KSTR("ottla");
     request.client_software_version = KSTR(OTTLA_VERSION);
-    if (admin_send_within(a, PATIENCE_MS, API_API_VERSIONS, &request, &answer)) return NULL;
+    if (admin_send_within(a, TIMEOUT_MS, API_API_VERSIONS, &request, &answer)) return NULL;
 
     for (int32_t i = 0; i < answer.finalized_features_n; i++)
         if (kstr_is(answer.finalized_features[i].name, "metadata.version"))
@@ -39,7 +39,7 @@ void api_cluster(struct web_request *q) {
     struct metadata_request no_topics = {0};
     struct metadata_response metadata;
     struct json *j = &q->json;
-    bool answers = !admin_send_within(&q->admin, PATIENCE_MS, API_METADATA, &no_topics, &metadata);
+    bool answers = !admin_send_within(&q->admin, TIMEOUT_MS, API_METADATA, &no_topics, &metadata);
 
     json_open(j, '{');
     json_text(j, "name", watch_cluster_name(q->services->alerts));

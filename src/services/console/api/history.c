@@ -23,7 +23,7 @@
 #include "services/console/api/period.h"
 #include "services/console/routes.h"
 
-enum { PATIENCE_MS = 2500, POINTS = 360, POINTS_MAX = 2000, TOP_ASKED = 50, TOP = 10, CONTROLLERS_MAX = 32 };
+enum { TIMEOUT_MS = 2500, POINTS = 360, POINTS_MAX = 2000, TOP_ASKED = 50, TOP = 10, CONTROLLERS_MAX = 32 };
 enum { NONE = -1, LEFT_OUT = -2 }; /* node/server/observe/history/series.h */
 enum { END_CURRENT = -1 };         /* the range includes the step in progress */
 #define HOUR_MS INT64_C(3600000)
@@ -83,7 +83,7 @@ static void ask(struct history *h, int32_t node, int32_t via) {
                                .request = &in,
                                .response = &a->r,
                                .arena = &admin->arena,
-                               .timeout_ms = PATIENCE_MS};
+                               .timeout_ms = TIMEOUT_MS};
     int err = client_do(admin->client, &call);
     if (!err && a->r.error_code == KERR_INVALID_REQUEST && in.end_ms == END_CURRENT) {
         in.end_ms = 0; /* an older node has only complete steps */

@@ -66,7 +66,7 @@ static void answer_count(struct web_request *q, const char *name, int64_t n) {
 
 /* ---- planning ---- */
 
-static bool read_topics(struct web_request *q, const struct jvalue *body, struct plan_wish *w) {
+static bool read_topics(struct web_request *q, const struct jvalue *body, struct plan_goal *w) {
     const struct jvalue *list = NULL;
     if (!web_member_list(q, body, "topics", &list)) return false;
     char **names = room(q, jvalue_count(list), sizeof *names);
@@ -82,12 +82,12 @@ static bool read_topics(struct web_request *q, const struct jvalue *body, struct
 
 /* {"decommission":ID} moves what that broker has. Without it the plan evens out "topics" over "brokers", with
  * "replication_factor" replicas; each of the three may be left out. */
-static bool read_wish(struct web_request *q, struct plan_wish *w) {
+static bool read_goal(struct web_request *q, struct plan_goal *w) {
     int64_t gone = -1, factor = 0;
     int32_t *brokers = NULL;
     const struct jvalue *body = web_body(q);
     if (!body || !web_member_int(q, body, "decommission", 0, INT32_MAX, &gone)) return false;
-    *w = (struct plan_wish){.gone = (int32_t)gone, .even = gone < 0};
+    *w = (struct plan_goal){.gone = (int32_t)gone, .even = gone < 0};
     if (gone >= 0) return true;
     if (!web_member_int(q, body, "replication_factor", 1, REPLICAS_MAX, &factor) ||
         !read_brokers(q, body, "brokers", &brokers, &w->brokers_n))
@@ -98,12 +98,12 @@ static bool read_wish(struct web_request *q, struct plan_wish *w) {
 }
 
 void api_plan_moves(struct web_request *q) {
-    struct plan_wish wish;
+    struct plan_goal goal;
     struct move_to *v;
     struct json *j = &q->json;
     size_t places_n;
     int32_t n;
-    if (!read_wish(q, &wish) || moves_none(&q->admin) || moves_plan(&q->admin, &wish, &v, &n)) return;
+    if (!read_goal(q, &goal) || moves_none(&q->admin) || moves_plan(&q->admin, &goal, &v, &n)) return;
     const struct move_to *places = ask_places(q, &places_n);
     struct move_progress *sizes = places ? room(q, (size_t)n, sizeof *sizes) : NULL;
     if (!sizes) return;

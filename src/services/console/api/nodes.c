@@ -2,7 +2,7 @@
 #include "client/admin/brokers.h"
 #include "services/console/routes.h"
 
-enum { PATIENCE_MS = 10000 };
+enum { TIMEOUT_MS = 10000 };
 
 /* false: an error answer is set. */
 static bool read_id(struct web_request *q, int32_t *id) {
@@ -40,7 +40,7 @@ void api_node_logs(struct web_request *q) {
         web_refuse(q, 404, 0, "broker %d is not running", id);
         return;
     }
-    if (admin_done(&q->admin, broker_try_logs(&q->admin, id, NULL, -1, PATIENCE_MS, &r))) return;
+    if (admin_done(&q->admin, broker_try_logs(&q->admin, id, NULL, -1, TIMEOUT_MS, &r))) return;
     if (r.error_code) {
         web_refuse_kafka(q, "log directories", r.error_code, KSTR_NULL);
         return;

@@ -11,7 +11,7 @@
 #include "services/health/verdict.h"
 #include "services/host/services.h"
 
-enum { PATIENCE_MS = 2000 };
+enum { TIMEOUT_MS = 2000 };
 
 typedef struct describe_cluster_response_describe_cluster_broker broker;
 typedef struct metadata_response_metadata_response_partition partition;
@@ -24,7 +24,7 @@ struct counts {
 static void add_directories(struct web_request *q, int32_t node, bool sees_disks) {
     struct describe_log_dirs_response r;
     struct json *j = &q->json;
-    bool is_told = sees_disks && !broker_try_logs(&q->admin, node, NULL, 0, PATIENCE_MS, &r);
+    bool is_told = sees_disks && !broker_try_logs(&q->admin, node, NULL, 0, TIMEOUT_MS, &r);
     json_open_member(j, "directories", '[');
     for (int32_t i = 0; is_told && i < r.results_n; i++) {
         json_open(j, '{');

@@ -10,7 +10,7 @@
 #include "services/console/routes.h"
 #include "services/rest/v3/v3.h"
 
-enum { KEEP = -1, REPLICAS_MS = 10000, PATIENCE_MS = REPLICAS_MS + 5000 };
+enum { KEEP = -1, REPLICAS_MS = 10000, TIMEOUT_MS = REPLICAS_MS + 5000 };
 
 /* The arrays are indexed by partition. */
 struct purge {
@@ -98,8 +98,7 @@ static int16_t purge_at_leader(struct admin *a, int32_t leader, struct purge *pu
 
     struct delete_records_request request = {&topic, 1, REPLICAS_MS};
     struct delete_records_response answer;
-    if (admin_send_node(a, leader, PATIENCE_MS, API_DELETE_RECORDS, &request, &answer) ||
-        answer.topics_n != 1)
+    if (admin_send_node(a, leader, TIMEOUT_MS, API_DELETE_RECORDS, &request, &answer) || answer.topics_n != 1)
         return KERR_NETWORK_EXCEPTION;
 
     int16_t failure = 0;

@@ -6,7 +6,7 @@
 #include "client/fetch/fetch.h"
 #include "kafka/wire/acl.h"
 
-enum { FETCH_BYTES = 1 << 20, WAIT_MS = 200, PATIENCE_MS = 5000 };
+enum { FETCH_BYTES = 1 << 20, WAIT_MS = 200, TIMEOUT_MS = 5000 };
 
 typedef struct metadata_response_metadata_response_topic topic_metadata;
 
@@ -80,7 +80,7 @@ bool read_back(struct admin *a, const topic_metadata *topic, const struct produc
     }
     sort_by_two(places, places_n, partition, offset);
 
-    int64_t deadline_ms = clock_mono_ms() + PATIENCE_MS;
+    int64_t deadline_ms = clock_mono_ms() + TIMEOUT_MS;
     for (int first = 0, end = 0; first < places_n; first = end) {
         while (end < places_n && places[end].partition == places[first].partition) end++;
         is_complete &= read_partition(a, topic, (struct places){places + first, places + end}, deadline_ms);

@@ -14,7 +14,7 @@
 enum {
     RANGES_PER_RECORD = 500, /* at most 20 kB */
     RECORDS_PER_BATCH = 40,
-    PATIENCE_MS = 5000,
+    TIMEOUT_MS = 5000,
     TOMBSTONES_MAX = 500, /* for one portion */
 };
 
@@ -82,7 +82,7 @@ static int keep_live_records(const struct replayed *replayed, struct state_recor
 static const char *read_ranges(struct replayed *replayed, bool *has_topic) {
     struct state_news saved;
     struct state_log log = {&state_topics[STATE_REPLAYS]};
-    int16_t code = state_log_read_once(log, replayed->admin, PATIENCE_MS, &saved);
+    int16_t code = state_log_read_once(log, replayed->admin, TIMEOUT_MS, &saved);
     *has_topic = saved.has_topic;
     if (code) return describe_failure(replayed, code);
 
@@ -197,10 +197,10 @@ static int format_record(struct replayed *replayed, const struct replayed_range 
 }
 
 static int16_t save_records(const struct replayed *replayed, const struct state_record *records, int n,
-                            int patience_ms) {
+                            int max_wait_ms) {
     struct state_message warning;
     int16_t code =
-        state_log_write(&state_topics[STATE_REPLAYS], replayed->admin, records, n, patience_ms, &warning);
+        state_log_write(&state_topics[STATE_REPLAYS], replayed->admin, records, n, max_wait_ms, &warning);
     if (!code && *warning.text) LOG_LIMITED(LOG_WARN, "web", "%s", warning.text);
     return code;
 }

@@ -9,7 +9,7 @@
 #include "services/rest/v3/v3.h"
 #include "client/admin/sort.h"
 
-enum { PATIENCE_MS = 3000 };
+enum { TIMEOUT_MS = 3000 };
 
 typedef struct metadata_response_metadata_response_partition partition;
 
@@ -39,7 +39,7 @@ static void add_sizes(struct web_request *q, int32_t node, const struct metadata
                             0};
     for (int32_t i = 0; t.partitions && i < n; i++)
         if (of[i].leader_id == node) t.partitions[t.partitions_n++] = of[i].partition_index;
-    if (!t.partitions_n || broker_try_logs(&q->admin, node, &t, 1, PATIENCE_MS, &r)) return;
+    if (!t.partitions_n || broker_try_logs(&q->admin, node, &t, 1, TIMEOUT_MS, &r)) return;
     for (int32_t i = 0; i < r.results_n; i++)
         for (int32_t k = 0; k < r.results[i].topics_n; k++)
             for (int32_t p = 0; p < r.results[i].topics[k].partitions_n; p++) {

@@ -11,7 +11,7 @@
 #include "services/console/routes.h"
 #include "client/admin/sort.h"
 
-enum { PATIENCE_MS = 3000 };
+enum { TIMEOUT_MS = 3000 };
 
 typedef struct metadata_response_metadata_response_topic topic;
 
@@ -19,7 +19,7 @@ typedef struct metadata_response_metadata_response_topic topic;
  * node does not answer, or the user may not ask it. */
 static bool add_sizes(struct web_request *q, int32_t node, const struct hashmap *places) {
     struct describe_log_dirs_response r;
-    if (broker_try_logs(&q->admin, node, NULL, -1, PATIENCE_MS, &r) || r.error_code || !r.results_n)
+    if (broker_try_logs(&q->admin, node, NULL, -1, TIMEOUT_MS, &r) || r.error_code || !r.results_n)
         return false;
 
     for (int32_t i = 0; i < r.results_n; i++)

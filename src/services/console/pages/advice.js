@@ -5,7 +5,7 @@ import { unthrottle } from "./moves.js";
 import { elect, unregister } from "./nodes.js";
 import { needs } from "./rights.js";
 import { ask, attempt, dialog, h, note, url } from "./ui.js";
-import { mend } from "./why.js";
+import { fixHint } from "./why.js";
 
 const removeThrottle = () => dialog("Remove the throttle?", "Remove", h("p", {}, "Replicas then copy as fast as they can, which may slow clients down."), unthrottle);
 
@@ -66,7 +66,7 @@ export function advice(finding) {
   const parts = [
     actionButton(finding),
     finding.command && h("span", { class: "command" }, h("code", {}, finding.command), h("button", { class: "plain", onclick: copyCommand }, "Copy")),
-    mend(finding.command ? finding.advice : finding.advice ?? finding.mend),
+    fixHint(finding.command ? finding.advice : finding.advice ?? finding.mend),
   ].filter(Boolean);
   return parts.length > 0 && h("div", { class: "remedy" }, parts);
 }

@@ -3,7 +3,7 @@ import { history } from "./history.js";
 import { changed, live, panel } from "./live.js";
 import { guardDialog, needs, unavailable } from "./rights.js";
 import { absolute, ask, capital, choice, count, dialog, facts, field, groupBy, h, note, number, recalled, redraw, remember, search, table, tick, time, url, utc, zone } from "./ui.js";
-import { duration, eventTable, mend, notes } from "./why.js";
+import { duration, eventTable, fixHint, notes } from "./why.js";
 
 const KINDS = { classic: "classic", consumer: "consumer (KIP-848)", share: "share", streams: "streams" };
 const SEVERITIES = { lost: "bad", crashing: "bad", stuck: "bad", unassigned: "bad", circling: "bad", held: "bad", blocked: "warn", ahead: "warn", gone: "warn", rebalancing: "warn", slow: "warn", behind: "warn", "never-committed": "warn" };
@@ -127,8 +127,8 @@ function reset(g) {
     const mine = ++turn, f = new FormData(form), how = String(f.get("how")), value = String(f.get("value")).trim();
     const isOpen = how === "now" || (["at", "shift"].includes(how) && !value);
     form.elements.value.parentElement.hidden = !["at", "shift"].includes(how);
-    const wish = async () => isOpen ? { to: "end" } : how === "shift" ? { shift: /^[-+]?\d+$/.test(value) ? Number(value) : value } : { to: how === "at" ? absolute(value) : how };
-    const found = await wish().then((target) => ask(path, "POST", { ...target, topics: topicsIn(f) })).catch((e) => e);
+    const chosenTarget = async () => isOpen ? { to: "end" } : how === "shift" ? { shift: /^[-+]?\d+$/.test(value) ? Number(value) : value } : { to: how === "at" ? absolute(value) : how };
+    const found = await chosenTarget().then((target) => ask(path, "POST", { ...target, topics: topicsIn(f) })).catch((e) => e);
     if (mine !== turn) return;
     shown = mine;
     rows = (found.partitions ?? []).map((r) => (isOpen ? { ...r, new: r.now === "-1" ? "" : r.now } : r));
@@ -161,7 +161,7 @@ function rebalances(name, left) {
     { name: "Last seen", class: "when", cell: (r) => time(r.began_ms) },
     { name: "Count", number: true, cell: (r) => number(r.times) },
     { name: "Took", number: true, class: "wide", cell: (r) => (r.ended_ms === null ? "–" : duration((r.ended_ms - r.began_ms) / 1000)) },
-    { name: "Why", class: "name", cell: (r) => r.events.map((e, i) => h("div", { class: e.mend ? "warn" : null }, e.text, r.events.findLastIndex((o) => o.cause === e.cause) === i ? mend(e.mend) : null)) },
+    { name: "Why", class: "name", cell: (r) => r.events.map((e, i) => h("div", { class: e.mend ? "warn" : null }, e.text, r.events.findLastIndex((o) => o.cause === e.cause) === i ? fixHint(e.mend) : null)) },
     { name: "Result", class: "wide", cell: (r) => r.result ?? "–" },
   ], [], "No rebalances since its coordinator started.");
   const refusals = eventTable("Refusals", ""), refused = h("div", {}, h("h2", {}, "Refusals"), refusals.box), missing = h("div");
@@ -203,7 +203,7 @@ function head(g, now) {
     facts([["State", g.state || "unknown"], ["Members", number(g.members.length)], ["Lag", g.lag === null ? "–" : count(g.lag, "record")], ["Time lag", duration(g.lag_seconds)]]),
     ...(g.queue ? failures(g.queue) : []),
     h("div", { class: `note ${{ bad: "error", warn: "warning" }[SEVERITIES[g.cause]] ?? (g.cause === "none" ? "good" : "")}` },
-      g.cause === "none" ? null : h("b", {}, `${g.cause.replace("-", " ")}: `), g.cause === "none" ? capital(g.why) : g.why, mend(g.mend)),
+      g.cause === "none" ? null : h("b", {}, `${g.cause.replace("-", " ")}: `), g.cause === "none" ? capital(g.why) : g.why, fixHint(g.mend)),
   ];
 }
 

@@ -99,10 +99,10 @@ function planner(query, brokers) {
   const plan = async () => {
     const f = new FormData(form), mine = ++turn;
     const gone = f.get("goal") === "" ? undefined : Number(f.get("goal"));
-    const wish = { brokers: f.getAll("brokers").map(Number), topics: String(f.get("topics")).match(/[^\s,]+/g) ?? [], replication_factor: Number(f.get("replicas")) || null };
-    remember({ decommission: f.get("goal"), balance: gone === undefined && wish.brokers.join(), topics: gone === undefined && wish.topics.join(), replicas: gone === undefined && f.get("replicas") });
+    const goal = { brokers: f.getAll("brokers").map(Number), topics: String(f.get("topics")).match(/[^\s,]+/g) ?? [], replication_factor: Number(f.get("replicas")) || null };
+    remember({ decommission: f.get("goal"), balance: gone === undefined && goal.brokers.join(), topics: gone === undefined && goal.topics.join(), replicas: gone === undefined && f.get("replicas") });
     result.replaceChildren(h("div", { class: "empty busy" }, "Planning…"));
-    const shown = await ask("/api/moves/plan", "POST", gone === undefined ? wish : { decommission: gone })
+    const shown = await ask("/api/moves/plan", "POST", gone === undefined ? goal : { decommission: gone })
       .then((p) => preview(p.moves, brokers(), gone, started), (e) => h("div", { class: "note error" }, e.message));
     if (mine === turn) result.replaceChildren(h("div", {}, shown));
   };

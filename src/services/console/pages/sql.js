@@ -93,7 +93,7 @@ function grid(columns, tables) {
 
 /** @type {(kind: string, said: {message: string, detail?: string, hint?: string, state?: string}, place?: string) => HTMLElement} */
 const report = (kind, { message, detail, hint, state }, place = "") => h("div", { class: `note ${kind}` }, `${place}${message}`, state && state !== "00000" && ` (${state})`,
-  [detail, hint].map((text) => text && h("div", { class: "mend" }, text)));
+  [detail, hint].map((text) => text && h("div", { class: "fix" }, text)));
 
 /** Each run has a session of its own, so these would seem to work and do nothing. */
 const FORGOTTEN = /^(BEGIN|START|SET|PREPARE|DECLARE)/;

@@ -10,10 +10,10 @@ export function duration(s) {
 }
 
 /** Advice, in which commands stand between backquotes. */
-export const mend = (text) => text && h("div", { class: "mend" }, text.split("`").map((part, i) => (i % 2 ? h("code", {}, part) : part)));
+export const fixHint = (text) => text && h("div", { class: "fix" }, text.split("`").map((part, i) => (i % 2 ? h("code", {}, part) : part)));
 
 /** @param {import("./incident.js").Finding} f */
-const remedy = (f) => (f.command ? h("div", { class: "mend" }, h("code", {}, f.command), f.advice && ` – ${f.advice}`) : mend(f.advice ?? f.mend));
+const remedy = (f) => (f.command ? h("div", { class: "fix" }, h("code", {}, f.command), f.advice && ` – ${f.advice}`) : fixHint(f.advice ?? f.mend));
 
 /** A cause and its effects often have the same advice, which is given once. */
 const findings = (x) => x.findings.map((f, i, all) => h("div", { class: `note ${f.severity}` }, capital(f.problem, f.labels), f.mend !== all[i - 1]?.mend && remedy(f)));
@@ -24,7 +24,7 @@ export function eventTable(caption, empty) {
   const list = table(caption, [
     { name: "Last seen", class: "when", cell: (e) => time(e.last_ms) },
     { name: "Count", number: true, class: "wide", cell: (e) => h("span", { title: `since ${new Date(e.first_ms).toLocaleString()}` }, number(e.count)) },
-    { name: "What happened", class: "name", cell: (e) => [e.text, mend(e.mend)] },
+    { name: "What happened", class: "name", cell: (e) => [e.text, fixHint(e.mend)] },
   ], [], empty);
   return { box: list.box, update: (events) => list.update(events.toReversed()) };
 }

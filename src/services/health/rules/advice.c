@@ -84,7 +84,7 @@ const char *advice_command(struct arena *a, int rule, const struct subject *s) {
     static const char general[] = "ottla cluster health";
     if (label_is_shortened(s->labels[LABEL_GROUP])) return "ottla why group";
 
-    const char *command = is_overflow(rule, s) ? general : fill_pattern(a, alert_rules[rule].mend, s);
+    const char *command = is_overflow(rule, s) ? general : fill_pattern(a, alert_rules[rule].fix, s);
 
     /* An alert would cut a longer one within its quotes. */
     return strlen(command) < ALERT_TEXT_MAX ? command : general;

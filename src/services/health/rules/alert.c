@@ -67,26 +67,26 @@ bool subject_read(struct subject *s, const struct jvalue *labels) {
 
 /* ---- alerts ---- */
 
-void alert_set_texts(struct alert *a, const char *summary, const char *cause, const char *mend) {
-    const char *old[] = {a->summary, a->cause, a->mend};
+void alert_set_texts(struct alert *a, const char *summary, const char *cause, const char *fix) {
+    const char *old[] = {a->summary, a->cause, a->fix};
     a->summary = alert_text(summary);
     a->cause = alert_text(cause);
-    a->mend = alert_text(mend);
+    a->fix = alert_text(fix);
     for (size_t i = 0; i < sizeof old / sizeof *old; i++) free((char *)old[i]);
 }
 
 void alert_copy(struct alert *to, const struct alert *from) {
     *to = *from;
-    to->summary = to->cause = to->mend = NULL;
+    to->summary = to->cause = to->fix = NULL;
     subject_copy(&to->subject, &from->subject);
-    alert_set_texts(to, from->summary, from->cause, from->mend);
+    alert_set_texts(to, from->summary, from->cause, from->fix);
 }
 
 void alert_free(struct alert *a) {
     subject_free(&a->subject);
     free((char *)a->summary);
     free((char *)a->cause);
-    free((char *)a->mend);
+    free((char *)a->fix);
 }
 
 void alert_write(struct json *j, const struct alert *a) {
@@ -98,7 +98,7 @@ void alert_write(struct json *j, const struct alert *a) {
     json_close(j, '}');
     json_text(j, "summary", a->summary);
     json_text(j, "cause", a->cause);
-    json_text(j, "mend", a->mend);
+    json_text(j, "mend", a->fix);
     json_int(j, "since", a->starts_ms);
     json_ints(j, "blamed", a->blamed.ids, a->blamed.is_partial ? 0 : a->blamed.n);
 }

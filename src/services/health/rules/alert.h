@@ -36,9 +36,9 @@ struct alert {
     int rule;          /* index in alert_rules */
     enum severity severity;
     struct subject subject;
-    const char *summary, *cause, *mend; /* mend: a line for a shell, which may be only a comment */
-    int64_t starts_ms;                  /* since 1970 */
-    struct node_set blamed;             /* the nodes whose absence causes it; empty: it has another cause */
+    const char *summary, *cause, *fix; /* fix: a line for a shell, which may be only a comment */
+    int64_t starts_ms;                 /* since 1970 */
+    struct node_set blamed;            /* the nodes whose absence causes it; empty: it has another cause */
 };
 
 /* A time by both clocks: durations are measured by the first, and people are told the second. */
@@ -61,7 +61,7 @@ char *alert_text(const char *text);
 int alert_name_index(const char *const *names, int n, const char *name);
 
 void alert_copy(struct alert *to, const struct alert *from);
-void alert_set_texts(struct alert *a, const char *summary, const char *cause, const char *mend);
+void alert_set_texts(struct alert *a, const char *summary, const char *cause, const char *fix);
 void alert_free(struct alert *a);
 /* Adds its members to the open object. */
 void alert_write(struct json *j, const struct alert *a);

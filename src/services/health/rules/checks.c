@@ -200,22 +200,22 @@ static void judge_hang(struct look *l, const struct seen_directory *d, const str
 
     /* `ottla cluster disks` asks only brokers that are up. */
     const struct seen_broker *b = survey_broker(l->survey, d->node);
-    const char *mend =
+    const char *fix =
         b && b->up ? NULL : "# check that disk and the kernel's log; the node uses it again by itself";
     look_found(l, s, look_text(l, "%s hangs", name_directory(l, d)),
-               "its disk does not answer, and only partitions with a replica elsewhere are served", mend);
+               "its disk does not answer, and only partitions with a replica elsewhere are served", fix);
 }
 
 static void judge_fullness(struct look *l, const struct seen_directory *d, const struct subject *s) {
     if (!is_full(d)) return;
 
-    const char *cause = "its disk has too few bytes or inodes left, so it refuses new records", *mend = NULL;
+    const char *cause = "its disk has too few bytes or inodes left, so it refuses new records", *fix = NULL;
     if (d->is_full) {
         cause =
             "its disk has too few bytes or inodes left, so the metadata log will soon have to wait for room";
-        mend = "# free some space on that disk, or enlarge it";
+        fix = "# free some space on that disk, or enlarge it";
     }
-    look_found(l, s, look_text(l, "%s is full", name_directory(l, d)), cause, mend);
+    look_found(l, s, look_text(l, "%s is full", name_directory(l, d)), cause, fix);
 }
 
 static void judge_failure(struct look *l, const struct seen_directory *d, const struct subject *s) {
@@ -279,9 +279,9 @@ static void find_ranges(struct look *l, bool lost, const char *cause) {
         const char *summary = look_text(l, "offsets %s of %s:%d are %s on %s %d", s.labels[LABEL_OFFSETS],
                                         d->topic, d->partition, lost ? "lost" : "damaged",
                                         d->on_controller ? "controller" : "broker", d->node);
-        const char *mend = NULL;
+        const char *fix = NULL;
         if (d->next_step)
-            mend = look_text(l, "ottla log scrub --status --node %d  # %s", d->node, d->next_step);
+            fix = look_text(l, "ottla log scrub --status --node %d  # %s", d->node, d->next_step);
 
         const char *detail = cause;
         if (d->is_withheld) detail = "that replica is not served until a repair";
@@ -292,7 +292,7 @@ static void find_ranges(struct look *l, bool lost, const char *cause) {
             detail = "its log was lost or went back in time; it goes on after the records in tiered storage, "
                      "and transactions that had not ended by that offset are aborted here";
         }
-        look_found(l, &s, summary, detail, mend);
+        look_found(l, &s, summary, detail, fix);
     }
 }
 

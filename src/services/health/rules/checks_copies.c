@@ -163,7 +163,7 @@ void check_tier_behind(struct look *l) {
 
 /* Each command undoes what was forgotten. Whoever wants the records gone then deletes them as ever. */
 static void report_forgotten(struct look *l, const struct seen_tier_finding *f) {
-    const char *topic = look_word(l, f->topic), *summary, *mend;
+    const char *topic = look_word(l, f->topic), *summary, *fix;
     const char *cause =
         "no record of the metadata allows their deletion, so they stay; a controller may have "
         "come back from a snapshot";
@@ -175,20 +175,20 @@ static void report_forgotten(struct look *l, const struct seen_tier_finding *f) 
         if (find_topic(l->survey, f->topic)) topic = look_word(l, look_text(l, "%s-recovered", f->topic));
         summary =
             look_text(l, "tiered storage has records of a topic %s that the cluster has forgotten", f->topic);
-        mend = look_text(l,
-                         "ottla topic create %s -p %d -c remote.storage.enable=true %s -c " RECOVERY_KEY
-                         "=%s  # brings them back; to delete them, then delete that topic",
-                         topic, f->partitions, retention, look_word(l, f->folder));
+        fix = look_text(l,
+                        "ottla topic create %s -p %d -c remote.storage.enable=true %s -c " RECOVERY_KEY
+                        "=%s  # brings them back; to delete them, then delete that topic",
+                        topic, f->partitions, retention, look_word(l, f->folder));
         break;
     case FINDING_FORGOTTEN_PARTITION:
         summary = look_text(l, "tiered storage has records of partitions that %s no longer has", f->topic);
-        mend = look_text(
+        fix = look_text(
             l, "ottla topic alter %s --partitions %d  # brings them back; deleting the topic deletes them",
             topic, f->partitions);
         break;
     case FINDING_FORGOTTEN_TIERING:
         summary = look_text(l, "tiered storage has records of %s, which is no longer tiered", f->topic);
-        mend =
+        fix =
             look_text(l,
                       "ottla topic alter %s -c remote.storage.enable=true %s  # brings them back; to delete "
                       "them, then turn tiering off",
@@ -197,7 +197,7 @@ static void report_forgotten(struct look *l, const struct seen_tier_finding *f) 
     case FINDING_FORGOTTEN_RETENTION:
         summary = look_text(l, "%s has a shorter retention than its records in tiered storage were kept with",
                             f->topic);
-        mend = look_text(
+        fix = look_text(
             l, "ottla topic alter %s %s  # keeps them; to delete them, then set the shorter one again", topic,
             retention);
         break;
@@ -206,13 +206,12 @@ static void report_forgotten(struct look *l, const struct seen_tier_finding *f) 
                             f->partition);
         cause = "the log went back in time, and took writes before it could see the store; the older records "
                 "stay there, but are not served";
-        mend =
-            look_text(l,
-                      "# the log of broker %d names the objects: read them with `ottla log dump`, and then "
-                      "move them out of the store",
-                      f->node);
+        fix = look_text(l,
+                        "# the log of broker %d names the objects: read them with `ottla log dump`, and then "
+                        "move them out of the store",
+                        f->node);
     }
-    look_found(l, &(struct subject){.labels[LABEL_TOPIC] = f->topic}, summary, cause, mend);
+    look_found(l, &(struct subject){.labels[LABEL_TOPIC] = f->topic}, summary, cause, fix);
 }
 
 /* A topic has one alert at a time: the next finding shows when the first is resolved. */

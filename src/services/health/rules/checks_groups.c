@@ -90,7 +90,7 @@ static void judge_growth(struct look *l, const struct seen_reader *r, const stru
     if (r->lag >= l->values->threshold && trend_keeps_rising(l, s, t, r->lag))
         found_growth(l, r, s, t->marks[0].value, l->now.mono_ms - t->marks[0].at_ms);
     else if (r->growth.now && has_standard_growth(l))
-        found_growth(l, r, s, r->growth.earliest, r->facts.patience_ms);
+        found_growth(l, r, s, r->growth.earliest, r->facts.stall_threshold_ms);
 }
 
 void check_behind(struct look *l) { each_reader(l, WITH_MEMBERS, judge_age); }
@@ -139,7 +139,7 @@ static const char *position_words(struct look *l, const struct seen_reader *r,
 }
 
 static bool has_stalled(const struct seen_reader *r) {
-    return r->stalled_ms >= r->facts.patience_ms &&
+    return r->stalled_ms >= r->facts.stall_threshold_ms &&
            (r->verdict == CAUSE_STUCK || r->verdict == CAUSE_UNASSIGNED || r->verdict == CAUSE_CIRCLING ||
             r->verdict == CAUSE_HELD || r->verdict == CAUSE_UNCOMMITTED ||
             r->verdict == CAUSE_NEVER_COMMITTED);
@@ -154,9 +154,9 @@ static void judge_commits(struct look *l, const struct seen_reader *r, const str
         return;
     }
 
-    /* The verdict says nothing about times below the patience, nor about a group that has lost its
+    /* The verdict says nothing about times below the stall threshold, nor about a group that has lost its
      * members. */
-    bool verdict_decides = r->facts.awake_ms > 0 && r->facts.patience_ms <= l->values->window_ms &&
+    bool verdict_decides = r->facts.awake_ms > 0 && r->facts.stall_threshold_ms <= l->values->window_ms &&
                            r->verdict != CAUSE_GONE && r->verdict != CAUSE_REBALANCING;
     if (!verdict_decides && followed && l->now.mono_ms - followed->since_ms > ms) {
         at = &followed->at;
@@ -218,11 +218,11 @@ static void judge_absence(struct look *l, const struct seen_reader *r, const str
      * had stopped reading long before it was removed. */
     int64_t waited_ms = r->lag_ms >= 0 && (r->lag_ms < gone_ms || r->facts.timed_out) ? r->lag_ms : gone_ms;
     if (r->has_obstacle) waited_ms = r->stalled_ms;
-    if (!look_is_firing(l, s) && (!was_at_work || waited_ms < r->facts.patience_ms)) return;
+    if (!look_is_firing(l, s) && (!was_at_work || waited_ms < r->facts.stall_threshold_ms)) return;
 
     /* A job that has ended looks the same as a service that was stopped soon after its start. */
     const char *cause = r->cause;
-    bool worked_to_the_end = r->stalled_ms - gone_ms < r->facts.patience_ms;
+    bool worked_to_the_end = r->stalled_ms - gone_ms < r->facts.stall_threshold_ms;
     if (is_told && !has_failed && !r->outside_ran_ms && worked_to_the_end && ran_ms < JOB_RUN_MS &&
         waited_ms < JOB_PAUSE_MS) {
         doubt_next_for_now(l);
@@ -281,12 +281,12 @@ static void judge_loss(struct look *l, const struct seen_reader *r, const struct
     if (r->lost <= r->dropped) return;
 
     /* Offsets cannot be reset while there are members. */
-    const char *mend = NULL;
+    const char *fix = NULL;
     if (r->lost_ahead && !r->facts.members && !label_is_shortened(r->group))
-        mend = look_text(l,
-                         "ottla group reset %s --all-topics --shift 0 --execute  # accepts the loss, and "
-                         "skips no record that is left",
-                         format_shell_word(&l->texts, kstr_of(r->group)));
+        fix = look_text(l,
+                        "ottla group reset %s --all-topics --shift 0 --execute  # accepts the loss, and "
+                        "skips no record that is left",
+                        format_shell_word(&l->texts, kstr_of(r->group)));
 
     const char *why = look_text(l, "retention or a purge deleted them before it read them%s%s",
                                 r->lost_ahead ? "" : ", and it has skipped them",
@@ -295,7 +295,7 @@ static void judge_loss(struct look *l, const struct seen_reader *r, const struct
     look_found(l, s,
                look_text(l, "group %.200s has lost %s of %s", r->group,
                          look_count(l, r->lost - r->dropped, "record"), r->topic),
-               why, mend);
+               why, fix);
 }
 
 static void judge_drops(struct look *l, const struct seen_reader *r, const struct subject *s) {

@@ -149,7 +149,7 @@ void check_voters_lagging(struct look *l) {
     const struct probe_result *probe = l->probe;
     struct node_set lagging = {0};
     int absent = 0;
-    const char *mend = NULL;
+    const char *fix = NULL;
     l->is_blind = probe->quorum != QUORUM_ANSWERS;
 
     for (const struct seen_node *n = probe->nodes; n < probe->nodes + probe->nodes_n; n++) {
@@ -157,7 +157,7 @@ void check_voters_lagging(struct look *l) {
         if (!n->is_voter || n->id == probe->controller || keeps_up) continue;
         node_set_add(&lagging, n->id);
         absent += n->late || (node_is_away(n) && !n->runs);
-        if (!mend) mend = advise_lagging_voter(l, n);
+        if (!fix) fix = advise_lagging_voter(l, n);
     }
     if (!lagging.n && l->judge->precedes_restart) find_missing_vote(l);
     if (!lagging.n) return;
@@ -170,7 +170,7 @@ void check_voters_lagging(struct look *l) {
                look_text(l, "%d of %d controllers %s %s (%s)", lagging.n, voters,
                          lagging.n == 1 ? "is" : "are", state, look_ids(l, &lagging)),
                has_spare ? "the quorum survives fewer failures" : "if one more fails, nothing can be changed",
-               mend);
+               fix);
 }
 
 void check_abstaining(struct look *l) {
@@ -229,7 +229,7 @@ void check_even_voters(struct look *l) {
 static void found_node_down(struct look *l, const struct seen_node *n) {
     const char *summary = look_text(l, "%s %d is down", n->is_broker ? "broker" : "controller", n->id);
     const char *cause = "it does not fetch from the active controller";
-    const char *mend = advise_start(l, &(struct node_set){{n->id}, 1});
+    const char *fix = advise_start(l, &(struct node_set){{n->id}, 1});
 
     if (n->fenced) {
         cause = "the controller has fenced it: it has stopped, or sends no heartbeats";
@@ -244,9 +244,9 @@ static void found_node_down(struct look *l, const struct seen_node *n) {
                           "the controller still gets its heartbeats, so it is overloaded, or this machine "
                           "cannot reach the address in its advertised.listeners: %s",
                           n->why);
-        mend = "ottla doctor";
+        fix = "ottla doctor";
     }
-    look_found_on_node(l, n->id, summary, cause, mend);
+    look_found_on_node(l, n->id, summary, cause, fix);
 }
 
 void check_node_down(struct look *l) {
@@ -273,11 +273,11 @@ void check_decommissioned(struct look *l) {
     for (const struct seen_node *n = l->probe->nodes; n < l->probe->nodes + l->probe->nodes_n; n++) {
         if (l->is_blind || !n->decommissioned) continue;
 
-        const char *mend = NULL;
+        const char *fix = NULL;
         if (n->is_voter && !l->probe->voters_are_fixed)
-            mend = look_text(l, "ottla cluster remove-voter %d && ottla cluster unregister %d", n->id, n->id);
+            fix = look_text(l, "ottla cluster remove-voter %d && ottla cluster unregister %d", n->id, n->id);
         look_found_on_node(l, n->id, look_text(l, "broker %d is down and has no replicas", n->id),
-                           "it was decommissioned, but is still registered", mend);
+                           "it was decommissioned, but is still registered", fix);
     }
 }
 

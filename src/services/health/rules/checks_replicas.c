@@ -47,7 +47,7 @@ static const char *last_resort(struct look *l, const struct seen_outage *outage,
 }
 
 struct diagnosis {
-    const char *cause, *mend;
+    const char *cause, *fix;
 };
 
 /* A command that loses records is never the advice itself, which people paste: it stands in the comment. */
@@ -108,7 +108,7 @@ void check_offline(struct look *l) {
         look_found(
             l, OF_TOPIC(t),
             look_text(l, "%s has %s without a leader", t->name, look_count(l, t->offline, "partition")),
-            d.cause, d.mend);
+            d.cause, d.fix);
     }
 }
 
@@ -140,12 +140,12 @@ void check_under_replicated(struct look *l) {
 
         struct node_set itself = {{b->id}, 1};
         bool runs = b->up || b->runs;
-        const char *mend = runs ? NULL : advise_start(l, &itself);
-        if (runs && b->is_receiving) mend = "ottla reassign watch  # replicas are moving to it";
+        const char *fix = runs ? NULL : advise_start(l, &itself);
+        if (runs && b->is_receiving) fix = "ottla reassign watch  # replicas are moving to it";
 
         /* Each of its replicas needs a leader to be copied from, and another broker to go to. */
         if (!runs && !b->has_leaderless && b->most_replicas <= takers)
-            mend = look_text(l, "%s; if it is permanently gone: ottla cluster decommission %d", mend, b->id);
+            fix = look_text(l, "%s; if it is permanently gone: ottla cluster decommission %d", fix, b->id);
 
         const char *cause = runs ? "it runs, but has not caught up" : "it is down";
         if (runs && b->slow == b->behind)
@@ -156,7 +156,7 @@ void check_under_replicated(struct look *l) {
         look_found_on_node(
             l, b->id,
             look_text(l, "broker %d is not in sync in %s", b->id, look_count(l, b->behind, "partition")),
-            cause, mend);
+            cause, fix);
     }
 }
 
@@ -171,17 +171,17 @@ void check_unregistered(struct look *l) {
     for (const struct seen_topic *t = l->survey->topics; t < l->survey->topics + l->survey->topics_n; t++) {
         if (!t->unregistered) continue;
 
-        const char *mend = "# its replicas can be moved once it has leaders, and enough brokers are running";
+        const char *fix = "# its replicas can be moved once it has leaders, and enough brokers are running";
         if (l->survey->hides_fenced)
-            mend = look_text(l,
-                             "ottla topic describe %s  # and start that broker: this version of Kafka does "
-                             "not list those that are down",
-                             look_word(l, t->name));
+            fix = look_text(l,
+                            "ottla topic describe %s  # and start that broker: this version of Kafka does "
+                            "not list those that are down",
+                            look_word(l, t->name));
         else if (!t->offline && t->most_replicas <= takers)
-            mend = reassign_command(l, t->most_replicas, look_word(l, t->name));
+            fix = reassign_command(l, t->most_replicas, look_word(l, t->name));
         look_found(
             l, OF_TOPIC(t), look_text(l, "%s has replicas on a broker that is not registered", t->name),
-            look_text(l, "a replica is missing in %s", look_count(l, t->unregistered, "partition")), mend);
+            look_text(l, "a replica is missing in %s", look_count(l, t->unregistered, "partition")), fix);
     }
 }
 

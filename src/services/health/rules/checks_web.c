@@ -150,7 +150,7 @@ void check_service_failing(struct look *l) {
     const char *cause = describe_bursts(l, &l->survey->separate_web, &has_failed);
     if (has_failed)
         look_found(l, &(struct subject){0}, "a separate `ottla web` fails requests", cause,
-                   alert_rules[l->rule].mend);
+                   alert_rules[l->rule].fix);
 }
 
 void check_undelivered(struct look *l) {

@@ -202,7 +202,7 @@ static size_t room_for(const struct judge *j, const struct subject *s) {
 void look_blame(struct look *l, const struct node_set *nodes) { l->blamed = *nodes; }
 
 void look_found(struct look *l, const struct subject *s, const char *summary, const char *cause,
-                const char *mend) {
+                const char *fix) {
     struct rule_state *r = &l->judge->rules[l->rule];
     char id[ALERT_ID];
     struct judged *a = find(l, s, id);
@@ -234,7 +234,7 @@ void look_found(struct look *l, const struct subject *s, const char *summary, co
 
     a->alert.blamed = blamed;
     a->alert.severity = severity;
-    alert_set_texts(&a->alert, summary, cause, mend ? mend : advice_command(&l->texts, l->rule, s));
+    alert_set_texts(&a->alert, summary, cause, fix ? fix : advice_command(&l->texts, l->rule, s));
     a->look = r->looks;
     a->misses = 0;
     a->found_ms = l->now.mono_ms;
@@ -243,9 +243,8 @@ void look_found(struct look *l, const struct subject *s, const char *summary, co
         fire(l->judge, a);
 }
 
-void look_found_on_node(struct look *l, int32_t id, const char *summary, const char *cause,
-                        const char *mend) {
-    look_found(l, &(struct subject){.labels[LABEL_NODE] = look_text(l, "%d", id)}, summary, cause, mend);
+void look_found_on_node(struct look *l, int32_t id, const char *summary, const char *cause, const char *fix) {
+    look_found(l, &(struct subject){.labels[LABEL_NODE] = look_text(l, "%d", id)}, summary, cause, fix);
 }
 
 /* ---- a look ---- */

@@ -125,13 +125,13 @@ const char *look_word(struct look *l, const char *name);
 /* What is found next is due to the absence of these nodes. It is shown as their effect, and silenced with
  * them. */
 void look_blame(struct look *l, const struct node_set *nodes);
-/* The rule holds for the subject. mend NULL: the usual command of the rule. */
+/* The rule holds for the subject. fix NULL: the usual command of the rule. */
 void look_found(struct look *l, const struct subject *s, const char *summary, const char *cause,
-                const char *mend);
+                const char *fix);
 /* The rule cannot judge the subjects that have this label. */
 void look_blind(struct look *l, enum label label, const char *value);
 /* The last two, where the subject is a node. */
-void look_found_on_node(struct look *l, int32_t id, const char *summary, const char *cause, const char *mend);
+void look_found_on_node(struct look *l, int32_t id, const char *summary, const char *cause, const char *fix);
 void look_blind_to_node(struct look *l, int32_t id);
 bool look_is_firing(const struct look *l, const struct subject *s);
 /* The rule's memory of the subject: zeros at first, and whenever `size` changes. If it is not there and

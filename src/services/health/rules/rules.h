@@ -39,8 +39,8 @@ struct rule {
     struct rule_values standard;
     const char *what; /* when it holds, for people */
     /* Patterns in which {node}, {topic} and so on stand for labels (advice.h). `brief` is the summary where
-     * only the labels are known, and names each label of the rule. `mend` is the usual command. */
-    const char *brief, *mend;
+     * only the labels are known, and names each label of the rule. `fix` is the usual command. */
+    const char *brief, *fix;
     unsigned flags;
     int64_t most; /* of the threshold; 0: it has none */
 };

@@ -60,7 +60,7 @@ struct broker {
     bool is_listed;                                  /* in the newest list of brokers */
     int64_t listed_ms;                               /* when it last was */
     int age;                                         /* of what is known of its certificates, in probes */
-    bool hangs;                                      /* it has used up its patience in this probe */
+    bool hangs;                                      /* it has used up its time in this probe */
     int64_t missing_ms; /* since when it does not answer, by the active controller's clock; 0: it does */
 };
 

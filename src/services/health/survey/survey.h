@@ -54,10 +54,10 @@ struct group_choice {
 
 void surveyor_init(struct surveyor *s);
 void surveyor_free(struct surveyor *s);
-/* What an operator should mend, by the last survey, or NULL. The text lives until the next survey. */
+/* What an operator should fix, by the last survey, or NULL. The text lives until the next survey. */
 const char *surveyor_notice(const struct surveyor *s);
 
-/* probe: a recent one; only the nodes that have answered are asked. The result is in the asker's arena. 0,
+/* probe: a recent one; only the nodes that have answered are asked. The result is in the admin's arena. 0,
  * or ADMIN_FAILED if the topics cannot be listed; what else fails is marked as unknown in the result. */
 int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *probe,
                 const struct group_choice *groups, struct survey *out);
@@ -75,7 +75,7 @@ void survey_groups(struct surveyor *s, struct admin *a, const struct group_choic
 
 /* NULL: there is none. */
 struct seen_broker *survey_broker(const struct survey *out, int32_t id);
-/* A copy of n items with room for `more`, in the asker's arena; NULL: that is full. */
+/* A copy of n items with room for `more`, in the admin's arena; NULL: that is full. */
 void *survey_extend(struct admin *a, const void *items, int n, int more, size_t size);
 /* Asks one broker, and reports nothing if it fails. Returns whether there is a response. */
 bool survey_ask(const struct surveyor *s, struct admin *a, int32_t node, int16_t key, int16_t at_most,

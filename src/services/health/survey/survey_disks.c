@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-enum { FENCED_PATIENCE_MS = 1500, RESPONSE_MAX = 8 << 20 };
+enum { FENCED_TIMEOUT_MS = 1500, RESPONSE_MAX = 8 << 20 };
 
 static void see_directories(struct surveyor *s, struct admin *a, struct seen_broker *b, struct survey *out) {
     struct describe_log_dirs_request q;
@@ -156,7 +156,7 @@ static void see_absent_controllers(struct admin *a, const struct probe_result *p
 
 /* Those that are really down may be many, so all share one time limit. */
 static void see_fenced_brokers(struct admin *a, const struct probe_result *probe, struct survey *out) {
-    int64_t deadline_ms = clock_mono_ms() + FENCED_PATIENCE_MS;
+    int64_t deadline_ms = clock_mono_ms() + FENCED_TIMEOUT_MS;
 
     for (const struct seen_node *n = probe->nodes; n < probe->nodes + probe->nodes_n; n++) {
         struct scrub_logs_response answer;

@@ -176,17 +176,17 @@ static void set_leaders(const struct group_survey *g, struct group_view *view) {
 }
 
 /* What lag_ask_leaders sends with. */
-struct leader_asker {
+struct leader_query {
     const struct surveyor *s;
     struct node_set silent;
 };
 
 static int ask_leader(void *context, struct admin *a, int32_t node, const void *request, void *response) {
-    struct leader_asker *asker = context;
-    if (node_set_has(&asker->silent, node)) return OE_TIMEOUT;
-    if (survey_ask(asker->s, a, node, API_DESCRIBE_CAUSES, 0, request, response)) return 0;
+    struct leader_query *query = context;
+    if (node_set_has(&query->silent, node)) return OE_TIMEOUT;
+    if (survey_ask(query->s, a, node, API_DESCRIBE_CAUSES, 0, request, response)) return 0;
 
-    node_set_add(&asker->silent, node);
+    node_set_add(&query->silent, node);
     return OE_TIMEOUT;
 }
 
@@ -224,22 +224,22 @@ static void take_share_offsets(struct group_lag *lag, const share_topic *topic) 
 }
 
 /* Judges the group again, with the offsets that the share coordinator has stored. false: no answer. */
-static bool ask_share_offsets(struct admin *batch, struct leader_asker *asker, int32_t coordinator,
+static bool ask_share_offsets(struct admin *batch, struct leader_query *query, int32_t coordinator,
                               struct group_lag *lag) {
     struct describe_share_group_offsets_request_describe_share_group_offsets_request_group group = {
         .group_id = lag->view.name, .topics_n = -1};
     struct describe_share_group_offsets_request q = {.groups = &group, .groups_n = 1};
     struct describe_share_group_offsets_response r;
-    if (!survey_ask(asker->s, batch, coordinator, API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, &q, &r) ||
+    if (!survey_ask(query->s, batch, coordinator, API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, &q, &r) ||
         r.groups_n != 1)
         return false;
 
     for (int32_t t = 0; t < r.groups->topics_n; t++) take_share_offsets(lag, &r.groups->topics[t]);
-    return !lag_ask_leaders(batch, lag, 1, ask_leader, asker);
+    return !lag_ask_leaders(batch, lag, 1, ask_leader, query);
 }
 
 /* false: the coordinator has not told their progress. */
-static bool judge_batch(struct group_survey *g, struct admin *batch, struct leader_asker *asker, int32_t node,
+static bool judge_batch(struct group_survey *g, struct admin *batch, struct leader_query *query, int32_t node,
                         const listed *groups, int32_t n) {
     struct kstr names[GROUPS_A_BATCH];
     struct describe_causes_request q;
@@ -254,9 +254,9 @@ static bool judge_batch(struct group_survey *g, struct admin *batch, struct lead
         if (lag_of_progress(batch, &groups[i], &r.progresses[i], &lags[i])) return false;
         set_leaders(g, &lags[i].view);
     }
-    if (!lags || lag_ask_leaders(batch, lags, n, ask_leader, asker)) return false;
+    if (!lags || lag_ask_leaders(batch, lags, n, ask_leader, query)) return false;
     for (int32_t i = 0; i < n; i++)
-        if (lacks_share_offsets(&lags[i]) && !ask_share_offsets(batch, asker, node, &lags[i])) break;
+        if (lacks_share_offsets(&lags[i]) && !ask_share_offsets(batch, query, node, &lags[i])) break;
 
     for (int32_t i = 0; i < n; i++) {
         const char *group = label_of_name(&g->a->arena, names[i]);
@@ -273,7 +273,7 @@ static bool judge_batch(struct group_survey *g, struct admin *batch, struct lead
 /* ---- all groups ---- */
 
 /* false: its groups are not known. */
-static bool ask_coordinator(struct group_survey *g, struct leader_asker *asker, int32_t node) {
+static bool ask_coordinator(struct group_survey *g, struct leader_query *query, int32_t node) {
     struct list_groups_request q;
     struct list_groups_response r;
     int32_t n = 0, judged = 0;
@@ -290,7 +290,7 @@ static bool ask_coordinator(struct group_survey *g, struct leader_asker *asker, 
         int32_t count = n - judged < GROUPS_A_BATCH ? n - judged : GROUPS_A_BATCH;
         struct admin batch = *g->a;
         arena_init(&batch.arena, g->a->arena.limit);
-        tells = judge_batch(g, &batch, asker, node, r.groups + judged, count);
+        tells = judge_batch(g, &batch, query, node, r.groups + judged, count);
         arena_free(&batch.arena);
         if (tells) judged += count;
     }
@@ -301,7 +301,7 @@ static bool ask_coordinator(struct group_survey *g, struct leader_asker *asker, 
 void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *choice,
                    struct survey *out) {
     struct group_survey g = {s, a, out, choice};
-    struct leader_asker asker = {s};
+    struct leader_query query = {s};
 
     out->has_all_groups = true;
     for (int i = 0; i < out->topics_n; i++) /* a coordinator that is away lists no groups */
@@ -309,7 +309,7 @@ void survey_groups(struct surveyor *s, struct admin *a, const struct group_choic
             out->has_all_groups = false;
 
     for (int i = 0; i < out->brokers_n; i++)
-        if (out->brokers[i].up && !ask_coordinator(&g, &asker, out->brokers[i].id))
+        if (out->brokers[i].up && !ask_coordinator(&g, &query, out->brokers[i].id))
             out->has_all_groups = false;
     group_survey_examine_suspects(&g);
 }

@@ -7,7 +7,7 @@
 #include "services/health/survey/survey.h"
 #include "services/sql/stored/queries.h"
 
-enum { PATIENCE_MS = 3000 }; /* for all queries together */
+enum { TIMEOUT_MS = 3000 }; /* for all queries together */
 
 /* Returns for how long the group has been empty: 0 if it is not, INT64_MAX if nobody remembers a member, and
  * -1 if its coordinator does not tell. */
@@ -21,7 +21,7 @@ static int64_t ask_idle_ms(struct admin *a, const char *group) {
                                .name = group,
                                .request = &q,
                                .response = &r,
-                               .timeout_ms = PATIENCE_MS,
+                               .timeout_ms = TIMEOUT_MS,
                                .arena = &a->arena};
     if (client_do(a->client, &call) || !r.progress) return -1;
 
@@ -65,7 +65,7 @@ static void see_queries(const struct surveyor *s, struct admin *a, const struct 
     out->idle = arena_calloc(&a->arena, (size_t)queries.n + 1, sizeof *out->idle);
     out->failing = arena_calloc(&a->arena, (size_t)queries.n + 1, sizeof *out->failing);
     out->is_known = out->idle && out->failing;
-    int64_t deadline_ms = clock_mono_ms() + PATIENCE_MS;
+    int64_t deadline_ms = clock_mono_ms() + TIMEOUT_MS;
 
     for (int i = 0; out->is_known && i < queries.n; i++) {
         const struct sql_definition *query = queries.at[i];

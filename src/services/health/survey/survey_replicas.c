@@ -11,7 +11,7 @@
 #include "kafka/wire/log_summary.h"
 #include "services/health/survey/survey.h"
 
-enum { PATIENCE_MS = 2000, TOPICS_A_REQUEST = 500, OUTAGES_ASKED = 200 };
+enum { TIMEOUT_MS = 2000, TOPICS_A_REQUEST = 500, OUTAGES_ASKED = 200 };
 
 typedef struct metadata_response_metadata_response_topic topic;
 typedef struct metadata_response_metadata_response_partition partition;
@@ -220,7 +220,7 @@ static void see_moves(struct step *w) {
         any_behind |= w->out->brokers[i].up && w->out->brokers[i].behind;
     if (!is_throttled && !any_behind) return;
 
-    w->out->moves.is_unknown = w->s->is_denied || !moves_try(w->a, &r, PATIENCE_MS);
+    w->out->moves.is_unknown = w->s->is_denied || !moves_try(w->a, &r, TIMEOUT_MS);
     if (w->out->moves.is_unknown) return;
     if (r.topics_n > 0) measure_moves(w, &r);
 

@@ -102,16 +102,16 @@ static void subscribe_to(struct web_request *q, struct instance *in, const struc
     enum reading reads = is_pattern ? READS_PATTERN : READS_TOPICS;
     struct regex *pattern = NULL;
     char why[REGEX_WHY] = "it is too long";
-    uint64_t wish = 0;
-    for (int32_t i = 0; i < n; i++) wish = hash_bytes(names[i].s, (size_t)names[i].len, wish);
+    uint64_t digest = 0;
+    for (int32_t i = 0; i < n; i++) digest = hash_bytes(names[i].s, (size_t)names[i].len, digest);
     if (in->reads != READS_NOTHING && in->reads != reads) {
         refuse_mixture(q);
-    } else if (in->reads == reads && in->wish == wish) {
+    } else if (in->reads == reads && in->digest == digest) {
         q->status = 204;
     } else if (is_pattern && regex_compile(names->s, (size_t)names->len, &pattern, why)) {
         web_refuse(q, 422, 0, "topic_pattern is not a regular expression: %s", why);
     } else if (instance_subscribe(in, &q->admin, names, is_pattern ? 0 : n, pattern)) {
-        in->wish = wish;
+        in->digest = digest;
         q->status = 204;
     } else {
         refuse_size(q);

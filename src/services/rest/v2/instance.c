@@ -213,7 +213,7 @@ static bool on_revoke(void *owner, struct member *m, struct admin *a) {
 void instance_unsubscribe(struct instance *in, struct admin *a) {
     if (a) instance_auto_commit(in, a);
     consumer_leave(&in->consumer, a);
-    in->wish = 0;
+    in->digest = 0;
     in->reads = READS_NOTHING;
 }
 

@@ -36,7 +36,7 @@ struct instance {
     /* of the one who has taken it */
     struct login login;
     enum reading reads;
-    uint64_t wish;            /* a digest of its subscription */
+    uint64_t digest;          /* a digest of its subscription */
     struct consumer consumer; /* but its fetcher is of the request that reads */
     int64_t commit_at_ms;
 

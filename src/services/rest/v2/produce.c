@@ -30,20 +30,20 @@ static bool refuse(struct web_request *q, int code, const char *what, const stru
 
 static bool find_schema(struct web_request *q, struct production *p, const struct jvalue *body,
                         enum side side) {
-    struct schema_wish wish = {.format = (int)p->format, .text = KSTR_NULL};
+    struct schema_selector selector = {.format = (int)p->format, .text = KSTR_NULL};
     struct schema_problem why;
     struct kstr message = KSTR_NULL;
     int64_t id = 0;
-    if (!web_member_long_text(q, body, names[side].schema, &wish.text) ||
+    if (!web_member_long_text(q, body, names[side].schema, &selector.text) ||
         !web_member_text(q, body, names[side].message, &message) ||
         !v2_number(q, body, names[side].id, 1, INT32_MAX, &id))
         return false;
-    if (!web_format_has_schema(wish.format) || (!id && wish.text.len < 0)) return true;
-    wish.message = message.s;
-    wish.id = (int32_t)id;
-    if (id) wish.text = KSTR_NULL;
-    if (id) wish.format = FORMAT_NONE; /* a registered schema knows its own type */
-    int code = web_schema_for(q, q->args[0], side == KEY, &wish, &p->schemas[side], &why);
+    if (!web_format_has_schema(selector.format) || (!id && selector.text.len < 0)) return true;
+    selector.message = message.s;
+    selector.id = (int32_t)id;
+    if (id) selector.text = KSTR_NULL;
+    if (id) selector.format = FORMAT_NONE; /* a registered schema knows its own type */
+    int code = web_schema_for(q, q->args[0], side == KEY, &selector, &p->schemas[side], &why);
     return !code || refuse(q, code, id ? names[side].id : names[side].schema, &why);
 }
 

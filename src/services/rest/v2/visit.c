@@ -92,7 +92,7 @@ void visit(struct web_request *q, void (*act)(struct web_request *q, struct inst
     take_and_act(q);
 }
 
-bool visit_again(struct web_request *q, enum patience ms) {
+bool visit_again(struct web_request *q, enum visit_timeout ms) {
     const struct visit *v = q->state;
     if (clock_mono_ms() - v->began_ms >= ms) return false;
     web_pause(q, take_and_act, &(struct wait){PAUSE_MS});

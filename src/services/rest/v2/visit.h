@@ -26,7 +26,7 @@ void visit_put(struct visit *v);
 /* All of that: calls `act` with the instance taken. */
 void visit(struct web_request *q, void (*act)(struct web_request *q, struct instance *in));
 /* From `act`: it is called again soon. false: the request has taken that long already. */
-enum patience { FOR_REBALANCE = 5000, FOR_BROKER = 15000 }; /* ms */
-bool visit_again(struct web_request *q, enum patience ms);
+enum visit_timeout { FOR_REBALANCE = 5000, FOR_BROKER = 15000 }; /* ms */
+bool visit_again(struct web_request *q, enum visit_timeout ms);
 
 #endif

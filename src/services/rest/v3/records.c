@@ -25,9 +25,9 @@ struct entry {
     struct part key, value;
 };
 
-/* What the registry has said to a wish. */
+/* What the registry has answered for a selector. */
 struct found {
-    struct schema_wish wish;
+    struct schema_selector selector;
     bool is_key;
     int code;
     const char *why, *subject;
@@ -78,7 +78,7 @@ static bool read_strategy(const struct jvalue *x, enum subject_strategy *strateg
 static bool is_name(const struct jvalue *x) { return !is_given(x) || jvalue_text(x); }
 
 /* *names_schema: it has a field that is about schemas. */
-static const char *read_wish(const struct jvalue *part, struct schema_wish *w, bool *names_schema) {
+static const char *read_selector(const struct jvalue *part, struct schema_selector *w, bool *names_schema) {
     const struct jvalue *subject = jvalue_get(part, "subject"), *text = jvalue_get(part, "schema"),
                         *strategy = jvalue_get(part, "subject_name_strategy"),
                         *message = jvalue_get(part, "message");
@@ -101,7 +101,7 @@ static const char *read_wish(const struct jvalue *part, struct schema_wish *w, b
     return NULL;
 }
 
-static bool is_same_wish(const struct schema_wish *a, const struct schema_wish *b) {
+static bool is_same_selector(const struct schema_selector *a, const struct schema_selector *b) {
     return a->format == b->format && a->strategy == b->strategy && a->id == b->id &&
            a->version == b->version && kstr_equal(kstr_of(a->subject), kstr_of(b->subject)) &&
            kstr_equal(a->text, b->text) && a->is_optional == b->is_optional &&
@@ -109,22 +109,23 @@ static bool is_same_wish(const struct schema_wish *a, const struct schema_wish *
 }
 
 static const struct found *find_schema(struct web_request *q, struct entries *e, bool is_key,
-                                       const struct schema_wish *wish) {
+                                       const struct schema_selector *selector) {
     struct schema_problem why;
     for (unsigned i = 0; i < e->found_n && i < FOUND_MAX; i++)
-        if (e->found[i].is_key == is_key && is_same_wish(&e->found[i].wish, wish)) return &e->found[i];
+        if (e->found[i].is_key == is_key && is_same_selector(&e->found[i].selector, selector))
+            return &e->found[i];
     struct found *f = &e->found[e->found_n++ % FOUND_MAX];
     web_schema_release(&f->choice.schema);
-    *f = (struct found){*wish, is_key};
-    f->wish.text = keep(q, wish->text);
-    f->wish.subject = keep(q, kstr_of(wish->subject)).s;
-    f->wish.message = keep(q, kstr_of(wish->message)).s;
-    if (!is_same_wish(&f->wish, wish)) { /* there was no memory */
-        f->wish.id = -1;                 /* equal to no other */
+    *f = (struct found){*selector, is_key};
+    f->selector.text = keep(q, selector->text);
+    f->selector.subject = keep(q, kstr_of(selector->subject)).s;
+    f->selector.message = keep(q, kstr_of(selector->message)).s;
+    if (!is_same_selector(&f->selector, selector)) { /* there was no memory */
+        f->selector.id = -1;                         /* equal to no other */
         f->code = SERDE_UNAVAILABLE;
         return f;
     }
-    f->code = web_schema_for(q, q->args[1], is_key, wish, &f->choice, &why);
+    f->code = web_schema_for(q, q->args[1], is_key, selector, &f->choice, &why);
     if (f->code) f->why = arena_printf(&q->admin.arena, "%s", why.text);
     if (f->choice.schema.version) f->subject = keep(q, kstr_of(f->choice.schema.version->subject)).s;
     return f;
@@ -144,25 +145,25 @@ static const char *take_data(struct web_request *q, struct entries *e, bool is_k
     const struct jvalue *named = jvalue_get(part, "type");
     struct entry *to = &e->v[e->n - 1];
     struct part *told = is_key ? &to->key : &to->value;
-    struct schema_wish wish = {.format = web_format_parse(jvalue_kstr(named))};
+    struct schema_selector selector = {.format = web_format_parse(jvalue_kstr(named))};
     struct schema_problem why;
     const struct found *f = NULL;
     bool names_schema = false;
     *out = KBYTES_NULL;
     if (!is_given(part)) return NULL;
     if (!jvalue_is(part, J_OBJECT)) return "key and value must be objects with type and data";
-    if (is_given(named) && wish.format == FORMAT_NONE)
+    if (is_given(named) && selector.format == FORMAT_NONE)
         return "the type must be BINARY, STRING, JSON, AVRO, JSONSCHEMA or PROTOBUF";
 
-    const char *wrong = v3_why_stray(q, part, known) ?: read_wish(part, &wish, &names_schema);
+    const char *wrong = v3_why_stray(q, part, known) ?: read_selector(part, &selector, &names_schema);
     if (wrong) return wrong_with(to, SERDE_BAD_REQUEST, wrong);
 
-    wish.is_optional = wish.format == FORMAT_NONE && !names_schema;
-    if (wish.format == FORMAT_NONE || web_format_has_schema(wish.format))
-        f = find_schema(q, e, is_key, &wish);
+    selector.is_optional = selector.format == FORMAT_NONE && !names_schema;
+    if (selector.format == FORMAT_NONE || web_format_has_schema(selector.format))
+        f = find_schema(q, e, is_key, &selector);
     if (f && f->code) return wrong_with(to, f->code, f->why);
 
-    enum web_format format = f ? FORMAT_JSON : (enum web_format)wish.format;
+    enum web_format format = f ? FORMAT_JSON : (enum web_format)selector.format;
     if (f && f->choice.schema.parsed) {
         const struct web_schema *s = &f->choice.schema;
         format = (enum web_format)s->parsed->type;

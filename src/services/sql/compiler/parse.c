@@ -1,4 +1,4 @@
-/* Text to trees, by libpg_query. Three of its faults are mended here:
+/* Text to trees, by libpg_query. Three of its faults are fixed here:
  *
  * 1. It writes its tree by recursion without a bound, and a chain such as 1+1+1... is as deep as it is long.
  *    So the tokens of a long text are counted first.

@@ -6,7 +6,7 @@
 #include "base/io/clock.h"
 #include "services/sql/engine/internal.h"
 
-enum { PATIENCE_MS = 200, LINES_MAX = 1024 * 1024 };
+enum { MAX_WAIT_MS = 200, LINES_MAX = 1024 * 1024 };
 
 static bool have_all_begun(struct sql_query *query) {
     bool have_begun = true;
@@ -35,7 +35,7 @@ static void keep_planned_sites(struct sql_query *query) {
 static void begin_scans(struct sql_query *query) {
     struct sql_error ignored;
     bool has_ended = false;
-    query->deadline_ms = clock_mono_ms() + PATIENCE_MS;
+    query->deadline_ms = clock_mono_ms() + MAX_WAIT_MS;
     while (!has_ended && !have_all_begun(query) && clock_mono_ms() < query->deadline_ms)
         query_step(query, &has_ended, &ignored);
 

@@ -368,9 +368,9 @@ static void check_queue(struct sql_connection *c) {
 static void check_client(struct sql_connection *c) {
     struct sql_tunnel *tunnel = &c->tunnel;
 
-    int64_t patience_ms = c->is_terminated ? c->all->settings->kill_ms : c->all->settings->send_ms;
-    if (c->is_shut_down) patience_ms = TICK_MS;
-    if (has_passed(c, tunnel->client.blocked_at_ms, patience_ms)) {
+    int64_t max_wait_ms = c->is_terminated ? c->all->settings->kill_ms : c->all->settings->send_ms;
+    if (c->is_shut_down) max_wait_ms = TICK_MS;
+    if (has_passed(c, tunnel->client.blocked_at_ms, max_wait_ms)) {
         tunnel->client.is_deaf = true;
         sql_tunnel_move(tunnel);
     }

@@ -35,7 +35,7 @@ int sql_control_admit(struct sql_control *control, const char *text, int64_t tim
 void sql_control_leave(struct sql_control *control);
 
 /* From before a transaction's rows are stored until the client has been sent the outcome. Meanwhile the web
- * process is patient with this one. It fails with 57014 after a cancel. */
+ * process gives this one more time. It fails with 57014 after a cancel. */
 int sql_control_begin_commit(struct sql_control *control, struct sql_error *error);
 void sql_control_end_commit(struct sql_control *control);
 

@@ -5,8 +5,8 @@
 
 /* How long a statement keeps its place while it waits for its client. */
 enum {
-    PATIENCE_MS = 200,     /* to read */
-    COPY_PATIENCE_MS = 20, /* to send the next message */
+    MAX_WAIT_MS = 200,     /* to read */
+    COPY_MAX_WAIT_MS = 20, /* to send the next message */
 };
 
 static struct sql_results *results_of(struct sql_receiver *receiver) {
@@ -21,7 +21,7 @@ static int fail_connection(struct sql_results *results, struct sql_error *error)
 }
 
 static int flush_results(struct sql_results *results, struct sql_error *error) {
-    int err = sql_channel_flush_within(results->channel, PATIENCE_MS);
+    int err = sql_channel_flush_within(results->channel, MAX_WAIT_MS);
     if (err != OE_TIMEOUT)
         return err ? fail_connection(results, error) : sql_control_check(results->control, error);
 
@@ -117,7 +117,7 @@ static int read_copy(struct sql_receiver *receiver, struct kstr *data, struct sq
 
     for (;;) {
         char kind = 0;
-        bool pauses = !sql_channel_await(results->channel, SQL_MESSAGE_MAX, COPY_PATIENCE_MS);
+        bool pauses = !sql_channel_await(results->channel, SQL_MESSAGE_MAX, COPY_MAX_WAIT_MS);
         if (pauses) sql_control_pause(results->control);
         int err = sql_channel_receive(results->channel, SQL_MESSAGE_MAX, &kind, data);
         if (err && err != OE_LIMIT) return fail_connection(results, error);
@@ -146,7 +146,7 @@ static int read_copy(struct sql_receiver *receiver, struct kstr *data, struct sq
 void sql_results_tell_outcome(struct sql_results *results) {
     if (!results->owes_outcome) return;
     results->owes_outcome = false;
-    sql_channel_flush_within(results->channel, PATIENCE_MS); /* the next flush reports a failure */
+    sql_channel_flush_within(results->channel, MAX_WAIT_MS); /* the next flush reports a failure */
     sql_control_end_commit(results->control);
 }
 

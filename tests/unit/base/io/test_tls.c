@@ -302,8 +302,8 @@ static void odd_client_close(struct odd_client *c) {
     free_contexts(&c->e);
 }
 
-/* New keys are wished for n times, and each wish wants an answer. What the server's end makes of it. */
-static ssize_t wish(struct odd_client *c, int n) {
+/* New keys are requested n times, and each request needs an answer. What the server's end makes of it. */
+static ssize_t update_keys(struct odd_client *c, int n) {
     char byte;
     for (int i = 0; i < n; i++) {
         assert_true(SSL_key_update(c->ssl, SSL_KEY_UPDATE_REQUESTED));
@@ -318,12 +318,12 @@ static size_t waiting_at(int fd) {
     return (size_t)n;
 }
 
-static void test_who_wishes_for_many_keys_is_left(void **state) {
+static void test_too_many_key_updates_end_the_connection(void **state) {
     struct odd_client c = {0};
     odd_client_open(&c, CHACHA);
-    assert_int_equal(wish(&c, 10), OE_AGAIN);
+    assert_int_equal(update_keys(&c, 10), OE_AGAIN);
     assert_true(waiting_at(c.fd) > 0); /* answers */
-    assert_int_equal(wish(&c, 100), OE_CLOSED);
+    assert_int_equal(update_keys(&c, 100), OE_CLOSED);
     odd_client_close(&c);
 }
 
@@ -331,7 +331,7 @@ static void test_who_takes_no_answers_is_left(void **state) {
     struct odd_client c = {0};
     ssize_t got = OE_AGAIN;
     odd_client_open(&c, CHACHA);
-    for (int i = 0; i < 2000 && got == OE_AGAIN; i++) got = wish(&c, 20);
+    for (int i = 0; i < 2000 && got == OE_AGAIN; i++) got = update_keys(&c, 20);
     assert_int_equal(got, OE_CLOSED);
     odd_client_close(&c);
 }
@@ -361,13 +361,13 @@ static void test_one_answer_serves_many_key_updates(void **state) {
     char got[64];
     odd_client_open(&c, AES_128);
     for (int i = 0; i < 3; i++) {
-        assert_int_equal(wish(&c, 20), OE_AGAIN);
+        assert_int_equal(update_keys(&c, 20), OE_AGAIN);
         send_to_server(&c);
         assert_int_equal(stream_send(&c.e.server, "new", 3, false), 3);
         assert_int_equal(waiting_at(c.fd), 5 + TLS_OVERHEAD + 3 + TLS_OVERHEAD);
         assert_int_equal(client_read(&c, got, sizeof got), 3);
     }
-    assert_int_equal(wish(&c, 100), OE_CLOSED);
+    assert_int_equal(update_keys(&c, 100), OE_CLOSED);
     odd_client_close(&c);
 }
 
@@ -686,7 +686,7 @@ int main(void) {
         cmocka_unit_test(test_who_is_not_trusted_gets_nothing),
         cmocka_unit_test(test_a_plain_peer_is_recognized),
         cmocka_unit_test(test_who_only_says_goodbye_has_gone),
-        cmocka_unit_test(test_who_wishes_for_many_keys_is_left),
+        cmocka_unit_test(test_too_many_key_updates_end_the_connection),
         cmocka_unit_test(test_who_takes_no_answers_is_left),
         cmocka_unit_test(test_one_answer_serves_many_key_updates),
         cmocka_unit_test(test_a_worn_key_is_changed),

@@ -9,7 +9,7 @@
 enum { SHORT = 10, LONG = 100 };
 
 static const struct group_facts working = {
-    .members = 1, .has_offsets = true, .awake_ms = LONG, .patience_ms = 60};
+    .members = 1, .has_offsets = true, .awake_ms = LONG, .stall_threshold_ms = 60};
 static const struct partition_facts late = {
     .records = 5, .age_ms = LONG, .still_ms = SHORT, .subscribed = true};
 

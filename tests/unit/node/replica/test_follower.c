@@ -103,11 +103,11 @@ static void a_log_without_its_first_segment_is_rebuilt(void **state) { /* R-248 
     follow_leader(w, 3);
     assert_int_equal(log_start_offset(replica_at(w, 3)->log), 1);
     fetch_by(w, 3, NULL);
-    assert_null(wished_by(w, 2));
+    assert_null(isr_change_of(w, 2));
     catch_up(w);
     assert_int_equal(log_start_offset(replica_at(w, 3)->log), 0);
     assert_int_equal(end_at(w, 3), 3);
-    assert_non_null(wished_by(w, 2));
+    assert_non_null(isr_change_of(w, 2));
 }
 
 /* Node 3 has five committed records, each in a segment of its own, and has lost the first segment. An unclean

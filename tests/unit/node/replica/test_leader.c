@@ -77,7 +77,7 @@ static void too_few_in_sync_hold_it_back(void **state) { /* R-230, R-240 */
     assert_int_equal(one.told, 0);
     assert_int_equal(append_to(w, 1, &end), KERR_NOT_ENOUGH_REPLICAS);
     catch_up(w);
-    while (wished(w)) answer_wish(w, KERR_NONE); /* they join again */
+    while (isr_change(w)) answer_isr_change(w, KERR_NONE); /* they join again */
     assert_int_equal(replica_at(w, 1)->isr_n, 3);
     assert_int_equal(mark_at(w, 1), 1);
     assert_int_equal(one.told, 1);
@@ -115,7 +115,7 @@ static void who_leads_no_more_says_so(void **state) { /* R-214 */
     assert_true(replica_leads(replica_at(w, 2)));
 }
 
-static void a_wish_to_join_counts_at_once(void **state) { /* */
+static void an_isr_expansion_counts_at_once(void **state) { /* */
     struct world *w = *state;
     begin(w, 3);
     change_partition(w, -2, all, 2);
@@ -127,19 +127,19 @@ static void a_wish_to_join_counts_at_once(void **state) { /* R-231, R-232 */
     fetch_by(w, 2, NULL);
     fetch_by(w, 2, NULL);
     assert_int_equal(mark_at(w, 1), 3);
-    assert_null(wished(w));
+    assert_null(isr_change(w));
     fetch_by(w, 3, NULL);
-    assert_null(wished(w)); /* it begins at 0, so it has not caught up yet */
+    assert_null(isr_change(w)); /* it begins at 0, so it has not caught up yet */
     fetch_by(w, 3, NULL);
-    assert_non_null(wished(w));
-    assert_int_equal(wished(w)->new_isr_n, 3);
-    assert_int_equal(wished(w)->new_isr_with_epochs[2].broker_epoch, w->broker_epochs[2]);
+    assert_non_null(isr_change(w));
+    assert_int_equal(isr_change(w)->new_isr_n, 3);
+    assert_int_equal(isr_change(w)->new_isr_with_epochs[2].broker_epoch, w->broker_epochs[2]);
     w->now_ms += LAG_MS + 1;
     append_some(w, 1, 1);
     fetch_by(w, 2, NULL);
     fetch_by(w, 2, NULL);
     assert_int_equal(mark_at(w, 1), 3); /* however slow it is: the controller may have taken it in already */
-    answer_wish(w, KERR_INELIGIBLE_REPLICA);
+    answer_isr_change(w, KERR_INELIGIBLE_REPLICA);
     w->now_ms += LAG_MS + 1;
     append_some(w, 1, 1);
     fetch_by(w, 2, NULL);
@@ -149,7 +149,7 @@ static void a_wish_to_join_counts_at_once(void **state) { /* R-231, R-232 */
 
 /* R-232: the request to add a replica names the broker's incarnation, because the next one may have lost its
  * disk. */
-static void the_wish_is_for_who_had_everything(void **state) {
+static void an_isr_expansion_is_for_who_had_everything(void **state) {
     struct world *w = *state;
     begin(w, 3);
     change_partition(w, -2, all, 2);
@@ -168,9 +168,9 @@ static void the_wish_is_for_who_had_everything(void **state) {
     log_unlock(p->log);
     assert_int_equal(a.error, KERR_NONE);
     file_unref(a.slice.file);
-    assert_int_equal(wished(w)->new_isr_n, 3);
-    assert_int_equal(wished(w)->new_isr_with_epochs[2].broker_epoch, epoch);
-    answer_wish(w, KERR_INELIGIBLE_REPLICA);
+    assert_int_equal(isr_change(w)->new_isr_n, 3);
+    assert_int_equal(isr_change(w)->new_isr_with_epochs[2].broker_epoch, epoch);
+    answer_isr_change(w, KERR_INELIGIBLE_REPLICA);
 }
 
 /* R-230: this happens when a partition moves to another fetcher, whose first request overtakes the last one
@@ -257,13 +257,13 @@ static void who_lacks_older_epochs_does_not_join(void **state) { /* R-232 */
     assert_int_equal(mark_at(w, 2), 0);
     fetch_by(w, 3, NULL); /* it compares */
     fetch_by(w, 3, NULL);
-    assert_null(wished_by(w, 2)); /* it is above the high watermark, but lacks two committed records */
+    assert_null(isr_change_of(w, 2)); /* it is above the high watermark, but lacks two committed records */
     fetch_by(w, 3, NULL);
-    assert_int_equal(wished_by(w, 2)->new_isr_n, 3);
-    answer_wish_of(w, 2, KERR_NONE);
+    assert_int_equal(isr_change_of(w, 2)->new_isr_n, 3);
+    answer_isr_change_of(w, 2, KERR_NONE);
 }
 
-static void a_wish_to_leave_counts_when_it_is_confirmed(void **state) { /* */
+static void an_isr_shrink_counts_when_it_is_confirmed(void **state) { /* */
     struct world *w = *state;
     begin(w, 3);
     catch_up(w);
@@ -272,13 +272,13 @@ static void a_wish_to_leave_counts_when_it_is_confirmed(void **state) { /* R-231
     fetch_by(w, 2, NULL);
     fetch_by(w, 2, NULL);
     laggards_look(w->peers[0].rs);
-    assert_null(wished(w));
+    assert_null(isr_change(w));
     w->now_ms += LAG_MS / 2 + 1;
     laggards_look(w->peers[0].rs);
-    assert_non_null(wished(w));
-    assert_int_equal(wished(w)->new_isr_n, 2);
+    assert_non_null(isr_change(w));
+    assert_int_equal(isr_change(w)->new_isr_n, 2);
     assert_int_equal(mark_at(w, 1), 0);
-    answer_wish(w, KERR_NONE);
+    answer_isr_change(w, KERR_NONE);
     assert_int_equal(mark_at(w, 1), 0); /* before that, a larger min.insync.replicas may have taken effect */
     change_partition(w, -2, all, 2);
     assert_int_equal(mark_at(w, 1), 1);
@@ -297,26 +297,26 @@ static void a_follower_that_idles_is_caught_up(void **state) { /* R-233 */
     append_some(w, 1, 1);
     w->now_ms += LAG_MS - 1;
     laggards_look(w->peers[0].rs);
-    assert_null(wished(w));
+    assert_null(isr_change(w));
     w->now_ms += 2;
     laggards_look(w->peers[0].rs);
-    assert_int_equal(wished(w)->new_isr_n, 1);
+    assert_int_equal(isr_change(w)->new_isr_n, 1);
 }
 
-static void only_the_open_wish_is_answered(void **state) { /* */
+static void only_the_pending_isr_change_is_answered(void **state) { /* */
     struct world *w = *state;
     begin(w, 3);
     append_some(w, 1, 1);
     w->now_ms += LAG_MS + 1;
     laggards_look(w->peers[0].rs);
-    assert_int_equal(wished(w)->new_isr_n, 1);
+    assert_int_equal(isr_change(w)->new_isr_n, 1);
     change_partition(w, -2, all, 2); /* the controller was faster, and has fenced 3 */
-    answer_wish(w, KERR_NONE);
+    answer_isr_change(w, KERR_NONE);
     assert_int_equal(replica_at(w, 1)->isr_n, 2);
     assert_int_equal(mark_at(w, 1), 0);
     laggards_look(w->peers[0].rs);
-    assert_int_equal(wished(w)->new_isr_n, 1);
-    answer_wish(w, KERR_NONE);
+    assert_int_equal(isr_change(w)->new_isr_n, 1);
+    answer_isr_change(w, KERR_NONE);
     change_partition(w, -2, all, 1);
     assert_int_equal(mark_at(w, 1), 1);
 }
@@ -328,17 +328,17 @@ static void who_is_fenced_or_leaves_does_not_join(void **state) { /* R-232, R-21
     register_broker(w, 3, true);
     change_partition(w, -2, all, 2);
     catch_up(w);
-    assert_null(wished(w));
+    assert_null(isr_change(w));
     register_broker(w, 3, false); /* it is unfenced, and has everything, but as another incarnation */
-    assert_null(wished(w));
+    assert_null(isr_change(w));
     fetch_by(w, 3, &a);
     assert_int_equal(a.error, KERR_NONE);
-    assert_int_equal(wished(w)->new_isr_n, 3);
+    assert_int_equal(isr_change(w)->new_isr_n, 3);
     w->broker_epochs[2]--; /* a fetch of its earlier incarnation */
     fetch_by(w, 3, &a);
     assert_int_equal(a.error, KERR_NOT_LEADER_OR_FOLLOWER);
     w->broker_epochs[2]++;
-    answer_wish(w, KERR_NONE);
+    answer_isr_change(w, KERR_NONE);
 }
 
 static void put_in(struct world *w, struct uuid dirs[3]) {
@@ -382,7 +382,7 @@ static void who_has_lost_its_directory_does_not_join(void **state) {
     catch_up(w);
     put_in(w, (struct uuid[]){{{1, 1}}, {{1, 2}}, {{1, 3}}});
     lose_directory(w, &(struct uuid){{1, 4}});
-    assert_null(wished(w));
+    assert_null(isr_change(w));
     append_some(w, 1, 1);
     fetch_by(w, 2, NULL);
     fetch_by(w, 2, NULL);
@@ -390,8 +390,8 @@ static void who_has_lost_its_directory_does_not_join(void **state) {
     register_broker(w, 3, false); /* it has restarted */
     fetch_by(w, 3, NULL);
     fetch_by(w, 3, NULL);
-    assert_int_equal(wished(w)->new_isr_n, 3);
-    answer_wish(w, KERR_NONE);
+    assert_int_equal(isr_change(w)->new_isr_n, 3);
+    answer_isr_change(w, KERR_NONE);
 }
 
 static void in_another_directory_it_joins_without_another_fetch(void **state) { /* */
@@ -400,10 +400,10 @@ static void in_another_directory_it_joins_without_another_fetch(void **state) { 
     put_in(w, (struct uuid[]){{{1, 1}}, {{1, 2}}, {{1, 3}}});
     lose_directory(w, &(struct uuid){{1, 4}});
     catch_up(w);
-    assert_null(wished(w));
+    assert_null(isr_change(w));
     put_in(w, (struct uuid[]){{{1, 1}}, {{1, 2}}, {{1, 4}}});
-    assert_int_equal(wished(w)->new_isr_n, 3);
-    answer_wish(w, KERR_NONE);
+    assert_int_equal(isr_change(w)->new_isr_n, 3);
+    answer_isr_change(w, KERR_NONE);
 }
 
 static void unfenced_it_joins_without_another_fetch(void **state) { /* */
@@ -413,12 +413,12 @@ static void unfenced_it_joins_without_another_fetch(void **state) { /* R-232 */
     register_broker(w, 3, true);
     change_partition(w, -2, all, 2);
     catch_up(w);
-    assert_null(wished(w));
+    assert_null(isr_change(w));
     record_list_init(&l);
     record_add_unfence_broker(&l, 0, &(struct unfence_broker_record){3, w->broker_epochs[2]});
     publish(w, &l);
-    assert_int_equal(wished(w)->new_isr_n, 3);
-    answer_wish(w, KERR_NONE);
+    assert_int_equal(isr_change(w)->new_isr_n, 3);
+    answer_isr_change(w, KERR_NONE);
 }
 
 static void a_new_leader_does_not_know_the_end(void **state) { /* */
@@ -477,9 +477,9 @@ static void a_follower_joins_only_with_the_leaders_log_start(void **state) { /* 
     change_partition(w, -2, all, 1);
 
     fetch_by(w, 2, NULL);
-    assert_null(wished_by(w, 1));
+    assert_null(isr_change_of(w, 1));
     fetch_by(w, 2, NULL);
-    assert_non_null(wished_by(w, 1));
+    assert_non_null(isr_change_of(w, 1));
 }
 
 static void strangers_are_not_served(void **state) { /* */
@@ -563,7 +563,7 @@ static void a_partition_that_was_alone_gets_followers(
     for (int32_t id = 2; id <= NODES; id++) follow_leader(w, id);
     catch_up(w);
     assert_int_equal(end_at(w, 3), 3);
-    while (wished(w)) answer_wish(w, KERR_NONE);
+    while (isr_change(w)) answer_isr_change(w, KERR_NONE);
     assert_int_equal(replica_at(w, 1)->isr_n, 3);
 }
 
@@ -574,7 +574,7 @@ static void who_cannot_join_holds_nothing_back_for_long(void **state) { /* R-230
     change_partition(w, -2, all, 2);
     append_some(w, 1, 1);
     catch_up(w); /* 3 has reached the end, too, and wants to join */
-    if (wished(w)) answer_wish(w, KERR_INELIGIBLE_REPLICA);
+    if (isr_change(w)) answer_isr_change(w, KERR_INELIGIBLE_REPLICA);
     produce(w, &one);
     fetch_by(w, 2, NULL);
     fetch_by(w, 2, NULL);
@@ -867,9 +867,9 @@ static void an_idle_log_stays_closed(void **state) {
 /* The time that a follower may lag has passed, and the controller takes broker 2 out of the ISR. */
 static void drop_follower(struct world *w) {
     laggards_look(w->peers[0].rs);
-    assert_non_null(wished(w));
-    assert_int_equal(wished(w)->new_isr_n, 1);
-    answer_wish(w, KERR_NONE);
+    assert_non_null(isr_change(w));
+    assert_int_equal(isr_change(w)->new_isr_n, 1);
+    answer_isr_change(w, KERR_NONE);
     change_partition(w, -2, all, 1);
     assert_int_equal(w->about, 2);
 }
@@ -890,13 +890,13 @@ static void a_frozen_follower_stays_out_until_it_fetches(void **state) {
     drop_follower(w);
     assert_string_equal(w->cause, "not-fetching");
     assert_int_equal(mark_at(w, 1), end_at(w, 2));
-    assert_null(wished(w));
+    assert_null(isr_change(w));
     laggards_look(w->peers[0].rs);
-    assert_null(wished(w));
+    assert_null(isr_change(w));
     fetch_by(w, 2, NULL);
-    assert_non_null(wished(w));
-    assert_int_equal(wished(w)->new_isr_n, 2);
-    answer_wish(w, KERR_NONE);
+    assert_non_null(isr_change(w));
+    assert_int_equal(isr_change(w)->new_isr_n, 2);
+    answer_isr_change(w, KERR_NONE);
 }
 
 static void a_follower_that_fetches_other_partitions_has_stalled(void **state) {
@@ -931,17 +931,17 @@ int main(void) {
         TEST(too_few_in_sync_hold_it_back),
         TEST(the_minimum_grows_first_and_shrinks_last),
         TEST(who_leads_no_more_says_so),
-        TEST(a_wish_to_join_counts_at_once),
-        TEST(the_wish_is_for_who_had_everything),
+        TEST(an_isr_expansion_counts_at_once),
+        TEST(an_isr_expansion_is_for_who_had_everything),
         TEST(a_fetch_that_comes_late_is_corrected),
         TEST(elected_again_it_asks_how_far_they_are),
         TEST(who_lacks_older_epochs_does_not_join),
-        TEST(a_wish_to_leave_counts_when_it_is_confirmed),
+        TEST(an_isr_shrink_counts_when_it_is_confirmed),
         TEST(a_follower_that_idles_is_caught_up),
         TEST(a_frozen_follower_stays_out_until_it_fetches),
         TEST(a_follower_that_fetches_other_partitions_has_stalled),
         TEST(a_follower_that_never_catches_up_is_too_slow),
-        TEST(only_the_open_wish_is_answered),
+        TEST(only_the_pending_isr_change_is_answered),
         TEST(who_is_fenced_or_leaves_does_not_join),
         TEST(who_has_lost_its_directory_does_not_join),
         TEST(in_another_directory_it_joins_without_another_fetch),

@@ -113,7 +113,7 @@ static void assert_caught_up(struct world *w, int32_t leader, bool has_first, ui
     assert_int_equal(end_at(w, 3), end_at(w, leader));
     assert_int_equal(has_offset(w, 3, 0), has_first);
     assert_int_equal(truncations(w, 3), start_overs);
-    assert_non_null(wished_by(w, leader));
+    assert_non_null(isr_change_of(w, leader));
 }
 
 static void a_purge_during_a_first_copy_starts_it_over(void **state) {
@@ -220,7 +220,7 @@ static void a_slow_copy_starts_over_if_not(void **state) {
     w->now_ms += RETENTION_MS;
     purge(w, "a");
     while (!truncations(w, 3)) {
-        assert_null(wished(w));
+        assert_null(isr_change(w));
         assert_true(fetch_by(w, 3, NULL));
     }
     assert_caught_up(w, 1, false, 1);

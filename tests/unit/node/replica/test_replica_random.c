@@ -120,10 +120,10 @@ static void elect_if_need_be(struct life *l) {
 }
 
 /* AlterPartition, by R-130. */
-static void take_wish(struct life *l, int32_t id) {
+static void take_isr_change(struct life *l, int32_t id) {
     struct world *w = l->w;
     const struct alter_partition_request_partition_data *asked =
-        w->peers[id - 1].up ? wished_by(w, id) : NULL;
+        w->peers[id - 1].up ? isr_change_of(w, id) : NULL;
     const struct partition *p = partition_of(w);
     int32_t isr[NODES], n = 0;
     if (!asked) return;
@@ -139,10 +139,10 @@ static void take_wish(struct life *l, int32_t id) {
     }
     if (!error) decide(l, -2, isr, n);
     if (pick(l, 4))
-        answer_wish_of(w, id, error);
+        answer_isr_change_of(w, id, error);
     else { /* the response is lost */
         struct peer *from = &w->peers[id - 1];
-        from->wish = NULL;
+        from->isr_request = NULL;
         from->answer(from->answer_arg, OE_CLOSED, NULL);
         w->now_ms += 100;
     }
@@ -278,7 +278,7 @@ static void heal(struct life *l) {
         l->w->now_ms += 100;
         for (int32_t id = 1; id <= NODES; id++) {
             fetch_by(l->w, id, NULL);
-            if (l->w->peers[id - 1].up && wished_by(l->w, id)) take_wish(l, id);
+            if (l->w->peers[id - 1].up && isr_change_of(l->w, id)) take_isr_change(l, id);
         }
         elect_if_need_be(l);
     }
@@ -306,7 +306,7 @@ static void step(struct life *l) {
     else if (what < 84)
         see_next(l, id);
     else if (what < 91)
-        take_wish(l, id);
+        take_isr_change(l, id);
     else if (what < 93)
         crash(l);
     else if (what < 95)

@@ -51,7 +51,7 @@ struct peer {
     struct fetcher fetcher; /* without a thread */
     struct follow *follow;  /* the partition that it follows, or NULL */
     /* Its AlterPartition request in flight. */
-    const struct alter_partition_request *wish;
+    const struct alter_partition_request *isr_request;
     void (*answer)(void *arg, int err, const struct alter_partition_response *r);
     void *answer_arg;
 };
@@ -192,12 +192,12 @@ HELPER void on_event(void *arg, const struct event *e) {
     w->cause = e->cause;
     w->about = e->broker;
 }
-HELPER void on_wish(void *arg, const struct alter_partition_request *r,
-                    void (*done)(void *done_arg, int err, const struct alter_partition_response *r),
-                    void *done_arg) {
+HELPER void on_isr_change(void *arg, const struct alter_partition_request *r,
+                          void (*done)(void *done_arg, int err, const struct alter_partition_response *r),
+                          void *done_arg) {
     struct peer *p = arg;
-    assert_null(p->wish);
-    p->wish = r;
+    assert_null(p->isr_request);
+    p->isr_request = r;
     p->answer = done;
     p->answer_arg = done_arg;
 }
@@ -230,7 +230,7 @@ HELPER void start(struct world *w, int32_t id) {
                                .expect = expect,
                                .flush_due = flush_due,
                                .broker_epoch = own_epoch,
-                               .alter_partition = on_wish};
+                               .alter_partition = on_isr_change};
     p->workers = workers_create(1);
     p->rs = replicas_create(id, &ops, p->workers);
     replicas_load(p->rs, w->image);
@@ -274,7 +274,7 @@ HELPER void stop(struct world *w, int32_t id, bool killed) {
         assert_int_equal(logdir_close(p->dir, WALL_MS), 0);
     replicas_destroy(p->rs);
     p->rs = NULL;
-    p->wish = NULL;
+    p->isr_request = NULL;
     p->up = false;
 }
 
@@ -462,18 +462,18 @@ HELPER void catch_up(struct world *w) {
 /* ---- the controller ---- */
 
 /* The leader's AlterPartition request; NULL: none. */
-HELPER const struct alter_partition_request_partition_data *wished_by(struct world *w, int32_t id) {
+HELPER const struct alter_partition_request_partition_data *isr_change_of(struct world *w, int32_t id) {
     while (loop_deliver(w->control))
         ;
-    return w->peers[id - 1].wish ? &w->peers[id - 1].wish->topics[0].partitions[0] : NULL;
+    return w->peers[id - 1].isr_request ? &w->peers[id - 1].isr_request->topics[0].partitions[0] : NULL;
 }
-HELPER const struct alter_partition_request_partition_data *wished(struct world *w) {
-    return wished_by(w, 1);
+HELPER const struct alter_partition_request_partition_data *isr_change(struct world *w) {
+    return isr_change_of(w, 1);
 }
 
 /* Answers it with an error, or with the requested ISR. The metadata records come later (change_partition). */
-HELPER void answer_wish_of(struct world *w, int32_t id, int16_t error) {
-    const struct alter_partition_request_partition_data *asked = wished_by(w, id);
+HELPER void answer_isr_change_of(struct world *w, int32_t id, int16_t error) {
+    const struct alter_partition_request_partition_data *asked = isr_change_of(w, id);
     struct peer *from = &w->peers[id - 1];
     assert_non_null(asked);
     struct alter_partition_response_partition_data p;
@@ -489,9 +489,9 @@ HELPER void answer_wish_of(struct world *w, int32_t id, int16_t error) {
     p.partition_epoch = asked->partition_epoch + 1;
     p.isr = asked->new_isr;
     p.isr_n = asked->new_isr_n;
-    from->wish = NULL;
+    from->isr_request = NULL;
     from->answer(from->answer_arg, 0, &r);
 }
-HELPER void answer_wish(struct world *w, int16_t error) { answer_wish_of(w, 1, error); }
+HELPER void answer_isr_change(struct world *w, int16_t error) { answer_isr_change_of(w, 1, error); }
 
 #endif

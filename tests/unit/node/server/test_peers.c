@@ -188,11 +188,11 @@ static void stops(void **state) {
 
 /* ---- gather ---- */
 
-static struct wish {
+static struct outcome {
     struct gathered link;
     int err;
     bool ended;
-} wishes[20];
+} outcomes[20];
 static int built[20], builds, ended;
 
 static const void *build(struct gather_list *waiting, struct gather_list *taken, struct arena *a) {
@@ -206,7 +206,7 @@ static const void *build(struct gather_list *waiting, struct gather_list *taken,
 
 static void answered(struct gathered *taken, int err, const void *response) {
     for (struct gathered *g = taken; g; g = g->next, ended++)
-        *(struct wish *)g = (struct wish){.link = *g, .err = err, .ended = true};
+        *(struct outcome *)g = (struct outcome){.link = *g, .err = err, .ended = true};
     if (ended == 20) loop_stop(t.loop);
 }
 
@@ -215,14 +215,14 @@ static void gathers(void **state) {
     static const struct gather_kind kind = {.key = API_METADATA, .build = build, .answered = answered};
     begin(POLITE);
     struct gather *g = gather_create(t.peers, &kind, 5000);
-    for (int i = 0; i < 20; i++) gather_add(g, OTHER, &wishes[i].link);
+    for (int i = 0; i < 20; i++) gather_add(g, OTHER, &outcomes[i].link);
     assert_false(gather_is_idle(g));
     loop_run(t.loop);
     assert_int_equal(builds, 3);
     assert_int_equal(built[0], 8);
     assert_int_equal(built[2], 4);
     assert_true(gather_is_idle(g));
-    for (int i = 0; i < 20; i++) assert_true(wishes[i].ended && !wishes[i].err);
+    for (int i = 0; i < 20; i++) assert_true(outcomes[i].ended && !outcomes[i].err);
     gather_destroy(g);
     end();
 }

@@ -287,7 +287,7 @@ static void a_start_without_a_journal_still_replays_the_old_one(void **state) {
     assert_holds(e, 0, "abc");
 }
 
-static void a_flipped_bit_in_a_segment_is_mended(void **state) {
+static void a_flipped_bit_in_a_segment_is_repaired(void **state) {
     struct env *e = *state;
     produce(e, 0, "abc");
     assert_int_equal(log_flush(the_log(e, 0), now), 0);
@@ -442,7 +442,7 @@ int main(void) {
         TEST(a_full_journal_leaves_writes_to_flushes_until_it_is_trimmed),
         TEST(a_clean_stop_leaves_no_journal),
         TEST(a_start_without_a_journal_still_replays_the_old_one),
-        TEST(a_flipped_bit_in_a_segment_is_mended),
+        TEST(a_flipped_bit_in_a_segment_is_repaired),
         TEST(a_damaged_header_loses_nothing),
         TEST(a_damaged_group_leaves_damage_and_no_shorter_log),
         TEST(a_segment_that_does_not_fit_the_journal_leaves_no_shorter_log),

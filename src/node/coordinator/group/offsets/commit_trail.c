@@ -18,18 +18,19 @@ struct commit_trail commit_trail_begin(struct commit_point first) {
     return t;
 }
 
-void commit_trail_move(struct commit_trail *t, int64_t from, struct commit_point to, int64_t patience_ms) {
+void commit_trail_move(struct commit_trail *t, int64_t from, struct commit_point to,
+                       int64_t stall_threshold_ms) {
     to = clamp(to);
     if (to.offset >= from) {
         if (t->advances < REGULAR_ADVANCES) t->advances++;
-        if (to.ms - t->recent[0].ms < patience_ms / 2) return;
+        if (to.ms - t->recent[0].ms < stall_threshold_ms / 2) return;
         memmove(t->recent + 1, t->recent, (TRAIL_POINTS - 1) * sizeof *t->recent);
         t->recent[0] = to;
         return;
     }
 
-    bool is_same_series =
-        to.offset < t->first_rewind.offset && to.ms - t->last_rewind_ms < RECENT_PATIENCES * patience_ms;
+    bool is_same_series = to.offset < t->first_rewind.offset &&
+                          to.ms - t->last_rewind_ms < RECENT_THRESHOLDS * stall_threshold_ms;
     if (!is_same_series) {
         t->first_rewind = (struct commit_point){from, to.ms};
         t->rewinds = 0;
@@ -54,15 +55,15 @@ int64_t commit_trail_moved_since(const struct commit_trail *t, struct commit_poi
     return last.offset - newer.offset;
 }
 
-bool commit_trail_is_regular(const struct commit_trail *t, int64_t patience_ms) {
+bool commit_trail_is_regular(const struct commit_trail *t, int64_t stall_threshold_ms) {
     int64_t gap_ms = t->recent[0].ms - t->recent[1].ms;
-    return t->advances == REGULAR_ADVANCES && gap_ms > 0 && gap_ms < patience_ms;
+    return t->advances == REGULAR_ADVANCES && gap_ms > 0 && gap_ms < stall_threshold_ms;
 }
 
-int32_t commit_trail_circles(const struct commit_trail *t, int64_t now_ms, int64_t patience_ms) {
+int32_t commit_trail_circles(const struct commit_trail *t, int64_t now_ms, int64_t stall_threshold_ms) {
     if (t->rewinds < CIRCLE_REWINDS) return 0;
 
     /* It has ended once the next rewind is overdue. */
     int64_t round_ms = (t->last_rewind_ms - t->first_rewind.ms) / (t->rewinds - 1);
-    return now_ms - t->last_rewind_ms < round_ms + patience_ms / 2 ? t->rewinds : 0;
+    return now_ms - t->last_rewind_ms < round_ms + stall_threshold_ms / 2 ? t->rewinds : 0;
 }

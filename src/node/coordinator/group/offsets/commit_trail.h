@@ -14,7 +14,7 @@ struct commit_point {
 
 struct commit_trail {
     struct commit_point first;
-    struct commit_point recent[TRAIL_POINTS]; /* the newest first, at least half the patience apart */
+    struct commit_point recent[TRAIL_POINTS]; /* the newest first, at least half the stall threshold apart */
 
     /* A series of moves back, each to before the offset at which the first one began. */
     struct commit_point first_rewind;
@@ -25,14 +25,15 @@ struct commit_trail {
 
 struct commit_trail commit_trail_begin(struct commit_point first);
 /* A commit has changed the offset. */
-void commit_trail_move(struct commit_trail *t, int64_t from, struct commit_point to, int64_t patience_ms);
+void commit_trail_move(struct commit_trail *t, int64_t from, struct commit_point to,
+                       int64_t stall_threshold_ms);
 
 /* An estimate of how far the offset has moved forward since that time. last: its last change. */
 int64_t commit_trail_moved_since(const struct commit_trail *t, struct commit_point last, int64_t ms);
-/* Were its last moves less than the patience apart, over at least half of that time? One move,
+/* Were its last moves less than the stall threshold apart, over at least half of that time? One move,
  * such as a reset soon after a commit, is not regular. */
-bool commit_trail_is_regular(const struct commit_trail *t, int64_t patience_ms);
+bool commit_trail_is_regular(const struct commit_trail *t, int64_t stall_threshold_ms);
 /* How often it has gone back, if it still goes round in circles; else 0. A reset or two are no circle. */
-int32_t commit_trail_circles(const struct commit_trail *t, int64_t now_ms, int64_t patience_ms);
+int32_t commit_trail_circles(const struct commit_trail *t, int64_t now_ms, int64_t stall_threshold_ms);
 
 #endif

@@ -79,9 +79,10 @@ static uint32_t distance(int64_t from, int64_t to) {
     return difference < UINT32_MAX ? (uint32_t)difference : UINT32_MAX;
 }
 
-static void follow_jumps(const struct committed *before, struct committed *next, int64_t patience_ms) {
+static void follow_jumps(const struct committed *before, struct committed *next, int64_t stall_threshold_ms) {
     for (int i = 0; i < JUMPS; i++) {
-        bool is_recent = distance(before->jumps[i].commit_ms, next->commit_ms) / LOSS_PATIENCES < patience_ms;
+        bool is_recent =
+            distance(before->jumps[i].commit_ms, next->commit_ms) / LOSS_THRESHOLDS < stall_threshold_ms;
         next->jumps[i] = is_recent ? before->jumps[i] : (struct jump){0};
     }
     if (before->offset < 0 || next->offset <= before->offset) return;
@@ -95,16 +96,17 @@ static void follow_jumps(const struct committed *before, struct committed *next,
         next->jumps[JUMP_AFTER_LONGEST_STAY] = jump;
 }
 
-struct committed offsets_follow(const struct committed *before, struct committed next, int64_t patience_ms) {
+struct committed offsets_follow(const struct committed *before, struct committed next,
+                                int64_t stall_threshold_ms) {
     bool stays = before && before->offset == next.offset;
     next.moved_ms = stays ? before->moved_ms : next.commit_ms;
     next.has_advanced = stays ? before->has_advanced : before && next.offset > before->offset;
     if (next.has_advanced) next.gap_ms = stays ? before->gap_ms : distance(before->moved_ms, next.commit_ms);
-    if (before) follow_jumps(before, &next, patience_ms);
+    if (before) follow_jumps(before, &next, stall_threshold_ms);
 
     struct commit_point point = {next.offset, next.commit_ms};
     next.trail = before ? before->trail : commit_trail_begin(point);
-    if (before && !stays) commit_trail_move(&next.trail, before->offset, point, patience_ms);
+    if (before && !stays) commit_trail_move(&next.trail, before->offset, point, stall_threshold_ms);
     return next;
 }
 

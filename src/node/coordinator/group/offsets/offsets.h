@@ -75,8 +75,9 @@ bool offsets_is_empty(const struct offsets *o); /* neither committed, nor pendin
 struct topic_offsets *offsets_topic(const struct offsets *o, struct kstr topic);
 struct committed *offsets_get(const struct offsets *o, struct kstr topic, int32_t partition);
 struct committed *topic_offsets_get(const struct topic_offsets *t, int32_t partition);
-/* A commit, with what follows from the one before it; that may be NULL. patience_ms: of groups. */
-struct committed offsets_follow(const struct committed *before, struct committed next, int64_t patience_ms);
+/* A commit, with what follows from the one before it; that may be NULL. stall_threshold_ms: of groups. */
+struct committed offsets_follow(const struct committed *before, struct committed next,
+                                int64_t stall_threshold_ms);
 /* Copies; true if it is new. */
 bool offsets_put(struct offsets *o, struct kstr topic, const struct committed *value);
 bool offsets_remove(struct offsets *o, struct kstr topic, int32_t partition); /* true if it was there */

@@ -45,7 +45,7 @@ static void fail(struct configuring *x, int16_t error, const char *message) {
     if (!x->error) x->error = error;
 }
 
-/* What is wrong and can be mended; only the first counts. */
+/* What is wrong and can be fixed; only the first counts. */
 static void set_status(struct configuring *x, enum streams_status status, const char *detail) {
     if (!detail) detail = no_memory(x);
     if (x->c->status != STREAMS_READY) return;

@@ -199,7 +199,7 @@ void copy_begin(struct copy *c) {
     }
 
     /* Also if no batch has that epoch yet: the mirror must end in an era that the source has not used. */
-    if (c->leader_epoch > c->epoch) petition_epoch(c, c->leader_epoch);
+    if (c->leader_epoch > c->epoch) controller_request_epoch(c, c->leader_epoch);
     if (!topic_is_copied(c->topic)) return;
 
     c->ask_error = KERR_NONE;
@@ -284,7 +284,7 @@ static void start_over(struct copy *c, enum mirror_reason reason) {
 /* The source does not have what the mirror has from this offset on. */
 static void diverge(struct copy *c, enum mirror_reason reason, int64_t offset) {
     if (!rewinds(c))
-        petition_stop(c->topic, reason, c->index, offset);
+        controller_request_stop(c->topic, reason, c->index, offset);
     else if (offset <= c->start || offset >= c->end)
         start_over(c, reason);
     else
@@ -341,7 +341,8 @@ static int feed(struct copy *c, int64_t source_start, const struct fetch_respons
 /* A start beyond the mirror's end is a loss, which is counted first. False: it has left its state. */
 static bool may_follow_start(struct copy *c, int64_t source_start) {
     bool is_new = c->end == 0 && c->report.seen_ms < 0; /* it begins wherever its source does */
-    if (source_start <= c->end || is_new || rewinds(c) || petition_loss(c, source_start)) return true;
+    if (source_start <= c->end || is_new || rewinds(c) || controller_request_loss(c, source_start))
+        return true;
 
     copy_retry(c, "waits for the controller to count records that the source has deleted first");
     return false;
@@ -351,14 +352,16 @@ static void halt(struct copy *c, const struct mirror_fed *fed) {
     switch (fed->halt) {
     case MIRROR_HALT_EPOCH:
         copy_retry(c, "waits for the controller to raise the mirror's leader epoch to %d", fed->wanted_epoch);
-        petition_epoch(c, fed->wanted_epoch);
+        controller_request_epoch(c, fed->wanted_epoch);
         return;
     case MIRROR_HALT_DIVERGED: diverge(c, MIRROR_SOURCE_DIFFERS, c->end - 1); return;
-    case MIRROR_HALT_OLD_FORMAT: petition_stop(c->topic, MIRROR_OLD_FORMAT, c->index, c->end); return;
+    case MIRROR_HALT_OLD_FORMAT:
+        controller_request_stop(c->topic, MIRROR_OLD_FORMAT, c->index, c->end);
+        return;
     case MIRROR_HALT_CORRUPT:
         /* The line may have damaged it, or another replica may have it whole. */
         if (c->backoff_ms == LONGEST_BACKOFF_MS && c->damaged_offset == c->end) {
-            petition_stop(c->topic, MIRROR_BAD_BATCH, c->index, c->end);
+            controller_request_stop(c->topic, MIRROR_BAD_BATCH, c->index, c->end);
             return;
         }
         c->damaged_offset = c->end;

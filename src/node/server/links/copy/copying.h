@@ -193,8 +193,8 @@ struct upstream {
     int32_t pause_ms;             /* between two requests; grows while there is trouble */
     struct timer timer;
 
-    struct timer petition_timer; /* petitions.c */
-    int64_t petitioned_ms;
+    struct timer controller_timer; /* controller_requests.c */
+    int64_t controller_asked_ms;
 };
 
 struct copier {
@@ -298,13 +298,15 @@ void catch_up_consider(struct copy *c, int64_t bytes, int64_t offsets);
 void catch_up_release(struct upstream *u);
 void catch_up_destroy(struct catch_up *k); /* NULL is allowed */
 
-/* ---- petitions.c: requests to the controller, repeated until the metadata shows the change ---- */
+/* ---- controller_requests.c: requests to the controller, repeated until the metadata shows the change
+ * ---- */
 
-void petition_stop(struct copied_topic *t, enum mirror_reason reason, int32_t partition, int64_t offset);
-void petition_epoch(struct copy *c, int32_t source_epoch);
+void controller_request_stop(struct copied_topic *t, enum mirror_reason reason, int32_t partition,
+                             int64_t offset);
+void controller_request_epoch(struct copy *c, int32_t source_epoch);
 /* The source's log starts at this offset, beyond the mirror's end. True: the metadata knows of that loss, so
  * the mirror may start over, which leaves no trace of it. */
-bool petition_loss(struct copy *c, int64_t source_start);
-void petitions_due(struct timer *t);
+bool controller_request_loss(struct copy *c, int64_t source_start);
+void controller_requests_due(struct timer *t);
 
 #endif

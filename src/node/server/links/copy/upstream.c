@@ -197,7 +197,7 @@ static void doubt_topic(struct copied_topic *t, enum mirror_reason reason) {
     u->failed = true; /* another broker may know better */
     suspend_topic(t, mirror_reason_text(reason));
     if (++t->denials >= DENIALS_LEAST && now - t->doubted_since_ms >= DOUBT_MS)
-        petition_stop(t, reason, -1, -1);
+        controller_request_stop(t, reason, -1, -1);
 }
 
 /* A source may get topic ids, by an upgrade, after the mirror was made. */
@@ -414,7 +414,7 @@ struct upstream *upstream_create(struct copier *copier) {
     struct upstream *u = xcalloc(1, sizeof *u);
     u->copier = copier;
     u->timer.on_due = on_due;
-    u->petition_timer.on_due = petitions_due;
+    u->controller_timer.on_due = controller_requests_due;
     u->pause_ms = FIRST_PAUSE_MS;
     u->chosen_ms = loop_now(copier->loop);
     pace_set(&u->pace, INT64_MAX);
@@ -445,7 +445,7 @@ void upstream_destroy(struct upstream *u) {
     vec_each (s, &u->sessions) session_destroy(*s);
     retire_security(u);
     loop_timer_cancel(u->copier->loop, &u->timer);
-    loop_timer_cancel(u->copier->loop, &u->petition_timer);
+    loop_timer_cancel(u->copier->loop, &u->controller_timer);
 
     vec_free(&u->sessions);
     vec_free(&u->addresses);

@@ -204,8 +204,8 @@ static void add_address(struct strbuf *to, const char *host, int port) {
 }
 
 /* The broker's line with another address for the listener. Of another broker the address is not known. */
-static void write_mend(struct strbuf *to, const struct arrivals *a, const struct watch *w,
-                       const struct broker *b) {
+static void write_fix(struct strbuf *to, const struct arrivals *a, const struct watch *w,
+                      const struct broker *b) {
     bool is_known = b->id == a->node->id && w->reached.port;
     strbuf_adds(to, "advertised.listeners=");
     for (int32_t i = 0; i < b->endpoints_n; i++) {
@@ -225,21 +225,21 @@ static void report(struct arrivals *a, struct watch *w) {
     const struct broker *b = image_broker(image, is_sent_here(a, w) ? a->node->id : w->to.ids[0]);
     const struct endpoint *e = b && !b->fenced ? broker_endpoint(b, w->is.listener) : NULL;
     struct event event = event_new(EVENTS_ADDRESS, "never-arrived");
-    struct strbuf text, mend;
+    struct strbuf text, fix;
     strbuf_init(&text, TEXT);
-    strbuf_init(&mend, TEXT);
+    strbuf_init(&fix, TEXT);
     if (e) {
         strbuf_adds(&text, "was sent to ");
         add_address(&text, e->host, e->port);
         strbuf_addf(&text, ", which broker %d advertises for listener %s, and never arrived", b->id,
                     e->listener);
-        write_mend(&mend, a, w, b);
+        write_fix(&fix, a, w, b);
         event.resource = kstr_of(w->is.listener);
         event.broker = b->id;
         event.client = kstr_of(w->client);
         event.host = kstr_of(w->is.host);
         event.text = kstr_of(strbuf_str(&text));
-        event.detail = kstr_of(strbuf_str(&mend));
+        event.detail = kstr_of(strbuf_str(&fix));
         event_log_note(a->node->event_log, &event);
     }
     if (e && !w->is_reported)
@@ -247,10 +247,10 @@ static void report(struct arrivals *a, struct watch *w) {
             LOG_WARN, "server",
             "client %s at %s %s. Give the broker an address that this client can reach, such as %s (behind a "
             "port mapping: the address in the client's bootstrap.servers)",
-            w->client, w->is.host, strbuf_str(&text), strbuf_str(&mend));
+            w->client, w->is.host, strbuf_str(&text), strbuf_str(&fix));
     w->is_reported |= e != NULL;
     strbuf_free(&text);
-    strbuf_free(&mend);
+    strbuf_free(&fix);
     image_unref(image);
 }
 

@@ -21,7 +21,7 @@
 #include "node/storage/log_lock.h"
 
 enum { PIECE_MAX = 64 << 20 };
-enum { PATIENCE_MS = 500, HURRIED_MS = 2 }; /* for a lock: at first, and once one was not free in time */
+enum { LOCK_TIMEOUT_MS = 500, HURRIED_MS = 2 }; /* for a lock: at first, and once one was not free in time */
 
 static const struct part {
     scrape_part *write;
@@ -101,8 +101,8 @@ static void update_rates(struct scrape *s, struct idle_watch *w) {
 /* ---- what is left out ---- */
 
 bool scrape_lock(struct scrape *s, struct log *l) {
-    if (log_lock_to_read_within(l, s->patience_ms)) return true;
-    s->patience_ms = HURRIED_MS;
+    if (log_lock_to_read_within(l, s->lock_timeout_ms)) return true;
+    s->lock_timeout_ms = HURRIED_MS;
     s->missing++;
     return false;
 }
@@ -137,7 +137,7 @@ struct scrape *scrape_new(struct node *n, struct scrape_memory *m, struct scrape
     s->node = n;
     s->memory = m;
     s->options = o;
-    s->patience_ms = PATIENCE_MS;
+    s->lock_timeout_ms = LOCK_TIMEOUT_MS;
     s->image = node_image(n);
     s->config = node_config(n);
     s->open = n->partitions->open;

@@ -74,8 +74,8 @@ struct scrape {
     int lag_topic;           /* likewise */
     struct quorum_rates quorum_rates;
     double nets_idle, coordinators_idle;
-    int patience_ms; /* for the lock of a log */
-    int64_t missing; /* values that were left out so far */
+    int lock_timeout_ms; /* for the lock of a log */
+    int64_t missing;     /* values that were left out so far */
 };
 
 struct scrape *scrape_new(struct node *n, struct scrape_memory *m, struct scrape_options o);

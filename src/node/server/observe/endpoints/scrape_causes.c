@@ -13,7 +13,7 @@ static void add_cause(struct scrape *s, struct kstr group, enum lag_cause cause)
 
 bool scrape_causes(struct scrape *s) {
     const struct group_lags *l = s->lags;
-    if (!l->causes) lag_causes_judge(s->node, s->image, l->locked ? HURRIED_MS : s->patience_ms, s->lags);
+    if (!l->causes) lag_causes_judge(s->node, s->image, l->locked ? HURRIED_MS : s->lock_timeout_ms, s->lags);
     if (!s->at) metric_head(&s->out, s->family ? METRIC_GROUP_REBALANCES : METRIC_GROUP_LAG_CAUSE);
 
     for (int n = 0; n < GROUPS_A_PIECE && s->at < (size_t)l->groups_n; n++, s->at++) {

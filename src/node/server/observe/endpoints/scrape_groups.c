@@ -167,7 +167,7 @@ bool scrape_groups(struct scrape *s) {
     if (!s->lags) {
         const struct lags_options o = {.image = s->image,
                                        .times = &s->memory->lag_times,
-                                       .patience_ms = s->patience_ms,
+                                       .lock_timeout_ms = s->lock_timeout_ms,
                                        .progress = true};
         s->lags = group_lags_gather(s->node, &o);
         s->missing += s->lags->locked;

@@ -24,14 +24,14 @@
 enum { STACK = 256 << 10 };
 enum { RETRY_STEPS = 6 };    /* between two attempts to open the file */
 enum { ROOM = 40 << 20 };    /* on the disk, for a new file: the last room is needed to delete something */
-enum { PATIENCE_SHARE = 4 }; /* the sampler may wait for this part of a step */
+enum { MAX_WAIT_SHARE = 4 }; /* the sampler may wait for this part of a step */
 enum { PEEK_MIN_MS = 500 };  /* a step in progress is shown from this age on */
 
-enum wish { WHEN_ASKED, ALWAYS, NEVER };
+enum mode { WHEN_ASKED, ALWAYS, NEVER };
 
 struct recorder {
     struct node *node;
-    enum wish wish;
+    enum mode mode;
     int64_t step_ms;
 
     struct mutex lock; /* never held while the disk is waited for */
@@ -135,7 +135,7 @@ static void *record(void *arg) {
         if (!r->sampler || step < 0) continue;
 
         mutex_lock(&r->sampler_lock);
-        sampler_take(r->sampler, r->step_ms / PATIENCE_SHARE, row);
+        sampler_take(r->sampler, r->step_ms / MAX_WAIT_SHARE, row);
         mutex_unlock(&r->sampler_lock);
 
         int err = rings_add(to.rings, step, row);
@@ -172,7 +172,7 @@ struct recorder *recorder_create(struct node *n, struct strbuf *error) {
     struct recorder *r = xcalloc(1, sizeof *r);
     r->node = n;
     r->step_ms = config_own_number(n->config, OWN_HISTORY_STEP_MS);
-    if (config_raw(n->config, enable)) r->wish = on ? ALWAYS : NEVER;
+    if (config_raw(n->config, enable)) r->mode = on ? ALWAYS : NEVER;
     mutex_init(&r->lock);
     mutex_init(&r->open_lock);
     mutex_init(&r->report_lock);
@@ -183,13 +183,13 @@ struct recorder *recorder_create(struct node *n, struct strbuf *error) {
 
 void recorder_begin(struct recorder *r) {
     r->takes_reports = true;
-    if (r->wish == NEVER) return;
-    if (r->wish == ALWAYS || *config_web_listeners(r->node->config) || has_file(r)) start(r);
+    if (r->mode == NEVER) return;
+    if (r->mode == ALWAYS || *config_web_listeners(r->node->config) || has_file(r)) start(r);
 }
 
 int recorder_open(struct recorder *r, bool may_start, struct recording *to) {
     mutex_lock(&r->lock);
-    bool wanted = r->runs || (may_start && r->wish != NEVER);
+    bool wanted = r->runs || (may_start && r->mode != NEVER);
     mutex_unlock(&r->lock);
     int err = wanted ? start(r) : OE_UNSUPPORTED;
     return err ? err : get_recording(r, to);

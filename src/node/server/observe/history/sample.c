@@ -231,8 +231,8 @@ static void look_at_groups(struct job *j) {
     struct row *row = xmalloc(sizeof *row);
     int64_t now = clock_mono_ns();
     struct group_lags *l = group_lags_gather(
-        s->node,
-        &(struct lags_options){.image = image, .times = &s->lag_times, .patience_ms = LAG_PATIENCE_MS});
+        s->node, &(struct lags_options){
+                     .image = image, .times = &s->lag_times, .lock_timeout_ms = LAG_LOCK_TIMEOUT_MS});
     row_clear(row);
     row->figures[FIGURE_LAG_RECORDS] = row->figures[FIGURE_LAG_SECONDS] = 0;
     hashmap_init(&counts, s->node->seed);
@@ -295,8 +295,8 @@ static void take_looks(struct sampler *s, struct row *row) { /* with the lock */
     for (int i = 0; i < s->looks_n; i++) s->looks[i].fresh = false;
 }
 
-static void measure_lags_and_disks(struct sampler *s, int64_t patience_ms, struct row *row) {
-    int64_t until = clock_mono_ns() + patience_ms * 1000000;
+static void measure_lags_and_disks(struct sampler *s, int64_t max_wait_ms, struct row *row) {
+    int64_t until = clock_mono_ns() + max_wait_ms * 1000000;
     mutex_lock(&s->lock);
     for (int i = s->node->partitions->open ? 0 : 1; i < s->looks_n; i++) {
         if (s->looks[i].runs) continue;
@@ -308,11 +308,11 @@ static void measure_lags_and_disks(struct sampler *s, int64_t patience_ms, struc
     mutex_unlock(&s->lock);
 }
 
-void sampler_take(struct sampler *s, int64_t patience_ms, struct row *row) {
+void sampler_take(struct sampler *s, int64_t max_wait_ms, struct row *row) {
     row_clear(row);
     row->samples = 1;
     take_counters(s, true, row);
-    measure_lags_and_disks(s, patience_ms, row);
+    measure_lags_and_disks(s, max_wait_ms, row);
     s->has_sampled = true;
 }
 

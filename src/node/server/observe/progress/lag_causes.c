@@ -140,8 +140,10 @@ static enum lag_cause finish_group(struct judged_group *g) {
     return !v.cause && v.unknown && g->facts.is_share ? CAUSE_UNKNOWN : v.cause;
 }
 
-void lag_causes_judge(struct node *n, const struct image *image, int patience_ms, struct group_lags *lags) {
-    struct judging j = {image, {n, &lags->arena, .keeps_logs_closed = true, .patience_ms = patience_ms}};
+void lag_causes_judge(struct node *n, const struct image *image, int lock_timeout_ms,
+                      struct group_lags *lags) {
+    struct judging j = {image,
+                        {n, &lags->arena, .keeps_logs_closed = true, .lock_timeout_ms = lock_timeout_ms}};
     struct judged_group *groups = xcalloc((size_t)lags->groups_n + 1, sizeof *groups);
     lags->causes = xcalloc((size_t)lags->groups_n + 1, sizeof *lags->causes);
 

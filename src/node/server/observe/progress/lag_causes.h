@@ -6,7 +6,8 @@
 #include "node/server/coordination/lags.h"
 
 /* Sets lags->causes from lags->progress. Opens no log, and waits up to a second for other leaders.
- * patience_ms: for the first log that is locked. */
-void lag_causes_judge(struct node *n, const struct image *image, int patience_ms, struct group_lags *lags);
+ * lock_timeout_ms: for the first log that is locked. */
+void lag_causes_judge(struct node *n, const struct image *image, int lock_timeout_ms,
+                      struct group_lags *lags);
 
 #endif

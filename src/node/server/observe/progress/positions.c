@@ -1,5 +1,5 @@
 /* Nearly all of the answer comes from memory. The disk is read only for the header of the next batch, and
- * only if the asker's judgement can depend on it. */
+ * only if the caller's judgement can depend on it. */
 #include "node/server/observe/progress/positions.h"
 
 #include "base/arena.h"
@@ -32,7 +32,7 @@ static int64_t before(int64_t now, int64_t ms) { return ms > 0 ? now - ms : now;
 /* Without the log's lock. */
 static bool is_marker(const struct position_reader *reader, struct replica *p, int64_t offset) {
     struct next_record header = {0};
-    if (!log_lock_within(p->log, reader->patience_ms)) return false;
+    if (!log_lock_within(p->log, reader->lock_timeout_ms)) return false;
     if (!p->deleted && log_is_open(p->log)) next_record_find(p, offset, &header);
     log_unlock(p->log);
 
@@ -127,7 +127,7 @@ static bool fetches_prove_work(const struct fetch_position *fetched, const posit
     if (at->offset >= 0 && fetched->offset - next > PREFETCHED_MAX) return true;
 
     int64_t waited_ms = at->offset < 0 ? out->new_waited_ms : out->waited_ms;
-    int64_t leaves_ms = at->consumer.poll_interval_ms + at->consumer.patience_ms / 2;
+    int64_t leaves_ms = at->consumer.poll_interval_ms + at->consumer.stall_threshold_ms / 2;
     return fetched->client.style == FETCH_STYLE_BACKGROUND && waited_ms > leaves_ms &&
            at->consumer.member_ms > leaves_ms;
 }
@@ -144,8 +144,9 @@ static int64_t add_fetches(const struct replica *p, const position *at, int64_t 
                               &fetched))
         return next;
 
-    bool goes_on = fetched.advanced_ms && now - fetched.fetched_ms < c->patience_ms / 2;
-    bool retries = fetched.rewound_ms && (now - fetched.rewound_ms) / RECENT_PATIENCES < c->patience_ms;
+    bool goes_on = fetched.advanced_ms && now - fetched.fetched_ms < c->stall_threshold_ms / 2;
+    bool retries =
+        fetched.rewound_ms && (now - fetched.rewound_ms) / RECENT_THRESHOLDS < c->stall_threshold_ms;
     if (!goes_on || retries || fetched.offset <= next) return next;
 
     out->may_prefetch = !fetches_prove_work(&fetched, at, next, out);
@@ -247,8 +248,8 @@ int16_t position_describe(struct position_reader *reader, struct replica *p, con
     int64_t second_ms = 0;
     if (at->share_group.len > 0) add_share(reader, p, at, out);
 
-    if (!log_lock_within(p->log, reader->patience_ms)) {
-        reader->patience_ms = HURRIED_MS;
+    if (!log_lock_within(p->log, reader->lock_timeout_ms)) {
+        reader->lock_timeout_ms = HURRIED_MS;
         return KERR_REQUEST_TIMED_OUT;
     }
     int16_t code = describe_locked(reader, p, at, out, &header, &second_ms);

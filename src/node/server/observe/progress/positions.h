@@ -13,7 +13,7 @@ struct position_reader {
     struct node *node;
     struct arena *arena; /* for the answers' lists */
     bool keeps_logs_closed;
-    int patience_ms; /* for a log's lock. It is lowered once it has run out: that disk may hang */
+    int lock_timeout_ms; /* for a log's lock. It is lowered once it has run out: that disk may hang */
 };
 
 /* Fills in `out`, which the caller has initialized. Returns 0 or Kafka's error code. Checks no rights. */

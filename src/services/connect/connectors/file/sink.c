@@ -15,7 +15,7 @@ enum {
     LINES_MAX = 1 << 30, /* bytes */
     LINES_KEPT = 32 << 10,
     LOCK_PAUSE_MS = 2,
-    LOCK_PATIENCE_MS = 2000, /* after that, the status tells of the lock */
+    LOCK_GRACE_MS = 2000, /* after that, the status tells of the lock */
 };
 
 struct file_sink {
@@ -49,7 +49,7 @@ static int explain(const struct file_sink *sink, int err, struct connect_error *
 
 /* The connector's other tasks hold the lock for one batch at a time. */
 static int append_in_turn(struct file_sink *sink) {
-    int64_t until_ms = clock_mono_ms() + LOCK_PATIENCE_MS;
+    int64_t until_ms = clock_mono_ms() + LOCK_GRACE_MS;
 
     for (;;) {
         int err = line_file_open(&sink->file);

@@ -73,11 +73,11 @@ static bool is_told_to_stop(const struct postgres *db) {
     return db->is_stopping && atomic_load(db->is_stopping);
 }
 
-static int check_patience(struct postgres *db, int64_t since_ms, struct connect_error *error) {
-    if (!db->patience_ms || clock_mono_ms() - since_ms < db->patience_ms) return 0;
+static int check_timeout(struct postgres *db, int64_t since_ms, struct connect_error *error) {
+    if (!db->timeout_ms || clock_mono_ms() - since_ms < db->timeout_ms) return 0;
 
     db->state[0] = 0;
-    return connect_fail(error, OE_AGAIN, "PostgreSQL has not answered for %d s", db->patience_ms / 1000);
+    return connect_fail(error, OE_AGAIN, "PostgreSQL has not answered for %d s", db->timeout_ms / 1000);
 }
 
 int postgres_flush(struct postgres *db, struct connect_error *error) {
@@ -89,7 +89,7 @@ int postgres_flush(struct postgres *db, struct connect_error *error) {
 
         if (is_told_to_stop(db)) return OE_CLOSED;
         if (!connect_wait(db->pq.socket(db->conn), true, WRITE_SLICE_MS)) moved_ms = clock_mono_ms();
-        int rc = check_patience(db, moved_ms, error);
+        int rc = check_timeout(db, moved_ms, error);
         if (rc) return rc;
     }
 }
@@ -109,7 +109,7 @@ int postgres_next_result(struct postgres *db, struct pg_result **result, struct 
 
     /* Every other turn does not wait: see postgres_receive. */
     for (bool waits = true; db->pq.isBusy(db->conn); waits = !waits) {
-        int rc = check_patience(db, began_ms, error);
+        int rc = check_timeout(db, began_ms, error);
         if (!rc) rc = postgres_receive(db, waits ? WAIT_SLICE_MS : 0, error);
         if (rc) return rc;
     }

@@ -46,7 +46,7 @@ struct postgres {
     const atomic_bool *is_stopping; /* or NULL */
     /* A server that neither answers nor reads for so long is away. 0, as after postgres_connect: it may take
      * any time, such as for a lock. TCP's keep-alives notice within a minute that its host is gone. */
-    int patience_ms;
+    int timeout_ms;
     char state[6]; /* the SQLSTATE of the last error; "" if it had none */
 };
 

@@ -198,7 +198,7 @@ static int try_address(struct postgres *db, const char *options, const struct po
 
 /* These override the role's settings, and PGDATESTYLE and PGTZ, which libpq sends in any case. */
 static int set_up_session(struct postgres *db, struct connect_error *error) {
-    db->patience_ms = LOGIN_MS;
+    db->timeout_ms = LOGIN_MS;
     int rc = postgres_run(db,
                           "SET DateStyle = 'ISO, MDY'; SET TimeZone = 'UTC'; SET extra_float_digits = 3; "
                           "SET bytea_output = 'hex'; SET standard_conforming_strings = on",
@@ -210,7 +210,7 @@ static int set_up_session(struct postgres *db, struct connect_error *error) {
         if (rc == OE_MALFORMED || rc == OE_INVALID) rc = 0;
     }
 
-    db->patience_ms = 0;
+    db->timeout_ms = 0;
     return rc == OE_MALFORMED ? OE_INVALID : rc;
 }
 

@@ -148,8 +148,8 @@ static void write_report(struct sql_supervisor *supervisor, struct run *run,
 
 /* ---- workers ---- */
 
-static void stop_worker(struct run *run, int64_t patience_ms) {
-    int64_t kill_at_ms = clock_mono_ms() + patience_ms;
+static void stop_worker(struct run *run, int64_t max_wait_ms) {
+    int64_t kill_at_ms = clock_mono_ms() + max_wait_ms;
     if (!run->pid || (run->kill_at_ms && run->kill_at_ms <= kill_at_ms)) return;
 
     socket_send(run->control, "", 1, false);

@@ -219,13 +219,13 @@ public class ControllerTraces {
         return 0;
     }
 
-    short beat(int id, List<String> wishes) throws Exception {
+    short beat(int id, List<String> wanted) throws Exception {
         var request = new BrokerHeartbeatRequestData().setBrokerId(id).setBrokerEpoch(epochOf(id))
             .setCurrentMetadataOffset(quorum.logEndOffset() - 1)
-            .setWantFence(wishes.contains("fence")).setWantShutDown(wishes.contains("stop"));
+            .setWantFence(wanted.contains("fence")).setWantShutDown(wanted.contains("stop"));
         for (int n = 1; n <= 2; n++) {
-            if (wishes.contains("lost" + n)) request.offlineLogDirs().add(directory(id, n));
-            if (wishes.contains("cordons" + n)) request.setCordonedLogDirs(List.of(directory(id, n)));
+            if (wanted.contains("lost" + n)) request.offlineLogDirs().add(directory(id, n));
+            if (wanted.contains("cordons" + n)) request.setCordonedLogDirs(List.of(directory(id, n)));
         }
         controller.processBrokerHeartbeat(context(2), request).get();
         return 0;

@@ -389,9 +389,9 @@ static void a_lost_directory_is_not_taken_back(void **state) {
     put_into(w, 2, dirs[1]);
     assert_false(beat_without(w, 2, dirs + 1, 1).is_fenced);
     assert_partition(w, 1, "1", "");
-    struct alter_partition_request_partition_data wish = {
+    struct alter_partition_request_partition_data proposed = {
         .new_isr = (int32_t[]){1, 2}, .new_isr_n = 2, .partition_epoch = p0(w)->partition_epoch};
-    struct alter_partition_request_topic_data t = {image_topic_by_name(w->image, "t", 1)->id, &wish, 1};
+    struct alter_partition_request_topic_data t = {image_topic_by_name(w->image, "t", 1)->id, &proposed, 1};
     struct alter_partition_request q = {1, broker(w, 1)->epoch, &t, 1};
     struct alter_partition_response a;
     controller_alter_partition(w->c, &w->x, 2, &q, &a, &w->records);

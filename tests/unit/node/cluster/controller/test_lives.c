@@ -198,15 +198,15 @@ static void isr_event(struct life *l, int t) {
     struct world *w = l->w;
     const struct partition *p = partition_of(w->image, l->topics[t].name);
     if (p->leader == NO_LEADER || !l->brokers[p->leader].up) return;
-    struct alter_partition_request_broker_state wish[BROKERS];
+    struct alter_partition_request_broker_state proposed[BROKERS];
     int32_t n = 0;
     for (int32_t i = 0; i < p->replicas_n; i++) {
         const struct broker *b = image_broker(w->image, p->replicas[i]);
         if (b->id != p->leader && (!l->brokers[b->id].up || below(l, 4) == 0)) continue;
-        wish[n++] = (struct alter_partition_request_broker_state){b->id, b->epoch};
+        proposed[n++] = (struct alter_partition_request_broker_state){b->id, b->epoch};
     }
     struct alter_partition_request_partition_data q = {.leader_epoch = p->leader_epoch,
-                                                       .new_isr_with_epochs = wish,
+                                                       .new_isr_with_epochs = proposed,
                                                        .new_isr_with_epochs_n = n,
                                                        .partition_epoch = p->partition_epoch};
     struct alter_partition_request_topic_data at = {
@@ -217,7 +217,7 @@ static void isr_event(struct life *l, int t) {
     int16_t code = a.topics[0].partitions[0].error_code;
     assert_true(code == 0 || code == KERR_INELIGIBLE_REPLICA || code == KERR_NEW_LEADER_ELECTED);
     for (int32_t i = 0; i < n && code != KERR_INELIGIBLE_REPLICA; i++)
-        l->topics[t].has[wish[i].broker_id] |= l->topics[t].has[p->leader];
+        l->topics[t].has[proposed[i].broker_id] |= l->topics[t].has[p->leader];
     commit(w);
 }
 

@@ -8,7 +8,7 @@
 
 #include "world.h"
 
-enum { GRACE_MS = 2000, PATIENCE_MS = 60000, STEP_MS = 500 };
+enum { GRACE_MS = 2000, MAX_WAIT_MS = 60000, STEP_MS = 500 };
 
 /* ---- brokers ---- */
 
@@ -238,7 +238,7 @@ static void without_flushes_every_eligible_replica_is_awaited(void **state) {
     stop(w, 3);
     report(w, 2, upto(100));
     report(w, 4, upto(100));
-    wait_ms(w, 2 * PATIENCE_MS);
+    wait_ms(w, 2 * MAX_WAIT_MS);
     assert_int_equal(p0(w)->leader, NO_LEADER);
 
     reboot(w, 3);
@@ -263,7 +263,7 @@ static void a_replica_that_is_recovering_its_logs_gets_a_minute(void **state) {
     cut_power_of_all(w);
     report(w, 3, upto(100));
     report(w, 4, upto(100));
-    wait_ms(w, PATIENCE_MS - STEP_MS);
+    wait_ms(w, MAX_WAIT_MS - STEP_MS);
     assert_int_equal(p0(w)->leader, NO_LEADER);
     wait_ms(w, STEP_MS);
     assert_int_equal(p0(w)->leader, 3);
@@ -359,9 +359,9 @@ static void they_must_be_flushed_and_intact(void **state) {
     cut_power_for_good(w);
     report(w, 3, flushed(upto(100)));
     report(w, 2, upto(100));
-    wait_ms(w, 2 * PATIENCE_MS);
+    wait_ms(w, 2 * MAX_WAIT_MS);
     report(w, 2, flushed(lost_after(100)));
-    wait_ms(w, 2 * PATIENCE_MS);
+    wait_ms(w, 2 * MAX_WAIT_MS);
     assert_int_equal(p0(w)->leader, NO_LEADER);
 }
 
@@ -371,7 +371,7 @@ static void one_is_never_enough(void **state) {
     cut_power_for_good(w);
     stop(w, 2);
     report(w, 3, flushed(upto(100)));
-    wait_ms(w, 2 * PATIENCE_MS);
+    wait_ms(w, 2 * MAX_WAIT_MS);
     assert_int_equal(p0(w)->leader, NO_LEADER);
 }
 
@@ -383,7 +383,7 @@ static void one_of_them_must_have_been_eligible(void **state) {
     configure(w, CONFIG_TOPIC, "t", "min.insync.replicas", "2");
     report(w, 2, flushed(upto(100)));
     report(w, 3, flushed(upto(100)));
-    wait_ms(w, 2 * PATIENCE_MS);
+    wait_ms(w, 2 * MAX_WAIT_MS);
     assert_int_equal(p0(w)->leader, NO_LEADER);
 }
 
@@ -422,7 +422,7 @@ static void a_known_loss_needs_an_operator(void **state) {
     last_leader_steps_aside(w);
     assert_int_equal(report_all(w, upto(0), upto(99), lost_after(100)), NO_LEADER);
     report(w, 4, in_state(upto(0), SUMMARY_UNAVAILABLE));
-    wait_ms(w, 2 * PATIENCE_MS);
+    wait_ms(w, 2 * MAX_WAIT_MS);
     assert_int_equal(p0(w)->leader, NO_LEADER);
 
     assert_int_equal(force(w), 0);
@@ -499,7 +499,7 @@ static void if_all_are_damaged_the_loss_must_be_accepted_first(void **state) {
     cut_power_of_all(w);
     assert_int_equal(report_all(w, in_state(upto(80), SUMMARY_LOST), lost_after(100), lost_after(100)),
                      NO_LEADER);
-    wait_ms(w, 2 * PATIENCE_MS);
+    wait_ms(w, 2 * MAX_WAIT_MS);
     assert_int_equal(force(w), KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
 
     report(w, 2, upto(80));

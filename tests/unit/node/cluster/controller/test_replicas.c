@@ -296,7 +296,7 @@ static int16_t ask(struct world *w, int32_t broker, struct alter_partition_reque
 }
 
 /* errors in the order in which they are checked. Each row corrects the error of the one before. */
-static void wishes_are_checked(void **state) {
+static void isr_changes_are_checked(void **state) {
     struct world *w = *state;
     add_brokers(w, 2, 5);
     TOPIC_ON(w, 2, 3, 4);
@@ -350,22 +350,23 @@ static void wishes_are_checked(void **state) {
 }
 
 /* the incarnation that the leader has seen fetch must be the one that is registered (KIP-903). */
-static void a_late_wish_does_not_take_in_another_incarnation(void **state) {
+static void a_late_isr_change_does_not_take_in_another_incarnation(void **state) {
     struct world *w = *state;
     add_brokers(w, 2, 3);
     TOPIC_ON(w, 2, 3);
     ASK_ISR(w, 2);
-    struct alter_partition_request_broker_state wish[] = {{2, image_broker(w->image, 2)->epoch},
-                                                          {3, image_broker(w->image, 3)->epoch}};
-    struct alter_partition_request_partition_data q = {
-        .new_isr_with_epochs = wish, .new_isr_with_epochs_n = 2, .partition_epoch = p0(w)->partition_epoch};
-    controller_cut(w->c, 3, wish[1].broker_epoch);
-    controller_lost(w->c, &w->x, 3, wish[1].broker_epoch, &w->records);
+    struct alter_partition_request_broker_state proposed[] = {{2, image_broker(w->image, 2)->epoch},
+                                                              {3, image_broker(w->image, 3)->epoch}};
+    struct alter_partition_request_partition_data q = {.new_isr_with_epochs = proposed,
+                                                       .new_isr_with_epochs_n = 2,
+                                                       .partition_epoch = p0(w)->partition_epoch};
+    controller_cut(w->c, 3, proposed[1].broker_epoch);
+    controller_lost(w->c, &w->x, 3, proposed[1].broker_epoch, &w->records);
     commit(w);
     register_broker(w, 3, 2, -1);
     beat(w, 3, 0);
     assert_int_equal(ask(w, 2, q, 3), KERR_INELIGIBLE_REPLICA);
-    wish[1].broker_epoch = -1; /* the leader does not know it */
+    proposed[1].broker_epoch = -1; /* the leader does not know it */
     assert_int_equal(ask(w, 2, q, 3), 0);
     assert_partition(w, 2, "2,3", "");
 }
@@ -491,8 +492,8 @@ int main(void) {
         STORY(unclean_elections_come_when_they_are_allowed),
         STORY(unclean_elections_come_later_too),
         STORY(preferred_leaders_come_back),
-        STORY(wishes_are_checked),
-        STORY(a_late_wish_does_not_take_in_another_incarnation),
+        STORY(isr_changes_are_checked),
+        STORY(a_late_isr_change_does_not_take_in_another_incarnation),
         STORY(the_answer_is_the_state_after),
         STORY(a_reassignment_ends_when_the_new_ones_are_in_sync),
         STORY(fewer_replicas_wait_for_all),

@@ -205,13 +205,14 @@ static inline void assert_ids(const int32_t *v, int32_t n, const char *wanted) {
 static inline struct alter_partition_response_partition_data ask_isr(struct world *w, const int32_t *isr,
                                                                      int32_t n, int8_t recovery) {
     const struct partition *p = p0(w);
-    struct alter_partition_request_broker_state *wish = arena_calloc(&w->arena, (size_t)n, sizeof *wish);
+    struct alter_partition_request_broker_state *proposed =
+        arena_calloc(&w->arena, (size_t)n, sizeof *proposed);
     for (int32_t i = 0; i < n; i++) {
         const struct broker *b = image_broker(w->image, isr[i]);
-        wish[i] = (struct alter_partition_request_broker_state){isr[i], b ? b->epoch : -1};
+        proposed[i] = (struct alter_partition_request_broker_state){isr[i], b ? b->epoch : -1};
     }
     struct alter_partition_request_partition_data q = {.leader_epoch = p->leader_epoch,
-                                                       .new_isr_with_epochs = wish,
+                                                       .new_isr_with_epochs = proposed,
                                                        .new_isr_with_epochs_n = n,
                                                        .leader_recovery_state = recovery,
                                                        .partition_epoch = p->partition_epoch};

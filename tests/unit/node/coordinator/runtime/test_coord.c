@@ -542,12 +542,12 @@ static void read_twice(struct world *w) {
     static const struct offset_fetch_request_offset_fetch_request_group g = {
         .group_id = {"g", 1}, .member_id = {NULL, -1}, .member_epoch = -1, .topics_n = -1};
     static const struct group_offset_fetch q = {.group = &g};
-    struct ask *patient = submit(w, GROUP_API_OFFSET_FETCH, 9, &q);
+    struct ask *waiter = submit(w, GROUP_API_OFFSET_FETCH, 9, &q);
     w->hurries = true;
     struct ask *hurried = submit(w, GROUP_API_OFFSET_FETCH, 9, &q);
     w->hurries = false;
     loop_deliver(w->loop);
-    assert_false(is_answered(patient));
+    assert_false(is_answered(waiter));
     assert_true(is_answered(hurried));
     assert_int_equal(hurried->op.error, KERR_COORDINATOR_LOAD_IN_PROGRESS);
 }

@@ -29,7 +29,7 @@ import java.util.regex.Pattern;
  * closed.
  */
 public class OttlaServer implements AutoCloseable {
-    private static final long PATIENCE = 60; // seconds for an answer; a start takes milliseconds
+    private static final long TIMEOUT = 60; // seconds for an answer; a start takes milliseconds
     private static final int BUSY = 100; // tries
 
     private final int nodes;
@@ -225,7 +225,7 @@ public class OttlaServer implements AutoCloseable {
 
     /** Ends a server that does not answer, and so the wait for it. */
     private CompletableFuture<Void> limit() {
-        return CompletableFuture.runAsync(process::destroyForcibly, CompletableFuture.delayedExecutor(PATIENCE, TimeUnit.SECONDS));
+        return CompletableFuture.runAsync(process::destroyForcibly, CompletableFuture.delayedExecutor(TIMEOUT, TimeUnit.SECONDS));
     }
 
     private IllegalStateException error(String why) {

@@ -11,7 +11,7 @@ static int open_session(struct postgres *db, const struct cdc_settings *settings
     int rc = postgres_connect(db, &settings->target, task->guards, &task->is_stopping, error);
     if (rc) return rc;
 
-    db->patience_ms = QUERY_TIMEOUT_MS;
+    db->timeout_ms = QUERY_TIMEOUT_MS;
     return postgres_run(db, "SET lock_timeout = '1s'; SET statement_timeout = '8s'", error);
 }
 

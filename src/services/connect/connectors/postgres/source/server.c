@@ -22,7 +22,7 @@ static int open_connection(struct cdc_server *server, struct postgres *db,
 
     if (db->pq.serverVersion(db->conn) < OLDEST_VERSION)
         return connect_fail(error, OE_INVALID, "The connector needs PostgreSQL 12 or newer");
-    db->patience_ms = server->settings->patience_ms;
+    db->timeout_ms = server->settings->timeout_ms;
     return postgres_run(db, SESSION, error);
 }
 

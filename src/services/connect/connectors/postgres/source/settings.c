@@ -259,7 +259,7 @@ static void read_connection(const struct connect_config *config, struct cdc_sett
         .key_password = connect_config_text(config, "database.sslpassword"),
         .application = "ottla source",
     };
-    settings->patience_ms = (int)connect_config_number(config, "database.query.timeout.ms");
+    settings->timeout_ms = (int)connect_config_number(config, "database.query.timeout.ms");
     settings->heartbeat_query = connect_config_text(config, "heartbeat.action.query");
     settings->heartbeat_ms = connect_config_number(config, "heartbeat.interval.ms");
 }

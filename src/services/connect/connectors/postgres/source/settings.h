@@ -59,7 +59,7 @@ struct cdc_hidden_name {
 /* It borrows from the configuration. */
 struct cdc_settings {
     struct postgres_target target;
-    int patience_ms; /* 0: forever */
+    int timeout_ms; /* 0: forever */
 
     const char *prefix, *slot, *publication;
     enum { CDC_PUBLISH_ALL, CDC_PUBLISH_NEVER, CDC_PUBLISH_FILTERED, CDC_PUBLISH_EMPTY } publish;

@@ -197,9 +197,9 @@ static int begin_snapshot(struct source *source, struct connect_error *error) {
              CDC_LSN_PARTS(moment.lsn));
 
     /* A lock may take any time. */
-    db->patience_ms = 0;
+    db->timeout_ms = 0;
     int rc = cdc_snapshot_begin(&source->server, &source->events, &moment, only, &source->snapshot, error);
-    db->patience_ms = source->settings.patience_ms;
+    db->timeout_ms = source->settings.timeout_ms;
     return rc;
 }
 
@@ -357,10 +357,10 @@ static int watch_slot(struct source *source, struct connect_error *error) {
     task->behind_bytes = slot.wal_end_lsn > position->done_lsn ? slot.wal_end_lsn - position->done_lsn : 0;
 
     /* While the server decodes a large transaction it may not answer, and would start over with each try. */
-    int patience_ms = source->settings.patience_ms;
+    int timeout_ms = source->settings.timeout_ms;
     bool is_working = slot.user_pid && !slot.is_user_idle;
-    if (patience_ms && !is_working && cdc_stream_silence_ms(&source->stream) >= patience_ms)
-        return connect_fail(error, OE_AGAIN, "PostgreSQL has not answered for %d s", patience_ms / 1000);
+    if (timeout_ms && !is_working && cdc_stream_silence_ms(&source->stream) >= timeout_ms)
+        return connect_fail(error, OE_AGAIN, "PostgreSQL has not answered for %d s", timeout_ms / 1000);
     return 0;
 }
 
@@ -570,7 +570,7 @@ static void validate(const struct connect_config *config, const struct connect_g
     struct cdc_problem problem = {0};
 
     int rc = cdc_settings_read(config, &settings, &problem);
-    settings.patience_ms = VALIDATION_MS;
+    settings.timeout_ms = VALIDATION_MS;
     if (!rc) rc = try_server(&server, &settings, guards, &problem);
     if (rc)
         connect_problem_add(problems, problem.key, "%s", problem.error.message);
@@ -587,7 +587,7 @@ static int measure_slot(struct connect_task *task, const struct connect_config *
     int64_t held_bytes = -1;
 
     int rc = cdc_settings_read(config, &settings, &problem);
-    settings.patience_ms = VALIDATION_MS;
+    settings.timeout_ms = VALIDATION_MS;
     if (!rc) rc = cdc_slot_measure(&settings, task->guards, &task->is_stopping, &held_bytes, &problem.error);
     task->slot_bytes = held_bytes;
 

@@ -20,13 +20,13 @@ enum {
     LOSSES_AT_ONCE = 32, /* of a topic: the metadata must still have each when this broker looks */
 };
 
-struct petition {
+struct controller_request {
     struct controller_call call;
     struct alter_mirrors_request request;
     struct arena arena;
 };
 
-static void free_petition(struct petition *p) {
+static void free_request(struct controller_request *p) {
     arena_free(&p->arena);
     free(p);
 }
@@ -44,15 +44,15 @@ static void on_answer(struct controller_call *call, int err, const void *respons
     for (int32_t i = 0; !err && i < r->topics_n; i++)
         log_refusal(r->topics[i].error_code, r->topics[i].error_message);
 
-    free_petition(container_of(call, struct petition, call));
+    free_request(container_of(call, struct controller_request, call));
 }
 
-static struct kstr copy_text(struct petition *p, const char *text) {
+static struct kstr copy_text(struct controller_request *p, const char *text) {
     return kstr_of(arena_strndup(&p->arena, text, strlen(text)));
 }
 
-static struct petition *new_petition(const struct upstream *u, enum mirrors_operation operation) {
-    struct petition *p = xcalloc(1, sizeof *p);
+static struct controller_request *new_request(const struct upstream *u, enum mirrors_operation operation) {
+    struct controller_request *p = xcalloc(1, sizeof *p);
     arena_init(&p->arena, SIZE_MAX / 2);
     alter_mirrors_request_init(&p->request);
     p->request.operation = (int8_t)operation;
@@ -64,7 +64,8 @@ static struct petition *new_petition(const struct upstream *u, enum mirrors_oper
     return p;
 }
 
-static struct alter_mirrors_request_topic *add_topic(struct petition *p, const struct copied_topic *t) {
+static struct alter_mirrors_request_topic *add_topic(struct controller_request *p,
+                                                     const struct copied_topic *t) {
     struct alter_mirrors_request_topic *topic = &p->request.topics[p->request.topics_n++];
     alter_mirrors_request_topic_init(topic);
     topic->name = copy_text(p, t->name);
@@ -73,14 +74,14 @@ static struct alter_mirrors_request_topic *add_topic(struct petition *p, const s
     return topic;
 }
 
-static void add_stop(struct petition *p, const struct copied_topic *t) {
+static void add_stop(struct controller_request *p, const struct copied_topic *t) {
     struct alter_mirrors_request_topic *topic = add_topic(p, t);
     topic->reason = (int8_t)t->stop_reason;
     topic->partition = t->stop_partition;
     topic->offset = t->stop_offset;
 }
 
-static void add_epochs(struct petition *p, struct copied_topic *t) {
+static void add_epochs(struct controller_request *p, struct copied_topic *t) {
     struct alter_mirrors_request_topic *topic = NULL;
     vec_each (slot, &t->copies) {
         const struct copy *c = *slot;
@@ -96,7 +97,7 @@ static void add_epochs(struct petition *p, struct copied_topic *t) {
     }
 }
 
-static void add_losses(struct petition *p, struct copied_topic *t) {
+static void add_losses(struct controller_request *p, struct copied_topic *t) {
     struct alter_mirrors_request_topic *topic = NULL;
     vec_each (slot, &t->copies) {
         const struct copy *c = *slot;
@@ -113,10 +114,10 @@ static void add_losses(struct petition *p, struct copied_topic *t) {
     }
 }
 
-/* Takes the petition. False: it asks for nothing. */
-static bool send_petition(struct upstream *u, struct petition *p) {
+/* Takes the request. False: it asks for nothing. */
+static bool send_request(struct upstream *u, struct controller_request *p) {
     if (!p->request.topics_n) {
-        free_petition(p);
+        free_request(p);
         return false;
     }
 
@@ -128,10 +129,11 @@ static bool send_petition(struct upstream *u, struct petition *p) {
     return true;
 }
 
-void petitions_due(struct timer *timer) {
-    struct upstream *u = container_of(timer, struct upstream, petition_timer);
-    struct petition *stops = new_petition(u, MIRRORS_STOP), *epochs = new_petition(u, MIRRORS_RAISE_EPOCHS);
-    struct petition *losses = new_petition(u, MIRRORS_COUNT_LOSSES);
+void controller_requests_due(struct timer *timer) {
+    struct upstream *u = container_of(timer, struct upstream, controller_timer);
+    struct controller_request *stops = new_request(u, MIRRORS_STOP),
+                              *epochs = new_request(u, MIRRORS_RAISE_EPOCHS);
+    struct controller_request *losses = new_request(u, MIRRORS_COUNT_LOSSES);
 
     hashmap_each (struct copied_topic, t, &u->by_name) {
         add_losses(losses, t);
@@ -141,18 +143,19 @@ void petitions_due(struct timer *timer) {
             add_epochs(epochs, t);
     }
 
-    bool sent = send_petition(u, losses);
-    sent |= send_petition(u, stops);
-    sent |= send_petition(u, epochs);
-    u->petitioned_ms = loop_now(u->copier->loop);
-    if (sent) loop_timer_set(u->copier->loop, timer, u->petitioned_ms + REPEAT_MS);
+    bool sent = send_request(u, losses);
+    sent |= send_request(u, stops);
+    sent |= send_request(u, epochs);
+    u->controller_asked_ms = loop_now(u->copier->loop);
+    if (sent) loop_timer_set(u->copier->loop, timer, u->controller_asked_ms + REPEAT_MS);
 }
 
-static void petition_soon(struct upstream *u) {
-    loop_timer_set(u->copier->loop, &u->petition_timer, u->petitioned_ms + APART_MS);
+static void send_soon(struct upstream *u) {
+    loop_timer_set(u->copier->loop, &u->controller_timer, u->controller_asked_ms + APART_MS);
 }
 
-void petition_stop(struct copied_topic *t, enum mirror_reason reason, int32_t partition, int64_t offset) {
+void controller_request_stop(struct copied_topic *t, enum mirror_reason reason, int32_t partition,
+                             int64_t offset) {
     if (t->stop_reason) return;
     LOG_WARN("link", "link %s stops its mirror %s and keeps it: %s", t->upstream->link.name, t->name,
              mirror_reason_text(reason));
@@ -162,26 +165,26 @@ void petition_stop(struct copied_topic *t, enum mirror_reason reason, int32_t pa
     t->stop_offset = offset;
     vec_each (c, &t->copies)
         if (*c) copy_begin(*c); /* it becomes idle */
-    petition_soon(t->upstream);
+    send_soon(t->upstream);
 }
 
-void petition_epoch(struct copy *c, int32_t source_epoch) {
+void controller_request_epoch(struct copy *c, int32_t source_epoch) {
     if (era_of(source_epoch) == ERA_LAST) {
-        petition_stop(c->topic, MIRROR_EPOCH_TOO_HIGH, c->index, -1);
+        controller_request_stop(c->topic, MIRROR_EPOCH_TOO_HIGH, c->index, -1);
         return;
     }
 
     if (source_epoch > c->wanted_epoch) c->wanted_epoch = source_epoch;
-    petition_soon(c->topic->upstream);
+    send_soon(c->topic->upstream);
 }
 
-bool petition_loss(struct copy *c, int64_t source_start) {
+bool controller_request_loss(struct copy *c, int64_t source_start) {
     bool earlier_one_waits = c->lost_to > c->counted_to && c->lost_to <= c->end;
     if (!earlier_one_waits) {
         c->lost_from = c->end;
         c->lost_to = source_start;
     }
-    if (c->lost_to > c->counted_to) petition_soon(c->topic->upstream);
+    if (c->lost_to > c->counted_to) send_soon(c->topic->upstream);
 
     /* A part is enough, and the rest follows: the source's start may move faster than the controller. */
     return c->counted_to > c->end;
