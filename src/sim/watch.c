@@ -64,7 +64,7 @@ void watch_begin_anew(struct watch *w) {
 
 /* ---- C1, C2: metadata ---- */
 
-struct look {
+struct node_view {
     struct cluster *c;
     const struct member *m;
     struct watch *w;
@@ -74,7 +74,7 @@ struct look {
     struct image *image;
 };
 
-static void check_leader(const struct look *l, int t, int32_t index, const struct partition *p) {
+static void check_leader(const struct node_view *l, int t, int32_t index, const struct partition *p) {
     struct watch_partition *known = &l->w->partitions[t][index];
     vec_each (e, &known->leaders) {
         if (e->epoch != p->leader_epoch) continue;
@@ -87,7 +87,7 @@ static void check_leader(const struct look *l, int t, int32_t index, const struc
 }
 
 /* C6 */
-static void check_fenced(const struct look *l, int t, int32_t index, const struct partition *p) {
+static void check_fenced(const struct node_view *l, int t, int32_t index, const struct partition *p) {
     for (int32_t i = 0; i < p->isr_n; i++) {
         const struct broker *b = image_broker(l->image, p->isr[i]);
         if (b && !b->fenced) continue;
@@ -110,7 +110,7 @@ static uint64_t digest(const struct image *i) {
     return sum ? sum : 1;
 }
 
-static void check_image(const struct look *l) {
+static void check_image(const struct node_view *l) {
     const struct image *i = l->image;
     struct watch *w = l->w;
     if (i->offset + 1 < l->at->image)
@@ -176,7 +176,7 @@ void watch_forget_voter(struct watch *w, int32_t id) {
 /* ---- C3: batches ---- */
 
 /* The batch or record at this offset must have the same hash on all nodes. */
-static void check_same(const struct look *l, int t, int32_t index, int64_t offset, uint64_t is) {
+static void check_same(const struct node_view *l, int t, int32_t index, int64_t offset, uint64_t is) {
     struct watch_partition *p = &l->w->partitions[t][index];
     uint64_t *known = slot(&p->batches, offset);
     is |= 1;
@@ -188,7 +188,8 @@ static void check_same(const struct look *l, int t, int32_t index, int64_t offse
 }
 
 /* Compares the records one by one, because compaction may regroup them into other batches. */
-static void check_records(const struct look *l, int t, int32_t index, const uint8_t *batch, size_t size) {
+static void check_records(const struct node_view *l, int t, int32_t index, const uint8_t *batch,
+                          size_t size) {
     struct record_iter it;
     struct record r;
     int err = record_iter_start(&it, NULL, batch, size, CHUNK);
@@ -223,8 +224,8 @@ bool watch_contradicts(const struct watch *w, int t, int32_t index, const uint8_
     return known && known != (hash_bytes(batch, size, 0) | 1) && !may_fill_a_hole(p, batch);
 }
 
-/* Is what the look has read of this topic void? A read may take long. */
-static bool is_suspended(const struct look *l, int t) {
+/* Is what the watch has read of this topic void? A read may take long. */
+static bool is_suspended(const struct node_view *l, int t) {
     return t < WATCH_CLIENT_TOPICS && (l->w->suspended || l->at->beginnings != l->w->beginnings);
 }
 
@@ -235,7 +236,7 @@ static void note_era(struct watch_partition *p, const uint8_t *batch) {
     p->era_start = batch_base_offset(batch);
 }
 
-static void check_batch(const struct look *l, int t, int32_t index, const uint8_t *batch, size_t size) {
+static void check_batch(const struct node_view *l, int t, int32_t index, const uint8_t *batch, size_t size) {
     if (damage_remains(l->m, t, index)) return; /* it may have been done during the read */
     if (is_suspended(l, t)) return;
     note_era(&l->w->partitions[t][index], batch);
@@ -251,7 +252,7 @@ static void check_batch(const struct look *l, int t, int32_t index, const uint8_
 
 /* According to the newest metadata, is the node in the partition's ISR, and registered as this process rather
  * than an earlier one? */
-static bool must_have_all(const struct look *l, int t, int32_t index) {
+static bool must_have_all(const struct node_view *l, int t, int32_t index) {
     const struct partition *p = image_partition(l->image, watch_topics[t], strlen(watch_topics[t]), index);
     const struct broker *b = image_broker(l->image, l->n->id);
     watch_note(l->c);
@@ -263,7 +264,7 @@ static bool must_have_all(const struct look *l, int t, int32_t index) {
 
 /* C4 in the middle of a log: a replica with a gap must start over before it joins the ISR. true: there is a
  * gap, and the caller checks this place again later. */
-static bool has_gap(const struct look *l, int t, int32_t index, int64_t due, int64_t next) {
+static bool has_gap(const struct node_view *l, int t, int32_t index, int64_t due, int64_t next) {
     if (next <= due || watch_is_compacted[t]) return false;
     if (must_have_all(l, t, index))
         history_broken(l->h, "C4: node %d is in the ISR of %s-%d, and has nothing from offset %lld to %lld",
@@ -272,7 +273,7 @@ static bool has_gap(const struct look *l, int t, int32_t index, int64_t due, int
 }
 
 /* Checks some whole batches from this offset on. Returns the offset after them, or that of a gap. */
-static int64_t check_some(const struct look *l, int t, int32_t index, struct log *log, int64_t from,
+static int64_t check_some(const struct node_view *l, int t, int32_t index, struct log *log, int64_t from,
                           int64_t end) {
     struct log_slice s;
     if (log_read(log, from, CHUNK, end, true, NULL, &s) || !s.file)
@@ -293,7 +294,7 @@ static int64_t check_some(const struct look *l, int t, int32_t index, struct log
     return next > from || gap ? next : end;
 }
 
-static void check_log(const struct look *l, int t, int32_t index, struct log *log) {
+static void check_log(const struct node_view *l, int t, int32_t index, struct log *log) {
     struct watch_partition *p = &l->w->partitions[t][index];
     int64_t *compared = &l->at->compared[t][index], mark = log_high_watermark(log), end = log_end_offset(log);
     if (is_suspended(l, t)) return;
@@ -324,7 +325,7 @@ static void check_log(const struct look *l, int t, int32_t index, struct log *lo
 void watch_look(struct member *m, struct watch_place *at) {
     struct cluster *c = m->cluster;
     if (m->node->is_broker && !m->node->partitions->replicas) return; /* it is waiting for its metadata */
-    struct look l = {c, m, &c->watch, &c->history, m->node, at, node_image(m->node)};
+    struct node_view l = {c, m, &c->watch, &c->history, m->node, at, node_image(m->node)};
     if (at->beginnings != c->watch.beginnings)
         memset(at->compared, 0, WATCH_CLIENT_TOPICS * sizeof at->compared[0]);
     at->beginnings = c->watch.beginnings;

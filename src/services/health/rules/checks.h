@@ -10,12 +10,12 @@
 
 enum { FLAPS_MOST = 16 };
 
-struct look;
+struct evaluation;
 struct node_set;
-typedef void rule_check(struct look *l);
+typedef void rule_check(struct evaluation *e);
 
-/* The advice for nodes that are down. It lives as long as the look. */
-const char *advise_start(struct look *l, const struct node_set *nodes);
+/* The advice for nodes that are down. It lives as long as the evaluation. */
+const char *advise_start(struct evaluation *e, const struct node_set *nodes);
 
 /* in checks_nodes.c: */
 rule_check check_unreachable, check_split, check_alone, check_no_controller, check_two_controllers;

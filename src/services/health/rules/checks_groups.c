@@ -16,85 +16,86 @@ enum {
     JOB_PAUSE_MS = 25 * 3600 * 1000, /* by then a daily job has run again */
 };
 
-static void each_reader(struct look *l, enum readers which,
-                        void (*check)(struct look *l, const struct seen_reader *r, const struct subject *s)) {
-    l->is_blind = !l->survey->has_all_groups;
-    for (int i = 0; i < l->survey->readers_n; i++) {
-        const struct seen_reader *r = &l->survey->readers[i];
+static void each_reader(struct evaluation *e, enum readers which,
+                        void (*check)(struct evaluation *e, const struct seen_reader *r,
+                                      const struct subject *s)) {
+    e->is_blind = !e->survey->has_all_groups;
+    for (int i = 0; i < e->survey->readers_n; i++) {
+        const struct seen_reader *r = &e->survey->readers[i];
         struct subject s = {.labels = {[LABEL_TOPIC] = r->topic, [LABEL_GROUP] = r->group}};
         if (!r->topic)
-            look_blind(l, LABEL_GROUP, r->group);
-        else if (l->values->all ||
-                 (!r->internal && (which == EMPTY_TOO || !r->empty || look_is_firing(l, &s))))
-            check(l, r, &s);
+            evaluation_mark_unknown(e, LABEL_GROUP, r->group);
+        else if (e->values->all ||
+                 (!r->internal && (which == EMPTY_TOO || !r->empty || evaluation_is_firing(e, &s))))
+            check(e, r, &s);
     }
 }
 
 /* What is found next may well be intended, and the broker cannot tell. So it is only advice, unless the
  * operator has chosen values for the rule. */
-static void doubt_next(struct look *l) {
-    const struct rule_values *standard = &alert_rules[l->rule].standard;
-    l->is_advice = l->values->severity == standard->severity && l->values->threshold == standard->threshold;
+static void doubt_next(struct evaluation *e) {
+    const struct rule_values *standard = &alert_rules[e->rule].standard;
+    e->is_advice = e->values->severity == standard->severity && e->values->threshold == standard->threshold;
 }
 
 /* The same for a doubt that time resolves. An alert keeps its rule's severity, because a receiver that was
  * told `info` would never hear of the warning. */
-static void doubt_next_for_now(struct look *l) {
-    if (l->judge->gives_verdict) doubt_next(l);
+static void doubt_next_for_now(struct evaluation *e) {
+    if (e->judge->gives_verdict) doubt_next(e);
 }
 
 /* "group billing", or "continuous query totals" for the group that only serves that query. */
-static const char *name_reader(struct look *l, const char *group) {
+static const char *name_reader(struct evaluation *e, const char *group) {
     struct kstr query = lag_query_of_group(group);
-    if (query.len <= 0) return look_text(l, "group %.200s", group);
-    return look_text(l, "continuous query %.*s", query.len < 200 ? query.len : 200, query.s);
+    if (query.len <= 0) return make_text(e, "group %.200s", group);
+    return make_text(e, "continuous query %.*s", query.len < 200 ? query.len : 200, query.s);
 }
 
 /* ---- lag ---- */
 
 /* guess: the cause, if the group's coordinator has not told it. */
-static void found_reader(struct look *l, const struct seen_reader *r, const struct subject *s,
+static void found_reader(struct evaluation *e, const struct seen_reader *r, const struct subject *s,
                          const char *what, const char *guess) {
-    look_found(l, s, look_text(l, "%s %s", name_reader(l, r->group), what),
-               r->empty   ? "no member reads the topic"
-               : r->cause ? r->cause
-                          : guess,
-               NULL);
+    evaluation_fire(e, s, make_text(e, "%s %s", name_reader(e, r->group), what),
+                    r->empty   ? "no member reads the topic"
+                    : r->cause ? r->cause
+                               : guess,
+                    NULL);
 }
 
-static void judge_age(struct look *l, const struct seen_reader *r, const struct subject *s) {
-    if (r->lag_ms < 0) look_blind(l, LABEL_GROUP, r->group);
-    if (r->lag_ms <= l->values->threshold * 1000) return;
-    found_reader(l, r, s,
-                 look_text(l, "is %s behind in %s (%s)", look_duration(l, r->lag_ms), r->topic,
-                           look_count(l, r->lag, "record")),
+static void judge_age(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
+    if (r->lag_ms < 0) evaluation_mark_unknown(e, LABEL_GROUP, r->group);
+    if (r->lag_ms <= e->values->threshold * 1000) return;
+    found_reader(e, r, s,
+                 make_text(e, "is %s behind in %s (%s)", duration_text(e, r->lag_ms), r->topic,
+                           count_text(e, r->lag, "record")),
                  "it reads more slowly than records arrive");
 }
 
-static void found_growth(struct look *l, const struct seen_reader *r, const struct subject *s, int64_t from,
-                         int64_t ms) {
-    found_reader(l, r, s,
-                 look_text(l, "falls behind in %s: from %lld to %s in %s", r->topic, (long long)from,
-                           look_count(l, r->lag, "record"), look_duration(l, ms)),
+static void found_growth(struct evaluation *e, const struct seen_reader *r, const struct subject *s,
+                         int64_t from, int64_t ms) {
+    found_reader(e, r, s,
+                 make_text(e, "falls behind in %s: from %lld to %s in %s", r->topic, (long long)from,
+                           count_text(e, r->lag, "record"), duration_text(e, ms)),
                  "it reads more slowly than records arrive");
 }
 
-static bool has_standard_growth(const struct look *l) {
+static bool has_standard_growth(const struct evaluation *e) {
     const struct rule_values *standard = &alert_rules[rule_find("GroupLagGrowing")].standard;
-    return l->values->window_ms == standard->window_ms && l->values->threshold == standard->threshold;
+    return e->values->window_ms == standard->window_ms && e->values->threshold == standard->threshold;
 }
 
 /* A single look has no window. Unless the operator has chosen values, it agrees with `ottla why group`. */
-static void judge_growth(struct look *l, const struct seen_reader *r, const struct subject *s) {
-    const struct trend *t = trend_follow(l, s, r->lag);
-    if (r->lag >= l->values->threshold && trend_keeps_rising(l, s, t, r->lag))
-        found_growth(l, r, s, t->marks[0].value, l->now.mono_ms - t->marks[0].at_ms);
-    else if (r->growth.now && has_standard_growth(l))
-        found_growth(l, r, s, r->growth.earliest, r->facts.stall_threshold_ms);
+static void judge_growth(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
+    const struct trend *t = trend_follow(e, s, r->lag);
+    if (r->lag >= e->values->threshold && trend_keeps_rising(e, s, t, r->lag))
+        found_growth(e, r, s, t->marks[0].value, e->now.mono_ms - t->marks[0].at_ms);
+    else if (r->growth.now && has_standard_growth(e))
+        found_growth(e, r, s, r->growth.earliest, r->facts.stall_threshold_ms);
 }
 
-void check_behind(struct look *l) { each_reader(l, WITH_MEMBERS, judge_age); }
-void check_lag_growing(struct look *l) { each_reader(l, WITH_MEMBERS, judge_growth); }
+void check_behind(struct evaluation *e) { each_reader(e, WITH_MEMBERS, judge_age); }
+void check_lag_growing(struct evaluation *e) { each_reader(e, WITH_MEMBERS, judge_growth); }
 
 /* ---- offsets that stand still ---- */
 
@@ -108,9 +109,10 @@ struct standstill {
  *
  * The time counts from the first record that arrives after the commit. A lag that never changes is no proof:
  * the last offset of a transactional topic is a marker, which many clients never commit. */
-static const struct standstill *follow_commits(struct look *l, const struct seen_reader *r,
+static const struct standstill *follow_commits(struct evaluation *e, const struct seen_reader *r,
                                                const struct subject *s) {
-    struct standstill *past = look_past(l, s, sizeof *past * (size_t)r->positions_n, true), *longest = NULL;
+    struct standstill *past = evaluation_state(e, s, sizeof *past * (size_t)r->positions_n, true),
+                      *longest = NULL;
     bool works_off_a_backlog = false;
 
     for (int32_t i = 0; i < r->positions_n; i++) {
@@ -122,20 +124,20 @@ static const struct standstill *follow_commits(struct look *l, const struct seen
         if (!is_same || p->at.committed != now->committed || now->end <= now->committed)
             *p = (struct standstill){*now, true};
         else if (!p->has_waited && now->end > p->at.end)
-            *p = (struct standstill){*now, true, true, l->now.mono_ms};
+            *p = (struct standstill){*now, true, true, e->now.mono_ms};
         if (p->has_waited && (!longest || p->since_ms < longest->since_ms)) longest = p;
     }
 
     /* The other partitions may only be waiting for their turn. */
-    for (int32_t i = 0; works_off_a_backlog && i < r->positions_n; i++) past[i].since_ms = l->now.mono_ms;
+    for (int32_t i = 0; works_off_a_backlog && i < r->positions_n; i++) past[i].since_ms = e->now.mono_ms;
     return longest;
 }
 
 /* "offset 7 of orders:0" */
-static const char *position_words(struct look *l, const struct seen_reader *r,
+static const char *position_words(struct evaluation *e, const struct seen_reader *r,
                                   const struct seen_position *at) {
-    if (at->committed < 0) return look_text(l, "the start of %s:%d", r->topic, at->partition);
-    return look_text(l, "offset %lld of %s:%d", (long long)at->committed, r->topic, at->partition);
+    if (at->committed < 0) return make_text(e, "the start of %s:%d", r->topic, at->partition);
+    return make_text(e, "offset %lld of %s:%d", (long long)at->committed, r->topic, at->partition);
 }
 
 static bool has_stalled(const struct seen_reader *r) {
@@ -145,234 +147,236 @@ static bool has_stalled(const struct seen_reader *r) {
             r->verdict == CAUSE_NEVER_COMMITTED);
 }
 
-static void judge_commits(struct look *l, const struct seen_reader *r, const struct subject *s) {
-    const struct standstill *followed = follow_commits(l, r, s);
+static void judge_commits(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
+    const struct standstill *followed = follow_commits(e, r, s);
     const struct seen_position *at = &r->stalled;
     int64_t ms = has_stalled(r) ? r->stalled_ms : -1;
     if (r->is_suspect) {
-        look_blind(l, LABEL_GROUP, r->group);
+        evaluation_mark_unknown(e, LABEL_GROUP, r->group);
         return;
     }
 
     /* The verdict says nothing about times below the stall threshold, nor about a group that has lost its
      * members. */
-    bool verdict_decides = r->facts.awake_ms > 0 && r->facts.stall_threshold_ms <= l->values->window_ms &&
+    bool verdict_decides = r->facts.awake_ms > 0 && r->facts.stall_threshold_ms <= e->values->window_ms &&
                            r->verdict != CAUSE_GONE && r->verdict != CAUSE_REBALANCING;
-    if (!verdict_decides && followed && l->now.mono_ms - followed->since_ms > ms) {
+    if (!verdict_decides && followed && e->now.mono_ms - followed->since_ms > ms) {
         at = &followed->at;
-        ms = l->now.mono_ms - followed->since_ms;
+        ms = e->now.mono_ms - followed->since_ms;
     }
-    if (ms < l->values->window_ms) return;
+    if (ms < e->values->window_ms) return;
 
     struct seen_reader brief = *r;
     if (r->stall_details && at == &r->stalled) brief.cause = r->stall_details;
     const char *verb = r->still_fetches ? "has not committed beyond" : "has been stuck at";
-    found_reader(l, &brief, s,
-                 look_text(l, "%s %s for %s", verb, position_words(l, r, at), look_duration(l, ms)),
+    found_reader(e, &brief, s,
+                 make_text(e, "%s %s for %s", verb, position_words(e, r, at), duration_text(e, ms)),
                  "records arrive, but it commits nothing: a consumer hangs, or fails on that record");
 }
 
-static void judge_restarts(struct look *l, const struct seen_reader *r, const struct subject *s) {
-    if (r->is_suspect) look_blind(l, LABEL_GROUP, r->group);
+static void judge_restarts(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
+    if (r->is_suspect) evaluation_mark_unknown(e, LABEL_GROUP, r->group);
     if (r->verdict != CAUSE_CRASHING) return;
 
     /* Where several partitions have stalled, the first one need not have the record that is to blame. */
-    const char *where = r->stalled_partitions > 1 ? look_text(l, "in %s", r->topic)
-                                                  : look_text(l, "at %s", position_words(l, r, &r->stalled));
+    const char *where = r->stalled_partitions > 1 ? make_text(e, "in %s", r->topic)
+                                                  : make_text(e, "at %s", position_words(e, r, &r->stalled));
     const char *verb = r->facts.exceeded_poll_ms ? "losing its members" : "crashing";
     if (lag_query_of_group(r->group).len > 0) verb = "restarting, and stands still";
-    look_found(l, s, look_text(l, "%s keeps %s %s", name_reader(l, r->group), verb, where), r->cause, NULL);
+    evaluation_fire(e, s, make_text(e, "%s keeps %s %s", name_reader(e, r->group), verb, where), r->cause,
+                    NULL);
 }
 
-void check_stuck(struct look *l) { each_reader(l, WITH_MEMBERS, judge_commits); }
-void check_crashing(struct look *l) { each_reader(l, EMPTY_TOO, judge_restarts); }
+void check_stuck(struct evaluation *e) { each_reader(e, WITH_MEMBERS, judge_commits); }
+void check_crashing(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_restarts); }
 
 /* ---- members ---- */
 
 /* Somebody who reads a few records and leaves in order is not missed, unless the cluster has refused them. */
-static void judge_absence(struct look *l, const struct seen_reader *r, const struct subject *s) {
+static void judge_absence(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
     struct presence {
         bool has_members;
         int64_t first_ms, last_ms; /* the looks that have found members, without a gap */
-    } *seen = look_past(l, s, sizeof *seen, true);
-    if (!r->empty && !seen->has_members) seen->first_ms = l->now.mono_ms;
-    if (!r->empty) seen->last_ms = l->now.mono_ms;
+    } *seen = evaluation_state(e, s, sizeof *seen, true);
+    if (!r->empty && !seen->has_members) seen->first_ms = e->now.mono_ms;
+    if (!r->empty) seen->last_ms = e->now.mono_ms;
     seen->has_members = !r->empty;
 
-    if (r->is_suspect) look_blind(l, LABEL_GROUP, r->group);
+    if (r->is_suspect) evaluation_mark_unknown(e, LABEL_GROUP, r->group);
     bool was_shut_out = r->verdict == CAUSE_UNSUBSCRIBED && r->has_obstacle;
     if (r->verdict != CAUSE_GONE && !was_shut_out) return;
 
     /* Apache Kafka does not tell when members left, nor does a coordinator that has taken over since. */
     bool is_told = r->facts.left_ms >= 0;
-    int64_t gone_ms = is_told ? r->facts.left_ms : l->now.mono_ms - seen->last_ms;
+    int64_t gone_ms = is_told ? r->facts.left_ms : e->now.mono_ms - seen->last_ms;
     int64_t ran_ms = is_told ? r->facts.awake_ms - r->facts.left_ms : seen->last_ms - seen->first_ms;
     if (r->outside_ran_ms > 0) {
         ran_ms = r->outside_ran_ms;
         gone_ms = r->stalled_ms;
     }
     bool has_failed = r->has_obstacle || r->facts.timed_out || r->facts.exceeded_poll_ms;
-    bool was_at_work = has_failed || ran_ms > l->values->threshold * 1000;
+    bool was_at_work = has_failed || ran_ms > e->values->threshold * 1000;
 
     /* Consumers that are started on demand need time, too, however long ago they left. One that has timed out
      * had stopped reading long before it was removed. */
     int64_t waited_ms = r->lag_ms >= 0 && (r->lag_ms < gone_ms || r->facts.timed_out) ? r->lag_ms : gone_ms;
     if (r->has_obstacle) waited_ms = r->stalled_ms;
-    if (!look_is_firing(l, s) && (!was_at_work || waited_ms < r->facts.stall_threshold_ms)) return;
+    if (!evaluation_is_firing(e, s) && (!was_at_work || waited_ms < r->facts.stall_threshold_ms)) return;
 
     /* A job that has ended looks the same as a service that was stopped soon after its start. */
     const char *cause = r->cause;
     bool worked_to_the_end = r->stalled_ms - gone_ms < r->facts.stall_threshold_ms;
     if (is_told && !has_failed && !r->outside_ran_ms && worked_to_the_end && ran_ms < JOB_RUN_MS &&
         waited_ms < JOB_PAUSE_MS) {
-        doubt_next_for_now(l);
-        cause = look_text(
-            l, "%s, in good order, after a run of %s; either a job has ended, or a service was stopped",
-            cause, look_duration(l, ran_ms));
+        doubt_next_for_now(e);
+        cause = make_text(
+            e, "%s, in good order, after a run of %s; either a job has ended, or a service was stopped",
+            cause, duration_text(e, ran_ms));
     }
 
-    look_found(l, s,
-               look_text(l, "%s has stopped reading %s (lag: %s)", name_reader(l, r->group), r->topic,
-                         look_count(l, r->lag, "record")),
-               cause, NULL);
+    evaluation_fire(e, s,
+                    make_text(e, "%s has stopped reading %s (lag: %s)", name_reader(e, r->group), r->topic,
+                              count_text(e, r->lag, "record")),
+                    cause, NULL);
 }
 
-void check_gone(struct look *l) { each_reader(l, EMPTY_TOO, judge_absence); }
+void check_gone(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_absence); }
 
-void check_churn(struct look *l) {
-    l->is_blind = !l->survey->has_all_groups;
-    for (int i = 0; i < l->survey->churns_n; i++) {
-        const struct seen_churn *c = &l->survey->churns[i];
+void check_churn(struct evaluation *e) {
+    e->is_blind = !e->survey->has_all_groups;
+    for (int i = 0; i < e->survey->churns_n; i++) {
+        const struct seen_churn *c = &e->survey->churns[i];
         if (!c->cause) {
-            look_blind(l, LABEL_GROUP, c->group);
+            evaluation_mark_unknown(e, LABEL_GROUP, c->group);
             continue;
         }
 
         const char *again = c->is_static ? "keeps replacing a static member" : "keeps rebalancing";
-        look_found(
-            l, &(struct subject){.labels[LABEL_GROUP] = c->group},
-            look_text(l, "%s %s", name_reader(l, c->group), c->hangs ? "does not finish rebalancing" : again),
+        evaluation_fire(
+            e, &(struct subject){.labels[LABEL_GROUP] = c->group},
+            make_text(e, "%s %s", name_reader(e, c->group), c->hangs ? "does not finish rebalancing" : again),
             c->cause, NULL);
     }
 }
 
-void check_instance_conflict(struct look *l) {
-    l->is_blind = !l->survey->has_all_groups;
-    for (int i = 0; i < l->survey->conflicts_n; i++) {
-        const struct seen_conflict *c = &l->survey->conflicts[i];
-        if (c->ago_ms > l->values->window_ms) continue;
+void check_instance_conflict(struct evaluation *e) {
+    e->is_blind = !e->survey->has_all_groups;
+    for (int i = 0; i < e->survey->conflicts_n; i++) {
+        const struct seen_conflict *c = &e->survey->conflicts[i];
+        if (c->ago_ms > e->values->window_ms) continue;
 
         const char *why =
             c->was_fenced
                 ? "another one has joined with the same group.instance.id, so it got FENCED_INSTANCE_ID"
                 : "a member that still runs, or has died and not timed out yet, has the same "
                   "group.instance.id, so it got UNRELEASED_INSTANCE_ID";
-        look_found(
-            l, &(struct subject){.labels[LABEL_GROUP] = c->group},
-            look_text(l, "group %.200s shut out a consumer %s ago", c->group, look_duration(l, c->ago_ms)),
-            look_text(l, "%s, which is fatal for a client", why), NULL);
+        evaluation_fire(
+            e, &(struct subject){.labels[LABEL_GROUP] = c->group},
+            make_text(e, "group %.200s shut out a consumer %s ago", c->group, duration_text(e, c->ago_ms)),
+            make_text(e, "%s, which is fatal for a client", why), NULL);
     }
 }
 
 /* ---- records that a group does not get ---- */
 
-static void judge_loss(struct look *l, const struct seen_reader *r, const struct subject *s) {
-    if (r->is_suspect) look_blind(l, LABEL_GROUP, r->group);
+static void judge_loss(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
+    if (r->is_suspect) evaluation_mark_unknown(e, LABEL_GROUP, r->group);
     if (r->lost <= r->dropped) return;
 
     /* Offsets cannot be reset while there are members. */
     const char *fix = NULL;
     if (r->lost_ahead && !r->facts.members && !label_is_shortened(r->group))
-        fix = look_text(l,
+        fix = make_text(e,
                         "ottla group reset %s --all-topics --shift 0 --execute  # accepts the loss, and "
                         "skips no record that is left",
-                        format_shell_word(&l->texts, kstr_of(r->group)));
+                        format_shell_word(&e->texts, kstr_of(r->group)));
 
-    const char *why = look_text(l, "retention or a purge deleted them before it read them%s%s",
+    const char *why = make_text(e, "retention or a purge deleted them before it read them%s%s",
                                 r->lost_ahead ? "" : ", and it has skipped them",
-                                symptom_change_behind(l, r->topic, "OFFSET_OUT_OF_RANGE"));
+                                symptom_change_behind(e, r->topic, "OFFSET_OUT_OF_RANGE"));
     if (r->facts.is_share && r->verdict == CAUSE_LOST && !r->dropped) why = r->cause;
-    look_found(l, s,
-               look_text(l, "group %.200s has lost %s of %s", r->group,
-                         look_count(l, r->lost - r->dropped, "record"), r->topic),
-               why, fix);
+    evaluation_fire(e, s,
+                    make_text(e, "group %.200s has lost %s of %s", r->group,
+                              count_text(e, r->lost - r->dropped, "record"), r->topic),
+                    why, fix);
 }
 
-static void judge_drops(struct look *l, const struct seen_reader *r, const struct subject *s) {
+static void judge_drops(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
     if (!r->dropped) return;
 
     const char *why = r->verdict == CAUSE_LOST
                           ? r->cause
                           : "no consumer has accepted them, and they are not delivered again";
-    look_found(l, s,
-               look_text(l, "group %.200s has given up %s of %s without a dead letter", r->group,
-                         look_count(l, r->dropped, "record"), r->topic),
-               why, NULL);
+    evaluation_fire(e, s,
+                    make_text(e, "group %.200s has given up %s of %s without a dead letter", r->group,
+                              count_text(e, r->dropped, "record"), r->topic),
+                    why, NULL);
 }
 
-static void judge_letters(struct look *l, const struct seen_reader *r, const struct subject *s) {
+static void judge_letters(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
     if (!r->blocked_letters) return;
-    look_found(l, s, look_text(l, "group %.200s cannot store the failed records of %s", r->group, r->topic),
-               r->blocked_letters, *r->letters_command ? r->letters_command : NULL);
+    evaluation_fire(e, s,
+                    make_text(e, "group %.200s cannot store the failed records of %s", r->group, r->topic),
+                    r->blocked_letters, *r->letters_command ? r->letters_command : NULL);
 }
 
-static void judge_ahead(struct look *l, const struct seen_reader *r, const struct subject *s) {
+static void judge_ahead(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
     if (r->verdict != CAUSE_AHEAD) return;
-    look_found(l, s, look_text(l, "group %.200s has an offset beyond the end of %s", r->group, r->topic),
-               r->cause, NULL);
+    evaluation_fire(e, s, make_text(e, "group %.200s has an offset beyond the end of %s", r->group, r->topic),
+                    r->cause, NULL);
 }
 
-void check_lost_records(struct look *l) { each_reader(l, EMPTY_TOO, judge_loss); }
-void check_dropped_records(struct look *l) { each_reader(l, EMPTY_TOO, judge_drops); }
-void check_blocked_letters(struct look *l) { each_reader(l, EMPTY_TOO, judge_letters); }
-void check_ahead(struct look *l) { each_reader(l, EMPTY_TOO, judge_ahead); }
+void check_lost_records(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_loss); }
+void check_dropped_records(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_drops); }
+void check_blocked_letters(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_letters); }
+void check_ahead(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_ahead); }
 
-void check_offsets_changed(struct look *l) {
-    l->is_blind = !l->survey->has_all_groups;
-    for (int i = 0; i < l->survey->resets_n; i++) {
-        const struct seen_reset *r = &l->survey->resets[i];
-        if (r->ago_ms > l->values->window_ms) continue;
+void check_offsets_changed(struct evaluation *e) {
+    e->is_blind = !e->survey->has_all_groups;
+    for (int i = 0; i < e->survey->resets_n; i++) {
+        const struct seen_reset *r = &e->survey->resets[i];
+        if (r->ago_ms > e->values->window_ms) continue;
 
-        if (!r->may_skip) doubt_next(l);
-        look_found(l, &(struct subject){.labels[LABEL_GROUP] = r->group},
-                   look_text(l, "group %.200s has not continued where it had stopped", r->group),
-                   look_text(l, "%s, so %s", r->change, r->effect), NULL);
+        if (!r->may_skip) doubt_next(e);
+        evaluation_fire(e, &(struct subject){.labels[LABEL_GROUP] = r->group},
+                        make_text(e, "group %.200s has not continued where it had stopped", r->group),
+                        make_text(e, "%s, so %s", r->change, r->effect), NULL);
     }
 }
 
-void check_hanging_transaction(struct look *l) {
-    l->is_blind = !l->survey->has_all_transactions || l->survey->may_have_more_hanging;
-    for (int i = 0; i < l->survey->hanging_n; i++) {
-        const struct seen_hanging *t = &l->survey->hanging[i];
-        const char *more = t->others ? look_text(l, ", and %d more in that topic", t->others) : "";
-        look_found(
-            l, &(struct subject){.labels[LABEL_TOPIC] = t->topic},
-            look_text(l, "a transaction hangs in partition %d of %s%s", t->partition, t->topic, more),
-            look_text(l,
+void check_hanging_transaction(struct evaluation *e) {
+    e->is_blind = !e->survey->has_all_transactions || e->survey->may_have_more_hanging;
+    for (int i = 0; i < e->survey->hanging_n; i++) {
+        const struct seen_hanging *t = &e->survey->hanging[i];
+        const char *more = t->others ? make_text(e, ", and %d more in that topic", t->others) : "";
+        evaluation_fire(
+            e, &(struct subject){.labels[LABEL_TOPIC] = t->topic},
+            make_text(e, "a transaction hangs in partition %d of %s%s", t->partition, t->topic, more),
+            make_text(e,
                       "no coordinator knows the transaction of producer %lld, as after a power cut, so "
                       "consumers with read_committed get nothing from offset %lld on. Aborting it discards "
                       "its records here, although it may have been committed in other partitions",
                       (long long)t->producer_id, (long long)t->offset),
-            look_text(l, "ottla txn abort %s --partition %d --start-offset %lld", look_word(l, t->topic),
+            make_text(e, "ottla txn abort %s --partition %d --start-offset %lld", shell_quote(e, t->topic),
                       t->partition, (long long)t->offset));
     }
 }
 
-void check_open_transaction(struct look *l) {
-    l->is_blind = !l->survey->has_all_transactions;
-    for (int i = 0; i < l->survey->transactions_n; i++) {
-        const struct seen_transaction *t = &l->survey->transactions[i];
-        if (t->open_ms <= l->values->threshold * 1000) continue;
+void check_open_transaction(struct evaluation *e) {
+    e->is_blind = !e->survey->has_all_transactions;
+    for (int i = 0; i < e->survey->transactions_n; i++) {
+        const struct seen_transaction *t = &e->survey->transactions[i];
+        if (t->open_ms <= e->values->threshold * 1000) continue;
 
-        look_found(
-            l, &(struct subject){.labels[LABEL_TOPIC] = t->topic},
-            look_text(l, "a transaction has been open in %s for %s", t->topic, look_duration(l, t->open_ms)),
-            look_text(l,
+        evaluation_fire(
+            e, &(struct subject){.labels[LABEL_TOPIC] = t->topic},
+            make_text(e, "a transaction has been open in %s for %s", t->topic, duration_text(e, t->open_ms)),
+            make_text(e,
                       "consumers with read_committed get no later record until producer %lld%s ends it, or "
                       "it times out after %s",
                       (long long)t->producer_id,
-                      t->id ? look_text(l, " (transactional id %s)", look_word(l, t->id)) : "",
-                      look_duration(l, t->timeout_ms)),
+                      t->id ? make_text(e, " (transactional id %s)", shell_quote(e, t->id)) : "",
+                      duration_text(e, t->timeout_ms)),
             NULL);
     }
 }

@@ -6,58 +6,59 @@ static const struct subject whole_cluster;
 
 /* ---- the cluster ---- */
 
-void check_unreachable(struct look *l) {
-    if (!l->probe->reached) look_found(l, &whole_cluster, "no broker answers", l->probe->why, NULL);
+void check_unreachable(struct evaluation *e) {
+    if (!e->probe->reached) evaluation_fire(e, &whole_cluster, "no broker answers", e->probe->why, NULL);
 }
 
 /* Joining two clusters destroys the records of one, so that is left to the operator. */
-static const char *advise_joining(struct look *l) {
-    return look_text(
-        l,
+static const char *advise_joining(struct evaluation *e) {
+    return make_text(
+        e,
         "to make them one cluster, save the other nodes' records, stop them, empty their log "
         "directories, and start them again after: ottla storage format -c server.properties -t %s "
         "--no-initial-controllers",
-        look_word(l, l->probe->cluster));
+        shell_quote(e, e->probe->cluster));
 }
 
-void check_split(struct look *l) {
-    const struct probe_result *probe = l->probe;
+void check_split(struct evaluation *e) {
+    const struct probe_result *probe = e->probe;
     const char *others = "";
-    l->is_blind = !probe->reached;
+    e->is_blind = !probe->reached;
 
     for (const struct seen_address *a = probe->addresses; a < probe->addresses + probe->addresses_n; a++)
-        if (a->is_foreign) others = look_text(l, "%s; %s is in cluster %s", others, a->text, a->cluster);
+        if (a->is_foreign) others = make_text(e, "%s; %s is in cluster %s", others, a->text, a->cluster);
     if (!*others) return;
 
     struct node_set own = {0};
     for (int i = 0; i < probe->nodes_n; i++) node_set_add(&own, probe->nodes[i].id);
-    look_found(l, &whole_cluster, "the bootstrap addresses lead to different clusters",
-               look_text(l, "a client's records may end up in any of them. Cluster %s has only %s%s",
-                         probe->cluster, look_nodes(l, "node", &own), others),
-               look_text(l, "# list only one cluster's nodes; or, %s", advise_joining(l)));
+    evaluation_fire(e, &whole_cluster, "the bootstrap addresses lead to different clusters",
+                    make_text(e, "a client's records may end up in any of them. Cluster %s has only %s%s",
+                              probe->cluster, nodes_text(e, "node", &own), others),
+                    make_text(e, "# list only one cluster's nodes; or, %s", advise_joining(e)));
 }
 
 /* What a client sees of a split if it has only one address. */
-void check_alone(struct look *l) {
-    const struct probe_result *probe = l->probe;
-    l->is_blind = probe->quorum != QUORUM_ANSWERS;
-    if (l->is_blind || probe->nodes_n != 1 || probe->candidates_n || probe->named_controllers < 2) return;
+void check_alone(struct evaluation *e) {
+    const struct probe_result *probe = e->probe;
+    e->is_blind = probe->quorum != QUORUM_ANSWERS;
+    if (e->is_blind || probe->nodes_n != 1 || probe->candidates_n || probe->named_controllers < 2) return;
 
-    look_found(l, &whole_cluster, look_text(l, "node %d is a cluster of its own", probe->nodes->id),
-               look_text(l,
-                         "its controller.quorum.bootstrap.servers names %d controllers, but no other has "
-                         "joined: they are not running, or each was formatted with --standalone",
-                         probe->named_controllers),
-               look_text(l, "# start the others, or correct that setting; if they are running: %s",
-                         advise_joining(l)));
+    evaluation_fire(
+        e, &whole_cluster, make_text(e, "node %d is a cluster of its own", probe->nodes->id),
+        make_text(e,
+                  "its controller.quorum.bootstrap.servers names %d controllers, but no other has "
+                  "joined: they are not running, or each was formatted with --standalone",
+                  probe->named_controllers),
+        make_text(e, "# start the others, or correct that setting; if they are running: %s",
+                  advise_joining(e)));
 }
 
 /* ---- the quorum ---- */
 
-void check_no_controller(struct look *l) {
-    const struct probe_result *probe = l->probe;
-    l->is_blind = !probe->reached;
-    if (l->is_blind || probe->quorum != QUORUM_SILENT) return;
+void check_no_controller(struct evaluation *e) {
+    const struct probe_result *probe = e->probe;
+    e->is_blind = !probe->reached;
+    if (e->is_blind || probe->quorum != QUORUM_SILENT) return;
 
     struct node_set away = {0};
     int probed = 0;
@@ -70,29 +71,29 @@ void check_no_controller(struct look *l) {
     /* A controller that is no broker may be well, and only out of a client's reach. */
     bool knows_which = away.n && probed == probe->controllers.n;
     const char *silent =
-        away.n ? look_text(l, ". There is no answer from %s", look_nodes(l, "controller", &away)) : "";
-    look_found(
-        l, &whole_cluster, "no active controller answers",
-        look_text(
-            l,
+        away.n ? make_text(e, ". There is no answer from %s", nodes_text(e, "controller", &away)) : "";
+    evaluation_fire(
+        e, &whole_cluster, "no active controller answers",
+        make_text(
+            e,
             "the controller quorum does not answer, because half or more of it is down or cut off. No leader "
             "is elected, nothing can be changed, and writes with acks=all fail where a replica is down%s%s",
             silent, probe->why ?: ""),
-        advise_start(l, knows_which ? &away : &(struct node_set){0}));
+        advise_start(e, knows_which ? &away : &(struct node_set){0}));
 }
 
-void check_two_controllers(struct look *l) {
-    l->is_blind = !l->probe->reached;
+void check_two_controllers(struct evaluation *e) {
+    e->is_blind = !e->probe->reached;
 
-    for (const struct seen_node *n = l->probe->nodes; n < l->probe->nodes + l->probe->nodes_n; n++) {
+    for (const struct seen_node *n = e->probe->nodes; n < e->probe->nodes + e->probe->nodes_n; n++) {
         if (!n->strays) continue;
-        look_found(
-            l, &whole_cluster, "two controllers act as the active one",
-            look_text(l,
+        evaluation_fire(
+            e, &whole_cluster, "two controllers act as the active one",
+            make_text(e,
                       "broker %d follows controller %d, but controller %d has replaced it: the network "
                       "is split, or the nodes disagree on the voters",
-                      n->id, n->old_controller, l->probe->controller),
-            look_text(l, "ottla cluster quorum  # and restart controller %d", n->old_controller));
+                      n->id, n->old_controller, e->probe->controller),
+            make_text(e, "ottla cluster quorum  # and restart controller %d", n->old_controller));
         return;
     }
 }
@@ -109,26 +110,26 @@ static const struct seen_candidate *find_candidate(const struct probe_result *pr
     return NULL;
 }
 
-static const char *add_voter_command(struct look *l, const struct seen_candidate *c) {
-    return look_text(l, "ottla cluster add-voter %d %s", c->id, look_word(l, c->address));
+static const char *add_voter_command(struct evaluation *e, const struct seen_candidate *c) {
+    return make_text(e, "ottla cluster add-voter %d %s", c->id, shell_quote(e, c->address));
 }
 
 /* NULL: nothing is known that would help. */
-static const char *advise_lagging_voter(struct look *l, const struct seen_node *n) {
-    const struct seen_candidate *again = find_candidate(l->probe, n->id);
+static const char *advise_lagging_voter(struct evaluation *e, const struct seen_node *n) {
+    const struct seen_candidate *again = find_candidate(e->probe, n->id);
     if (again)
-        return look_text(l,
+        return make_text(e,
                          "ottla cluster remove-voter %d && %s  # its vote belongs to a disk that it has lost",
-                         n->id, add_voter_command(l, again));
-    if (n->decommissioned && !l->probe->voters_are_fixed)
-        return look_text(l, "ottla cluster remove-voter %d  # it was decommissioned", n->id);
-    return node_is_away(n) && !n->runs ? advise_start(l, &(struct node_set){{n->id}, 1}) : NULL;
+                         n->id, add_voter_command(e, again));
+    if (n->decommissioned && !e->probe->voters_are_fixed)
+        return make_text(e, "ottla cluster remove-voter %d  # it was decommissioned", n->id);
+    return node_is_away(n) && !n->runs ? advise_start(e, &(struct node_set){{n->id}, 1}) : NULL;
 }
 
 /* A replaced controller loses its old vote before it gets a new one. In between no voter lags, but the quorum
  * survives one failure less. Beside an odd number of voters, a controller without a vote is only a spare. */
-static void find_missing_vote(struct look *l) {
-    const struct probe_result *probe = l->probe;
+static void find_missing_vote(struct evaluation *e) {
+    const struct probe_result *probe = e->probe;
     int voters = count_voters(probe);
     if (voters % 2) return;
 
@@ -137,55 +138,55 @@ static void find_missing_vote(struct look *l) {
         const struct seen_node *node = probe_find_node(probe, c->id);
         if (node && node->is_voter) continue;
 
-        look_found(l, &whole_cluster, look_text(l, "controller %d does not vote yet", c->id),
-                   look_text(l, "with only %d voters, the quorum survives fewer failures", voters),
-                   look_text(l, "%s  # unless it joins by itself; stop it if it is meant to leave",
-                             add_voter_command(l, c)));
+        evaluation_fire(e, &whole_cluster, make_text(e, "controller %d does not vote yet", c->id),
+                        make_text(e, "with only %d voters, the quorum survives fewer failures", voters),
+                        make_text(e, "%s  # unless it joins by itself; stop it if it is meant to leave",
+                                  add_voter_command(e, c)));
         return;
     }
 }
 
-void check_voters_lagging(struct look *l) {
-    const struct probe_result *probe = l->probe;
+void check_voters_lagging(struct evaluation *e) {
+    const struct probe_result *probe = e->probe;
     struct node_set lagging = {0};
     int absent = 0;
     const char *fix = NULL;
-    l->is_blind = probe->quorum != QUORUM_ANSWERS;
+    e->is_blind = probe->quorum != QUORUM_ANSWERS;
 
     for (const struct seen_node *n = probe->nodes; n < probe->nodes + probe->nodes_n; n++) {
         bool keeps_up = n->caught_up_ms >= probe->caught_up_after_ms;
         if (!n->is_voter || n->id == probe->controller || keeps_up) continue;
         node_set_add(&lagging, n->id);
         absent += n->late || (node_is_away(n) && !n->runs);
-        if (!fix) fix = advise_lagging_voter(l, n);
+        if (!fix) fix = advise_lagging_voter(e, n);
     }
-    if (!lagging.n && l->judge->precedes_restart) find_missing_vote(l);
+    if (!lagging.n && e->judge->precedes_restart) find_missing_vote(e);
     if (!lagging.n) return;
 
     int voters = count_voters(probe);
     bool has_spare = voters - lagging.n > voters / 2 + 1;
     const char *state = absent == lagging.n ? "missing" : absent ? "missing or lagging" : "lagging";
-    look_blame(l, &lagging);
-    look_found(l, &whole_cluster,
-               look_text(l, "%d of %d controllers %s %s (%s)", lagging.n, voters,
-                         lagging.n == 1 ? "is" : "are", state, look_ids(l, &lagging)),
-               has_spare ? "the quorum survives fewer failures" : "if one more fails, nothing can be changed",
-               fix);
+    evaluation_blame(e, &lagging);
+    evaluation_fire(
+        e, &whole_cluster,
+        make_text(e, "%d of %d controllers %s %s (%s)", lagging.n, voters, lagging.n == 1 ? "is" : "are",
+                  state, ids_text(e, &lagging)),
+        has_spare ? "the quorum survives fewer failures" : "if one more fails, nothing can be changed", fix);
 }
 
-void check_abstaining(struct look *l) {
-    const struct node_set *nodes = &l->survey->abstaining;
+void check_abstaining(struct evaluation *e) {
+    const struct node_set *nodes = &e->survey->abstaining;
     for (int i = 0; i < nodes->n; i++)
-        look_found_on_node(
-            l, nodes->ids[i], look_text(l, "controller %d does not vote", nodes->ids[i]),
+        evaluation_fire_on_node(
+            e, nodes->ids[i], make_text(e, "controller %d does not vote", nodes->ids[i]),
             "its metadata log is damaged, incomplete or new, and it has not fetched it again yet",
-            look_text(l, "%s; if none is down, see node %d's log", advise_start(l, &(struct node_set){0}),
+            make_text(e, "%s; if none is down, see node %d's log", advise_start(e, &(struct node_set){0}),
                       nodes->ids[i]));
 }
 
 /* The commands that make up to `wanted` running controllers voters; `otherwise` if there are none. */
-static const char *advise_more_voters(struct look *l, int wanted, const char *otherwise) {
-    const struct probe_result *probe = l->probe;
+static const char *advise_more_voters(struct evaluation *e, int wanted, const char *otherwise) {
+    const struct probe_result *probe = e->probe;
     const char *commands = NULL;
 
     for (const struct seen_candidate *c = probe->candidates; c < probe->candidates + probe->candidates_n;
@@ -193,114 +194,114 @@ static const char *advise_more_voters(struct look *l, int wanted, const char *ot
         const struct seen_node *node = probe_find_node(probe, c->id);
         if ((node && node->is_voter) || wanted-- <= 0) continue;
 
-        const char *command = add_voter_command(l, c);
-        commands = commands ? look_text(l, "%s && %s", commands, command) : command;
+        const char *command = add_voter_command(e, c);
+        commands = commands ? make_text(e, "%s && %s", commands, command) : command;
     }
     return commands ? commands : otherwise;
 }
 
 /* A cluster of one or two nodes has no better layout. */
-void check_single_voter(struct look *l) {
-    const struct probe_result *probe = l->probe;
-    l->is_blind = probe->quorum != QUORUM_ANSWERS;
+void check_single_voter(struct evaluation *e) {
+    const struct probe_result *probe = e->probe;
+    e->is_blind = probe->quorum != QUORUM_ANSWERS;
 
     int nodes = probe->nodes_n;
     for (int i = 0; i < probe->candidates_n; i++) nodes += !probe_find_node(probe, probe->candidates[i].id);
-    if (l->is_blind || count_voters(probe) != 1 || nodes < 3) return;
+    if (e->is_blind || count_voters(probe) != 1 || nodes < 3) return;
 
-    look_found(
-        l, &whole_cluster, look_text(l, "node %d is the only voter among %d nodes", probe->controller, nodes),
+    evaluation_fire(
+        e, &whole_cluster, make_text(e, "node %d is the only voter among %d nodes", probe->controller, nodes),
         "if it fails, no leader is elected and nothing can be changed",
-        advise_more_voters(l, 2, "# run two more nodes with the role controller, and make them voters"));
+        advise_more_voters(e, 2, "# run two more nodes with the role controller, and make them voters"));
 }
 
-void check_even_voters(struct look *l) {
-    int voters = count_voters(l->probe);
-    l->is_blind = l->probe->quorum != QUORUM_ANSWERS;
-    if (l->is_blind || !voters || voters % 2) return;
+void check_even_voters(struct evaluation *e) {
+    int voters = count_voters(e->probe);
+    e->is_blind = e->probe->quorum != QUORUM_ANSWERS;
+    if (e->is_blind || !voters || voters % 2) return;
 
-    look_found(l, &whole_cluster, look_text(l, "the quorum has %d voters", voters),
-               look_text(l, "it tolerates no more failures than with %d", voters - 1),
-               advise_more_voters(l, 1, "# add a voter, or remove one"));
+    evaluation_fire(e, &whole_cluster, make_text(e, "the quorum has %d voters", voters),
+                    make_text(e, "it tolerates no more failures than with %d", voters - 1),
+                    advise_more_voters(e, 1, "# add a voter, or remove one"));
 }
 
 /* ---- single nodes ---- */
 
-static void found_node_down(struct look *l, const struct seen_node *n) {
-    const char *summary = look_text(l, "%s %d is down", n->is_broker ? "broker" : "controller", n->id);
+static void found_node_down(struct evaluation *e, const struct seen_node *n) {
+    const char *summary = make_text(e, "%s %d is down", n->is_broker ? "broker" : "controller", n->id);
     const char *cause = "it does not fetch from the active controller";
-    const char *fix = advise_start(l, &(struct node_set){{n->id}, 1});
+    const char *fix = advise_start(e, &(struct node_set){{n->id}, 1});
 
     if (n->fenced) {
         cause = "the controller has fenced it: it has stopped, or sends no heartbeats";
     } else if (n->reply == REPLY_MISSING) {
-        summary = look_text(l, "broker %d does not answer", n->id);
+        summary = make_text(e, "broker %d does not answer", n->id);
         cause = n->why;
     }
 
     /* Only a node that is known to run may have its address blamed. */
     if (n->runs) {
-        cause = look_text(l,
+        cause = make_text(e,
                           "the controller still gets its heartbeats, so it is overloaded, or this machine "
                           "cannot reach the address in its advertised.listeners: %s",
                           n->why);
         fix = "ottla doctor";
     }
-    look_found_on_node(l, n->id, summary, cause, fix);
+    evaluation_fire_on_node(e, n->id, summary, cause, fix);
 }
 
-void check_node_down(struct look *l) {
+void check_node_down(struct evaluation *e) {
     /* Only the active controller knows about nodes that are no brokers. */
-    l->is_blind = !l->probe->reached || l->probe->quorum == QUORUM_SILENT;
+    e->is_blind = !e->probe->reached || e->probe->quorum == QUORUM_SILENT;
 
-    for (const struct seen_node *n = l->probe->nodes; n < l->probe->nodes + l->probe->nodes_n; n++) {
-        bool has_new_disk = !n->is_broker && find_candidate(l->probe, n->id);
+    for (const struct seen_node *n = e->probe->nodes; n < e->probe->nodes + e->probe->nodes_n; n++) {
+        bool has_new_disk = !n->is_broker && find_candidate(e->probe, n->id);
         if (n->decommissioned || has_new_disk) continue;
 
         /* WrongAddress tells of it, but does not hold up a restart. */
-        if (n->is_misrouted && !l->judge->precedes_restart) continue;
+        if (n->is_misrouted && !e->judge->precedes_restart) continue;
 
         if (node_is_away(n))
-            found_node_down(l, n);
+            found_node_down(e, n);
         else if (n->is_broker && n->reply == REPLY_UNKNOWN)
-            look_blind_to_node(l, n->id);
+            evaluation_mark_node_unknown(e, n->id);
     }
 }
 
-void check_decommissioned(struct look *l) {
-    l->is_blind = l->probe->quorum != QUORUM_ANSWERS;
+void check_decommissioned(struct evaluation *e) {
+    e->is_blind = e->probe->quorum != QUORUM_ANSWERS;
 
-    for (const struct seen_node *n = l->probe->nodes; n < l->probe->nodes + l->probe->nodes_n; n++) {
-        if (l->is_blind || !n->decommissioned) continue;
+    for (const struct seen_node *n = e->probe->nodes; n < e->probe->nodes + e->probe->nodes_n; n++) {
+        if (e->is_blind || !n->decommissioned) continue;
 
         const char *fix = NULL;
-        if (n->is_voter && !l->probe->voters_are_fixed)
-            fix = look_text(l, "ottla cluster remove-voter %d && ottla cluster unregister %d", n->id, n->id);
-        look_found_on_node(l, n->id, look_text(l, "broker %d is down and has no replicas", n->id),
-                           "it was decommissioned, but is still registered", fix);
+        if (n->is_voter && !e->probe->voters_are_fixed)
+            fix = make_text(e, "ottla cluster remove-voter %d && ottla cluster unregister %d", n->id, n->id);
+        evaluation_fire_on_node(e, n->id, make_text(e, "broker %d is down and has no replicas", n->id),
+                                "it was decommissioned, but is still registered", fix);
     }
 }
 
 /* Finds those that have at least `least` days left, and fewer than the rule's threshold. */
-static void find_certificates(struct look *l, int64_t least) {
-    l->is_blind = !l->probe->reached;
+static void find_certificates(struct evaluation *e, int64_t least) {
+    e->is_blind = !e->probe->reached;
 
-    for (const struct seen_node *n = l->probe->nodes; n < l->probe->nodes + l->probe->nodes_n; n++) {
-        if (n->is_broker && n->reply != REPLY_CAME) look_blind_to_node(l, n->id);
+    for (const struct seen_node *n = e->probe->nodes; n < e->probe->nodes + e->probe->nodes_n; n++) {
+        if (n->is_broker && n->reply != REPLY_CAME) evaluation_mark_node_unknown(e, n->id);
         if (n->reply != REPLY_CAME || !n->certificate_end) continue;
-        if (n->certificate_days < least || n->certificate_days >= l->values->threshold) continue;
+        if (n->certificate_days < least || n->certificate_days >= e->values->threshold) continue;
 
         const char *cause = "after that, clients will reject the broker";
         if (n->certificate_listener)
-            cause = look_text(l, "after that, clients will reject its listener %s", n->certificate_listener);
-        look_found_on_node(
-            l, n->id, look_text(l, "the certificate of broker %d expires on %s", n->id, n->certificate_end),
+            cause = make_text(e, "after that, clients will reject its listener %s", n->certificate_listener);
+        evaluation_fire_on_node(
+            e, n->id, make_text(e, "the certificate of broker %d expires on %s", n->id, n->certificate_end),
             cause, NULL);
     }
 }
 
-void check_certificate(struct look *l) { find_certificates(l, INT64_MIN); }
+void check_certificate(struct evaluation *e) { find_certificates(e, INT64_MIN); }
 
-void check_certificate_due(struct look *l) {
-    find_certificates(l, l->judge->values[rule_find("CertificateExpiring")].threshold);
+void check_certificate_due(struct evaluation *e) {
+    find_certificates(e, e->judge->values[rule_find("CertificateExpiring")].threshold);
 }

@@ -123,8 +123,8 @@ static struct node_set suspect_nodes(const struct survey *survey, const struct s
     return nodes;
 }
 
-static bool is_within_window(const struct look *l, const struct seen_symptom *s) {
-    return !s->outcome || s->quiet_ms <= l->values->window_ms;
+static bool is_within_window(const struct evaluation *e, const struct seen_symptom *s) {
+    return !s->outcome || s->quiet_ms <= e->values->window_ms;
 }
 
 bool symptom_follows_eviction(const struct seen_symptom *s) {
@@ -138,25 +138,26 @@ bool symptom_is_fencing(const struct seen_symptom *s) {
 }
 
 /* A broker that waits for a follower, or refuses a producer, does its duty, and must not be blamed. */
-static const char *summarize(struct look *l, const struct seen_symptom *s, const struct subject *subject) {
+static const char *summarize(struct evaluation *e, const struct seen_symptom *s,
+                             const struct subject *subject) {
     if (waits_for_follower(s) && s->topic)
-        return look_text(l, "writes to %s are held up waiting for broker %d", s->topic, s->awaited_broker);
+        return make_text(e, "writes to %s are held up waiting for broker %d", s->topic, s->awaited_broker);
     if (waits_for_follower(s) && !s->group)
-        return look_text(l, "requests are held up waiting for broker %d", s->awaited_broker);
+        return make_text(e, "requests are held up waiting for broker %d", s->awaited_broker);
 
-    if (l->rule == rule_find("RequestsRefused") && !symptom_is_fencing(s))
+    if (e->rule == rule_find("RequestsRefused") && !symptom_is_fencing(s))
         return s->activity == ACTIVITY_TRANSACTION ? "a producer's requests keep being refused"
                                                    : "a client's requests keep being refused";
     if (s->group && !strcmp(s->detail, REFUSAL_OF_OUTSIDER))
-        return look_text(
-            l, "commits from outside group %.200s are refused, because a subscriber has the same group id",
+        return make_text(
+            e, "commits from outside group %.200s are refused, because a subscriber has the same group id",
             s->group);
     if (s->group && symptom_follows_eviction(s))
-        return look_text(l, "consumers of group %.200s %s", s->group,
+        return make_text(e, "consumers of group %.200s %s", s->group,
                          event_is_instance_conflict(kstr_of(s->cause))
                              ? "shut each other out"
                              : "keep acting on assignments that they have lost");
-    if (!symptom_is_fencing(s)) return advice_summary(&l->texts, l->rule, subject);
+    if (!symptom_is_fencing(s)) return advice_summary(&e->texts, e->rule, subject);
     return s->outcome ? "a transactional producer was fenced" : "transactional producers keep being fenced";
 }
 
@@ -183,13 +184,14 @@ static void merge_symptom(struct seen_symptom *into, const struct seen_symptom *
 }
 
 /* Reports the subject, unless an earlier symptom has. */
-static void report_subject(struct look *l, const struct seen_symptom *first, const struct subject *subject) {
-    const struct seen_symptoms *all = &l->survey->symptoms;
+static void report_subject(struct evaluation *e, const struct seen_symptom *first,
+                           const struct subject *subject) {
+    const struct seen_symptoms *all = &e->survey->symptoms;
     struct seen_symptom told[SYMPTOMS_TOLD];
     int n = 0, untold = 0;
 
     for (const struct seen_symptom *s = all->at; s < all->at + all->n; s++) {
-        if (!is_about(s, l->rule, subject) || !is_within_window(l, s)) continue;
+        if (!is_about(s, e->rule, subject) || !is_within_window(e, s)) continue;
         if (s < first) return;
 
         int i = 0;
@@ -204,35 +206,35 @@ static void report_subject(struct look *l, const struct seen_symptom *first, con
 
     const char *evidence = "";
     for (int i = 0; i < n; i++)
-        evidence = look_text(l, "%s%s%s", evidence, i ? ". Also, " : "", symptom_evidence(l, &told[i]));
-    if (untold) evidence = look_text(l, "%s. And %d more like these", evidence, untold);
+        evidence = make_text(e, "%s%s%s", evidence, i ? ". Also, " : "", symptom_evidence(e, &told[i]));
+    if (untold) evidence = make_text(e, "%s. And %d more like these", evidence, untold);
 
-    struct node_set suspects = suspect_nodes(l->survey, first);
-    look_blame(l, &suspects);
-    look_found(l, subject, summarize(l, first, subject), evidence, symptom_advice(l, first));
+    struct node_set suspects = suspect_nodes(e->survey, first);
+    evaluation_blame(e, &suspects);
+    evaluation_fire(e, subject, summarize(e, first, subject), evidence, symptom_advice(e, first));
 }
 
-void check_symptoms(struct look *l) {
-    const struct seen_symptoms *all = &l->survey->symptoms;
-    l->is_blind = all->is_incomplete;
+void check_symptoms(struct evaluation *e) {
+    const struct seen_symptoms *all = &e->survey->symptoms;
+    e->is_blind = all->is_incomplete;
 
     for (int i = 0; i < all->n; i++) {
         const struct seen_symptom *s = &all->at[i];
         struct placement place = place_symptom(s);
-        if (!place.rule || strcmp(place.rule, alert_rules[l->rule].name) != 0) continue;
-        if (!is_within_window(l, s)) continue;
+        if (!place.rule || strcmp(place.rule, alert_rules[e->rule].name) != 0) continue;
+        if (!is_within_window(e, s)) continue;
 
         struct subject subject = {0};
         subject.labels[place.label] = place.label == LABEL_TOPIC ? s->topic : s->group;
-        if (place.label == LABEL_NODE) subject.labels[LABEL_NODE] = look_text(l, "%d", s->nodes.ids[0]);
-        report_subject(l, s, &subject);
+        if (place.label == LABEL_NODE) subject.labels[LABEL_NODE] = make_text(e, "%d", s->nodes.ids[0]);
+        report_subject(e, s, &subject);
     }
 }
 
-void check_listeners(struct look *l) {
-    l->is_blind = l->survey->symptoms.is_incomplete;
-    for (const struct seen_route *r = l->survey->symptoms.bad_routes; r; r = r->next)
-        look_found_on_node(l, r->node,
-                           look_text(l, "the route to a listener of broker %d is blocked or slow", r->node),
-                           r->evidence, NULL);
+void check_listeners(struct evaluation *e) {
+    e->is_blind = e->survey->symptoms.is_incomplete;
+    for (const struct seen_route *r = e->survey->symptoms.bad_routes; r; r = r->next)
+        evaluation_fire_on_node(
+            e, r->node, make_text(e, "the route to a listener of broker %d is blocked or slow", r->node),
+            r->evidence, NULL);
 }

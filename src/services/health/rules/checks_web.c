@@ -6,39 +6,40 @@
 static const char affected[] = "its registry, REST API, console, SQL, connectors and alerts";
 static const char undelivered[] = "it keeps trying, but until then nobody is notified there";
 
-static void each_web_process(struct look *l, void (*check)(struct look *l, const struct seen_broker *b)) {
-    for (const struct seen_broker *b = l->survey->brokers; b < l->survey->brokers + l->survey->brokers_n;
+static void each_web_process(struct evaluation *e,
+                             void (*check)(struct evaluation *e, const struct seen_broker *b)) {
+    for (const struct seen_broker *b = e->survey->brokers; b < e->survey->brokers + e->survey->brokers_n;
          b++) {
         if (b->web.is_known)
-            check(l, b);
+            check(e, b);
         else if (b->up)
-            look_blind_to_node(l, b->id);
+            evaluation_mark_node_unknown(e, b->id);
     }
 }
 
-static const char *describe_exit(struct look *l, const struct seen_web *web) {
-    if (web->signal) return look_text(l, "signal %d", web->signal);
-    if (!web->failure) return look_text(l, "status %d", web->status);
-    return look_text(l, "status %d (%s)", web->status, web->failure);
+static const char *describe_exit(struct evaluation *e, const struct seen_web *web) {
+    if (web->signal) return make_text(e, "signal %d", web->signal);
+    if (!web->failure) return make_text(e, "status %d", web->status);
+    return make_text(e, "status %d (%s)", web->status, web->failure);
 }
 
-static void judge_down(struct look *l, const struct seen_broker *b) {
+static void judge_down(struct evaluation *e, const struct seen_broker *b) {
     if (!b->web.is_down) return;
 
-    const char *how = b->web.exits ? look_text(l, "it has exited with %s", describe_exit(l, &b->web))
+    const char *how = b->web.exits ? make_text(e, "it has exited with %s", describe_exit(e, &b->web))
                                    : "it hangs, or cannot be started";
-    look_found_on_node(l, b->id, look_text(l, "the web process of node %d is down", b->id),
-                       look_text(l, "%s; %s do not work", how, affected), NULL);
+    evaluation_fire_on_node(e, b->id, make_text(e, "the web process of node %d is down", b->id),
+                            make_text(e, "%s; %s do not work", how, affected), NULL);
 }
 
-static void judge_crashing(struct look *l, const struct seen_broker *b) {
-    if (!b->web.exits || b->web.exits < l->values->threshold) return;
+static void judge_crashing(struct evaluation *e, const struct seen_broker *b) {
+    if (!b->web.exits || b->web.exits < e->values->threshold) return;
 
-    look_found_on_node(l, b->id, look_text(l, "the web process of node %d keeps crashing", b->id),
-                       look_text(l,
-                                 "it has exited %s in a row, most recently with %s; each exit interrupts %s",
-                                 look_count(l, b->web.exits, "time"), describe_exit(l, &b->web), affected),
-                       NULL);
+    evaluation_fire_on_node(
+        e, b->id, make_text(e, "the web process of node %d keeps crashing", b->id),
+        make_text(e, "it has exited %s in a row, most recently with %s; each exit interrupts %s",
+                  count_text(e, b->web.exits, "time"), describe_exit(e, &b->web), affected),
+        NULL);
 }
 
 /* The response's own message may quote a record or a schema, so it is not passed on. */
@@ -86,83 +87,85 @@ static const char *describe_change(int32_t change) {
 }
 
 /* Backticks mark a command to run, and a client has chosen this name. */
-static const char *name_refused(struct look *l, enum service service, const char *name) {
+static const char *name_refused(struct evaluation *e, enum service service, const char *name) {
     if (!*name || strchr(name, '`')) return "";
-    return look_text(l, " for the %s %s", service == SERVICE_REGISTRY ? "subject" : "topic", name);
+    return make_text(e, " for the %s %s", service == SERVICE_REGISTRY ? "subject" : "topic", name);
 }
 
-static const char *describe_burst(struct look *l, enum service service, const struct error_burst *burst) {
-    const char *name = web_service_names[service], *requests = look_count(l, burst->errors, "request");
-    const char *time = look_duration(l, burst->lasted_ms), *change = describe_change(burst->change);
+static const char *describe_burst(struct evaluation *e, enum service service,
+                                  const struct error_burst *burst) {
+    const char *name = web_service_names[service], *requests = count_text(e, burst->errors, "request");
+    const char *time = duration_text(e, burst->lasted_ms), *change = describe_change(burst->change);
 
     if (!burst->code)
-        return look_text(l, "the %s service has answered %s with a server error in %s", name, requests, time);
+        return make_text(e, "the %s service has answered %s with a server error in %s", name, requests, time);
 
     const char *text =
-        look_text(l, "the %s service has refused %s of a client at %s%s in %s, because %s (error %d)", name,
-                  requests, burst->client, name_refused(l, service, burst->name), time,
+        make_text(e, "the %s service has refused %s of a client at %s%s in %s, because %s (error %d)", name,
+                  requests, burst->client, name_refused(e, service, burst->name), time,
                   explain_refusal(service, burst->code), burst->code);
-    return change ? look_text(l, "%s; %s ago, %s", text, look_duration(l, burst->change_ago_ms), change)
+    return change ? make_text(e, "%s; %s ago, %s", text, duration_text(e, burst->change_ago_ms), change)
                   : text;
 }
 
 /* "": no service fails. Sets *has_failed if there are server errors, and not only refusals. */
-static const char *describe_bursts(struct look *l, const struct seen_web *web, bool *has_failed) {
+static const char *describe_bursts(struct evaluation *e, const struct seen_web *web, bool *has_failed) {
     const char *cause = "";
     for (enum service service = 0; service < SERVICES; service++) {
         const struct error_burst *burst = &web->bursts[service];
-        if (burst->errors < l->values->threshold || burst->lasted_ms < BURST_LEAST_MS) continue;
-        if (burst->ago_ms >= l->values->window_ms) continue;
+        if (burst->errors < e->values->threshold || burst->lasted_ms < BURST_LEAST_MS) continue;
+        if (burst->ago_ms >= e->values->window_ms) continue;
 
-        cause = look_text(l, "%s%s%s", cause, *cause ? "; " : "", describe_burst(l, service, burst));
+        cause = make_text(e, "%s%s%s", cause, *cause ? "; " : "", describe_burst(e, service, burst));
         *has_failed |= !burst->code;
     }
     return cause;
 }
 
 /* A service that refuses a request does its duty, so the summary must not blame its node. */
-static void judge_services(struct look *l, const struct seen_broker *b) {
+static void judge_services(struct evaluation *e, const struct seen_broker *b) {
     bool has_failed = false;
-    const char *cause = describe_bursts(l, &b->web, &has_failed);
+    const char *cause = describe_bursts(e, &b->web, &has_failed);
 
     if (has_failed)
-        look_found_on_node(l, b->id, look_text(l, "a web service of node %d fails requests", b->id), cause,
-                           NULL);
+        evaluation_fire_on_node(e, b->id, make_text(e, "a web service of node %d fails requests", b->id),
+                                cause, NULL);
     else if (*cause)
-        look_found_on_node(
-            l, b->id, "a client's HTTP requests keep being refused", cause,
-            look_text(l, "# each response says why; node %d logs the subject or topic (\"keeps refusing\")",
+        evaluation_fire_on_node(
+            e, b->id, "a client's HTTP requests keep being refused", cause,
+            make_text(e, "# each response says why; node %d logs the subject or topic (\"keeps refusing\")",
                       b->id));
 }
 
-static void judge_delivery(struct look *l, const struct seen_broker *b) {
+static void judge_delivery(struct evaluation *e, const struct seen_broker *b) {
     if (b->web.failing_receivers <= 0) return;
-    look_found_on_node(l, b->id,
-                       look_text(l, "node %d cannot deliver alerts to %s", b->id,
-                                 look_count(l, b->web.failing_receivers, "receiver")),
-                       undelivered, NULL);
+    evaluation_fire_on_node(e, b->id,
+                            make_text(e, "node %d cannot deliver alerts to %s", b->id,
+                                      count_text(e, b->web.failing_receivers, "receiver")),
+                            undelivered, NULL);
 }
 
-void check_service_failing(struct look *l) {
-    each_web_process(l, judge_services);
+void check_service_failing(struct evaluation *e) {
+    each_web_process(e, judge_services);
 
     bool has_failed = false;
-    const char *cause = describe_bursts(l, &l->survey->separate_web, &has_failed);
+    const char *cause = describe_bursts(e, &e->survey->separate_web, &has_failed);
     if (has_failed)
-        look_found(l, &(struct subject){0}, "a separate `ottla web` fails requests", cause,
-                   alert_rules[l->rule].fix);
+        evaluation_fire(e, &(struct subject){0}, "a separate `ottla web` fails requests", cause,
+                        alert_rules[e->rule].fix);
 }
 
-void check_undelivered(struct look *l) {
-    each_web_process(l, judge_delivery);
+void check_undelivered(struct evaluation *e) {
+    each_web_process(e, judge_delivery);
 
-    int32_t receivers = l->survey->separate_web.failing_receivers;
+    int32_t receivers = e->survey->separate_web.failing_receivers;
     if (receivers)
-        look_found(l, &(struct subject){0},
-                   look_text(l, "a separate `ottla web` cannot deliver alerts to %s",
-                             look_count(l, receivers, "receiver")),
-                   undelivered, "# its log and its console's page of alerts show each receiver's answer");
+        evaluation_fire(e, &(struct subject){0},
+                        make_text(e, "a separate `ottla web` cannot deliver alerts to %s",
+                                  count_text(e, receivers, "receiver")),
+                        undelivered,
+                        "# its log and its console's page of alerts show each receiver's answer");
 }
 
-void check_web_down(struct look *l) { each_web_process(l, judge_down); }
-void check_web_crashing(struct look *l) { each_web_process(l, judge_crashing); }
+void check_web_down(struct evaluation *e) { each_web_process(e, judge_down); }
+void check_web_crashing(struct evaluation *e) { each_web_process(e, judge_crashing); }

@@ -16,7 +16,7 @@ enum {
 /* An entry of `pasts` or `blind`. */
 struct past {
     char id[ALERT_ID];
-    uint32_t look;
+    uint32_t evaluation;
     size_t size;
     int64_t memory[];
 };
@@ -40,11 +40,11 @@ void judge_init(struct judge *j, uint64_t seed) {
 }
 
 /* Drops the entries that the last `kept` looks have not touched. */
-static void forget(struct hashmap *pasts, uint32_t look, uint32_t kept) {
+static void forget(struct hashmap *pasts, uint32_t evaluation, uint32_t kept) {
     struct hashmap_entry *e;
     for (size_t i = 0; (e = hashmap_next(pasts, &i));) {
         struct past *p = e->value;
-        if (look - p->look < kept) continue;
+        if (evaluation - p->evaluation < kept) continue;
         hashmap_del(pasts, p->id, ALERT_ID);
         free(p);
         i--;
@@ -72,7 +72,7 @@ static void clear_rule(struct judge *j, int rule) {
     forget(&r->pasts, 0, 0);
     forget(&r->blind, 0, 0);
     set_blindness(r, false, NULL);
-    r->looks = 0;
+    r->evaluations = 0;
 }
 
 void judge_free(struct judge *j) {
@@ -86,46 +86,46 @@ void judge_free(struct judge *j) {
 
 /* ---- what a rule reports ---- */
 
-const char *look_text(struct look *l, const char *format, ...) {
+const char *make_text(struct evaluation *e, const char *format, ...) {
     char line[ALERT_TEXT_MAX];
     va_list args;
     va_start(args, format);
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
-    const char *text = arena_strndup(&l->texts, line, strlen(line));
+    const char *text = arena_strndup(&e->texts, line, strlen(line));
     return text ? text : "";
 }
 
-const char *look_count(struct look *l, int64_t n, const char *noun) {
+const char *count_text(struct evaluation *e, int64_t n, const char *noun) {
     char text[COUNT_TEXT];
-    return look_text(l, "%s", format_count(text, n, noun));
+    return make_text(e, "%s", format_count(text, n, noun));
 }
 
-const char *look_bytes(struct look *l, double bytes) {
+const char *bytes_text(struct evaluation *e, double bytes) {
     char text[24];
-    return look_text(l, "%s", format_bytes(text, bytes));
+    return make_text(e, "%s", format_bytes(text, bytes));
 }
 
-const char *look_duration(struct look *l, int64_t ms) {
+const char *duration_text(struct evaluation *e, int64_t ms) {
     char text[DURATION_TEXT];
-    return look_text(l, "%s", format_duration(text, ms));
+    return make_text(e, "%s", format_duration(text, ms));
 }
 
-const char *look_ids(struct look *l, const struct node_set *set) {
+const char *ids_text(struct evaluation *e, const struct node_set *set) {
     char text[NODE_SET_MAX * 12] = "";
-    return look_text(l, "%s%s", format_ints(text, sizeof text, set->ids, set->n),
+    return make_text(e, "%s%s", format_ints(text, sizeof text, set->ids, set->n),
                      set->is_partial ? ",…" : "");
 }
 
-const char *look_nodes(struct look *l, const char *noun, const struct node_set *set) {
-    return look_text(l, "%s%s %s", noun, set->n == 1 ? "" : "s", look_ids(l, set));
+const char *nodes_text(struct evaluation *e, const char *noun, const struct node_set *set) {
+    return make_text(e, "%s%s %s", noun, set->n == 1 ? "" : "s", ids_text(e, set));
 }
 
-const char *look_word(struct look *l, const char *name) {
-    return format_shell_word(&l->texts, kstr_of(name));
+const char *shell_quote(struct evaluation *e, const char *name) {
+    return format_shell_word(&e->texts, kstr_of(name));
 }
 
-static struct past *touch(struct look *l, struct hashmap *pasts, const struct subject *s, size_t size,
+static struct past *touch(struct evaluation *e, struct hashmap *pasts, const struct subject *s, size_t size,
                           bool make) {
     char id[ALERT_ID];
     if (!make && !pasts->count) return NULL;
@@ -141,29 +141,31 @@ static struct past *touch(struct look *l, struct hashmap *pasts, const struct su
         p->size = size;
         hashmap_put(pasts, p->id, ALERT_ID, p);
     }
-    if (p) p->look = l->judge->rules[l->rule].looks;
+    if (p) p->evaluation = e->judge->rules[e->rule].evaluations;
     return p;
 }
 
-void *look_past(struct look *l, const struct subject *s, size_t size, bool make) {
-    struct past *p = touch(l, &l->judge->rules[l->rule].pasts, s, size, make);
+void *evaluation_state(struct evaluation *e, const struct subject *s, size_t size, bool make) {
+    struct past *p = touch(e, &e->judge->rules[e->rule].pasts, s, size, make);
     return p ? p->memory : NULL;
 }
 
-static void *mark_blind(struct look *l, enum label label, const char *value, size_t size) {
+static void *mark_blind(struct evaluation *e, enum label label, const char *value, size_t size) {
     struct subject s = {0};
     s.labels[label] = value;
-    return touch(l, &l->judge->rules[l->rule].blind, &s, size, true)->memory;
+    return touch(e, &e->judge->rules[e->rule].blind, &s, size, true)->memory;
 }
 
-void look_blind(struct look *l, enum label label, const char *value) {
+void evaluation_mark_unknown(struct evaluation *e, enum label label, const char *value) {
     size_t size = strlen(value) + 1;
-    struct blind_label *blind = mark_blind(l, label, value, sizeof *blind + size);
+    struct blind_label *blind = mark_blind(e, label, value, sizeof *blind + size);
     blind->label = label;
     memcpy(blind->value, value, size);
 }
 
-void look_blind_to_node(struct look *l, int32_t id) { look_blind(l, LABEL_NODE, look_text(l, "%d", id)); }
+void evaluation_mark_node_unknown(struct evaluation *e, int32_t id) {
+    evaluation_mark_unknown(e, LABEL_NODE, make_text(e, "%d", id));
+}
 
 static bool is_blind_to(const struct rule_state *r, const struct subject *s) {
     for (int i = 0; i < LABELS; i++) {
@@ -176,14 +178,14 @@ static bool is_blind_to(const struct rule_state *r, const struct subject *s) {
     return false;
 }
 
-static struct judged *find(const struct look *l, const struct subject *s, char id[ALERT_ID]) {
-    subject_id(alert_rules[l->rule].name, s, id);
-    return hashmap_get(&l->judge->rules[l->rule].alerts, id, ALERT_ID);
+static struct judged *find(const struct evaluation *e, const struct subject *s, char id[ALERT_ID]) {
+    subject_id(alert_rules[e->rule].name, s, id);
+    return hashmap_get(&e->judge->rules[e->rule].alerts, id, ALERT_ID);
 }
 
-bool look_is_firing(const struct look *l, const struct subject *s) {
+bool evaluation_is_firing(const struct evaluation *e, const struct subject *s) {
     char id[ALERT_ID];
-    const struct judged *a = l->judge->rules[l->rule].alerts.count ? find(l, s, id) : NULL;
+    const struct judged *a = e->judge->rules[e->rule].alerts.count ? find(e, s, id) : NULL;
     return a && a->firing;
 }
 
@@ -199,34 +201,34 @@ static size_t room_for(const struct judge *j, const struct subject *s) {
     return ALERTS_OF_A_RULE;
 }
 
-void look_blame(struct look *l, const struct node_set *nodes) { l->blamed = *nodes; }
+void evaluation_blame(struct evaluation *e, const struct node_set *nodes) { e->blamed = *nodes; }
 
-void look_found(struct look *l, const struct subject *s, const char *summary, const char *cause,
-                const char *fix) {
-    struct rule_state *r = &l->judge->rules[l->rule];
+void evaluation_fire(struct evaluation *e, const struct subject *s, const char *summary, const char *cause,
+                     const char *fix) {
+    struct rule_state *r = &e->judge->rules[e->rule];
     char id[ALERT_ID];
-    struct judged *a = find(l, s, id);
-    struct node_set blamed = l->blamed;
-    enum severity severity = l->is_advice ? SEVERITY_INFO : l->values->severity;
-    l->blamed = (struct node_set){0};
-    l->is_advice = false;
+    struct judged *a = find(e, s, id);
+    struct node_set blamed = e->blamed;
+    enum severity severity = e->is_advice ? SEVERITY_INFO : e->values->severity;
+    e->blamed = (struct node_set){0};
+    e->is_advice = false;
 
     int last = LABELS - 1;
     while (last >= 0 && !s->labels[last]) last--;
-    if (!a && last >= 0 && r->alerts.count >= room_for(l->judge, s)) {
-        l->left_out++;
-        node_set_add_all(&l->left_out_blamed, blamed.ids, blamed.n);
-        l->left_out_blamed.is_partial |= blamed.is_partial || !blamed.n;
-        mark_blind(l, (enum label)last, s->labels[last], 0); /* a peer may have found room for it */
+    if (!a && last >= 0 && r->alerts.count >= room_for(e->judge, s)) {
+        e->left_out++;
+        node_set_add_all(&e->left_out_blamed, blamed.ids, blamed.n);
+        e->left_out_blamed.is_partial |= blamed.is_partial || !blamed.n;
+        mark_blind(e, (enum label)last, s->labels[last], 0); /* a peer may have found room for it */
         return;
     }
 
     if (!a) {
         a = xcalloc(1, sizeof *a);
         memcpy(a->alert.id, id, ALERT_ID);
-        a->alert.rule = l->rule;
-        a->alert.starts_ms = l->now.wall_ms;
-        a->since_ms = l->now.mono_ms;
+        a->alert.rule = e->rule;
+        a->alert.starts_ms = e->now.wall_ms;
+        a->since_ms = e->now.mono_ms;
         a->doubted_ms = INT64_MIN;
         subject_copy(&a->alert.subject, s);
         hashmap_put(&r->alerts, a->alert.id, ALERT_ID, a);
@@ -234,63 +236,64 @@ void look_found(struct look *l, const struct subject *s, const char *summary, co
 
     a->alert.blamed = blamed;
     a->alert.severity = severity;
-    alert_set_texts(&a->alert, summary, cause, fix ? fix : advice_command(&l->texts, l->rule, s));
-    a->look = r->looks;
+    alert_set_texts(&a->alert, summary, cause, fix ? fix : advice_command(&e->texts, e->rule, s));
+    a->evaluation = r->evaluations;
     a->misses = 0;
-    a->found_ms = l->now.mono_ms;
-    if (!a->firing && l->now.mono_ms - a->since_ms >= l->values->for_ms &&
-        l->now.mono_ms >= l->judge->quiet_until_ms)
-        fire(l->judge, a);
+    a->found_ms = e->now.mono_ms;
+    if (!a->firing && e->now.mono_ms - a->since_ms >= e->values->for_ms &&
+        e->now.mono_ms >= e->judge->quiet_until_ms)
+        fire(e->judge, a);
 }
 
-void look_found_on_node(struct look *l, int32_t id, const char *summary, const char *cause, const char *fix) {
-    look_found(l, &(struct subject){.labels[LABEL_NODE] = look_text(l, "%d", id)}, summary, cause, fix);
+void evaluation_fire_on_node(struct evaluation *e, int32_t id, const char *summary, const char *cause,
+                             const char *fix) {
+    evaluation_fire(e, &(struct subject){.labels[LABEL_NODE] = make_text(e, "%d", id)}, summary, cause, fix);
 }
 
-/* ---- a look ---- */
+/* ---- an evaluation ---- */
 
-static void clear_the_rest(struct look *l) {
-    struct rule_state *r = &l->judge->rules[l->rule];
+static void clear_the_rest(struct evaluation *ev) {
+    struct rule_state *r = &ev->judge->rules[ev->rule];
     struct hashmap_entry *e;
     for (size_t i = 0; (e = hashmap_next(&r->alerts, &i));) {
         struct judged *a = e->value;
-        if (a->look == r->looks || is_blind_to(r, &a->alert.subject)) continue;
-        a->look = r->looks; /* a deletion may bring an entry round again */
+        if (a->evaluation == r->evaluations || is_blind_to(r, &a->alert.subject)) continue;
+        a->evaluation = r->evaluations; /* a deletion may bring an entry round again */
         if (a->firing && ++a->misses < MISSES) continue;
-        drop(l->judge, a);
+        drop(ev->judge, a);
         i--;
     }
     r->whole_ms[1] = r->whole_ms[0];
-    r->whole_ms[0] = l->now.mono_ms;
+    r->whole_ms[0] = ev->now.mono_ms;
 }
 
-static void run_rule(struct look *l) {
-    struct rule_state *r = &l->judge->rules[l->rule];
-    if (!r->looks++) r->first_ms = l->now.mono_ms;
-    arena_init(&l->texts, SIZE_MAX);
-    alert_rules[l->rule].check(l);
-    look_blame(l, &l->left_out_blamed);
-    if (l->left_out)
-        look_found(l, &(struct subject){0},
-                   look_text(l, "%s holds for %d more", alert_rules[l->rule].name, l->left_out),
-                   look_text(l, "a rule names at most %d subjects", ALERTS_OF_A_RULE), NULL);
-    set_blindness(r, l->is_blind, l->why_blind);
-    arena_free(&l->texts);
-    forget(&r->blind, r->looks, 1);
-    forget(&r->pasts, r->looks, PAST_LOOKS);
-    if (!l->is_blind) clear_the_rest(l);
+static void run_rule(struct evaluation *e) {
+    struct rule_state *r = &e->judge->rules[e->rule];
+    if (!r->evaluations++) r->first_ms = e->now.mono_ms;
+    arena_init(&e->texts, SIZE_MAX);
+    alert_rules[e->rule].check(e);
+    evaluation_blame(e, &e->left_out_blamed);
+    if (e->left_out)
+        evaluation_fire(e, &(struct subject){0},
+                        make_text(e, "%s holds for %d more", alert_rules[e->rule].name, e->left_out),
+                        make_text(e, "a rule names at most %d subjects", ALERTS_OF_A_RULE), NULL);
+    set_blindness(r, e->is_blind, e->why_blind);
+    arena_free(&e->texts);
+    forget(&r->blind, r->evaluations, 1);
+    forget(&r->pasts, r->evaluations, PAST_LOOKS);
+    if (!e->is_blind) clear_the_rest(e);
 }
 
-static void run_rules(struct judge *j, enum rule_source source, struct look common) {
+static void run_rules(struct judge *j, enum rule_source source, struct evaluation common) {
     for (int i = 0; i < RULES; i++) {
-        struct look l = common;
-        l.judge = j;
-        l.rule = i;
-        l.values = &j->values[i];
-        if (l.values->disabled)
+        struct evaluation e = common;
+        e.judge = j;
+        e.rule = i;
+        e.values = &j->values[i];
+        if (e.values->disabled)
             clear_rule(j, i);
         else if (alert_rules[i].source == source)
-            run_rule(&l);
+            run_rule(&e);
     }
 }
 
@@ -306,15 +309,15 @@ static void keep_launches(struct judge *j, const struct probe_result *p) {
 
 void judge_probe(struct judge *j, const struct probe_result *p, struct moment now) {
     keep_launches(j, p);
-    run_rules(j, FROM_PROBE, (struct look){.probe = p, .now = now});
+    run_rules(j, FROM_PROBE, (struct evaluation){.probe = p, .now = now});
 }
 
 void judge_survey(struct judge *j, const struct survey *s, struct moment now) {
-    run_rules(j, FROM_SURVEY, (struct look){.survey = s, .now = now});
+    run_rules(j, FROM_SURVEY, (struct evaluation){.survey = s, .now = now});
 }
 
 void judge_connectors(struct judge *j, const struct seen_connectors *c, struct moment now) {
-    run_rules(j, FROM_CONNECTORS, (struct look){.connectors = c, .now = now});
+    run_rules(j, FROM_CONNECTORS, (struct evaluation){.connectors = c, .now = now});
 }
 
 void judge_miss(struct judge *j, enum rule_source source, const char *why) {
@@ -350,7 +353,7 @@ int64_t judge_due(const struct judge *j, enum rule_source source) {
     for (const struct judged *a; (a = judge_next(j, &c));) {
         const struct rule_state *r = &j->rules[a->alert.rule];
         int64_t due = a->since_ms + j->values[a->alert.rule].for_ms;
-        if (alert_rules[a->alert.rule].source != source || a->look != r->looks) continue;
+        if (alert_rules[a->alert.rule].source != source || a->evaluation != r->evaluations) continue;
         if (due < j->quiet_until_ms) due = j->quiet_until_ms;
         if (a->firing) due = a->misses ? r->whole_ms[0] : INT64_MAX;
         if (due < first) first = due;
@@ -375,7 +378,7 @@ bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_m
     const struct rule_values *v = &j->values[a->rule];
     if (v->disabled) return true;
     /* A web process that has just started lacks the history that the alert came from. */
-    return r->looks && r->whole_ms[1] > since_ms && r->whole_ms[1] - r->first_ms >= 2 * v->window_ms &&
+    return r->evaluations && r->whole_ms[1] > since_ms && r->whole_ms[1] - r->first_ms >= 2 * v->window_ms &&
            !hashmap_get(&r->alerts, a->id, ALERT_ID) && !is_blind_to(r, &a->subject);
 }
 

@@ -22,7 +22,7 @@ struct judged {
     struct alert alert;
     bool firing;
     int64_t since_ms, found_ms, doubted_ms; /* monotonic: the first look, the last one; judge_doubt */
-    uint32_t look;                          /* the last one that found or missed it */
+    uint32_t evaluation;                    /* the last one that found or missed it */
     int misses;
 };
 
@@ -32,7 +32,7 @@ struct rule_state {
     struct hashmap blind;  /* the labels to which the last look was blind */
     bool is_blind;         /* the last look was, to everything */
     char *why_blind;       /* NULL: it has not said */
-    uint32_t looks;
+    uint32_t evaluations;
     int64_t first_ms;    /* when the first look began */
     int64_t whole_ms[2]; /* when the last two that were not blind to everything began, the newer first */
 };
@@ -95,14 +95,14 @@ bool judge_has_cleared(const struct judge *j, const struct alert *a);
 
 /* ---- for the rules' functions ---- */
 
-struct look {
+struct evaluation {
     const struct probe_result *probe; /* by the rule's source */
     const struct survey *survey;
     const struct seen_connectors *connectors;
     const struct rule_values *values;
     struct moment now;
     bool is_blind;         /* the function sets it if it cannot judge any subject that it has not found */
-    const char *why_blind; /* it may set the reason for that, or for look_blind */
+    const char *why_blind; /* it may set the reason for that, or for evaluation_mark_unknown */
     bool is_advice;        /* it sets this if what it finds next has only the severity `info` */
     /* the judge's own */
     struct judge *judge;
@@ -112,30 +112,31 @@ struct look {
     struct arena texts;
 };
 
-/* A text that lives as long as the look. */
-const char *look_text(struct look *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* A text that lives as long as the evaluation. */
+const char *make_text(struct evaluation *e, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Such texts for "3 records", "1.5 GiB" and "2 min". */
-const char *look_count(struct look *l, int64_t n, const char *noun);
-const char *look_bytes(struct look *l, double bytes);
-const char *look_duration(struct look *l, int64_t ms);
+const char *count_text(struct evaluation *e, int64_t n, const char *noun);
+const char *bytes_text(struct evaluation *e, double bytes);
+const char *duration_text(struct evaluation *e, int64_t ms);
 /* Such texts for "2,3", for "node 2" or "nodes 2,3", and for a name as one word of a shell. */
-const char *look_ids(struct look *l, const struct node_set *set);
-const char *look_nodes(struct look *l, const char *noun, const struct node_set *set);
-const char *look_word(struct look *l, const char *name);
+const char *ids_text(struct evaluation *e, const struct node_set *set);
+const char *nodes_text(struct evaluation *e, const char *noun, const struct node_set *set);
+const char *shell_quote(struct evaluation *e, const char *name);
 /* What is found next is due to the absence of these nodes. It is shown as their effect, and silenced with
  * them. */
-void look_blame(struct look *l, const struct node_set *nodes);
+void evaluation_blame(struct evaluation *e, const struct node_set *nodes);
 /* The rule holds for the subject. fix NULL: the usual command of the rule. */
-void look_found(struct look *l, const struct subject *s, const char *summary, const char *cause,
-                const char *fix);
+void evaluation_fire(struct evaluation *e, const struct subject *s, const char *summary, const char *cause,
+                     const char *fix);
 /* The rule cannot judge the subjects that have this label. */
-void look_blind(struct look *l, enum label label, const char *value);
+void evaluation_mark_unknown(struct evaluation *e, enum label label, const char *value);
 /* The last two, where the subject is a node. */
-void look_found_on_node(struct look *l, int32_t id, const char *summary, const char *cause, const char *fix);
-void look_blind_to_node(struct look *l, int32_t id);
-bool look_is_firing(const struct look *l, const struct subject *s);
+void evaluation_fire_on_node(struct evaluation *e, int32_t id, const char *summary, const char *cause,
+                             const char *fix);
+void evaluation_mark_node_unknown(struct evaluation *e, int32_t id);
+bool evaluation_is_firing(const struct evaluation *e, const struct subject *s);
 /* The rule's memory of the subject: zeros at first, and whenever `size` changes. If it is not there and
  * `make` is false: NULL. It is forgotten when some looks in a row have not asked for it. */
-void *look_past(struct look *l, const struct subject *s, size_t size, bool make);
+void *evaluation_state(struct evaluation *e, const struct subject *s, size_t size, bool make);
 
 #endif

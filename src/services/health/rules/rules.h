@@ -30,12 +30,12 @@ enum rule_flags {
     RULE_WEB = 64, /* its alert without labels is about a separate `ottla web` */
 };
 
-struct look;
+struct evaluation;
 
 struct rule {
     const char *name;
     enum rule_source source;
-    void (*check)(struct look *l);
+    void (*check)(struct evaluation *e);
     struct rule_values standard;
     const char *what; /* when it holds, for people */
     /* Patterns in which {node}, {topic} and so on stand for labels (advice.h). `brief` is the summary where

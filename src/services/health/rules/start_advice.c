@@ -35,52 +35,52 @@ static const char *find_number(const char *text, const char *number) {
 }
 
 /* Names that differ from node to node usually hold the id: kafka-1, node1.properties. NULL: it does not. */
-static const char *renumber(struct look *l, const struct node_launch *model, int32_t id) {
+static const char *renumber(struct evaluation *e, const struct node_launch *model, int32_t id) {
     const char *name = model->launch.name;
-    if (model->node == id || is_name_shared(l->judge, model)) return name;
+    if (model->node == id || is_name_shared(e->judge, model)) return name;
 
-    const char *number = look_text(l, "%d", model->node), *at = find_number(name, number);
-    return at ? look_text(l, "%.*s%d%s", (int)(at - name), name, id, at + strlen(number)) : NULL;
+    const char *number = make_text(e, "%d", model->node), *at = find_number(name, number);
+    return at ? make_text(e, "%.*s%d%s", (int)(at - name), name, id, at + strlen(number)) : NULL;
 }
 
-static const char *advise_by_model(struct look *l, const struct node_launch *model, int32_t id,
+static const char *advise_by_model(struct evaluation *e, const struct node_launch *model, int32_t id,
                                    const char *whom) {
-    const char *name = renumber(l, model, id);
-    const char *word = look_word(l, name ? name : model->launch.name);
+    const char *name = renumber(e, model, id);
+    const char *word = shell_quote(e, name ? name : model->launch.name);
 
     switch (model->launch.kind) {
-    case LAUNCH_SYSTEMD: return look_text(l, "sudo systemctl restart %s  # on %s", word, whom);
-    case LAUNCH_SYSTEMD_USER: return look_text(l, "systemctl --user restart %s  # on %s", word, whom);
+    case LAUNCH_SYSTEMD: return make_text(e, "sudo systemctl restart %s  # on %s", word, whom);
+    case LAUNCH_SYSTEMD_USER: return make_text(e, "systemctl --user restart %s  # on %s", word, whom);
     case LAUNCH_CONTAINER:
-        return look_text(
-            l, "docker ps --all  # to start %s, find the container here and pass it to docker restart", whom);
+        return make_text(
+            e, "docker ps --all  # to start %s, find the container here and pass it to docker restart", whom);
     case LAUNCH_KUBERNETES:
-        return look_text(l,
+        return make_text(e,
                          "kubectl %s  # in the cluster's namespace, to see what keeps %s from running (if a "
                          "pod hangs, delete it)",
-                         name ? look_text(l, "describe pod %s", word) : "get pods", whom);
+                         name ? make_text(e, "describe pod %s", word) : "get pods", whom);
     default:
-        return look_text(l,
+        return make_text(e,
                          "ottla server %s  # to start %s, with the same user and options as before (if a "
                          "node still runs, end its process first)",
                          word, whom);
     }
 }
 
-const char *advise_start(struct look *l, const struct node_set *nodes) {
-    const char *whom = nodes->n ? look_nodes(l, "node", nodes) : "each controller that is down";
-    const struct node_launch *model = find_model(l->judge, nodes->n ? nodes->ids[0] : -1);
+const char *advise_start(struct evaluation *e, const struct node_set *nodes) {
+    const char *whom = nodes->n ? nodes_text(e, "node", nodes) : "each controller that is down";
+    const struct node_launch *model = find_model(e->judge, nodes->n ? nodes->ids[0] : -1);
 
     /* Without an id, a name that differs from node to node would be that of a running one. */
-    if (!model || (!nodes->n && model->launch.kind != LAUNCH_CONTAINER && !is_name_shared(l->judge, model)))
-        return look_text(l,
+    if (!model || (!nodes->n && model->launch.kind != LAUNCH_CONTAINER && !is_name_shared(e->judge, model)))
+        return make_text(e,
                          "ottla cluster describe  # and start %s in the same way as before (if a node still "
                          "runs, end its process first)",
                          whom);
 
     int32_t id = nodes->n ? nodes->ids[0] : model->node;
-    const char *advice = advise_by_model(l, model, id, whom);
-    if (nodes->n > 1) advice = look_text(l, "%s; the command is for the first of them", advice);
+    const char *advice = advise_by_model(e, model, id, whom);
+    if (nodes->n > 1) advice = make_text(e, "%s; the command is for the first of them", advice);
     if (nodes->n && model->node == id) return advice;
-    return look_text(l, "%s; this assumes a setup like that of broker %d", advice, model->node);
+    return make_text(e, "%s; this assumes a setup like that of broker %d", advice, model->node);
 }

@@ -1,14 +1,14 @@
-/* The sentences about a symptom. They live as long as the look. Pure. */
+/* The sentences about a symptom. They live as long as the evaluation. Pure. */
 #ifndef OTTLA_SERVICES_HEALTH_RULES_SYMPTOM_WORDS_H
 #define OTTLA_SERVICES_HEALTH_RULES_SYMPTOM_WORDS_H
 
 #include "services/health/rules/judge.h"
 
 /* Names the clients, what has happened to them, for how long, and the change before it. */
-const char *symptom_evidence(struct look *l, const struct seen_symptom *s);
+const char *symptom_evidence(struct evaluation *e, const struct seen_symptom *s);
 /* "; 30 s ago, the topic was deleted", or nothing: the change that explains such errors of this topic. */
-const char *symptom_change_behind(struct look *l, const char *topic, const char *error_part);
+const char *symptom_change_behind(struct evaluation *e, const char *topic, const char *error_part);
 /* As the advice of checks.h. NULL: that of the rule. */
-const char *symptom_advice(struct look *l, const struct seen_symptom *s);
+const char *symptom_advice(struct evaluation *e, const struct seen_symptom *s);
 
 #endif

@@ -15,8 +15,8 @@ struct trend {
 };
 
 /* Notes the value. Returns the subject's trend if it covers the window by now, otherwise NULL. */
-const struct trend *trend_follow(struct look *l, const struct subject *s, int64_t value);
+const struct trend *trend_follow(struct evaluation *e, const struct subject *s, int64_t value);
 /* Has the value risen throughout the window? t may be NULL. */
-bool trend_keeps_rising(struct look *l, const struct subject *s, const struct trend *t, int64_t value);
+bool trend_keeps_rising(struct evaluation *e, const struct subject *s, const struct trend *t, int64_t value);
 
 #endif

@@ -42,7 +42,7 @@ struct counted {
 };
 
 /* A job; `runs`, `fresh` and the results are protected by the sampler's lock. */
-struct look {
+struct measurement {
     struct job job;
     struct sampler *sampler;
     bool runs, fresh;      /* fresh: it has a result that no row has yet */
@@ -67,8 +67,8 @@ struct sampler {
     struct mutex lock;
     struct cond changed;
     struct row *lags; /* its result: the groups, and the two figures of lag */
-    int looks_n;
-    struct look looks[]; /* at the groups, then at each directory */
+    int measurements_n;
+    struct measurement measurements[]; /* at the groups, then at each directory */
 };
 
 static void put_counted(struct hashmap *m, const struct counted *c) {
@@ -218,14 +218,14 @@ static bool all_groups_have_a_coordinator(const struct sampler *s, const struct 
     return true;
 }
 
-static void end_look(struct look *k, bool fresh) { /* with the lock */
+static void end_measurement(struct measurement *k, bool fresh) { /* with the lock */
     k->runs = false;
     k->fresh = fresh;
     cond_broadcast(&k->sampler->changed);
 }
 
 static void look_at_groups(struct job *j) {
-    struct sampler *s = ((struct look *)j)->sampler;
+    struct sampler *s = ((struct measurement *)j)->sampler;
     struct hashmap counts;
     struct image *image = node_image(s->node);
     struct row *row = xmalloc(sizeof *row);
@@ -253,55 +253,55 @@ static void look_at_groups(struct job *j) {
     mutex_lock(&s->lock);
     free(s->lags);
     s->lags = row;
-    end_look((struct look *)j, true);
+    end_measurement((struct measurement *)j, true);
     mutex_unlock(&s->lock);
 }
 
 /* ---- directories; on a worker ---- */
 
 static void look_at_directory(struct job *j) {
-    struct look *k = (struct look *)j;
+    struct measurement *k = (struct measurement *)j;
     struct sampler *s = k->sampler;
     int64_t total = 0, usable = 0;
     int err = disk_space(k->path, &total, &usable);
     mutex_lock(&s->lock);
     k->total = total;
     k->usable = usable;
-    end_look(k, !err && total > 0);
+    end_measurement(k, !err && total > 0);
     mutex_unlock(&s->lock);
 }
 
 /* ---- a row ---- */
 
 static bool any_runs(const struct sampler *s) { /* with the lock */
-    for (int i = 0; i < s->looks_n; i++)
-        if (s->looks[i].runs) return true;
+    for (int i = 0; i < s->measurements_n; i++)
+        if (s->measurements[i].runs) return true;
     return false;
 }
 
 static void take_looks(struct sampler *s, struct row *row) { /* with the lock */
     float *f = row->figures;
-    if (s->looks[0].fresh) {
+    if (s->measurements[0].fresh) {
         row->lists[ROW_GROUPS] = s->lags->lists[ROW_GROUPS];
         f[FIGURE_LAG_RECORDS] = s->lags->figures[FIGURE_LAG_RECORDS];
         f[FIGURE_LAG_SECONDS] = s->lags->figures[FIGURE_LAG_SECONDS];
     }
-    for (const struct look *k = s->looks + 1; k < s->looks + s->looks_n; k++) {
+    for (const struct measurement *k = s->measurements + 1; k < s->measurements + s->measurements_n; k++) {
         if (!k->fresh) continue;
         float percent = (float)(100 * (double)(k->total - k->usable) / (double)k->total);
         if (!(f[FIGURE_DISK_PERCENT] >= percent)) f[FIGURE_DISK_PERCENT] = percent;
         if (!(f[FIGURE_DISK_FREE] <= (float)k->usable)) f[FIGURE_DISK_FREE] = (float)k->usable;
     }
-    for (int i = 0; i < s->looks_n; i++) s->looks[i].fresh = false;
+    for (int i = 0; i < s->measurements_n; i++) s->measurements[i].fresh = false;
 }
 
 static void measure_lags_and_disks(struct sampler *s, int64_t max_wait_ms, struct row *row) {
     int64_t until = clock_mono_ns() + max_wait_ms * 1000000;
     mutex_lock(&s->lock);
-    for (int i = s->node->partitions->open ? 0 : 1; i < s->looks_n; i++) {
-        if (s->looks[i].runs) continue;
-        s->looks[i].runs = true;
-        workers_submit(s->node->workers, &s->looks[i].job);
+    for (int i = s->node->partitions->open ? 0 : 1; i < s->measurements_n; i++) {
+        if (s->measurements[i].runs) continue;
+        s->measurements[i].runs = true;
+        workers_submit(s->node->workers, &s->measurements[i].job);
     }
     while (any_runs(s) && cond_wait_until(&s->changed, &s->lock, until)) continue;
     take_looks(s, row);
@@ -331,13 +331,13 @@ bool sampler_peek(struct sampler *s, int64_t min_ms, struct row *row) {
 /* ---- life ---- */
 
 static void add_directory(struct sampler *s, const struct logdir *d) {
-    s->looks[s->looks_n++] =
-        (struct look){.job = {.work = look_at_directory, .lane = d}, .sampler = s, .path = logdir_path(d)};
+    s->measurements[s->measurements_n++] = (struct measurement){
+        .job = {.work = look_at_directory, .lane = d}, .sampler = s, .path = logdir_path(d)};
 }
 
 struct sampler *sampler_create(struct node *n, const struct rings *keys) {
     const struct logdir *metadata = kraft_logdir(n->control->kraft);
-    struct sampler *s = xcalloc(1, sizeof *s + ((size_t)n->dirs->logdirs_n + 2) * sizeof *s->looks);
+    struct sampler *s = xcalloc(1, sizeof *s + ((size_t)n->dirs->logdirs_n + 2) * sizeof *s->measurements);
     s->node = n;
     s->keys = keys;
     s->image_offset = -2;
@@ -346,7 +346,8 @@ struct sampler *sampler_create(struct node *n, const struct rings *keys) {
     lag_times_init(&s->lag_times);
     mutex_init(&s->lock);
     cond_init(&s->changed);
-    s->looks[s->looks_n++] = (struct look){.job = {.work = look_at_groups, .lane = s}, .sampler = s};
+    s->measurements[s->measurements_n++] =
+        (struct measurement){.job = {.work = look_at_groups, .lane = s}, .sampler = s};
     add_directory(s, metadata);
     for (int i = 0; i < n->dirs->logdirs_n; i++)
         if (n->dirs->logdirs[i] != metadata) add_directory(s, n->dirs->logdirs[i]);
