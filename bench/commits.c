@@ -19,7 +19,7 @@ enum { HEARTBEAT_EVERY_S = 3, MISSING_S = 30, JOINING_MAX = 50 };
 
 struct group {
     struct commits *all;
-    struct link link;
+    struct exchange_connection connection;
     char name[64], member[128];
     int32_t generation;
     bool ready;
@@ -53,7 +53,7 @@ static void join(struct group *g) {
     request.protocol_type = KSTR("consumer");
     request.protocols = &protocol;
     request.protocols_n = 1;
-    link_send(&g->link, API_JOIN_GROUP, 9, &request, 0);
+    exchange_send(&g->connection, API_JOIN_GROUP, 9, &request, 0);
 }
 
 static void on_joined(struct group *g, const struct join_group_response *j) {
@@ -82,7 +82,7 @@ static void on_joined(struct group *g, const struct join_group_response *j) {
     request.protocol_name = KSTR("range");
     request.assignments = &own;
     request.assignments_n = 1;
-    link_send(&g->link, API_SYNC_GROUP, 5, &request, 0);
+    exchange_send(&g->connection, API_SYNC_GROUP, 5, &request, 0);
 }
 
 static void on_committed(struct commits *c, const struct asked *asked, const struct offset_commit_response *r,
@@ -100,7 +100,8 @@ static void on_committed(struct commits *c, const struct asked *asked, const str
 
 static void commit_again(struct group *g, int64_t now);
 
-static void on_answer(struct link *l, const struct asked *asked, const void *answer, int64_t now) {
+static void on_answer(struct exchange_connection *l, const struct asked *asked, const void *answer,
+                      int64_t now) {
     struct group *g = l->owner;
     switch (asked->key) {
     case API_JOIN_GROUP: on_joined(g, answer); break;
@@ -135,7 +136,7 @@ static void commit(struct group *g, int64_t offset, int64_t due) {
     request.member_id = kstr_of(g->member);
     request.topics = &topic;
     request.topics_n = 1;
-    link_send(&g->link, API_OFFSET_COMMIT, 9, &request, due);
+    exchange_send(&g->connection, API_OFFSET_COMMIT, 9, &request, due);
     c->sent++;
 }
 
@@ -145,7 +146,7 @@ static void heartbeat(struct group *g) {
     request.group_id = kstr_of(g->name);
     request.generation_id = g->generation;
     request.member_id = kstr_of(g->member);
-    link_send(&g->link, API_HEARTBEAT, 4, &request, 0);
+    exchange_send(&g->connection, API_HEARTBEAT, 4, &request, 0);
 }
 
 static void commit_again(struct group *g, int64_t now) {
@@ -175,7 +176,7 @@ static void set_up(struct commits *c) {
             struct group *g = &c->groups[begun];
             g->all = c;
             snprintf(g->name, sizeof g->name, "%.40s-%d", c->o->topic, begun);
-            link_open(&c->x, &g->link, g, on_answer);
+            exchange_connect(&c->x, &g->connection, g, on_answer);
             join(g);
         }
         if (clock_mono_ns() > until) fail("%d groups are not stable", n - c->ready);
@@ -188,7 +189,7 @@ static void set_up(struct commits *c) {
 static void issue(struct commits *c, int64_t k, int64_t due) {
     int64_t n = c->o->clients, second = k / (2 * n), g = k / 2 % n;
     struct group *group = &c->groups[k % 2 ? (g + n / 2) % n : g];
-    if (group->link.in_flight == LINK_IN_FLIGHT_MAX)
+    if (group->connection.in_flight == CONNECTION_IN_FLIGHT_MAX)
         c->missed++;
     else if (k % 2 == 0)
         commit(group, second, due);

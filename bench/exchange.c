@@ -35,24 +35,27 @@ void exchange_close(struct exchange *x) {
     close(x->epoll);
 }
 
-void link_open(struct exchange *x, struct link *l, void *owner,
-               void (*on_answer)(struct link *, const struct asked *, const void *, int64_t)) {
-    *l = (struct link){.x = x, .owner = owner, .on_answer = on_answer, .fd = target_connect(x->port, false)};
+void exchange_connect(struct exchange *x, struct exchange_connection *l, void *owner,
+                      void (*on_answer)(struct exchange_connection *, const struct asked *, const void *,
+                                        int64_t)) {
+    *l = (struct exchange_connection){
+        .x = x, .owner = owner, .on_answer = on_answer, .fd = target_connect(x->port, false)};
     struct epoll_event e = {.events = EPOLLIN, .data.ptr = l};
     if (epoll_ctl(x->epoll, EPOLL_CTL_ADD, l->fd, &e)) fail("epoll_ctl: %s", strerror(errno));
 }
 
-void link_close(struct link *l) {
+void exchange_disconnect(struct exchange_connection *l) {
     close(l->fd);
     free(l->in);
 }
 
 /* Writes the whole request at once: requests fit into the socket's buffer, and the sender waits for
  * responses. */
-void link_send(struct link *l, int16_t key, int16_t version, const void *request, int64_t due) {
+void exchange_send(struct exchange_connection *l, int16_t key, int16_t version, const void *request,
+                   int64_t due) {
     struct writer *w = &l->x->writer;
     const struct message *m = l->x->requests[key];
-    if (l->in_flight == LINK_IN_FLIGHT_MAX) fail("too many requests in flight");
+    if (l->in_flight == CONNECTION_IN_FLIGHT_MAX) fail("too many requests in flight");
     writer_reset(w);
     write_i32(w, 0); /* length */
     write_i16(w, key);
@@ -64,16 +67,16 @@ void link_send(struct link *l, int16_t key, int16_t version, const void *request
     writer_patch_i32(w, 0, (int32_t)(writer_len(w) - 4));
     ssize_t n = write(l->fd, w->buf, writer_len(w));
     if (n != (ssize_t)writer_len(w)) fail("write: %s", n < 0 ? strerror(errno) : "the socket is full");
-    l->asked[(l->oldest + l->in_flight++) % LINK_IN_FLIGHT_MAX] = (struct asked){key, version, due};
+    l->asked[(l->oldest + l->in_flight++) % CONNECTION_IN_FLIGHT_MAX] = (struct asked){key, version, due};
     l->x->requests_n++;
 }
 
-static void answered(struct link *l, const uint8_t *frame, size_t n) {
+static void answered(struct exchange_connection *l, const uint8_t *frame, size_t n) {
     if (!l->in_flight) fail("an answer that was not asked for");
     struct asked asked = l->asked[l->oldest];
     const struct message *m = l->x->responses[asked.key];
     struct reader r = reader_of(frame, n);
-    l->oldest = (l->oldest + 1) % LINK_IN_FLIGHT_MAX;
+    l->oldest = (l->oldest + 1) % CONNECTION_IN_FLIGHT_MAX;
     l->in_flight--;
     read_i32(&r); /* correlation */
     if (asked.version >= m->flexible && asked.key != API_API_VERSIONS) read_skip_tags(&r, read_uvarint(&r));
@@ -84,7 +87,7 @@ static void answered(struct link *l, const uint8_t *frame, size_t n) {
     l->on_answer(l, &asked, answer, clock_mono_ns());
 }
 
-static void pull(struct link *l) {
+static void pull(struct exchange_connection *l) {
     size_t want = l->in_len >= 4 ? 4 + (size_t)get_u32(l->in) : 0, at = 0;
     if (want < l->in_len + READ_STEP) want = l->in_len + READ_STEP;
     if (want > ANSWER_MAX) fail("an answer of %zu bytes", want);
@@ -116,7 +119,8 @@ void exchange_serve(struct exchange *x, int64_t until) {
     for (int i = 0; i < n; i++) pull(events[i].data.ptr);
 }
 
-static void on_coordinator(struct link *l, const struct asked *asked, const void *answer, int64_t now) {
+static void on_coordinator(struct exchange_connection *l, const struct asked *asked, const void *answer,
+                           int64_t now) {
     const struct find_coordinator_response *f = answer;
     (void)asked;
     (void)now;
@@ -125,17 +129,17 @@ static void on_coordinator(struct link *l, const struct asked *asked, const void
 
 void exchange_await_coordinator(struct exchange *x, const char *name, int kind) {
     struct find_coordinator_request request;
-    struct link l;
+    struct exchange_connection l;
     int error = -1, tries = 0;
-    link_open(x, &l, &error, on_coordinator);
+    exchange_connect(x, &l, &error, on_coordinator);
     find_coordinator_request_init(&request);
     request.key = kstr_of(name);
     request.key_type = (int8_t)kind;
     while (error) {
         if (tries++ > COORDINATOR_S * 20) fail("no coordinator of %s: error %d", name, error);
         if (tries > 1) clock_sleep_ms(50);
-        link_send(&l, API_FIND_COORDINATOR, 3, &request, 0);
+        exchange_send(&l, API_FIND_COORDINATOR, 3, &request, 0);
         while (l.in_flight) exchange_serve(x, INT64_MAX);
     }
-    link_close(&l);
+    exchange_disconnect(&l);
 }

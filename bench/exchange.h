@@ -9,7 +9,7 @@
 #include "base/arena.h"
 #include "kafka/wire/message.h"
 
-enum { LINK_IN_FLIGHT_MAX = 64, KEYS_MAX = 256 };
+enum { CONNECTION_IN_FLIGHT_MAX = 64, KEYS_MAX = 256 };
 
 struct exchange {
     int epoll, port;
@@ -26,13 +26,14 @@ struct asked {
 };
 
 /* One connection. Responses have the order of the requests. */
-struct link {
+struct exchange_connection {
     struct exchange *x;
     int fd;
     void *owner;
     /* The response is valid until this returns. */
-    void (*on_answer)(struct link *l, const struct asked *asked, const void *answer, int64_t now);
-    struct asked asked[LINK_IN_FLIGHT_MAX]; /* a ring */
+    void (*on_answer)(struct exchange_connection *l, const struct asked *asked, const void *answer,
+                      int64_t now);
+    struct asked asked[CONNECTION_IN_FLIGHT_MAX]; /* a ring */
     unsigned oldest, in_flight;
     uint8_t *in;
     size_t in_len, in_cap;
@@ -43,11 +44,13 @@ void exchange_close(struct exchange *x);
 /* Handles responses that have arrived. Waits for them until `until` (ns), but no longer than 50 ms. */
 void exchange_serve(struct exchange *x, int64_t until);
 
-void link_open(struct exchange *x, struct link *l, void *owner,
-               void (*on_answer)(struct link *, const struct asked *, const void *, int64_t));
-void link_close(struct link *l);
+void exchange_connect(struct exchange *x, struct exchange_connection *l, void *owner,
+                      void (*on_answer)(struct exchange_connection *, const struct asked *, const void *,
+                                        int64_t));
+void exchange_disconnect(struct exchange_connection *l);
 /* request: the struct of this API. due: returned with the response. */
-void link_send(struct link *l, int16_t key, int16_t version, const void *request, int64_t due);
+void exchange_send(struct exchange_connection *l, int16_t key, int16_t version, const void *request,
+                   int64_t due);
 
 /* Repeats FindCoordinator for a key until there is a coordinator. kind 0: of groups, 1: of transactions. */
 void exchange_await_coordinator(struct exchange *x, const char *name, int kind);

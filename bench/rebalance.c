@@ -28,7 +28,7 @@ static int64_t settle(struct rebalance *r) {
     }
     r->going = false;
     for (int i = 0; i < r->o->clients; i++)
-        while (r->members[i].link.in_flight) exchange_serve(&r->x, INT64_MAX);
+        while (r->members[i].connection.in_flight) exchange_serve(&r->x, INT64_MAX);
     return at;
 }
 
@@ -68,7 +68,7 @@ int rebalance_run(struct rebalance *r) {
     for (int i = 0; i < n; i++) {
         r->members[i].r = r;
         r->members[i].partitions = xcalloc((size_t)r->o->partitions, sizeof *r->members[i].partitions);
-        link_open(&r->x, &r->members[i].link, &r->members[i], r->on_answer);
+        exchange_connect(&r->x, &r->members[i].connection, &r->members[i], r->on_answer);
     }
     come(r, 0, n - 1);
     for (int i = 0; i < r->o->warm_up; i++) {

@@ -11,7 +11,7 @@ struct rebalance;
 /* One member. The shared code uses only the first part. */
 struct member {
     struct rebalance *r;
-    struct link link;
+    struct exchange_connection connection;
     char id[128];
     bool present; /* it is joining, in the group, or leaving */
     /* classic: its generation, and whether it has its assignment; consumer: its epoch, and whether the broker
@@ -35,7 +35,8 @@ struct rebalance {
     void (*leave)(struct member *m);
     void (*ask)(struct member *m); /* a heartbeat; only when none of its requests is in flight */
     bool (*stable)(const struct rebalance *r);
-    void (*on_answer)(struct link *l, const struct asked *asked, const void *answer, int64_t now);
+    void (*on_answer)(struct exchange_connection *l, const struct asked *asked, const void *answer,
+                      int64_t now);
 };
 
 /* The functions must be set, and the topic must exist and be known. Prints the figures. */

@@ -28,7 +28,7 @@ static void join(struct member *m) {
     request.protocols = &protocol;
     request.protocols_n = 1;
     m->settled = false;
-    link_send(&m->link, API_JOIN_GROUP, 9, &request, 0);
+    exchange_send(&m->connection, API_JOIN_GROUP, 9, &request, 0);
 }
 
 static void leave(struct member *m) {
@@ -40,7 +40,7 @@ static void leave(struct member *m) {
     request.group_id = kstr_of(m->r->group);
     request.members = &identity;
     request.members_n = 1;
-    link_send(&m->link, API_LEAVE_GROUP, 5, &request, 0);
+    exchange_send(&m->connection, API_LEAVE_GROUP, 5, &request, 0);
 }
 
 static void ask(struct member *m) {
@@ -49,7 +49,7 @@ static void ask(struct member *m) {
     request.group_id = kstr_of(m->r->group);
     request.generation_id = m->generation;
     request.member_id = kstr_of(m->id);
-    link_send(&m->link, API_HEARTBEAT, 4, &request, 0);
+    exchange_send(&m->connection, API_HEARTBEAT, 4, &request, 0);
 }
 
 /* j: has the members if this one is the leader. */
@@ -71,7 +71,7 @@ static void sync_group(struct member *m, const struct join_group_response *j) {
     }
     request.assignments = assignments;
     request.assignments_n = j->members_n;
-    link_send(&m->link, API_SYNC_GROUP, 5, &request, 0);
+    exchange_send(&m->connection, API_SYNC_GROUP, 5, &request, 0);
     free(assignments);
 }
 
@@ -102,7 +102,8 @@ static void on_joined(struct member *m, const struct join_group_response *j) {
     sync_group(m, j);
 }
 
-static void on_answer(struct link *l, const struct asked *asked, const void *answer, int64_t now) {
+static void on_answer(struct exchange_connection *l, const struct asked *asked, const void *answer,
+                      int64_t now) {
     struct member *m = l->owner;
     const struct heartbeat_response *h = answer;
     const struct sync_group_response *s = answer;

@@ -40,7 +40,7 @@ static void send_heartbeat(struct member *m, int32_t epoch, bool whole) {
         request.topic_partitions_n = m->owned ? 1 : 0;
     }
     m->settled = true; /* until a response says something else */
-    link_send(&m->link, API_CONSUMER_GROUP_HEARTBEAT, 1, &request, whole);
+    exchange_send(&m->connection, API_CONSUMER_GROUP_HEARTBEAT, 1, &request, whole);
 }
 
 static void join(struct member *m) {
@@ -54,7 +54,8 @@ static void leave(struct member *m) { send_heartbeat(m, -1, false); }
 
 static void ask(struct member *m) { send_heartbeat(m, m->generation, false); }
 
-static void on_answer(struct link *l, const struct asked *asked, const void *answer, int64_t now) {
+static void on_answer(struct exchange_connection *l, const struct asked *asked, const void *answer,
+                      int64_t now) {
     struct member *m = l->owner;
     const struct consumer_group_heartbeat_response *h = answer;
     (void)now;

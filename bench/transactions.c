@@ -22,7 +22,7 @@ enum { VALUE_BYTES = 100, RETRY_NS = 20000000, MISSING_S = 30 };
 
 struct producer {
     struct transactions *t;
-    struct link out, in;
+    struct exchange_connection out, in;
     char id[48];
     int32_t partition, sequence;
     int64_t producer_id;
@@ -76,7 +76,7 @@ static void send_produce(struct producer *p, int64_t now) {
     request.timeout_ms = 30000;
     request.topic_data = &topic;
     request.topic_data_n = 1;
-    link_send(&p->out, API_PRODUCE, t->o->version == 2 ? 12 : 11, &request, now);
+    exchange_send(&p->out, API_PRODUCE, t->o->version == 2 ? 12 : 11, &request, now);
     batch_builder_free(&b);
 }
 
@@ -93,7 +93,7 @@ static void send_add(struct producer *p, int64_t now) {
     request.v3_and_below_producer_epoch = p->epoch;
     request.v3_and_below_topics = &topic;
     request.v3_and_below_topics_n = 1;
-    link_send(&p->out, API_ADD_PARTITIONS_TO_TXN, 3, &request, now);
+    exchange_send(&p->out, API_ADD_PARTITIONS_TO_TXN, 3, &request, now);
 }
 
 static void send_end(struct producer *p, int64_t now) {
@@ -103,7 +103,7 @@ static void send_end(struct producer *p, int64_t now) {
     request.producer_id = p->producer_id;
     request.producer_epoch = p->epoch;
     request.committed = true;
-    link_send(&p->out, API_END_TXN, p->t->o->version == 2 ? 5 : 4, &request, now);
+    exchange_send(&p->out, API_END_TXN, p->t->o->version == 2 ? 5 : 4, &request, now);
 }
 
 static void send_init(struct producer *p, int64_t now) {
@@ -111,7 +111,7 @@ static void send_init(struct producer *p, int64_t now) {
     init_producer_id_request_init(&request);
     request.transactional_id = kstr_of(p->id);
     request.transaction_timeout_ms = 60000;
-    link_send(&p->out, API_INIT_PRODUCER_ID, 4, &request, now);
+    exchange_send(&p->out, API_INIT_PRODUCER_ID, 4, &request, now);
 }
 
 static void send_fetch(struct producer *p, int64_t now) {
@@ -133,7 +133,7 @@ static void send_fetch(struct producer *p, int64_t now) {
     request.isolation_level = 1;
     request.topics = &topic;
     request.topics_n = 1;
-    link_send(&p->in, API_FETCH, 11, &request, now);
+    exchange_send(&p->in, API_FETCH, 11, &request, now);
 }
 
 /* Sends the first request of a transaction, again after CONCURRENT_TRANSACTIONS. */
@@ -209,7 +209,8 @@ static void on_ended(struct producer *p, const struct asked *asked, const struct
     perhaps_over(p, now);
 }
 
-static void on_out(struct link *l, const struct asked *asked, const void *answer, int64_t now) {
+static void on_out(struct exchange_connection *l, const struct asked *asked, const void *answer,
+                   int64_t now) {
     struct producer *p = l->owner;
     const struct init_producer_id_response *init = answer;
     switch (asked->key) {
@@ -228,7 +229,7 @@ static void on_out(struct link *l, const struct asked *asked, const void *answer
     }
 }
 
-static void on_in(struct link *l, const struct asked *asked, const void *answer, int64_t now) {
+static void on_in(struct exchange_connection *l, const struct asked *asked, const void *answer, int64_t now) {
     struct producer *p = l->owner;
     const struct fetch_response *r = answer;
     (void)asked;
@@ -282,8 +283,8 @@ static void set_up(struct transactions *t) {
         p->next = t->target.end[i];
         snprintf(p->id, sizeof p->id, "%.30s-%d", t->o->topic, i);
         exchange_await_coordinator(&t->x, p->id, 1);
-        link_open(&t->x, &p->out, p, on_out);
-        link_open(&t->x, &p->in, p, on_in);
+        exchange_connect(&t->x, &p->out, p, on_out);
+        exchange_connect(&t->x, &p->in, p, on_in);
         send_init(p, now);
     }
     while (t->ready < t->o->clients) {

@@ -83,7 +83,7 @@ static void delete (struct admin *a, struct client_connection *k, struct arena *
 
 /* H9. false: the topics differ from what was acknowledged, but the node may still be behind. */
 static bool compare(struct admin *a, const struct metadata_response *r) {
-    struct history *h = &a->c->cluster->history;
+    struct client_history *h = &a->c->cluster->history;
     bool seen[NAMES_MAX] = {0};
     for (int32_t i = 0; i < r->topics_n; i++) {
         char name[NAME_MAX_BYTES];
@@ -96,8 +96,8 @@ static bool compare(struct admin *a, const struct metadata_response *r) {
     for (int i = 0; i < a->n; i++)
         if (a->names[i] != TOPIC_LOOSE && seen[i] != (a->names[i] == TOPIC_THERE)) {
             if (h->replicated && clock_mono_ms() < a->until) return false;
-            history_broken(h, "H9: topic-%d was %s, and that was acknowledged", i,
-                           seen[i] ? "deleted" : "created");
+            client_history_broken(h, "H9: topic-%d was %s, and that was acknowledged", i,
+                                  seen[i] ? "deleted" : "created");
         }
     h->topics += a->there;
     return true;
@@ -140,6 +140,6 @@ void sim_admin(struct sim_client *c) {
     while (!turn(&a, true)) {
         sim_client_pause(c, PAUSE_MS);
         if (clock_mono_ms() > a.until + CHECK_MS)
-            history_broken(&c->cluster->history, "the topics cannot be listed");
+            client_history_broken(&c->cluster->history, "the topics cannot be listed");
     }
 }

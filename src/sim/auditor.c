@@ -49,9 +49,9 @@ static void count(void *auditor, const uint8_t *batch, size_t n) {
         int32_t number = r.value_len == 4 ? get_i32(r.value) : -1;
         if (number > *due && number <= next_kept(a, *due)) *due = number;
         if (number != *due)
-            history_broken(&a->c->cluster->history,
-                           "H10: offset %lld of " CLUSTER_TRANSACTIONS "-%d has number %d, due is %d",
-                           (long long)r.offset, partition, number, *due);
+            client_history_broken(&a->c->cluster->history,
+                                  "H10: offset %lld of " CLUSTER_TRANSACTIONS "-%d has number %d, due is %d",
+                                  (long long)r.offset, partition, number, *due);
         ++*due;
     }
     record_iter_end(&it);
@@ -59,7 +59,7 @@ static void count(void *auditor, const uint8_t *batch, size_t n) {
 
 /* A single node has lost power, and perhaps records that were read but never acknowledged. */
 static bool lost_power(const struct auditor *a) {
-    const struct history *h = &a->c->cluster->history;
+    const struct client_history *h = &a->c->cluster->history;
     return !h->replicated && h->cuts != a->cuts;
 }
 
@@ -126,7 +126,7 @@ static void delete_some(struct auditor *a, int32_t partition, struct arena *memo
 }
 
 static bool has_all(const struct auditor *a) {
-    const struct history *h = &a->c->cluster->history;
+    const struct client_history *h = &a->c->cluster->history;
     for (int32_t p = 0; p < TRANSACTIONS_PARTITIONS; p++)
         if (!h->counted_all || next_kept(a, a->due[p]) < h->counted) return false;
     return true;
@@ -150,8 +150,8 @@ void sim_auditor(struct sim_client *c) {
         if (sim_client_rest(c, c->cluster->finishing ? PAUSE_MS / 10 : PAUSE_MS)) move_on(&a);
         if (c->cluster->finishing && until == INT64_MAX) until = clock_mono_ms() + END_MS;
         if (clock_mono_ms() > until)
-            history_broken(&c->cluster->history,
-                           "H10: %d transactions are committed, and %d and %d numbers are there",
-                           c->cluster->history.counted, a.due[0], a.due[1]);
+            client_history_broken(&c->cluster->history,
+                                  "H10: %d transactions are committed, and %d and %d numbers are there",
+                                  c->cluster->history.counted, a.due[0], a.due[1]);
     }
 }

@@ -81,9 +81,9 @@ static void take_assignment(struct classic *m, struct kbytes b) {
         int8_t *owner = &g->owners[m->generation][p];
         m->at[p] = -1;
         if (*owner && *owner != m->c->number + 1)
-            history_broken(&m->c->cluster->history,
-                           "G1: partition %d is member %d's and member %d's in generation %d", p, *owner - 1,
-                           m->c->number, m->generation);
+            client_history_broken(&m->c->cluster->history,
+                                  "G1: partition %d is member %d's and member %d's in generation %d", p,
+                                  *owner - 1, m->c->number, m->generation);
         *owner = (int8_t)(m->c->number + 1);
     }
 }
@@ -178,15 +178,15 @@ static int64_t known_to(const struct classic_group *g, int32_t p, int32_t genera
 
 /* G2. A deposed coordinator answers with old offsets until it learns of its successor. */
 static bool begin_at_committed(struct classic *m, int32_t p) {
-    struct history *h = &m->c->cluster->history;
+    struct client_history *h = &m->c->cluster->history;
     int64_t offset, known = known_to(group(m), p, m->generation);
     struct client_connection *k = sim_client_connect(m->c, m->coordinator);
     int16_t code = sim_client_committed(m->c, k, GROUP, p, &offset, ANSWER_MS);
     if (!take_code(m, API_OFFSET_FETCH, code)) return false;
     if (offset < known && cluster_is_aware(m->c->cluster, m->coordinator, "__consumer_offsets"))
-        history_broken(h,
-                       "G2: generation %d of " GROUP " begins partition %d at %lld, and %lld was committed",
-                       m->generation, p, (long long)offset, (long long)known);
+        client_history_broken(
+            h, "G2: generation %d of " GROUP " begins partition %d at %lld, and %lld was committed",
+            m->generation, p, (long long)offset, (long long)known);
     m->at[p] = offset < 0 ? 0 : offset;
     if (!h->replicated && offset > h->partitions[p].end)
         m->at[p] = h->partitions[p].end; /* a power cut has taken the records */

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "sim/history.h"
+#include "sim/client_history.h"
 
 enum { GENERATIONS_MAX = 1024 };
 

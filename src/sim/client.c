@@ -122,8 +122,8 @@ int sim_client_call(struct sim_client *c, struct client_connection *k, int16_t k
 
 int16_t sim_client_code(struct sim_client *c, int16_t key, int16_t code) {
     if (code == KERR_UNKNOWN_SERVER_ERROR)
-        history_broken(&c->cluster->history, "H13: %s: call %d is answered %s", c->name, key,
-                       kerr_name(code));
+        client_history_broken(&c->cluster->history, "H13: %s: call %d is answered %s", c->name, key,
+                              kerr_name(code));
     return code;
 }
 

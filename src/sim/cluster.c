@@ -36,7 +36,7 @@ void cluster_init(struct cluster *c, struct sim *s, const struct cluster_options
                           .is_restored = o->is_restored,
                           .dynamic_voters = o->dynamic_voters};
     snprintf(c->name, sizeof c->name, "%s", o->name);
-    history_init(&c->history, c->name, o->partitions);
+    client_history_init(&c->history, c->name, o->partitions);
     c->history.replicated = o->brokers > 1;
     for (int i = 0; i < c->members_n; i++) {
         struct member *m = &c->members[i];
@@ -59,7 +59,7 @@ void cluster_init(struct cluster *c, struct sim *s, const struct cluster_options
 
 void cluster_free(struct cluster *c) {
     for (int i = 0; i < c->members_n; i++) sim_disk_destroy(c->members[i].disk);
-    history_free(&c->history);
+    client_history_free(&c->history);
     watch_free(&c->watch);
     sharing_free(&c->sharing);
     secured_free(&c->secured);
@@ -158,7 +158,7 @@ static void watch(struct member *m) {
     for (int64_t next = 0, next_tiered = 0; !m->stop; clock_sleep_ms(LOOK_MS)) {
         if (m->node->metadata_check == METADATA_FORKED) break;
         if (m->cluster->tiered.store && clock_mono_ms() >= next_tiered) {
-            tiered_look(m);
+            tiered_cluster_look(m);
             next_tiered = clock_mono_ms() + TIERED_MS;
         }
         if (m->cluster->members_n == 1 || m->cluster->is_restored) continue;
@@ -182,7 +182,7 @@ static void serve(struct member *m) {
     }
     if (!n) {
         if (!member_disk_failed(m) && !m->may_refuse)
-            history_broken(&m->cluster->history, "%s does not start: %s", m->name, strbuf_str(&error));
+            client_history_broken(&m->cluster->history, "%s does not start: %s", m->name, strbuf_str(&error));
         sim_exit(EXIT_NO_START);
     }
     strbuf_free(&error);
@@ -199,7 +199,8 @@ static void *run(void *arg) {
     struct member *m = arg;
     for (serve(m); !m->stop; serve(m))
         if (!m->cluster->is_restored)
-            history_broken(&m->cluster->history, "%s takes its controller for a restored one", m->name);
+            client_history_broken(&m->cluster->history, "%s takes its controller for a restored one",
+                                  m->name);
     return NULL;
 }
 
@@ -209,19 +210,19 @@ void member_start(struct member *m) {
     m->stop = false;
     m->abstains = true;
     m->starts++;
-    tiered_forget(m);
+    tiered_cluster_forget(m);
     sim_host_start(m->host, "main", run, m);
 }
 
 void member_stop(struct member *m) {
     m->stop = true;
     if (!sim_host_wait(m->host, STOP_MS))
-        history_broken(&m->cluster->history, "%s does not end within %d s", m->name, STOP_MS / 1000);
+        client_history_broken(&m->cluster->history, "%s does not end within %d s", m->name, STOP_MS / 1000);
     if (!sim_host_status(m->host)) m->clean_stops++;
 }
 
 void member_cut(struct member *m) {
     sim_host_power_off(m->host);
     m->forgot = true;
-    history_power_cut(&m->cluster->history);
+    client_history_power_cut(&m->cluster->history);
 }

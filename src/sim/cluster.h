@@ -10,11 +10,11 @@
 #include "base/uuid.h"
 #include "sim/classic.h"
 #include "sim/damage.h"
-#include "sim/history.h"
+#include "sim/client_history.h"
 #include "sim/linked.h"
 #include "sim/secured.h"
 #include "sim/sharing.h"
-#include "sim/tiered.h"
+#include "sim/tiered_cluster.h"
 #include "sim/watch.h"
 
 enum {
@@ -77,13 +77,13 @@ struct cluster {
     bool dynamic_voters; /* controllers are added and removed */
     bool flushes;        /* appends wait for the disk, so any number of nodes may lose power */
     bool is_restored;    /* disks go back, so the promises of watch.h do not hold */
-    struct history history;
+    struct client_history history;
     struct watch watch;
     struct damage damage;
     struct sharing sharing;
     struct classic_group classic;
     struct secured secured;
-    struct tiered tiered;
+    struct tiered_cluster tiered;
     struct member *victim; /* of sim/episodes.h, or NULL */
     struct linked *linked; /* with the other cluster, or NULL */
     int64_t most_ahead_ms; /* the highest ahead_ms that a member has had */

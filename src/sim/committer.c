@@ -12,7 +12,7 @@ struct committer {
     int64_t until;   /* by then the last check must have succeeded */
 };
 
-static struct history_group *state(struct committer *m, int32_t partition) {
+static struct client_history_group *state(struct committer *m, int32_t partition) {
     return &m->c->cluster->history.groups[m->c->number][partition];
 }
 
@@ -23,7 +23,7 @@ static struct client_connection *connect_to_coordinator(struct committer *m) {
 
 static bool try_commit(struct committer *m, struct client_connection *k, int32_t partition) {
     const struct sim_member nobody = {.group = m->group, .id = "", .epoch = -1};
-    struct history_group *s = state(m, partition);
+    struct client_history_group *s = state(m, partition);
     int64_t offset = s->tried += 1 + (int64_t)sim_client_below(m->c, 100);
 
     /* A link copies no commit beyond the end of the log. One at that end is the hardest. */
@@ -42,16 +42,16 @@ static bool try_commit(struct committer *m, struct client_connection *k, int32_t
 
 /* H7. A coordinator that is cut off does not know what was committed at its successor. */
 static bool check(struct committer *m, struct client_connection *k, int32_t partition) {
-    const struct history_group *s = state(m, partition);
+    const struct client_history_group *s = state(m, partition);
     int64_t offset;
     int16_t code = sim_client_committed(m->c, k, m->group, partition, &offset, ANSWER_MS);
     if (sim_client_code(m->c, API_OFFSET_FETCH, code)) return false;
-    if (offset == s->acknowledged || history_is_in_doubt(s, offset)) return true;
+    if (offset == s->acknowledged || client_history_is_in_doubt(s, offset)) return true;
     if (m->c->cluster->history.replicated && offset < s->acknowledged && clock_mono_ms() < m->until)
         return !m->c->cluster->finishing; /* when finishing, ask again */
-    history_broken(&m->c->cluster->history,
-                   "H7: group %s has committed %lld in partition %d; acknowledged was %lld", m->group,
-                   (long long)offset, partition, (long long)s->acknowledged);
+    client_history_broken(&m->c->cluster->history,
+                          "H7: group %s has committed %lld in partition %d; acknowledged was %lld", m->group,
+                          (long long)offset, partition, (long long)s->acknowledged);
     return true;
 }
 
@@ -77,5 +77,5 @@ void sim_committer(struct sim_client *c) {
     for (int32_t p = 0; p < c->cluster->partitions; p++)
         while (!turn(&m, p, true))
             if (clock_mono_ms() > m.until + CHECK_MS)
-                history_broken(&c->cluster->history, "the offsets of %s cannot be read", m.group);
+                client_history_broken(&c->cluster->history, "the offsets of %s cannot be read", m.group);
 }

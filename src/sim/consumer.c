@@ -56,7 +56,7 @@ static bool take_code(struct consumer *m, int16_t key, int16_t code) {
 
 static void take_assignment(struct consumer *m,
                             const struct consumer_group_heartbeat_response_assignment *a) {
-    struct history *h = &m->c->cluster->history;
+    struct client_history *h = &m->c->cluster->history;
     bool owns[HISTORY_PARTITIONS] = {0};
     for (int32_t t = 0; t < a->topic_partitions_n; t++) {
         m->topic = a->topic_partitions[t].topic_id;
@@ -118,7 +118,7 @@ static bool begin_at_committed(struct consumer *m, struct client_connection *k, 
     struct offset_fetch_request_offset_fetch_request_group group;
     struct offset_fetch_request request;
     struct offset_fetch_response response;
-    struct history *h = &m->c->cluster->history;
+    struct client_history *h = &m->c->cluster->history;
     offset_fetch_request_offset_fetch_request_topics_init(&topic);
     topic.name = KSTR(CLUSTER_TOPIC);
     topic.partition_indexes = &p;
@@ -145,7 +145,7 @@ static bool begin_at_committed(struct consumer *m, struct client_connection *k, 
         m->at[p] = h->partitions[p].end; /* a power cut has taken the records */
     LOG_INFO("sim", "member %s begins partition %d at %lld", m->id, p, (long long)m->at[p]);
     if (m->at[p] > h->given[p])
-        history_broken(
+        client_history_broken(
             h, "H11: group " GROUP " begins partition %d at %lld, and was given records up to %lld only", p,
             (long long)m->at[p], (long long)h->given[p]);
     return true;
@@ -154,20 +154,20 @@ static bool begin_at_committed(struct consumer *m, struct client_connection *k, 
 /* H12. */
 static bool commit(struct consumer *m, struct client_connection *k, int32_t p) {
     const struct sim_member self = {.group = GROUP, .id = m->id, .epoch = m->epoch};
-    struct history *h = &m->c->cluster->history;
+    struct client_history *h = &m->c->cluster->history;
     int owner = h->owner[p];
     int16_t code = sim_client_commit(m->c, k, &self, p, m->at[p], ANSWER_MS);
     if (!take_code(m, API_OFFSET_COMMIT, code)) return false;
     if (owner != m->c->number)
-        history_broken(h, "H12: %s commits an offset of partition %d, which consumer %d has", m->c->name, p,
-                       owner);
+        client_history_broken(h, "H12: %s commits an offset of partition %d, which consumer %d has",
+                              m->c->name, p, owner);
     if (m->at[p] > h->covered[p]) h->covered[p] = m->at[p];
     h->commits++;
     return true;
 }
 
 static void read_some(struct consumer *m, struct client_connection *k, int32_t p, struct arena *a) {
-    struct history *h = &m->c->cluster->history;
+    struct client_history *h = &m->c->cluster->history;
     if (m->at[p] < 0 && !begin_at_committed(m, k, p, a)) return;
     int64_t from = m->at[p];
     if (!sim_read(m->c, p, &m->at[p])) {
@@ -206,7 +206,7 @@ static void leave(struct consumer *m) {
 }
 
 static bool all_is_covered(const struct consumer *m) {
-    const struct history *h = &m->c->cluster->history;
+    const struct client_history *h = &m->c->cluster->history;
     for (int p = 0; p < m->c->cluster->partitions; p++)
         if (h->covered[p] < h->partitions[p].end) return false;
     return true;

@@ -241,8 +241,9 @@ static void check_findings(struct member *m, struct scrubber *scrubber) {
         struct scrub_status status;
         struct logdir *dir = scrubber_status(scrubber, i, &status);
         if (logdir_damage_found(dir) > FINDINGS_MOST)
-            history_broken(&m->cluster->history, "D3: %s has found damage in %s %lld times since its start",
-                           m->name, logdir_path(dir), (long long)logdir_damage_found(dir));
+            client_history_broken(&m->cluster->history,
+                                  "D3: %s has found damage in %s %lld times since its start", m->name,
+                                  logdir_path(dir), (long long)logdir_damage_found(dir));
     }
 }
 

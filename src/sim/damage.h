@@ -1,7 +1,7 @@
 /* Damages replicas: flips bits, zeroes blocks, and lets background writes fail, in running nodes and in those
  * that were killed or stopped. The promise: a record is lost only if every copy of it was damaged. Only
- * committed batches are damaged, and each on one node at most, so every other promise (history.h, watch.h)
- * must still hold. And:
+ * committed batches are damaged, and each on one node at most, so every other promise (client_history.h,
+ * watch.h) must still hold. And:
  *
  *  D1. A node sends no damaged batch that was damaged before its process started.
  *  D2. When the faults have ended, a pass of the scrubber leaves no damage.

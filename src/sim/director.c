@@ -46,8 +46,8 @@ void director_begin_wait(struct director *d) { d->since_ms = clock_mono_ms(); }
 void director_wait(struct director *d, const char *promise, const char *what) {
     if (!d->l->trouble_over) director_begin_wait(d);
     if (clock_mono_ms() > d->since_ms + TIMEOUT_MS)
-        history_broken(d->h, "%s: %d s without trouble are not enough for %s. %s", promise, TIMEOUT_MS / 1000,
-                       what, d->problem);
+        client_history_broken(d->h, "%s: %d s without trouble are not enough for %s. %s", promise,
+                              TIMEOUT_MS / 1000, what, d->problem);
     clock_sleep_ms(LOOK_MS);
 }
 
@@ -107,7 +107,7 @@ static void send_verb(struct director *d, enum link_verb verb, struct arena *a) 
 
     /* Any call may have its effect, so the first one says what must be kept, unless this one succeeds. */
     struct kept first = d->kept;
-    if (verb == LINK_VERB_PROMOTE) handover_keep_source(d);
+    if (verb == LINK_VERB_PROMOTE) switchover_keep_source(d);
 
     LOG_INFO("sim", "%s at %s", names[verb], d->c->site->name);
     int err = sim_client_call(d->c, k, API_ALTER_LINK, -1, &request, &response, a, ANSWER_MS);
@@ -154,7 +154,7 @@ static void check_stops(struct director *d) {
 
     clock_sleep_ms(WORK_LEAST_MS); /* until the watch has seen the last batches */
     if (!d->l->standby->watch.suspended) linked_compare(d->l, NULL);
-    history_broken(d->h, "L4: a mirror has stopped without a reason");
+    client_history_broken(d->h, "L4: a mirror has stopped without a reason");
 }
 
 /* Its watch was suspended, because it may be cut back. Replicas that are not in sync may not be cut yet. */
@@ -202,12 +202,12 @@ static void fail_back(struct director *d) {
     struct linked *l = d->l;
     int64_t commits[HISTORY_PARTITIONS];
     sim_client_pause(d->c, WORK_MOST_MS);
-    handover_commit_ends(d, l->standby, commits);
+    switchover_commit_ends(d, l->standby, commits);
 
     l->standby->watch.suspended = true;
     do_verb(d, l->active, LINK_VERB_REVERSE, standby_mirrors);
     await_following(d);
-    handover_check_rewound(d, l->standby, commits);
+    switchover_check_rewound(d, l->standby, commits);
 }
 
 static void change_roles(struct director *d, enum link_verb verb) {
@@ -217,7 +217,7 @@ static void change_roles(struct director *d, enum link_verb verb) {
     for (int t = 0; t < WATCH_CLIENT_TOPICS; t++)
         for (int32_t p = 0; p < source->partitions; p++) eras.at[t][p] = source->watch.partitions[t][p].era;
 
-    (verb == LINK_VERB_FAILOVER ? handover_keep_mirror : handover_keep_source)(d);
+    (verb == LINK_VERB_FAILOVER ? switchover_keep_mirror : switchover_keep_source)(d);
     source->watch.suspended = verb == LINK_VERB_REVERSE;
     do_verb(d, mirror, verb, verb == LINK_VERB_REVERSE ? active_mirrors : has_ended);
     hold_clients(d);
@@ -225,11 +225,11 @@ static void change_roles(struct director *d, enum link_verb verb) {
     /* A source that is read-only still takes commits of offsets. */
     if (verb == LINK_VERB_REVERSE) {
         struct kept before = d->kept;
-        handover_keep_source(d);
+        switchover_keep_source(d);
         memcpy(d->kept.commits, before.commits, sizeof before.commits);
     }
-    handover_cut_history(d, mirror);
-    handover_check(d, &eras);
+    switchover_cut_history(d, mirror);
+    switchover_check(d, &eras);
 
     l->active = mirror;
     l->standby = source;
@@ -250,7 +250,7 @@ static void make_it_hard(struct director *d, enum link_verb verb) {
     if (how < 2) {
         ask_for(&d->l->wants_lag, WORK_MOST_MS);
         clock_sleep_ms(LAG_MS);
-        handover_check_copied_commits(d);
+        switchover_check_copied_commits(d);
     } else if (how < 4 && verb != LINK_VERB_FAILOVER) {
         ask_for(&d->l->wants_late_marker, WORK_MOST_MS);
     } else if (how < 4) {
@@ -296,7 +296,7 @@ static void lose_tail(struct director *d) {
     int64_t commits[HISTORY_PARTITIONS];
     if (source != l->home || source->flushes) return;
 
-    handover_commit_ends(d, l->standby, commits);
+    switchover_commit_ends(d, l->standby, commits);
     hold_clients(d);
     linked_compare(l, NULL);
     if (!cut_power(d)) {
@@ -306,7 +306,7 @@ static void lose_tail(struct director *d) {
 
     await_in_sync(d, source);
     d->kept = (struct kept){.transactions = d->h->counted};
-    handover_cut_history(d, source);
+    switchover_cut_history(d, source);
     struct linked_offsets cuts = l->cuts;
     linked_compare(l, &cuts);
     await_in_sync(d, source);
@@ -322,7 +322,7 @@ static void lose_tail(struct director *d) {
     sim_client_pause(d->c, WORK_MOST_MS);
     linked_compare_tails(l, &cuts);
     rewind_mirrors(d);
-    handover_check_rewound(d, l->standby, commits);
+    switchover_check_rewound(d, l->standby, commits);
 }
 
 /* Lets the clients work for a while. */

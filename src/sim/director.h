@@ -1,5 +1,6 @@
 /* The person in charge of the link between two clusters (sim/linked.h). sim/director.c has the verbs and the
- * steps, and sim/handover.c checks what a step has left. All calls are for the director's task, and block. */
+ * steps, and sim/switchover.c checks what a step has left. All calls are for the director's task, and
+ * block. */
 #ifndef OTTLA_SIM_DIRECTOR_H
 #define OTTLA_SIM_DIRECTOR_H
 
@@ -16,7 +17,7 @@ struct kept {
 struct director {
     struct sim_client *c;
     struct linked *l;
-    struct history *h;
+    struct client_history *h;
     struct kept kept;
     int64_t since_ms;  /* when the present wait began, or the trouble ended */
     char problem[300]; /* the last refusal of a verb */
@@ -28,21 +29,21 @@ void director_begin_wait(struct director *d);
 void director_wait(struct director *d, const char *promise, const char *what);
 
 /* Sets d->kept to what the source has acknowledged, or to what the mirror has committed. */
-void handover_keep_source(struct director *d);
-void handover_keep_mirror(struct director *d);
+void switchover_keep_source(struct director *d);
+void switchover_keep_mirror(struct director *d);
 /* With the clients at rest: finds out where this cluster's logs end, checks that they have d->kept, and takes
  * the rest out of the history. The director stays at that cluster. */
-void handover_cut_history(struct director *d, struct cluster *at);
+void switchover_cut_history(struct director *d, struct cluster *at);
 /* After that, for a mirror that has ended: L1 to L3. `eras` are those of its source. */
-void handover_check(struct director *d, const struct linked_offsets *eras);
+void switchover_check(struct director *d, const struct linked_offsets *eras);
 
 /* L3 for a mirror that follows, if its brokers answer now. */
-void handover_check_copied_commits(struct director *d);
+void switchover_check_copied_commits(struct director *d);
 
 /* L7. The first commits the ends of a cluster's logs for a group that no link copies. The second checks these
  * commits when the cluster has been rewound to linked.cuts. */
-void handover_commit_ends(struct director *d, struct cluster *at, int64_t commits[HISTORY_PARTITIONS]);
-void handover_check_rewound(struct director *d, struct cluster *at,
-                            const int64_t commits[HISTORY_PARTITIONS]);
+void switchover_commit_ends(struct director *d, struct cluster *at, int64_t commits[HISTORY_PARTITIONS]);
+void switchover_check_rewound(struct director *d, struct cluster *at,
+                              const int64_t commits[HISTORY_PARTITIONS]);
 
 #endif

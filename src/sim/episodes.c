@@ -59,8 +59,8 @@ static void judge_end(struct episode *e, struct member *m) {
         return;
     }
     if (m != e->victim || !e->harmed_running || ++e->ends == ENDS_MOST)
-        history_broken(&e->c->history, "F1: %s ended by itself with status %d", m->name,
-                       sim_host_status(m->host));
+        client_history_broken(&e->c->history, "F1: %s ended by itself with status %d", m->name,
+                              sim_host_status(m->host));
 }
 
 static void keep_running(struct episode *e, struct member *m) {
@@ -164,7 +164,7 @@ static void leave_one_down(struct episode *e) {
     m->start_at = INT64_MAX;
     for (int64_t until = clock_mono_ms() + ELECT_MS; !has_leaders(e->c); pass_time(e, 0))
         if (clock_mono_ms() > until)
-            history_broken(&e->c->history, "F5: partitions have no leader while %s is down", m->name);
+            client_history_broken(&e->c->history, "F5: partitions have no leader while %s is down", m->name);
     m->start_at = soon(e, RESTART_MOST_MS);
 }
 
@@ -241,8 +241,8 @@ static void await(struct episode *e, bool (*is_done)(struct episode *e, int64_t 
         if (e->harmed_running && has_offline_directory(e->victim) && ++e->ends < ENDS_MOST)
             end_member(e, e->victim, ENDING_STOP);
         if (clock_mono_ms() > until)
-            history_broken(&e->c->history, "F1: %s after %d s; the victim is %s", failure, HEAL_MS / 1000,
-                           e->victim->name);
+            client_history_broken(&e->c->history, "F1: %s after %d s; the victim is %s", failure,
+                                  HEAL_MS / 1000, e->victim->name);
     }
 }
 

@@ -6,7 +6,8 @@
  *   3. Sometimes a second fault comes while it heals.
  *   4. The clients work for a while, and the operator makes the victim lead. Then it is scrubbed.
  *
- * No other node loses anything, so every promise of history.h, watch.h and damage.h holds throughout. And:
+ * No other node loses anything, so every promise of client_history.h, watch.h and damage.h holds throughout.
+ * And:
  *
  *  F1. The victim heals unaided: it is in sync, votes, and has no damage. It may end by itself when its files
  *      are harmed while it runs, but starts again. Only for a harmed meta.properties it needs its operator.

@@ -19,20 +19,20 @@ static const char *leader_name(const struct sim_client *c, int32_t partition) {
 }
 
 static void check_start_and_end(struct sim_client *c, int topic, int32_t partition) {
-    struct history *h = &c->cluster->history;
+    struct client_history *h = &c->cluster->history;
     const struct watch_partition *known = &c->cluster->watch.partitions[topic][partition];
     int64_t deleted = known->deleted, start, end;
     int64_t acknowledged = topic == WATCH_RECORDS ? h->partitions[partition].end : known->end;
 
     if (!ask_leader(c, partition, SIM_EARLIEST, &start)) return;
     if (start < deleted || start > known->deletable)
-        history_broken(h, "F2: %s-%d starts at %lld on %s; %lld are deleted, and at most %lld", c->topic,
-                       partition, (long long)start, leader_name(c, partition), (long long)deleted,
-                       (long long)known->deletable);
+        client_history_broken(h, "F2: %s-%d starts at %lld on %s; %lld are deleted, and at most %lld",
+                              c->topic, partition, (long long)start, leader_name(c, partition),
+                              (long long)deleted, (long long)known->deletable);
 
     if (ask_leader(c, partition, SIM_LATEST, &end) && end < acknowledged)
-        history_broken(h, "F2: %s-%d ends at %lld on %s; committed is up to %lld", c->topic, partition,
-                       (long long)end, leader_name(c, partition), (long long)acknowledged);
+        client_history_broken(h, "F2: %s-%d ends at %lld on %s; committed is up to %lld", c->topic, partition,
+                              (long long)end, leader_name(c, partition), (long long)acknowledged);
 }
 
 /* The witness is a replica that nothing has harmed. It is asked first, so its answer is committed by the time
@@ -50,9 +50,10 @@ static void check_lookup(struct sim_client *c, int32_t partition, int64_t timest
         return;
 
     if (ask_leader(c, partition, timestamp, &found) && found != expected)
-        history_broken(&cluster->history, "F3: time %lld of %s-%d is at offset %lld on %s, and at %lld on %s",
-                       (long long)timestamp, c->topic, partition, (long long)found, leader_name(c, partition),
-                       (long long)expected, cluster->members[witness].name);
+        client_history_broken(&cluster->history,
+                              "F3: time %lld of %s-%d is at offset %lld on %s, and at %lld on %s",
+                              (long long)timestamp, c->topic, partition, (long long)found,
+                              leader_name(c, partition), (long long)expected, cluster->members[witness].name);
 }
 
 void sim_examiner(struct sim_client *c) {

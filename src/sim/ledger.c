@@ -216,16 +216,16 @@ static bool read_replica(struct sim_client *c, int member, int32_t partition, st
 }
 
 static void judge(struct ledger *l, const char *who, int32_t partition, struct scan *s) {
-    struct history *h = &l->c->cluster->history;
+    struct client_history *h = &l->c->cluster->history;
     if (s->high_watermark > l->newest[partition] && s->last_stable < l->newest[partition])
-        history_broken(
+        client_history_broken(
             h, "F4: " CLUSTER_TABLE "-%d on %s is stable up to %lld; transactions have ended up to %lld",
             partition, who, (long long)s->last_stable, (long long)l->newest[partition]);
 
     for (int32_t key = 0; key < l->first_key + KEYS_IN_USE; key++) {
         struct key_state is = *slot(&s->keys, key), due = *slot(&l->keys[partition], key);
         if (due.value == IN_DOUBT || due.offset >= s->offset || is.value == due.value) continue;
-        history_broken(
+        client_history_broken(
             h, "F4: key %d of " CLUSTER_TABLE "-%d on %s has value %d at offset %lld; due is %d at %lld", key,
             partition, who, is.value, (long long)is.offset, due.value, (long long)due.offset);
     }
@@ -265,9 +265,9 @@ static void check_all_replicas(struct ledger *l) {
             while (cluster_has_in_isr(cluster, CLUSTER_TABLE, p, m) && !check_replica(l, m, p)) {
                 sim_client_pause(l->c, PAUSE_MS);
                 if (clock_mono_ms() > until)
-                    history_broken(&cluster->history,
-                                   "F4: " CLUSTER_TABLE "-%d cannot be read to its end on %s", p,
-                                   cluster->members[m].name);
+                    client_history_broken(&cluster->history,
+                                          "F4: " CLUSTER_TABLE "-%d cannot be read to its end on %s", p,
+                                          cluster->members[m].name);
             }
 }
 

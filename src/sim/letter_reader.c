@@ -31,8 +31,8 @@ static void read_batch(struct cluster *c, const uint8_t *batch, size_t size) {
         int64_t partition = header_number(&r, "__dlq.errors.partition"),
                 offset = header_number(&r, "__dlq.errors.offset");
         if (partition < 0 || partition >= c->partitions || offset < 0 || !r.value)
-            history_broken(&c->history, "S5: dead letter %lld lacks its origin or its content",
-                           (long long)r.offset);
+            client_history_broken(&c->history, "S5: dead letter %lld lacks its origin or its content",
+                                  (long long)r.offset);
         else
             sharing_letter_read(c, (int32_t)partition, offset);
     }

@@ -27,9 +27,9 @@ void linked_compare(const struct linked *l, const struct linked_offsets *below) 
         for (int32_t p = 0; p < l->home->partitions; p++) {
             int64_t at = find(l, t, p, 0, below ? below->at[t][p] : INT64_MAX, false);
             if (at >= 0)
-                history_broken(&l->home->history,
-                               "L1: %s and %s have different batches at offset %lld of %s-%d",
-                               l->active->name, l->standby->name, (long long)at, watch_topics[t], p);
+                client_history_broken(&l->home->history,
+                                      "L1: %s and %s have different batches at offset %lld of %s-%d",
+                                      l->active->name, l->standby->name, (long long)at, watch_topics[t], p);
         }
 }
 
@@ -40,7 +40,7 @@ bool linked_compare_tails(const struct linked *l, const struct linked_offsets *f
             int64_t first_new = find(l, t, p, from->at[t][p], INT64_MAX, true);
             int64_t first_old = find(l, t, p, from->at[t][p], INT64_MAX, false);
             if (first_new >= 0 && first_old >= 0)
-                history_broken(
+                client_history_broken(
                     &l->home->history,
                     "L4: the mirror of %s-%d has a lost batch at offset %lld and a new one at %lld",
                     watch_topics[t], p, (long long)first_old, (long long)first_new);
@@ -59,8 +59,9 @@ void linked_await_mirrors(const struct linked *l) {
                           *mirror = &l->standby->watch.partitions[t][p].end;
             for (; *mirror != *source; clock_sleep_ms(LOOK_MS))
                 if (clock_mono_ms() > until)
-                    history_broken(&l->home->history, "L1: %s-%d ends at offset %lld, and its mirror at %lld",
-                                   watch_topics[t], p, (long long)*source, (long long)*mirror);
+                    client_history_broken(&l->home->history,
+                                          "L1: %s-%d ends at offset %lld, and its mirror at %lld",
+                                          watch_topics[t], p, (long long)*source, (long long)*mirror);
         }
     linked_compare(l, NULL);
 }

@@ -1,8 +1,8 @@
 /* Two clusters with a link (`ottla sim --links`). The clients work on one, and the other mirrors it. A
  * director (sim/director.c) pauses and resumes the link, makes the source lose its tail, and swaps the roles
  * by promote, failover and reverse. Then the clients move, with all that they know: the first cluster's
- * history is that of both. The promises of sim/history.h and sim/watch.h must hold throughout, except for
- * records that a verb or a lost tail may take. And:
+ * history is that of both. The promises of sim/client_history.h and sim/watch.h must hold throughout, except
+ * for records that a verb or a lost tail may take. And:
  *
  *  L1. A mirror has the batches of its source, byte for byte, and starts no later. By C3 that is true of all
  *      its replicas. Without faults it catches up.

@@ -67,7 +67,7 @@ static void sign(uint8_t *b, size_t n, int64_t id, int32_t sequence) {
 }
 
 static void make_batch(struct producer *p) {
-    struct history *h = &p->c->cluster->history;
+    struct client_history *h = &p->c->cluster->history;
     struct flight *f = &p->flights[p->n++];
     struct batch_options o = BATCH_OPTIONS_NONE;
     uint8_t value[HISTORY_VALUE_MAX];
@@ -81,8 +81,8 @@ static void make_batch(struct producer *p) {
     }
     batch_builder_init(&f->builder, &o, LIMIT);
     for (int i = 0; i < f->count; i++) {
-        uint32_t number = history_send(h, p->partition, p->id);
-        size_t n = history_value(h, number, value);
+        uint32_t number = client_history_send(h, p->partition, p->id);
+        size_t n = client_history_value(h, number, value);
         int err = batch_builder_add(&f->builder, clock_wall_ms(), NULL, 0, value, n);
         ASSERT(!err);
     }
@@ -122,13 +122,13 @@ static void pop(struct producer *p) {
 
 /* The batches are out of order, though none is missing: sends all in flight again with a new producer id. */
 static bool be_another(struct producer *p) {
-    struct history *h = &p->c->cluster->history;
+    struct client_history *h = &p->c->cluster->history;
     if (!sim_client_producer_id(p->c, &p->id)) return false;
     p->first_written = -1;
     p->next_sequence = 0;
     for (int i = 0; i < p->n; i++) {
         struct flight *f = &p->flights[i];
-        for (int k = 0; k < f->count; k++) history_send_as(h, f->first + (uint32_t)k, p->id);
+        for (int k = 0; k < f->count; k++) client_history_send_as(h, f->first + (uint32_t)k, p->id);
         sign(f->bytes, f->n, p->id, p->next_sequence);
         p->next_sequence += f->count;
     }
@@ -146,7 +146,7 @@ static void start_over(struct producer *p, struct client_connection *k) {
 
 /* Handles the response for the first batch in flight. false: send it again. */
 static bool handle_response(struct producer *p, int16_t code, int64_t offset) {
-    struct history *h = &p->c->cluster->history;
+    struct client_history *h = &p->c->cluster->history;
     const struct flight *f = &p->flights[0];
     sim_client_code(p->c, API_PRODUCE, code);
     if (code) LOG_INFO("sim", "record %u: %s", f->first, kerr_name(code));
@@ -159,15 +159,15 @@ static bool handle_response(struct producer *p, int16_t code, int64_t offset) {
         return false;
     }
     if (code) {
-        history_broken(h, "H8: %s: partition %d answers %s to what it must take", p->c->name, p->partition,
-                       kerr_name(code));
+        client_history_broken(h, "H8: %s: partition %d answers %s to what it must take", p->c->name,
+                              p->partition, kerr_name(code));
         return false;
     }
     p->refusals = 0;
     if (p->first_written < 0) p->first_written = f->first;
     LOG_INFO("sim", "record %u, sequence %d: acknowledged at offset %lld of partition %d", f->first,
              get_i32(f->bytes + 53), (long long)offset, p->partition);
-    for (int i = 0; i < f->count; i++) history_acknowledged(h, f->first + (uint32_t)i, offset + i);
+    for (int i = 0; i < f->count; i++) client_history_acknowledged(h, f->first + (uint32_t)i, offset + i);
     return true;
 }
 
@@ -209,7 +209,7 @@ static void turn(struct producer *p) {
 /* Is one of its own records still there? Only then does a new cluster know that the id is taken. Otherwise it
  * may have given that id to somebody else by now. */
 static bool is_known(const struct producer *p) {
-    const struct history *h = &p->c->cluster->history;
+    const struct client_history *h = &p->c->cluster->history;
     return p->first_written >= 0 && h->records.at[p->first_written].acknowledged >= 0;
 }
 

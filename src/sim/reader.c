@@ -30,48 +30,52 @@ struct asked {
     int16_t code;
 };
 
-static void read_batch(struct history *h, struct asked *q, const uint8_t *batch, size_t n) {
+static void read_batch(struct client_history *h, struct asked *q, const uint8_t *batch, size_t n) {
     struct record_iter it;
     struct record r;
     int err = record_iter_start(&it, NULL, batch, n, LIMIT), got = 0;
     while (!err && (got = record_iter_next(&it, &r)) > 0) {
         if (r.offset < q->next) continue;
         if (r.offset > q->next && q->remote)
-            history_broken(h, "T3: a fetch at offset %lld of partition %d skips from %lld to %lld",
-                           (long long)q->offset, q->partition, (long long)q->next, (long long)r.offset);
+            client_history_broken(h, "T3: a fetch at offset %lld of partition %d skips from %lld to %lld",
+                                  (long long)q->offset, q->partition, (long long)q->next,
+                                  (long long)r.offset);
         if (r.offset > q->next && q->strict)
-            history_broken(h, "H5: a fetch at offset %lld of partition %d skips from %lld to %lld",
-                           (long long)q->offset, q->partition, (long long)q->next, (long long)r.offset);
-        history_read(h, &(struct history_seen){.partition = q->partition,
-                                               .offset = r.offset,
-                                               .value = r.value,
-                                               .n = r.value_len,
-                                               .id = batch_producer_id(batch),
-                                               .sequence = batch_base_sequence(batch) +
-                                                           (int32_t)(r.offset - batch_base_offset(batch)),
-                                               .whole = q->whole});
+            client_history_broken(h, "H5: a fetch at offset %lld of partition %d skips from %lld to %lld",
+                                  (long long)q->offset, q->partition, (long long)q->next,
+                                  (long long)r.offset);
+        client_history_read(
+            h, &(struct client_history_seen){.partition = q->partition,
+                                             .offset = r.offset,
+                                             .value = r.value,
+                                             .n = r.value_len,
+                                             .id = batch_producer_id(batch),
+                                             .sequence = batch_base_sequence(batch) +
+                                                         (int32_t)(r.offset - batch_base_offset(batch)),
+                                             .whole = q->whole});
         q->next = r.offset + 1;
     }
     if (err || got < 0)
-        history_broken(h, "H5: a batch at offset %lld of partition %d cannot be read",
-                       (long long)batch_base_offset(batch), q->partition);
+        client_history_broken(h, "H5: a batch at offset %lld of partition %d cannot be read",
+                              (long long)batch_base_offset(batch), q->partition);
     record_iter_end(&it);
 }
 
 /* The last batch may be incomplete. from: the node that sent the response. */
 static void take_records(struct cluster *c, const struct member *from, struct asked *q, const uint8_t *p,
                          size_t n) {
-    struct history *h = &c->history;
+    struct client_history *h = &c->history;
     for (int64_t size; n >= BATCH_HEADER && (size = batch_peek(p, n)) > 0 && (size_t)size <= n;) {
         if (batch_check(p, (size_t)size)) {
             if (!damage_found(from->cluster, from, q->partition))
-                history_broken(h, "D1: partition %d has a batch with a wrong checksum at offset %lld",
-                               q->partition, (long long)batch_base_offset(p));
+                client_history_broken(h, "D1: partition %d has a batch with a wrong checksum at offset %lld",
+                                      q->partition, (long long)batch_base_offset(p));
             return;
         }
         if (batch_leader_epoch(p) > q->epoch)
-            history_broken(h, "H14: partition %d is read by epoch %d, and its leader serves in epoch %d",
-                           q->partition, q->epoch, batch_leader_epoch(p));
+            client_history_broken(h,
+                                  "H14: partition %d is read by epoch %d, and its leader serves in epoch %d",
+                                  q->partition, q->epoch, batch_leader_epoch(p));
         read_batch(h, q, p, (size_t)size);
         p += size;
         n -= (size_t)size;
@@ -93,12 +97,12 @@ static bool fetch_once(struct sim_client *c, struct asked *q, int16_t at_most, s
     struct fetch_request_fetch_topic topic;
     struct fetch_request request;
     struct fetch_response response;
-    struct history *h = &c->cluster->history;
+    struct client_history *h = &c->cluster->history;
     int cuts = h->cuts;
     int64_t end = h->partitions[q->partition].end;
     if (!k) return false;
     const struct member *from = &c->site->members[member];
-    q->remote = tiered_is_remote(from, q->partition, q->offset);
+    q->remote = tiered_cluster_is_remote(from, q->partition, q->offset);
     q->strict = c->cluster->victim != NULL;
     fetch_request_fetch_partition_init(&part);
     part.partition = q->partition;
@@ -131,11 +135,11 @@ static bool fetch_once(struct sim_client *c, struct asked *q, int16_t at_most, s
     /* A follower may have started over since. */
     bool leads = member == c->leaders[q->partition] && q->epoch == c->epochs[q->partition];
     if (q->code == KERR_OFFSET_OUT_OF_RANGE && q->remote && leads)
-        history_broken(h, "T3: offset %lld of partition %d is in the store, and out of range",
-                       (long long)q->offset, q->partition);
+        client_history_broken(h, "T3: offset %lld of partition %d is in the store, and out of range",
+                              (long long)q->offset, q->partition);
     if (q->code == KERR_OFFSET_OUT_OF_RANGE && q->offset < end && (!h->replicated || q->whole))
-        history_broken(h, "H6: offset %lld of partition %d is out of range, %lld is acknowledged",
-                       (long long)q->offset, q->partition, (long long)end - 1);
+        client_history_broken(h, "H6: offset %lld of partition %d is out of range, %lld is acknowledged",
+                              (long long)q->offset, q->partition, (long long)end - 1);
     c->cluster->tiered.remote_reads += q->remote && r->records.len > 0;
     if (q->whole)
         LOG_INFO("sim", "partition %d from %lld: %s, %d bytes, high watermark %lld, start %lld", q->partition,
@@ -195,24 +199,24 @@ void sim_reader(struct sim_client *c) {
 }
 
 /* A new leader may know a lower high watermark than its predecessor has reported. */
-static bool is_behind(const struct history *h, const struct asked *q) {
+static bool is_behind(const struct client_history *h, const struct asked *q) {
     return q->high_watermark < 0 || q->offset < q->high_watermark ||
            (h->replicated && q->offset < h->partitions[q->partition].end);
 }
 
 void sim_read_whole(struct sim_client *c) {
-    struct history *h = &c->cluster->history;
+    struct client_history *h = &c->cluster->history;
     int64_t until = clock_mono_ms() + WHOLE_MS;
     for (int32_t p = 0; p < c->cluster->partitions; p++) {
         struct asked q = {.partition = p, .whole = true, .high_watermark = -1};
-        history_whole_begin(h, p);
+        client_history_whole_begin(h, p);
         while (is_behind(h, &q)) {
             if (read_once(c, &q, READ_VERSION)) q.offset = q.next;
             if (clock_mono_ms() > until)
-                history_broken(h, "partition %d cannot be read whole: at %lld of %lld, %lld is acknowledged",
-                               p, (long long)q.offset, (long long)q.high_watermark,
-                               (long long)h->partitions[p].end - 1);
+                client_history_broken(
+                    h, "partition %d cannot be read whole: at %lld of %lld, %lld is acknowledged", p,
+                    (long long)q.offset, (long long)q.high_watermark, (long long)h->partitions[p].end - 1);
         }
-        history_whole_end(h, p);
+        client_history_whole_end(h, p);
     }
 }

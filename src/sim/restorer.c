@@ -1,6 +1,7 @@
 /* `--restores`: three brokers and one controller, whose disks come back from snapshots. The restored
- * controller hands leader epochs out again. Records get lost here, so the promises of history.h and watch.h
- * do not hold. This one client causes the faults, and has readers that use kafka/record/reader_position.h:
+ * controller hands leader epochs out again. Records get lost here, so the promises of client_history.h and
+ * watch.h do not hold. This one client causes the faults, and has readers that use
+ * kafka/record/reader_position.h:
  *
  *  P1. A reader is never told to go on behind a record that has been replaced.
  *  P2. After restarts, kills and clean elections, the verdict is "same". It is "unknown" only if the reader
@@ -64,7 +65,7 @@ static uint64_t below(struct restorer *r, uint64_t n) { return sim_client_below(
 
 static void wait_a_little(struct restorer *r, const char *what) {
     if (clock_mono_ms() > r->deadline_ms)
-        history_broken(&r->cluster->history, "P5: %s after %d s", what, HEAL_MS / 1000);
+        client_history_broken(&r->cluster->history, "P5: %s after %d s", what, HEAL_MS / 1000);
     sim_client_forget(r->client, 0);
     sim_client_pause(r->client, 200);
 }
@@ -132,8 +133,9 @@ static void check_tags(struct restorer *r, const struct entries *log) {
         vec_each (earlier, &r->seen.at[offset]) {
             if (earlier->tag != entry.tag) continue;
             if (earlier->number != entry.number)
-                history_broken(&r->cluster->history, "P4: the tag of epoch %d names two records at offset %d",
-                               entry.epoch, offset);
+                client_history_broken(&r->cluster->history,
+                                      "P4: the tag of epoch %d names two records at offset %d", entry.epoch,
+                                      offset);
             is_new = false;
         }
         if (is_new) vec_push(&r->seen.at[offset], entry);
@@ -145,19 +147,20 @@ static void compare_replicas(struct restorer *r, const struct entries *first, co
     for (int offset = 0; offset < first->n && offset < log->n; offset++)
         if (first->at[offset].number != log->at[offset].number ||
             tags_contradict(first->at[offset].tag, log->at[offset].tag))
-            history_broken(&r->cluster->history, "P3: brokers 1 and %d are in sync, and differ at offset %d",
-                           member + 1, offset);
+            client_history_broken(&r->cluster->history,
+                                  "P3: brokers 1 and %d are in sync, and differ at offset %d", member + 1,
+                                  offset);
 }
 
 static void check_reader(struct restorer *r, struct position_reader *reader,
                          const struct log_history *history, const struct entries *log) {
-    struct history *h = &r->cluster->history;
+    struct client_history *h = &r->cluster->history;
     struct position_check check = reader_position_compare(&reader->position, history);
     bool has_forgotten = reader->position.epochs_n && reader->position.epochs[0].offset > 0;
     if (check.verdict != POSITION_SAME &&
         (!reader->may_have_lost || (check.verdict == POSITION_UNKNOWN && !has_forgotten)))
-        history_broken(h, "P2: a reader at offset %d gets the verdict %d for offset %lld", reader->read.n,
-                       check.verdict, (long long)check.offset);
+        client_history_broken(h, "P2: a reader at offset %d gets the verdict %d for offset %lld",
+                              reader->read.n, check.verdict, (long long)check.offset);
 
     reader->may_have_lost = false;
     reader->read.n = check.verdict == POSITION_UNKNOWN ? 0 : (int)check.offset;
@@ -165,8 +168,9 @@ static void check_reader(struct restorer *r, struct position_reader *reader,
     h->forks += check.verdict != POSITION_SAME;
     for (int offset = 0; offset < reader->read.n; offset++)
         if (offset >= log->n || log->at[offset].number != reader->read.at[offset].number)
-            history_broken(h, "P1: a reader goes on at offset %d, but the record at offset %d was replaced",
-                           reader->read.n, offset);
+            client_history_broken(
+                h, "P1: a reader goes on at offset %d, but the record at offset %d was replaced",
+                reader->read.n, offset);
 
     for (int end = log->n - (int)below(r, 3); reader->read.n < end; h->read++) {
         struct entry entry = log->at[reader->read.n];

@@ -91,8 +91,8 @@ static bool write_one(struct retainer *r, struct client_connection *k) {
 
     /* A replica that has started over after an expired record does not know that it comes again. */
     if (offset != r->times.n && (offset < r->times.n || !may_have_expired(r, r->times.n)))
-        history_broken(&r->c->cluster->history, "H3: record %d of %s is acknowledged at offset %lld",
-                       r->times.n, r->topic, (long long)offset);
+        client_history_broken(&r->c->cluster->history, "H3: record %d of %s is acknowledged at offset %lld",
+                              r->times.n, r->topic, (long long)offset);
     while (r->times.n < offset) vec_push(&r->times, 0);
     vec_push(&r->times, r->time);
     r->sequence++;
@@ -107,10 +107,10 @@ static bool check_start(struct retainer *r, struct client_connection *k) {
     if (sim_client_list_offset(r->c, k, 0, SIM_EARLIEST, &start)) return false;
 
     if (start > 0 && !may_have_expired(r, start - 1))
-        history_broken(&r->c->cluster->history,
-                       "T2: %s starts at offset %lld of %d, with retention.bytes=%lld and retention.ms=%lld",
-                       r->topic, (long long)start, r->times.n, (long long)r->retention_bytes,
-                       (long long)r->retention_ms);
+        client_history_broken(
+            &r->c->cluster->history,
+            "T2: %s starts at offset %lld of %d, with retention.bytes=%lld and retention.ms=%lld", r->topic,
+            (long long)start, r->times.n, (long long)r->retention_bytes, (long long)r->retention_ms);
     if (start > r->start) r->start = start;
     return true;
 }
@@ -133,24 +133,24 @@ static bool check_search(struct retainer *r, struct client_connection *k) {
 
     bool is_repeated = found >= 0 && found < offset && !r->times.at[found];
     if (found != offset && !is_repeated && !may_have_expired(r, offset))
-        history_broken(&r->c->cluster->history, "T3: the time of offset %lld of %s is found at %lld",
-                       (long long)offset, r->topic, (long long)found);
+        client_history_broken(&r->c->cluster->history, "T3: the time of offset %lld of %s is found at %lld",
+                              (long long)offset, r->topic, (long long)found);
     return true;
 }
 
 static void check_fetched(struct retainer *r, int64_t offset, const struct fetch_response_partition_data *p) {
     const uint8_t *batch = p->records.p;
-    struct history *h = &r->c->cluster->history;
+    struct client_history *h = &r->c->cluster->history;
     if (p->error_code == KERR_OFFSET_OUT_OF_RANGE && !may_have_expired(r, offset))
-        history_broken(h, "T3: offset %lld of %s is out of range", (long long)offset, r->topic);
+        client_history_broken(h, "T3: offset %lld of %s is out of range", (long long)offset, r->topic);
     if (p->error_code || p->records.len <= 0) return;
     r->fetched = offset;
     if (!r->times.at[offset]) return;
 
     if ((size_t)p->records.len < r->batch_bytes || batch_check(batch, r->batch_bytes) ||
         batch_base_offset(batch) != offset || batch_max_timestamp(batch) != r->times.at[offset])
-        history_broken(h, "T3: a fetch at offset %lld of %s gets another record", (long long)offset,
-                       r->topic);
+        client_history_broken(h, "T3: a fetch at offset %lld of %s gets another record", (long long)offset,
+                              r->topic);
 }
 
 static bool fetch_at(struct retainer *r, struct client_connection *k, int64_t offset) {
@@ -276,8 +276,8 @@ static void read_to_end(struct retainer *r) {
     for (r->fetched = -1; r->fetched + 1 < r->times.n;) {
         turn(r, fetch_next);
         if (clock_mono_ms() > until)
-            history_broken(&r->c->cluster->history, "T5: offset %lld of %s cannot be read",
-                           (long long)r->fetched + 1, r->topic);
+            client_history_broken(&r->c->cluster->history, "T5: offset %lld of %s cannot be read",
+                                  (long long)r->fetched + 1, r->topic);
     }
 }
 
@@ -287,9 +287,9 @@ static void await_expiry(struct retainer *r) {
     while (r->retention_bytes >= 0 && r->start < written) {
         turn(r, sim_client_below(r->c, 8) ? write_one : check_start);
         if (clock_mono_ms() > until)
-            history_broken(&r->c->cluster->history,
-                           "T5: %s starts at offset %lld of %d, with retention.bytes=%lld", r->topic,
-                           (long long)r->start, r->times.n, (long long)r->retention_bytes);
+            client_history_broken(&r->c->cluster->history,
+                                  "T5: %s starts at offset %lld of %d, with retention.bytes=%lld", r->topic,
+                                  (long long)r->start, r->times.n, (long long)r->retention_bytes);
     }
 }
 

@@ -117,8 +117,8 @@ static void finish(struct run *r, struct cluster *c) {
     c->finishing = true;
     while (c->clients && clock_mono_ms() < until) clock_sleep_ms(LOOK_MS);
     if (c->clients)
-        history_broken(&c->history, "%d clients do not come to their end in %d s without trouble", c->clients,
-                       FINISH_MS / 1000);
+        client_history_broken(&c->history, "%d clients do not come to their end in %d s without trouble",
+                              c->clients, FINISH_MS / 1000);
 }
 
 /* Waits until every replica is in sync. */
@@ -127,7 +127,8 @@ static void wait_in_sync(struct cluster *c) {
     if (c->members_n == 1) return;
     while (!cluster_in_sync(c) && clock_mono_ms() < until) clock_sleep_ms(LOOK_MS);
     if (!cluster_in_sync(c))
-        history_broken(&c->history, "replicas are not in sync after %d s without trouble", FINISH_MS / 1000);
+        client_history_broken(&c->history, "replicas are not in sync after %d s without trouble",
+                              FINISH_MS / 1000);
     clock_sleep_ms(SETTLE_MS);
 }
 
@@ -151,8 +152,8 @@ static void start_anew(struct cluster *c) {
         struct member *m = &c->members[i];
         member_stop(m);
         if (sim_host_status(m->host))
-            history_broken(&c->history, "%s ended with %d when it was asked to stop", m->name,
-                           sim_host_status(m->host));
+            client_history_broken(&c->history, "%s ended with %d when it was asked to stop", m->name,
+                                  sim_host_status(m->host));
         member_start(m);
         wait_in_sync(c);
     }
@@ -161,11 +162,11 @@ static void start_anew(struct cluster *c) {
 static void check_cluster(struct run *r, struct cluster *c) {
     if (c->tiered.store) {
         wait_in_sync(c);
-        tiered_check_hanging_store(c);
+        tiered_cluster_check_hanging_store(c);
     }
     finish(r, c);
     wait_in_sync(c);
-    if (c->tiered.store) tiered_check_tidy(c);
+    if (c->tiered.store) tiered_cluster_check_tidy(c);
     read_all(r, c);
     start_anew(c);
     if (c->tiered.store)
@@ -278,7 +279,7 @@ static const char *broken(const struct run *r) {
 enum { COPIES_TEXT = 160 };
 
 static const char *describe_copies(const struct run *r, char text[COPIES_TEXT]) {
-    const struct tiered *tiered = &r->clusters->tiered;
+    const struct tiered_cluster *tiered = &r->clusters->tiered;
     text[0] = 0;
     if (r->options->links)
         snprintf(

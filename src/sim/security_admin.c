@@ -158,11 +158,12 @@ static void check_broker(struct security_admin *w, const struct step *s) {
     enum answer does = s->about == RIGHT ? describes(w, member) : lets_in(w, member, password);
     if (does == NONE || m->starts != starts || (does == YES) == should) return;
     if (s->about == RIGHT)
-        history_broken(&w->c->cluster->history, "H15: %s %s describing %s, though the right was %s", m->name,
-                       should ? "denies" : "allows", w->name, should ? "given" : "taken away");
+        client_history_broken(&w->c->cluster->history, "H15: %s %s describing %s, though the right was %s",
+                              m->name, should ? "denies" : "allows", w->name,
+                              should ? "given" : "taken away");
     else
-        history_broken(&w->c->cluster->history, "H16: %s %s %s with the %s password", m->name,
-                       should ? "refuses" : "lets in", w->name, password);
+        client_history_broken(&w->c->cluster->history, "H16: %s %s %s with the %s password", m->name,
+                              should ? "refuses" : "lets in", w->name, password);
 }
 
 /* false: the cluster finishes. */

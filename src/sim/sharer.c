@@ -144,8 +144,9 @@ static void handle_acquired(struct sharer *m, int node, const struct share_fetch
                  d.session, c->members[node].name, d.epoch, d.partition, (long long)d.first,
                  (long long)d.last, d.count);
         if (!has_records(&r->records, d.first, d.last))
-            history_broken(&c->history, "S1: partition %d: %lld to %lld are given without all their records",
-                           d.partition, (long long)d.first, (long long)d.last);
+            client_history_broken(&c->history,
+                                  "S1: partition %d: %lld to %lld are given without all their records",
+                                  d.partition, (long long)d.first, (long long)d.last);
         sharing_given(c, &d);
         if (m->held_n == HELD) continue; /* no room: the member lets the lock time out */
         m->holders[m->held_n] = node;
@@ -283,7 +284,7 @@ static void complain(struct sharer *m) {
     struct cluster *c = m->c->cluster;
     typeof(&c->sharing.wronged[0]) w = &c->sharing.wronged[m->c->number];
     for (int i = 0; i < c->members_n && w->session; i++)
-        if (m->sessions[i].id == w->session && lasts(m, i)) history_broken(&c->history, "%s", w->how);
+        if (m->sessions[i].id == w->session && lasts(m, i)) client_history_broken(&c->history, "%s", w->how);
     w->session = 0;
 }
 

@@ -62,16 +62,16 @@ static void check_delivery(struct cluster *c, const struct shared_delivery *d, i
     struct shared_record *r = slot(&c->sharing, d->partition, offset);
     bool same = d->lease && d->lease == r->lease;
     if (r->accepted && d->asked > r->accepted && d->epoch >= r->accepted_in)
-        history_broken(&c->history, "S3: offset %lld of partition %d is accepted, and given once more",
-                       (long long)offset, d->partition);
+        client_history_broken(&c->history, "S3: offset %lld of partition %d is accepted, and given once more",
+                              (long long)offset, d->partition);
     if (r->returned && d->asked > r->returned && d->epoch >= r->returned_in && d->count <= r->returned_count)
-        history_broken(
+        client_history_broken(
             &c->history,
             "S4: delivery %d of offset %lld of partition %d comes after delivery %d was given back", d->count,
             (long long)offset, d->partition, r->returned_count);
     if (r->returned && d->asked > r->returned && d->epoch >= r->returned_in && sharing_now() < r->not_before)
-        history_broken(&c->history, "S6: offset %lld of partition %d is given again %lld ms too early",
-                       (long long)offset, d->partition, (long long)(r->not_before - sharing_now()));
+        client_history_broken(&c->history, "S6: offset %lld of partition %d is given again %lld ms too early",
+                              (long long)offset, d->partition, (long long)(r->not_before - sharing_now()));
     if (same) compare(&c->sharing, r, d, offset);
     r->given = true;
     if (same && d->count < r->count) return; /* an earlier delivery whose response took longer */
@@ -153,9 +153,9 @@ void sharing_letter_read(struct cluster *c, int32_t partition, int64_t offset) {
     struct shared_record *r = slot(&c->sharing, partition, offset);
     bool may_be_exhausted = r->count > SHARING_DELIVERY_LIMIT / 2; /* responses get lost */
     if (!r->reject_sent && !may_be_exhausted)
-        history_broken(&c->history,
-                       "S5: offset %lld of partition %d has a dead letter, but nobody has rejected it",
-                       (long long)offset, partition);
+        client_history_broken(&c->history,
+                              "S5: offset %lld of partition %d has a dead letter, but nobody has rejected it",
+                              (long long)offset, partition);
     set_outcome(&c->sharing, r, &r->has_letter);
 }
 

@@ -23,7 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "sim/history.h"
+#include "sim/client_history.h"
 #include "base/vec.h"
 
 enum { SHARERS = 3, SHARING_DELIVERY_LIMIT = 25, SHARING_BACKOFF_MS = 1500 };

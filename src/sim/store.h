@@ -1,6 +1,6 @@
 /* The object store of a tiered cluster: a folder on a disk that all its nodes share. They reach it through a
  * file system that causes the store's faults, and notes each object that appears or disappears. So the checks
- * (sim/tiered.h) know at any moment what the store has, without asking a node. */
+ * (sim/tiered_cluster.h) know at any moment what the store has, without asking a node. */
 #ifndef OTTLA_SIM_STORE_H
 #define OTTLA_SIM_STORE_H
 

@@ -54,9 +54,10 @@ static int64_t read_and_check(struct sim_client *c, int member, int32_t partitio
     const struct table_offsets *last = &c->cluster->linked->table.last[partition];
     for (int32_t key = 0; key < last->n; key++)
         if (last->at[key] < offset && *slot(seen, key) < last->at[key])
-            history_broken(&c->cluster->history,
-                           "L6: %s lacks offset %lld of " CLUSTER_TABLE "-%d, the last record of key %d",
-                           c->site->members[member].name, (long long)last->at[key], partition, key);
+            client_history_broken(&c->cluster->history,
+                                  "L6: %s lacks offset %lld of " CLUSTER_TABLE
+                                  "-%d, the last record of key %d",
+                                  c->site->members[member].name, (long long)last->at[key], partition, key);
     return offset;
 }
 

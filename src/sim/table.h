@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "base/vec.h"
-#include "sim/history.h"
+#include "sim/client_history.h"
 
 struct sim_client;
 

@@ -79,7 +79,7 @@ static bool initialize(struct transactor *t, struct arena *a) {
 /* Every earlier transaction has ended, so the group's coordinator now knows all that it has committed. A
  * deposed coordinator answers with old knowledge, until it hears of that. */
 static bool ask_group(struct transactor *t) {
-    struct history *h = &t->c->cluster->history;
+    struct client_history *h = &t->c->cluster->history;
     int64_t offset, counted = h->counted;
     struct client_connection *k = find(t, &t->group, GROUP);
     bool aware = t->group >= 0 && cluster_is_aware(t->c->site, t->group, "__consumer_offsets");
@@ -92,8 +92,8 @@ static bool ask_group(struct transactor *t) {
     if (t->c->roams && t->number < t->c->cluster->linked->count_from)
         t->number = t->c->cluster->linked->count_from;
     if (t->number < counted)
-        history_broken(h, "H10: group " GROUP " is at %d, and a transaction has committed %lld", t->number,
-                       (long long)counted);
+        client_history_broken(h, "H10: group " GROUP " is at %d, and a transaction has committed %lld",
+                              t->number, (long long)counted);
     if (t->number > h->counted) h->counted = t->number;
     LOG_INFO("sim", "counts on from %d, epoch %d, version %d", t->number, t->epoch, t->adds ? 1 : 2);
     return true;
@@ -250,7 +250,7 @@ static int16_t take_step(struct transactor *t, size_t i, struct arena *a) {
 
 /* KERR_NONE when the transaction has ended as intended, otherwise the error. */
 static int16_t transact(struct transactor *t, struct arena *a) {
-    struct history *h = &t->c->cluster->history;
+    struct client_history *h = &t->c->cluster->history;
     int16_t code = KERR_NONE;
     for (size_t i = 0; i < sizeof steps / sizeof *steps && !code; i++) code = take_step(t, i, a);
     if (code) return code;

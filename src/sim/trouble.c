@@ -379,13 +379,14 @@ static void look_at_fault(struct trouble *t, struct member *m) {
     case SIM_POWER_CUT:
     case SIM_UNPLUG:
         t->counts.disk_cuts++;
-        history_power_cut(&m->cluster->history);
+        client_history_power_cut(&m->cluster->history);
         break;
     default:
         if (sim_host_runs(m->host) && below(t, 40)) return; /* lets it run on for a while */
         t->counts.disk_errors++;
         sim_host_kill(m->host);
-        if (!m->cluster->history.replicated) history_power_cut(&m->cluster->history); /* loses as much */
+        if (!m->cluster->history.replicated)
+            client_history_power_cut(&m->cluster->history); /* loses as much */
         break;
     }
     m->fault = SIM_NONE;
@@ -393,8 +394,8 @@ static void look_at_fault(struct trouble *t, struct member *m) {
 
 static void keep_running(struct trouble *t, struct member *m, bool at_once) {
     if (!sim_host_runs(m->host) && !m->start_at && sim_host_status(m->host) > 0 && !member_disk_failed(m))
-        history_broken(&m->cluster->history, "%s ended by itself with status %d", m->name,
-                       sim_host_status(m->host));
+        client_history_broken(&m->cluster->history, "%s ended by itself with status %d", m->name,
+                              sim_host_status(m->host));
     m->forgot |= m->fault && m->fault != SIM_KILL;
     look_at_fault(t, m);
     if (sim_host_runs(m->host)) return;
@@ -430,8 +431,8 @@ static void await_repairs(struct trouble *t, struct member *m) {
         round_of(t, true);
     }
     if (damage_remains(m, -1, 0))
-        history_broken(&m->cluster->history, "D2: %s is still damaged after %d s without trouble", m->name,
-                       HEAL_MS / 1000);
+        client_history_broken(&m->cluster->history, "D2: %s is still damaged after %d s without trouble",
+                              m->name, HEAL_MS / 1000);
 }
 
 /* Clears all faults, and restarts what has failed. */

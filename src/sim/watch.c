@@ -68,7 +68,7 @@ struct node_view {
     struct cluster *c;
     const struct member *m;
     struct watch *w;
-    struct history *h;
+    struct client_history *h;
     struct node *n;
     struct watch_place *at;
     struct image *image;
@@ -79,8 +79,8 @@ static void check_leader(const struct node_view *l, int t, int32_t index, const 
     vec_each (e, &known->leaders) {
         if (e->epoch != p->leader_epoch) continue;
         if (e->leader != p->leader)
-            history_broken(l->h, "C1: epoch %d of %s-%d is led by %d, node %d says by %d", p->leader_epoch,
-                           watch_topics[t], index, e->leader, l->n->id, p->leader);
+            client_history_broken(l->h, "C1: epoch %d of %s-%d is led by %d, node %d says by %d",
+                                  p->leader_epoch, watch_topics[t], index, e->leader, l->n->id, p->leader);
         return;
     }
     vec_push(&known->leaders, (struct watch_leader){p->leader_epoch, p->leader});
@@ -92,9 +92,9 @@ static void check_fenced(const struct node_view *l, int t, int32_t index, const 
         const struct broker *b = image_broker(l->image, p->isr[i]);
         if (b && !b->fenced) continue;
         if (p->leader == p->isr[i] || p->isr_n > 1)
-            history_broken(l->h, "C6: broker %d is fenced, and %s %s-%d in epoch %d", p->isr[i],
-                           p->leader == p->isr[i] ? "leads" : "in the ISR of", watch_topics[t], index,
-                           p->leader_epoch);
+            client_history_broken(l->h, "C6: broker %d is fenced, and %s %s-%d in epoch %d", p->isr[i],
+                                  p->leader == p->isr[i] ? "leads" : "in the ISR of", watch_topics[t], index,
+                                  p->leader_epoch);
     }
 }
 
@@ -114,15 +114,15 @@ static void check_image(const struct node_view *l) {
     const struct image *i = l->image;
     struct watch *w = l->w;
     if (i->offset + 1 < l->at->image)
-        history_broken(l->h, "C2: node %d goes back in its metadata, from offset %lld to %lld", l->n->id,
-                       (long long)l->at->image - 1, (long long)i->offset);
+        client_history_broken(l->h, "C2: node %d goes back in its metadata, from offset %lld to %lld",
+                              l->n->id, (long long)l->at->image - 1, (long long)i->offset);
     if (i->offset < 0 || i->offset + 1 == l->at->image || i->in_transaction >= 0) return;
     l->at->image = i->offset + 1;
     uint64_t is = digest(i), *known = slot(&w->images, i->offset);
     w->images_n += *known != 0;
     if (*known && *known != is)
-        history_broken(l->h, "C2: node %d has other metadata at offset %lld than another node", l->n->id,
-                       (long long)i->offset);
+        client_history_broken(l->h, "C2: node %d has other metadata at offset %lld than another node",
+                              l->n->id, (long long)i->offset);
     *known = is;
     for (int t = 0; t < WATCH_TOPICS; t++) {
         const struct topic *topic = image_topic_by_name(i, watch_topics[t], strlen(watch_topics[t]));
@@ -144,7 +144,7 @@ static bool agrees(int32_t *known, int32_t is) {
 
 void watch_quorum(struct member *m) {
     struct watch *w = &m->cluster->watch;
-    struct history *h = &m->cluster->history;
+    struct client_history *h = &m->cluster->history;
     struct kraft_status s;
     int32_t id = m->id, *epoch = &w->epoch_of[id - 1];
     kraft_look(m->node->control->kraft, &s);
@@ -155,17 +155,18 @@ void watch_quorum(struct member *m) {
     bool may_go_back = m == m->cluster->victim && s.abstains;
     if (s.epoch < *epoch && may_go_back) return;
     if (s.epoch < *epoch)
-        history_broken(h, "C5: node %d goes back in the quorum, from epoch %d to %d", id, *epoch, s.epoch);
+        client_history_broken(h, "C5: node %d goes back in the quorum, from epoch %d to %d", id, *epoch,
+                              s.epoch);
     *epoch = s.epoch;
 
     while (w->epochs.n <= s.epoch) vec_push(&w->epochs, (struct watch_epoch){0});
     struct watch_epoch *e = &w->epochs.at[s.epoch];
     if (!agrees(&e->leader, s.leader))
-        history_broken(h, "C5: epoch %d of the quorum is led by %d, node %d says by %d", s.epoch, e->leader,
-                       id, s.leader);
+        client_history_broken(h, "C5: epoch %d of the quorum is led by %d, node %d says by %d", s.epoch,
+                              e->leader, id, s.leader);
     if (!agrees(&e->votes[id - 1], s.voted))
-        history_broken(h, "C5: node %d has voted for %d and for %d in epoch %d", id, e->votes[id - 1],
-                       s.voted, s.epoch);
+        client_history_broken(h, "C5: node %d has voted for %d and for %d in epoch %d", id, e->votes[id - 1],
+                              s.voted, s.epoch);
 }
 
 void watch_forget_voter(struct watch *w, int32_t id) {
@@ -182,8 +183,8 @@ static void check_same(const struct node_view *l, int t, int32_t index, int64_t 
     is |= 1;
     l->w->batches_n += *known != 0;
     if (*known && *known != is)
-        history_broken(l->h, "C3: offset %lld of %s-%d was committed as another one than node %d has",
-                       (long long)offset, watch_topics[t], index, l->n->id);
+        client_history_broken(l->h, "C3: offset %lld of %s-%d was committed as another one than node %d has",
+                              (long long)offset, watch_topics[t], index, l->n->id);
     *known = is;
 }
 
@@ -267,8 +268,9 @@ static bool must_have_all(const struct node_view *l, int t, int32_t index) {
 static bool has_gap(const struct node_view *l, int t, int32_t index, int64_t due, int64_t next) {
     if (next <= due || watch_is_compacted[t]) return false;
     if (must_have_all(l, t, index))
-        history_broken(l->h, "C4: node %d is in the ISR of %s-%d, and has nothing from offset %lld to %lld",
-                       l->n->id, watch_topics[t], index, (long long)due, (long long)next);
+        client_history_broken(l->h,
+                              "C4: node %d is in the ISR of %s-%d, and has nothing from offset %lld to %lld",
+                              l->n->id, watch_topics[t], index, (long long)due, (long long)next);
     return true;
 }
 
@@ -300,17 +302,18 @@ static void check_log(const struct node_view *l, int t, int32_t index, struct lo
     if (is_suspended(l, t)) return;
     if (l->c->linked && t < WATCH_CLIENT_TOPICS && must_have_all(l, t, index) &&
         log_start_offset(log) > p->deletable)
-        history_broken(l->h, "L1: %s-%d starts at offset %lld on node %d; clients have deleted %lld",
-                       watch_topics[t], index, (long long)log_start_offset(log), l->n->id,
-                       (long long)p->deletable);
+        client_history_broken(l->h, "L1: %s-%d starts at offset %lld on node %d; clients have deleted %lld",
+                              watch_topics[t], index, (long long)log_start_offset(log), l->n->id,
+                              (long long)p->deletable);
 
     /* A mirror that starts over at its source's start does not wait for its followers. */
     bool has_jumped = l->c->linked && p->end <= p->deletable;
     bool is_excused = has_jumped || (l->m == l->c->victim && damage_remains(l->m, t, index));
     int64_t committed = p->end > p->read_end ? p->end : p->read_end;
     if (must_have_all(l, t, index) && end < committed && !is_excused)
-        history_broken(l->h, "C4: node %d is in the ISR of %s-%d and ends at %lld; committed is up to %lld",
-                       l->n->id, watch_topics[t], index, (long long)end, (long long)committed);
+        client_history_broken(l->h,
+                              "C4: node %d is in the ISR of %s-%d and ends at %lld; committed is up to %lld",
+                              l->n->id, watch_topics[t], index, (long long)end, (long long)committed);
     if (mark > p->end) p->end = mark;
     if (damage_remains(l->m, t, index)) return; /* what the repair has written is compared afterwards */
     /* Nobody deletes records of the first topic, so a later start is a gap, too. */

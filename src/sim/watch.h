@@ -19,7 +19,7 @@
 #include <stdint.h>
 
 #include "base/vec.h"
-#include "sim/history.h"
+#include "sim/client_history.h"
 
 struct cluster;
 struct member;

@@ -118,12 +118,13 @@ static void check_partition(struct wide_reader *reader, int i, const struct view
         return;
     if (is_same(seen, plain, watched->session_id != 0)) return;
 
-    history_broken(&reader->client->cluster->history,
-                   "H17: %s-%d has start, stable offset and high watermark %lld, %lld, %lld with a watch, "
-                   "but %lld, %lld, %lld (%s) without",
-                   watch_topics[i / PER_TOPIC], i % PER_TOPIC, (long long)seen.log_start,
-                   (long long)seen.last_stable, (long long)seen.high_watermark, (long long)plain.log_start,
-                   (long long)plain.last_stable, (long long)plain.high_watermark, kerr_name(plain.code));
+    client_history_broken(
+        &reader->client->cluster->history,
+        "H17: %s-%d has start, stable offset and high watermark %lld, %lld, %lld with a watch, "
+        "but %lld, %lld, %lld (%s) without",
+        watch_topics[i / PER_TOPIC], i % PER_TOPIC, (long long)seen.log_start, (long long)seen.last_stable,
+        (long long)seen.high_watermark, (long long)plain.log_start, (long long)plain.last_stable,
+        (long long)plain.high_watermark, kerr_name(plain.code));
 }
 
 /* Most errors end a fetch at once, so such a partition is paused. */

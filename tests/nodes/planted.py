@@ -133,9 +133,11 @@ LINKS = {
     "a commit is copied before its records": (
         "src/node/server/links/commits.c", "bool beyond = from->offset > report->committed_offset;", "bool beyond = false;", "L3|H11"),
     "a mirror does not stop when its source loses records": (
-        "src/node/server/links/copy/copy.c", "        controller_request_stop(c->topic, reason, c->index, offset);", '        copy_retry(c, "lost");', "L4"),
+        "src/node/server/links/copy/copy.c", "        controller_request_stop(c->topic, reason, c->index, offset);",
+        '        copy_retry(c, "lost");', "L4"),
     "a mirror follows its source into the loss": (
-        "src/node/server/links/copy/copy.c", "    if (!rewinds(c))\n        controller_request_stop", "    if (!c)\n        controller_request_stop", "C"),
+        "src/node/server/links/copy/copy.c", "    if (!rewinds(c))\n        controller_request_stop",
+        "    if (!c)\n        controller_request_stop", "C"),
     "a paused link is not resumed": (
         "src/node/server/links/resume.c", "if (!stopped) return verb_set_state(v, LINK_RUNNING);", "if (!stopped) return true;", "L5"),
     "a transaction stays open after a failover": (

@@ -16,7 +16,7 @@
 #include "client/security.h"
 #include "services/collect/agent.h"
 #include "services/collect/files/files.h"
-#include "services/collect/journal/journal.h"
+#include "services/collect/journald/journald.h"
 #include "services/collect/syslog/syslog.h"
 
 enum {
@@ -100,7 +100,7 @@ static int add_syslog(struct collect *run) {
 
 static int open_journal(const void *folder, struct kstr state, struct collect_input **input,
                         struct strbuf *error) {
-    return journal_open(folder, state, input, error);
+    return journald_open(folder, state, input, error);
 }
 
 static int add_journal(struct collect *run) {
@@ -108,7 +108,7 @@ static int add_journal(struct collect *run) {
     if (folder && !*folder) return cli_wrong_usage("--journal-dir: the path is empty");
 
     if (folder || collect_flag(run->cli, "journal"))
-        vec_push(&run->openers, (struct agent_opener){JOURNAL_INPUT_NAME, folder, open_journal});
+        vec_push(&run->openers, (struct agent_opener){JOURNALD_INPUT_NAME, folder, open_journal});
     return 0;
 }
 

@@ -11,12 +11,12 @@ static int run_command(struct cli *c, connector_command *command) {
     struct admin admin;
     int status = admin_begin(c, &admin);
     if (!status) {
-        struct connector_link link;
-        connector_link_init(&link, c, &admin);
-        status = connector_link_use_named(&link);
-        if (!status && !link.url && connector_link_locate(&link)) status = connector_link_fail(&link);
-        if (!status) status = command(&link);
-        connector_link_free(&link);
+        struct connect_api api;
+        connect_api_init(&api, c, &admin);
+        status = connect_api_use_named(&api);
+        if (!status && !api.url && connect_api_locate(&api)) status = connect_api_fail(&api);
+        if (!status) status = command(&api);
+        connect_api_free(&api);
     }
     admin_end(&admin);
     return status;

@@ -46,32 +46,32 @@ static struct seen_connector see_connector(const struct jmember *one) {
 }
 
 const char *connector_judge_all(struct cli *c, struct admin *admin, struct judge *judge, struct moment now) {
-    struct connector_link link;
-    connector_link_init(&link, c, admin);
-    if (link.timeout_ms > TIMEOUT_MS) link.timeout_ms = TIMEOUT_MS;
+    struct connect_api api;
+    connect_api_init(&api, c, admin);
+    if (api.timeout_ms > TIMEOUT_MS) api.timeout_ms = TIMEOUT_MS;
 
-    int err = connector_link_locate(&link);
-    const struct jvalue *all = err ? NULL : connector_link_ask(&link, "GET", CONNECTORS_WITH_PROGRESS, NULL);
-    const char *failure = all ? NULL : admin_cstr(admin, kstr_of(strbuf_str(&link.why)));
+    int err = connect_api_locate(&api);
+    const struct jvalue *all = err ? NULL : connect_api_ask(&api, "GET", CONNECTORS_WITH_PROGRESS, NULL);
+    const char *failure = all ? NULL : admin_cstr(admin, kstr_of(strbuf_str(&api.why)));
 
     struct seen_connectors seen = {0};
-    if (jvalue_is(all, J_OBJECT)) seen.at = arena_calloc(&link.arena, (size_t)all->len + 1, sizeof *seen.at);
+    if (jvalue_is(all, J_OBJECT)) seen.at = arena_calloc(&api.arena, (size_t)all->len + 1, sizeof *seen.at);
     if (seen.at) {
         for (const struct jmember *one; (one = jvalue_member_at(all, (size_t)seen.n)); seen.n++)
             seen.at[seen.n] = see_connector(one);
         judge_connectors(judge, &seen, now);
     }
-    connector_link_free(&link);
+    connect_api_free(&api);
     return failure;
 }
 
 void connector_note_unknown(struct cli *c, struct admin *admin, const char *name) {
-    struct connector_link link;
-    connector_link_init(&link, c, admin);
-    if (link.timeout_ms > TIMEOUT_MS) link.timeout_ms = TIMEOUT_MS;
+    struct connect_api api;
+    connect_api_init(&api, c, admin);
+    if (api.timeout_ms > TIMEOUT_MS) api.timeout_ms = TIMEOUT_MS;
 
     struct suggestion nearest = suggest_for_name(name);
-    if (!connector_link_locate(&link) && connector_link_suggest(&link, &nearest) && !nearest.is_known)
-        cli_note(arena_printf(&link.arena, "connector '%s' is unknown%s", name, suggest_offer(&nearest)));
-    connector_link_free(&link);
+    if (!connect_api_locate(&api) && connect_api_suggest(&api, &nearest) && !nearest.is_known)
+        cli_note(arena_printf(&api.arena, "connector '%s' is unknown%s", name, suggest_offer(&nearest)));
+    connect_api_free(&api);
 }

@@ -12,7 +12,7 @@
 #include "base/io/net/http_client.h"
 #include "base/io/process/machine.h"
 #include "base/mem.h"
-#include "cli/connector/link.h"
+#include "cli/connector/connect_api.h"
 #include "cli/text.h"
 #include "client/admin/configs.h"
 #include "kafka/wire/kerr.h"
@@ -23,7 +23,7 @@
 enum { SOURCE_OF_FILE = 4, TIMEOUT_MS = 5000 };
 
 struct search {
-    struct connector_link *link;
+    struct connect_api *api;
     struct kstr cluster;
     bool has_listeners; /* some broker has told of one */
     bool is_denied;
@@ -42,11 +42,11 @@ static void keep_failure(struct search *search, const char *why) {
 
 /* NULL: the broker has none, or does not tell. */
 static const char *ask_listeners(struct search *search, const struct broker *broker) {
-    struct connector_link *link = search->link;
+    struct connect_api *api = search->api;
     struct kstr key = KSTR(LISTENERS_KEY);
     struct describe_configs_request_describe_configs_resource resource = {
         .resource_type = CONFIG_BROKER,
-        .resource_name = kstr_of(arena_printf(&link->arena, "%d", broker->id)),
+        .resource_name = kstr_of(arena_printf(&api->arena, "%d", broker->id)),
         .configuration_keys = &key,
         .configuration_keys_n = 1};
     struct describe_configs_request request = {.resources = &resource, .resources_n = 1};
@@ -56,16 +56,16 @@ static const char *ask_listeners(struct search *search, const struct broker *bro
                                .node = broker->id,
                                .request = &request,
                                .response = &response,
-                               .arena = &link->arena,
-                               .timeout_ms = link->timeout_ms};
-    if (client_do(link->admin->client, &call) || response.results_n != 1) return NULL;
+                               .arena = &api->arena,
+                               .timeout_ms = api->timeout_ms};
+    if (client_do(api->admin->client, &call) || response.results_n != 1) return NULL;
 
     search->is_denied |= response.results->error_code == KERR_CLUSTER_AUTHORIZATION_FAILED;
     for (int32_t i = 0; i < response.results->configs_n; i++) {
         const struct describe_configs_response_describe_configs_resource_result *config =
             &response.results->configs[i];
         if (kstr_equal(config->name, key) && config->config_source == SOURCE_OF_FILE && config->value.len > 0)
-            return arena_strndup(&link->arena, config->value.s, (size_t)config->value.len);
+            return arena_strndup(&api->arena, config->value.s, (size_t)config->value.len);
     }
     return NULL;
 }
@@ -79,7 +79,7 @@ static bool is_this_machine(const char *host) {
 
 /* listener: "HTTP://HOST:PORT". NULL: it cannot be reached from here. */
 static const char *url_of_listener(struct search *search, const struct broker *broker, const char *listener) {
-    struct arena *arena = &search->link->arena;
+    struct arena *arena = &search->api->arena;
     const char *scheme_end = strstr(listener, "://"), *port = strrchr(listener, ':');
     if (!scheme_end || port == scheme_end) return NULL;
 
@@ -101,14 +101,14 @@ static const char *url_of_listener(struct search *search, const struct broker *b
 }
 
 static bool serves_cluster(struct search *search, const char *url) {
-    struct connector_link *link = search->link;
-    link->url = url;
+    struct connect_api *api = search->api;
+    api->url = url;
 
-    const struct jvalue *root = connector_link_ask(link, "GET", "/", NULL);
+    const struct jvalue *root = connect_api_ask(api, "GET", "/", NULL);
     if (root && kstr_is(search->cluster, connector_text(root, "kafka_cluster_id"))) return true;
 
-    if (root) strbuf_addf(&link->why, "%s serves another cluster", url);
-    keep_failure(search, strbuf_str(&link->why));
+    if (root) strbuf_addf(&api->why, "%s serves another cluster", url);
+    keep_failure(search, strbuf_str(&api->why));
     return false;
 }
 
@@ -118,37 +118,37 @@ static bool try_broker(struct search *search, const struct broker *broker) {
 
     for (struct kstr item; list && text_next_item(&list, &item);) {
         item = text_strip(item);
-        const char *listener = arena_strndup(&search->link->arena, item.s, (size_t)item.len);
+        const char *listener = arena_strndup(&search->api->arena, item.s, (size_t)item.len);
         const char *url = listener ? url_of_listener(search, broker, listener) : NULL;
         if (url && serves_cluster(search, url)) return true;
     }
     return false;
 }
 
-static struct broker read_broker(struct connector_link *link, const struct metadata_response *metadata,
+static struct broker read_broker(struct connect_api *api, const struct metadata_response *metadata,
                                  int32_t i) {
-    struct broker broker = {metadata->brokers[i].node_id, admin_cstr(link->admin, metadata->brokers[i].host)};
+    struct broker broker = {metadata->brokers[i].node_id, admin_cstr(api->admin, metadata->brokers[i].host)};
     char *address =
         xasprintf(strchr(broker.host, ':') ? "[%s]:%d" : "%s:%d", broker.host, metadata->brokers[i].port);
 
-    const char *list = admin_bootstrap(link->c);
+    const char *list = admin_bootstrap(api->c);
     for (struct kstr item; text_next_item(&list, &item);)
         broker.is_named |= kstr_is(text_strip(item), address);
-    broker.is_named |= is_this_machine(broker.host) && !cli_has(link->c, "bootstrap-server");
+    broker.is_named |= is_this_machine(broker.host) && !cli_has(api->c, "bootstrap-server");
     free(address);
     return broker;
 }
 
 static bool try_brokers(struct search *search, const struct metadata_response *metadata, bool are_named) {
     for (int32_t i = 0; i < metadata->brokers_n; i++) {
-        struct broker broker = read_broker(search->link, metadata, i);
+        struct broker broker = read_broker(search->api, metadata, i);
         if (broker.is_named == are_named && try_broker(search, &broker)) return true;
     }
     return false;
 }
 
 static int explain_failure(const struct search *search) {
-    struct strbuf *why = &search->link->why;
+    struct strbuf *why = &search->api->why;
     strbuf_reset(why);
 
     if (search->has_listeners) {
@@ -165,26 +165,26 @@ static int explain_failure(const struct search *search) {
     return OE_NOTFOUND;
 }
 
-int connector_link_locate(struct connector_link *link) {
+int connect_api_locate(struct connect_api *api) {
     struct metadata_request request;
     struct metadata_response metadata;
     metadata_request_init(&request);
     request.topics_n = 0;
     struct client_call call = {
-        .key = API_METADATA, .request = &request, .response = &metadata, .arena = &link->arena};
-    if (client_do(link->admin->client, &call)) {
-        strbuf_adds(&link->why, client_why(link->admin->client));
+        .key = API_METADATA, .request = &request, .response = &metadata, .arena = &api->arena};
+    if (client_do(api->admin->client, &call)) {
+        strbuf_adds(&api->why, client_why(api->admin->client));
         return OE_CLOSED;
     }
 
     /* One node that hangs must leave time for the others. */
-    int timeout_ms = link->timeout_ms;
-    if (metadata.brokers_n > 1 && timeout_ms > TIMEOUT_MS) link->timeout_ms = TIMEOUT_MS;
+    int timeout_ms = api->timeout_ms;
+    if (metadata.brokers_n > 1 && timeout_ms > TIMEOUT_MS) api->timeout_ms = TIMEOUT_MS;
 
-    struct search search = {link, metadata.cluster_id};
+    struct search search = {api, metadata.cluster_id};
     bool is_found = try_brokers(&search, &metadata, true) || try_brokers(&search, &metadata, false);
     int err = is_found ? 0 : explain_failure(&search);
-    link->timeout_ms = timeout_ms;
+    api->timeout_ms = timeout_ms;
     free(search.first_failure);
     return err;
 }

@@ -5,9 +5,9 @@
 #ifndef OTTLA_CLI_CONNECTOR_SETTINGS_H
 #define OTTLA_CLI_CONNECTOR_SETTINGS_H
 
-#include "cli/connector/link.h"
+#include "cli/connector/connect_api.h"
 
-/* All of it is in the link's arena. */
+/* All of it is in the API client's arena. */
 struct connector_settings {
     const char *name;             /* the argument, or else the file's; NULL: neither has one */
     const char *file;             /* NULL: none */
@@ -16,9 +16,8 @@ struct connector_settings {
 };
 
 /* Both return 0, or an exit status after one line. */
-int connector_settings_read(struct connector_link *link, bool begins_with_name,
-                            struct connector_settings *out);
+int connector_settings_read(struct connect_api *api, bool begins_with_name, struct connector_settings *out);
 /* path "-": standard input. */
-int connector_read_json(struct connector_link *link, const char *path, const struct jvalue **out);
+int connector_read_json(struct connect_api *api, const char *path, const struct jvalue **out);
 
 #endif

@@ -9,8 +9,8 @@
 
 enum { CAUSE_IN_LIST = 300 }; /* bytes */
 
-bool connector_print_json(const struct connector_link *link, const struct jvalue *value) {
-    if (!link->c->json) return false;
+bool connector_print_json(const struct connect_api *api, const struct jvalue *value) {
+    if (!api->c->json) return false;
 
     struct json j;
     json_init(&j);
@@ -19,10 +19,10 @@ bool connector_print_json(const struct connector_link *link, const struct jvalue
     return true;
 }
 
-int connector_tell_failure(struct connector_link *link, const char *name, const char *cause) {
+int connector_tell_failure(struct connect_api *api, const char *name, const char *cause) {
     fflush(stdout);
     return cli_fail("%s has failed: %s; once that is fixed: `ottla connector restart %s`", name, cause,
-                    format_shell_word(&link->arena, kstr_of(name)));
+                    format_shell_word(&api->arena, kstr_of(name)));
 }
 
 void connector_print_warnings(const struct jvalue *answer) {
@@ -91,11 +91,11 @@ static const char *without_package(const char *class_name) {
 
 /* ---- list ---- */
 
-int connector_list(struct connector_link *link) {
+int connector_list(struct connect_api *api) {
     static const char *const headings[] = {"CONNECTOR", "TYPE",       "CLASS", "STATE",
                                            "-TASKS",    "-RECORDS/S", "-LAG",  "CAUSE"};
-    const struct jvalue *all = connector_link_ask(link, "GET", CONNECTORS_WITH_PROGRESS "&expand=info", NULL);
-    if (!all) return connector_link_fail(link);
+    const struct jvalue *all = connect_api_ask(api, "GET", CONNECTORS_WITH_PROGRESS "&expand=info", NULL);
+    if (!all) return connect_api_fail(api);
 
     struct listing list;
     const struct jmember *one;
@@ -122,7 +122,7 @@ int connector_list(struct connector_link *link) {
         json_int(&list.json, "tasks_running", summary.tasks_running);
         write_summary(&list.json, &summary);
     }
-    listing_print(&list, link->c->json);
+    listing_print(&list, api->c->json);
     return 0;
 }
 
@@ -242,18 +242,17 @@ static void print_description(const struct jvalue *status, const struct jvalue *
     print_config(config);
 }
 
-int connector_describe(struct connector_link *link) {
-    const char *name = link->c->args[0];
+int connector_describe(struct connect_api *api) {
+    const char *name = api->c->args[0];
     const struct jvalue *status =
-        connector_link_ask_about(link, "GET", name, CONNECTOR_WITH_PROGRESS "&expand=warnings", NULL);
-    const struct jvalue *config =
-        status ? connector_link_ask_about(link, "GET", name, "/config", NULL) : NULL;
-    const struct jvalue *used = config ? connector_link_ask_about(link, "GET", name, "/topics", NULL) : NULL;
-    if (!used) return connector_link_fail(link);
+        connect_api_ask_about(api, "GET", name, CONNECTOR_WITH_PROGRESS "&expand=warnings", NULL);
+    const struct jvalue *config = status ? connect_api_ask_about(api, "GET", name, "/config", NULL) : NULL;
+    const struct jvalue *used = config ? connect_api_ask_about(api, "GET", name, "/topics", NULL) : NULL;
+    if (!used) return connect_api_fail(api);
 
     const struct jvalue *topics = jvalue_get(jvalue_get(used, name), "topics");
     struct connector_summary summary = connector_summarize(status);
-    if (link->c->json) {
+    if (api->c->json) {
         struct json j;
         json_init(&j);
         json_open(&j, '{');
@@ -266,19 +265,19 @@ int connector_describe(struct connector_link *link) {
         json_close(&j, '}');
         json_print(&j);
     } else {
-        print_description(status, config, topics, &link->arena);
+        print_description(status, config, topics, &api->arena);
         connector_print_warnings(status);
     }
-    return connector_is(&summary, "FAILED") ? connector_tell_failure(link, name, summary.cause) : 0;
+    return connector_is(&summary, "FAILED") ? connector_tell_failure(api, name, summary.cause) : 0;
 }
 
 /* ---- offsets ---- */
 
-int connector_show_offsets(struct connector_link *link) {
+int connector_show_offsets(struct connect_api *api) {
     static const char *const headings[] = {"PARTITION", "OFFSET"};
-    const struct jvalue *answer = connector_link_ask_about(link, "GET", link->c->args[0], "/offsets", NULL);
-    if (!answer) return connector_link_fail(link);
-    if (connector_print_json(link, answer)) return 0;
+    const struct jvalue *answer = connect_api_ask_about(api, "GET", api->c->args[0], "/offsets", NULL);
+    if (!answer) return connect_api_fail(api);
+    if (connector_print_json(api, answer)) return 0;
 
     const struct jvalue *offsets = jvalue_get(answer, "offsets");
     struct table t;
@@ -322,18 +321,17 @@ static void print_keys(const struct jvalue *keys, bool wants_all) {
     table_print(&t);
 }
 
-int connector_plugins(struct connector_link *link) {
-    const struct cli *c = link->c;
+int connector_plugins(struct connect_api *api) {
+    const struct cli *c = api->c;
     bool wants_all = cli_has(c, "all");
     const char *path = wants_all ? "/connector-plugins?connectorsOnly=false" : "/connector-plugins";
     if (c->args_n)
-        path = arena_printf(&link->arena, "/connector-plugins/%s/config",
-                            connector_link_encode(link, c->args[0]));
+        path = arena_printf(&api->arena, "/connector-plugins/%s/config", connect_api_encode(api, c->args[0]));
     if (!path) return cli_fail("out of memory");
 
-    const struct jvalue *answer = connector_link_ask(link, "GET", path, NULL);
-    if (!answer) return connector_link_fail(link);
-    if (connector_print_json(link, answer)) return 0;
+    const struct jvalue *answer = connect_api_ask(api, "GET", path, NULL);
+    if (!answer) return connect_api_fail(api);
+    if (connector_print_json(api, answer)) return 0;
 
     if (c->args_n)
         print_keys(answer, wants_all);

@@ -3,7 +3,7 @@
 #ifndef OTTLA_CLI_CONNECTOR_STATUS_H
 #define OTTLA_CLI_CONNECTOR_STATUS_H
 
-#include "cli/connector/link.h"
+#include "cli/connector/connect_api.h"
 #include "services/connect/connectors/iceberg/status.h"
 
 #define CONNECTOR_WITH_PROGRESS "/status?expand=progress"

@@ -7,7 +7,7 @@
 #include "base/io/clock.h"
 #include "base/time/date.h"
 #include "cli/admin.h"
-#include "cli/connector/link.h"
+#include "cli/connector/connect_api.h"
 #include "cli/manage/alert_web.h"
 #include "cli/manage/findings.h"
 #include "cli/manage/period.h"

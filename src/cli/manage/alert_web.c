@@ -4,11 +4,11 @@
 
 #include "base/err.h"
 #include "base/time/date.h"
-#include "cli/connector/link.h"
+#include "cli/connector/connect_api.h"
 #include "cli/manage/period.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
-#include "services/alerts/history.h"
+#include "services/alerts/alert_history.h"
 
 enum { TEST_MS = 20000 }; /* a receiver may take ten seconds for each of two messages */
 
@@ -45,29 +45,29 @@ static int print_results(const struct cli *c, const struct jvalue *results) {
 }
 
 /* The web process sends it, because its settings, its network and its proxy are what is to be tested. */
-static int ask_for_test(struct connector_link *link) {
-    int status = connector_link_use_named(link);
+static int ask_for_test(struct connect_api *api) {
+    int status = connect_api_use_named(api);
     if (status) return status;
 
-    int err = link->url ? 0 : connector_link_locate(link);
+    int err = api->url ? 0 : connect_api_locate(api);
     if (err == OE_NOTFOUND)
         return cli_fail("alerts are sent by a web process, and none was found through the brokers: specify "
                         "one with --web URL");
-    if (err) return connector_link_fail(link);
+    if (err) return connect_api_fail(api);
 
-    const char *severity = cli_get(link->c, "severity") ?: "info";
-    const struct jvalue *body = jvalue_with(NULL, "severity", jvalue_string(severity), &link->arena);
-    if (link->timeout_ms < INT32_MAX - TEST_MS) link->timeout_ms += TEST_MS;
+    const char *severity = cli_get(api->c, "severity") ?: "info";
+    const struct jvalue *body = jvalue_with(NULL, "severity", jvalue_string(severity), &api->arena);
+    if (api->timeout_ms < INT32_MAX - TEST_MS) api->timeout_ms += TEST_MS;
 
-    const struct jvalue *results = connector_link_ask(link, "POST", "/api/alerts/test", body);
-    return results ? print_results(link->c, results) : connector_link_fail(link);
+    const struct jvalue *results = connect_api_ask(api, "POST", "/api/alerts/test", body);
+    return results ? print_results(api->c, results) : connect_api_fail(api);
 }
 
 int alert_test(struct cli *c, struct admin *a) {
-    struct connector_link link;
-    connector_link_init(&link, c, a);
-    int status = ask_for_test(&link);
-    connector_link_free(&link);
+    struct connect_api api;
+    connect_api_init(&api, c, a);
+    int status = ask_for_test(&api);
+    connect_api_free(&api);
     return status;
 }
 
@@ -101,56 +101,56 @@ static void print_history(const struct jvalue *answer) {
     if (*notice) fprint_escaped(stderr, "%s\n", notice);
 }
 
-/* What a web process would answer. NULL: see link->why. */
-static const struct jvalue *read_topic(struct connector_link *link, int64_t from_ms, int64_t to_ms) {
+/* What a web process would answer. NULL: see api->why. */
+static const struct jvalue *read_topic(struct connect_api *api, int64_t from_ms, int64_t to_ms) {
     struct state_news saved;
-    strbuf_reset(&link->why);
+    strbuf_reset(&api->why);
     int16_t code =
-        state_log_read_once((struct state_log){&state_topics[STATE_ALERTS]}, link->admin, 0, &saved);
+        state_log_read_once((struct state_log){&state_topics[STATE_ALERTS]}, api->admin, 0, &saved);
     if (!saved.has_topic) {
-        strbuf_addf(&link->why,
+        strbuf_addf(&api->why,
                     "no web process was found, and the topic " ALERTS_TOPIC
                     " cannot be read (%s); specify a web process with --web URL",
-                    code ? state_log_why(link->admin, code) : "it does not exist");
+                    code ? state_log_why(api->admin, code) : "it does not exist");
         return NULL;
     }
 
     struct alert_history history = {0};
     struct board board = {
-        link->admin, .notice = "No web process was found. This is the history saved in " ALERTS_TOPIC "."};
+        api->admin, .notice = "No web process was found. This is the history saved in " ALERTS_TOPIC "."};
     for (int i = 0; i < saved.n; i++) alert_history_apply(&history, &saved.records[i], 0);
 
     struct json j;
     json_init(&j);
     if (alert_history_board(&history, from_ms, to_ms, &board)) board_write_history(&j, &board);
     const struct jvalue *answer =
-        jvalue_load(strbuf_str(&j.out), j.out.len, (struct jvalue_rules){0}, &link->arena, NULL);
-    if (!answer) strbuf_adds(&link->why, "there are too many alerts");
+        jvalue_load(strbuf_str(&j.out), j.out.len, (struct jvalue_rules){0}, &api->arena, NULL);
+    if (!answer) strbuf_adds(&api->why, "there are too many alerts");
 
     strbuf_free(&j.out);
     alert_history_free(&history);
     return answer;
 }
 
-static int ask_for_history(struct connector_link *link) {
+static int ask_for_history(struct connect_api *api) {
     int64_t from_ms, to_ms;
-    int status = period_read(link->c, &from_ms, &to_ms);
-    if (!status) status = connector_link_use_named(link);
+    int status = period_read(api->c, &from_ms, &to_ms);
+    if (!status) status = connect_api_use_named(api);
     if (status) return status;
 
-    bool has_web = link->url || !connector_link_locate(link);
-    if (!has_web && !client_is_reached(link->admin->client)) return connector_link_fail(link);
+    bool has_web = api->url || !connect_api_locate(api);
+    if (!has_web && !client_is_reached(api->admin->client)) return connect_api_fail(api);
 
     char path[100];
     snprintf(path, sizeof path, "/api/alerts/history?from=%lld&to=%lld", (long long)from_ms,
              (long long)to_ms);
     const struct jvalue *answer =
-        has_web ? connector_link_ask(link, "GET", path, NULL) : read_topic(link, from_ms, to_ms);
-    if (!answer) return connector_link_fail(link);
+        has_web ? connect_api_ask(api, "GET", path, NULL) : read_topic(api, from_ms, to_ms);
+    if (!answer) return connect_api_fail(api);
     if (!jvalue_is(jvalue_get(answer, "alerts"), J_ARRAY))
         return cli_fail("the response has no history; check that this is the address of `ottla web`");
 
-    if (link->c->json)
+    if (api->c->json)
         print_json(answer);
     else
         print_history(answer);
@@ -158,9 +158,9 @@ static int ask_for_history(struct connector_link *link) {
 }
 
 int alert_show_history(struct cli *c, struct admin *a) {
-    struct connector_link link;
-    connector_link_init(&link, c, a);
-    int status = ask_for_history(&link);
-    connector_link_free(&link);
+    struct connect_api api;
+    connect_api_init(&api, c, a);
+    int status = ask_for_history(&api);
+    connect_api_free(&api);
     return status;
 }

@@ -10,21 +10,21 @@
 #include "cli/cli.h"
 #include "cli/command.h"
 #include "cli/input.h"
-#include "cli/manage/schema_link.h"
+#include "cli/manage/registry_api.h"
 #include "cli/output.h"
 #include "cli/text.h"
 #include "data/subjects/records.h"
 
 enum { PRINTED_MAX = 8 * SCHEMA_TEXT_MAX };
 
-static int refused(struct schema_link *l) { return cli_fail("%s", schema_link_why(l)); }
+static int refused(struct registry_api *l) { return cli_fail("%s", registry_api_why(l)); }
 
-static int not_found(struct schema_link *l, const struct schema_request *q) {
-    return cli_fail("%s", schema_link_explain(l, q));
+static int not_found(struct registry_api *l, const struct schema_request *q) {
+    return cli_fail("%s", registry_api_explain(l, q));
 }
 
 static int number_at(const struct jvalue *object, const char *key) {
-    return schema_link_number(jvalue_get(object, key));
+    return registry_api_number(jvalue_get(object, key));
 }
 
 /* kept: the control characters that stay. */
@@ -50,7 +50,7 @@ static bool print_json(const struct cli *c, const struct jvalue *answer) {
 
 /* ---- list and get ---- */
 
-static int list_versions(struct schema_link *l, struct schema_request *q, const struct jvalue *numbers) {
+static int list_versions(struct registry_api *l, struct schema_request *q, const struct jvalue *numbers) {
     static const char *const headings[] = {"-version", "-id", "type", "-references", "state"};
     VEC(struct jvalue) all = {0};
     struct table t;
@@ -58,9 +58,9 @@ static int list_versions(struct schema_link *l, struct schema_request *q, const 
     q->question = ASK_VERSION;
     int status = 0;
     for (size_t i = 0; i < jvalue_count(numbers) && !status; i++) {
-        q->number = schema_link_number(&numbers->items[i]);
-        const struct jvalue *v = schema_link_ask(l, q);
-        if (!v && !schema_link_lacks(l)) status = refused(l);
+        q->number = registry_api_number(&numbers->items[i]);
+        const struct jvalue *v = registry_api_ask(l, q);
+        if (!v && !registry_api_lacks(l)) status = refused(l);
         if (!v) continue; /* deleted meanwhile */
         enum schema_type type = registry_type(records_text_at(v, "schemaType") ?: "AVRO");
         table_add(&t, "%d", q->number);
@@ -79,11 +79,11 @@ static int list_versions(struct schema_link *l, struct schema_request *q, const 
     return status;
 }
 
-static int list(struct schema_link *l) {
+static int list(struct registry_api *l) {
     struct cli *c = l->c;
     struct schema_request q = {c->args_n ? ASK_VERSIONS : ASK_SUBJECTS, c->args_n ? c->args[0] : NULL,
                                .deleted = cli_has(c, "deleted")};
-    const struct jvalue *answer = schema_link_ask(l, &q);
+    const struct jvalue *answer = registry_api_ask(l, &q);
     if (!answer) return not_found(l, &q);
     if (c->args_n) return list_versions(l, &q, answer);
     if (print_json(c, answer)) return 0;
@@ -103,8 +103,8 @@ static int32_t version_of(struct cli *c, int32_t standard) {
 }
 
 /* The version with its references inside its text. NULL: refused. */
-static const struct jvalue *resolve(struct schema_link *l, const struct jvalue *version) {
-    struct schema *parsed = schema_link_parse(l, version);
+static const struct jvalue *resolve(struct registry_api *l, const struct jvalue *version) {
+    struct schema *parsed = registry_api_parse(l, version);
     if (!parsed) return NULL;
 
     struct strbuf text;
@@ -119,7 +119,7 @@ static const struct jvalue *resolve(struct schema_link *l, const struct jvalue *
     return version;
 }
 
-static int get(struct schema_link *l) {
+static int get(struct registry_api *l) {
     struct cli *c = l->c;
     int32_t id = (int32_t)cli_number(c, "id", 1, INT32_MAX, 0), number = version_of(c, VERSION_LATEST);
     if (c->failed) return c->failed;
@@ -127,11 +127,11 @@ static int get(struct schema_link *l) {
         return cli_wrong_usage("specify either a subject (optionally with --version) or --id");
     struct schema_request q = {id ? ASK_ID : ASK_VERSION, c->args_n ? c->args[0] : NULL, id ?: number,
                                .deleted = cli_has(c, "deleted")};
-    const struct jvalue *version = schema_link_ask(l, &q);
+    const struct jvalue *version = registry_api_ask(l, &q);
     /* as in the options that name a schema; but a subject's name may have that form, too */
     if (l->answer.code == REGISTRY_NO_SUBJECT && !id && !cli_has(c, "version") && strchr(q.subject, '@')) {
-        schema_link_place(l, q.subject, &q);
-        version = schema_link_ask(l, &q);
+        registry_api_place(l, q.subject, &q);
+        version = registry_api_ask(l, &q);
     }
     if (!version) return not_found(l, &q);
     if (cli_has(c, "resolved") && !(version = resolve(l, version))) return refused(l);
@@ -173,7 +173,7 @@ static bool is_json_schema(const struct jvalue *json) {
 }
 
 /* Without --type: by the file's name, else by its text. What could be Avro is taken for that. */
-static enum schema_type type_of(struct schema_link *l, const char *path, const char *text) {
+static enum schema_type type_of(struct registry_api *l, const char *path, const char *text) {
     const char *given = cli_get(l->c, "type");
     if (given)
         return !strcmp(given, "avro") ? SCHEMA_AVRO : !strcmp(given, "json") ? SCHEMA_JSON : SCHEMA_PROTOBUF;
@@ -186,7 +186,7 @@ static enum schema_type type_of(struct schema_link *l, const char *path, const c
 }
 
 /* Adds each --reference NAME=SUBJECT[@VERSION]. */
-static int read_references(struct schema_link *l, struct registry_schema *draft) {
+static int read_references(struct registry_api *l, struct registry_schema *draft) {
     size_t count = 0;
     for (int at = 0; cli_next(l->c, "reference", &at);) count++;
     struct registry_reference *references = arena_calloc(&l->results, count, sizeof *references);
@@ -199,9 +199,9 @@ static int read_references(struct schema_link *l, struct registry_schema *draft)
         struct schema_request q = {ASK_VERSION};
         if (!equal || equal == text || !equal[1])
             return cli_wrong_usage("--reference %s: expected NAME=SUBJECT[@VERSION]", text);
-        schema_link_place(l, equal + 1, &q);
-        const struct jvalue *version = schema_link_ask(l, &q);
-        if (!version) return cli_fail("--reference %s: %s", text, schema_link_explain(l, &q));
+        registry_api_place(l, equal + 1, &q);
+        const struct jvalue *version = registry_api_ask(l, &q);
+        if (!version) return cli_fail("--reference %s: %s", text, registry_api_explain(l, &q));
 
         const char *name = arena_strndup(&l->results, text, (size_t)(equal - text));
         if (!name) return cli_fail("out of memory");
@@ -213,8 +213,8 @@ static int read_references(struct schema_link *l, struct registry_schema *draft)
     return 0;
 }
 
-/* The draft borrows from the link. */
-static int read_draft(struct schema_link *l, struct registry_schema *draft) {
+/* The draft borrows from the API client. */
+static int read_draft(struct registry_api *l, struct registry_schema *draft) {
     const char *subject = l->c->args[0], *path = l->c->args_n > 1 ? l->c->args[1] : "-";
     const char *name = strcmp(path, "-") != 0 ? path : "standard input";
     uint8_t *bytes;
@@ -281,16 +281,16 @@ static int tell_conflicts(const char *subject, const struct jvalue *reasons) {
 }
 
 /* The subject's name may be mistyped. */
-static void tell_compatible(struct schema_link *l, const char *subject) {
-    schema_link_ask(l, &(struct schema_request){ASK_VERSIONS, subject});
+static void tell_compatible(struct registry_api *l, const char *subject) {
+    registry_api_ask(l, &(struct schema_request){ASK_VERSIONS, subject});
     if (l->answer.code == REGISTRY_NO_SUBJECT) {
-        struct suggestion nearest = schema_link_nearest(l, subject);
+        struct suggestion nearest = registry_api_nearest(l, subject);
         cli_fail("'%s' has no version to compare with%s", subject, suggest_offer(&nearest));
     }
     puts("compatible");
 }
 
-static int check(struct schema_link *l) {
+static int check(struct registry_api *l) {
     struct cli *c = l->c;
     struct registry_schema draft;
     struct schema_request q = {ASK_CHECK, c->args[0], version_of(c, 0), .draft = &draft,
@@ -298,7 +298,7 @@ static int check(struct schema_link *l) {
     int status = c->failed ? c->failed : read_draft(l, &draft);
     if (status) return status;
 
-    const struct jvalue *answer = schema_link_ask(l, &q);
+    const struct jvalue *answer = registry_api_ask(l, &q);
     if (!answer) return refused(l);
 
     bool is_compatible = records_flag_at(answer, "is_compatible");
@@ -309,15 +309,15 @@ static int check(struct schema_link *l) {
 }
 
 /* The refusal has the conflicts in one long line; a check has them one by one. */
-static int explain_refusal(struct schema_link *l, struct schema_request *q) {
+static int explain_refusal(struct registry_api *l, struct schema_request *q) {
     if (registry_status(l->answer.code) != registry_status(REGISTRY_INCOMPATIBLE)) return refused(l);
-    const char *why = arena_printf(&l->admin.arena, "%s", schema_link_why(l));
+    const char *why = arena_printf(&l->admin.arena, "%s", registry_api_why(l));
     q->question = ASK_CHECK;
-    const struct jvalue *reasons = jvalue_get(schema_link_ask(l, q), "messages");
+    const struct jvalue *reasons = jvalue_get(registry_api_ask(l, q), "messages");
     return jvalue_count(reasons) ? tell_conflicts(q->subject, reasons) : cli_fail("%s", why);
 }
 
-static int register_draft(struct schema_link *l) {
+static int register_draft(struct registry_api *l) {
     struct cli *c = l->c;
     struct registry_schema draft;
     int status = read_draft(l, &draft);
@@ -325,11 +325,11 @@ static int register_draft(struct schema_link *l) {
 
     struct schema_request q = {ASK_REGISTER, c->args[0], .draft = &draft,
                                .normalize = cli_has(c, "normalize")};
-    const struct jvalue *answer = schema_link_ask(l, &q);
+    const struct jvalue *answer = registry_api_ask(l, &q);
     if (!answer) return explain_refusal(l, &q);
 
     if (number_at(answer, "version") == 1) {
-        struct suggestion nearest = schema_link_nearest(l, q.subject);
+        struct suggestion nearest = registry_api_nearest(l, q.subject);
         if (suggest_is_typo(&nearest))
             cli_note(arena_printf(&l->results, "this is the first version of subject '%s'%s", q.subject,
                                   suggest_offer(&nearest)));
@@ -344,17 +344,17 @@ static int register_draft(struct schema_link *l) {
 /* ---- delete ---- */
 
 /* The API deletes for good only what is deleted softly already, so --permanent does both. */
-static int delete_versions(struct schema_link *l) {
+static int delete_versions(struct registry_api *l) {
     struct cli *c = l->c;
     int32_t version = version_of(c, 0);
     if (c->failed) return c->failed;
     struct schema_request q = {version ? ASK_DELETE_VERSION : ASK_DELETE_SUBJECT, c->args[0], version};
-    const struct jvalue *answer = schema_link_ask(l, &q);
+    const struct jvalue *answer = registry_api_ask(l, &q);
     int code = l->answer.code;
     q.permanent = cli_has(c, "permanent");
     if (q.permanent && (answer || code == REGISTRY_SUBJECT_DELETED || code == REGISTRY_VERSION_DELETED)) {
-        if (jvalue_is_integer(answer)) q.number = schema_link_number(answer);
-        answer = schema_link_ask(l, &q);
+        if (jvalue_is_integer(answer)) q.number = registry_api_number(answer);
+        answer = registry_api_ask(l, &q);
     }
     if (!answer) return not_found(l, &q);
 
@@ -363,7 +363,7 @@ static int delete_versions(struct schema_link *l) {
 
     printf("%s: deleted version%s", q.subject, versions.len == 1 ? "" : "s");
     for (uint32_t i = 0; i < versions.len; i++)
-        printf("%s %d", i ? "," : "", schema_link_number(&versions.items[i]));
+        printf("%s %d", i ? "," : "", registry_api_number(&versions.items[i]));
     puts(q.permanent ? " permanently" : "; records that use it can still be read");
     return 0;
 }
@@ -372,16 +372,16 @@ static int delete_versions(struct schema_link *l) {
 
 static int run(struct cli *c) {
     const char *name = c->command->name;
-    struct schema_link l;
+    struct registry_api l;
     if (c->args_n && !*c->args[0]) return cli_wrong_usage("the subject's name is empty");
-    int status = schema_link_open(&l, c);
+    int status = registry_api_open(&l, c);
     if (!status)
         status = !strcmp(name, "list")       ? list(&l)
                  : !strcmp(name, "get")      ? get(&l)
                  : !strcmp(name, "register") ? register_draft(&l)
                  : !strcmp(name, "check")    ? check(&l)
                                              : delete_versions(&l);
-    schema_link_close(&l);
+    registry_api_close(&l);
     return status;
 }
 

@@ -34,7 +34,7 @@ struct side {
 
 struct record_schemas {
     struct cli *c;
-    struct schema_link link;
+    struct registry_api api;
     enum { LINK_CLOSED, LINK_OPEN, LINK_BROKEN } state;
     struct schema_codec codec;
     int64_t credit_ms[2]; /* by is_key: unknown ids have been paid for up to this time */
@@ -49,7 +49,7 @@ struct record_schemas {
 void record_schemas_free(struct record_schemas *s) {
     if (!s) return;
     schema_codec_free(&s->codec);
-    if (s->state != LINK_CLOSED) schema_link_close(&s->link);
+    if (s->state != LINK_CLOSED) registry_api_close(&s->api);
     for (int i = 0; i < 2; i++) {
         schema_release(s->sides[i].schema);
         schema_release(s->sides[i].latest);
@@ -69,19 +69,19 @@ bool record_schemas_has_failed(const struct record_schemas *s) {
 
 static int open_link(struct record_schemas *s) {
     if (s->state != LINK_CLOSED) return s->state == LINK_BROKEN ? CLI_FAILED : 0;
-    int status = schema_link_open(&s->link, s->c);
+    int status = registry_api_open(&s->api, s->c);
     s->state = status ? LINK_BROKEN : LINK_OPEN;
     return status;
 }
 
 static const char *name_of(bool is_key) { return is_key ? "key" : "value"; }
 
-/* The caller releases it. NULL: the link says why. */
+/* The caller releases it. NULL: the API client says why. */
 static struct schema *fetch(struct record_schemas *s, const struct schema_request *q, int32_t *id) {
-    const struct jvalue *version = schema_link_ask(&s->link, q);
-    struct schema *schema = version ? schema_link_parse(&s->link, version) : NULL;
-    *id = q->question == ASK_ID ? q->number : schema_link_number(jvalue_get(version, "id"));
-    arena_reset(&s->link.results);
+    const struct jvalue *version = registry_api_ask(&s->api, q);
+    struct schema *schema = version ? registry_api_parse(&s->api, version) : NULL;
+    *id = q->question == ASK_ID ? q->number : registry_api_number(jvalue_get(version, "id"));
+    arena_reset(&s->api.results);
     return schema;
 }
 
@@ -92,7 +92,7 @@ static bool may_ask(struct record_schemas *s, const struct schema_request *q, in
     if (*credit_ms > now + MISS_MS) *credit_ms = now + MISS_MS;
     if (*credit_ms <= now) return true;
     /* Ids are given in order, so low ones are likely to be real, and need no credit. */
-    struct registry *r = s->link.store ? schema_store_peek(s->link.store) : NULL;
+    struct registry *r = s->api.store ? schema_store_peek(s->api.store) : NULL;
     bool is_likely = q->number - (int64_t)(r ? registry_max_id(r, "") : 0) <= (r ? MISSES_FREE : KNOWN_MAX);
     registry_release(r);
     return is_likely;
@@ -108,16 +108,16 @@ static bool look_up_schema(struct schema_codec *codec, const struct schema_query
     out->parsed = fetch(s, &q, &out->id);
     if (out->parsed) return true;
 
-    if (schema_link_lacks(&s->link)) {
+    if (registry_api_lacks(&s->api)) {
         s->credit_ms[query->is_key] += MISS_MS;
         return true;
     }
-    if (s->link.answer.code == REGISTRY_BAD_SCHEMA) {
-        cli_fail("schema %d cannot be used: %s", out->id, schema_link_why(&s->link));
+    if (s->api.answer.code == REGISTRY_BAD_SCHEMA) {
+        cli_fail("schema %d cannot be used: %s", out->id, registry_api_why(&s->api));
         return true;
     }
 
-    if (!s->resting_ms) cli_fail("schemas cannot be read: %s", schema_link_why(&s->link));
+    if (!s->resting_ms) cli_fail("schemas cannot be read: %s", registry_api_why(&s->api));
     s->resting_ms = clock_mono_ms() + REST_MS;
     return false;
 }
@@ -186,10 +186,10 @@ int record_schemas_choose(struct record_schemas *s, const char *topic, bool is_k
     if (!cli_parse_number(which, 1, INT32_MAX, &id))
         q = (struct schema_request){ASK_ID, subject, (int32_t)id};
     else if (strcmp(which, "latest") != 0)
-        schema_link_place(&s->link, which, &q);
+        registry_api_place(&s->api, which, &q);
 
     side->schema = fetch(s, &q, &side->id);
-    if (!side->schema) status = cli_fail("--%s %s: %s", option, which, schema_link_explain(&s->link, &q));
+    if (!side->schema) status = cli_fail("--%s %s: %s", option, which, registry_api_explain(&s->api, &q));
     free(subject);
     if (status) return status;
     if (schema_find_message(side->schema, side->message, &s->message)) return 0;
@@ -205,9 +205,9 @@ static int find_latest(struct record_schemas *s, const char *topic, bool is_key,
 
     char *subject = xasprintf("%s-%s", topic, name_of(is_key));
     side->latest = fetch(s, &(struct schema_request){ASK_VERSION, subject, VERSION_LATEST}, id);
-    if (!side->latest && (*id || !schema_link_lacks(&s->link)))
+    if (!side->latest && (*id || !registry_api_lacks(&s->api)))
         status = cli_fail("cannot look up the schema of %s: %s; --no-schema sends plain JSON", subject,
-                          schema_link_why(&s->link));
+                          registry_api_why(&s->api));
     free(subject);
     return status;
 }

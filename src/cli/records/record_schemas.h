@@ -3,7 +3,7 @@
 #ifndef OTTLA_CLI_RECORDS_RECORD_SCHEMAS_H
 #define OTTLA_CLI_RECORDS_RECORD_SCHEMAS_H
 
-#include "cli/manage/schema_link.h"
+#include "cli/manage/registry_api.h"
 #include "client/schemas/schema_codec.h"
 #include "data/formats/outline.h"
 

@@ -1,4 +1,4 @@
-/* Admin queries for the commands and the web console. A failure is passed to the admin's `fail` as one line,
+/* Admin queries for the commands and the web console. A failure is passed to the caller's `fail` as one line,
  * and the function returns ADMIN_FAILED. One owner, one thread; blocks. */
 #ifndef OTTLA_CLIENT_ADMIN_ADMIN_H
 #define OTTLA_CLIENT_ADMIN_ADMIN_H

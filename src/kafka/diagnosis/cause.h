@@ -57,16 +57,15 @@ struct group_facts {
     int32_t members;
     int32_t recent_rebalances;
     bool rebalancing, has_offsets, is_share;
-    bool knows_assignment; /* the coordinator can tell which partitions no member has */
-    int64_t awake_ms;      /* for how long it has had members, short gaps aside */
-    int64_t
-        stall_threshold_ms; /* how long a record may wait, and an offset stay, before that needs a cause */
-    int64_t rebalanced_ms;  /* since its last rebalance began */
-    int64_t settled_ms;     /* since one last ended */
-    int64_t left_ms;        /* since a member last left */
-    bool timed_out;         /* that member did not say goodbye */
-    bool keeps_restarting;  /* members have lately come and left CRASH_RESTARTS times, */
-    int64_t restarts_ms;    /* the first time so long ago */
+    bool knows_assignment;      /* the coordinator can tell which partitions no member has */
+    int64_t awake_ms;           /* for how long it has had members, short gaps aside */
+    int64_t stall_threshold_ms; /* a record that waits longer, or an offset that stays, needs a cause */
+    int64_t rebalanced_ms;      /* since its last rebalance began */
+    int64_t settled_ms;         /* since one last ended */
+    int64_t left_ms;            /* since a member last left */
+    bool timed_out;             /* that member did not say goodbye */
+    bool keeps_restarting;      /* members have lately come and left CRASH_RESTARTS times, */
+    int64_t restarts_ms;        /* the first time so long ago */
 
     int64_t rebalancing_ms;   /* how much of REBALANCING_THRESHOLDS it has spent in rebalances */
     bool is_routine;          /* its recent rebalances look like those of a deployment */

@@ -12,7 +12,7 @@
 
 #include "base/vec.h"
 #include "kafka/remote/segment.h"
-#include "node/storage/tiered.h"
+#include "node/storage/remote_part.h"
 
 struct remote_segments;
 

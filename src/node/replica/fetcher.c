@@ -52,7 +52,7 @@ static void release_follow(struct follow *f) {
 static void stop_following(struct follow *f) {
     void *removed = hashmap_del(&f->fetcher->follows, &f->key, sizeof f->key);
     ASSERT(removed == f);
-    link_remove(f);
+    leader_connection_remove(f);
     release_follow(f);
 }
 
@@ -76,7 +76,7 @@ static void apply_order(struct fetcher *fetcher, const struct order *order) {
     void *before = hashmap_put(&fetcher->follows, &f->key, sizeof f->key, f);
     ASSERT(!before);
 
-    link_add(link_of(fetcher, order->leader), f);
+    leader_connection_add(leader_connection_of(fetcher, order->leader), f);
     follow_begin(f);
 }
 
@@ -94,14 +94,14 @@ static void on_orders(struct mail *mail) {
         free(fetcher->addresses);
         fetcher->addresses = orders->addresses;
         fetcher->addresses_n = orders->addresses_n;
-        for (struct link *l = fetcher->links; l; l = l->next) link_locate(l);
+        for (struct leader_connection *l = fetcher->connections; l; l = l->next) leader_connection_locate(l);
     }
 
     vec_each (order, &orders->list) apply_order(fetcher, order);
     free_orders(orders);
 
     /* Only now, so that one request names all the new partitions of a leader. */
-    for (struct link *l = fetcher->links; l; l = l->next) link_send(l);
+    for (struct leader_connection *l = fetcher->connections; l; l = l->next) leader_connection_send(l);
 }
 
 static void *fetcher_main(void *arg) {
@@ -120,7 +120,7 @@ static void start_fetcher(struct fetchers *fs) {
     fetcher->all = fs;
     fetcher->loop = loop_create();
     hashmap_init(&fetcher->follows, clock_entropy());
-    hashmap_init(&fetcher->links_by_leader, fetcher->follows.seed);
+    hashmap_init(&fetcher->connections_by_leader, fetcher->follows.seed);
 
     char name[24]; /* thread_start cuts it */
     snprintf(name, sizeof name, "fetcher-%d", fs->fetchers.n);
@@ -279,15 +279,15 @@ int fetchers_per_leader(const struct fetchers *fs) { return fs->routes.per_leade
 static void destroy_fetcher(struct fetcher *fetcher) {
     while (loop_deliver(fetcher->loop)) continue; /* orders, and flushes that have ended */
 
-    for (struct link *l = fetcher->links, *next; l; l = next) {
+    for (struct leader_connection *l = fetcher->connections, *next; l; l = next) {
         next = l->next;
-        link_free(l);
+        leader_connection_free(l);
     }
-    fetcher->links = NULL;
-    hashmap_free(&fetcher->links_by_leader);
+    fetcher->connections = NULL;
+    hashmap_free(&fetcher->connections_by_leader);
 
     hashmap_each (struct follow, f, &fetcher->follows) {
-        f->link = NULL;
+        f->connection = NULL;
         release_follow(f);
     }
     hashmap_free(&fetcher->follows);

@@ -1,4 +1,4 @@
-/* Follows leaders. A fetcher is a thread with a loop, and with a link for each of its routes; routes.h
+/* Follows leaders. A fetcher is a thread with a loop, and with a connection for each of its routes; routes.h
  * decides how many there are. A thread starts with its first partition, so a node that follows nothing has
  * none.
  *

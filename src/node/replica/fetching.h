@@ -1,5 +1,6 @@
-/* Shared by the files of the fetchers: a thread (fetcher.c), its link to a leader (link.c), and a partition
- * that is followed over the link (follow.c). Everything belongs to the fetcher's thread. */
+/* Shared by the files of the fetchers: a thread (fetcher.c), its connection to a leader
+ * (leader_connection.c), and a partition that is followed over the connection (follow.c). Everything belongs
+ * to the fetcher's thread. */
 #ifndef OTTLA_NODE_REPLICA_FETCHING_H
 #define OTTLA_NODE_REPLICA_FETCHING_H
 
@@ -18,7 +19,7 @@
 #include "node/replica/replica.h"
 #include "node/replica/routes.h"
 
-struct link;
+struct leader_connection;
 
 struct follow_key {
     struct uuid topic;
@@ -40,13 +41,13 @@ struct follow {
     struct follow_key key;
     struct replica *replica; /* a reference */
     struct fetcher *fetcher;
-    struct link *link;
+    struct leader_connection *connection;
     uint64_t order;                             /* its number; later orders have higher ones */
-    struct follow *next, *prev;                 /* links the partitions of the link */
+    struct follow *next, *prev;                 /* links the partitions of the connection */
     struct follow *next_changed, *prev_changed; /* links those with news for the leader */
     enum follow_state state;
     bool changed;
-    uint32_t session;             /* the link's session that has it; 0: none */
+    uint32_t session;             /* the connection's session that has it; 0: none */
     int32_t epoch;                /* the leader's */
     int64_t offset, log_start;    /* where the next fetch begins */
     int32_t last_epoch;           /* epoch of the record before offset; -1: there is none */
@@ -73,8 +74,8 @@ struct follow {
 
 /* One broker. At most one request is in flight: a fetch, the two questions of a reset, or one about epochs.
  * A WakeFetch does not count. */
-struct link {
-    struct link *next;
+struct leader_connection {
+    struct leader_connection *next;
     struct fetcher *fetcher;
     int32_t leader;
     struct channel *channel;
@@ -85,7 +86,7 @@ struct link {
     struct hashmap gone;
     int32_t session_id, session_epoch; /* for the next request; epoch 0: it names all partitions */
     uint32_t session;                  /* counts them */
-    uint32_t losses;                   /* how often its connection has ended */
+    uint32_t losses;                   /* how often it has ended */
     int in_flight;
     bool waits;         /* after an error, until its timer is due */
     bool proves_epochs; /* as in its address */
@@ -116,8 +117,8 @@ struct fetcher {
     struct loop *loop;
     struct thread thread;
     struct hashmap follows; /* follow_key */
-    struct link *links;
-    struct hashmap links_by_leader;
+    struct leader_connection *connections;
+    struct hashmap connections_by_leader;
     struct address *addresses; /* of its leaders, in order of ids */
     int32_t addresses_n;
     struct orders *gathered; /* control thread: not sent yet; NULL: none */
@@ -136,19 +137,19 @@ struct fetchers {
     bool stopped;
 };
 
-/* ---- link.c ---- */
+/* ---- leader_connection.c ---- */
 /* all: in order of ids. NULL: the broker is not among them. */
 const struct address *address_find(const struct address *all, int32_t n, int32_t id);
-struct link *link_of(struct fetcher *f, int32_t leader);
-void link_add(struct link *l, struct follow *f);
-void link_remove(struct follow *f);
+struct leader_connection *leader_connection_of(struct fetcher *f, int32_t leader);
+void leader_connection_add(struct leader_connection *l, struct follow *f);
+void leader_connection_remove(struct follow *f);
 /* The address of the leader is known, or no longer known. */
-void link_locate(struct link *l);
+void leader_connection_locate(struct leader_connection *l);
 /* Sends the next request, if there is something to ask for. If a fetch is in flight, wakes it instead. */
-void link_send(struct link *l);
-void link_free(struct link *l);
+void leader_connection_send(struct leader_connection *l);
+void leader_connection_free(struct leader_connection *l);
 /* The partition's fetch has changed: the next request names it. */
-void link_changed(struct follow *f);
+void leader_connection_changed(struct follow *f);
 void follow_set(struct follow *f, enum follow_state state);
 
 /* ---- follow.c ---- */

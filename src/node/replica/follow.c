@@ -98,10 +98,10 @@ static bool hold_back(struct follow *f) {
 
 void follow_timer(struct timer *t) {
     struct follow *f = container_of(t, struct follow, timer);
-    struct link *l = f->link;
+    struct leader_connection *l = f->connection;
     if (hold_back(f)) return;
     follow_begin(f);
-    link_send(l);
+    leader_connection_send(l);
 }
 
 static void on_flushed(struct commit_waiter *w, int err) { /* any thread */
@@ -111,7 +111,7 @@ static void on_flushed(struct commit_waiter *w, int err) { /* any thread */
 
 static void after_flush(struct mail *m) {
     struct follow *f = container_of(m, struct follow, mail);
-    struct link *l = f->link;
+    struct leader_connection *l = f->connection;
     if (f->dropped) {
         replica_unref(f->replica);
         free(f);
@@ -119,7 +119,7 @@ static void after_flush(struct mail *m) {
     }
 
     follow_begin(f); /* a failure of the disk shows there */
-    link_send(l);
+    leader_connection_send(l);
 }
 
 bool follow_end(struct follow *f) {
@@ -172,7 +172,7 @@ static void find_position(struct follow *f) {
     f->log_start = log_start_offset(log);
     find_last_epoch(f);
     ASSERT(f->log_start <= f->offset);
-    if (!comparison_update(&f->comparison, f->replica, f->epoch, f->link->proves_epochs)) return;
+    if (!comparison_update(&f->comparison, f->replica, f->epoch, f->connection->proves_epochs)) return;
 
     f->offset = f->comparison.offset;
     f->log_start = FOLLOWER_COMPARES;
@@ -185,7 +185,7 @@ static void mark_failed(struct follow *f, const char *doing, int err) {
     f->failed = true;
     atomic_fetch_add(&f->replica->all->counts.followers_failed, 1);
     LOG_LIMITED(LOG_WARN, "replica", "%s: no longer follows broker %d: %s: %s", log_name(f->replica->log),
-                f->link->leader, doing, oerr_text(err));
+                f->connection->leader, doing, oerr_text(err));
 }
 
 /* Is the replica in the ISR or the ELR? Then it may hold the only copy of committed records, unless it is
@@ -212,11 +212,12 @@ static int fetch_again(struct follow *f, const char *why) {
     ASSERT(still_follows(f) && !is_counted_on(f));
     if (is_rebuild_held(log)) return OE_INVALID;
 
-    LOG_WARN("replica", "%s: %s: rebuilding the log from broker %d", log_name(log), why, f->link->leader);
+    LOG_WARN("replica", "%s: %s: rebuilding the log from broker %d", log_name(log), why,
+             f->connection->leader);
     log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
     comparison_end(&f->comparison);
     int err = empty_log(f, 0);
-    if (!err) purges_begin_fetching(&f->evidence, f->replica, f->link->losses);
+    if (!err) purges_begin_fetching(&f->evidence, f->replica, f->connection->losses);
     return err;
 }
 
@@ -265,7 +266,7 @@ static bool awaits_repair(const struct follow *f) {
 
 void follow_begin(struct follow *f) {
     struct replica *p = f->replica;
-    ASSERT(!f->dropped && f->link);
+    ASSERT(!f->dropped && f->connection);
     f->mail.deliver = NULL;
     if (replica_recovers(p)) {
         retry_after(f, RECOVERY_MS);
@@ -284,7 +285,7 @@ void follow_begin(struct follow *f) {
     bool is_held = follows && !err && log_must_rebuild(p->log) && is_rebuild_held(p->log);
     bool is_repaired_first = follows && !err && awaits_repair(f);
     if (follows && !err && !f->checks_start && !is_repaired_first) {
-        purges_begin_fetching(&f->evidence, p, f->link->losses);
+        purges_begin_fetching(&f->evidence, p, f->connection->losses);
         find_position(f);
         /* The previous process may have ended between writing and flushing, and the first fetch says that
          * all of it is here. */
@@ -308,7 +309,7 @@ void follow_begin(struct follow *f) {
         follow_set(f, FOLLOW_FLUSHES);
     } else {
         follow_set(f, FOLLOW_FETCHES);
-        link_changed(f); /* the position is new, even if the state is not */
+        leader_connection_changed(f); /* the position is new, even if the state is not */
     }
 }
 
@@ -445,7 +446,7 @@ static int append_records(struct follow *f, const struct krecords *records, stru
     if (!err) err = log_append_follower(log, &args, &result);
     if (err == OE_INVALID)
         LOG_LIMITED(LOG_WARN, "replica", "%s: records of broker %d at offset %lld are refused: %s",
-                    log_name(log), f->link->leader, (long long)f->offset,
+                    log_name(log), f->connection->leader, (long long)f->offset,
                     result.message ? result.message : "");
     atomic_fetch_add_explicit(&f->replica->all->counts.bytes_fetched, records->len, memory_order_relaxed);
 
@@ -525,7 +526,7 @@ static int truncate_at_divergence(struct follow *f, const struct fetch_response_
     /* R-228. Epochs may be wrong on either side, so only batches show that committed records are lost. Apache
      * Kafka is not asked: it would count that fetch, and take this replica into the ISR. */
     int64_t to = compare_epochs(f->replica->log, r->diverging_epoch.epoch, end_offset);
-    if (f->link->can_wake && cuts_committed(f, to)) {
+    if (f->connection->can_wake && cuts_committed(f, to)) {
         comparison_begin_cut(c, f->replica->log, to);
         return 0;
     }
@@ -572,7 +573,7 @@ static int apply_to_log(struct follow *f, const struct fetch_response_partition_
         if (has_false_end(f->replica->log, &r->records))
             return truncate_confirmed(f, batch_base_offset(r->records.p), f->offset, r->log_start_offset,
                                       "its end is within a batch of the leader");
-        if (purges_judge(&f->evidence, f->replica, r, f->link->losses) == GAPS_HARMFUL)
+        if (purges_judge(&f->evidence, f->replica, r, f->connection->losses) == GAPS_HARMFUL)
             return handle_missed_purge(f, "the leader may have removed tombstones or markers that it lacks");
         if (role_may_have_missed_marker(f->replica, r->log_start_offset)) err = empty_log(f, f->offset);
         if (!err) err = append_records(f, &r->records, r->history);
@@ -696,7 +697,7 @@ static void handle_fetched(struct follow *f, const struct fetch_response_partiti
     else if (flushes)
         follow_set(f, FOLLOW_FLUSHES);
     else if (!hold_back(f) && changed)
-        link_changed(f);
+        leader_connection_changed(f);
 
     if (!err) f->backoff_ms = 0;
 }
@@ -732,7 +733,7 @@ void follow_take(struct follow *f, const struct fetch_response_partition_data *r
     case KERR_UNKNOWN_TOPIC_ID: break; /* the leader may not know it yet */
     default:
         LOG_LIMITED(LOG_WARN, "replica", "%s: broker %d answers a fetch at offset %lld with %s",
-                    log_name(f->replica->log), f->link->leader, (long long)f->offset,
+                    log_name(f->replica->log), f->connection->leader, (long long)f->offset,
                     kerr_name(r->error_code));
     }
     follow_back_off(f);
@@ -795,7 +796,7 @@ static int rebuild_log(struct follow *f, int64_t now_ms) {
     f->knows_rebuild_end = true;
     if (!starts_over) return 0;
     LOG_WARN("replica", "%s: files are missing: rebuilding the log from broker %d", log_name(log),
-             f->link->leader);
+             f->connection->leader);
     comparison_end(&f->comparison);
     if (role_missed_rewind(f->replica)) log_note_rewind(log, f->replica->last_rewind);
     return 0;
@@ -827,10 +828,10 @@ static int check_start(struct follow *f, int64_t now_ms) {
     if (!missed_rewind)
         LOG_WARN("replica", "%s: offsets %lld to %lld are missing: rebuilding the log from broker %d",
                  log_name(log), (long long)f->leader_start, (long long)log_start_offset(log) - 1,
-                 f->link->leader);
+                 f->connection->leader);
     else if (log_end_offset(log))
         LOG_WARN("replica", "%s: may have missed a rewind of the mirror: rebuilding the log from broker %d",
-                 log_name(log), f->link->leader);
+                 log_name(log), f->connection->leader);
 
     log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
     err = empty_log(f, 0);

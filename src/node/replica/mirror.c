@@ -22,7 +22,7 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/log_lock.h"
 #include "node/storage/rewinds.h"
-#include "node/storage/tiered.h"
+#include "node/storage/remote_part.h"
 
 /* No log gets there, and offsets below it can be added to without an overflow. */
 #define OFFSET_LIMIT (INT64_C(1) << 62)

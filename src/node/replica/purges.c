@@ -92,7 +92,7 @@ void purges_end_doubt(struct replica *p) {
     p->gaps_in_doubt = false;
 }
 
-void purges_begin_fetching(struct purge_evidence *e, struct replica *p, uint32_t link_losses) {
+void purges_begin_fetching(struct purge_evidence *e, struct replica *p, uint32_t connection_losses) {
     if (!is_blank(p->log)) return;
 
     p->purges.end = 0;
@@ -100,24 +100,25 @@ void purges_begin_fetching(struct purge_evidence *e, struct replica *p, uint32_t
     *e = (struct purge_evidence){.first_copy = true,
                                  .began_ms = replicas_now(p->all),
                                  .cleanup_changes = atomic_load(&p->topic->cleanup_changes),
-                                 .link_losses = link_losses};
+                                 .connection_losses = connection_losses};
 }
 
 /* The verdict on a gap, if the leader does not tell its purges. */
 static enum gap_verdict judge_by_time(const struct purge_evidence *e, const struct replica *p,
-                                      uint32_t link_losses) {
+                                      uint32_t connection_losses) {
     if (!e->first_copy) return GAPS_HARMFUL;
 
     const struct log_config *config = log_config(p->log);
-    bool same_settings =
-        e->cleanup_changes == atomic_load(&p->topic->cleanup_changes) && e->link_losses == link_losses;
+    bool same_settings = e->cleanup_changes == atomic_load(&p->topic->cleanup_changes) &&
+                         e->connection_losses == connection_losses;
     bool in_time =
         !config->cleanup_compact || replicas_now(p->all) - e->began_ms < config->delete_retention_ms;
     return same_settings && in_time ? GAPS_HARMLESS : GAPS_IN_DOUBT;
 }
 
 enum gap_verdict purges_judge(struct purge_evidence *e, struct replica *p,
-                              const struct fetch_response_partition_data *answer, uint32_t link_losses) {
+                              const struct fetch_response_partition_data *answer,
+                              uint32_t connection_losses) {
     const struct log *log = p->log;
     int64_t end = log_end_offset(log);
 
@@ -142,7 +143,7 @@ enum gap_verdict purges_judge(struct purge_evidence *e, struct replica *p,
     if (gaps_end < 0) return GAPS_HARMLESS;
 
     enum gap_verdict verdict = GAPS_HARMLESS;
-    if (!proven) verdict = told ? GAPS_HARMFUL : judge_by_time(e, p, link_losses);
+    if (!proven) verdict = told ? GAPS_HARMFUL : judge_by_time(e, p, connection_losses);
     if (verdict == GAPS_IN_DOUBT && !p->gaps_in_doubt && log_set_unconfirmed(p->log, true))
         verdict = GAPS_HARMFUL; /* a restart would forget the doubt */
     if (verdict == GAPS_HARMFUL) return verdict;

@@ -52,10 +52,10 @@ struct purge_evidence {
     int64_t count; /* the leader's, at the last answer that was proven harmless */
 
     /* Under a leader that does not tell. */
-    bool first_copy;          /* the log was empty, and has not caught up since */
-    int64_t began_ms;         /* when it was; monotonic */
-    uint32_t cleanup_changes; /* the topic's, at that time */
-    uint32_t link_losses;     /* likewise. Behind a lost connection, changes of the topic may go unnoticed */
+    bool first_copy;            /* the log was empty, and has not caught up since */
+    int64_t began_ms;           /* when it was; monotonic */
+    uint32_t cleanup_changes;   /* the topic's, at that time */
+    uint32_t connection_losses; /* likewise: a lost connection may hide changes of the topic */
 };
 
 enum gap_verdict {
@@ -64,13 +64,13 @@ enum gap_verdict {
     GAPS_HARMFUL
 };
 
-/* Before a fetch, with the log open. link_losses: how often the connection to the leader has ended. */
-void purges_begin_fetching(struct purge_evidence *e, struct replica *p, uint32_t link_losses);
+/* Before a fetch, with the log open. connection_losses: how often the connection to the leader has ended. */
+void purges_begin_fetching(struct purge_evidence *e, struct replica *p, uint32_t connection_losses);
 /* The second reading has shown that the leader still has all records of this log. */
 void purges_end_doubt(struct replica *p);
 /* May the records of this answer be appended at the log end? The log is open. Unless the verdict is
  * GAPS_HARMFUL, this also notes what they mean for the replica's own purges. */
 enum gap_verdict purges_judge(struct purge_evidence *e, struct replica *p,
-                              const struct fetch_response_partition_data *answer, uint32_t link_losses);
+                              const struct fetch_response_partition_data *answer, uint32_t connection_losses);
 
 #endif

@@ -18,7 +18,7 @@
 #include "node/replica/leader.h"
 #include "node/replica/read_lock.h"
 #include "node/replica/role.h"
-#include "node/replica/tiered.h"
+#include "node/replica/store_check.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 #include "node/storage/repair/loss.h"

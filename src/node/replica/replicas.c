@@ -17,7 +17,7 @@
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/links.h"
-#include "node/cluster/image/tiering.h"
+#include "node/cluster/image/remote_decisions.h"
 #include "node/cluster/image/topic_name.h"
 #include "node/replica/fetcher.h"
 #include "node/replica/internal.h"

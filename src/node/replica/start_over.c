@@ -219,21 +219,21 @@ static void on_started_over(struct mail *m) {
         return;
     }
 
-    struct link *l = f->link;
+    struct leader_connection *l = f->connection;
     f->mail.deliver = NULL;
     if (!f->start_over_failed) f->started_after = f->loads;
     if (f->start_over_failed)
         follow_back_off(f);
     else
         follow_begin(f);
-    link_send(l);
+    leader_connection_send(l);
 }
 
 static void give_up(struct follow *f, const char *why) {
     atomic_fetch_add(&f->replica->topic->remote[REMOTE_START_OVER_ERRORS], 1);
     LOG_LIMITED(LOG_WARN, "replica",
                 "%s: waits to start over at offset %lld, after the remote records of broker %d: %s",
-                log_name(f->replica->log), (long long)f->leader_end, f->link->leader, why);
+                log_name(f->replica->log), (long long)f->leader_end, f->connection->leader, why);
     follow_back_off(f);
 }
 
@@ -263,7 +263,7 @@ static void begin_load(struct follow *f, int32_t epoch) {
     struct start_over *job = xmalloc(sizeof *job);
     *job = (struct start_over){.task.run = run_start_over,
                                .follow = f,
-                               .leader = f->link->leader,
+                               .leader = f->connection->leader,
                                .log_start = f->leader_start,
                                .offset = f->leader_end,
                                .epoch = epoch};

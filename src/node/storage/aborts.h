@@ -1,4 +1,4 @@
-/* The aborted transactions of a log, for a reader whose records are not in its segments (tiered.h). */
+/* The aborted transactions of a log, for a reader whose records are not in its segments (remote_part.h). */
 #ifndef OTTLA_NODE_STORAGE_ABORTS_H
 #define OTTLA_NODE_STORAGE_ABORTS_H
 

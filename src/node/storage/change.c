@@ -233,7 +233,7 @@ static int retain_slice(struct log *l, int64_t now_ms, int64_t *last_expired) {
     const struct log_config *c = l->config;
     err = retain(l, BELOW_START, now_ms);
     if (err > 0) total += err;
-    bool expires = c->cleanup_delete && !c->remote_storage; /* tiered.h */
+    bool expires = c->cleanup_delete && !c->remote_storage; /* remote_part.h */
     if (err >= 0 && expires && c->retention_bytes >= 0) {
         err = retain(l, TOO_MUCH, now_ms);
         if (err > 0) total += err;

@@ -1,5 +1,5 @@
-/* Makes a closed segment ready for remote storage (tiered.h). The local copy will be deleted, so nothing is
- * taken on trust:
+/* Makes a closed segment ready for remote storage (remote_part.h). The local copy will be deleted, so nothing
+ * is taken on trust:
  *
  *   the batches                each is verified, whoever wrote it. The copy can read only those very bytes
  *   offset index, time index   are rebuilt from the batches: their files have no checksums
@@ -16,7 +16,7 @@
 #include "kafka/record/batch.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/repair/scrub_indexes.h"
-#include "node/storage/tiered.h"
+#include "node/storage/remote_part.h"
 
 enum { INDEXES_MAX = 1 << 30, SNAPSHOT_MAX = 1 << 30 };
 

@@ -84,7 +84,8 @@ int64_t log_last_used(const struct log *l);
 
 /* ---- offsets; [locked], and the log is open ---- */
 int64_t log_start_offset(const struct log *l);
-/* The same, unless the oldest records are only in remote storage (tiered.h): then the first of the others. */
+/* The same, unless the oldest records are only in remote storage (remote_part.h): then the first of the
+ * others. */
 int64_t log_local_start_offset(const struct log *l);
 int64_t log_end_offset(const struct log *l);
 int64_t log_high_watermark(const struct log *l);

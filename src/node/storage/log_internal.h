@@ -3,7 +3,7 @@
  *   flush.c      group commit                    read.c       slices
  *   lookup.c     times                           change.c     truncate, retain
  *   recover*.c   from files to a log             segment*.c   one segment; index.c
- *   identity.c   which topic it is of            tiered.c     a remote part; export.c
+ *   identity.c   which topic it is of            remote_part.c     a remote part; export.c
  *   open_files.c how many of them are open       writeback.c  so that a flush has little to do
  *   log_lock.c   its lock, and lending it
  * README.md has the folders.
@@ -48,7 +48,7 @@ struct batch_place {
     bool recent;  /* written a moment ago: it need not come from the disk */
     bool damaged; /* it is no batch, but a damaged range */
 };
-#define REMOTE_FILE ".ottla-remote" /* tiered.c */
+#define REMOTE_FILE ".ottla-remote" /* remote_part.c */
 #define CUT_FILE ".ottla-cut"       /* change.c */
 #define LACKS_FILE ".ottla-lacks"   /* loss.c */
 #define GAPS_FILE ".ottla-gaps"     /* likewise */
@@ -146,13 +146,13 @@ struct log {
     struct uuid topic_id;
     struct uuid listed_id; /* the topic id that the manifest had at the start; zero: none */
     int64_t start, end, high_watermark, recovery_point, last_used, size;
-    int64_t remote_start;    /* the log start, if it lies below `start`, the local one (tiered.h); or −1 */
-    int64_t copied_to;       /* log_set_copied_to; −1: not known */
-    int64_t written;         /* until it is opened: the end that it certainly had; 0: not known */
-    int64_t reached;         /* while it lacks files: the end that it had, or has to reach (loss.h) */
-    int64_t decided;         /* a killed process had no transaction open that began below it; or 0 */
-    int64_t closed_unsynced; /* logdir_next_sync when a file with unsynced bytes was closed; 0: none */
-    int64_t cut_offset;      /* of the .ottla-cut file; −1: there is none */
+    int64_t remote_start; /* the log start, if it lies below `start`, the local one (remote_part.h); or −1 */
+    int64_t copied_to;    /* log_set_copied_to; −1: not known */
+    int64_t written;      /* until it is opened: the end that it certainly had; 0: not known */
+    int64_t reached;      /* while it lacks files: the end that it had, or has to reach (loss.h) */
+    int64_t decided;      /* a killed process had no transaction open that began below it; or 0 */
+    int64_t closed_unsynced;       /* logdir_next_sync when a file with unsynced bytes was closed; 0: none */
+    int64_t cut_offset;            /* of the .ottla-cut file; −1: there is none */
     _Atomic int64_t flushed_since; /* log_flushed_since */
     _Atomic int64_t clean_point;   /* below it the log is compacted; −1: nothing is known */
     struct heap_node flush_at;     /* logdir_work.c; with the directory's lock */
@@ -206,7 +206,8 @@ struct log {
     char name[];
 };
 
-/* tiered.c. Makes these bytes the producers' snapshot at a segment's base. The next flush syncs its name. */
+/* remote_part.c. Makes these bytes the producers' snapshot at a segment's base. The next flush syncs its
+ * name. */
 int log_put_snapshot(struct log *l, int64_t base, const void *bytes, size_t len);
 /* Did the log leave the records before its first segment to the store, and lose the snapshot there? */
 bool log_misses_remote_producers(const struct log *l);

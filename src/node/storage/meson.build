@@ -8,5 +8,5 @@ subdir('recovery')
 subdir('repair')
 sources += files(
   'aborts.c', 'append.c', 'change.c', 'cut_file.c', 'epochs.c', 'export.c', 'flush.c', 'identity.c', 'index.c', 'log.c', 'log_lock.c',
-  'lookup.c', 'open_files.c', 'read.c', 'rewinds.c', 'segment.c', 'segment_aborts.c', 'tiered.c', 'writeback.c',
+  'lookup.c', 'open_files.c', 'read.c', 'rewinds.c', 'segment.c', 'segment_aborts.c', 'remote_part.c', 'writeback.c',
 )

@@ -5,7 +5,7 @@
  *   silence/ID          {"rule", "labels", "until", "by", "reason"}
  *   sender/RECEIVER     {"term", "door"}: a lease; an empty "door" frees it (ledger.h)
  *   sent/RECEIVER/ID    an alert (alert_write) with "cluster", "ends" and "told" (ledger.h)
- *   history/ID/SINCE    an alert with "ends" and "silenced" (history.h)
+ *   history/ID/SINCE    an alert with "ends" and "silenced" (alert_history.h)
  *   web/NAME            a failure of a separate web process (web_reports.h)
  *   test                who last sent a test alert; writing it proves the right to do so
  *

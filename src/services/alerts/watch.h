@@ -36,7 +36,7 @@ const char *watch_why_blind_to_connectors(struct watch *w);
 
 /* Fills the board with everything; board_finish comes next. false: the arena is full. */
 bool watch_board(struct watch *w, struct board *b);
-/* The same with the alerts that fired in the period (history.h). */
+/* The same with the alerts that fired in the period (alert_history.h). */
 bool watch_history(struct watch *w, int64_t from_ms, int64_t to_ms, struct board *b);
 /* Why this process sends no alerts, as a static sentence; NULL: it does. */
 const char *watch_why_mute(struct watch *w);

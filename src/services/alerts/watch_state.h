@@ -17,7 +17,7 @@
 #include "base/io/clock.h"
 #include "base/io/thread.h"
 #include "base/vec.h"
-#include "services/alerts/history.h"
+#include "services/alerts/alert_history.h"
 #include "services/alerts/options.h"
 #include "services/alerts/watch.h"
 

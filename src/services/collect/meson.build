@@ -1,5 +1,5 @@
 subdir('files')
-subdir('journal')
+subdir('journald')
 subdir('syslog')
 sources += files('event.c')
 sources += files('agent.c', 'batch.c', 'delivery.c', 'exporter.c', 'status.c', 'store.c')

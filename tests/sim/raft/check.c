@@ -175,7 +175,7 @@ static bool is_durable(const struct host *h, int64_t end, const struct record *l
 
 static void on_a_majority(struct check *c, const struct host *h, int64_t end, const struct host *const *all,
                           int32_t n) {
-    const struct voters *voters = raft_history_last(raft_history(h->raft));
+    const struct voters *voters = voter_history_last(voter_history(h->raft));
     int32_t have = 0;
     for (int32_t i = 0; i < voters->n; i++) {
         ASSERT(voters->v[i].id <= n);

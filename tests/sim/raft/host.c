@@ -293,7 +293,7 @@ void host_step(struct host *h, const struct raft_event *e, int64_t now_ms) {
 
 /* Acts as if every other voter had fetched everything. */
 static void count_absent(struct host *h) {
-    const struct voters *v = raft_history_last(raft_history(h->raft));
+    const struct voters *v = voter_history_last(voter_history(h->raft));
     struct raft_log view = host_view(h);
     for (int32_t i = 0; i < v->n && !h->died && raft_can_append(h->raft); i++) {
         if (v->v[i].id == h->id) continue;
@@ -302,7 +302,7 @@ static void count_absent(struct host *h) {
                                  .from = voter_key(&v->v[i]),
                                  .last = {h->end, view_last_epoch(view.ctx)}};
         step(h, &(struct raft_event){.kind = RAFT_ON_REQUEST, .request = &q});
-        v = raft_history_last(raft_history(h->raft));
+        v = voter_history_last(voter_history(h->raft));
     }
 }
 
@@ -338,11 +338,11 @@ static void drop_before(struct host *h, int64_t offset) {
 void host_snapshot(struct host *h, uint64_t (*digest)(void *ctx, int64_t end), void *ctx) {
     int64_t end = h->raft->committed;
     if (end <= h->start || (h->images_n > 0 && end <= newest(h)->id.offset)) return;
-    const struct raft_history *history = raft_history(h->raft);
-    const struct voters *voters = raft_history_at(history, end - 1);
+    const struct voter_history *history = voter_history(h->raft);
+    const struct voters *voters = voter_history_at(history, end - 1);
     struct image im = {.id = {end, host_record(h, end - 1)->epoch},
                        .digest = digest(ctx, end),
-                       .version = raft_history_version_at(history, end - 1)};
+                       .version = voter_history_version_at(history, end - 1)};
     if (voters) encode_voters(&im, voters);
     if (h->images_n == 2 || (h->images_n == 1 && h->images[0].id.offset == 0)) { /* */
         if (h->images_n == 2) {
@@ -374,26 +374,26 @@ void host_init(struct host *h, const struct raft_config *config, const struct ho
     sync_disk(h);
 }
 
-static void add_changes(struct raft_history *history, struct raft_change *c, int32_t n) {
+static void add_changes(struct voter_history *history, struct raft_change *c, int32_t n) {
     for (int32_t i = 0; i < n; i++) {
         if (c[i].voters)
-            raft_history_add_voters(history, c[i].offset, c[i].voters);
+            voter_history_add_voters(history, c[i].offset, c[i].voters);
         else
-            raft_history_add_version(history, c[i].offset, c[i].version);
+            voter_history_add_version(history, c[i].offset, c[i].version);
     }
     free_changes(c, n);
 }
 
-static void load_history(struct host *h, struct raft_history *history) {
+static void load_history(struct host *h, struct voter_history *history) {
     struct raft_change c[2];
-    raft_history_init(history, h->config.voters);
+    voter_history_init(history, h->config.voters);
     int64_t from = h->images_n > 0 ? newest(h)->id.offset : 0;
     if (h->images_n > 0) add_changes(history, c, image_changes(newest(h), c));
     for (int64_t i = from; i < h->end; i++) add_changes(history, c, decode_change(host_record(h, i), i, c));
 }
 
 void host_start(struct host *h, int64_t now_ms) {
-    struct raft_history history;
+    struct voter_history history;
     ASSERT(!h->raft);
     h->died = false;
     h->now_ms = now_ms;
@@ -433,14 +433,14 @@ void host_crash(struct host *h, int64_t keep, bool old) {
 }
 
 void host_damage(struct host *h, int64_t keep, bool forgets) {
-    struct raft_history history;
+    struct voter_history history;
     struct raft_doubt *doubt = &h->config.doubt;
     struct raft_end end = {h->end, view_last_epoch(h)};
     ASSERT(!h->raft);
     load_history(h, &history);
     struct raft_voter_ids voters = raft_voter_ids_of(&history);
     if (voters.end >= doubt->voters.end) doubt->voters = voters;
-    raft_history_free(&history);
+    voter_history_free(&history);
 
     if (raft_end_compare(end, doubt->reached) > 0) doubt->reached = end;
     if (doubt->kind != RAFT_DOUBT_ALL) doubt->kind = forgets ? RAFT_DOUBT_ALL : RAFT_DOUBT_LOG;

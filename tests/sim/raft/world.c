@@ -423,7 +423,7 @@ static bool is_another_damaged(const struct world *w, const struct place *than) 
 static void change_voters(struct world *w, struct place *p) {
     int32_t id = (int32_t)between(w, 1, w->o.nodes + 1);
     const struct raft_config *c = &place_of(w, id)->host.config;
-    const struct voters *now = raft_history_last(raft_history(p->host.raft));
+    const struct voters *now = voter_history_last(voter_history(p->host.raft));
     if (is_another_damaged(w, NULL)) return;    /* too few might be left to repair it */
     if (w->joins && misses_one(w, now)) return; /* it will replace itself, and needs the others for that */
     bool add = !voters_find(now, id);
@@ -438,13 +438,13 @@ static void change_voters(struct world *w, struct place *p) {
     int32_t before_n = now->n;
     uint64_t ticket = note(w, &q);
     step(w, p, &(struct raft_event){.kind = RAFT_ON_REQUEST, .ticket = ticket, .request = &request});
-    if (p->host.raft && raft_history_last(raft_history(p->host.raft))->n != before_n) w->result->changes++;
+    if (p->host.raft && voter_history_last(voter_history(p->host.raft))->n != before_n) w->result->changes++;
 }
 
 /* Raises kraft.version to 1, when the leader knows enough about all voters. */
 static void raise_version(struct world *w, struct place *p) {
     const char *why;
-    if (raft_history_version(raft_history(p->host.raft)) == 1 || raft_can_upgrade(p->host.raft, 1, &why))
+    if (voter_history_version(voter_history(p->host.raft)) == 1 || raft_can_upgrade(p->host.raft, 1, &why))
         return;
     w->result->upgrades++;
     step(w, p, &(struct raft_event){.kind = RAFT_ON_UPGRADE, .version = 1});
@@ -466,7 +466,7 @@ static bool bears_a_loss(struct world *w) {
     bool same = true;
     for (int32_t i = 0; i < w->o.nodes && same; i++) {
         if (!w->places[i].host.raft) return false;
-        const struct voters_entry *e = raft_history_entry(raft_history(w->places[i].host.raft));
+        const struct voters_entry *e = voter_history_entry(voter_history(w->places[i].host.raft));
         same = e && e->offset < w->check.truth_n && (!first || voters_equal(first, e->voters));
         if (same) first = e->voters;
     }

@@ -192,10 +192,10 @@ static void take_reference(struct loader *l, const struct use *u) {
     if (u->slot &&
         !expect(l, u, !jvalue_get(u->node->source, "$ref"), "in an allOf, since $ref is beside it"))
         return;
-    struct link *link = loader_alloc(l, 1, sizeof *link);
-    if (!link) return;
-    *link = (struct link){l->links, u->node, u->value, u->slot};
-    l->links = link;
+    struct pending_ref *pending = loader_alloc(l, 1, sizeof *pending);
+    if (!pending) return;
+    *pending = (struct pending_ref){l->pending_refs, u->node, u->value, u->slot};
+    l->pending_refs = pending;
 }
 
 /* ---- keywords with schemas ---- */
@@ -400,7 +400,7 @@ struct node *loader_node(struct loader *l, const struct jvalue *json, struct res
 int document_load(struct document *d, bool stored, struct schema_problem *why) {
     struct loader l = {d, .steps = LOAD_STEPS, .stored = stored, .why = why};
     d->root = loader_node(&l, &d->json, NULL, NULL);
-    if (d->root) loader_link(&l);
+    if (d->root) loader_resolve_refs(&l);
     if (l.steps < 0) loader_refuse(&l, OE_LIMIT, NULL, "the schema is too complex");
     return l.error;
 }

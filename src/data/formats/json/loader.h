@@ -1,12 +1,12 @@
-/* What load.c and link.c share while they turn one document into nodes. */
+/* What load.c and references.c share while they turn one document into nodes. */
 #ifndef OTTLA_DATA_FORMATS_JSON_LOADER_H
 #define OTTLA_DATA_FORMATS_JSON_LOADER_H
 
 #include "data/formats/json/model.h"
 
 /* A reference that is resolved when all addresses and anchors are known. */
-struct link {
-    struct link *next;
+struct pending_ref {
+    struct pending_ref *next;
     struct node *from;
     const struct jvalue *text;
     bool dynamic;
@@ -14,7 +14,7 @@ struct link {
 
 struct loader {
     struct document *document;
-    struct link *links;
+    struct pending_ref *pending_refs;
     int64_t steps;
     int depth, error;
     bool stored; /* see struct schema_source */
@@ -33,11 +33,11 @@ struct node *loader_node(struct loader *l, const struct jvalue *json, struct res
 /* The draft whose meta-schema has this address, or -1. */
 int draft_named(const struct jvalue *uri);
 
-/* ---- link.c ---- */
+/* ---- references.c ---- */
 
 /* Notes the node's address and anchors, and gives it its resource. in: NULL at the document's top. */
 bool loader_identify(struct loader *l, struct node *n, struct resource *in, const struct jplace *place);
 /* Resolves the references, refuses circles, and fills in what nodes learn from each other. */
-void loader_link(struct loader *l);
+void loader_resolve_refs(struct loader *l);
 
 #endif

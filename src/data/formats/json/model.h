@@ -1,7 +1,7 @@
 /* A parsed JSON Schema: a graph of nodes that is the same for all drafts (4, 6, 7, 2019-09, 2020-12).
  *
  *   load.c      text to nodes                  validate.c   does a value fit a node?
- *   link.c      $id, anchors and $ref          compare.h    does one node accept all that another does?
+ *   references.c      $id, anchors and $ref          compare.h    does one node accept all that another does?
  *
  * A node applies other nodes either to the parts of a value, or *in place*, to the value itself ($ref, allOf,
  * anyOf, oneOf, not, if, then, else, dependentSchemas). Edges in place form no circle, except through a
@@ -82,7 +82,7 @@ struct node {
     uint8_t types;     /* what `type` allows; 0: the schema is `false` */
     uint8_t admits;    /* no value of another type fits, by any keyword */
     uint8_t height;    /* of the longest path in place, from 1 */
-    bool linking;      /* link.c is visiting it */
+    bool is_visiting;  /* references.c is visiting it */
     bool restricts;    /* false: everything fits, as with `true` and {} */
     bool combines;     /* it has edges in place */
     bool only_refers;  /* REF is its only keyword that restricts */
@@ -155,7 +155,7 @@ const struct jvalue *node_dependencies(const struct node *n);
 /* The node that a chain of references without other keywords ends at. */
 const struct node *node_target(const struct node *n);
 
-/* ---- load.c, link.c ---- */
+/* ---- load.c, references.c ---- */
 
 /* The document has its text as JSON, and its references. OE_MALFORMED, OE_LIMIT. */
 int document_load(struct document *d, bool stored, struct schema_problem *why);

@@ -10,7 +10,7 @@
 #include "kafka/wire/tier_finding.h"
 #include "node/cluster/controller/letter_rights.h"
 #include "node/cluster/controller/state.h"
-#include "node/cluster/controller/tiered.h"
+#include "node/cluster/controller/tiered_topics.h"
 #include "node/cluster/image/topic_name.h"
 #include "records/metadata.h"
 
@@ -228,7 +228,7 @@ static struct api_error key_allowed_with_links(struct edit *e, const struct conf
         e->type == CONFIG_TOPIC && kstr_is(r->name, TIERING_KEY) && config_enables_tiering(r->value.s);
     if (tiers &&
         mirror_state_refuses_writes(mirror_config_parse(config_set_get(e->before, MIRROR_KEY)).state))
-        return tiered_check_mirrors(e->c->image, e->x->arena);
+        return tiered_topics_check_mirrors(e->c->image, e->x->arena);
     return API_OK;
 }
 
@@ -301,7 +301,7 @@ static void add_records(struct edit *e, struct record_list *to) {
     }
 
     const struct config_set after = {.entries = e->after, .n = e->after_n};
-    tiered_note_change(e->c, e->x, e->type, e->resource, &after, to);
+    tiered_topics_note_change(e->c, e->x, e->type, e->resource, &after, to);
 }
 
 /* min.insync.replicas of a topic after the change. */

@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/state.h"
-#include "node/cluster/controller/tiered.h"
+#include "node/cluster/controller/tiered_topics.h"
 #include "records/metadata.h"
 
 #include <stdio.h>
@@ -274,7 +274,7 @@ void controller_tick(struct controller *c, const struct controller_context *x, s
     }
     if (x->mono_ms >= c->expiry_ms) {
         int32_t expired = tokens_add_expired(c, x, records);
-        tiered_forget_decisions(c, x, records);
+        tiered_topics_forget_decisions(c, x, records);
         c->expiry_ms = next_check(x, expired == MAX_EXPIRED, c->config.token_check_ms);
     }
     if (writes_no_ops(c) && x->mono_ms >= c->idle_ms) {

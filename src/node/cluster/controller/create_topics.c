@@ -13,7 +13,7 @@
 #include "kafka/features/version.h"
 #include "node/cluster/controller/placement.h"
 #include "node/cluster/controller/state.h"
-#include "node/cluster/controller/tiered.h"
+#include "node/cluster/controller/tiered_topics.h"
 #include "node/cluster/image/links.h"
 #include "node/cluster/image/topic_name.h"
 #include "records/metadata.h"
@@ -282,7 +282,8 @@ static struct api_error create_topic(struct controller *c, const struct controll
         e = (struct api_error){KERR_THROTTLING_QUOTA_EXCEEDED, NULL};
     struct uuid id;
     if (!api_failed(e))
-        e = tiered_choose_topic_id(c, x, &(struct config_set){.entries = own, .n = own_n}, records, &id);
+        e = tiered_topics_choose_topic_id(c, x, &(struct config_set){.entries = own, .n = own_n}, records,
+                                          &id);
     if (api_failed(e)) goto out;
     record_add_topic(records, 0, &(struct topic_record){.name = t->name, .topic_id = id});
     for (int32_t k = 0; k < configs.n; k++) record_add_raw(records, configs.v[k].data, configs.v[k].len);

@@ -8,7 +8,7 @@
 #include "base/prefix.h"
 #include "kafka/config/state_keys.h"
 #include "node/cluster/controller/state.h"
-#include "node/cluster/controller/tiered.h"
+#include "node/cluster/controller/tiered_topics.h"
 #include "node/cluster/image/links.h"
 #include "records/metadata.h"
 
@@ -73,7 +73,7 @@ static struct api_error remove_topic(struct work *w, const struct topic *t) {
     if (w->x->mutate && !w->x->mutate(w->x->ctx, t->partitions_n))
         return (struct api_error){KERR_THROTTLING_QUOTA_EXCEEDED, NULL};
     note_lost_state(w, t);
-    tiered_note_deletion(w->c, w->x, t, w->records);
+    tiered_topics_note_deletion(w->c, w->x, t, w->records);
     record_add_remove_topic(w->records, 0, &(struct remove_topic_record){.topic_id = t->id});
     return API_OK;
 }

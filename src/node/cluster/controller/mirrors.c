@@ -31,7 +31,7 @@
 #include "kafka/config/state_keys.h"
 #include "kafka/link/losses.h"
 #include "kafka/link/operations.h"
-#include "node/cluster/controller/tiered.h"
+#include "node/cluster/controller/tiered_topics.h"
 #include "node/cluster/image/snapshot.h"
 #include "node/cluster/image/topic_name.h"
 
@@ -236,7 +236,7 @@ static struct api_error check_can_become_mirror(const struct topic_step *t) {
     if (mirror_state_refuses_writes(t->mirror.state) && !held_for_link)
         return refuse(t, KERR_POLICY_VIOLATION, "belongs to another link or to a restore");
     if (config_enables_tiering(image_config(t->s->c->image, CONFIG_TOPIC, t->topic->name, TIERING_KEY)))
-        return tiered_check_mirrors(t->s->c->image, t->s->x->arena);
+        return tiered_topics_check_mirrors(t->s->c->image, t->s->x->arena);
     return API_OK;
 }
 
@@ -279,7 +279,7 @@ static struct api_error write_configs(struct topic_step *t, bool creating) {
 
     const struct config_set set = {.entries = after, .n = after_n};
     bool is_tiered = config_enables_tiering(config_set_get(&set, TIERING_KEY));
-    return creating && is_tiered ? tiered_check_mirrors(t->s->c->image, a) : API_OK;
+    return creating && is_tiered ? tiered_topics_check_mirrors(t->s->c->image, a) : API_OK;
 }
 
 /* Adds partitions from `first` on. What does not fit one batch is left for the next request. */
@@ -455,7 +455,7 @@ static struct api_error delete_mirror(struct topic_step *t) {
     if (!t->s->c->config.delete_topic_enable)
         return refuse(t, KERR_TOPIC_DELETION_DISABLED, "cannot be deleted: delete.topic.enable is false");
 
-    tiered_note_deletion(t->s->c, t->s->x, t->topic, t->s->records);
+    tiered_topics_note_deletion(t->s->c, t->s->x, t->topic, t->s->records);
     record_add_remove_topic(t->s->records, 0, &(struct remove_topic_record){.topic_id = t->topic->id});
     return API_OK;
 }

@@ -187,8 +187,8 @@ static bool tell_next(struct kraft *k) {
 
 static void note_status(struct kraft *k) {
     const struct raft_election *e = raft_election(k->raft);
-    int32_t voters = raft_history_last(raft_history(k->raft))->n;
-    const struct voters_entry *entry = raft_history_entry(raft_history(k->raft));
+    int32_t voters = voter_history_last(voter_history(k->raft))->n;
+    const struct voters_entry *entry = voter_history_entry(voter_history(k->raft));
     enum raft_state state = raft_state(k->raft);
     struct kraft_status s = {.state = state,
                              .active = kraft_is_active(k),

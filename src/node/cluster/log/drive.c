@@ -237,7 +237,7 @@ static void cannot_read(struct kraft *k, int64_t offset, int err, struct followi
         kraft_fail(k, err, "%s cannot be read at offset %lld: %s", k->dir, (long long)offset, oerr_text(err));
         return;
     }
-    bool alone = raft_history_last(raft_history(k->raft))->n == 1;
+    bool alone = voter_history_last(voter_history(k->raft))->n == 1;
     LOG_LIMITED(LOG_ERROR, "kraft", "%s is damaged at offset %lld%s", k->dir, (long long)offset,
                 alone ? "" : "; another node should lead");
     if (alone) return;

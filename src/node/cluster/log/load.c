@@ -105,8 +105,8 @@ static int load_newest(struct kraft *k, struct image **image, char **why) {
         if (err) kraft_why(why, err, "%s: %s", path, oerr_text(err));
         free(path);
         if (!*image) continue;
-        if (s.kraft_version > 0) raft_history_add_version(&k->history, id.offset - 1, s.kraft_version);
-        if (s.has_voters) raft_history_add_voters(&k->history, id.offset - 1, &s.voters);
+        if (s.kraft_version > 0) voter_history_add_version(&k->history, id.offset - 1, s.kraft_version);
+        if (s.has_voters) voter_history_add_voters(&k->history, id.offset - 1, &s.voters);
     }
     return err;
 }
@@ -352,15 +352,15 @@ static int open_log(struct kraft *k, struct snapshot_id snapshot, int64_t *end, 
 
 static int add_to_history(void *ctx, int64_t offset, enum control_type type, const uint8_t *value,
                           size_t len) {
-    struct raft_history *history = ctx;
+    struct voter_history *history = ctx;
     struct raft_change c;
     int found = kraft_change_of(offset, type, value, len, &c);
     if (found <= 0) return found;
 
     if (c.voters)
-        raft_history_add_voters(history, offset, c.voters);
+        voter_history_add_voters(history, offset, c.voters);
     else
-        raft_history_add_version(history, offset, c.version);
+        voter_history_add_version(history, offset, c.version);
     free((struct voters *)(uintptr_t)c.voters);
     return 0;
 }

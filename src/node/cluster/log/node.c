@@ -95,7 +95,7 @@ int32_t kraft_epoch(const struct kraft *k) { return raft_election(k->raft)->epoc
 int64_t kraft_end_offset(const struct kraft *k) { return k->end; }
 int64_t kraft_high_watermark(const struct kraft *k) { return k->committed; }
 int64_t kraft_stalled_ms(const struct kraft *k) { return k->stalled_ms; }
-int16_t kraft_version(const struct kraft *k) { return raft_history_version(raft_history(k->raft)); }
+int16_t kraft_version(const struct kraft *k) { return voter_history_version(voter_history(k->raft)); }
 const struct record_list *kraft_bootstrap(const struct kraft *k) { return &k->bootstrap; }
 const struct raft *kraft_core(const struct kraft *k) { return k->raft; }
 struct logdir *kraft_logdir(const struct kraft *k) {
@@ -180,7 +180,7 @@ struct raft_key kraft_self(const struct kraft *k) {
 }
 
 static bool is_only_voter(const struct kraft *k) {
-    const struct voters *v = raft_history_last(&k->history);
+    const struct voters *v = voter_history_last(&k->history);
     return v->n == 1 && voters_find_key(v, kraft_self(k));
 }
 
@@ -192,10 +192,10 @@ static int parse_voters(struct kraft *k, char **why) {
 
 /* Checks that this node may take part, with the voters of the log or the configuration. */
 static int check_voters(struct kraft *k, char **why) {
-    int16_t version = raft_history_version(&k->history);
+    int16_t version = voter_history_version(&k->history);
     if (version > KRAFT_VERSION_MAX)
         return kraft_why(why, OE_UNSUPPORTED, "kraft.version %d of %s is not supported", version, k->dir);
-    const struct voters *voters = raft_history_last(&k->history);
+    const struct voters *voters = voter_history_last(&k->history);
     const struct voter *self = voters_find(voters, k->o.node_id);
     bool awaits_leader = k->promises.doubt >= RAFT_DOUBT_LOG; /* which sends it BeginQuorumEpoch */
     if (voters->n == 0 && k->o.bootstrap_n == 0 && !awaits_leader)
@@ -217,7 +217,7 @@ static int check_voters(struct kraft *k, char **why) {
 static int32_t some_ms(int32_t ms) { return ms > 0 ? ms : 1; } /* the configuration allows 0 */
 
 static void configure(const struct kraft *k, struct raft_config *c) {
-    const struct voter *known = voters_find_key(raft_history_last(&k->history), kraft_self(k));
+    const struct voter *known = voters_find_key(voter_history_last(&k->history), kraft_self(k));
     raft_config_init(c);
     c->self = (struct voter){.id = k->o.node_id,
                              .directory = k->o.directory_id,
@@ -325,7 +325,7 @@ static void free_node(struct kraft *k) {
     if (k->log) log_set_config(k->log, &kraft_standard_config);
     if (k->own_logdir) logdir_abandon(k->logdir);
     raft_free(k->raft);
-    raft_history_free(&k->history);
+    voter_history_free(&k->history);
     image_unref(k->image);
     image_unref(k->latest);
     image_unref(k->installed);
@@ -374,7 +374,7 @@ int kraft_open(const struct kraft_options *o, struct kraft **out, char **why) {
     k->remind_ms = INT64_MAX;
     mutex_init(&k->status_lock);
     record_list_init(&k->bootstrap);
-    raft_history_init(&k->history, NULL);
+    voter_history_init(&k->history, NULL);
     k->opening = true;
     int err = find_log(k, why);
     if (!err) err = kraft_load(k, why);

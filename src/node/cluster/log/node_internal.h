@@ -48,7 +48,7 @@ struct kraft {
     char *dir;                /* of the log: <metadata.log.dir>/__cluster_metadata-0 */
     struct codec *codec;
     struct raft *raft;
-    struct raft_history history; /* only while loading; then the core has it */
+    struct voter_history history; /* only while loading; then the core has it */
     struct record_list bootstrap;
     VEC(struct snapshot_id) snapshots; /* complete ones, oldest first; the log begins at the first, or at 0 */
 

@@ -73,5 +73,5 @@ void kraft_distrust_last_epoch(struct kraft *k) {
     if (k->epochs.n == 1 || k->end - begin > RAFT_CONTROL_MAX) return;
 
     kraft_lower_end(k, begin);
-    raft_history_truncate(&k->history, begin);
+    voter_history_truncate(&k->history, begin);
 }

@@ -18,7 +18,7 @@
 enum { STATE_LIMIT = 64 << 10 };
 
 static bool is_alone(const struct kraft *k) {
-    return raft_history_last(raft_history(k->raft))->n == 1 && raft_is_voter(k->raft) &&
+    return voter_history_last(voter_history(k->raft))->n == 1 && raft_is_voter(k->raft) &&
            raft_doubt(k->raft)->kind == RAFT_DOUBT_NONE;
 }
 
@@ -32,7 +32,7 @@ static int write_promises(struct kraft *k, bool durable) {
 
 static void set_end(struct kraft *k, struct raft_end end) {
     struct promises *p = &k->promises;
-    struct raft_voter_ids voters = raft_voter_ids_of(raft_history(k->raft));
+    struct raft_voter_ids voters = raft_voter_ids_of(voter_history(k->raft));
 
     /* A log that is being fetched again has not reached its last voters record yet. */
     if (p->doubt == RAFT_DOUBT_NONE || voters.end >= p->voters.end) p->voters = voters;
@@ -70,7 +70,7 @@ static bool is_same(const struct raft_election *a, const struct raft_election *b
 }
 
 static int write_state(struct kraft *k, const struct raft_election *e, int16_t version) {
-    struct raft_voter_ids voters = raft_voter_ids_of(raft_history(k->raft));
+    struct raft_voter_ids voters = raft_voter_ids_of(voter_history(k->raft));
     struct strbuf b;
     char *path = xasprintf("%s/quorum-state", k->dir);
     strbuf_init(&b, STATE_LIMIT);
@@ -94,7 +94,7 @@ static int clear_doubt(struct kraft *k) {
 
 int kraft_save_state(struct kraft *k, const struct raft_election *e) {
     struct promises *p = &k->promises;
-    int16_t version = raft_history_version(raft_history(k->raft)) >= 1 ? 1 : 0;
+    int16_t version = voter_history_version(voter_history(k->raft)) >= 1 ? 1 : 0;
     bool is_news = !is_same(&p->election, e);
     bool ends_doubt = p->doubt != RAFT_DOUBT_NONE && raft_doubt(k->raft)->kind == RAFT_DOUBT_NONE;
 

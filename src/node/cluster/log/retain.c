@@ -167,15 +167,15 @@ static int clean(struct kraft *k) {
 /* ---- writing ---- */
 
 static struct snapshot_job *begin_job(struct kraft *k) {
-    const struct raft_history *h = raft_history(k->raft);
+    const struct voter_history *h = voter_history(k->raft);
     struct snapshot_job *j = xcalloc(1, sizeof *j);
     j->kraft = k;
     j->image = image_ref(k->image);
     j->id = (struct snapshot_id){image_end(k->image), k->image->epoch};
     j->now_ms = kraft_wall_ms(k);
 
-    j->kraft_version = raft_history_version_at(h, k->image->offset); /* */
-    const struct voters *voters = j->kraft_version >= 1 ? raft_history_at(h, k->image->offset) : NULL;
+    j->kraft_version = voter_history_version_at(h, k->image->offset); /* */
+    const struct voters *voters = j->kraft_version >= 1 ? voter_history_at(h, k->image->offset) : NULL;
     if (voters) {
         j->voters = xmalloc(sizeof *j->voters);
         voters_copy(j->voters, voters);

@@ -41,7 +41,7 @@ static struct raft_end newer(struct raft_end a, struct raft_end b) {
 }
 
 static bool is_voter(const struct kraft *k) {
-    return voters_find_key(raft_history_last(&k->history), kraft_self(k)) != NULL;
+    return voters_find_key(voter_history_last(&k->history), kraft_self(k)) != NULL;
 }
 
 static void remove_file(const struct kraft *k, const char *dir, const char *name) {
@@ -161,13 +161,13 @@ static struct raft_end find_loss(const struct kraft *k, const struct evidence *e
 /* A damaged log may end before the other voters were added, and an empty one may name no voters. */
 static bool has_lost_voters(const struct kraft *k, const struct evidence *e, bool has_loss) {
     const struct promises *p = &k->promises;
-    if (e->promises_err) return has_loss && raft_history_last(&k->history)->n <= 1 && k->o.bootstrap_n > 0;
+    if (e->promises_err) return has_loss && voter_history_last(&k->history)->n <= 1 && k->o.bootstrap_n > 0;
     if (p->alone || p->voters.end == 0) return false;
     return p->doubt >= RAFT_DOUBT_LOG || (has_loss && k->end < p->voters.end);
 }
 
 static bool is_alone(const struct kraft *k, const struct evidence *e, bool has_loss) {
-    int32_t voters = raft_history_last(&k->history)->n;
+    int32_t voters = voter_history_last(&k->history)->n;
     if (voters == 0) return k->o.controller && (e->promises_err ? !k->o.bootstrap_n : k->promises.alone);
     return voters == 1 && is_voter(k) && (e->is_accepted || !has_lost_voters(k, e, has_loss));
 }
@@ -189,7 +189,7 @@ static void check_last_epoch(struct kraft *k, struct evidence *e) {
 static int judge_only_voter(struct kraft *k, const struct evidence *e, struct raft_end loss, char **why) {
     if (!loss.offset) return 0;
 
-    if (!raft_history_last(&k->history)->n || (k->end == 0 && k->o.has_partitions))
+    if (!voter_history_last(&k->history)->n || (k->end == 0 && k->o.has_partitions))
         return kraft_why(why, OE_CORRUPT,
                          "%s has lost all of the metadata, and no other controller has a copy. Restore that "
                          "directory from a backup. For a new cluster, move everything in the log directories "

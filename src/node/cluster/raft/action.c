@@ -41,7 +41,7 @@ static int encode_leader_change(const struct raft *r, struct writer *w) {
     struct leader_change_message_voter voters[VOTERS_MAX], granting[VOTERS_MAX];
     struct leader_change_message change = {
         .leader_id = r->o.self.id, .voters = voters, .granting_voters = granting};
-    const struct voters *all = raft_history_last(&r->history);
+    const struct voters *all = voter_history_last(&r->history);
     for (int32_t i = 0; i < all->n; i++)
         voters[change.voters_n++] = (struct leader_change_message_voter){.voter_id = all->v[i].id};
     for (int32_t i = 0; i < r->ballots_n; i++)
@@ -76,8 +76,8 @@ void raft_write_control(struct raft *r, const struct raft_control_value *v, int3
         a->controls[a->controls_n++] = (struct raft_control){v[i].type, value, len};
     }
     for (int32_t i = 0; i < n; i++, r->end++) {
-        if (v[i].type == CONTROL_KRAFT_VOTERS) raft_history_add_voters(&r->history, r->end, v[i].voters);
-        if (v[i].type == CONTROL_KRAFT_VERSION) raft_history_add_version(&r->history, r->end, v[i].version);
+        if (v[i].type == CONTROL_KRAFT_VOTERS) voter_history_add_voters(&r->history, r->end, v[i].voters);
+        if (v[i].type == CONTROL_KRAFT_VERSION) voter_history_add_version(&r->history, r->end, v[i].version);
     }
     raft_leader_appended(r);
 }

@@ -73,7 +73,7 @@ bool raft_send(struct raft *r, const struct raft_peer *to, const struct raft_req
 }
 
 bool raft_send_to_voter(struct raft *r, int32_t id, const struct raft_request *q) {
-    const struct voter *v = voters_find(raft_history_last(&r->history), id);
+    const struct voter *v = voters_find(voter_history_last(&r->history), id);
     const struct voter_endpoint *e = v ? voter_endpoint_of(&v->at, r->o.listener) : NULL;
     if (!e) return false;
     struct raft_peer to = {.id = id, .port = e->port};
@@ -106,7 +106,7 @@ static bool bootstrap_at(const struct raft *r, int32_t i, struct raft_peer *to) 
         *to = r->bootstrap[i];
         return true;
     }
-    const struct voter *v = &raft_history_last(&r->history)->v[i];
+    const struct voter *v = &voter_history_last(&r->history)->v[i];
     const struct voter_endpoint *e = voter_endpoint_of(&v->at, r->o.listener);
     if (!e || v->id == r->o.self.id) return false;
     *to = (struct raft_peer){.id = v->id, .port = e->port};
@@ -116,7 +116,7 @@ static bool bootstrap_at(const struct raft *r, int32_t i, struct raft_peer *to) 
 
 const struct raft_peer *raft_ready_bootstrap(struct raft *r) {
     if (raft_any_in_flight(r)) return NULL;
-    int32_t n = r->o.bootstrap_n > 0 ? r->o.bootstrap_n : raft_history_last(&r->history)->n;
+    int32_t n = r->o.bootstrap_n > 0 ? r->o.bootstrap_n : voter_history_last(&r->history)->n;
     if (n == 0) return NULL;
     int32_t first = (int32_t)random_below(&r->random, (uint64_t)n);
     for (int32_t i = 0; i < n; i++) {

@@ -68,7 +68,7 @@ bool raft_doubt_allows_standing(const struct raft *r) {
 bool raft_knows_epoch(const struct raft *r) {
     if (r->o.doubt.kind != RAFT_DOUBT_ALL || r->roll_call_epoch >= 0) return true;
 
-    const struct voters *voters = raft_history_last(&r->history);
+    const struct voters *voters = voter_history_last(&r->history);
     for (int32_t i = 0; i < voters->n; i++)
         if (!has_answered(r, voters->v[i].id)) return false;
     return true;
@@ -86,9 +86,9 @@ bool raft_abstains(const struct raft *r) {
 
 /* ---- what it hears ---- */
 
-struct raft_voter_ids raft_voter_ids_of(const struct raft_history *h) {
-    const struct voters_entry *entry = raft_history_entry(h);
-    const struct voters *voters = raft_history_last(h);
+struct raft_voter_ids raft_voter_ids_of(const struct voter_history *h) {
+    const struct voters_entry *entry = voter_history_entry(h);
+    const struct voters *voters = voter_history_last(h);
     struct raft_voter_ids all = {.end = entry ? entry->offset + 1 : 0, .n = voters->n};
     for (int32_t i = 0; i < voters->n; i++) all.ids[i] = voters->v[i].id;
     return all;
@@ -141,7 +141,7 @@ void raft_end_doubt(struct raft *r) {
 
 /* A Fetch of epoch 0 acknowledges nothing, and every version of Kafka answers it with its epoch. */
 static void ask_for_epochs(struct raft *r) {
-    const struct voters *voters = raft_history_last(&r->history);
+    const struct voters *voters = voter_history_last(&r->history);
     struct raft_request q = {.api = RAFT_FETCH,
                              .from = {.id = RAFT_NO_NODE},
                              .to = {.id = RAFT_NO_NODE},

@@ -172,7 +172,7 @@ bool raft_on_end_epoch_response(struct raft *r, int32_t from, const struct raft_
 /* When this voter stands for election if all voters know that the leader `gone` is gone. The first voter
  * stands first, and each next one gives those before it time to win. */
 static int64_t in_turn_ms(const struct raft *r, int32_t gone) {
-    const struct voters *voters = raft_history_last(&r->history);
+    const struct voters *voters = voter_history_last(&r->history);
     int32_t place = 1;
     for (int32_t i = 0; i < voters->n && voters->v[i].id != r->o.self.id; i++)
         place += voters->v[i].id != gone;

@@ -46,7 +46,7 @@ static bool truncate(struct raft *r, struct raft_end leaders) {
     r->cut = true;
     r->end = to;
     if (r->flushed > to) r->flushed = to;
-    raft_history_truncate(&r->history, to); /* */
+    voter_history_truncate(&r->history, to); /* */
     return true;
 }
 
@@ -100,9 +100,9 @@ static void take_changes(struct raft *r, const struct raft_event *e) {
     for (int32_t i = 0; i < e->changes_n; i++) {
         const struct raft_change *c = &e->changes[i];
         if (c->voters)
-            raft_history_add_voters(&r->history, c->offset, c->voters);
+            voter_history_add_voters(&r->history, c->offset, c->voters);
         else
-            raft_history_add_version(&r->history, c->offset, c->version);
+            voter_history_add_version(&r->history, c->offset, c->version);
     }
 }
 
@@ -150,7 +150,7 @@ void raft_installed(struct raft *r, const struct raft_event *e) {
     r->busy = r->in_snapshot = false;
     if (e->id.offset < 0) return; /* the snapshot was damaged: fetch it again from the beginning */
     ASSERT(raft_end_compare(e->id, r->snapshot) == 0 && e->id.offset >= r->committed);
-    raft_history_clear(&r->history);
+    voter_history_clear(&r->history);
     take_changes(r, e);
     r->end = r->flushed = e->id.offset; /* */
     adopt_high_watermark(r, e->id.offset);

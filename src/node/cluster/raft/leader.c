@@ -42,7 +42,7 @@ static struct replica *add_replica(struct raft *r, struct raft_key key) {
 
 /* Follows the newest voters record. */
 static void raft_sync_replicas(struct raft *r) {
-    const struct voters *voters = raft_history_last(&r->history);
+    const struct voters *voters = voter_history_last(&r->history);
     bool votes[2 * VOTERS_MAX + 1] = {0}; /* the former voters, the new ones, and this node */
     for (int32_t i = 0; i < voters->n; i++) {
         struct replica *p = find_replica(r, voter_key(&voters->v[i]));
@@ -92,7 +92,7 @@ static void update_high_watermark(struct raft *r) {
     r->current = true;
     raft_do(r, RAFT_DO_COMMITTED)->end = offset;
     raft_pending_committed(r);
-    const struct voters_entry *entry = raft_history_entry(&r->history);
+    const struct voters_entry *entry = voter_history_entry(&r->history);
     if (entry && entry->offset < offset && !raft_is_voter(r)) r->resign = true; /* */
     raft_answer_waiters(r, true);
 }
@@ -129,10 +129,10 @@ static bool self_differs(const struct raft *r, const struct voters *voters) {
 /* Appends the first batch of the epoch. */
 static void begin_epoch(struct raft *r) {
     struct raft_control_value v[3] = {{.type = CONTROL_LEADER_CHANGE}};
-    const struct voters_entry *entry = raft_history_entry(&r->history);
+    const struct voters_entry *entry = voter_history_entry(&r->history);
     int32_t n = 1;
     struct voters *voters = NULL;
-    if (raft_history_version(&r->history) >= 1) {
+    if (voter_history_version(&r->history) >= 1) {
         ASSERT(entry);
         if (entry->offset < 0 || self_differs(r, entry->voters)) {
             voters = xmalloc(sizeof *voters);
@@ -140,7 +140,7 @@ static void begin_epoch(struct raft *r) {
             bool found = voters_update(voters, &r->o.self, false);
             ASSERT(found);
             v[1] = (struct raft_control_value){CONTROL_KRAFT_VERSION,
-                                               .version = raft_history_version(&r->history)};
+                                               .version = voter_history_version(&r->history)};
             v[2] = (struct raft_control_value){CONTROL_KRAFT_VOTERS, .voters = voters};
             n = 3;
         }
@@ -157,9 +157,9 @@ void raft_lead(struct raft *r) {
     r->begin_ms = r->now_ms;
     raft_forget_observers(r);
     raft_sync_replicas(r);
-    if (raft_history_version(&r->history) < 1) {
+    if (voter_history_version(&r->history) < 1) {
         r->volatile_voters = xmalloc(sizeof *r->volatile_voters);
-        voters_copy(r->volatile_voters, raft_history_last(&r->history));
+        voters_copy(r->volatile_voters, voter_history_last(&r->history));
         bool found = voters_update(r->volatile_voters, &r->o.self, true);
         ASSERT(found);
     }

@@ -88,8 +88,8 @@ static void fetch_from_best(struct raft *r) {
 /* ---- follower ---- */
 
 static bool must_update_voter(const struct raft *r) { /* */
-    if (raft_history_version(&r->history) < 1) return !r->has_updated;
-    const struct voter *v = voters_find_key(raft_history_last(&r->history), raft_self(r));
+    if (voter_history_version(&r->history) < 1) return !r->has_updated;
+    const struct voter *v = voters_find_key(voter_history_last(&r->history), raft_self(r));
     return v && !voter_equal(v, &r->o.self);
 }
 
@@ -111,7 +111,7 @@ static bool update_voter(struct raft *r) {
 
 /* An observer asks to become a voter. */
 static bool join(struct raft *r) {
-    const struct voter *old = voters_find(raft_history_last(&r->history), r->o.self.id);
+    const struct voter *old = voters_find(voter_history_last(&r->history), r->o.self.id);
     struct raft_request q = {.api = RAFT_ADD_VOTER, .from = raft_self(r), .at = &r->o.self.at};
     if (old) q = (struct raft_request){.api = RAFT_REMOVE_VOTER, .from = voter_key(old)};
     return send_to_leader(r, &q);
@@ -133,7 +133,7 @@ static bool poll_follower(struct raft *r) {
     }
     bool sent = false, asks = voter ? must_update_voter(r)
                                     : r->o.may_vote && r->o.auto_join && r->o.self.id >= 0 &&
-                                          raft_history_version(&r->history) >= 1;
+                                          voter_history_version(&r->history) >= 1;
     asks &= raft_knows_epoch(r); /* UpdateVoter counts for check-quorum */
     if (update && asks) sent = voter ? update_voter(r) : join(r);
     if (update && (sent || !asks)) r->update_ms = r->now_ms + r->o.fetch_timeout_ms;

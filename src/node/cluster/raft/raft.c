@@ -38,11 +38,11 @@ struct raft_key raft_self(const struct raft *r) {
 int32_t raft_majority(int32_t n) { return n / 2 + 1; }
 
 bool raft_is_voter(const struct raft *r) {
-    return r->o.self.id >= 0 && voters_find_key(raft_history_last(&r->history), raft_self(r));
+    return r->o.self.id >= 0 && voters_find_key(voter_history_last(&r->history), raft_self(r));
 }
 
 bool raft_may_stand(const struct raft *r) {
-    const struct voters_entry *e = raft_history_entry(&r->history);
+    const struct voters_entry *e = voter_history_entry(&r->history);
     if (!r->o.may_vote) return false; /* without the controller role it cannot lead */
     if (!raft_doubt_allows_standing(r)) return false;
     if (raft_is_voter(r)) return true;
@@ -54,7 +54,7 @@ bool raft_may_stand(const struct raft *r) {
 bool raft_is_counted(const struct raft *r) { return r->o.may_vote || raft_is_voter(r); }
 
 bool raft_is_only_voter(const struct raft *r) {
-    return raft_history_last(&r->history)->n == 1 && raft_is_voter(r);
+    return voter_history_last(&r->history)->n == 1 && raft_is_voter(r);
 }
 
 int64_t raft_random_election_ms(struct raft *r) { /* */
@@ -81,13 +81,13 @@ const struct raft_election *raft_election(const struct raft *r) { return &r->ele
 int64_t raft_high_watermark(const struct raft *r) { return r->high_watermark; }
 bool raft_is_current(const struct raft *r) { return r->current; }
 bool raft_can_append(const struct raft *r) { return r->state == RAFT_LEADER && !r->resign && !r->stopping; }
-const struct raft_history *raft_history(const struct raft *r) { return &r->history; }
+const struct voter_history *voter_history(const struct raft *r) { return &r->history; }
 const struct voter_endpoints *raft_leader_at(const struct raft *r) { return &r->leader_at; }
 
 /* A node that has led stays until another node leads, if another can lead, because its vote may be needed
  * (R-36). */
 bool raft_stopped(const struct raft *r) {
-    int32_t voters = raft_history_last(&r->history)->n;
+    int32_t voters = voter_history_last(&r->history)->n;
     bool other = r->election.leader >= 0 && r->election.leader != r->o.self.id;
     bool none = r->state == RAFT_RESIGNED && voters - r->gone_n < raft_majority(voters);
     return r->stopping && (!r->hands_over || r->now_ms >= r->stop_ms || !raft_is_voter(r) ||
@@ -124,7 +124,7 @@ static void check_leader(const struct raft *r) {
         ASSERT(r->replicas.at[i].end <= r->end);
         voters += r->replicas.at[i].voter;
     }
-    ASSERT(voters == raft_history_last(&r->history)->n);
+    ASSERT(voters == voter_history_last(&r->history)->n);
     ASSERT(r->high_watermark < 0 || r->high_watermark > r->epoch_start);
     ASSERT(r->epoch_start <= r->end);
     ASSERT(r->pending.offset < r->end);
@@ -150,7 +150,7 @@ void raft_check(const struct raft *r, const struct raft_log *log) {
  * file. */
 static void first_state(struct raft *r, const struct raft_election *saved) {
     int32_t log_epoch = r->log->last_epoch(r->log->ctx);
-    const struct voters *voters = raft_history_last(&r->history);
+    const struct voters *voters = voter_history_last(&r->history);
     const struct voter *leader = saved->leader >= 0 ? voters_find(voters, saved->leader) : NULL;
     bool alone = raft_is_only_voter(r) && raft_may_stand(r);
     r->election = *saved;
@@ -190,13 +190,13 @@ static void copy_config(struct raft *r, const struct raft_config *c) {
 }
 
 struct raft *raft_new(const struct raft_config *c, const struct raft_election *saved,
-                      struct raft_history *history, int64_t committed, const struct raft_log *log,
+                      struct voter_history *history, int64_t committed, const struct raft_log *log,
                       int64_t now_ms) {
     struct raft *r = xcalloc(1, sizeof *r);
     ASSERT(c->election_timeout_ms >= 0 && c->fetch_timeout_ms > 0 && c->request_timeout_ms > 0);
     copy_config(r, c);
     r->history = *history;
-    *history = (struct raft_history){0};
+    *history = (struct voter_history){0};
     if (c->voters && c->voters->n > 0) *r->history.configured = *c->voters;
     r->now_ms = now_ms;
     r->log = log;
@@ -216,7 +216,7 @@ struct raft *raft_new(const struct raft_config *c, const struct raft_election *s
 
 void raft_free(struct raft *r) {
     if (!r) return;
-    raft_history_free(&r->history);
+    voter_history_free(&r->history);
     arena_free(&r->arena);
     free((char *)r->o.listener);
     free(r->bootstrap);
@@ -301,7 +301,7 @@ static void on_event(struct raft *r, const struct raft_event *e) {
     case RAFT_ON_APPENDED: on_appended(r, e); break;
     case RAFT_ON_FLUSHED: on_flushed(r, e->end); break;
     case RAFT_ON_INSTALLED: raft_installed(r, e); break;
-    case RAFT_ON_TRIMMED: raft_history_forget(&r->history, e->end - 1); break;
+    case RAFT_ON_TRIMMED: voter_history_forget(&r->history, e->end - 1); break;
     case RAFT_ON_RESIGN: r->resign |= r->state == RAFT_LEADER && e->epoch == r->election.epoch; break;
     case RAFT_ON_UPGRADE: raft_upgrade(r, e->version); break;
     case RAFT_ON_STOP:

@@ -25,7 +25,7 @@
 #define OTTLA_NODE_CLUSTER_RAFT_RAFT_H
 
 #include "base/vec.h"
-#include "node/cluster/raft/history.h"
+#include "node/cluster/raft/voter_history.h"
 #include "node/cluster/raft/message.h"
 
 enum raft_state {
@@ -59,7 +59,7 @@ struct raft_voter_ids {
     int32_t n;   /* 0: its voters are not known */
     int32_t ids[VOTERS_MAX];
 };
-struct raft_voter_ids raft_voter_ids_of(const struct raft_history *h);
+struct raft_voter_ids raft_voter_ids_of(const struct voter_history *h);
 
 struct raft_doubt {
     enum raft_doubt_kind kind;
@@ -195,7 +195,7 @@ struct raft; /* one owner */
  * over and emptied. committed: a high watermark of an earlier run, at most the log end; -1: not known.
  * Everything in the log is durable. The first step returns the first list of actions. */
 struct raft *raft_new(const struct raft_config *c, const struct raft_election *saved,
-                      struct raft_history *history, int64_t committed, const struct raft_log *log,
+                      struct voter_history *history, int64_t committed, const struct raft_log *log,
                       int64_t now_ms);
 void raft_free(struct raft *r);
 /* The actions are borrowed until the next step. */
@@ -224,7 +224,7 @@ const struct raft_doubt *raft_doubt(const struct raft *r);
 bool raft_abstains(const struct raft *r);
 bool raft_stopped(const struct raft *r);
 /* The newest voters and kraft.version, committed or not. */
-const struct raft_history *raft_history(const struct raft *r);
+const struct voter_history *voter_history(const struct raft *r);
 /* Endpoints of the leader, n 0: not known. */
 const struct voter_endpoints *raft_leader_at(const struct raft *r);
 /* May kraft.version be raised to this? 0, or a Kafka error code with *why (R-88). If it has that version

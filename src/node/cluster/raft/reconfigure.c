@@ -31,13 +31,13 @@ void raft_end_pending(struct raft *r, int16_t error, const char *why) {
 
 static void write_voters(struct raft *r, const struct voters *voters) {
     struct raft_control_value v = {CONTROL_KRAFT_VOTERS, .voters = voters};
-    ASSERT(raft_history_version(&r->history) >= 1);
+    ASSERT(voter_history_version(&r->history) >= 1);
     raft_write_control(r, &v, 1);
 }
 
 /* 0, or the kerr that says why the voters cannot be changed now. */
 static int16_t refuse_change(const struct raft *r, const char **why) {
-    const struct voters_entry *entry = raft_history_entry(&r->history);
+    const struct voters_entry *entry = voter_history_entry(&r->history);
     if (r->pending.kind != PENDING_NONE) {
         *why = "The leader is still handling the previous change of voters";
         return KERR_REQUEST_TIMED_OUT;
@@ -46,7 +46,7 @@ static int16_t refuse_change(const struct raft *r, const char **why) {
         *why = "The leader has not committed a record of its epoch yet";
         return KERR_REQUEST_TIMED_OUT;
     }
-    if (raft_history_version(&r->history) < 1) {
+    if (voter_history_version(&r->history) < 1) {
         *why = "The voters cannot be changed because the feature kraft.version is 0";
         return KERR_UNSUPPORTED_VERSION;
     }
@@ -85,7 +85,7 @@ static bool ask_versions(struct raft *r, const struct voter *v) {
 void raft_on_add_voter(struct raft *r, uint64_t ticket, const struct raft_request *q) {
     const char *why;
     int16_t error = refuse_request(r, q, &why);
-    const struct voters *voters = raft_history_last(&r->history);
+    const struct voters *voters = voter_history_last(&r->history);
     if (!error && voters_find(voters, q->from.id)) {
         error = KERR_DUPLICATE_VOTER;
         why = "The voter id is already part of the set of voters";
@@ -114,7 +114,7 @@ static bool is_caught_up(struct raft *r, struct raft_key key) { /* R-84 */
 }
 
 static void add_voter(struct raft *r, const struct raft_response *p) {
-    struct voters voters = *raft_history_last(&r->history);
+    struct voters voters = *voter_history_last(&r->history);
     r->pending.voter.min_version = p->min_version;
     r->pending.voter.max_version = p->max_version;
     bool added = voters_add(&voters, &r->pending.voter);
@@ -131,7 +131,7 @@ bool raft_on_api_versions_response(struct raft *r, int32_t from, const struct ra
     if (r->state != RAFT_LEADER || r->pending.kind != PENDING_ADD || r->pending.offset >= 0 ||
         r->pending.voter.id != from)
         return true;
-    int16_t version = raft_history_version(&r->history);
+    int16_t version = voter_history_version(&r->history);
     if (p->top_error || p->error) {
         raft_end_pending(r, KERR_REQUEST_TIMED_OUT, "No controller answers at the address of the new voter");
         return false;
@@ -151,7 +151,7 @@ bool raft_on_api_versions_response(struct raft *r, int32_t from, const struct ra
 
 void raft_on_remove_voter(struct raft *r, uint64_t ticket, const struct raft_request *q) {
     const char *why;
-    struct voters voters = *raft_history_last(&r->history);
+    struct voters voters = *voter_history_last(&r->history);
     int16_t error = refuse_request(r, q, &why);
     if (!error && !voters_remove(&voters, q->from)) {
         error = KERR_VOTER_NOT_FOUND;
@@ -182,7 +182,7 @@ static int16_t update_in_memory(struct raft *r, const struct voter *v) {
 }
 
 static int16_t update_in_log(struct raft *r, const struct voter *v) {
-    const struct voters_entry *entry = raft_history_entry(&r->history);
+    const struct voters_entry *entry = voter_history_entry(&r->history);
     if (!entry || entry->offset >= r->high_watermark) return KERR_REQUEST_TIMED_OUT;
     struct voters voters = *entry->voters;
     if (!voters_update(&voters, v, false)) return KERR_VOTER_NOT_FOUND;
@@ -191,7 +191,7 @@ static int16_t update_in_log(struct raft *r, const struct voter *v) {
 }
 
 static int16_t update_voter(struct raft *r, const struct raft_request *q) {
-    int16_t error = raft_refuse_leader_request(r, q->epoch), version = raft_history_version(&r->history);
+    int16_t error = raft_refuse_leader_request(r, q->epoch), version = voter_history_version(&r->history);
     if (error) return error;
     /* A leader learns its own address from its configuration only. */
     if (q->from.id < 0 || q->from.id == r->o.self.id || uuid_is_zero(&q->from.directory) || !q->at ||
@@ -237,7 +237,7 @@ bool raft_on_change_voter_response(struct raft *r, const struct raft_response *p
 /* ---- kraft.version ---- */
 
 int16_t raft_can_upgrade(const struct raft *r, int16_t version, const char **why) {
-    int16_t now = r->requested_version >= 0 ? r->requested_version : raft_history_version(&r->history);
+    int16_t now = r->requested_version >= 0 ? r->requested_version : voter_history_version(&r->history);
     *why = NULL;
     if (r->state != RAFT_LEADER) return KERR_NOT_LEADER_OR_FOLLOWER;
     if (now == version) return 0;
@@ -259,7 +259,7 @@ void raft_upgrade(struct raft *r, int16_t version) {
     const char *why;
     int16_t error = raft_can_upgrade(r, version, &why);
     ASSERT(error == 0);
-    if (r->requested_version == version || raft_history_version(&r->history) == version) return;
+    if (r->requested_version == version || voter_history_version(&r->history) == version) return;
     struct raft_control_value v[] = {{CONTROL_KRAFT_VERSION, .version = version},
                                      {CONTROL_KRAFT_VOTERS, .voters = r->volatile_voters}};
     r->requested_version = version;

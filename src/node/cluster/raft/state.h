@@ -99,7 +99,7 @@ struct raft {
     int64_t high_watermark; /* as other nodes are told; a new leader has none for a while */
     int64_t committed;      /* the highest known since the start; −1: none */
     int64_t end, flushed;   /* of the log */
-    struct raft_history history;
+    struct voter_history history;
     struct random random;
     int64_t now_ms, due_ms;
     const struct raft_log *log; /* only during a step */

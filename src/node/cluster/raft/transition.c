@@ -46,7 +46,7 @@ static void set_epoch(struct raft *r, int32_t epoch, int32_t leader) {
 }
 
 static void open_ballots(struct raft *r) {
-    const struct voters *voters = raft_history_last(&r->history);
+    const struct voters *voters = voter_history_last(&r->history);
     r->ballots_n = voters->n;
     for (int32_t i = 0; i < voters->n; i++) {
         bool own = voters->v[i].id == r->o.self.id;
@@ -136,7 +136,7 @@ void raft_become_leader(struct raft *r) {
 static void raft_become_follower(struct raft *r, int32_t epoch, int32_t leader,
                                  const struct voter_endpoints *at) {
     ASSERT(leader >= 0 && leader != r->o.self.id && epoch >= r->election.epoch);
-    const struct voter *v = voters_find(raft_history_last(&r->history), leader);
+    const struct voter *v = voters_find(voter_history_last(&r->history), leader);
     if (!at || at->n == 0) at = v ? &v->at : NULL;
     if (!at || at->n == 0) { /* without an address it cannot fetch: ask others for the leader */
         if (epoch > r->election.epoch) raft_become_unattached(r, epoch, leader);

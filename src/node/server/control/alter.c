@@ -15,7 +15,7 @@
 #include "kafka/config/own.h"
 #include "kafka/config/text.h"
 #include "node/cluster/image/image.h"
-#include "node/cluster/image/tiering.h"
+#include "node/cluster/image/remote_decisions.h"
 #include "node/server/network/accept/acceptors.h"
 #include "node/server/network/net.h"
 #include "node/server/network/network.h"

@@ -123,7 +123,7 @@ static void *describe(struct request *r, const struct describe_quorum_request *i
     p->leader_id = r->node->id;
     p->leader_epoch = raft_election(core)->epoch;
     p->high_watermark = raft_high_watermark(core);
-    bool fits = list_replicas(r, core, p) && list_nodes(r, raft_history_last(raft_history(core)), out);
+    bool fits = list_replicas(r, core, p) && list_nodes(r, voter_history_last(voter_history(core)), out);
     return fits ? out : NULL;
 }
 
@@ -144,7 +144,7 @@ static void put_to_quorum(struct mail *m) { /* control thread */
 static bool is_from_observer(const struct state *s, const struct kraft *k) {
     int16_t key = s->request->handler->key;
     if (key != API_FETCH && key != API_FETCH_SNAPSHOT) return false;
-    return !voters_find_key(raft_history_last(raft_history(kraft_core(k))), s->question.from);
+    return !voters_find_key(voter_history_last(voter_history(kraft_core(k))), s->question.from);
 }
 
 static void on_asked(struct mail *m) { /* control thread */

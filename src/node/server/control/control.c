@@ -77,7 +77,7 @@ static void own_written(struct kraft_write *w, int err) {
 }
 
 static void update_voters(struct control *c) {
-    const struct voters *voters = raft_history_last(raft_history(kraft_core(c->kraft)));
+    const struct voters *voters = voter_history_last(voter_history(kraft_core(c->kraft)));
     int32_t ids[VOTERS_MAX];
     for (int32_t i = 0; i < voters->n; i++) ids[i] = voters->v[i].id;
     controller_set_voters(c->controller, ids, voters->n);
@@ -271,7 +271,7 @@ void control_lost(struct control *c, int32_t broker, int64_t epoch) {
 
 /* Is there no other node that could take over, or would have to know that this one stops? */
 static void look_around(struct control *c) {
-    bool voter_alone = raft_history_last(raft_history(kraft_core(c->kraft)))->n == 1;
+    bool voter_alone = voter_history_last(voter_history(kraft_core(c->kraft)))->n == 1;
     c->alone = c->active && voter_alone && (!c->life || broker_life_is_alone(c->life));
 }
 

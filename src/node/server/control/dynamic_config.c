@@ -17,7 +17,7 @@
 #include "kafka/config/state_keys.h"
 #include "kafka/link/state.h"
 #include "node/cluster/image/delta.h"
-#include "node/cluster/image/tiering.h"
+#include "node/cluster/image/remote_decisions.h"
 #include "node/server/node.h"
 
 enum { SENTENCE_MAX = 64 << 10, ID_TEXT = 16 };

@@ -14,7 +14,7 @@
 #include "base/random.h"
 #include "kafka/features/version.h"
 #include "kafka/link/state.h"
-#include "node/cluster/image/tiering.h"
+#include "node/cluster/image/remote_decisions.h"
 #include "kafka/wire/acl_host.h"
 #include "kafka/wire/kerr.h"
 #include "kafka/wire/log_summary.h"

@@ -39,7 +39,7 @@ static void on_roll_call_done(struct mail *m) {
 
 void roll_call(struct node *n, void (*then)(struct node *n, bool gone)) {
     const struct control *c = n->control;
-    const struct voters *v = raft_history_last(raft_history(kraft_core(c->kraft)));
+    const struct voters *v = voter_history_last(voter_history(kraft_core(c->kraft)));
     const char *listener = config_listeners(n->config)->controller_name;
     struct roll_call *r = xcalloc(1, sizeof *r);
     r->job = (struct job){.work = call, .reply_to = c->loop, .mail.deliver = on_roll_call_done};

@@ -89,7 +89,7 @@ static void update_features(struct control *c, const struct controller_context *
 /* The result borrows `ids`. */
 static struct controller_context with_voters(struct control *c, const struct controller_context *x,
                                              int32_t ids[VOTERS_MAX]) {
-    const struct voters *voters = raft_history_last(raft_history(kraft_core(c->kraft)));
+    const struct voters *voters = voter_history_last(voter_history(kraft_core(c->kraft)));
     struct controller_context context = *x;
 
     context.voters = ids;

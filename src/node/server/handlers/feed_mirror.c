@@ -25,7 +25,7 @@
 #include "node/server/partitions/partitions.h"
 #include "node/storage/directory/reserve.h"
 #include "node/storage/log.h"
-#include "node/storage/tiered.h"
+#include "node/storage/remote_part.h"
 
 /* One segment is uploaded while the next is written. Of small ones, a round of tiering takes several. */
 enum { BACKLOG_SEGMENTS = 2, BACKLOG_MIN = 16 << 20 };

@@ -3,7 +3,7 @@
  *     1. check that it is ottla, and that it can reach this cluster; count what it would lose
  *     2. pause its connectors and queries, and make its topics read-only
  *     3. drain and end this link, if it runs
- *     4. create the link there, and give it those topics and their ACLs (acl_handover.h)
+ *     4. create the link there, and give it those topics and their ACLs (acl_adoption.h)
  *
  * Every step can be repeated, so the same verb finishes a reversal that was interrupted. Tries may also run
  * at once, on any brokers. They meet at the controller there, which keeps each topic's *freeze*
@@ -22,7 +22,7 @@
 #include "client/service_copy/service.h"
 #include "kafka/config/properties.h"
 #include "kafka/link/verbs.h"
-#include "node/server/links/acl_handover.h"
+#include "node/server/links/acl_adoption.h"
 #include "node/server/node.h"
 
 enum {
@@ -43,7 +43,7 @@ struct reversal {
     struct hashmap given;    /* a topic's name → its state in that link; in the verb's arena */
     struct hashmap freezes;  /* a topic's name → the id of its freeze; in the verb's arena */
     struct arena secrets;
-    struct acl_handover acls;
+    struct acl_adoption acls;
     struct service_list held; /* the connectors and queries that this try has paused there */
 };
 
@@ -448,7 +448,7 @@ static bool freeze_and_drain(struct reversal *r) {
 /* ---- the new link ---- */
 
 static bool plan_acls(struct reversal *r, bool ended) {
-    return acl_handover_plan(&r->acls, r->verb, change_there(r, MIRRORS_ADOPT), ended);
+    return acl_adoption_plan(&r->acls, r->verb, change_there(r, MIRRORS_ADOPT), ended);
 }
 
 /* A running link may be on its way back, so its driver tells which ACLs this cluster has kept. */
@@ -456,7 +456,7 @@ static bool preview_acls(struct reversal *r, bool ended) {
     if (!ended) ending_preview_acls(r->verb);
     if (!r->exists && !plan_acls(r, ended)) return false;
 
-    acl_handover_preview(&r->acls, r->verb);
+    acl_adoption_preview(&r->acls, r->verb);
     return true;
 }
 
@@ -547,7 +547,7 @@ static bool reverse(struct reversal *r) {
     /* If the time is over, the client still waits long enough for one look at the ACLs. */
     w->deadline_ms += LAST_LOOK_MS;
     w->deadline_ms = clock_mono_ms() + work_timeout(w, ACLS_MS);
-    acl_handover_confirm(&r->acls, v);
+    acl_adoption_confirm(&r->acls, v);
 
     /* Not earlier: a rewind moves the positions there, and could bring deleted ones back. */
     if (ended) stranded_positions_drop(v, change_there(r, MIRRORS_ADOPT), r->was_read_only);
@@ -562,7 +562,7 @@ bool verb_reverse(struct verb *v) {
     hashmap_init(&r.freezes, v->work.task->node->seed);
     services_init(&r.held);
     bool done = reverse(&r);
-    acl_handover_free(&r.acls);
+    acl_adoption_free(&r.acls);
     services_free(&r.held);
     hashmap_free(&r.given);
     hashmap_free(&r.freezes);

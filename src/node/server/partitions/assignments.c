@@ -27,7 +27,7 @@
 #include "node/server/control/node_dirs.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/node.h"
-#include "node/server/partitions/handover.h"
+#include "node/server/partitions/disk_failover.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
 
@@ -79,7 +79,7 @@ static void check_partition(struct assignments *a, const struct topic *t, int32_
     if (dir && r->steps_aside) dir = &directory_lost;
 
     bool has_made_way = uuid_equal(&partition_directories(p)[place], &directory_lost);
-    if (r && handover_is_needed(a->node, r, p, has_made_way)) dir = &directory_lost;
+    if (r && disk_failover_is_needed(a->node, r, p, has_made_way)) dir = &directory_lost;
     if (dir && !uuid_is_zero(dir) && !uuid_equal(dir, &partition_directories(p)[place]))
         add_assignment(a, t, index, dir);
 }

@@ -16,8 +16,8 @@ struct uuid;
 
 struct assignments *assignments_create(struct node *n);
 void assignments_destroy(struct assignments *a);
-/* After the replicas were loaded or have changed, or the state of their disks has (handover.h): sends the
- * differences to the controller, from the control loop. */
+/* After the replicas were loaded or have changed, or the state of their disks has (disk_failover.h): sends
+ * the differences to the controller, from the control loop. */
 void assignments_load(struct assignments *a, const struct image *image);
 void assignments_apply(struct assignments *a, const struct image_delta *delta);
 /* The same for one replica, whose steps_aside has changed. Such a replica is reported to be in a lost

@@ -8,7 +8,7 @@
  *
  * While a directory hangs, requests for its partitions are refused without locking their logs (lookup.c), and
  * connections that it holds up are closed (network/held_up.h). While one hangs or is full, its replicas make
- * way for those of other brokers (handover.h). */
+ * way for those of other brokers (disk_failover.h). */
 #include "node/server/partitions/disk_watch.h"
 
 #include <stdatomic.h>

@@ -34,7 +34,7 @@
 #include "node/server/repair/copies.h"
 #include "node/storage/repair/loss.h"
 #include "node/storage/repair/repair.h"
-#include "node/storage/tiered.h"
+#include "node/storage/remote_part.h"
 
 enum {
     FETCH_BYTES = 4 << 20,

@@ -1,6 +1,6 @@
 /* A leader whose log ends before the records in the store do (R-260, R-261). It has lost its disk, or has
  * come back from a snapshot, perhaps together with __remote_log_metadata and the controller. So it lists the
- * store before it serves anybody (node/replica/tiered.h):
+ * store before it serves anybody (node/replica/store_check.h):
  *
  *   beyond the log end, the store has          the leader
  *   nothing, or only earlier leader epochs     serves
@@ -32,7 +32,7 @@
 #include "node/replica/remote/cache.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
-#include "node/replica/tiered.h"
+#include "node/replica/store_check.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"
 #include "node/storage/repair/aside.h"

@@ -1,6 +1,7 @@
 /* The leader copies the closed segments that the store lacks, oldest first. Each takes these steps:
  *
- *   1. verify the segment, and make its indexes (node/storage/tiered.h). Step 3 fails if it reads other bytes
+ *   1. verify the segment, and make its indexes (node/storage/remote_part.h). Step 3 fails if it reads
+ *      other bytes
  *   2. commit "copy started", with a new id, so that whatever reaches the store can be found and deleted
  *   3. put the .log, the .indexes, and last the manifest
  *   4. commit "copy finished"; from then on replicas may delete their own segment

@@ -1,6 +1,6 @@
-/* The decisions that allow a deletion (node/cluster/image/tiering.h). A controller that is Apache Kafka or an
- * older ottla notes none. So a broker also remembers, while it runs, the changes that it has seen as records
- * without such a note. A snapshot is no record: it may be an old one. */
+/* The decisions that allow a deletion (node/cluster/image/remote_decisions.h). A controller that is Apache
+ * Kafka or an older ottla notes none. So a broker also remembers, while it runs, the changes that it has seen
+ * as records without such a note. A snapshot is no record: it may be an old one. */
 #include "base/mem.h"
 #include "node/cluster/image/delta.h"
 #include "node/server/tiering/internal.h"

@@ -11,7 +11,7 @@
  * Two more jobs belong to no tier. sweep.c deletes the segments of topics that were deleted or are no longer
  * tiered, and reports those that the metadata has forgotten. heartbeat.c looks out for a clone of the broker.
  *
- * tiering.c schedules them on the part's loop. metadata.c reads and writes __remote_log_metadata, and
+ * scheduler.c schedules them on the part's loop. metadata.c reads and writes __remote_log_metadata, and
  * calls.c lets a job wait for other threads and nodes. */
 #ifndef OTTLA_NODE_SERVER_TIERING_INTERNAL_H
 #define OTTLA_NODE_SERVER_TIERING_INTERNAL_H
@@ -22,7 +22,7 @@
 #include "base/random.h"
 #include "kafka/config/remote.h"
 #include "kafka/link/state.h"
-#include "node/cluster/image/tiering.h"
+#include "node/cluster/image/remote_decisions.h"
 #include "node/quota/pace.h"
 #include "node/remote_segments/segments.h"
 #include "node/server/tiering/report.h"
@@ -225,7 +225,7 @@ enum outcome tiering_beat(struct tier_job *job);
 struct tier_finding finding_about(enum tier_finding_kind kind, const char *topic,
                                   const struct remote_partition *p, const struct stamp *stamp);
 
-/* ---- tier.c: what the jobs share ---- */
+/* ---- job_steps.c: what the jobs share ---- */
 
 /* A replica at one moment. */
 struct tier_view {

@@ -4,7 +4,8 @@
  *     tiering/CLUSTERID/topics/TOPIC-TOPICID/PARTITION/NUMBER.json      the highest number counts
  *
  * The leader writes one before the first segment, and another when a setting changes. It has the times of the
- * decisions that were known then (node/cluster/image/tiering.h), so a later decision shows as a later time:
+ * decisions that were known then (node/cluster/image/remote_decisions.h), so a later decision shows as a
+ * later time:
  *
  *     the metadata has                  a later decision   otherwise it has forgotten something, and
  *     a shorter retention               applies            the stamp's applies
@@ -31,7 +32,7 @@
 #include "node/replica/leader.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
-#include "node/replica/tiered.h"
+#include "node/replica/store_check.h"
 #include "node/server/control/topic_settings.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"

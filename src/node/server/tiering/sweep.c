@@ -1,9 +1,9 @@
 /* Deletes all segments of topics that were deleted, or whose tiering was turned off. The leader of a shard of
  * the metadata does that, so it happens whichever nodes were down at the time.
  *
- * That takes a decision (node/cluster/image/tiering.h). Without one, the metadata has only forgotten the
- * topic, the partition or its tiering: the segments stay, and are reported. __remote_log_metadata may have
- * forgotten them too, so the sweep also looks at the cluster's stamps in the store.
+ * That takes a decision (node/cluster/image/remote_decisions.h). Without one, the metadata has only forgotten
+ * the topic, the partition or its tiering: the segments stay, and are reported. __remote_log_metadata may
+ * have forgotten them too, so the sweep also looks at the cluster's stamps in the store.
  *
  * Tiering may be turned on again at any moment. Replicas then rely on the segments that are left, and delete
  * their own. So each side first says what it knows, and then looks at the other:

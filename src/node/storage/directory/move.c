@@ -27,7 +27,7 @@
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/rewinds.h"
-#include "node/storage/tiered.h"
+#include "node/storage/remote_part.h"
 
 enum { FUTURE_SUFFIX = 1 + 32 + 7, NAME_MAX_BYTES = 255, ARENA_MAX = 256 << 20 };
 

@@ -56,7 +56,7 @@
  *      | checkpoint names it                 | A new one lacks files if the journal has had its first
  *      |                                     | records, and no .deleted explains that
  *  19  | 10, there is none, and the earlier  | the log is incomplete until the snapshot has come from the
- *      | records are only in remote storage  | store (tiered.h)
+ *      | records are only in remote storage  | store (remote_part.h)
  *  20  | 1 or 2, the active segment's        | as row 3 for that segment
  *      | .txnindex differs from its sum      |
  *  21  | a segment is shorter than recorded  | the missing range is noted as damage

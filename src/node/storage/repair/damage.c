@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/directory/logdir.h"
-#include "node/storage/tiered.h"
+#include "node/storage/remote_part.h"
 
 enum { FILE_LIMIT = 64 << 20, COPY_CHUNK = 1 << 20 };
 

@@ -17,7 +17,7 @@
 #include "node/storage/directory/logdir_internal.h"
 #include "node/storage/repair/aside.h"
 #include "node/storage/repair/damage_internal.h"
-#include "node/storage/tiered.h"
+#include "node/storage/remote_part.h"
 
 enum { MARK_PATH = LOG_PATH + 32, MARK_BYTES = 64, BASE_DIGITS = 20 };
 

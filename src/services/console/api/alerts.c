@@ -3,7 +3,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "services/alerts/change.h"
-#include "services/alerts/history.h"
+#include "services/alerts/alert_history.h"
 #include "services/alerts/watch.h"
 #include "services/console/api/period.h"
 #include "services/console/routes.h"

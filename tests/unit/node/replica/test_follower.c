@@ -493,19 +493,19 @@ static void who_leads_by_then_cuts_nothing(void **state) { /* R-222 */
 
 static void ignore_outcome(struct channel_call *call, int err, struct reader *body) {}
 
-/* Takes the fetch out of the link's channel, unnoticed by the link. */
-static void take_fetch_back(struct link *l) {
+/* Takes the fetch out of the connection's channel, unnoticed by the connection. */
+static void take_fetch_back(struct leader_connection *l) {
     typeof(l->call.done) done = l->call.done;
     l->call.done = ignore_outcome;
     channel_destroy(l->channel);
     l->call.done = done;
 
     l->channel = NULL;
-    link_locate(l);
+    leader_connection_locate(l);
 }
 
 /* The leader responds to the fetch in flight with an error. */
-static void refuse(struct link *l, int16_t error) {
+static void refuse(struct leader_connection *l, int16_t error) {
     const struct api *api = api_find(API_FETCH);
     struct fetch_response r;
     struct writer w;
@@ -552,17 +552,17 @@ static void who_is_refused_pauses(void **state) {
     static struct address leader = {1, {"127.0.0.1", 9}};
     struct world *w = *state;
     begin(w);
-    struct link *l = w->peers[1].follow->link;
+    struct leader_connection *l = w->peers[1].follow->connection;
     l->fetcher->addresses = &leader;
     l->fetcher->addresses_n = 1;
-    link_locate(l);
-    link_send(l);
+    leader_connection_locate(l);
+    leader_connection_send(l);
     l->session_epoch = 5;
     refuse(l, KERR_FETCH_SESSION_ID_NOT_FOUND);
     assert_int_equal(l->in_flight, 1); /* it starts another one at once */
     refuse(l, KERR_UNKNOWN_SERVER_ERROR);
     assert_int_equal(l->in_flight, 0);
-    link_send(l); /* another partition wants to fetch */
+    leader_connection_send(l); /* another partition wants to fetch */
     assert_int_equal(l->in_flight, 0);
     l->timer.on_due(&l->timer);
     assert_int_equal(l->in_flight, 1);

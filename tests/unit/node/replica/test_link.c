@@ -1,7 +1,7 @@
 /* A follower's knowledge of all the partitions that it follows over one connection. */
 #include "world.h"
 
-#include "node/replica/link.c"
+#include "node/replica/leader_connection.c"
 
 enum { VERY_MANY = 200000 };
 
@@ -32,13 +32,13 @@ static void very_many_begin_anew(void **state) {
     struct follow *all = xcalloc(VERY_MANY, sizeof *all);
     stop(w, 3, false);
     create_many(w);
-    struct link *l = link_of(&two->fetcher, 1);
+    struct leader_connection *l = leader_connection_of(&two->fetcher, 1);
     for (int32_t i = 0; i < VERY_MANY; i++) {
         struct follow *f = &all[i];
         *f = (struct follow){.key = {topic_id, i}, .fetcher = &two->fetcher, .state = FOLLOW_FAILED};
         f->replica = replicas_get(two->rs, "t", 1, i);
         hashmap_put(&two->fetcher.follows, &f->key, sizeof f->key, f);
-        link_add(l, f);
+        leader_connection_add(l, f);
         follow_set(f, FOLLOW_RESETS);
     }
     for (int32_t i = 0; i < VERY_MANY; i++)
@@ -48,7 +48,7 @@ static void very_many_begin_anew(void **state) {
     assert_null(find_follow(l, KSTR("t"), VERY_MANY, FOLLOW_RESETS));
     assert_null(find_follow(l, KSTR("u"), 0, FOLLOW_RESETS));
     for (int32_t i = 0; i < VERY_MANY; i++) {
-        link_remove(&all[i]);
+        leader_connection_remove(&all[i]);
         replica_unref(all[i].replica);
     }
     free(all);

@@ -314,7 +314,7 @@ static void wrong_epochs_report_no_loss(void **state) {
     assert_int_equal(mark_at(w, 3), 3);
 
     struct follow *f = w->peers[2].follow;
-    f->link->can_wake = true; /* the leader is ottla */
+    f->connection->can_wake = true; /* the leader is ottla */
     take_served(w, f, &(struct serve_answer){.diverging_epoch = 0, .diverging_end = 1});
     fetch_all(w, 3);
     assert_true(truncations(w, 3) > 0);
@@ -342,7 +342,7 @@ static void hide_the_first_epoch_from_node_2(struct world *w) {
 static void follow_node_2(struct world *w) {
     change_partition(w, 2, all, 2);
     follow_leader(w, 3);
-    w->peers[2].follow->link->can_wake = true; /* the leader is ottla */
+    w->peers[2].follow->connection->can_wake = true; /* the leader is ottla */
 }
 
 /* The batches that it compares begin in the first epoch. */
@@ -393,7 +393,7 @@ static void a_later_epoch_in_a_gap_shows_a_loss(void **state) { /* R-228 */
     write_to(leader, "d", "1");
 
     follow_leader(w, 1);
-    w->peers[0].follow->link->can_wake = true;
+    w->peers[0].follow->connection->can_wake = true;
     fetch_all(w, 1);
     assert_int_equal(losses_at(w, 1), 1);
 }

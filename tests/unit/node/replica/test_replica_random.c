@@ -239,8 +239,8 @@ static void move_leadership(struct life *l) {
 /* The leader receives the fetch, but its response is lost. */
 static void lose_fetch(struct life *l, int32_t id) {
     struct follow *f = l->w->peers[id - 1].follow;
-    if (!f || f->state != FOLLOW_FETCHES || !l->w->peers[f->link->leader - 1].up) return;
-    struct replica *leader = replica_at(l->w, f->link->leader);
+    if (!f || f->state != FOLLOW_FETCHES || !l->w->peers[f->connection->leader - 1].up) return;
+    struct replica *leader = replica_at(l->w, f->connection->leader);
     struct serve_answer a;
     struct serve_request q = {.from = {.id = id,
                                        .broker_epoch = l->w->broker_epochs[id - 1],

@@ -243,7 +243,7 @@ HELPER void start(struct world *w, int32_t id) {
 HELPER void stop_following(struct peer *p) {
     struct follow *f = p->follow;
     if (!f) return;
-    link_remove(f);
+    leader_connection_remove(f);
     assert_false(follow_end(f));
     replica_unref(f->replica);
     free(f);
@@ -254,11 +254,11 @@ HELPER void stop_following(struct peer *p) {
 HELPER void stop(struct world *w, int32_t id, bool killed) {
     struct peer *p = &w->peers[id - 1];
     stop_following(p);
-    for (struct link *l = p->fetcher.links, *next; l; l = next) {
+    for (struct leader_connection *l = p->fetcher.connections, *next; l; l = next) {
         next = l->next;
-        link_free(l);
+        leader_connection_free(l);
     }
-    hashmap_free(&p->fetcher.links_by_leader);
+    hashmap_free(&p->fetcher.connections_by_leader);
     hashmap_free(&p->fetcher.follows);
     replicas_quiet(p->rs);
     replicas_stop(p->rs);
@@ -382,7 +382,7 @@ HELPER void follow_leader(struct world *w, int32_t id) {
                          .checks_start = !in_sync,
                          .last_epoch = -1,
                          .timer.on_due = follow_timer};
-    link_add(link_of(&p->fetcher, r->leader), f);
+    leader_connection_add(leader_connection_of(&p->fetcher, r->leader), f);
     follow_begin(f);
 }
 
@@ -414,8 +414,8 @@ HELPER bool fetch_by(struct world *w, int32_t id, struct serve_answer *a) {
     struct follow *f = w->peers[id - 1].follow;
     struct serve_answer own;
     if (!a) a = &own;
-    if (!f || f->state == FOLLOW_FAILED || !w->peers[f->link->leader - 1].up) return false;
-    struct replica *leader = replica_at(w, f->link->leader);
+    if (!f || f->state == FOLLOW_FAILED || !w->peers[f->connection->leader - 1].up) return false;
+    struct replica *leader = replica_at(w, f->connection->leader);
     if (f->state == FOLLOW_WAITS) {
         assert_int_equal(log_verify_suspect(f->replica->log), 0); /* as the repairer does meanwhile */
         loop_timer_cancel(w->control, &f->timer);
@@ -437,7 +437,7 @@ HELPER bool fetch_by(struct world *w, int32_t id, struct serve_answer *a) {
                               .max_bytes = RECORDS_MAX,
                               .min_one = true,
                               .wall_ms = WALL_MS};
-    replicas_broker_fetches(w->peers[f->link->leader - 1].rs, id, w->now_ms);
+    replicas_broker_fetches(w->peers[f->connection->leader - 1].rs, id, w->now_ms);
     log_lock(leader->log);
     serve_follower(leader, &q, a);
     if (leader->verifying && a->more && !a->slice.len) { /* a fetch waits for that, and is served again */

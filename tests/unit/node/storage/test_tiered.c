@@ -13,7 +13,7 @@
 #include "node/storage/repair/damage.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/move.h"
-#include "node/storage/tiered.h"
+#include "node/storage/remote_part.h"
 
 static const _Atomic bool never;
 

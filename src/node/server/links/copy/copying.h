@@ -298,8 +298,7 @@ void catch_up_consider(struct copy *c, int64_t bytes, int64_t offsets);
 void catch_up_release(struct upstream *u);
 void catch_up_destroy(struct catch_up *k); /* NULL is allowed */
 
-/* ---- controller_requests.c: requests to the controller, repeated until the metadata shows the change
- * ---- */
+/* ---- controller_requests.c: each is repeated until the metadata shows the change ---- */
 
 void controller_request_stop(struct copied_topic *t, enum mirror_reason reason, int32_t partition,
                              int64_t offset);

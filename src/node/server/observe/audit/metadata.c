@@ -7,7 +7,7 @@
 #include "kafka/config/def.h"
 #include "kafka/config/repair.h"
 #include "kafka/link/state.h"
-#include "node/cluster/image/tiering.h"
+#include "node/cluster/image/remote_decisions.h"
 #include "kafka/wire/reader.h"
 
 enum { LIST_BYTES = 256, LEADER_UNCHANGED = -2, SCRAM_SHA_256 = 1 };

@@ -11,7 +11,7 @@
 #include "kafka/config/repair.h"
 #include "kafka/link/state.h"
 #include "node/cluster/image/delta.h"
-#include "node/cluster/image/tiering.h"
+#include "node/cluster/image/remote_decisions.h"
 
 enum { RING = 128, TEXTS = 7, TEXTS_BYTES_MAX = 2048, VALUE_MAX = 100, NUMBER_TEXT = 32, ACL_TEXT = 700 };
 

@@ -403,7 +403,7 @@ static void one_grows_to_three(void **state) {
     for (int32_t i = 0; i < 3; i++) w->members[i].o.auto_join = true;
     for (int32_t i = 1; i <= 3; i++) kworld_start(w, i);
     kworld_run(w, 20000);
-    assert_int_equal(raft_history_last(raft_history(kraft_core(w->members[0].k)))->n, 3);
+    assert_int_equal(voter_history_last(voter_history(kraft_core(w->members[0].k)))->n, 3);
     append_some(w, 10);
     kworld_crash(w, 1, 20000);
     kworld_run(w, 5000);

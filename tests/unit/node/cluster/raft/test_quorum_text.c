@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "kafka/wire/writer.h"
-#include "node/cluster/raft/history.h"
+#include "node/cluster/raft/voter_history.h"
 #include "node/cluster/raft/quorum_state.h"
 #include "node/cluster/raft/raft.h"
 #include "node/cluster/raft/voters.h"
@@ -82,27 +82,27 @@ static struct voters voters_up_to(int32_t n) {
 
 /* What is in force at each offset, also after a truncation, a snapshot, and another snapshot. */
 static void history_knows_what_was_in_force(void **state) {
-    struct raft_history h;
+    struct voter_history h;
     struct voters three = voters_up_to(3), two = voters_up_to(2), four = voters_up_to(4);
-    raft_history_init(&h, &two);
-    assert_int_equal(raft_history_last(&h)->n, 2); /* */
-    assert_null(raft_history_entry(&h));
-    assert_null(raft_history_at(&h, 9));
-    raft_history_add_version(&h, 4, 1);
-    raft_history_add_voters(&h, 5, &three);
-    raft_history_add_voters(&h, 9, &four);
-    assert_int_equal(raft_history_last(&h)->n, 4);
-    assert_int_equal(raft_history_at(&h, 8)->n, 3); /* */
-    assert_int_equal(raft_history_version_at(&h, 3), 0);
-    assert_int_equal(raft_history_version_at(&h, 4), 1);
-    raft_history_forget(&h, 8); /* a snapshot up to 9: the record at 9 is not in it */
-    assert_int_equal(raft_history_at(&h, 8)->n, 3);
-    raft_history_truncate(&h, 9); /* */
-    assert_int_equal(raft_history_last(&h)->n, 3);
-    raft_history_truncate(&h, 4);
-    assert_int_equal(raft_history_last(&h)->n, 2);
-    assert_int_equal(raft_history_version(&h), 0);
-    raft_history_free(&h);
+    voter_history_init(&h, &two);
+    assert_int_equal(voter_history_last(&h)->n, 2); /* */
+    assert_null(voter_history_entry(&h));
+    assert_null(voter_history_at(&h, 9));
+    voter_history_add_version(&h, 4, 1);
+    voter_history_add_voters(&h, 5, &three);
+    voter_history_add_voters(&h, 9, &four);
+    assert_int_equal(voter_history_last(&h)->n, 4);
+    assert_int_equal(voter_history_at(&h, 8)->n, 3); /* */
+    assert_int_equal(voter_history_version_at(&h, 3), 0);
+    assert_int_equal(voter_history_version_at(&h, 4), 1);
+    voter_history_forget(&h, 8); /* a snapshot up to 9: the record at 9 is not in it */
+    assert_int_equal(voter_history_at(&h, 8)->n, 3);
+    voter_history_truncate(&h, 9); /* */
+    assert_int_equal(voter_history_last(&h)->n, 3);
+    voter_history_truncate(&h, 4);
+    assert_int_equal(voter_history_last(&h)->n, 2);
+    assert_int_equal(voter_history_version(&h), 0);
+    voter_history_free(&h);
 }
 
 static void voters_change_one_by_one(void **state) {

@@ -918,7 +918,7 @@ static void kraft_version_is_raised(void **state) {
     host_step(&s.host, &(struct raft_event){.kind = RAFT_ON_UPGRADE, .version = 1}, s.now);
     expect(&s, "write at 1 epoch 1: version voters 1,2\n"
                "flush to 3\n");
-    assert_int_equal(raft_history_version(raft_history(s.host.raft)), 1);
+    assert_int_equal(voter_history_version(voter_history(s.host.raft)), 1);
     end(&s);
 }
 

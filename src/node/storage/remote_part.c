@@ -1,0 +1,476 @@
+/* See remote_part.h. To all other files of storage/, `start` is the local start: they verify, repair and
+ * index only what is here. `remote_start` is the log start below it.
+ *
+ * 1. The epochs and the producers' snapshot at the local start are on the disk before older segments go.
+ *    Nothing local could rebuild them.
+ * 2. A crash may leave the log start too low, never too high. A start that is too high would delete remote
+ *    records; the leader corrects one that is too low (node/server/tiering/gaps.c).
+ * 3. Before the local start moves, .ottla-remote says which records are left to the store. So they are missed
+ *    even if all else that tells of them is lost. It holds the first offset and the end, with 8 bytes each,
+ *    and their CRC-32C. A log without records has it too, with an empty range.
+ * 4. .ottla-unchecked has the same layout, with the offsets that a leader may have used a second time.
+ * 5. .ottla-use-store is the operator's decision about this log, so it goes when the log starts over. */
+#include "node/storage/remote_part.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/bytes.h"
+#include "base/crc32c.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/search.h"
+#include "node/storage/repair/damage_internal.h"
+#include "node/storage/directory/logdir.h"
+
+#define UNCHECKED_FILE ".ottla-unchecked"
+#define USE_STORE_FILE ".ottla-use-store"
+
+enum { DROP_SLICE = 16 }; /* segments that go while the log's lock is held */
+enum { NOTE_AT_END = 8, NOTE_AT_CRC = 16, NOTE_BYTES = 20, NOTE_PATH = LOG_PATH + sizeof UNCHECKED_FILE };
+
+void log_lineage(const struct log *l, struct lineage *lineage) {
+    ASSERT(l->open && log_is_locked(l));
+    *lineage = (struct lineage){.topic_id = l->topic_id,
+                                .partition = l->partition,
+                                .start = log_start_offset(l),
+                                .local_start = l->start,
+                                .end = l->end,
+                                .first_tag = l->open->epochs.first_tag,
+                                .untiered = l->untiered};
+    vec_each (e, &l->open->epochs) vec_push(lineage, (struct remote_epoch){e->offset, e->epoch, e->tag});
+}
+
+static void move_local_start(struct log *l, int64_t log_start, int64_t local_start) {
+    l->remote_start = log_start < local_start ? log_start : -1;
+    l->start = local_start;
+
+    /* In this order, because log_set_config may run without the lock. */
+    l->all_local = false;
+    if (!l->config->remote_storage) l->all_local = true;
+}
+
+void log_set_copied_to(struct log *l, int64_t offset) { l->copied_to = offset; }
+
+/* An incomplete log drops nothing, so it must not wait for that. */
+bool log_may_be_copied(const struct log *l, int64_t offset) {
+    return l->config->remote_storage && !log_is_incomplete(l) && (l->copied_to < 0 || offset < l->copied_to);
+}
+
+/* ---- what is left to the store ---- */
+
+static void note_path(const struct log *l, const char *name, char path[NOTE_PATH]) {
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    snprintf(path, NOTE_PATH, "%s/%s", dir, name);
+}
+
+static int write_note(struct fs *fs, const char *path, int64_t from, int64_t to) {
+    uint8_t note[NOTE_BYTES];
+    put_i64(note, from);
+    put_i64(note + NOTE_AT_END, to);
+    put_u32(note + NOTE_AT_CRC, crc32c(0, note, NOTE_AT_CRC));
+    return fs_write_atomic(fs, path, note, sizeof note);
+}
+
+/* With the lock, because a move renames the folder. */
+static void read_note(const struct log *l, const char *name, int64_t *from, int64_t *to) {
+    char path[NOTE_PATH];
+    uint8_t *note = NULL;
+    size_t len = 0;
+
+    note_path(l, name, path);
+    int err = fs_read_all(log_fs(l), path, NOTE_BYTES, &note, &len);
+
+    *from = 0;
+    *to = err == OE_NOTFOUND ? 0 : INT64_MAX;
+    if (!err && len == NOTE_BYTES && get_u32(note + NOTE_AT_CRC) == crc32c(0, note, NOTE_AT_CRC)) {
+        *from = get_i64(note);
+        *to = get_i64(note + NOTE_AT_END);
+    }
+    free(note);
+}
+
+void log_left_to_store(struct log *l, int64_t *from, int64_t *to) {
+    log_lock(l);
+    read_note(l, REMOTE_FILE, from, to);
+    log_unlock(l);
+}
+
+/* One that stays only keeps the log start from moving by itself. */
+void log_forget_left_to_store(const struct log *l) {
+    char path[NOTE_PATH];
+    note_path(l, REMOTE_FILE, path);
+    fs_unlink(log_fs(l), path);
+}
+
+int log_lower_start(struct log *l, int64_t start, int64_t now_ms) {
+    char path[NOTE_PATH];
+    ASSERT(log_is_locked(l));
+    struct logdir *dir = l->dir;
+    int err = l->deleted ? OE_OFFLINE : log_open(l, now_ms);
+    bool moves = !err && l->config->remote_storage && start < log_start_offset(l);
+
+    if (moves) {
+        note_path(l, REMOTE_FILE, path);
+        log_keep_lock(l, KEEP_FOR_TIERING);
+        err = log_prepare(l, now_ms);
+        if (!err) err = write_note(log_fs(l), path, start, l->start);
+        if (!err) move_local_start(l, start, l->start);
+        l->start_moved = true;
+        if (!err) err = checksums_save_durably(l);
+        if (err) err = log_failed(l, err, "moving the log start back");
+    }
+    if (!moves || err) return err;
+
+    /* A recovery believes the highest start that any file has. */
+    log_unlock(l);
+    err = logdir_checkpoint(dir);
+    log_lock(l);
+    return err;
+}
+
+/* ---- a log that may lack what the store has ---- */
+
+bool log_lost_local_part(const struct log *l) {
+    return log_has_remote(l) && !l->size && log_latest_epoch(l) < 0;
+}
+
+bool log_is_blank(const struct log *l) {
+    char path[NOTE_PATH];
+    struct fs_stat st;
+    if (l->end > 0) return false;
+
+    note_path(l, REMOTE_FILE, path);
+    return !l->on_disk || fs_stat(log_fs(l), path, &st);
+}
+
+int log_note_no_records(struct log *l, int64_t now_ms) {
+    char path[NOTE_PATH];
+    ASSERT(!l->end);
+    note_path(l, REMOTE_FILE, path);
+
+    log_keep_lock(l, KEEP_FOR_TIERING);
+    int err = log_prepare(l, now_ms);
+    if (!err) err = write_note(log_fs(l), path, 0, 0);
+    if (!err) err = fs_sync_dir(log_fs(l), logdir_path(l->dir));
+    if (err == OE_NOSPC) return err; /* the log can do without */
+    return err ? log_failed(l, err, "writing " REMOTE_FILE) : 0;
+}
+
+int log_note_unchecked(struct log *l, int64_t now_ms) {
+    char path[NOTE_PATH];
+    if (log_unchecked_from(l) <= l->end) return 0;
+    note_path(l, UNCHECKED_FILE, path);
+
+    log_keep_lock(l, KEEP_FOR_TIERING);
+    int err = log_prepare(l, now_ms);
+    if (!err) err = write_note(log_fs(l), path, l->end, INT64_MAX);
+    if (err == OE_NOSPC) return err;
+    return err ? log_failed(l, err, "writing " UNCHECKED_FILE) : 0;
+}
+
+int64_t log_unchecked_from(const struct log *l) {
+    int64_t from, to;
+    read_note(l, UNCHECKED_FILE, &from, &to);
+    return from < to ? from : INT64_MAX;
+}
+
+void log_forget_unchecked(struct log *l) {
+    char path[NOTE_PATH];
+    log_keep_lock(l, KEEP_FOR_TIERING);
+    note_path(l, UNCHECKED_FILE, path);
+    fs_unlink(log_fs(l), path);
+}
+
+bool log_yields_to_store(const struct log *l, struct strbuf *path) {
+    char name[NOTE_PATH];
+    struct fs_stat st;
+    note_path(l, USE_STORE_FILE, name);
+    strbuf_adds(path, name);
+    return !fs_stat(log_fs(l), name, &st);
+}
+
+/* ---- snapshots of the producers ---- */
+
+/* An offset and its epoch identify a record, and all records before it. */
+static bool still_has(const struct log *l, const struct lineage *lineage, int64_t offset) {
+    int begun = lower_bound(i, lineage->n, lineage->at[i].offset <= offset);
+    return epochs_for_offset(&l->open->epochs, offset) == (begun ? lineage->at[begun - 1].epoch : -1);
+}
+
+int log_put_snapshot(struct log *l, int64_t base, const void *bytes, size_t len) {
+    struct producers *producers = &l->open->producers;
+    char dir[LOG_PATH], path[LOG_PATH];
+    log_path(l, dir);
+    log_file_path(l, base, ".snapshot", path);
+    log_keep_lock(l, KEEP_FOR_TIERING);
+
+    /* One that is being written may be this very one, and only appends would finish it. */
+    int err = logdir_begin_changes(l->dir);
+    while (!err && producers->writer) err = producers_snapshot_some(producers, log_fs(l), dir);
+    if (!err) err = fs_replace(log_fs(l), path, bytes, len);
+    if (err) return log_failed(l, err, "writing a snapshot");
+
+    producers_found_snapshot(producers, base);
+    if (producers->extra == base) producers->extra = -1;
+    l->open->dir_unsynced = true;
+    return 0;
+}
+
+bool log_lacks_first_snapshot(const struct log *l) {
+    return log_has_remote(l) && !producers_has_snapshot(&l->open->producers, l->start);
+}
+
+/* The note tells a remote part from a log start that a crash has set back. */
+bool log_misses_remote_producers(const struct log *l) {
+    const struct log_open *o = l->open;
+    if (!l->config->remote_storage || !o->count) return false;
+
+    int64_t base = o->segments[0].base, from, to;
+    if (log_start_offset(l) >= base || producers_has_snapshot(&o->producers, base)) return false;
+    read_note(l, REMOTE_FILE, &from, &to);
+    return from < base && from < to;
+}
+
+bool log_awaits_snapshot(const struct log *l) {
+    return l->open && log_is_incomplete(l) && log_misses_remote_producers(l) &&
+           l->damage->incomplete <= l->open->segments[0].base;
+}
+
+int log_restore_snapshot(struct log *l, const struct lineage *lineage, int64_t offset,
+                         const uint8_t *snapshot, size_t len) {
+    const struct segment *s = log_floor(l, offset);
+    if (!s || s->base != offset || !still_has(l, lineage, offset - 1)) return 0;
+    if (!producers_snapshot_is_whole(snapshot, len)) return OE_CORRUPT;
+
+    char path[LOG_PATH];
+    log_file_path(l, offset, ".snapshot", path);
+    int err = log_put_snapshot(l, offset, snapshot, len);
+    if (!err && (err = fs_sync_file(log_fs(l), path))) err = log_failed(l, err, "writing a snapshot");
+    return err;
+}
+
+/* Invariant 1, for the base of the segment after the one with *offset, which moves there. A roll leaves a
+ * snapshot out while another is being written, and a flush leaves out one at the recovery point. */
+static int secure_next_snapshot(struct log *l, int64_t *offset, const _Atomic bool *cancelled,
+                                int64_t now_ms) {
+    struct local_segment before;
+    char dir[LOG_PATH], path[LOG_PATH];
+
+    log_lock(l);
+    bool is_closed =
+        !l->deleted && !log_open(l, now_ms) && log_local_segment(l, *offset, &before) && !before.active;
+    struct fs *fs = log_fs(l);
+    log_path(l, dir);
+    if (is_closed) log_file_path(l, before.end, ".snapshot", path);
+    log_unlock(l);
+    if (!is_closed) return OE_NOTFOUND;
+
+    int err = fs_sync_file(fs, path);
+    if (!err) err = producers_check_snapshot(fs, dir, before.end);
+    if (err == OE_NOTFOUND || err == OE_CORRUPT) {
+        struct segment_export x;
+        err = log_export_segment(l, before.base, cancelled, &x);
+        segment_export_free(&x);
+        if (!err) err = fs_sync_file(fs, path);
+    }
+    if (!err) *offset = before.end;
+    return err;
+}
+
+/* ---- starting over ---- */
+
+/* The log is empty, and ends at its start. Until its new segment is made, a crash leaves it so: recovery
+ * drops epochs and snapshots that lie beyond the end. */
+static int skip_to_local_start(struct log *l, const struct lineage *lineage, const uint8_t *snapshot,
+                               size_t len, int64_t now_ms) {
+    struct log_open *o = l->open;
+    int64_t offset = lineage->local_start;
+    char dir[LOG_PATH], path[LOG_PATH], note[NOTE_PATH];
+    log_path(l, dir);
+    log_file_path(l, offset, ".snapshot", path);
+    note_path(l, REMOTE_FILE, note);
+
+    int err = write_note(log_fs(l), note, lineage->start, offset);
+    if (!err) err = fs_write_atomic(log_fs(l), path, snapshot, len);
+    if (err) return err;
+    producers_found_snapshot(&o->producers, offset);
+
+    for (const struct remote_epoch *e = lineage->at; e && e < lineage->at + lineage->n; e++)
+        if (e->epoch >= 0 && e->offset >= 0 && e->offset < offset &&
+            epochs_assign(&o->epochs, e->epoch, e->offset))
+            epochs_tag_latest(&o->epochs, e->tag);
+    epochs_set_first_tag(&o->epochs, lineage->first_tag);
+    epochs_truncate_start(&o->epochs, lineage->start);
+    err = checksums_save_durably(l);
+    if (!err) err = epochs_write(&o->epochs, log_fs(l), dir);
+    if (!err && o->epochs.unsynced) {
+        char *text = epochs_begin(&o->epochs);
+        err = epochs_sync(log_fs(l), dir, text);
+        epochs_end(&o->epochs, log_fs(l), dir, err);
+    }
+    if (!err) err = log_remove_segments(l, 0, o->count, now_ms);
+    if (err) return err;
+
+    move_local_start(l, lineage->start, offset);
+    l->end = l->recovery_point = o->next_offset = offset;
+    log_put_high_watermark(l, offset);
+    err = producers_load(&o->producers, log_fs(l), dir, lineage->start, offset, now_ms,
+                         l->config->producer_id_expiration_ms);
+    o->producers.end_offset = offset;
+    if (!err) err = log_prepare(l, now_ms);
+    if (!err) err = log_persist(l, true);
+    o->producers.extra = -1; /* the one that was just written stays */
+    return err ? err : fs_sync_dir(log_fs(l), dir);
+}
+
+int log_start_over(struct log *l, const struct lineage *lineage, const uint8_t *snapshot, size_t len,
+                   int64_t now_ms) {
+    ASSERT(0 <= lineage->start && lineage->start <= lineage->local_start);
+    if (len && !producers_snapshot_is_whole(snapshot, len)) return OE_CORRUPT;
+
+    char decision[NOTE_PATH];
+    int err = log_truncate_fully(l, lineage->start, now_ms);
+    note_path(l, USE_STORE_FILE, decision);
+    if (!err && l->on_disk) fs_unlink(log_fs(l), decision);
+    if (err || lineage->start == lineage->local_start) return err;
+
+    /* Without a file, a recovery would take the snapshot for lost. */
+    uint8_t *empty = len ? NULL : producers_serialize(&l->open->producers, &len);
+    err = skip_to_local_start(l, lineage, empty ? empty : snapshot, len, now_ms);
+    free(empty);
+    if (err) return log_failed(l, err, "starting over");
+    write_marks_note(l);
+    log_check(l);
+    return 0;
+}
+
+/* ---- retention ---- */
+
+bool log_local_segment(const struct log *l, int64_t offset, struct local_segment *segment) {
+    ASSERT(l->open && log_is_locked(l));
+    if (!l->open->count || offset >= l->end) return false;
+
+    const struct segment *s = log_floor(l, offset);
+    if (!s) s = l->open->segments;
+    *segment = (struct local_segment){s->base, log_segment_end(l, s), s->size, s == log_active(l)};
+    return s->size || !segment->active;
+}
+
+int64_t log_segment_written_ms(const struct log *l, int64_t base) {
+    char path[LOG_PATH];
+    struct fs_stat st;
+    log_file_path(l, base, ".log", path);
+    return fs_stat(log_fs(l), path, &st) ? -1 : st.mtime_ms;
+}
+
+int log_segment_is_older(struct log *l, int64_t base, int64_t before_ms, bool by_file, int64_t now_ms) {
+    struct segment *s = log_find_segment(l, base);
+    int err = 0;
+    ASSERT(s);
+    if (log_is_incomplete(l)) return 0; /* the batches that it lacks may be younger */
+
+    int64_t newest = segment_largest_timestamp(l, s, &err);
+    if (!err && newest < before_ms) err = segment_confirm_max_timestamp(l, s);
+    if (!err) newest = segment_largest_timestamp(l, s, &err);
+    if (err) return log_failed(l, err, "retention");
+
+    int64_t written = by_file && newest > now_ms ? log_segment_written_ms(l, base) : -1;
+    return (written >= 0 ? written : newest) < before_ms;
+}
+
+/* How many of the first segments may go now. */
+static int count_droppable(const struct log *l, const struct lineage *lineage, int64_t to) {
+    const struct log_open *o = l->open;
+    if (!l->config->remote_storage || l->cleaning || log_is_incomplete(l)) return 0;
+    if (to > l->high_watermark || to > l->recovery_point || !still_has(l, lineage, to - 1)) return 0;
+    if (l->start < lineage->local_start) return 0;  /* it has started over */
+    if (l->untiered != lineage->untiered) return 0; /* the objects that were seen may be deleted by now */
+
+    int count = 0;
+    while (count + 1 < o->count && count < DROP_SLICE && o->segments[count + 1].base <= to &&
+           producers_has_snapshot(&o->producers, o->segments[count + 1].base))
+        count++;
+    return count;
+}
+
+static int drop_segments(struct log *l, int count, int64_t now_ms) {
+    int64_t base = l->open->segments[count].base;
+    log_admit_readers(l);
+    int err = log_begin_changes(l);
+    if (err) return err;
+
+    if (l->open->producers.extra == base) l->open->producers.extra = -1; /* it must stay */
+    if (base > l->start) move_local_start(l, log_start_offset(l), base);
+    err = log_remove_segments(l, 0, count, now_ms);
+    if (err) return err;
+
+    l->oldest = -1;
+    write_marks_note(l);
+    log_check(l);
+    return 0;
+}
+
+/* Appends must not wait for the disk, so the note is written without the lock. The log may start over
+ * meanwhile, and write a note of its own. So this one has another name until the lock shows that it still
+ * holds. OE_AGAIN: it does not. */
+static int note_drop(struct log *l, const struct lineage *lineage, int64_t to) {
+    char dir[LOG_PATH], note[NOTE_PATH], next[NOTE_PATH + sizeof ".next"];
+    log_lock(l);
+    struct fs *fs = log_fs(l);
+    log_path(l, dir);
+    note_path(l, REMOTE_FILE, note);
+    log_unlock(l);
+
+    snprintf(next, sizeof next, "%s.next", note);
+    int err = write_note(fs, next, lineage->start, to);
+    if (err) return err;
+
+    log_lock(l);
+    bool holds = !l->deleted && l->open && count_droppable(l, lineage, to);
+    log_admit_readers(l);
+    bool lent = log_lend(l);
+    err = holds ? fs_rename(fs, next, note) : fs_unlink(fs, next);
+    log_reclaim(l, lent);
+    log_unlock(l);
+    if (!err && !holds) err = OE_AGAIN;
+    return err ? err : fs_sync_dir(fs, dir);
+}
+
+/* Invariants 1 and 3. A crash may end the deletion after any segment, so each needs its snapshot. */
+static int prepare_drop(struct log *l, const struct lineage *lineage, int64_t to,
+                        const _Atomic bool *cancelled, int64_t now_ms) {
+    int err = 0;
+    for (int64_t offset = lineage->local_start; !err && offset < to;)
+        err = secure_next_snapshot(l, &offset, cancelled, now_ms);
+    if (!err) err = log_flush(l, now_ms);
+    if (err) return err;
+
+    /* Only the deletion can help a full disk. */
+    err = note_drop(l, lineage, to);
+    return err == OE_NOSPC ? 0 : err;
+}
+
+int log_drop_local(struct log *l, const struct lineage *lineage, int64_t to, const _Atomic bool *cancelled,
+                   int64_t now_ms) {
+    int total = 0, count;
+    int err = prepare_drop(l, lineage, to, cancelled, now_ms);
+    if (err) return err == OE_NOTFOUND || err == OE_AGAIN ? 0 : err;
+
+    log_lock(l);
+    while (!(err = l->deleted ? OE_OFFLINE : log_open(l, now_ms)) &&
+           (count = count_droppable(l, lineage, to))) {
+        err = drop_segments(l, count, now_ms);
+        if (err) break;
+        total += count;
+        if (count == DROP_SLICE) log_let_others(l);
+    }
+
+    if (err) err = log_failed(l, err, "local retention");
+    if (total)
+        LOG_INFO("storage", "%s: deleted %d segments below offset %lld, which remote storage has", l->name,
+                 total, (long long)l->start);
+    log_unlock(l);
+    return err ? err : total;
+}

@@ -1,1 +1,0 @@
-sources += files('cursor.c', 'entry.c', 'journal.c', 'libsystemd.c')

@@ -1,0 +1,1 @@
+sources += files('cursor.c', 'entry.c', 'journald.c', 'libsystemd.c')
