@@ -51,11 +51,41 @@ WORDING = [
     (re.compile(r"\ban own\b"), 'write "its own"'),
 ]
 
+# Matched inside identifiers too. "Amend", "recommend" and "repetition" are other words.
+INVENTED = [
+    (re.compile(r"patien(?:ce|t)", re.I), "timeout, max_wait, fail_fast or stall_threshold"),
+    (re.compile(r"(?:(?<![A-Za-z])(?:mend|MEND)|Mend)(?i:s|ed|ing|able)?(?![a-z])"), "fix, repair or heal"),
+    (re.compile(r"wish", re.I), "request, goal or options"),
+    (re.compile(r"(?<!re)(?<!com)petition", re.I), "request"),
+    (re.compile(r"(?<![a-z])asker|Asker|ASKER"), "caller, client or requester"),
+]
+# Users know these: a configuration key, with the constant that is generated from it, and a member of JSON answers.
+PROMISED = re.compile(r"""ottla[._]group[._]patience[._]ms|OWN_GROUP_PATIENCE_MS|(["'`])mend\1""")
+PROMISED_IN_JS = re.compile(r"\.mend\b|\bmend:|\} mend\b")  # that member: read, set, and in a @property
+QUOTES_THE_WORDS = ("tools/linting/comments.py", "tools/linting/selftest.py")
 
-@check("english", "none of the phrases that read like a translation, in sources and documents")
+
+def invented_words(path: str, text: str) -> Iterator[Problem]:
+    lower = text.lower()
+    if not any(stem in lower for stem in ("patien", "mend", "wish", "petition", "asker")):  # much faster than the patterns
+        return
+    text = PROMISED.sub("", text)
+    if path.endswith(".js"):
+        text = PROMISED_IN_JS.sub("", text)
+    for pattern, better in INVENTED:
+        for found in pattern.finditer(text):
+            yield Problem(path, text.count("\n", 0, found.start()) + 1, f'write {better}, not "{found.group()}"')
+
+
+@check("english", "none of the phrases that read like a translation, and no invented words")
 def english(tree: Tree) -> Iterator[Problem]:
     for path in tree.files:
-        if not (path.startswith(("src/", "gen/")) or path.endswith(".md")) or not is_text(path):
+        if not is_text(path) or path.startswith("tests/fuzz/corpus/"):
+            continue
+        is_prose = path.startswith(("src/", "gen/")) or path.endswith(".md")
+        if (is_prose or path.startswith(("tests/", "bench/", "tools/"))) and path not in QUOTES_THE_WORDS:
+            yield from invented_words(path, tree.text(path))
+        if not is_prose:
             continue
         for number, line in enumerate(tree.text(path).splitlines(), 1):
             for pattern, advice in WORDING:
