@@ -25,7 +25,7 @@ import (
 
 const (
 	answerTimeout = time.Minute // for an answer; a start takes milliseconds
-	lines    = 100         // of the log of a failed test
+	lines         = 100         // of the log of a failed test
 )
 
 // The program, if this copy of the package carries it (packages/build).
