@@ -64,37 +64,37 @@ void watch_begin_anew(struct watch *w) {
 
 /* ---- C1, C2: metadata ---- */
 
-struct look {
+struct node_view {
     struct cluster *c;
     const struct member *m;
     struct watch *w;
-    struct history *h;
+    struct client_history *h;
     struct node *n;
     struct watch_place *at;
     struct image *image;
 };
 
-static void check_leader(const struct look *l, int t, int32_t index, const struct partition *p) {
+static void check_leader(const struct node_view *l, int t, int32_t index, const struct partition *p) {
     struct watch_partition *known = &l->w->partitions[t][index];
     vec_each (e, &known->leaders) {
         if (e->epoch != p->leader_epoch) continue;
         if (e->leader != p->leader)
-            history_broken(l->h, "C1: epoch %d of %s-%d is led by %d, node %d says by %d", p->leader_epoch,
-                           watch_topics[t], index, e->leader, l->n->id, p->leader);
+            client_history_broken(l->h, "C1: epoch %d of %s-%d is led by %d, node %d says by %d",
+                                  p->leader_epoch, watch_topics[t], index, e->leader, l->n->id, p->leader);
         return;
     }
     vec_push(&known->leaders, (struct watch_leader){p->leader_epoch, p->leader});
 }
 
 /* C6 */
-static void check_fenced(const struct look *l, int t, int32_t index, const struct partition *p) {
+static void check_fenced(const struct node_view *l, int t, int32_t index, const struct partition *p) {
     for (int32_t i = 0; i < p->isr_n; i++) {
         const struct broker *b = image_broker(l->image, p->isr[i]);
         if (b && !b->fenced) continue;
         if (p->leader == p->isr[i] || p->isr_n > 1)
-            history_broken(l->h, "C6: broker %d is fenced, and %s %s-%d in epoch %d", p->isr[i],
-                           p->leader == p->isr[i] ? "leads" : "in the ISR of", watch_topics[t], index,
-                           p->leader_epoch);
+            client_history_broken(l->h, "C6: broker %d is fenced, and %s %s-%d in epoch %d", p->isr[i],
+                                  p->leader == p->isr[i] ? "leads" : "in the ISR of", watch_topics[t], index,
+                                  p->leader_epoch);
     }
 }
 
@@ -110,19 +110,19 @@ static uint64_t digest(const struct image *i) {
     return sum ? sum : 1;
 }
 
-static void check_image(const struct look *l) {
+static void check_image(const struct node_view *l) {
     const struct image *i = l->image;
     struct watch *w = l->w;
     if (i->offset + 1 < l->at->image)
-        history_broken(l->h, "C2: node %d goes back in its metadata, from offset %lld to %lld", l->n->id,
-                       (long long)l->at->image - 1, (long long)i->offset);
+        client_history_broken(l->h, "C2: node %d goes back in its metadata, from offset %lld to %lld",
+                              l->n->id, (long long)l->at->image - 1, (long long)i->offset);
     if (i->offset < 0 || i->offset + 1 == l->at->image || i->in_transaction >= 0) return;
     l->at->image = i->offset + 1;
     uint64_t is = digest(i), *known = slot(&w->images, i->offset);
     w->images_n += *known != 0;
     if (*known && *known != is)
-        history_broken(l->h, "C2: node %d has other metadata at offset %lld than another node", l->n->id,
-                       (long long)i->offset);
+        client_history_broken(l->h, "C2: node %d has other metadata at offset %lld than another node",
+                              l->n->id, (long long)i->offset);
     *known = is;
     for (int t = 0; t < WATCH_TOPICS; t++) {
         const struct topic *topic = image_topic_by_name(i, watch_topics[t], strlen(watch_topics[t]));
@@ -144,7 +144,7 @@ static bool agrees(int32_t *known, int32_t is) {
 
 void watch_quorum(struct member *m) {
     struct watch *w = &m->cluster->watch;
-    struct history *h = &m->cluster->history;
+    struct client_history *h = &m->cluster->history;
     struct kraft_status s;
     int32_t id = m->id, *epoch = &w->epoch_of[id - 1];
     kraft_look(m->node->control->kraft, &s);
@@ -155,17 +155,18 @@ void watch_quorum(struct member *m) {
     bool may_go_back = m == m->cluster->victim && s.abstains;
     if (s.epoch < *epoch && may_go_back) return;
     if (s.epoch < *epoch)
-        history_broken(h, "C5: node %d goes back in the quorum, from epoch %d to %d", id, *epoch, s.epoch);
+        client_history_broken(h, "C5: node %d goes back in the quorum, from epoch %d to %d", id, *epoch,
+                              s.epoch);
     *epoch = s.epoch;
 
     while (w->epochs.n <= s.epoch) vec_push(&w->epochs, (struct watch_epoch){0});
     struct watch_epoch *e = &w->epochs.at[s.epoch];
     if (!agrees(&e->leader, s.leader))
-        history_broken(h, "C5: epoch %d of the quorum is led by %d, node %d says by %d", s.epoch, e->leader,
-                       id, s.leader);
+        client_history_broken(h, "C5: epoch %d of the quorum is led by %d, node %d says by %d", s.epoch,
+                              e->leader, id, s.leader);
     if (!agrees(&e->votes[id - 1], s.voted))
-        history_broken(h, "C5: node %d has voted for %d and for %d in epoch %d", id, e->votes[id - 1],
-                       s.voted, s.epoch);
+        client_history_broken(h, "C5: node %d has voted for %d and for %d in epoch %d", id, e->votes[id - 1],
+                              s.voted, s.epoch);
 }
 
 void watch_forget_voter(struct watch *w, int32_t id) {
@@ -176,19 +177,20 @@ void watch_forget_voter(struct watch *w, int32_t id) {
 /* ---- C3: batches ---- */
 
 /* The batch or record at this offset must have the same hash on all nodes. */
-static void check_same(const struct look *l, int t, int32_t index, int64_t offset, uint64_t is) {
+static void check_same(const struct node_view *l, int t, int32_t index, int64_t offset, uint64_t is) {
     struct watch_partition *p = &l->w->partitions[t][index];
     uint64_t *known = slot(&p->batches, offset);
     is |= 1;
     l->w->batches_n += *known != 0;
     if (*known && *known != is)
-        history_broken(l->h, "C3: offset %lld of %s-%d was committed as another one than node %d has",
-                       (long long)offset, watch_topics[t], index, l->n->id);
+        client_history_broken(l->h, "C3: offset %lld of %s-%d was committed as another one than node %d has",
+                              (long long)offset, watch_topics[t], index, l->n->id);
     *known = is;
 }
 
 /* Compares the records one by one, because compaction may regroup them into other batches. */
-static void check_records(const struct look *l, int t, int32_t index, const uint8_t *batch, size_t size) {
+static void check_records(const struct node_view *l, int t, int32_t index, const uint8_t *batch,
+                          size_t size) {
     struct record_iter it;
     struct record r;
     int err = record_iter_start(&it, NULL, batch, size, CHUNK);
@@ -223,8 +225,8 @@ bool watch_contradicts(const struct watch *w, int t, int32_t index, const uint8_
     return known && known != (hash_bytes(batch, size, 0) | 1) && !may_fill_a_hole(p, batch);
 }
 
-/* Is what the look has read of this topic void? A read may take long. */
-static bool is_suspended(const struct look *l, int t) {
+/* Is what the watch has read of this topic void? A read may take long. */
+static bool is_suspended(const struct node_view *l, int t) {
     return t < WATCH_CLIENT_TOPICS && (l->w->suspended || l->at->beginnings != l->w->beginnings);
 }
 
@@ -235,7 +237,7 @@ static void note_era(struct watch_partition *p, const uint8_t *batch) {
     p->era_start = batch_base_offset(batch);
 }
 
-static void check_batch(const struct look *l, int t, int32_t index, const uint8_t *batch, size_t size) {
+static void check_batch(const struct node_view *l, int t, int32_t index, const uint8_t *batch, size_t size) {
     if (damage_remains(l->m, t, index)) return; /* it may have been done during the read */
     if (is_suspended(l, t)) return;
     note_era(&l->w->partitions[t][index], batch);
@@ -251,7 +253,7 @@ static void check_batch(const struct look *l, int t, int32_t index, const uint8_
 
 /* According to the newest metadata, is the node in the partition's ISR, and registered as this process rather
  * than an earlier one? */
-static bool must_have_all(const struct look *l, int t, int32_t index) {
+static bool must_have_all(const struct node_view *l, int t, int32_t index) {
     const struct partition *p = image_partition(l->image, watch_topics[t], strlen(watch_topics[t]), index);
     const struct broker *b = image_broker(l->image, l->n->id);
     watch_note(l->c);
@@ -263,16 +265,17 @@ static bool must_have_all(const struct look *l, int t, int32_t index) {
 
 /* C4 in the middle of a log: a replica with a gap must start over before it joins the ISR. true: there is a
  * gap, and the caller checks this place again later. */
-static bool has_gap(const struct look *l, int t, int32_t index, int64_t due, int64_t next) {
+static bool has_gap(const struct node_view *l, int t, int32_t index, int64_t due, int64_t next) {
     if (next <= due || watch_is_compacted[t]) return false;
     if (must_have_all(l, t, index))
-        history_broken(l->h, "C4: node %d is in the ISR of %s-%d, and has nothing from offset %lld to %lld",
-                       l->n->id, watch_topics[t], index, (long long)due, (long long)next);
+        client_history_broken(l->h,
+                              "C4: node %d is in the ISR of %s-%d, and has nothing from offset %lld to %lld",
+                              l->n->id, watch_topics[t], index, (long long)due, (long long)next);
     return true;
 }
 
 /* Checks some whole batches from this offset on. Returns the offset after them, or that of a gap. */
-static int64_t check_some(const struct look *l, int t, int32_t index, struct log *log, int64_t from,
+static int64_t check_some(const struct node_view *l, int t, int32_t index, struct log *log, int64_t from,
                           int64_t end) {
     struct log_slice s;
     if (log_read(log, from, CHUNK, end, true, NULL, &s) || !s.file)
@@ -293,23 +296,24 @@ static int64_t check_some(const struct look *l, int t, int32_t index, struct log
     return next > from || gap ? next : end;
 }
 
-static void check_log(const struct look *l, int t, int32_t index, struct log *log) {
+static void check_log(const struct node_view *l, int t, int32_t index, struct log *log) {
     struct watch_partition *p = &l->w->partitions[t][index];
     int64_t *compared = &l->at->compared[t][index], mark = log_high_watermark(log), end = log_end_offset(log);
     if (is_suspended(l, t)) return;
     if (l->c->linked && t < WATCH_CLIENT_TOPICS && must_have_all(l, t, index) &&
         log_start_offset(log) > p->deletable)
-        history_broken(l->h, "L1: %s-%d starts at offset %lld on node %d; clients have deleted %lld",
-                       watch_topics[t], index, (long long)log_start_offset(log), l->n->id,
-                       (long long)p->deletable);
+        client_history_broken(l->h, "L1: %s-%d starts at offset %lld on node %d; clients have deleted %lld",
+                              watch_topics[t], index, (long long)log_start_offset(log), l->n->id,
+                              (long long)p->deletable);
 
     /* A mirror that starts over at its source's start does not wait for its followers. */
     bool has_jumped = l->c->linked && p->end <= p->deletable;
     bool is_excused = has_jumped || (l->m == l->c->victim && damage_remains(l->m, t, index));
     int64_t committed = p->end > p->read_end ? p->end : p->read_end;
     if (must_have_all(l, t, index) && end < committed && !is_excused)
-        history_broken(l->h, "C4: node %d is in the ISR of %s-%d and ends at %lld; committed is up to %lld",
-                       l->n->id, watch_topics[t], index, (long long)end, (long long)committed);
+        client_history_broken(l->h,
+                              "C4: node %d is in the ISR of %s-%d and ends at %lld; committed is up to %lld",
+                              l->n->id, watch_topics[t], index, (long long)end, (long long)committed);
     if (mark > p->end) p->end = mark;
     if (damage_remains(l->m, t, index)) return; /* what the repair has written is compared afterwards */
     /* Nobody deletes records of the first topic, so a later start is a gap, too. */
@@ -324,7 +328,7 @@ static void check_log(const struct look *l, int t, int32_t index, struct log *lo
 void watch_look(struct member *m, struct watch_place *at) {
     struct cluster *c = m->cluster;
     if (m->node->is_broker && !m->node->partitions->replicas) return; /* it is waiting for its metadata */
-    struct look l = {c, m, &c->watch, &c->history, m->node, at, node_image(m->node)};
+    struct node_view l = {c, m, &c->watch, &c->history, m->node, at, node_image(m->node)};
     if (at->beginnings != c->watch.beginnings)
         memset(at->compared, 0, WATCH_CLIENT_TOPICS * sizeof at->compared[0]);
     at->beginnings = c->watch.beginnings;

@@ -30,17 +30,17 @@ enum rule_flags {
     RULE_WEB = 64, /* its alert without labels is about a separate `ottla web` */
 };
 
-struct look;
+struct evaluation;
 
 struct rule {
     const char *name;
     enum rule_source source;
-    void (*check)(struct look *l);
+    void (*check)(struct evaluation *e);
     struct rule_values standard;
     const char *what; /* when it holds, for people */
     /* Patterns in which {node}, {topic} and so on stand for labels (advice.h). `brief` is the summary where
-     * only the labels are known, and names each label of the rule. `mend` is the usual command. */
-    const char *brief, *mend;
+     * only the labels are known, and names each label of the rule. `fix` is the usual command. */
+    const char *brief, *fix;
     unsigned flags;
     int64_t most; /* of the threshold; 0: it has none */
 };

@@ -113,7 +113,7 @@ static void assert_caught_up(struct world *w, int32_t leader, bool has_first, ui
     assert_int_equal(end_at(w, 3), end_at(w, leader));
     assert_int_equal(has_offset(w, 3, 0), has_first);
     assert_int_equal(truncations(w, 3), start_overs);
-    assert_non_null(wished_by(w, leader));
+    assert_non_null(isr_change_of(w, leader));
 }
 
 static void a_purge_during_a_first_copy_starts_it_over(void **state) {
@@ -220,7 +220,7 @@ static void a_slow_copy_starts_over_if_not(void **state) {
     w->now_ms += RETENTION_MS;
     purge(w, "a");
     while (!truncations(w, 3)) {
-        assert_null(wished(w));
+        assert_null(isr_change(w));
         assert_true(fetch_by(w, 3, NULL));
     }
     assert_caught_up(w, 1, false, 1);
@@ -314,7 +314,7 @@ static void wrong_epochs_report_no_loss(void **state) {
     assert_int_equal(mark_at(w, 3), 3);
 
     struct follow *f = w->peers[2].follow;
-    f->link->can_wake = true; /* the leader is ottla */
+    f->connection->can_wake = true; /* the leader is ottla */
     take_served(w, f, &(struct serve_answer){.diverging_epoch = 0, .diverging_end = 1});
     fetch_all(w, 3);
     assert_true(truncations(w, 3) > 0);
@@ -342,7 +342,7 @@ static void hide_the_first_epoch_from_node_2(struct world *w) {
 static void follow_node_2(struct world *w) {
     change_partition(w, 2, all, 2);
     follow_leader(w, 3);
-    w->peers[2].follow->link->can_wake = true; /* the leader is ottla */
+    w->peers[2].follow->connection->can_wake = true; /* the leader is ottla */
 }
 
 /* The batches that it compares begin in the first epoch. */
@@ -393,7 +393,7 @@ static void a_later_epoch_in_a_gap_shows_a_loss(void **state) { /* R-228 */
     write_to(leader, "d", "1");
 
     follow_leader(w, 1);
-    w->peers[0].follow->link->can_wake = true;
+    w->peers[0].follow->connection->can_wake = true;
     fetch_all(w, 1);
     assert_int_equal(losses_at(w, 1), 1);
 }
