@@ -9,12 +9,15 @@ KEPT, LOST, NEW = ["kept-0000", "kept-0001"], ["lost-0002"], ["new-0003", "new-0
 
 @case(needs=())
 def the_judge_finds_skips_repeats_and_needless_stops():
-    def symptoms(delivered, has_stopped=False):
-        return [symptom for symptom, _ in judge_deliveries(delivered, KEPT + NEW, KEPT, has_stopped)]
+    def symptoms(delivered, has_stopped=False, before_commit=None):
+        return [symptom for symptom, _ in judge_deliveries(delivered, KEPT + NEW, KEPT, has_stopped, before_commit)]
 
     equal(symptoms(KEPT + LOST + NEW), [], "it has gone back to the fork")
     equal(symptoms(KEPT + LOST + NEW[1:]), ["skips records"], "it has kept its offset")
     equal(symptoms(KEPT + LOST + KEPT + NEW), ["repeats records"], "it has gone back to the start")
+    twice = dict.fromkeys(KEPT, 2)
+    equal(symptoms(2 * KEPT + NEW, before_commit=twice), [], "it had repeated them before its commit")
+    equal(symptoms(3 * KEPT + NEW, before_commit=twice), ["repeats records"], "and again after it")
     equal(symptoms(KEPT + LOST), ["makes no progress"], "it waits")
     equal(symptoms(KEPT + LOST, has_stopped=True), [], "it has stopped")
     equal(symptoms(KEPT + LOST + NEW[1:], has_stopped=True), ["skips records before it stops"], "it has stopped too late")

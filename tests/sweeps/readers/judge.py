@@ -18,9 +18,10 @@ def judge_stop(failure, event, may_stop):
         yield "stops without naming the cause", failure
 
 
-def judge_deliveries(delivered, wanted, once, has_stopped):
+def judge_deliveries(delivered, wanted, once, has_stopped, before_commit=None):
     """wanted: the names of the surviving records, in their order. once: those that must not come twice.
-    A reader that has stopped may lack the last records, but none before one that it has delivered."""
+    A reader that has stopped may lack the last records, but none before one that it has delivered.
+    before_commit: {name: how often it had come when it was committed}. Only later deliveries of those are repeats."""
     counts = collections.Counter(delivered)
     missing = [name for name in wanted if not counts[name]]
     passed = [name for name in missing if any(counts[later] and later.startswith("new") for later in wanted[wanted.index(name) :])]
@@ -29,5 +30,5 @@ def judge_deliveries(delivered, wanted, once, has_stopped):
     elif passed:
         yield "skips records before it stops", f"{len(passed)} of {len(wanted)}, from {passed[0]} on"
 
-    if repeated := [name for name in once if counts[name] > 1]:
+    if repeated := [name for name in once if counts[name] > (before_commit or {}).get(name, 1)]:
         yield "repeats records", f"{len(repeated)}, from {repeated[0]} on"

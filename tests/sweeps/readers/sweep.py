@@ -2,6 +2,7 @@
 
 In each case all readers share one topic, and one story of stories.py. judge.py compares what they have delivered with the log."""
 
+import collections
 import contextlib
 import os
 import re
@@ -32,6 +33,7 @@ class Readers:
     def __init__(self, world, is_failover):
         self.world, self.trial, self.active, self.held_as = world, world.trial, [], None
         self.committed = set()  # the names of the records before the fork that all readers have committed
+        self.before_commit = {}  # {reader: {name: deliveries}}: a reader that is not exact may repeat what it has not committed
         self.mode = "stopped" if is_failover else world.dice.pick("mode", ["running", "paused", "stopped"])
         chosen = world.dice.fixed.get("readers")
 
@@ -87,9 +89,16 @@ class Readers:
         # A record that equals a lost one may have come as both.
         once = [name for name in wanted if not name.startswith("lost") and (reader.is_exact or name in self.committed)]
         once = [name for name in once if name not in reader.may_repeat()]
-        yield from judge_deliveries(reader.delivered(), wanted, once, bool(failure))
+        yield from judge_deliveries(reader.delivered(), wanted, once, bool(failure), self.before_commit.get(reader))
         if not failure and wanted[-1] in reader.delivered() and not reader.has_committed(self.world.end()):
             yield "does not commit its position", f"the log ends at {self.world.end()}"
+
+    def note_commits(self, names):
+        self.committed |= names
+        for reader in self.active:
+            if names and not isinstance(reader, Copy) and not reader.is_exact:
+                counts = collections.Counter(reader.delivered())
+                self.before_commit.setdefault(reader, {}).update({name: max(1, counts[name]) for name in names})
 
     def catch_up(self, event=HARMLESS):
         """Waits until each reader has delivered the last record and committed it, or has stopped. Then judges them."""
@@ -113,7 +122,7 @@ class Readers:
                 self.trial.find(f"{reader.name} {symptom}", event, detail)
             if faults or reader.failure():
                 self.active.remove(reader)
-        self.committed |= {name for name in wanted if name.startswith("kept")}
+        self.note_commits({name for name in wanted if name.startswith("kept")} - self.committed)
         self.trial.step(f"judged, after a wait for {' '.join(reader.name for reader in slowest)}")
 
 
