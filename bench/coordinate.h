@@ -11,7 +11,7 @@
 struct coordinate_options {
     const char *topic;
     int port, pid;
-    int partitions; /* of the topic */
+    int partitions; /* the topic's partition count */
     int clients;    /* number of producers, members or groups */
     int records;    /* in a transaction */
     int version;    /* transaction version: 1 or 2 */

@@ -41,7 +41,7 @@ def wait_for_topic(target: Node, topic: str, partitions: int) -> None:
 class Copy(NamedTuple):
     topic: str
     reader: Node  # where its end can be seen
-    pids: list[int]  # of the receiving side
+    pids: list[int]  # the processes of the receiving side
 
 
 @contextlib.contextmanager

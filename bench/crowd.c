@@ -37,7 +37,7 @@ enum {
 struct line {
     struct channel *channel;
     struct channel_call call;
-    struct arena arena; /* of the request and its response */
+    struct arena arena; /* holds the request and its response */
 };
 
 struct stand_in {
@@ -74,7 +74,7 @@ struct crowd {
     struct rack racks[RACKS];
     struct stand_in *brokers; /* the id is the index */
     struct crowd_counts counts;
-    int64_t settled_offset; /* of the last image in which no ISR lacked a replica */
+    int64_t settled_offset; /* the offset of the last image in which no ISR lacked a replica */
 };
 
 /* ---- requests ---- */

@@ -84,7 +84,7 @@ struct topic {
 struct connection {
     int fd;
     SSL *ssl;    /* NULL: plain */
-    bool unread; /* of TLS: what came may be more than was taken, and epoll does not know */
+    bool unread; /* with TLS: more may have arrived than was read, and epoll does not know */
     uint8_t *in; /* BUFFER bytes, of which from..to are not handled yet; NULL: there are none */
     size_t from, to;
     bool blocked;  /* the socket is full: reads nothing until everything is sent */
@@ -92,7 +92,8 @@ struct connection {
     size_t rest_len;
     int file; /* ... followed by this part of this file */
     int64_t file_at, file_left;
-    struct topic *topic; /* of the Fetch that waits, or NULL; its partition, offset and limit follow */
+    /* the topic of the Fetch that waits, or NULL; its partition, offset and limit follow */
+    struct topic *topic;
     int32_t index, correlation, most;
     int64_t offset, deadline;                      /* deadline: monotonic ms */
     struct connection *waits_before, *waits_after; /* the list of connections whose Fetch waits */
@@ -101,7 +102,7 @@ struct connection {
 struct floor {
     const char *dir, *pem; /* pem NULL: plain */
     struct seal seal;
-    uint8_t piece[PIECE]; /* of a file, to be encrypted */
+    uint8_t piece[PIECE]; /* a part of a file, to be encrypted */
     int port, epoll, topics_n, spares_n, writes_n, grown_n;
     struct topic topics[TOPICS_MAX];
     struct connection *waiting;

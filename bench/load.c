@@ -87,7 +87,7 @@ struct connection {
     uint8_t *in;
     size_t in_len, in_cap;
     int64_t next;               /* offset to fetch */
-    int64_t due[IN_FLIGHT_MAX]; /* of the requests in flight, in ns; a ring */
+    int64_t due[IN_FLIGHT_MAX]; /* when each request in flight was due, in ns; a ring */
     unsigned oldest, in_flight;
 };
 

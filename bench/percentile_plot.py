@@ -5,7 +5,7 @@ import math
 
 Curve = dict[str, float]  # milliseconds by percentile
 
-WIDTH, HEIGHT = 350, 260  # of a panel
+WIDTH, HEIGHT = 350, 260  # the size of one panel
 LEFT, GAP, TOP, BOTTOM = 70, 25, 65, 75
 PERCENTILES = (50, 90, 99, 99.9, 99.99)
 STROKES = ('stroke="#0969da"', 'stroke="#bc4c00" stroke-dasharray="7 3"', 'stroke="#57606a" stroke-dasharray="2 3"')

@@ -14,7 +14,7 @@ struct seal {
     BIO_METHOD *method;
     uint8_t *out;
     size_t out_n, out_size;
-    int fd;       /* of the connection that is being read */
+    int fd;       /* the connection that is being read */
     bool drained; /* its socket gave less than it was asked for */
 };
 

@@ -16,7 +16,7 @@ struct storm {
     const char *topic;                /* the one that was there writes to partition 0 */
     const uint8_t *batch;
     size_t batch_len;
-    double rate; /* of its requests, per second */
+    double rate; /* requests per second */
     /* results */
     double served_s;      /* until every client has the answer to its first request after the login */
     int reconnects;       /* connections that were reset during the handshake */

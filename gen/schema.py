@@ -64,7 +64,7 @@ class Field:
 class Struct:
     def __init__(self, name, versions, fields=None):
         self.name, self.versions, self.fields = name, versions, fields if fields is not None else []
-        self.uses = []  # of a struct that several fields use: their versions
+        self.uses = []  # for a struct that several fields use: their versions
         self.apart = False
 
 

@@ -9,7 +9,7 @@ import sys
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 DAY = 24 * 3600
 GOLDEN_RATIO = (math.sqrt(5) - 1) / 2
-CHANGED_PART = 2 / 3  # of a budget goes to what has changed, before the rotation gets its turn
+CHANGED_PART = 2 / 3  # the share of a budget for what has changed; the rotation comes after it
 
 
 def git(*words: str) -> str | None:

@@ -16,7 +16,7 @@ enum { FIRST_BLOCK = 4096, LARGEST_STEP = 1 << 20 };
 
 struct arena_block {
     struct arena_block *next;
-    size_t size; /* of the bytes after this header */
+    size_t size; /* the number of bytes after this header */
 };
 
 /* Where an arena without memory stands: pieces of 0 bytes are not NULL there either. */

@@ -11,7 +11,7 @@ enum { BITSET_LEVELS = 6, BITSET_NONE = UINT32_MAX };
 
 struct bitset {
     uint64_t *words;               /* all levels, the lowest first */
-    uint32_t start[BITSET_LEVELS]; /* of a level in words */
+    uint32_t start[BITSET_LEVELS]; /* the index in `words` at which each level begins */
     uint32_t size, count;          /* n; members */
     int levels;
 };

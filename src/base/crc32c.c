@@ -1,6 +1,6 @@
 /* CRC-32C with the processor's own instruction. The instruction takes three cycles and one can start each
  * cycle, so three stretches of the input are summed at once and then joined: a CRC is linear, so "what it
- * becomes when n zero bytes follow" is a table for each of its four bytes. The tables are made once, before
+ * becomes when n zero bytes follow" is a table for each of its four bytes. The tables are built once, before
  * main(). */
 #include "base/crc32c.h"
 

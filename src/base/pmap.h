@@ -3,7 +3,7 @@
  * place. So a snapshot is free, the cost of a change does not grow with the map, and filling a new map is as
  * cheap as with an ordinary hash table.
  *
- * A value is an object that holds its own key and a reference count (struct pmap_kind tells how to reach
+ * A value is an object that holds its own key and a reference count (struct pmap_kind says how to reach
  * both). The map owns one reference to each of its values. While a map does not change, any number of threads
  * may read it; a `struct pmap` variable itself has one owner. Iteration is in the order of the hashes. Aborts
  * without memory. */

@@ -1,4 +1,4 @@
-/* Tells UTF-8 from other bytes, for formats that take nothing else. */
+/* Distinguishes UTF-8 from other bytes, for formats that take nothing else. */
 #ifndef OTTLA_BASE_UTF8_H
 #define OTTLA_BASE_UTF8_H
 

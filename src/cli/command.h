@@ -64,7 +64,7 @@ struct cli {
         const char *value; /* in argv; "" for an option without one */
     } * settings;
     int settings_n;
-    char **args; /* of argv */
+    char **args; /* arguments from argv */
     int args_n;
     bool json;
     struct client_config *client_config; /* NULL until client_config_of */

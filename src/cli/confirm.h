@@ -8,12 +8,13 @@
 #define CONFIRM_OPTION                                                                                       \
     { 0, "force", NULL, "do not ask for confirmation, and allow changes to internal topics" }
 
-/* For a command with rules of its own: is there a terminal, and does the user want to go on? 0, or CLI_FAILED
- * after a line. */
+/* For a command with rules of its own: is there a terminal, and does the user want to continue? 0, or
+ * CLI_FAILED after a line. */
 bool confirm_can_ask(void);
 int confirm_ask(void);
 
-/* Prints the warning, and asks whether to go on. A script goes on. 0, or CLI_FAILED after a line. */
+/* Prints the warning, and asks whether to continue. A script always continues. 0, or CLI_FAILED after a
+ * line. */
 int confirm_warning(const struct cli *c, const char *warning);
 /* The same, but a script gets no warning: for what the command's name says already. */
 int confirm_action(const struct cli *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -21,7 +22,7 @@ int confirm_action(const struct cli *c, const char *format, ...) __attribute__((
  * refused, because brokers do not protect these topics. 0, or CLI_FAILED after a line. */
 int confirm_internal_topic(const struct cli *c, const char *topic, const char *action);
 /* Call it before records are written to a topic; it warns and asks if that is one of ottla's own. A script
- * goes on, because that is how such a topic is restored. 0, or CLI_FAILED after a line. */
+ * continues, because that is how such a topic is restored. 0, or CLI_FAILED after a line. */
 int confirm_records(const struct cli *c, const char *topic);
 
 #endif

@@ -75,7 +75,7 @@ static int find_mechanism(struct client_config *f, const struct client_address *
     for (int i = 0; i < (has_tls ? 3 : 2); i++) {
         client_config_set(f, "sasl.mechanism", mechanisms[i], false);
         int got = attempt(f, to, &last);
-        /* what a mechanism says that the node has tells more than that it lacks another */
+        /* an error from a mechanism that the node supports says more than that another one is missing */
         if (got != OE_UNSUPPORTED || err == OE_UNSUPPORTED) {
             strbuf_reset(why);
             strbuf_adds(why, strbuf_str(&last));

@@ -1,5 +1,5 @@
 /* `ottla completion man DIR`: ottla(1), and a page for each verb with all of its commands. They come from the
- * tables that --help is made of, so a page never differs from it. */
+ * tables that --help is built from, so a page never differs from it. */
 #include "cli/manual.h"
 
 #include <errno.h>

@@ -32,7 +32,8 @@ static bool ask(struct lookup *l, int16_t key, const void *request, void *respon
     return !admin_send_within(l->admin, TIMEOUT_MS, key, request, response);
 }
 
-/* DescribeCluster would tell it too, but is logged as denied. So on Apache Kafka the answer is always no. */
+/* DescribeCluster would report it too, but is logged as denied. So on Apache Kafka the answer is always
+ * no. */
 static bool may_on_cluster(struct lookup *l, int operation) {
     struct describe_causes_request q;
     struct describe_causes_response r;

@@ -21,9 +21,10 @@ struct sim_client {
     struct sim_host *host;
     struct random random;
     struct client_connection connections[CLUSTER_MEMBERS];
-    int opened[CLUSTER_MEMBERS];        /* how often each connection was opened */
-    const char *topic;                  /* the topic that it works with; CLUSTER_TOPIC at first */
-    int leaders[HISTORY_PARTITIONS];    /* of its partitions: index of the member; -1: unknown */
+    int opened[CLUSTER_MEMBERS]; /* how often each connection was opened */
+    const char *topic;           /* the topic that it works with; CLUSTER_TOPIC at first */
+    /* for each partition, the index of the member that leads it; -1: unknown */
+    int leaders[HISTORY_PARTITIONS];
     int32_t epochs[HISTORY_PARTITIONS]; /* the epoch of each leader */
     int number;                         /* its number among the clients of its kind */
     char name[32];

@@ -40,7 +40,7 @@ enum { HISTORY_PARTITIONS = 8, HISTORY_GROUPS = 8, HISTORY_VALUE_MAX = 4096, HIS
 struct sent_record {
     int64_t acknowledged;     /* its offset; -1: not acknowledged */
     int64_t seen;             /* the offset where it was read; -1: nowhere */
-    int64_t id;               /* of its idempotent producer; -1: none */
+    int64_t id;               /* the id of its idempotent producer; -1: none */
     int32_t partition, times; /* times: how often it was sent */
 };
 
@@ -111,9 +111,9 @@ struct client_history_seen {
 void client_history_read(struct client_history *h, const struct client_history_seen *r);
 void client_history_whole_begin(struct client_history *h, int32_t partition);
 void client_history_whole_end(struct client_history *h, int32_t partition);
-/* The clients go on in a log that ends here, and may have forgotten its producers. */
+/* The clients continue in a log that ends here, and may have forgotten its producers. */
 void client_history_cut(struct client_history *h, int32_t partition, int64_t offset);
-/* The consumer group goes on in another cluster, whose log ends here. */
+/* The consumer group continues in another cluster, whose log ends here. */
 void client_history_move_group(struct client_history *h, int32_t partition, int64_t end);
 /* Was a commit of this offset left without an answer? */
 bool client_history_is_in_doubt(const struct client_history_group *group, int64_t offset);

@@ -23,7 +23,7 @@ enum {
     MEMBER_OVERRIDES = 80,
     CLUSTER_PORT = 9092,
     CONTROLLER_PORT = 9093,
-    CLUSTER_SKEW_PPM = 20000, /* of each host's clocks */
+    CLUSTER_SKEW_PPM = 20000, /* the skew of each host's clocks */
     TRANSACTIONS_PARTITIONS = 2
 };
 #define CLUSTER_TOPIC "records"
@@ -43,13 +43,14 @@ struct member {
     struct cluster *cluster;
     struct sim_host *host;
     struct sim_disk *disk;
-    struct node *node; /* of the newest process, which may have been killed; NULL: none, or it has stopped */
+    /* the node of the newest process, which may have been killed; NULL: none, or it has stopped */
+    struct node *node;
     int id;
-    struct uuid directory; /* of the metadata log, if voters are dynamic */
+    struct uuid directory; /* the directory id of the metadata log, if voters are dynamic */
     bool stop;             /* asks its first task to stop */
     bool scrubs;           /* asks it for a pass of the scrubber */
     int starts, clean_stops;
-    int node_from;        /* the value of `starts` when `node` was made */
+    int node_from;        /* the value of `starts` when `node` was created */
     enum sim_fault fault; /* the fault that its disk will meet */
     int64_t full_until;   /* when it has space again, by clock_mono_ms of the trouble task; 0: not full */
     /* When it starts again, by clock_mono_ms of the trouble task; 0: not decided. */
@@ -84,7 +85,7 @@ struct cluster {
     struct classic_group classic;
     struct secured secured;
     struct tiered_cluster tiered;
-    struct member *victim; /* of sim/episodes.h, or NULL */
+    struct member *victim; /* see sim/episodes.h; may be NULL */
     struct linked *linked; /* with the other cluster, or NULL */
     int64_t most_ahead_ms; /* the highest ahead_ms that a member has had */
     bool ready;            /* its topic exists */

@@ -25,7 +25,7 @@ enum { PATH = 160, OFFSET_BYTES = 8, ZEROS_MOST = 4096, FINDINGS_MOST = 4 * DAMA
 struct choice {
     struct member *m;
     struct random *random;
-    struct damage_spot spot; /* of the chosen batch */
+    struct damage_spot spot; /* where the chosen batch is */
     int64_t committed;       /* only batches below this offset count */
     bool last;
     uint64_t seen;

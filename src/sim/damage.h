@@ -26,7 +26,7 @@ struct damage_spot {
     int topic; /* in watch_topics; WATCH_TOPICS: the metadata log; -1: any file may be damaged */
     int32_t partition;
     int64_t from, to; /* offsets */
-    bool running;     /* it was made under a running process */
+    bool running;     /* the damage was done under a running process */
     bool looks_torn;  /* zeros, or the last batch: after a power cut, it is taken for an unfinished write */
     bool repaired;    /* a pass of the scrubber has ended since, and left nothing to repair */
 };

@@ -10,7 +10,7 @@
  * A mirror is seldom more than milliseconds behind, so most moves begin with a fault that makes them hard.
  * Some begin just after a commit whose markers are held up.
  * A verb is repeated until it has had its effect. The director sees that in the nodes' metadata, since a
- * broker that is cut off would tell an old state. */
+ * broker that is cut off would report an old state. */
 #include "sim/director.h"
 
 #include <stdio.h>
@@ -34,7 +34,7 @@ enum {
     WORK_MOST_MS = 4000,
     LAG_MS = 1500,
     COMMIT_MS = 15000,   /* for the next transaction that commits */
-    TIMEOUT_MS = 180000, /* of each wait, without faults */
+    TIMEOUT_MS = 180000, /* for each wait, while there are no faults */
     LIMIT = 4 << 20
 };
 #define LINK "the-link"

@@ -10,8 +10,8 @@
 struct kept {
     struct linked_offsets ends;
     int32_t transactions;
-    struct linked_transaction last;      /* of those */
-    int64_t commits[HISTORY_PARTITIONS]; /* of the committer's group; -1: none need be */
+    struct linked_transaction last;      /* the last of those transactions */
+    int64_t commits[HISTORY_PARTITIONS]; /* the offsets of the committer's group; -1: none has to be kept */
 };
 
 struct director {

@@ -1,4 +1,4 @@
-/* `--files`: one node of a cluster, the *victim*, has its files harmed (sim/harm.h), or is away until
+/* `--files`: one node of a cluster, the *victim*, has its files harmed (sim/harm.h), or is down until
  * tombstones and markers have expired. That happens in episodes, one after the other:
  *
  *   1. The victim runs on, or it is stopped, is killed or loses power; alone, or with all others.

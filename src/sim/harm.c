@@ -94,7 +94,7 @@ struct target {
     struct member *m;
     struct random *random;
     const char *path;
-    const uint8_t *bytes; /* of a file */
+    const uint8_t *bytes; /* the content, if it is a file */
     size_t size;
     size_t used;      /* bytes before the zeros that end a preallocated file */
     bool under_cache; /* only the disk changes */

@@ -28,7 +28,7 @@ enum {
 #define ID "the-ledger"
 
 struct key_state {
-    int64_t offset; /* of its last committed record */
+    int64_t offset; /* where the key's last committed record is */
     int32_t value;  /* or NO_VALUE, or IN_DOUBT */
 };
 
@@ -181,7 +181,7 @@ static void write_some(struct ledger *l) {
 struct scan {
     struct key_states keys;
     int64_t offset;                      /* the next one to read */
-    int64_t last_stable, high_watermark; /* of the first answer */
+    int64_t last_stable, high_watermark; /* taken from the first answer */
 };
 
 static void note_batch(void *scan, const uint8_t *batch, size_t size) {

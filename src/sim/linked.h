@@ -9,7 +9,7 @@
  *  L2. A promotion keeps the records, transactions and commits that were acknowledged before its call. A
  *      running link's `reverse` keeps all acknowledged records and transactions; a failover what the mirror
  *      had committed.
- *  L3. The mirror then goes on in a new era. No commit that was copied lies beyond its end, then or before.
+ *  L3. The mirror then continues in a new era. No commit that was copied lies beyond its end, then or before.
  *  L4. A mirror that has records which its source has lost stops, keeps them, and appends nothing behind
  *      them. No other mirror stops.
  *  L5. Without faults, each verb succeeds.
@@ -51,11 +51,11 @@ struct linked {
     struct cluster *home;             /* has the history */
     struct cluster *active, *standby; /* where the clients work, and the other one */
 
-    /* A move: the clients come to rest (sim_client_rest), and go on at `active`. */
+    /* A move: the clients come to rest (sim_client_rest), and continue at `active`. */
     bool held;
     int busy; /* clients that do not rest */
     int moves;
-    /* of the last one */
+    /* about the last move */
     struct linked_offsets cuts; /* what the clients knew of offsets from here on is void */
     bool new_era;
     int32_t count_from; /* the transactors' next number */

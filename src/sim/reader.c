@@ -191,7 +191,7 @@ void sim_reader(struct sim_client *c) {
         struct asked q = {.partition = p, .offset = position[p]};
         bool follows = sim_client_below(c, 4);
         if (!follows) q.offset = where_to_look(c, p);
-        /* One reader does not wait for a store that is away. */
+        /* One reader does not wait for a store that is unreachable. */
         if (c->cluster->tiered.store && c->number && follows) q.offset = near_the_end(c, p);
         if (read_once(c, &q, at_most) && follows) position[p] = q.code ? 0 : q.next;
         sim_client_rest(c, PAUSE_MS);

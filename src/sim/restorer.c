@@ -3,7 +3,7 @@
  * watch.h do not hold. This one client causes the faults, and has readers that use
  * kafka/record/reader_position.h:
  *
- *  P1. A reader is never told to go on behind a record that has been replaced.
+ *  P1. A reader is never told to continue behind a record that has been replaced.
  *  P2. After restarts, kills and clean elections, the verdict is "same". It is "unknown" only if the reader
  *      has forgotten some epochs.
  *  P3. Replicas that are in sync have the same records, so none has joined with a dead history. Their tags do
@@ -252,7 +252,7 @@ static void restart_one(struct restorer *r) {
     if (member != CONTROLLER) produce_records(r, below(r, 3));
 }
 
-/* Of running nodes, so each has what a power cut would leave. */
+/* The nodes are running, so each snapshot has what a power cut would leave. */
 static void take_snapshots(struct restorer *r) {
     LOG_INFO("sim", "all disks get a snapshot");
     for (int i = 0; i <= CONTROLLER; i++) sim_disk_remember(r->cluster->members[i].disk, MEMBER_DATA);

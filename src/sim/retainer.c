@@ -29,21 +29,22 @@ enum {
     OFF_MOST_MS = 1500,
     TOPIC_RESOURCE = 2,
     EXPIRY_MS = 120000,
-    ROUNDING_BYTES = 16 /* of the shares of segments that overlap */
+    ROUNDING_BYTES = 16 /* allows for rounding in the shares of segments that overlap */
 };
 
 struct retainer {
     struct sim_client *c;
     char topic[32];
     int64_t retention_bytes, retention_ms; /* one of them is -1 */
-    VEC(int64_t) times;                    /* of the acknowledged records, by offset; 0: not known */
-    int64_t start;                         /* the highest that a leader has reported */
+    /* the timestamps of the acknowledged records, by offset; 0: not known */
+    VEC(int64_t) times;
+    int64_t start; /* the highest that a leader has reported */
     bool was_off;
     int64_t fetched; /* the offset of the last record that a fetch has given */
 
     int64_t id;
     int32_t sequence;
-    int64_t time;   /* of the newest record, which is also its value */
+    int64_t time;   /* the timestamp of the newest record, which is also its value */
     bool in_flight; /* that record is not acknowledged yet */
     size_t batch_bytes;
 };

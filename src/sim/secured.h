@@ -16,7 +16,7 @@ struct secured {
     char *overrides[SECURED_OVERRIDES];
     int n; /* 0: the cluster talks in the clear */
     bool asks_for_login;
-    struct client_security *client; /* of all its clients; NULL: in the clear */
+    struct client_security *client; /* the settings of all its clients; NULL: in the clear */
     struct client_security *guest;  /* with logins: for SCRAM; its owner sets user and password */
 };
 

@@ -1,5 +1,5 @@
 /* Changes rights and passwords, and checks that the nodes keep to each acknowledged change once they have
- * published it (H15, H16), also those that were away. It works in clusters with an authorizer, where clients
+ * published it (H15, H16), also those that were down. It works in clusters with an authorizer, where clients
  * may do what has no rule.
  *
  * It plays the same story again and again, each time with a new name for a topic and a user. A change that is
@@ -43,7 +43,7 @@ enum { STEPS = sizeof story / sizeof *story };
 struct security_admin {
     struct sim_client *c;
     struct arena memory;
-    char name[32]; /* of this story's topic and user */
+    char name[32]; /* names both the topic and the user of this story */
     int64_t since; /* the metadata at this offset has the last change; INT64_MAX: unknown */
 };
 

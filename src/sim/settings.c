@@ -19,7 +19,7 @@
 
 enum { VOTERS_TEXT = 400 };
 #define CLUSTER_ID "b3R0bGEtc2ltdWxhdGlvbg"
-#define TARGET_ID "b3R0bGEtc2ltLXRhcmdldA" /* of the second cluster of a link */
+#define TARGET_ID "b3R0bGEtc2ltLXRhcmdldA" /* the id of the second cluster of a link */
 
 /* The first one has the metadata log. */
 static const char *const dirs[] = {MEMBER_DATA, MEMBER_DATA "2"};
@@ -151,7 +151,7 @@ void member_configure(struct member *m, struct random *r) {
     override(m, "group.share.max.delivery.count.limit=25");
     override(m, "share.coordinator.state.topic.num.partitions=2");
     override(m, "transaction.state.log.num.partitions=2");
-    /* So that a node that was away for some seconds may have to catch up with a snapshot. */
+    /* So that a node that was down for some seconds may have to catch up with a snapshot. */
     override(m, "metadata.log.max.record.bytes.between.snapshots=%d", 512 << random_below(r, 11));
     override(m, "metadata.max.retention.bytes=%d", 1024 << random_below(r, 11));
     override(m, "ottla.scrub.interval.ms=%d", 20000 << random_below(r, 6));

@@ -13,7 +13,7 @@
  * lease: one process leading in one epoch. They are broken only if the session of the member that lost a
  * record was still open. Only the member itself knows whether its connection is, so it checks that later
  * (`wronged`). Acknowledgements are written and remembered forever, by leaders of that epoch and of later
- * ones. A deposed leader that has not heard of its successor goes on with what it knows.
+ * ones. A deposed leader that has not heard of its successor continues with what it knows.
  *
  * Times are the simulation's, in ms; the hosts' clocks differ. */
 #ifndef OTTLA_SIM_SHARING_H

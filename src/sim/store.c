@@ -23,13 +23,13 @@ enum { LOOK_MS = 50, SLOW_MOST_MS = 200, FAULT_MOST_MS = 6000, LONG_FAULT_MOST_M
 
 enum store_fault {
     STORE_WORKS,
-    /* of the way from one node to the store */
+    /* faults on the way from one node to the store */
     STORE_SLOW,
     STORE_HANGS,
     STORE_UNMOUNTED, /* no path exists, and none can be made */
     STORE_REFUSES,
     STORE_FLAKY, /* some calls fail, before or after they have had their effect */
-    /* of the store itself */
+    /* faults of the store itself */
     STORE_FULL,
     STORE_WRITE_FAILS,
     STORE_FLIPS, /* until it is healed, a .log has a flipped bit */

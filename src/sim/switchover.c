@@ -1,7 +1,7 @@
 /* Checks what a cluster has when the clients move to it, or when it has been rewound (sim/director.h).
  *
  * The director writes a *probe* to each partition, exactly once: its offset is where the old history ends.
- * All checks are made before the clients go on, because a later move may excuse what this one has lost. */
+ * All checks run before the clients continue, because a later move may excuse what this one has lost. */
 #include "api/fetch.h"
 #include "base/assert.h"
 #include "base/io/clock.h"
@@ -186,7 +186,7 @@ void switchover_check_rewound(struct director *d, struct cluster *at,
 
 enum outcome { OUTCOME_UNKNOWN, OUTCOME_COMMITTED, OUTCOME_ABORTED };
 
-/* Of the producer's record at this offset, for a consumer that reads committed records. */
+/* The outcome of the producer's record at this offset, for a consumer that reads committed records. */
 static enum outcome ask_outcome(struct director *d, int32_t partition, int64_t offset, int64_t producer) {
     enum outcome outcome = OUTCOME_UNKNOWN;
     struct arena a;

@@ -18,7 +18,8 @@ struct table_offsets {
 };
 
 struct sim_table {
-    struct table_offsets last[HISTORY_PARTITIONS]; /* of each key's last record, if that is certain */
+    /* the offset of each key's last record, if that is certain */
+    struct table_offsets last[HISTORY_PARTITIONS];
 };
 
 void sim_table_free(struct sim_table *t);

@@ -2,7 +2,7 @@
  * the nodes' disks, so most reads, and new replicas, need the store (sim/store.h). All promises of
  * sim/client_history.h and sim/watch.h must still hold. And:
  *
- *  T1. What a replica has deleted from its disk is whole in the store, unless a client has deleted it.
+ *  T1. What a replica has deleted from its disk is complete in the store, unless a client has deleted it.
  *  T2. A log starts no later than clients have asked, and than its retention allows.
  *  T3. A store that fails never looks like missing data. A fetch gets the record or an error, but is not out
  *      of range and skips nothing; a search for a time finds the first such record, or fails.
@@ -21,7 +21,7 @@
 struct cluster;
 struct member;
 
-/* A replica of a client's topic, as its node's running process had it at the last look. */
+/* A replica of a client's topic, as its node's running process had it at the last check. */
 struct tiered_replica {
     bool seen;
     int64_t start, local_start;
@@ -41,7 +41,7 @@ struct tiered_cluster {
 void tiered_cluster_look(struct member *m);
 /* The member's process begins. */
 void tiered_cluster_forget(struct member *m);
-/* Had the member deleted this offset of CLUSTER_TOPIC from its disk at the last look? */
+/* Had the member deleted this offset of CLUSTER_TOPIC from its disk at the last check? */
 bool tiered_cluster_is_remote(const struct member *m, int32_t partition, int64_t offset);
 
 /* Each blocks, and needs a cluster that is in sync and has no faults. T4, while the clients still work: */

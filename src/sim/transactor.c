@@ -33,13 +33,14 @@ enum {
 
 struct transactor {
     struct sim_client *c;
-    int coordinator, group; /* of transactions, and of the group: index of the member; -1: unknown */
-    int64_t id;             /* -1: it must initialize again */
+    /* the transaction and the group coordinator, as indexes of members; -1: unknown */
+    int coordinator, group;
+    int64_t id; /* -1: it must initialize again */
     int16_t epoch;
     int32_t sequence; /* the same in all partitions */
     int32_t number;
     bool adds;                                /* transaction version 1 */
-    int64_t offsets[TRANSACTIONS_PARTITIONS]; /* of its last records */
+    int64_t offsets[TRANSACTIONS_PARTITIONS]; /* where its last records were written */
 };
 
 /* The connection to a coordinator. A request that fails makes the caller forget which node that is. */

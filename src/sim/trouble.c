@@ -474,7 +474,7 @@ void trouble_until(struct trouble *t, int64_t ms) {
         if (linked && linked->wants_blackout) black_out(t, linked);
     }
 
-    if (linked) linked->healed = true; /* before heal(), which may take long while the clients go on */
+    if (linked) linked->healed = true; /* before heal(), which may take long while the clients continue */
     if (linked) release_markers(t, linked);
     heal(t);
 }

@@ -22,7 +22,7 @@ struct trouble {
     struct trouble_counts counts;
     int64_t line_heals_at; /* between two linked clusters; 0: it is not broken */
     bool hit_rewind;       /* a leader has been ended during the present rewind of a mirror */
-    int rounds_apart;      /* of two faults, on average */
+    int rounds_apart;      /* the average number of rounds between two faults */
     bool calm;             /* no faults: only keeps the nodes running */
 };
 

@@ -45,7 +45,7 @@ struct watch_partition {
     int64_t read_end;            /* consumers have been given records up to here */
     int64_t deletable;           /* somebody has asked to delete the records below it */
     int64_t deleted;             /* and that was acknowledged */
-    VEC(struct watch_leader) leaders; /* of the epochs that were reported */
+    VEC(struct watch_leader) leaders; /* the leader of each epoch that was reported */
     int32_t era;                      /* the newest that a committed batch has (kafka/link/state.h) */
     int64_t era_start;                /* the first such batch */
 };

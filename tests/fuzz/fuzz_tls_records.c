@@ -38,7 +38,7 @@ static struct connection {
 
     struct tls_key to_ottla, from_ottla;
     struct strbuf inbound, outbound; /* both encrypted */
-    size_t arrived, taken;           /* of inbound */
+    size_t arrived, taken;           /* how many bytes of `inbound` have arrived, and were taken */
     size_t room;                     /* for outbound */
     bool has_ended;                  /* nothing more arrives */
 
@@ -47,7 +47,7 @@ static struct connection {
     int outcome, updates, requests;
 
     size_t delivered, sent;
-    ssize_t status; /* of tls_recv; OE_AGAIN until the end */
+    ssize_t status; /* the result of tls_recv; OE_AGAIN until the end */
 } the;
 
 /* Byte i of the data that ottla sends is pattern[i % PERIOD]. */

@@ -42,7 +42,7 @@ struct check_group {
         char identity[CHECK_NAME];
     } history[CHECK_TOPICS][CHECK_PARTITIONS][CHECK_EPOCHS];
     int64_t born;  /* when the group began again */
-    int32_t epoch; /* of the group, according to the log */
+    int32_t epoch; /* the group epoch, according to the log */
     uint64_t gave; /* how often a member got a partition, to show that the run has tested something */
 };
 

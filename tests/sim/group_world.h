@@ -64,7 +64,7 @@ struct group_world {
     enum group_play play;
     struct actor actors[ACTORS];
     int actors_n, partitions[CHECK_TOPICS];
-    struct sim_event change; /* of a topic */
+    struct sim_event change; /* the event that changes a topic */
     bool calm, migrates;     /* migrates: members of both protocols */
     bool manual;             /* actors have turns only when the test says so, see test_traces.c */
     struct strbuf *events;   /* what actors do and receive, as lines; may be NULL */

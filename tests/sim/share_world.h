@@ -57,7 +57,7 @@ struct share_world {
     int32_t leader_epoch;
     struct sharer sharers[SHARERS];
     struct sim_event failover, growth;
-    int64_t end; /* of the log */
+    int64_t end; /* the log's end offset */
     bool calm, initialized;
     bool overtakes;  /* planted: writes do not wait for earlier ones */
     bool amnesic;    /* planted: a new leader forgets all state */

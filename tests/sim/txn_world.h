@@ -41,7 +41,7 @@ struct txn_seen {
     int16_t epoch; /* −1: nothing */
     bool open;
     int32_t sequence; /* the next one */
-    int guard;        /* of the verification in progress; 0: none */
+    int guard;        /* identifies the verification in progress; 0: none */
     int tokens[OPEN_TOKENS], tokens_n;
 };
 

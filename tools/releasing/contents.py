@@ -15,7 +15,7 @@ OWN = "SPDXRef-ottla"
 
 
 class Contents(NamedTuple):
-    version: str  # of ottla
+    version: str  # ottla's version
     parts: dict[str, list[Part]]  # by how they belong to it
 
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from .tools import Tools, fail
 
-OLDEST = "2.28"  # of 2018
+OLDEST = "2.28"  # released in 2018
 FULL = ["libc.so.6", "libm.so.6"]
 LINKERS = ["ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"]  # each has a few symbols, too
 APART = ["libpthread.so.0", "libdl.so.2"]  # not librt: nothing of it is used, and each library delays the start

@@ -7,7 +7,7 @@
 
 enum { SPARE_PLACES = 64 };
 
-/* A connection. The HTTP server closes its descriptor only after it has told of the connection's end. */
+/* A connection. The HTTP server closes its descriptor only after it has reported the connection's end. */
 struct guest {
     int fd;
     enum { WAITING, SERVED, CLOSING } state;

@@ -11,7 +11,7 @@
 struct lobby {
     const struct microhttpd *library;
     int places;
-    struct mutex lock; /* of all that follows */
+    struct mutex lock; /* guards all fields below */
     int taken;
     struct guest *oldest, *newest;
 };

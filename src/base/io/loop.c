@@ -68,7 +68,7 @@ struct loop {
     int64_t timed_since;
     _Atomic int64_t now, wall; /* a thread that has left the loop may read them */
     struct epoll_event events[EVENTS + YIELDING];
-    int event_count, event_at; /* of the last epoll_wait */
+    int event_count, event_at; /* events from the last epoll_wait, and the position among them */
     _Atomic(struct mail *) mailbox;
     struct mail *taken; /* taken from the mailbox, oldest first */
     struct relay relay; /* if `shared` */
@@ -81,7 +81,7 @@ struct loop {
     _Atomic int64_t busy_ns;
     struct {
         _Atomic int64_t minute, ns;
-    } longest_stalls[2]; /* of the last even and the last odd minute */
+    } longest_stalls[2]; /* one for the last even minute, one for the last odd minute */
     _Atomic bool stopping;
     void (*end)(void *arg);
     void *end_arg;

@@ -37,7 +37,7 @@ struct relay_watch {
     struct cond wake;
     struct thread thread;
     struct relay *first;
-    int epoll_fd; /* of the alarms and stop_fd; -1: it waits for `wake` instead */
+    int epoll_fd; /* watches the alarms and stop_fd; -1: the thread waits for `wake` instead */
     int stop_fd;
     bool stopping;
 };

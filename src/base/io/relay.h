@@ -3,7 +3,7 @@
  *
  * One thread at a time has the loop. Before a call that may take long, because it needs a disk or a lock that
  * may be held for one, the thread leaves the loop; after the call it returns to it. Another thread takes the
- * loop and goes on with it
+ * loop and continues to run it
  *  - at once, if the thread finds that it will take long, and says so (relay_hand_over);
  *  - otherwise if the thread is not back in time.
  *
@@ -102,8 +102,8 @@ static inline bool relay_waits_for_thread(void) {
     return r && this_thread.left && atomic_load_explicit(&r->turns, memory_order_relaxed) == this_thread.left;
 }
 /* Any thread, with any lock: it is about to wait, or to work for long. If a loop waits for it, another thread
- * goes on with that loop. This costs two wake-ups, so it is worth it from about 0.3 ms on. The functions of
- * base/io/fs/file.h call it when they need the disk. */
+ * continues to run that loop. This costs two wake-ups, so it is worth it from about 0.3 ms on. The functions
+ * of base/io/fs/file.h call it when they need the disk. */
 void relay_hand_over(void);
 /* The thread that has the loop: the loop has just kept its descriptors waiting. */
 void relay_note_stall(struct relay *r, int64_t now_ns);

@@ -68,7 +68,8 @@ int thread_start_detached(const char *name, size_t stack, void *(*run)(void *arg
 }
 
 void thread_give_way(void) {
-    if (!simulated()) setpriority(PRIO_PROCESS, 0, GIVING_WAY); /* of the thread, on Linux */
+    /* on Linux, this affects only the calling thread */
+    if (!simulated()) setpriority(PRIO_PROCESS, 0, GIVING_WAY);
 }
 
 void thread_join(struct thread *t) {

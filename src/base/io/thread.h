@@ -61,7 +61,7 @@ struct thread_state {
     unsigned lock_shard;   /* base/io/sharded_lock.h */
 
     /* base/io/relay.h */
-    struct relay *relay; /* of the loop at which it takes turns; NULL: none */
+    struct relay *relay; /* the relay of the loop at which the thread takes turns; NULL: none */
     uint32_t left;       /* what relay_leave has returned; 0: it has not left that loop */
     bool keeps_loop;     /* it expects the disk to be quicker than a handover */
 };

@@ -533,7 +533,7 @@ static const char *line_end(unsigned flags) {
     return flags & MULTILINE ? "(?:(?=" LINE_END "|\\z))" : "(?:(?=(?:\\r\\n|" LINE_END ")?\\z))";
 }
 
-/* A word is made of \w, as it is since Java 19. Whether a combining mark belongs to one depends on all that
+/* A word consists of \w, as it has since Java 19. Whether a combining mark belongs to one depends on all that
  * precedes it, which no lookbehind can ask: there the match gives up. */
 static void emit_word_boundary(struct parser *p, bool negated) {
     const char *word = java_set_of_escape('w', p->flags & UNICODE_SETS);

@@ -46,14 +46,14 @@ struct piece {
     size_t at;        /* where it begins in the output, which it ends */
     int64_t before;   /* the pattern's elements without it */
     int64_t shortest; /* characters of its shortest match */
-    int product;      /* of its nested counts, as RE2 computes it; 0: there is no piece */
+    int product;      /* the product of its nested counts, as RE2 computes it; 0: there is no piece */
     bool is_repeated;
 };
 
 /* A group that is open. The whole pattern is the first. */
 struct group {
-    struct piece whole; /* of the alternatives that have ended */
-    int64_t shortest;   /* of the current alternative, without `last` */
+    struct piece whole; /* sums up the alternatives that have ended */
+    int64_t shortest;   /* the shortest match of the current alternative, without `last` */
     struct piece last;
     unsigned outer_flags;
 };
@@ -65,7 +65,7 @@ struct parser {
     const char *error;
     unsigned flags;
     struct group *groups, *group; /* the stack, and its top */
-    struct hashmap names;         /* of groups */
+    struct hashmap names;         /* the names of the groups */
     int64_t elements;
     int unicode_classes;
     bool writes;

@@ -19,7 +19,7 @@ struct decimal decimal_of(const struct jvalue *number);
 int decimal_compare(const struct decimal *a, const struct decimal *b);
 /* The divisor is positive and has at most DIVISOR_DIGITS_MAX digits. */
 bool decimal_is_multiple(const struct decimal *d, const struct decimal *divisor);
-/* Of an integer that is not negative; UINT32_MAX if it is larger. */
+/* The value of d, which must be a non-negative integer; UINT32_MAX if it is larger than that. */
 uint32_t decimal_count(const struct decimal *d);
 void decimal_print(struct decimal d, struct strbuf *out);
 

@@ -25,7 +25,7 @@ struct jvalue {
 
 struct jmember {
     struct jvalue name, value;
-    uint32_t offset;  /* of the value in the text, in bytes */
+    uint32_t offset;  /* where the value begins in the text, in bytes */
     uint32_t written; /* for jvalue_member_at: in members[i], the index of the one that was written i-th */
 };
 
@@ -103,7 +103,7 @@ bool jvalue_integer(const struct jvalue *v, int64_t min, int64_t max, int64_t *o
 /* Only for a tree with c_strings. The nearest double; 0: it is no number. */
 double jvalue_real(const struct jvalue *v);
 
-/* ---- making values, which borrow what they are made of ---- */
+/* ---- making values, which borrow what they consist of ---- */
 
 static inline struct jvalue jvalue_string(const char *text) {
     return (struct jvalue){J_STRING, (uint32_t)strlen(text), .text = text};

@@ -38,8 +38,9 @@ struct service_figures {
 
     _Atomic int64_t requests, client_errors, server_errors;
     _Atomic int64_t burst_errors, burst_first_ms, burst_last_ms; /* struct error_burst; monotonic */
-    _Atomic int64_t restarts;                                    /* of the service's own processes */
-    struct histogram times;                                      /* one writer at a time */
+    /* how often the service's own processes were restarted */
+    _Atomic int64_t restarts;
+    struct histogram times; /* one writer at a time */
 
     _Atomic int64_t active;        /* requests */
     _Atomic int64_t request_bytes; /* that those hold in the web process */
@@ -70,12 +71,13 @@ struct rule_figures {
 
 struct web_figures {
     struct service_figures services[SERVICES];
-    _Atomic int64_t tasks_running, tasks_waiting; /* of connectors */
+    _Atomic int64_t tasks_running, tasks_waiting; /* connector tasks */
     _Atomic int64_t limit_bytes;                  /* for requests */
     _Atomic int64_t alive_ms; /* monotonic: when a supervised process last said that it serves; 0: not yet */
     _Atomic char failure[WEB_FAILURE_MAX];
     struct rule_figures rules[WEB_RULES_MAX];
-    _Atomic int32_t rules_n, failing_receivers; /* of alerts */
+    /* the numbers of alert rules and of failing alert receivers */
+    _Atomic int32_t rules_n, failing_receivers;
 
     /* Whoever starts the process writes these. */
     _Atomic int32_t pid;        /* 0: it does not run */
@@ -97,7 +99,7 @@ void web_figures_note_exit(struct web_figures *figures, int signal, int status, 
 void web_figures_note_failure(struct web_figures *figures, const char *text);
 const char *web_figures_failure(const struct web_figures *figures, char text[WEB_FAILURE_MAX]);
 
-/* Of a supervised process. One that starts for the first time is given a while before it counts as down. */
+/* The state of a supervised process. At its first start, it has a grace period before it counts as down. */
 bool web_figures_is_serving(const struct web_figures *figures, int64_t now_ms);
 bool web_figures_is_down(const struct web_figures *figures, int64_t now_ms);
 /* How often it has exited lately; 0 once it has run for some minutes. */

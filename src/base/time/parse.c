@@ -131,7 +131,7 @@ static const char *local_to_utc(const struct fields *fields, zone_offset_fn *loc
         return "that local time does not exist, because the clocks go forward then; "
                "write it in UTC with Z, or add an offset such as +01:00";
 
-    /* Of a time that occurs twice, take the one that mktime takes: scripts may rely on that. */
+    /* If a local time occurs twice, take the moment that mktime takes: scripts may rely on that. */
     bool is_last = fields->has_clock && *seconds - local(*seconds) == moments.last;
     *seconds = is_last ? moments.last : moments.first;
     return NULL;

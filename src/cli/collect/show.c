@@ -59,7 +59,7 @@ void status_line_end(struct status_line *line) {
 
 /* ---- from another process ---- */
 
-/* 1 or 0; negative: it cannot be told. */
+/* 1 or 0; negative: unknown. */
 static int is_agent_running(const char *folder) {
     char *path = xasprintf("%s/" STORE_LOCK_FILE, folder);
     struct file *lock = NULL;

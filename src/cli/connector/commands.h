@@ -11,7 +11,7 @@ typedef int connector_command(struct connect_api *api);
 connector_command connector_list, connector_describe, connector_show_offsets, connector_plugins;
 /* Prints the value as a line of JSON if --json asks for that, and says whether it did. */
 bool connector_print_json(const struct connect_api *api, const struct jvalue *value);
-/* Tells why the connector has failed, and what to do. Returns CLI_FAILED. */
+/* Prints why the connector has failed, and what to do. Returns CLI_FAILED. */
 int connector_tell_failure(struct connect_api *api, const char *name, const char *cause);
 
 /* change.c */

@@ -14,12 +14,12 @@ struct connect_api {
     const char *url; /* without a last "/" */
     int timeout_ms;
 
-    /* Of the last request. */
+    /* The outcome of the last request. */
     int status;         /* HTTP's; 0: no answer has come */
     struct strbuf why;  /* it has failed; this may have several lines */
     struct strbuf note; /* the header Ottla-Note */
 
-    struct arena arena; /* of all answers, and for the commands; it has no limit */
+    struct arena arena; /* holds all answers, and the commands may use it too; it has no limit */
     struct http_client *http;
     bool has_tls;
     char *authorization;
@@ -36,7 +36,7 @@ void connect_api_free(struct connect_api *api);
 /* Sets api->url if the user has named a web process by that option. 0, or an exit status after one line. */
 int connect_api_use_named(struct connect_api *api);
 /* Sets api->url to a web process of the cluster that answers. 0, or an error with api->why: OE_NOTFOUND if
- * no broker tells of one, or else OE_CLOSED. */
+ * no broker reports one, or else OE_CLOSED. */
 int connect_api_locate(struct connect_api *api);
 
 /* path begins with "/"; body may be NULL. An answer without a body is a JSON null. NULL: see api->why. */

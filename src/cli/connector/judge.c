@@ -1,4 +1,5 @@
-/* The connectors as the alerts see them, made of the API's answer. One look cannot judge a slot. */
+/* The connectors as the alerts see them, built from the API's answer. A single evaluation cannot judge a
+ * slot. */
 #include "base/vec.h"
 #include "cli/connector/connector.h"
 #include "cli/connector/status.h"

@@ -1,4 +1,4 @@
-/* Finds a web process by the cluster alone: each broker tells its ottla.web.listeners.
+/* Finds a web process by the cluster alone: each broker reports its ottla.web.listeners.
  *
  * 1. The brokers of -b come first, because a connector for files stays on the host that takes the request.
  * 2. A listener on all addresses is reached by the broker's host, and one on loopback only from its machine.
@@ -25,7 +25,7 @@ enum { SOURCE_OF_FILE = 4, TIMEOUT_MS = 5000 };
 struct search {
     struct connect_api *api;
     struct kstr cluster;
-    bool has_listeners; /* some broker has told of one */
+    bool has_listeners; /* some broker has reported one */
     bool is_denied;
     char *first_failure;
 };
@@ -40,7 +40,7 @@ static void keep_failure(struct search *search, const char *why) {
     if (!search->first_failure) search->first_failure = xstrdup(why ?: "out of memory");
 }
 
-/* NULL: the broker has none, or does not tell. */
+/* NULL: the broker has none, or does not report it. */
 static const char *ask_listeners(struct search *search, const struct broker *broker) {
     struct connect_api *api = search->api;
     struct kstr key = KSTR(LISTENERS_KEY);

@@ -12,11 +12,11 @@
 /* It borrows from the status. */
 struct connector_summary {
     const char *state; /* one of the API's, or WAITING: it runs, but has a cause for moving nothing */
-    const char *cause; /* of a failure or of waiting; "": none */
+    const char *cause; /* why it has failed or is waiting; "": none */
     int tasks, tasks_running;
     /* Sums over the tasks. -1: not known. */
     int64_t records, skipped, records_per_s, lag, behind_bytes, slot_bytes;
-    int64_t waiting, next_at_ms, late_ms, dead_letters; /* of a scheduler, which has one task */
+    int64_t waiting, next_at_ms, late_ms, dead_letters; /* only for a scheduler, which has one task */
 };
 
 /* task: an item of a status's `tasks`. */

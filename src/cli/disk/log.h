@@ -42,11 +42,11 @@ int64_t log_name_offset(const char *path);
 /* Reads the batches of a file one after another. */
 struct log_batches {
     struct file *file;
-    int64_t size;     /* of the file when it was opened */
+    int64_t size;     /* the file's size in bytes when it was opened */
     int64_t at;       /* where the current batch begins; after an end or an error, where that happened */
     int64_t next;     /* where the next one begins */
     uint8_t *buffer;  /* bytes of the file from buffer_at */
-    size_t cap, have; /* of buffer */
+    size_t cap, have; /* the buffer's capacity, and the bytes in it */
     int64_t buffer_at;
 };
 

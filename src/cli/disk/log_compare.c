@@ -21,7 +21,7 @@ struct replica_side {
     int next;
     struct log_batches in;
     bool open;
-    const char *path;     /* of the current segment */
+    const char *path;     /* the current segment's file */
     const uint8_t *batch; /* the current batch; NULL: the end */
     size_t size;
 };

@@ -225,7 +225,7 @@ static void follow_passes(struct scrubbing *s) {
     }
     progress_end(&progress);
 
-    /* A node tells its counters before its ranges, so they may lack a repair that has just ended. */
+    /* A node reports its counters before its ranges, so they may lack a repair that has just ended. */
     ask_again(s);
 }
 

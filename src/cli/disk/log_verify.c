@@ -46,7 +46,7 @@ struct index_walk {
 struct segment_walk {
     const char *path;
     int64_t base, last; /* last: the last offset seen */
-    int32_t epoch;      /* of the last batch that had a right one */
+    int32_t epoch;      /* the leader epoch of the last batch that had a valid one */
     int32_t reported;   /* the epoch of the batch before, if it contradicted the list; otherwise -1 */
     struct log_epochs epochs;
     int64_t max_timestamp; /* the largest so far */

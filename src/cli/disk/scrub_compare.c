@@ -3,7 +3,7 @@
  *     each broker lists its replicas → for some partitions at a time: choose the committed offsets that all
  *     replicas have → each broker digests them → judge
  *
- * The logs go on changing. So a partition without a clear verdict is tried again, with the offsets of the
+ * The logs keep changing. So a partition without a clear verdict is tried again, with the offsets of the
  * latest answers. Equal digests are always clear. */
 #include "cli/disk/scrub_compare.h"
 
@@ -26,7 +26,7 @@ enum {
     ATTEMPTS = 5,
     PAUSE_MS = 600,         /* a follower hears of a high watermark within replica.fetch.wait.max.ms */
     LEAST_WAIT_MS = 120000, /* for an answer; the broker may have to open all its logs */
-    LINES = 20              /* of each kind, outside of JSON */
+    LINES = 20              /* the most lines printed for each verdict; JSON has no limit */
 };
 
 /* A replica, with its broker's latest answer. */
@@ -39,7 +39,7 @@ struct replica_set {
     struct member *members;
     int32_t count;
     bool by_key, is_settled;
-    int64_t from, to; /* of the present attempt; to ≤ from: there is nothing to digest */
+    int64_t from, to; /* the offset range of the current attempt; to ≤ from: there is nothing to digest */
 };
 
 struct comparing {

@@ -34,8 +34,8 @@ static void print_api(const struct api *own, const VERSION *v, int32_t key) {
         printf(" [usable: %d]", own->last < v->max_version ? own->last : v->max_version);
 }
 
-/* Prints the APIs that the broker or this program knows, sorted by key. Kafka's tool is not told of ottla's
- * own, so they are left out. */
+/* Prints the APIs that the broker or this program knows, sorted by key. Kafka's tool is not informed of
+ * ottla's own, so they are left out. */
 static void print_apis(const struct api_versions_response *a) {
     int32_t last = apis[apis_n - 1].key;
     const char *separator = "(\n\t";

@@ -53,8 +53,8 @@ struct console_rebalance {
 /* b must live as long as the consumer. Replaces the opaque of conf. */
 void console_rebalances(rd_kafka_conf_t *conf, struct console_rebalance *b);
 /* For a consumer that is alone in its group and commits nothing: after a rebalance, as when a new topic
- * matches, it goes on where it was. positions: an empty list that lives as long as the consumer. Replaces the
- * opaque of conf. */
+ * matches, it continues where it was. positions: an empty list that lives as long as the consumer. Replaces
+ * the opaque of conf. */
 void console_keep_positions(rd_kafka_conf_t *conf, rd_kafka_topic_partition_list_t *positions);
 /* Is it "true", ignoring case and surrounding spaces? */
 bool console_is_true(const char *text);

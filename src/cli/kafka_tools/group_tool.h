@@ -9,7 +9,7 @@
 /* The differences between these tools. */
 struct group_kind {
     const char *word;               /* what messages call such groups: "consumer" */
-    const char *type;               /* of the groups to list; NULL: consumer groups of both types */
+    const char *type;               /* the type of the groups to list; NULL: consumer groups of both types */
     const char *states;             /* the states that --list --state accepts */
     const char *topic, *all_topics; /* the options that choose offsets */
     bool streams;                   /* StreamsGroupCommand prints some things in its own way */

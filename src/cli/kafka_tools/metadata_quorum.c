@@ -17,7 +17,7 @@ enum { CALL_MS = 60000, BROKERS = 1, CONTROLLERS = 2 }; /* endpoint types */
 
 struct quorum {
     struct describe_quorum_response response;
-    struct describe_quorum_response_partition_data *partition; /* of the metadata log */
+    struct describe_quorum_response_partition_data *partition; /* the response's entry for the metadata log */
     const REPLICA *leader;
 };
 

@@ -19,7 +19,7 @@ struct perf {
     struct client **clients;
     struct perf_read *reads; /* one for each consumer */
     int n;
-    int64_t start_ms, records, bytes; /* of all consumers */
+    int64_t start_ms, records, bytes; /* for all consumers together */
 };
 
 static void print_progress(const struct perf *p, const struct perf_read *d, int64_t now, int index) {

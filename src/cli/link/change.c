@@ -2,11 +2,11 @@
  * broker does the work. What is left here is the user's consent:
  *
  *                                       in a terminal          in a script
- *     failover, reverse                 preview, then ask      go on
+ *     failover, reverse                 preview, then ask      continue
  *     resume that cuts records,
  *     delete of a link with mirrors     preview, then ask      preview, then fail
  *
- * With --yes they all go on. A preview is always printed before records are cut. */
+ * With --yes they all continue. A preview is always printed before records are cut. */
 #include <stdio.h>
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #include "cli/admin.h"
 #include "client/admin/access/acls.h"
 
-enum { ACL_RULES_MAX = 64 }; /* of one command */
+enum { ACL_RULES_MAX = 64 }; /* per command */
 
 /* The rules that a command is about; their texts are in argv or the arena. */
 struct acl_rules {

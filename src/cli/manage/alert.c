@@ -1,6 +1,6 @@
 /* ottla alert list|rules|set|unset|silence|silences|unsilence. None of them needs `ottla web`: rules and
- * silences are in the cluster's topic, and `list` looks at the cluster itself. One look cannot judge rules
- * that need a history, so it adds what the web processes have noted in the topic. */
+ * silences are in the cluster's topic, and `list` looks at the cluster itself. A single evaluation cannot
+ * judge rules that need a history, so it adds what the web processes have noted in the topic. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -166,7 +166,7 @@ static void add_report(struct bundle *b, int32_t id, int32_t broker) {
         note_missing(b, "metrics of requests", id, "it counts them only with ottla.http.listeners");
 }
 
-/* These tell the release of Apache Kafka, too. Returns NULL, or why the broker has not answered. */
+/* These reveal the release of Apache Kafka, too. Returns NULL, or why the broker has not answered. */
 static const char *add_features(struct bundle *b, int32_t id) {
     struct api_versions_request q;
     struct api_versions_response r = {0};

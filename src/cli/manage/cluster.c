@@ -68,7 +68,7 @@ static int cluster_describe(struct cli *c, struct admin *a) {
     if (!status && r.error_code) status = admin_refused("cluster describe", r.error_code, r.error_message);
     if (!status) status = inspection_probe(&in);
 
-    /* Where no advertised address can be reached, the bootstrap server still tells the quorum. */
+    /* Where no advertised address can be reached, the bootstrap server still reports the quorum. */
     struct quorum_view q;
     if (!status && !in.probe.reached && quorum_try(a, &q)) {
         in.probe.quorum = QUORUM_ANSWERS;

@@ -91,7 +91,7 @@ int cluster_decommission(struct cli *c) {
         if (!status) status = moves_plan(&a, &goal, &moves, &moves_n); /* new replicas since then */
     }
 
-    /* What an interrupted decommission has set cannot be told from the operator's own throttles. */
+    /* What an interrupted decommission has set cannot be distinguished from the operator's own throttles. */
     if (!status && !dry && waited > 0) status = moves_limit(&a, 0);
     if (!status && !dry) status = show_end(c, &a, goal.gone, waited + all);
     admin_end(&a);

@@ -23,7 +23,7 @@ struct topic_size {
 struct usage {
     const log_directory *directory;
     struct topic_size *topics; /* as many as the directory has, the smallest first */
-    int64_t bytes;             /* of them all */
+    int64_t bytes;             /* the total size of these topics */
 };
 
 static int64_t add_size(int64_t sum, int64_t size) {

@@ -3,7 +3,7 @@
  *   1. Ask the replicas, and choose as the controller will (kafka/wire/log_summary.h).
  *   2. If that replica lacks records, tell its broker that the loss is accepted.
  *   3. Request the election. A controller that does not rank the replicas takes the first running one, so the
- *      best one is made the first for that moment. */
+ *      best one becomes the first for that moment. */
 #include <stdio.h>
 
 #include "api/elect_leaders.h"

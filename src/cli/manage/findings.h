@@ -14,7 +14,7 @@ void findings_print(const struct finding *findings, int32_t n);
     { 0, "strict", NULL, "also exit with status 1 on warnings, and if something could not be checked" }
 /* The exit status of a command that has that option. */
 int findings_status(const struct cli *c, const struct finding *findings, int32_t n);
-/* Says on stderr what one look cannot judge, unless a web process does. That is no finding, or
+/* Says on stderr what a single evaluation cannot judge, unless a web process does. That is no finding, or
  * --strict would fail for every cluster with default settings. */
 void findings_note_trends(const struct inspection *in);
 

@@ -17,7 +17,7 @@ static int inspect(struct inspection *in, struct verdict *verdict) {
     return status;
 }
 
-/* Groups and connectors take long and decide nothing here, so only the look that is printed has them. A
+/* Groups and connectors take long and decide nothing here, so only the survey that is printed has them. A
  * failure does not end the wait: the user may be waiting for this very node. */
 static int await_nodes(struct cli *c, struct admin *a, int64_t end_ms, struct verdict *verdict) {
     struct restart_wait wait = {0};

@@ -45,7 +45,7 @@ int moves_watch(struct admin *a, const struct move_to *v, int n, int32_t *moved)
     struct move_to *order = v && n > 0 ? malloc((size_t)n * sizeof *order) : NULL;
     if (order) qsort(memcpy(order, v, (size_t)n * sizeof *order), (size_t)n, sizeof *order, move_order);
     progress_init(&shown);
-    arena_init(&a->arena, ours.limit); /* for each look */
+    arena_init(&a->arena, ours.limit); /* for each check */
     for (int look = 0; !status; look++) {
         struct list_partition_reassignments_response r = {0};
         arena_reset(&a->arena);

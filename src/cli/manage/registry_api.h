@@ -44,8 +44,9 @@ struct registry_api {
     struct http_client *http;
     char *authorization;
     struct hashmap parsed;         /* the schemas that others refer to */
-    struct registry_answer answer; /* of the last request */
-    struct arena results;          /* of all requests; a caller that asks without end resets it */
+    struct registry_answer answer; /* the answer to the last request */
+    /* holds the results of all requests; a caller that polls forever resets it */
+    struct arena results;
 };
 
 /* Connects to nothing yet. 0, or an exit status after one line; call registry_api_close in either case. */

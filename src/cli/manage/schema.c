@@ -249,7 +249,7 @@ static struct kstr between(const char *message, const char *before, const char *
     return (struct kstr){begin, (int32_t)(end - begin)};
 }
 
-/* Tells why a check has failed: a line for the whole, and one for each conflict. */
+/* Prints why a check has failed: a line for the whole, and one for each conflict. */
 static int tell_conflicts(const char *subject, const struct jvalue *reasons) {
     struct strbuf head, lines;
     strbuf_init(&head, PRINTED_MAX);

@@ -74,7 +74,7 @@ static bool is_there(const char *path) { return !access(path, F_OK); }
 
 static int write_file(const char *path, const char *text, size_t n) {
     char *new = xasprintf("%s.new", path);
-    unlink(new); /* of a run that was interrupted */
+    unlink(new); /* an interrupted run may have left it behind */
     int fd = open(new, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     bool ok = fd >= 0 && write(fd, text, n) == (ssize_t)n && !fsync(fd);
     if (fd >= 0 && close(fd)) ok = false;

@@ -28,20 +28,21 @@ struct secure_node {
     bool is_founder; /* one of the quorum's first voters, which are formatted with the administrator */
 };
 
-/* The cluster as its folder has it, and what is made for it. Texts are NULL until they are known; the arena
- * owns them, except for those of the command line. */
+/* The cluster as its folder has it, and what is created for it. Texts are NULL until they are known; the
+ * arena owns them, except for those of the command line. */
 struct secure_cluster {
     struct arena arena;
     char id[UUID_TEXT]; /* "": the folder does not have it */
     int32_t nodes, last_id;
     int client_port, controller_port, broker_port; /* 0: not known yet */
-    const char *to;                  /* where a node has its files when it runs; NULL: where they are made */
+    /* where a node has its files when it runs; NULL: where they are created */
+    const char *to;
     const char *data;                /* its log.dirs; NULL: data/ beside its files */
     const char *controllers;         /* controller.quorum.bootstrap.servers */
     const char *initial_controllers; /* ottla.initial.controllers */
     const char *static_voters;       /* controller.quorum.voters, if the nodes have that instead of the two */
     const char *clients;             /* bootstrap.servers */
-    char *password;                  /* of the user admin; NULL: that one exists already */
+    char *password;                  /* the password of the user admin; NULL: that user exists already */
 };
 
 /* ---- secure_layout.c ---- */

@@ -15,7 +15,7 @@ struct owned_item {
     const char *name;
     const char *state; /* a word about what has become of it */
     const char *token; /* the id of the delegation token that it ends with; NULL: there is none */
-    const char *owner; /* of another user's query that runs with such a token; otherwise NULL */
+    const char *owner; /* set only for another user's query that runs with such a token; otherwise NULL */
 };
 
 struct owned {

@@ -90,7 +90,7 @@ static void add_duration(struct table *t, int64_t ms) {
     table_add(t, "%s", format_duration(text, ms));
 }
 
-/* Of many partitions, those with the group's own cause come first. */
+/* If there are many partitions, those with the same cause as the group come first. */
 static void print_partitions(const struct cli *c, struct admin *a, const struct group_lag *l) {
     static const char *const headings[] = {"TOPIC",    "-PARTITION", "-COMMITTED", "-LAG",
                                            "-WAITING", "-UNMOVED",   "CAUSE",      "CLIENT"};

@@ -1,7 +1,7 @@
 /* Asks each broker, and then each controller that is no broker, for its versions and settings.
  *
  * A broker in ZooKeeper mode shows by offering LeaderAndIsr. In the last phase of a migration all brokers
- * look like any other in KRaft mode, and only the active controller tells the difference: it finishes the
+ * look like any other in KRaft mode, and only the active controller reveals the difference: it finishes the
  * migration as soon as it runs without zookeeper.metadata.migration.enable. */
 #include <stdlib.h>
 #include <string.h>

@@ -30,8 +30,8 @@ struct migration_survey {
     const char *kind, *name;           /* what is being examined, and so the subject of new notes */
 
     enum metadata_mode mode;
-    int16_t level;              /* of metadata.version; 0: none */
-    bool has_unsupported_level; /* of any feature */
+    int16_t level;              /* the feature level of metadata.version; 0: none */
+    bool has_unsupported_level; /* true if any feature has one */
     bool is_too_old_for_links;
     bool may_be_migrating; /* only the active controller knows, and it could not be asked */
     int32_t nodes_read, topics_read;

@@ -68,7 +68,7 @@ static int write_out(struct consumer *k) {
     return 0;
 }
 
-/* A write would tell, too, but the next record may never come. */
+/* A write would show it, too, but the next record may never come. */
 static bool reader_has_exited(void) {
     struct pollfd out = {.fd = STDOUT_FILENO};
     return poll(&out, 1, 0) == 1 && out.revents & POLLERR;

@@ -20,14 +20,14 @@ enum {
 
 struct place {
     char *topic;
-    const rd_kafka_topic_t *handle; /* of its last message. It lives while the partition is assigned */
+    const rd_kafka_topic_t *handle; /* taken from the last message; valid while the partition is assigned */
     struct leader leader;
     int64_t next;               /* behind what was taken; negative: not known, or librdkafka's logical one */
     int64_t written;            /* what a group commits; -1: nothing */
     int64_t trusted_end;        /* invariant 1 */
     struct log_history history; /* in history_bytes */
     uint8_t *history_bytes;
-    struct uuid topic_id;         /* of the topic with that history; zero: not known */
+    struct uuid topic_id;         /* the topic that this history belongs to; zero: not known */
     struct reader_position start; /* counts until there is a history */
     bool is_started, has_record, has_ended, must_seek;
     bool is_answered; /* in the last check */

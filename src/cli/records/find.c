@@ -26,7 +26,7 @@ struct finder {
     struct filter on_bytes, on_text;   /* the conditions before and after decoding */
     struct record_schemas *schemas;    /* NULL: nothing is decoded */
     bool insists;                      /* on decoding: without the registry it ends */
-    VEC(struct record_header) headers; /* of the record at hand */
+    VEC(struct record_header) headers; /* the current record's headers */
 };
 
 /* ---- a record ---- */

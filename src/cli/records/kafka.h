@@ -56,8 +56,8 @@ const rd_kafka_topic_partition_t *kafka_leaderless(rd_kafka_t *rk,
                                                    const rd_kafka_topic_partition_list_t *list,
                                                    int timeout_ms);
 
-/* Is this error of a consumer a damaged batch? Then `why` says where it is. Stop reading: librdkafka would go
- * on behind it. */
+/* Is this error of a consumer a damaged batch? Then `why` says where it is. Stop reading: librdkafka would
+ * continue after it. */
 bool kafka_is_damage(const rd_kafka_message_t *m, char *why, size_t size);
 /* With check.crcs, librdkafka fails an assertion on its own thread where a batch's length is 0. From now on
  * that ends the process with CLI_FAILED and a line that says what to do. */

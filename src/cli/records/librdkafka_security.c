@@ -1,6 +1,6 @@
 /* Keys and certificates come out of the stores as PEM, and reach librdkafka by files in memory
  * (memfd_create), which no other user can open: it reads whole chains only from files. They stay open for
- * the clients that are made later, until the process ends. */
+ * the clients that are created later, until the process ends. */
 #include "cli/records/librdkafka_security.h"
 
 #include <openssl/pem.h>
@@ -130,8 +130,8 @@ static int set_tls(struct securing *s) {
 
 /* ---- SASL ---- */
 
-/* librdkafka takes only a user and a password from a login module. All other logins are made by ottla's own
- * client, so if one gets here, that client has rejected its settings. */
+/* librdkafka takes only a user and a password from a login module. All other logins are performed by ottla's
+ * own client, so if one gets here, that client has rejected its settings. */
 static int set_login(struct securing *s, const char *mechanism, const struct jaas *j) {
     const char *class = jaas_class(j), *token = jaas_option(j, class, "tokenauth");
     bool has_password = mechanism && (!strcmp(mechanism, "PLAIN") || !strncmp(mechanism, "SCRAM-", 6));

@@ -2,8 +2,8 @@
  *
  *   file or pipe → packed (only with gzip) → encoded → text, in UTF-8 → lines
  *
- * Compression and encoding are told by the first bytes. Each step does one read at most, so a line that has
- * arrived never waits for the next. */
+ * Compression and encoding are recognized by the first bytes. Each step does one read at most, so a line that
+ * has arrived never waits for the next. */
 #include "cli/records/lines.h"
 
 #include <errno.h>
@@ -48,7 +48,7 @@ struct lines_stream {
     const char *path;
     int fd;             /* -1: not open */
     off_t start;        /* where reading began; -1: it cannot be read again */
-    struct strbuf kept; /* of a pipe, from the look ahead */
+    struct strbuf kept; /* the bytes that the lookahead has read from a pipe */
     size_t kept_at;
     bool is_drained; /* read() has reported the end */
     struct decoder decoder;
@@ -95,7 +95,7 @@ static enum read_result open_file(struct lines *l) {
     return READ_OK;
 }
 
-/* May the look ahead read from its pipe once more? */
+/* May the lookahead read from its pipe once more? */
 static bool wait_for_pipe(struct lines *l) {
     if (l->stream->kept.len >= LOOK_AHEAD_MAX) return false;
     if (l->max_wait_ms < 0) return true;
@@ -177,7 +177,7 @@ static enum read_result inflate_bytes(struct lines *l) {
 
 /* ---- what kind of file it is ---- */
 
-/* Do these first bytes tell? One short line must be enough, because somebody may be typing. */
+/* Are these first bytes enough to decide? One short line must be enough, because somebody may be typing. */
 static bool is_sample(const struct decoder *d) {
     const struct strbuf *b = &d->encoded;
     size_t mark;

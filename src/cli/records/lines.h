@@ -11,12 +11,12 @@
 
 enum { LINES_WHY = 400 };
 
-/* The result of reading a line, or a record that is made of lines. */
+/* The result of reading a line, or a record that consists of lines. */
 enum read_result {
     READ_OK,
     READ_BAD_RECORD, /* `why` says what is wrong with it; the next one can be read */
     READ_END,
-    READ_STOPPED, /* a signal came, or the look ahead has reached its limit */
+    READ_STOPPED, /* a signal came, or the lookahead has reached its limit */
     READ_FAILED,  /* `why` says why the rest is of no use */
 };
 
@@ -53,14 +53,14 @@ void lines_close(struct lines *l);
 enum read_result lines_next(struct lines *l);
 
 /* Call it before the first read. What is read from now on comes again after lines_rewind. Of a pipe that is
- * kept in memory, so the look ahead stops after 64 MiB, or when `max_wait_ms` is used up. */
+ * kept in memory, so the lookahead stops after 64 MiB, or when `max_wait_ms` is used up. */
 void lines_look_ahead(struct lines *l);
 void lines_rewind(struct lines *l); /* keeps `why`; another look ahead may follow */
 
 /* These set `why`, and return READ_FAILED and READ_BAD_RECORD. */
 enum read_result lines_fail(struct lines *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
 enum read_result lines_reject(struct lines *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Tells the user on stderr how the file is read. Silent during a look ahead, so that it is said once. */
+/* Tells the user on stderr how the file is read. Silent during a lookahead, so that it is said once. */
 void lines_notice(const struct lines *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

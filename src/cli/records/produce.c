@@ -6,7 +6,7 @@
  * beginning is checked; if such a fault comes later, sending stops there.
  *
  * Such a file holds either records, with their keys and values, or the user's own objects, each of which
- * becomes a value. Its header or its first object tells which. */
+ * becomes a value. Its header or its first object decides which. */
 #include "cli/records/produce.h"
 
 #include <errno.h>
@@ -48,13 +48,13 @@ struct producer {
     char *delimiter;
     size_t delimiter_len;
     const char *key;
-    int32_t partition;     /* of -p; -1: none */
+    int32_t partition;     /* the value of -p; -1: none */
     bool keeps_partitions; /* those that records name */
     bool empty_is_null;
     bool has_schema; /* values are JSON, to be encoded */
     int64_t limit;
     int timeout_ms;
-    int partitions;                  /* of the topic */
+    int partitions;                  /* the topic's partition count */
     struct kafka_topic_check before; /* the topic, as this command found it */
     struct produce_record record;
     struct record_schemas *schemas;
@@ -71,7 +71,7 @@ struct input {
     struct sheet sheet;
     enum content content;
     bool has_noticed_member;
-    struct produce_place place; /* of the last record */
+    struct produce_place place; /* where the last record is in the input */
 };
 
 /* ---- reading records ---- */

@@ -25,7 +25,7 @@ struct produce_schema {
     struct kstr json;    /* the key or value as it was typed, without blanks; s NULL: the line has none */
     bool is_bytes;       /* it is given in base64 */
     int32_t id;          /* 0: none */
-    const char *message; /* of Protobuf, or NULL */
+    const char *message; /* the name of the Protobuf message, or NULL */
 };
 
 /* One record to send. Pointers borrow from the line or from the record's own memory. */

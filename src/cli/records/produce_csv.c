@@ -88,7 +88,7 @@ static enum read_result take_header(struct csv_reader *c, char separator) {
 static enum read_result read_header(struct csv_reader *c) {
     struct lines *l = c->lines;
     int widest[sizeof separators] = {0};
-    char first = 0; /* of the first line that has text */
+    char first = 0; /* the first character, other than a separator, of the first line that has text */
 
     for (int rows = 0; l->number <= TITLE_LINES_MAX;) {
         enum read_result result = lines_next(l);

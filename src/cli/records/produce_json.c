@@ -1,5 +1,5 @@
-/* A value goes on in the next line only within an array, or after a line that is just `{`. Otherwise one line
- * with a missing bracket would swallow the good ones after it. */
+/* A value continues on the next line only within an array, or after a line that is just `{`. Otherwise one
+ * line with a missing bracket would swallow the good ones after it. */
 #include "cli/records/produce_json.h"
 
 #include "cli/records/produce.h"

@@ -10,7 +10,7 @@ enum member_kind {
     MEMBER_UNKNOWN,
     MEMBER_VALUE,
     MEMBER_TELLING, /* beside a value, it shows that the object is a record */
-    MEMBER_OTHER,   /* of a record, but as usual in people's own objects */
+    MEMBER_OTHER,   /* a member of a record that is just as common in users' own objects */
 };
 
 static enum member_kind kind_of_member(const char *name) {

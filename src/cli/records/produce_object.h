@@ -10,7 +10,7 @@
 /* What the topic expects. */
 struct object_target {
     const char *key_column;   /* NULL: objects give no key */
-    int32_t key_id, value_id; /* of their schemas; 0: there is none */
+    int32_t key_id, value_id; /* schema ids; 0: there is none */
     struct schema_outline key, value;
 };
 

@@ -10,7 +10,7 @@
 struct sheet_options {
     int64_t header_line;      /* 0: it is detected */
     char decimal_mark;        /* likewise */
-    const char *constant_key; /* of --key, or NULL */
+    const char *constant_key; /* the value of --key, or NULL */
     VEC(const char *) text_columns;
 };
 
@@ -19,10 +19,11 @@ enum column_type { COLUMN_UNKNOWN, COLUMN_TEXT, COLUMN_NUMBER, COLUMN_BOOLEAN };
 struct sheet_column {
     char *name;
     bool is_named;                    /* by the header; otherwise after its position */
-    const struct schema_field *field; /* of the value's schema, or NULL */
+    const struct schema_field *field; /* the column's field in the value's schema, or NULL */
     enum column_type type;
-    bool is_declared;                                    /* its type is no guess */
-    int64_t counts[CELL_FORMS], first_lines[CELL_FORMS]; /* of the cells that the survey has seen */
+    bool is_declared; /* its type is no guess */
+    /* for each form of cell: how many the survey has seen, and the line of the first */
+    int64_t counts[CELL_FORMS], first_lines[CELL_FORMS];
     char unclear[24];     /* the first whose value depends on the decimal mark */
     int64_t unclear_line; /* 0: there is none */
     bool has_noticed_text;

@@ -1,6 +1,7 @@
 /* Many bytes only look like a prefix; every small 64-bit number does. So an id is asked for only while there
  * is credit, which each unknown id uses up and time restores. Keys and values have their own, because
- * numbers as keys often come with values that have a schema. A registry that is away gets a rest. */
+ * numbers as keys often come with values that have a schema. A registry that is unreachable is not asked for
+ * a while. */
 #include "cli/records/record_schemas.h"
 
 #include <ctype.h>
@@ -24,8 +25,9 @@ enum {
 
 /* What there is for keys, and again for values. */
 struct side {
-    struct schema *schema; /* of the options, or NULL */
-    struct schema *latest; /* of the topic, if record_schemas_outline has looked for it; or NULL */
+    struct schema *schema; /* the schema that the options name, or NULL */
+    /* the topic's latest schema, if record_schemas_outline has looked for it; or NULL */
+    struct schema *latest;
     int32_t id;
     const char *message;
     struct strbuf bytes;

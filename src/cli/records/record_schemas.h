@@ -12,14 +12,14 @@ struct record_schemas;
 struct decoded_part {
     struct kstr json;      /* JSON_PLAIN, with a NUL after it */
     struct strbuf message; /* Protobuf's; empty otherwise */
-    int32_t id;            /* 0: the registry has not told it */
+    int32_t id;            /* 0: the registry has not reported it */
 };
 
 struct record_schemas *record_schemas_create(struct cli *c);
 void record_schemas_free(struct record_schemas *s); /* s may be NULL */
 
 /* Valid until the next key, or value. NULL: it has no schema that the registry knows, or does not fit it. The
- * first trouble with the registry, and the first with a value, are told on stderr. */
+ * first trouble with the registry, and the first with a value, are reported on stderr. */
 const struct decoded_part *record_schemas_decode(struct record_schemas *s, const struct record_part *part);
 /* Whether the registry could not be asked. */
 bool record_schemas_has_failed(const struct record_schemas *s);

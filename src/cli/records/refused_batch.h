@@ -10,7 +10,7 @@
 
 struct refused_record {
     void *opaque; /* that it was sent with */
-    size_t bytes; /* of key and value */
+    size_t bytes; /* the size of key and value together */
     char *reason; /* owned; NULL: the broker has nothing against this one */
 };
 

@@ -40,7 +40,7 @@ struct share_consumer {
     const char *group, *topic; /* borrowed */
     struct uuid topic_id;
     char member[UUID_TEXT];
-    int32_t epoch; /* of the member; 0: it has not joined */
+    int32_t epoch; /* the member epoch; 0: it has not joined */
     int64_t beat_ms;
     struct arena arena, calls; /* arena: for the records; calls: for single requests */
     VEC(struct share_record) records;

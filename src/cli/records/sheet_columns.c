@@ -1,12 +1,12 @@
 /* A type belongs to a whole column, so that 12 stays text beside 007. The decimal mark belongs to the whole
- * sheet, so that 19,99 in one column tells what 1.234 means in another. */
+ * sheet, so that 19,99 in one column shows what 1.234 means in another. */
 #include <stdlib.h>
 #include <strings.h>
 
 #include "base/mem.h"
 #include "cli/records/produce_sheet.h"
 
-enum { LISTED_BYTES = 200 }; /* of the columns' names in a message */
+enum { LISTED_BYTES = 200 }; /* a message cuts its list of column names at about this length */
 
 /* "id (number), customer, …". The caller frees it. */
 static struct strbuf list_columns(struct sheet *sheet) {

@@ -1,6 +1,6 @@
 /* The separator is the one that gives the most rows the same number of cells. The header is the first row
- * that is no title. If that row has data, the sheet is refused: going on would lose the rows up to some later
- * one. */
+ * that is no title. If that row has data, the sheet is refused: continuing would lose the rows up to some
+ * later one. */
 #include "cli/records/sheet_header.h"
 
 #include <string.h>

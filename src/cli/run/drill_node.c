@@ -166,7 +166,7 @@ static int make_login(struct drill_node *node, const char *password) {
     return status;
 }
 
-/* *from_node: the pipe on which it tells its port. */
+/* *from_node: the pipe on which the node reports its port. */
 static int fork_node(struct drill_node *node, const char *password, int *from_node) {
     int ends[2];
     if (pipe(ends)) return cli_fail("cannot start a temporary node: %s", strerror(errno));

@@ -22,7 +22,7 @@ struct drill_node {
     struct ephemeral_dir dir;
 
     /* private */
-    struct mutex lock; /* of the following, which the thread that waits for signals uses too */
+    struct mutex lock; /* guards the fields below, which the thread that waits for signals uses too */
     bool has_dir;
     int pid; /* 0: it does not run */
 };

@@ -51,7 +51,7 @@ struct member {
     int id, ports[PORTS];
     char address[ADDRESS];
     pid_t pid;    /* 0: it does not run */
-    int to, from; /* of a cluster: pipes */
+    int to, from; /* in a cluster: the pipes to and from the member's process */
 };
 
 struct test {
@@ -61,7 +61,7 @@ struct test {
     struct member members[TEST_NODES];
     int n;
     struct test_registry registry;
-    struct web_addresses web; /* of a single node's own web process */
+    struct web_addresses web; /* where a single node's own web process listens */
 };
 
 struct input {
@@ -362,7 +362,7 @@ static int64_t number_of(const char *line, const char *word) {
     return errno || *end || v > INT64_C(1) << 50 ? -1 : v;
 }
 
-/* An exit status; after a failure the test has been told. */
+/* An exit status; after a failure the test has been notified. */
 static int start_registry(struct test *t) {
     char *bootstrap = bootstrap_of(t);
     struct config *config = configure(t, t->members);
@@ -462,7 +462,7 @@ static void obey(struct test *t, const struct served *s, const char *line) {
     if (ms >= 0) {
         node_advance(s->node, ms);
         say_number("advanced_ms", ms);
-    } else if (!strcmp(line, "return")) { /* of the process that leads a cluster */
+    } else if (!strcmp(line, "return")) { /* sent by the process that leads a cluster */
         clock_return();
         say_number("advanced_ms", 0);
     } else if (!strcmp(line, "clear")) {

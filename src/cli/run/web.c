@@ -117,7 +117,7 @@ static const char *certificate(const void *from, const char *name) {
     return client_config_get(from, own);
 }
 
-/* The socket over which the node tells stored keys; -1: there is none. */
+/* The socket over which the node sends stored keys; -1: there is none. */
 static int take_keys_fd(const struct client_config *f) {
     if (!client_config_get(f, WEB_KEYS_GIVEN)) return -1;
     fcntl(WEB_KEYS_FD, F_SETFD, FD_CLOEXEC);

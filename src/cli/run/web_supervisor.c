@@ -47,7 +47,7 @@ struct web_supervisor {
     struct web_figures *figures;
     int figures_fd;
 
-    struct mutex lock; /* of all that follows */
+    struct mutex lock; /* guards all fields below */
     struct cond changed;
     char *listeners, *settings;
     pid_t child; /* 0: none runs */

@@ -9,7 +9,8 @@
 #include "base/mem.h"
 #include "cli/text.h"
 
-enum { PAGE_ROWS = 10000, PAGE_BYTES = 64 << 20 }; /* of a table; then its headings come again */
+/* the limits of one page of a table; the next page repeats the headings */
+enum { PAGE_ROWS = 10000, PAGE_BYTES = 64 << 20 };
 
 void results_init(struct results *results, enum results_format format) {
     *results = (struct results){.format = format};
@@ -79,7 +80,7 @@ static const char *cell_at(const struct table *page, int row, int column) {
     return page->headings[column] + (page->headings[column][0] == '-');
 }
 
-/* Goes on below the earlier rows, without new headings. A column only gets wider. */
+/* Continues below the earlier rows, without new headings. A column only gets wider. */
 static void continue_table(struct results *results) {
     struct table *page = &results->page;
     int first = results->widths.n ? 0 : -1, rows = page->cells.n / page->columns;

@@ -13,7 +13,7 @@ struct results {
     VEC(char *) headings;
     struct table page; /* rows that wait until the widths of their columns are known */
     size_t page_bytes;
-    VEC(int) widths;  /* of what results_flush has printed */
+    VEC(int) widths;  /* the column widths of the rows that results_flush has printed */
     bool has_printed; /* something of this result */
 };
 
@@ -24,7 +24,7 @@ void results_begin(struct results *results, const struct sql_description *rows);
 /* false: the row is too large. */
 bool results_add(struct results *results, const struct sql_description *rows, const struct sql_value *values,
                  const struct sql_context *context);
-/* For a statement that goes on: prints the rows that wait, and flushes stdout. */
+/* For a statement that is still running: prints the rows that wait, and flushes stdout. */
 void results_flush(struct results *results);
 /* is_whole false: the statement has failed, and rows that still wait are dropped. Also without a
  * beginning. */

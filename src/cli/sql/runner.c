@@ -47,7 +47,7 @@ static void *watch_statements(void *argument) {
     return NULL;
 }
 
-/* Removes its line. It comes back if the statement goes on for long. */
+/* Removes its line. It comes back if the statement keeps running for long. */
 static void restart_progress(struct runner *runner, bool is_running) {
     mutex_lock(&runner->lock);
     progress_end(&runner->progress);

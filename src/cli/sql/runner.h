@@ -12,7 +12,7 @@ struct runner {
 
     /* Set before runner_open. */
     const char *output_path; /* NULL: stdout */
-    FILE *input;             /* of statements, and of the data of COPY */
+    FILE *input;             /* the source of statements, and of the data for COPY */
     const char *input_name;  /* for messages; NULL: it has no statements, or is a terminal */
     bool is_shell;
 

@@ -16,9 +16,9 @@ enum { STATEMENT_MAX = 256 << 20 }; /* bytes */
 
 struct shell {
     struct runner *runner;
-    struct strbuf text; /* of the statement so far */
+    struct strbuf text; /* the statement as read so far */
     struct splitter splitter;
-    int64_t first_line; /* of that text in the input */
+    int64_t first_line; /* the line of the input on which `text` begins */
     bool has_quit;
 };
 
@@ -187,7 +187,7 @@ int shell_run_input(struct runner *runner) {
 
 /* ---- a terminal ---- */
 
-/* As psql's: the first sign tells what is open, the second is * in a transaction and ! in a failed one. */
+/* As psql's: the first sign shows what is open, the second is * in a transaction and ! in a failed one. */
 static void print_prompt(const struct shell *shell, char prompt[16]) {
     const struct splitter *splitter = &shell->splitter;
     char open = splitter_is_blank(splitter) ? '=' : '-';

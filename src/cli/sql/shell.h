@@ -5,7 +5,7 @@
 
 #include "cli/sql/runner.h"
 
-/* Goes on after errors. */
+/* Continues after errors. */
 int shell_converse(struct runner *runner);
 /* The runner's input, up to the first error. */
 int shell_run_input(struct runner *runner);

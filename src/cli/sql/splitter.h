@@ -9,7 +9,7 @@
 struct splitter {
     char quote; /* ' or ", or $; 0: outside of all */
     bool takes_escapes;
-    size_t tag_at, tag_len; /* of $tag$ in the text */
+    size_t tag_at, tag_len; /* the position and length of $tag$ in the text */
     int comments, brackets; /* that are open */
     bool has_words;         /* more than blanks and comments */
     size_t at;              /* bytes that have been looked at */

@@ -19,7 +19,7 @@ enum { BYTES_A_STEP = 16, MEMORY_MAX = 16 << 20, SURE_DIGITS = 18 /* fit an int 
 struct run {
     struct cel_value variables[CEL_VARIABLES];
     int64_t steps;
-    const char *problem;  /* of the last error */
+    const char *problem;  /* describes the last error */
     struct jvalue detail; /* likewise */
     struct arena arena;
 };

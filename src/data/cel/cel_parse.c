@@ -167,7 +167,7 @@ static struct cel_node *string(struct parser *p, bool raw) {
     return constant(p, (struct cel_value){.type = TYPE_STRING, .s = s, .len = (size_t)(to - s)});
 }
 
-/* A list of constants is made once, not for each message. */
+/* A list of constants is built once, not for each message. */
 static struct cel_node *fold(struct parser *p, struct cel_node *list) {
     if (!list || p->failed) return NULL;
     struct cel_value *items = arena_calloc(&p->cel->arena, list->value.len + 1, sizeof *items), *to = items;

@@ -19,7 +19,7 @@ struct cel_value {
         int64_t i;
         double d;
         const char *s;                 /* may have NULs, and has none after it */
-        const struct cel_value *items; /* of a spelled list */
+        const struct cel_value *items; /* the items of a list literal */
         const struct jvalue *json;     /* a list or map of the message */
     };
 };
@@ -36,14 +36,14 @@ enum cel_op {
     OP_ALL, /* a.all(variable, b) */
     OP_EXISTS,
     OP_EXISTS_ONE,
-    /* Of a. */
+    /* Operations with one operand, a. */
     OP_NOT,
     OP_NEGATE,
     OP_SIZE,
     OP_MATCHES, /* pattern */
     OP_INT,
     OP_DOUBLE,
-    /* Of a and b. */
+    /* Operations with two operands, a and b. */
     OP_INDEX,
     OP_IN,
     OP_EQUAL,

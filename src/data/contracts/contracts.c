@@ -18,7 +18,7 @@ enum { CACHE_BYTES = 128 << 20 };
 struct contracts {
     struct mutex lock;
     struct hashmap by_key;
-    size_t bytes, hand; /* hand: where eviction goes on */
+    size_t bytes, hand; /* hand: where eviction continues */
 };
 
 struct contracts *contracts_create(uint64_t seed) {

@@ -37,7 +37,7 @@ enum {
     WORK_OF_A_RIGHT = 256,         /* one question to the authorizer */
     WORK_OF_JSON = 16,             /* for each byte, also where rules apply */
     WORK_BETWEEN_LOOKS = 32 << 10, /* at the clock */
-    HURRIED_WORK_MAX = 1 << 20,    /* of one value */
+    HURRIED_WORK_MAX = 1 << 20,    /* the most work for one value while the judge hurries */
     HURRIED_TREE_MAX = 2 << 20,    /* bytes of its fields for rules; values of no bytes can make very many */
     INVALID = 1,                   /* returned beside 0 and errors */
 };

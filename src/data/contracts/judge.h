@@ -32,7 +32,7 @@ enum cause {
 };
 
 struct finding {
-    int32_t index; /* of the record in its batch */
+    int32_t index; /* the record's position in its batch */
     enum record_part part;
     enum cause cause;
     const char *text;
@@ -50,7 +50,7 @@ struct judge {
     enum freshness freshness;
     bool hurries;
     int64_t *until;      /* when its turn ends (clock_mono_ns); if that is 0, it sets it when work begins */
-    struct arena *arena; /* of the findings */
+    struct arena *arena; /* holds the findings */
     /* May the producer read the subject's schemas? NULL: it may read all. Never called in a hurry. */
     bool (*may_read)(void *producer, const char *subject);
     void *producer;
@@ -73,8 +73,8 @@ struct judge {
     } last_quoted;
 };
 
-/* Goes on judging. 0: all records are judged. OE_AGAIN: it has stopped. OE_INVALID: record_check refuses the
- * batch. OE_LIMIT: a record is too large, or too many are invalid. OE_NOMEM. The snapshot is needed only
+/* Continues judging. 0: all records are judged. OE_AGAIN: it has stopped. OE_INVALID: record_check refuses
+ * the batch. OE_LIMIT: a record is too large, or too many are invalid. OE_NOMEM. The snapshot is needed only
  * until this returns. */
 int judge_batch(struct judge *j, struct validation *v);
 

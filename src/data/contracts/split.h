@@ -17,7 +17,7 @@ struct letters {
 struct split {
     const struct judge *judge; /* has judged the batch */
     int32_t partition;
-    struct arena *arena;     /* of all that is made */
+    struct arena *arena;     /* holds everything that the split creates */
     struct letters *letters; /* the outcome */
 };
 

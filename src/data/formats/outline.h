@@ -34,7 +34,7 @@ enum outline_kind {
 struct schema_field {
     struct kstr name;
     enum outline_kind kind;
-    int32_t precision, scale; /* of a decimal; precision 0: any */
+    int32_t precision, scale; /* for a decimal; precision 0: any */
     int32_t number;           /* Protobuf's; otherwise 0 */
     bool takes_null;
     const char

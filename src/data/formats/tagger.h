@@ -9,7 +9,7 @@
 
 struct tagger {
     struct arena *memory;
-    struct strbuf path;        /* of where the walk is; it fails if that is too long */
+    struct strbuf path;        /* the walk's current position; the walk fails if this gets too long */
     struct schema_tags **last; /* where the next find goes; NULL: the walk makes changes */
     struct hashmap changes;    /* those that are not made yet */
     bool is_full;              /* the arena is */
@@ -21,14 +21,14 @@ enum tagger_place {
     TAGGER_ALIAS = 2, /* another path of something that is found under its usual one */
 };
 
-/* Cleared memory; NULL: the walk has failed, and may go on. */
+/* Cleared memory; NULL: the walk has failed, but the caller may continue. */
 void *tagger_new(struct tagger *t, size_t size);
 /* Appends ".step" to the path. Returns what tagger_leave needs to go back. */
 size_t tagger_enter(struct tagger *t, const char *step);
 void tagger_leave(struct tagger *t, size_t before);
 /* Puts a copy of the name at *last, and returns the list's new end. */
 struct schema_tag **tagger_append(struct tagger *t, struct schema_tag **last, const char *name);
-/* Of what the path names. true: *tags are others now, and the format must store them. */
+/* Visits the element that the path names. true: *tags has changed, and the format must store it. */
 bool tagger_visit(struct tagger *t, unsigned place, struct schema_tag **tags);
 /* The same for an object of Avro or JSON Schema; it reads and stores the tags itself. That gives the
  * object other members: pointers to those that it had must not be used afterwards. */

@@ -59,15 +59,15 @@ struct registry_record {
 struct registry_answer {
     int code;            /* 0 or enum registry_code */
     const char *message; /* if there is a code; it may quote the request */
-    int32_t id, version; /* of a registration */
-    struct json body;    /* of a change that has succeeded */
+    int32_t id, version; /* the result of a registration */
+    struct json body;    /* the response to a change that has succeeded */
     /* With REGISTRY_INCOMPATIBLE: the level that applies, and the first conflicts with the newest version
      * that has any. */
     const char *level;
     struct registry_conflict *conflicts;
     const char *details; /* the same in Confluent's words: a JSON array of strings */
     struct registry_record *records, *last_record; /* what a change appends to the topic, all or none */
-    struct arena arena;                            /* of all the above */
+    struct arena arena;                            /* holds all of the above */
 };
 
 void registry_answer_init(struct registry_answer *a);

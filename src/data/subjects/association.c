@@ -14,7 +14,7 @@
 #include "data/subjects/state.h"
 #include "data/subjects/subject.h"
 
-enum { TEXT_MAX = 2 * SUBJECT_MAX }; /* of any member of a record */
+enum { TEXT_MAX = 2 * SUBJECT_MAX }; /* the most bytes in any member of a record */
 
 /* An association or a set. */
 struct item {

@@ -88,7 +88,7 @@ static void check_reserved(struct check *k, const struct registry_version *previ
     for (const char *list = now; (name = next_reserved(&list, &len));) hashmap_put(&reserved, name, len, k);
     if (reserved.count) collect_fields(k->candidate, &scratch, &fields);
 
-    /* Both loops change their set, so that a repeated name is told once. */
+    /* Both loops change their set, so that a repeated name is reported once. */
     while ((name = next_reserved(&before, &len)))
         if (!hashmap_put(&reserved, name, len, k))
             tell_field(k, "RESERVED_FIELD_REMOVED", name, len,

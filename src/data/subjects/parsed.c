@@ -29,7 +29,7 @@ enum {
 struct parsed {
     struct parse_key key;
     struct schema *schema; /* held; NULL after an error, and in a walk while its references are parsed */
-    int depth;             /* of the longest chain of references */
+    int depth;             /* the length of the longest chain of references */
     int error;
 };
 
@@ -43,14 +43,14 @@ struct cached {
     struct parsed parsed;
     struct cached *newer, *older;
     size_t size;
-    char why[]; /* of the error */
+    char why[]; /* the error's message */
 };
 
 struct parsed_cache {
     _Atomic int32_t holders;
-    struct mutex lock; /* of all that follows */
+    struct mutex lock; /* guards all fields below */
     struct hashmap by_key;
-    struct hashmap digests; /* of struct digest, which it owns */
+    struct hashmap digests; /* the values are struct digest, and the cache owns them */
     struct cached *newest, *oldest;
     size_t size;
 };
@@ -182,7 +182,7 @@ static void digest_put(struct parsed_cache *c, const struct digest *d) {
 
 struct walk {
     const struct registry *registry;
-    struct hashmap met; /* of struct parsed, which it owns */
+    struct hashmap met; /* the values are struct parsed, and the walk owns them */
     struct schema_problem *why;
     bool is_new;    /* the schema at level 0; all others have been accepted before */
     bool is_placed; /* *why names the version that is at fault */

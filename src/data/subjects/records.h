@@ -43,7 +43,7 @@ void records_put_version(struct registry_answer *a, const struct registry_versio
 void records_drop_version(struct registry_answer *a, const struct registry_version *v);
 /* A tombstone for CONFIG or MODE. */
 void records_drop_setting(struct registry_answer *a, const char *keytype, const char *subject);
-/* Of the subject's context. */
+/* Adds a record for the context that the subject is in. */
 void records_put_context(struct registry_answer *a, const char *subject, bool exists);
 /* The highest id that may have been given there, also by a lost record. */
 void records_put_max_id(struct registry_answer *a, const struct registry *r, const char *subject);
@@ -63,7 +63,7 @@ struct records_count records_count(const char *text, size_t len);
 /* Parses the JSON object of a record or a request into the arena, with c_types. *out is NULL after
  * OE_MALFORMED, OE_NOMEM, or OE_LIMIT: it has more than `most` members and items. */
 int records_load(const char *text, size_t len, size_t most, struct arena *memory, const struct jvalue **out);
-/* Of a string, which ends at its first NUL. NULL: x is something else, or NULL. */
+/* The text of a JSON string, up to its first NUL. Returns NULL if x is NULL or not a string. */
 static inline const char *records_text(const struct jvalue *x) {
     return jvalue_is(x, J_STRING) ? x->text : NULL;
 }

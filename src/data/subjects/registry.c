@@ -1,5 +1,5 @@
-/* The state is a few persistent maps, so a snapshot shares everything with the registry that goes on. An
- * entry that was made since the last snapshot has the registry's generation, and is changed in place; an
+/* The state is a few persistent maps, so a snapshot shares everything with the live registry. An
+ * entry that was created since the last snapshot has the registry's generation, and is changed in place; an
  * older one is copied first. So replaying a topic copies nothing.
  *
  *   subjects    name               its versions, ascending
@@ -38,7 +38,7 @@
 
 enum map { SUBJECTS, IDS, GUIDS, REFERRERS, CONTEXTS, CONFIGS, MODES, ASSOCIATIONS, MAPS };
 enum {
-    NAME_LIMIT = 2 * SUBJECT_MAX, /* of a subject in a record */
+    NAME_LIMIT = 2 * SUBJECT_MAX, /* the longest subject name in a record */
     MEMORY_MAX = 1 << 30,         /* for reading one */
     VALUES_MAX = 1 << 20,         /* in its JSON */
 };
@@ -58,14 +58,14 @@ struct version {
     char subject[];
 };
 
-/* Of any map; each uses some of the members. */
+/* An entry of any of the maps; each map uses only some of the members. */
 struct entry {
     _Atomic int32_t holders;
     uint32_t key_len;
     uint64_t generation;
     struct pmap set;
     struct version **versions;
-    uint32_t count, cap, live; /* of versions; live: not deleted */
+    uint32_t count, cap, live; /* the number of versions, their capacity, and how many are not deleted */
     int32_t max_id;
     int64_t lost_before; /* lost records whose ids max_id includes */
     bool is_listed;
@@ -77,7 +77,7 @@ struct registry {
     _Atomic int32_t holders;
     uint64_t generation;
     uint64_t references; /* changes when a reference may resolve to something else */
-    size_t count, live;  /* of all versions */
+    size_t count, live;  /* the number of all versions, and of those that are not deleted */
     int64_t lost;        /* records */
     int64_t min_id;      /* registry_with_min_id */
     int32_t highest_id;  /* in any context */
@@ -486,7 +486,7 @@ static uint64_t next_serial(void) {
     return atomic_fetch_add(&last, 1) + 1;
 }
 
-/* The entry, which may be changed until the next snapshot. It is made if it is missing. */
+/* The entry, which may be changed until the next snapshot. It is created if it is missing. */
 static struct entry *edit(struct registry *r, enum map map, const void *key, size_t len) {
     struct entry *old = pmap_get(&r->maps[map], key, len);
     ASSERT(!old || old->generation <= r->generation); /* 5 */

@@ -11,7 +11,7 @@
 
 #define SCHEMAS_TOPIC "_schemas"
 
-enum { REFERENCES_MAX = 1000 }; /* of one schema */
+enum { REFERENCES_MAX = 1000 }; /* per schema */
 enum { VERSION_LATEST = -1, GUID_BYTES = 16, GUID_TEXT = 37 };
 
 struct record;
@@ -38,7 +38,7 @@ struct registry_version {
     const char *subject;
     int32_t version, id;
     bool deleted;      /* softly: its id still resolves */
-    int64_t timestamp; /* of its record, in ms since 1970 */
+    int64_t timestamp; /* the time of its record, in ms since 1970 */
     const struct registry_schema *schema;
 };
 

@@ -70,7 +70,7 @@ void settings_read_config(const struct jvalue *x, struct arena *memory, struct r
     for (int i = 0; i < SETTINGS; i++) out->of[i] = read_value(&keys[i], jvalue_get(x, keys[i].name), memory);
 }
 
-/* Of what a registry keeps, or of NULL. false: no memory. */
+/* Parses a configuration as the registry stores it. `text` may be NULL. false: no memory. */
 static bool load_config(const char *text, struct arena *memory, struct registry_config *out) {
     const struct jvalue *x = contract_load(text, memory);
     settings_read_config(x, memory, out);

@@ -32,7 +32,7 @@ const struct pmap *registry_association_map(const struct registry *r);
 /* ---- association.c ---- */
 
 void associations_init(struct pmap *all);
-/* Of an ASSOC record. value NULL: a tombstone. OE_MALFORMED. */
+/* Replays an ASSOC record. A NULL value is a tombstone. May return OE_MALFORMED. */
 int associations_replay(struct pmap *all, const char *subject, const struct jvalue *key,
                         const struct jvalue *value, int64_t timestamp);
 /* Appends its record or its tombstone to the answer. */
@@ -101,7 +101,7 @@ const struct registry_version *candidate_find(struct candidate *c, bool deleted,
 
 /* ---- compatibility.c ---- */
 
-/* Of a parsed candidate. only: the one version to check against, or NULL. */
+/* Checks a candidate that has been parsed. only: the one version to check against, or NULL. */
 bool compatibility_check(struct candidate *c, const struct registry_version *only);
 
 /* ---- tagging.c ---- */

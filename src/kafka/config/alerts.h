@@ -3,7 +3,7 @@
 #define OTTLA_KAFKA_CONFIG_ALERTS_H
 
 #define CONFIG_ALERTS "ottla.alerts."
-/* Of the login with which `ottla web` reads and writes schemas. */
+/* The prefix of the settings for the login with which `ottla web` reads and writes schemas. */
 #define CONFIG_SCHEMAS_CLIENT "ottla.schemas.client."
 
 #endif

@@ -1,4 +1,4 @@
-/* Snapshots: how they are made, and read. See config.h; layers are in layer.c, dynamic values in dynamic.c,
+/* Snapshots: how they are created and read. See config.h; layers are in layer.c, dynamic values in dynamic.c,
  * rules across keys in node.c, listeners.c and check.c.
  *
  * Invariants: 1. a snapshot that leaves this file has passed every rule; 2. it never changes afterwards,

@@ -1,5 +1,5 @@
-/* Rows are made in an arena of their own, where running out of memory aborts, and copied into the caller's at
- * the end, where it is an error: a client decides how often a request asks. */
+/* Rows are built in an arena of their own, where running out of memory aborts, and copied into the caller's
+ * at the end, where it is an error: a client decides how often a request asks. */
 #include "kafka/config/describe.h"
 
 #include <stdlib.h>

@@ -74,7 +74,7 @@ static int check_source(const struct config_outside *outside, struct config_pair
     return r;
 }
 
-/* Can the value be read and is it allowed, as far as the key alone tells? Unknown and static keys pass. */
+/* Can the value be read and is it allowed, as far as the key alone shows? Unknown and static keys pass. */
 static int check_value(struct config_pair p, struct strbuf *error) {
     const char *base = config_listener_base(p.name);
     const struct config_def *def = config_broker_def(base ? base : p.name);

@@ -30,7 +30,7 @@ struct reading {
     const struct config_outside *outside;
     struct arena *arena;
     struct jvm_options options;
-    int depth; /* of files */
+    int depth; /* how deeply the files being read are nested */
 };
 
 /* Cuts the next word out of the text, and removes its quotes in place. NULL: there is none. */

@@ -8,7 +8,7 @@
 #include <stddef.h>
 
 enum outside_kind { OUTSIDE_NOTHING, OUTSIDE_FILE, OUTSIDE_DIRECTORY };
-enum { OUTSIDE_MAX_BYTES = 1 << 20 }; /* of a file */
+enum { OUTSIDE_MAX_BYTES = 1 << 20 }; /* per file */
 
 struct config_outside {
     enum outside_kind (*kind)(const char *path);

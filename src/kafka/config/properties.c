@@ -12,7 +12,7 @@
 
 struct reader {
     const char *at, *end, *path;
-    int32_t line;  /* of `at` */
+    int32_t line;  /* the number of the line that `at` is in */
     bool has_utf8; /* in the property that is being read */
     struct strbuf *error;
 };
@@ -106,7 +106,7 @@ static void read_beyond_ascii(struct reader *r, struct strbuf *to) {
 static int escape(struct reader *r, struct strbuf *to) {
     if (r->at == r->end || *r->at & 0x80) return 0;
     char c = *r->at;
-    if (is_end_of_line(c)) { /* goes on in the next line, whose leading white space does not count */
+    if (is_end_of_line(c)) { /* continues on the next line, whose leading white space does not count */
         next_line(r);
         while (r->at < r->end && is_space(*r->at)) r->at++;
         return 0;

@@ -17,7 +17,7 @@
 
 struct strbuf;
 
-enum { PROPERTIES_MAX_BYTES = 4 << 20, PROPERTIES_MAX_KEYS = 16384 }; /* of a file */
+enum { PROPERTIES_MAX_BYTES = 4 << 20, PROPERTIES_MAX_KEYS = 16384 }; /* per file */
 
 struct property {
     const char *name, *value; /* UTF-8; value never NULL */

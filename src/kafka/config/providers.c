@@ -26,7 +26,7 @@ struct provider {
     const char *name;
     enum provider_kind kind;
     struct config_list allowed; /* paths, normalized; n 0: all */
-    struct regex *pattern;      /* of environment variables; NULL: all */
+    struct regex *pattern;      /* matches the environment variables that are allowed; NULL: all */
 };
 
 struct providers {

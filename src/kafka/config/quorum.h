@@ -8,7 +8,7 @@
 #include "kafka/config/def.h"
 
 struct quorum_address {
-    int32_t id; /* of a voter; -1 for a bootstrap server */
+    int32_t id; /* the voter's node id; -1 for a bootstrap server */
     const char *host;
     int32_t port;
 };

@@ -10,14 +10,14 @@
 #define CONFIG_REMOTE_SSE "ottla.remote.storage.s3.sse"
 #define CONFIG_REMOTE_KMS_KEY "ottla.remote.storage.s3.sse.kms.key.id"
 
-/* Of __remote_log_metadata. */
+/* The settings of the topic __remote_log_metadata. */
 struct remote_metadata_config {
     int32_t partitions;
     int16_t replicas, min_isr; /* 0: not set */
     int64_t retention_ms;
 };
 
-/* Of a configuration that config_check_remote has passed. */
+/* The configuration must have passed config_check_remote. */
 struct remote_metadata_config config_remote_metadata(const struct config *c);
 /* May a node start with it? 0, or OE_INVALID with a sentence. */
 int config_check_remote(const struct config *c, struct strbuf *error);

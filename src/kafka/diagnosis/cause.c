@@ -22,7 +22,7 @@
  *
  * Consumers work off what they have fetched of one partition before they turn to the next. So 7 and 15 do not
  * hold while the partition's consumer makes progress in the backlog of another one. For the same reason, only
- * the sum of all partitions tells whether a lag grows. */
+ * the sum of all partitions shows whether a lag grows. */
 #include "kafka/diagnosis/cause.h"
 
 #include <stdlib.h>

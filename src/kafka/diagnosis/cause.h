@@ -43,10 +43,10 @@ enum {
     CHURN_REBALANCES = 10,            /* so many are a problem even if the group keeps up */
     CRASH_RESTARTS = 3,               /* so many at one offset are no accident */
     RESTART_THRESHOLDS = 27,          /* for all of them: Kubernetes waits up to five minutes before each */
-    LOSS_THRESHOLDS = 80,             /* for so long a loss is told after the group has moved past it */
+    LOSS_THRESHOLDS = 80,             /* a loss is reported for this long after the group has moved past it */
 };
 
-/* The causes of the events that tell how a group's offsets were changed for it. */
+/* The causes of the events that say how a group's offsets were changed for it. */
 #define EVENT_SKIPPED "offsets-skipped" /* the amount is 0 if it was only one offset */
 #define EVENT_REWOUND "offsets-rewound"
 #define EVENT_EXPIRED "offsets-expired"
@@ -73,7 +73,7 @@ struct group_facts {
     int32_t brief_runs;       /* if members keep being replaced at once, and going again soon; else 0 */
     int64_t commit_gap_ms;    /* how often it used to commit; 0: not known */
     int32_t exceeded_poll_ms; /* the max.poll.interval.ms that seems to have made them leave; or 0 */
-    const struct describe_causes_response_progress *told; /* by the coordinator; may be NULL */
+    const struct describe_causes_response_progress *told; /* as reported by the coordinator; may be NULL */
 };
 
 /* The records that waited one stall threshold ago, half of it ago, and now. All 0: not known. */
@@ -102,14 +102,15 @@ struct queue_facts {
 };
 
 struct partition_facts {
-    const struct describe_causes_response_partition *told; /* by the coordinator; may be NULL */
-    int64_t offset;           /* the committed one, or a share group's start; -1: none */
-    int64_t records;          /* that wait; without an offset: all that the partition has. -1: not known */
-    int64_t age_ms;           /* how long the next one has waited, by its leader's clock if that tells it */
+    const struct describe_causes_response_partition *told; /* as reported by the coordinator; may be NULL */
+    int64_t offset;  /* the committed one, or a share group's start; -1: none */
+    int64_t records; /* that wait; without an offset: all that the partition has. -1: not known */
+    /* how long the next one has waited, by its leader's clock if the leader reports it */
+    int64_t age_ms;
     int64_t timestamp_age_ms; /* its age by its own timestamp: shown, but not judged */
     int64_t still_ms;         /* since the committed offset last changed, or began to circle */
     int32_t member;           /* that has the partition, from 1; 0: none */
-    int32_t rewinds;          /* of an offset that goes round in circles */
+    int32_t rewinds;          /* how often the offset has moved back, if it goes round in circles */
     bool is_unassigned;       /* the coordinator knows that no member has it */
     bool subscribed;          /* the members read the topic */
     bool was_unsubscribed;    /* they did not after their last rebalance */
@@ -117,7 +118,7 @@ struct partition_facts {
     bool is_marker;       /* the next offset holds the end of a transaction, which consumers do not get */
     bool is_rest_aborted; /* and only markers and aborted records follow it */
     bool in_transaction;  /* the next record comes after the start of a transaction that is still open */
-    bool is_unreachable;  /* the leader has not told the partition's end */
+    bool is_unreachable;  /* the leader has not reported the partition's end */
     bool is_remote;       /* only the remote store has the next record */
     bool is_damaged;      /* the next record waits for a repair */
     int64_t held_ms;      /* for how long the high watermark has stayed before the log end */
@@ -127,7 +128,8 @@ struct partition_facts {
     int64_t outside_ran_ms;   /* for how long consumers without membership have lately read its topic; or 0 */
     bool has_outside_readers; /* they still do */
 
-    /* Of `records`, those that are read but not committed. age_ms and still_ms then refer to the next. */
+    /* How many of `records` are read but not committed. age_ms and still_ms then refer to the next unread
+     * one. */
     int64_t read_ahead;
     int64_t uncommitted_ms; /* how long the first of them has waited for a commit that is to come */
     bool may_prefetch;      /* its fetches advance, but would also if the application hung */
@@ -150,10 +152,10 @@ struct partition_facts {
 
 /* Its members time out, return, and time out again. */
 bool group_keeps_expelling(const struct group_facts *g);
-/* That, or they keep restarting, or it goes on rebalancing far more often than a deployment explains. */
+/* That, or they keep restarting, or it keeps rebalancing far more often than a deployment explains. */
 bool group_churns(const struct group_facts *g);
 
-/* Its rebalance has lasted long, together with those just before it, and work does not go on meanwhile. */
+/* Its rebalance has lasted long, together with those just before it, and work does not continue meanwhile. */
 bool lag_rebalance_hangs(const struct group_facts *g, const struct partition_facts *v, int32_t n);
 
 /* Adds to each of a group's partitions what follows from the others. Call it before they are judged. */
@@ -170,15 +172,16 @@ int64_t lag_lost(const struct group_facts *g, const struct partition_facts *p);
 
 enum lag_cause lag_cause_of(const struct group_facts *g, const struct partition_facts *p);
 
-/* Of a whole group. */
+/* The verdict on a whole group. */
 struct lag_verdict {
     enum lag_cause cause;
-    int64_t records; /* of the partitions where that is known */
-    int64_t age_ms;  /* of the oldest record that waits, in the topics that the group reads; 0: none waits */
+    int64_t records; /* the total lag of the partitions whose lag is known */
+    /* the age of the oldest record that waits, in the topics that the group reads; 0: none waits */
+    int64_t age_ms;
     int64_t timestamp_age_ms; /* the same by the records' timestamps */
     int32_t worst;            /* the partition that shows the cause best, as an index; -1: none */
     int32_t added, unknown;   /* partitions; those whose lag is not known */
-    int32_t unreachable;      /* of those, the ones whose leader does not answer */
+    int32_t unreachable;      /* how many of the unknown ones have a leader that does not answer */
     int32_t stalled;          /* partitions that are stuck or crashing */
     int64_t lost;             /* records */
     struct lag_trend trend;

@@ -45,7 +45,7 @@ struct event {
     struct kstr resource;
     int32_t partition, broker; /* -1: none */
     struct kstr client, user, host, member;
-    int64_t amount; /* of a throttle: ms; of a rebalance: its generation or epoch */
+    int64_t amount; /* for a throttle, its ms; for a rebalance, its generation or epoch */
     /* What happened, for people. It does not name the resource, which a reader may not be allowed to see. */
     struct kstr text;
     struct kstr detail; /* in the words of the client or the broker; it may name the resource */
@@ -55,7 +55,7 @@ static inline struct event event_new(enum event_chapter chapter, const char *cau
     return (struct event){.chapter = chapter, .cause = cause, .partition = -1, .broker = -1};
 }
 
-/* Where the parts below server/ tell their events. Any thread, also with a log's lock held. */
+/* Where the parts below server/ report their events. Any thread, also with a log's lock held. */
 struct event_sink {
     void (*note)(void *arg, const struct event *e); /* NULL: nobody listens */
     void *arg;

@@ -1,6 +1,6 @@
-/* Each node tells durations on its own clock, so the clocks need not agree.
+/* Each node reports durations on its own clock, so the clocks need not agree.
  *
- * A loss that the group has moved past needs both answers: the leader tells that a consumer has asked for
+ * A loss that the group has moved past needs both answers: the leader reports that a consumer has asked for
  * deleted records, and the coordinator that this group's offset jumped over them afterwards.
  *
  * In a partition without a commit, nobody knows where the consumer began: auto.offset.reset=latest skips what
@@ -12,7 +12,7 @@
 enum {
     ROUNDING_MS = 2,
     REJECTED_MIN = 10,   /* so many records in a row are not just some bad ones, */
-    REJECTING_SHARE = 3, /* if that goes on for this share of the stall threshold */
+    REJECTING_SHARE = 3, /* if that continues for this share of the stall threshold */
     START_SHARE = 20,    /* a consumer has this share of the stall threshold to find its first offset */
 };
 
@@ -140,7 +140,7 @@ int64_t progress_timestamp_age(int64_t timestamp, int64_t now_ms) {
     return timestamp < now_ms ? now_ms - timestamp : 0;
 }
 
-/* Of any two numbers: 0 unless `from` is an offset and `to` a later one. */
+/* Accepts any two numbers. Returns 0 unless `from` is an offset and `to` a later one. */
 static int64_t distance(int64_t from, int64_t to) { return from >= 0 && to > from ? to - from : 0; }
 
 /* What the client of that series has lost before the offset. */
@@ -262,7 +262,7 @@ void progress_take_answer(const struct group_facts *g, struct partition_facts *p
     p->is_rest_aborted = answer->is_rest_aborted;
     p->in_transaction = answer->in_transaction;
 
-    /* An older node tells no more than that. */
+    /* An older node reports no more than that. */
     if (answer->end_offset >= 0) {
         p->is_unreachable = false;
         p->age_ms = answer->waited_ms;

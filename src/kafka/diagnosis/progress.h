@@ -1,6 +1,6 @@
 /* Turns the answers of DescribeCauses into the facts that cause.h judges. The commands and /metrics take the
- * same three steps for each partition, so they cannot disagree: take what the group's coordinator tells, ask
- * the partition's leader, and take its answer. Pure. */
+ * same three steps for each partition, so they cannot disagree: take what the group's coordinator reports,
+ * ask the partition's leader, and take its answer. Pure. */
 #ifndef OTTLA_KAFKA_DIAGNOSIS_PROGRESS_H
 #define OTTLA_KAFKA_DIAGNOSIS_PROGRESS_H
 
@@ -33,7 +33,7 @@ void progress_take_answer(const struct group_facts *g, struct partition_facts *p
                           const struct describe_causes_response_record *answer, int64_t leader_ms,
                           int64_t later_ms);
 
-/* Of a record with that timestamp; -1: it has none. */
+/* The age in ms of a record with that timestamp; -1: the record has none. */
 int64_t progress_timestamp_age(int64_t timestamp, int64_t now_ms);
 
 #endif

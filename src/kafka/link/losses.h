@@ -31,7 +31,7 @@ void losses_parse(const char *value, struct losses *losses);
 void losses_print(const struct losses *losses, struct strbuf *to);
 /* The offsets [from, to) are lost. False: they were counted already. */
 bool losses_add(struct losses *losses, int32_t partition, int64_t from, int64_t to);
-/* Of all partitions; at most INT64_MAX. */
+/* The sum over all partitions; at most INT64_MAX. */
 int64_t losses_total(const struct losses *losses);
 
 #endif

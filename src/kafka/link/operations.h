@@ -55,7 +55,7 @@ enum mirrors_operation {
      * key. With null for `topics`: all of the link or restore, and the link ends. The response then lists
      * those that this request has ended. */
     MIRRORS_END = 10,
-    /* Deletes a mirror with its records: one whose source was made again, or what a restore has left. */
+    /* Deletes a mirror with its records: one whose source was recreated, or what a restore has left. */
     MIRRORS_DELETE = 11,
 
     /* [freezeId] For `reverse`, sent to the source, where the link need not exist. An ordinary topic →

@@ -31,7 +31,7 @@ enum {
     LINK_NAME_MAX = 100,
     LINK_VALUE_MAX = 32767, /* bytes: the longest string that Apache Kafka reads from a record */
     MIRROR_VALUE_MAX = 400, /* with the NUL */
-    LINKS_MAX = 64,         /* of a cluster */
+    LINKS_MAX = 64,         /* per cluster */
 };
 
 /* Is it one of the two keys? No client may set, delete or see them. */
@@ -43,7 +43,7 @@ const char *link_name_problem(struct kstr name);
 
 /* Leader epochs are divided into eras. A mirror's batches keep the source's epochs. When it becomes a topic
  * of its own, its epoch goes to the start of the next era, so what it writes then cannot be taken for what
- * the source went on to write.
+ * the source wrote later.
  *
  * The epoch that a mirror has in the metadata only fences its leaders, and never gets into its log. It is at
  * least the highest epoch in the log. Elections add to it; should they ever carry it over the end of an era,
@@ -77,14 +77,14 @@ enum link_state {
 /* No string is NULL after parsing; NULL is printed as "". */
 struct link_config {
     const char *name;
-    struct uuid id;   /* chosen by whoever creates it; tells it from an earlier link of that name */
+    struct uuid id;   /* chosen by whoever creates it; distinguishes it from an earlier link of that name */
     int32_t revision; /* counts its changes, from 0; set by the controller, as are the two times */
     enum link_state state;
     int64_t created_ms, since_ms; /* since_ms: when it came into this state */
     struct uuid commit_fence;     /* each promotion sets a new one: commits read before that are refused */
     const char *source;           /* HOST:PORT[,HOST:PORT…] as the user gave it */
     const char *source_cluster_id;
-    const char *brokers;         /* of the source, as last seen: HOST:PORT,… */
+    const char *brokers;         /* the source's brokers, as last seen: HOST:PORT,… */
     const char *topics, *groups; /* regular expressions for whole names; "": all but __* */
     bool acls;
     int64_t throttle;       /* bytes a second; 0: no limit */
@@ -132,7 +132,7 @@ enum mirror_reason {
     MIRROR_BAD_BATCH,         /* a batch from the source is damaged, or cannot be stored */
     MIRROR_EPOCH_TOO_HIGH,    /* the source is in the last era */
     MIRROR_REVERSED,          /* REWINDING only: it was the source, and may have gone on */
-    MIRROR_UNKNOWN_REASON,    /* of a later version; also a value that cannot be parsed */
+    MIRROR_UNKNOWN_REASON,    /* a reason from a later version; also a value that cannot be parsed */
 };
 
 struct mirror_config {

@@ -5,7 +5,7 @@
 
 #include "kafka/link/txn_parts.h"
 
-/* The markers of one transaction are taken to be at most this far apart, unless their epochs tell. */
+/* The markers of one transaction are taken to be at most this far apart, unless their epochs decide it. */
 enum { TXN_SPREAD_MS = 1000 };
 
 /* Sorts the parts by producer and age, and sets `txn` and `may_continue`. An open part becomes committed if
@@ -23,7 +23,7 @@ bool txn_part_needs_marker(const struct txn_part *part, const int64_t *ends);
 
 /* ---- clocks that differ ---- */
 
-/* A producer whose markers have times that may not tell which of them belong together. */
+/* A producer whose markers have times that may not show which of them belong together. */
 struct txn_skew {
     int64_t producer_id;
     int64_t ms; /* by about so much its leaders' clocks seem to differ */

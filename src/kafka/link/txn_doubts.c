@@ -13,9 +13,9 @@ enum {
 
 struct kept_txn {
     int32_t txn;
-    int64_t time_ms;        /* of its last marker: version 1 may have joined two transactions */
+    int64_t time_ms;        /* the time of its last marker: version 1 may have joined two transactions */
     int64_t last_record_ms; /* -1: not known */
-    int16_t epoch;          /* of its records; -1: not known */
+    int16_t epoch;          /* the producer epoch of its records; -1: not known */
     int16_t marker_epoch;
     int parts_n;
 };
@@ -136,7 +136,7 @@ static void add_committed(struct inquiry *q, int32_t first_txn) {
     for (const struct txn_part *part = q->parts; part < q->parts_end; part++) {
         if (!part->is_kept || part->txn < first_txn) continue;
 
-        /* Of a part whose records were not read, the marker is all that can be named. */
+        /* If a part's records were not read, its marker is all that can be named. */
         struct usage *usage = &q->usages[part->log];
         if (part->first < 0 && part->marker_offset == TXN_NO_OFFSET) continue;
         if (usage->first < 0) usage->first = part->first >= 0 ? part->first : part->marker_offset;

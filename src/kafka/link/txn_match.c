@@ -1,6 +1,6 @@
-/* Tells which parts form one transaction (txn_cut.h). No record names its transaction, but a producer runs
- * one at a time, and all markers of one are written before the next begins. So a producer's parts are sorted
- * by their markers, and the question is where one transaction ends in that list.
+/* Determines which parts form one transaction (txn_cut.h). No record names its transaction, but a producer
+ * runs one at a time, and all markers of one are written before the next begins. So a producer's parts are
+ * sorted by their markers, and the question is where one transaction ends in that list.
  *
  * With version 2 of the protocol, each transaction has an epoch of its own, which settles it. With version 1,
  * neighbours are joined, the closest first, unless they cannot be one transaction:

@@ -30,7 +30,7 @@ enum txn_outcome { TXN_PART_OPEN, TXN_PART_ABORTED, TXN_PART_COMMITTED };
 struct txn_part {
     int32_t log; /* the caller's number for it, from 0 */
     enum txn_outcome outcome;
-    struct txn_marker marker; /* of an open part, only the producer is set */
+    struct txn_marker marker; /* in an open part, only the producer is set */
     int64_t marker_offset;    /* TXN_NO_OFFSET: the marker lies beyond what was read */
 
     /* Its records. All are -1 if they lie before what was read. */
@@ -56,7 +56,8 @@ struct txn_scan {
     int32_t log;
     int64_t since_ms; /* parts with an earlier marker are left out */
     int64_t focus;    /* an offset */
-    int nearest;      /* of each producer, so many parts before the focus are kept, and so many after it */
+    /* for each producer, this many parts are kept before the focus, and this many after it */
+    int nearest;
     /* Unless 0: the range of a committed part with a marker from this time on is not forgotten with the part,
      * but added to that of the producer's next one. */
     int64_t covered_from_ms;
@@ -66,7 +67,7 @@ struct txn_scan {
 
 /* Set the limits first. `seed` is for a hash table. */
 void txn_scan_begin(struct txn_scan *scan, uint64_t seed);
-/* The log's next batch, which is whole and has magic 2. */
+/* The log's next batch, which is complete and has magic 2. */
 void txn_scan_batch(struct txn_scan *scan, const uint8_t *batch);
 /* Appends the parts, in no order, and frees the scan. */
 void txn_scan_end(struct txn_scan *scan, struct txn_parts *parts);

@@ -35,7 +35,7 @@ size_t marker_batch_write(uint8_t *to, const struct batch_options *options, bool
 struct control_record {
     enum control_type type;
     int16_t type_raw;
-    int32_t coordinator_epoch; /* of markers */
+    int32_t coordinator_epoch; /* set for transaction markers */
     int64_t timestamp;
     const uint8_t *value;
     int32_t value_len;

@@ -1,6 +1,6 @@
 /* What a key index keeps of a key (node/storage/keys/key_file.h). Files depend on it. Produce computes it for
  * each record, so it is inline, and one multiplication for a key of up to 16 bytes. It is not secret: keys
- * that are made to collide only make a search for them read more. */
+ * that are crafted to collide only make a search for them read more. */
 #ifndef OTTLA_KAFKA_RECORD_KEY_HASH_H
 #define OTTLA_KAFKA_RECORD_KEY_HASH_H
 
@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <string.h>
 
-enum { KEY_HASH_BYTES = 4096 }; /* of a longer key, only these first ones and its length count */
+enum { KEY_HASH_BYTES = 4096 }; /* a longer key is hashed by this many leading bytes and its length */
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "key indexes are little-endian");
 

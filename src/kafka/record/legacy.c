@@ -25,7 +25,7 @@ static int fields(const uint8_t *m, size_t n, struct record *r) {
     return 0;
 }
 
-/* Offset of the last message inside; checks that the set is made of whole messages. */
+/* Offset of the last message inside; checks that the set consists of complete messages. */
 static int last_inner(const struct record_iter *it, int64_t *last) {
     const uint8_t *p = it->at;
     if (p == it->end) return OE_CORRUPT;

@@ -40,7 +40,7 @@ struct epoch_start {
 
 /* A view of the bytes. All zeros is a history of which nothing is known. */
 struct log_history {
-    uint64_t first_tag; /* of the epoch at offset 0, even when its records are gone */
+    uint64_t first_tag; /* the tag of the epoch at offset 0, even when its records are gone */
     int64_t start, end; /* the offsets that it covers; the last epoch reaches to `end` */
     int32_t epochs_n;
     struct kbytes bytes; /* borrowed */

@@ -39,7 +39,7 @@ void reader_position_enter(struct reader_position *position, struct epoch_start 
     if (at.epoch == last.epoch && !tags_contradict(at.tag, last.tag)) return;
 
     /* Epochs go back after a seek, or in batches of an older format, which have none. At the log start, the
-     * same epoch may go on with another tag: the records that had the earlier one are gone. */
+     * same epoch may continue with another tag: the records that had the earlier one are gone. */
     if (at.epoch <= last.epoch || at.offset <= last.offset) position->epochs_n = 0;
     if (at.epoch < 0) return;
 

@@ -21,7 +21,7 @@ enum { POSITION_EPOCHS = 8, POSITION_TEXT_MAX = 512 };
 
 /* It may be copied. All zeros is the bare offset 0. */
 struct reader_position {
-    int64_t offset; /* of the next record */
+    int64_t offset; /* the next record to read */
     uint64_t first_tag;
 
     /* The last epochs before `offset`, oldest first. An epoch may have begun before the offset that is
@@ -66,7 +66,7 @@ void reader_position_move(struct reader_position *position, int64_t offset);
 /* The log has just been found the same: the position takes over what the history knows. */
 void reader_position_confirm(struct reader_position *position, const struct log_history *history);
 
-/* Of the record's timestamp, key, value and headers. Readers store it, so it must never change. */
+/* A checksum of the record's timestamp, key, value and headers. Readers store it, so it must never change. */
 uint32_t reader_position_checksum(const struct record *record);
 
 /* ---- comparing ---- */

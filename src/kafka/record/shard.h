@@ -26,7 +26,8 @@ struct shard_job {
 };
 
 /* The outcome of a step. The runtime appends the records as the leader, replays them if that succeeded, waits
- * until they are committed, tells the shard (`after`), and answers. If the append fails, nothing is replayed.
+ * until they are committed, notifies the shard (`after`), and answers. If the append fails, nothing is
+ * replayed.
  */
 struct shard_result {
     struct shard_record *records;

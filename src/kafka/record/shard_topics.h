@@ -13,7 +13,7 @@ struct shard_topic {
     struct uuid id; /* zero: not given */
 };
 struct shard_topics {
-    int refs;                      /* of one thread */
+    int refs;                      /* not atomic: all references belong to one thread */
     struct hashmap by_name, by_id; /* → struct shard_topic; if two have the same name or id, the later one */
     int32_t n;
     struct shard_topic list[]; /* and the strings of the names */

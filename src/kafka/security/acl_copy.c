@@ -352,7 +352,7 @@ static void close_uncovered(struct pass *pass) {
     }
 }
 
-/* While neither side tells all its names, nobody knows what an earlier release's wildcard is needed for. */
+/* While neither side reports all its names, nobody knows what an earlier release's wildcard is needed for. */
 static void keep_held_wildcards(const struct pass *pass) {
     struct acl_copy *copy = pass->copy;
     if (!pass->scope->source_is_partial || !pass->scope->target_is_partial) return;

@@ -3,7 +3,7 @@
  *
  * 1. Every rule of the result lies within the copy's regions (acl_scope.h). The target's own names are not
  *    touched, and neither is the cluster itself. Only a wildcard that an earlier release has copied stays
- *    until one side tells all its names.
+ *    until one side reports all its names.
  * 2. Within a region, the result allows nobody more than the source does: a rule that allows comes only with
  *    every rule that denies something there.
  * 3. The claim on a copied topic (own_names.h) comes along as a rule that denies does.
@@ -67,7 +67,7 @@ struct acl_copy {
     struct acl_scope topics, groups, transactions;
     enum acl_default source_default;
     /* For a target that lets everybody use what has no rule: a principal that is no user. It gets a rule for
-     * what is not open at the source and would have none. NULL: no such rules are made. If the source's
+     * what is not open at the source and would have none. NULL: no such rules are created. If the source's
      * default is unknown, clients may rely on the target's: only topics that the target lacks are closed, and
      * what has had a copied rule. */
     const char *placeholder;

@@ -14,7 +14,7 @@
 struct arena;
 struct re2_pattern;
 
-/* What is known about a name. The first six are the caller's to tell, and the plan finds the others. */
+/* What is known about a name. The first six come from the caller, and the plan finds the others. */
 enum acl_fact {
     ACL_FACT_BROUGHT = 1,       /* a copied topic, a group with commits for one, an id that the source uses */
     ACL_FACT_COMING = 2,        /* a topic that is about to be created: it gets no rule that allows */

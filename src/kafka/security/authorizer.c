@@ -183,14 +183,14 @@ static unsigned allowing(enum acl_operation op) {
 struct search {
     unsigned allowing, denying;
     bool starred;   /* the name begins with a star, and has more */
-    int least_rank; /* of a rule that allows */
+    int least_rank; /* a rule that allows is ignored if it ranks lower than this */
     struct found {
         int rank; /* the length of a prefix, or RANK_…; the reference begins with the highest */
         struct acl_rule rule;
     } allow, deny;
 };
 
-/* Of two rules for one name, as StandardAcl sorts them. */
+/* Orders two rules for one name, as StandardAcl sorts them. */
 static int compare_rules(const struct acl_rule *a, const struct acl_rule *b) {
     int order = a->operation - b->operation;
     if (!order) order = strcmp(a->principal, b->principal);

@@ -73,7 +73,7 @@ struct acl_question {
 struct verdict {
     bool allowed;
     enum { VERDICT_SUPER_USER, VERDICT_RULE, VERDICT_DEFAULT } by;
-    struct acl_rule rule; /* of VERDICT_RULE; its texts live as long as the authorizer */
+    struct acl_rule rule; /* set for VERDICT_RULE; its texts live as long as the authorizer */
     bool is_reserved;     /* denied only by 4. above */
 };
 

@@ -39,7 +39,7 @@ struct tokens {
     const char *at;
     const char *extra;  /* characters of words beside letters, digits, dots, '-', '_' and '$' */
     int type;           /* END, WORD, NUMBER, or a character */
-    struct strbuf text; /* of a word, or between quotes */
+    struct strbuf text; /* the word, or the text between quotes */
     bool has_text;
     struct strbuf *error;
 };

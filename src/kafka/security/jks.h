@@ -10,7 +10,7 @@
 #include "base/arena.h"
 #include "base/kstr.h"
 
-enum { JKS_CERTIFICATES_MAX = 4096 }; /* of an entry */
+enum { JKS_CERTIFICATES_MAX = 4096 }; /* per entry */
 
 struct jks_entry {
     struct jks_entry *next;

@@ -13,7 +13,8 @@ struct strbuf;
 /* 0, or OE_INVALID with one line in *error that names an option that is not followed, and says what to do. */
 int jvm_check(struct strbuf *error);
 /* These two change the environment, so the process must have no threads yet. The first adds EXTRA_ARGS of
- * kafka-server-start.sh to the options; the second tells the Kerberos library of java.security.krb5.conf. */
+ * kafka-server-start.sh to the options; the second informs the Kerberos library of
+ * java.security.krb5.conf. */
 void jvm_add_server_options(void);
 void jvm_export_kerberos_file(void);
 

@@ -30,7 +30,7 @@ struct jwks_source {
     int64_t refresh_ms;
     struct refresher *refresher; /* frees the source */
 
-    struct mutex lock; /* of what follows */
+    struct mutex lock; /* guards the fields below */
     struct jwks *keys;
     int64_t next_request_ms; /* monotonic */
 };

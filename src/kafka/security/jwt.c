@@ -45,7 +45,7 @@ struct parts {
     struct strbuf decoded[PARTS];
     size_t signed_n;
     const struct jvalue *header, *claims;
-    struct arena arena; /* of these two */
+    struct arena arena; /* holds the header and the claims */
 };
 
 static void parts_free(struct parts *p) {
@@ -77,7 +77,7 @@ static bool split(const char *token, size_t n, struct parts *p) {
     return p->header && p->claims;
 }
 
-/* Of the extensions that a header can make mandatory (crit), only b64 is known, and only with its default. */
+/* A header can make extensions mandatory (crit). Only b64 is supported, and only with its default. */
 static bool is_understood(const struct jvalue *header) {
     const struct jvalue *critical = member(header, "crit");
     const char *content = text_of(header, "cty");

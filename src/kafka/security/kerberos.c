@@ -72,17 +72,17 @@ struct kerberos {
     uint32_t (*release_cred)(uint32_t *, void **);
     void *key; /* the service's credential */
     struct kerberos_names *names;
-    /* of a user */
+    /* for logging in as a user */
     struct mutex lock; /* one login at a time gets tickets, and the next ones find them */
     char *service, *principal;
     char *store, *place; /* where its key or its tickets are: what the library calls it, and the file */
-    char tickets[40];    /* of a key: their place in memory */
+    char tickets[40];    /* with a key: the name of the in-memory cache for its tickets */
 };
 
 struct kerberos_login {
     struct kerberos *k;
     void *context, *name;
-    void *key; /* of a user */
+    void *key; /* the user's credential */
 };
 
 static bool failed(uint32_t status) { return (status & (uint32_t)ERRORS) != 0; }

@@ -17,11 +17,12 @@ struct strbuf;
 
 struct keystore {
     char *alias;
-    struct evp_pkey_st *key;       /* NULL in a trust store */
-    struct stack_st_X509 *chain;   /* of the key: its own certificate first; NULL in a trust store */
-    struct stack_st_X509 *trusted; /* of a trust store; NULL in others */
+    struct evp_pkey_st *key; /* NULL in a trust store */
+    /* the key's chain, with its own certificate first; NULL in a trust store */
+    struct stack_st_X509 *chain;
+    struct stack_st_X509 *trusted; /* a trust store's certificates; NULL in others */
     struct keystore *next;         /* the store's other keys, in the order in which Java tries them */
-    atomic_int refs;               /* of the first */
+    atomic_int refs;               /* only the first key's count is used */
 };
 
 /* The values of the keys, NULL where there is none. */

@@ -61,7 +61,7 @@ bool topic_is_guarded(const char *name, int32_t len);
 /* `holds` for guarded topics and Kafka's internal ones. NULL for every other topic. */
 const char *internal_topic_holds(const char *name, int32_t len);
 
-/* What a broker tells about a name (DescribeCauses). */
+/* What a broker reports about a name (DescribeCauses). */
 enum ownership {
     OWNERSHIP_NOT_TOLD = -1, /* by an older ottla */
     OWNERSHIP_NO_AUTHORIZER,

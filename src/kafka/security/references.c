@@ -24,7 +24,7 @@ struct provider {
     const char *name;
     enum provider_kind kind;
     struct allowed_paths paths;
-    const char *pattern; /* of the environment's variables */
+    const char *pattern; /* matches the environment variables that are allowed */
 };
 
 struct references {

@@ -10,7 +10,7 @@
 struct refresher;
 
 struct refresher_kind {
-    const char *name; /* of the thread */
+    const char *name; /* the thread's name */
     /* Loads and publishes it. Returns the milliseconds until the next load, or a negative error, after which
      * the next comes soon and then ever later. May block. */
     int64_t (*load)(void *ctx);

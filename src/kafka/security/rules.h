@@ -39,7 +39,7 @@ struct subject {
     atomic_uint refs;
     uint64_t edit;
     struct pmap literal, prefixed; /* struct entries, by name */
-    struct prefix_length *lengths; /* of prefixed; the longest first */
+    struct prefix_length *lengths; /* the lengths of the names in `prefixed`, the longest first */
     int32_t lengths_n;
     int32_t allows[ACL_OPERATIONS]; /* rules that allow each operation */
     const char *principal, *host;   /* in the key */
@@ -51,7 +51,7 @@ struct rules {
     struct pmap subjects;
     uint64_t edit;
     bool count_all; /* keep a subject for everybody, with all names that have rules */
-    int32_t claims_n, networks_n, cidrs_n, invalid_hosts_n; /* of rules */
+    int32_t claims_n, networks_n, cidrs_n, invalid_hosts_n; /* the numbers of rules of each kind */
 };
 
 void rules_init(struct rules *r, bool count_all);

@@ -29,7 +29,7 @@ enum { SASL_RANDOM = 17, SASL_WHY = 256, SASL_MESSAGE_MAX = 1 << 20 };
 /* By its name, "SCRAM-SHA-256"; NULL: it is not known. */
 const struct sasl_mechanism *sasl_mechanism(struct kstr name);
 const char *sasl_mechanism_name(const struct sasl_mechanism *m);
-/* Of SCRAM, as node/cluster/image/scram.h has them; 0: another mechanism. */
+/* The SCRAM mechanism's number, as in node/cluster/image/scram.h; 0: it is not SCRAM. */
 int8_t sasl_mechanism_scram(const struct sasl_mechanism *m);
 
 /* ---- the server's side ---- */
@@ -38,7 +38,7 @@ int8_t sasl_mechanism_scram(const struct sasl_mechanism *m);
 struct sasl_scram_key {
     int32_t iterations;
     struct kbytes salt, stored_key, server_key;
-    struct kstr owner;     /* of a token: the user it acts for */
+    struct kstr owner;     /* for a token: the user it acts for */
     struct kstr requester; /* likewise: the user who has asked for it */
     int64_t expires_ms;    /* likewise; since 1970 */
 };
@@ -46,14 +46,14 @@ struct sasl_scram_key {
 /* What a bearer token has to be like. */
 struct sasl_tokens {
     const struct jwt_rules *rules;
-    const struct jwks *keys; /* of the identity provider; NULL: none */
+    const struct jwks *keys; /* the identity provider's keys; NULL: none */
     int64_t now_ms;          /* since 1970 */
     bool may_be_older;       /* may newer keys exist? Then the step may answer OE_NOTFOUND */
 };
 
 /* The server's users; borrowed for one step. */
 struct sasl_users {
-    const struct jaas *jaas; /* of the listener and the mechanism: PLAIN's users; NULL: none */
+    const struct jaas *jaas; /* the entry for this listener and mechanism, with PLAIN's users; NULL: none */
     /* False: there is no such user, or token. Then *k is the key of any other, if there is one: an unknown
      * user must get the same answer as a known one. */
     bool (*scram)(void *ctx, int8_t mechanism, struct kstr user, bool token, struct sasl_scram_key *k);
@@ -72,7 +72,7 @@ struct sasl_server {
     char *user; /* NUL-ended, but may have zeros of its own */
     size_t user_len;
     bool by_token;
-    char *requester;    /* of that token; otherwise NULL */
+    char *requester;    /* who requested that token; otherwise NULL */
     int64_t expires_ms; /* when the credential ends, since 1970; INT64_MAX: it does not */
     /* After a refusal: what the client may be told; "": only that it was refused. */
     char why[SASL_WHY];
@@ -120,7 +120,7 @@ void sasl_client_free(struct sasl_client *c); /* NULL is allowed */
 struct sasl_mechanism {
     const char *name;
     int8_t scram;
-    size_t server_size, client_size; /* of structs that begin with the ones above */
+    size_t server_size, client_size; /* the sizes of the mechanism's structs that begin with the ones above */
     /* A step may take milliseconds, or wait for others: it must not run on a loop. */
     bool server_takes_long, client_takes_long;
     int (*server_step)(struct sasl_server *s, const struct sasl_users *users, const uint8_t *in, size_t n,

@@ -137,7 +137,7 @@ static SSL *side(SSL_CTX *context, BIO *bytes) {
     return s;
 }
 
-/* 1: it is over; 0: it goes on; -1: it has failed. */
+/* 1: it is over; 0: it continues; -1: it has failed. */
 static int step(SSL *s) {
     int r = SSL_do_handshake(s);
     if (r == 1) return 1;

@@ -2,7 +2,7 @@
  * one client, and the checks before another takes its place at run time. Source: DefaultSslEngineFactory,
  * SslFactory.
  *
- * A context does not change once it is made; connections hold references to it. */
+ * A context does not change once it is created; connections hold references to it. */
 #ifndef OTTLA_KAFKA_SECURITY_TLS_CONTEXT_H
 #define OTTLA_KAFKA_SECURITY_TLS_CONTEXT_H
 
@@ -41,7 +41,8 @@ enum tls_sides { TLS_SERVER = 1, TLS_CLIENT = 2 };
 /* What was opened for a listener or a client. */
 struct tls_context {
     struct ssl_ctx_st *server, *client; /* NULL: was not asked for */
-    bool checks_names;                  /* of a client: the server's certificate must be valid for its host */
+    /* for a client: the server's certificate must be valid for its host */
+    bool checks_names;
     bool beyond_openssl; /* OpenSSL alone, as librdkafka uses it, would not act as this context does */
     struct keystore *keys, *trusted; /* NULL: not configured */
     struct revocation *points;       /* NULL: distribution points are not asked, and no handshake waits */

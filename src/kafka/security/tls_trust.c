@@ -34,7 +34,7 @@ struct trust {
     bool has_store;             /* false: the system's authorities are the anchors */
     STACK_OF(X509) * namesakes; /* anchors that share their subject with another */
 
-    unsigned long revocation_flags; /* of OpenSSL; 0: it is not checked */
+    unsigned long revocation_flags; /* OpenSSL's flags; 0: revocation is not checked */
     STACK_OF(X509_CRL) * lists;     /* from the settings */
     struct revocation *points;      /* NULL: distribution points are not asked */
 };
@@ -65,7 +65,7 @@ bool tls_allows_any_purpose(X509 *certificate, bool is_peer) {
            (!is_peer || (X509_get_key_usage(certificate) & KU_DIGITAL_SIGNATURE));
 }
 
-/* OpenSSL asks at each fault whether to go on. */
+/* OpenSSL asks at each fault whether to continue. */
 static int is_forgiven(int good, X509_STORE_CTX *attempt) {
     if (good) return 1;
     const struct trust *trust = X509_STORE_CTX_get_app_data(attempt);

@@ -24,7 +24,7 @@ enum acl_host_kind {
 /* An address is a network with all its bits. IPv4 within IPv6 (::ffff:10.0.0.1) becomes IPv4. */
 struct acl_network {
     uint8_t bytes[16];
-    int size; /* of bytes: 4 or 16; 0 if the host is "*" or invalid */
+    int size; /* how much of `bytes` is used: 4 or 16; 0 if the host is "*" or invalid */
     int bits;
 };
 

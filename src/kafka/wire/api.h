@@ -1,6 +1,6 @@
 /* The APIs of Kafka's protocol: keys, names, versions of 4.4.0, listeners, and which header goes with which
  * version. From API_OWN on they are ottla's own: what its tools ask a node and Kafka has no request for. Only
- * clients that call themselves ottla are told of them, and a tool must do without on another broker. */
+ * clients that call themselves ottla are informed of them, and a tool must do without on another broker. */
 #ifndef OTTLA_KAFKA_WIRE_API_H
 #define OTTLA_KAFKA_WIRE_API_H
 

@@ -1,4 +1,4 @@
-/* What has become of a range of damaged records, as ScrubLogs tells it. The numbers are part of that
+/* What has become of a range of damaged records, as ScrubLogs reports it. The numbers are part of that
  * response. */
 #ifndef OTTLA_KAFKA_WIRE_DAMAGE_STATE_H
 #define OTTLA_KAFKA_WIRE_DAMAGE_STATE_H
@@ -14,7 +14,7 @@ enum damage_state {
     DAMAGE_STATES
 };
 
-/* The name of a loss's file begins so if the log has lost its tail, and goes on after what tiered storage
+/* The name of a loss's file begins so if the log has lost its tail, and continues after what tiered storage
  * has. The range is then only the part of the tail that is known. */
 #define LOST_TAIL_PREFIX ".ottla-tail-"
 

@@ -7,7 +7,8 @@
 
 enum {
     DIGEST_PARTS = 32,
-    DIGEST_SLOWEST_BYTES_PER_MS = 256 /* of the log; a client waits that long for its digest */
+    /* the slowest reading of a log for which a client waits for its digest */
+    DIGEST_SLOWEST_BYTES_PER_MS = 256
 };
 
 static inline int64_t digest_part_width(int64_t from, int64_t to) {

@@ -1,4 +1,4 @@
-/* Where a cluster and its tiered storage disagree, as DescribeTiers tells it. The numbers are part of that
+/* Where a cluster and its tiered storage disagree, as DescribeTiers reports it. The numbers are part of that
  * response. */
 #ifndef OTTLA_KAFKA_WIRE_TIER_FINDING_H
 #define OTTLA_KAFKA_WIRE_TIER_FINDING_H

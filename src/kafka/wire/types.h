@@ -17,7 +17,7 @@ struct krecords {
     int32_t len;
     void *file;
     int64_t pos;
-    bool old; /* of a file: it may have to come from the disk */
+    bool old; /* for records in a file: they may have to come from the disk */
 };
 
 #endif

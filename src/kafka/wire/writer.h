@@ -22,7 +22,7 @@
 struct splice {
     size_t at; /* bytes of the buffer that go before it */
     void *file;
-    int64_t pos; /* of the file */
+    int64_t pos; /* the position in the file */
     int32_t len; /* bytes */
     bool old;    /* as in struct krecords */
 };

@@ -22,7 +22,7 @@ enum {
 
 struct world {
     struct sim *sim;
-    struct sim_host *host; /* of the story */
+    struct sim_host *host; /* the host on which the story runs */
     struct cluster cluster;
     uint64_t seed;
 };

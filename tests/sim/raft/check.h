@@ -6,7 +6,7 @@
 #include "host.h"
 
 struct truth {                   /* the committed record at an offset */
-    int32_t epoch, committed_in; /* of the record, and of the leader that committed it */
+    int32_t epoch, committed_in; /* the epoch of the record, and that of the leader that committed it */
     int16_t control;
     uint64_t value, digest; /* digest: of this record and all before it */
 };

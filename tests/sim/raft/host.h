@@ -12,9 +12,9 @@ enum { RECORD_BYTES = 320, SNAPSHOT_PIECE = 200 };
 struct record {
     int32_t epoch;
     int16_t control; /* CONTROL_…, or −1: data */
-    uint16_t len;    /* of bytes */
+    uint16_t len;    /* the length in bytes */
     bool first;      /* first of its batch: batches are read, kept and lost as a whole */
-    uint64_t value;  /* of data; every value is different */
+    uint64_t value;  /* the content of a data record; every value is different */
     uint8_t bytes[RECORD_BYTES];
 };
 

@@ -9,8 +9,8 @@
 
 #include "base/io/fs/file.h"
 
-/* Of the first `size` bytes of the file, to which it keeps a reference. The caller has the one reference to
- * the view. NULL: no memory. */
+/* Creates a view of the first `size` bytes of the file, to which it keeps a reference. The caller has the one
+ * reference to the view. NULL: no memory. */
 struct file *checked_file_create(struct file *file, size_t size);
 
 #endif

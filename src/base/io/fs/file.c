@@ -31,7 +31,7 @@
 
 struct real_file {
     struct file file;            /* first */
-    struct space_keeper *keeper; /* of its directory, if it is open for writing; may be NULL */
+    struct space_keeper *keeper; /* the keeper of its directory, if it is open for writing; may be NULL */
 };
 
 /* After a failed call on the file, or one that makes a name: is it to be repeated
@@ -291,7 +291,7 @@ static int real_mkdir(struct fs *fs, const char *path) {
         if (!got_room_for_name(path, true)) return fs_error("making", path);
     return 0;
 }
-/* Of a link to a directory, removes only the link. */
+/* If the path is a link to a directory, removes only the link. */
 static int real_rmdir(struct fs *fs, const char *path) {
     relay_hand_over();
     struct stat st;

@@ -196,8 +196,8 @@ static inline int file_pwrite(struct file *f, const void *bytes, size_t n, int64
 }
 static inline int file_datasync(struct file *f) { return f->ops->datasync(f); }
 /* Syncs the file's whole file system. Fails if any write to it has failed since the file was opened, or
- * earlier without anybody having been told (Linux 5.8 and later). file_datasync forgets a failed write once
- * its file has been closed and has left the cache; this does not. */
+ * earlier without anybody having been notified (Linux 5.8 and later). file_datasync forgets a failed write
+ * once its file has been closed and has left the cache; this does not. */
 static inline int file_sync_fs(struct file *f) { return f->ops->sync_fs(f); }
 static inline int file_truncate(struct file *f, int64_t size) { return f->ops->truncate(f, size); }
 /* Reserves space. The file grows to at least `size` bytes, with zeros. */

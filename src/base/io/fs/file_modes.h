@@ -1,7 +1,7 @@
 /* Who else may read what ottla writes. Its files hold records and passwords, so they are closed to other
  * users: a new file has mode 0600 and a new folder 0700, whatever the umask allows.
  *
- * An operator shares them with a group through the folder that they are made in. If that folder has the
+ * An operator shares them with a group through the folder that they are created in. If that folder has the
  * setgid bit, as a volume with Kubernetes' fsGroup does, or lets its group in and nobody else, as systemd's
  * StateDirectory does, the modes are 0640 and 0750. Folders below it then pass that on.
  *

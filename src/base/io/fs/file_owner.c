@@ -28,7 +28,7 @@ enum { ATTEMPTS_MAX = 8 }; /* to use a name whose file is replaced meanwhile */
 struct owned_folder {
     const char *path; /* without a slash at its end */
     struct thread_user owner;
-    struct thread_user creator; /* of new files. It is root if root has set the folder up */
+    struct thread_user creator; /* the user that creates new files: root, if root has set the folder up */
     bool trusts_hard_links;
     const struct owned_folder *next;
 };

@@ -1,4 +1,4 @@
-/* Tells of changes in folders, by inotify. Events can be lost, and a write through a memory map has none, so
+/* Reports changes in folders, by inotify. Events can be lost, and a write through a memory map has none, so
  * they only say when to look. Not for a simulation. One owner. */
 #ifndef OTTLA_BASE_IO_FS_FOLDER_WATCH_H
 #define OTTLA_BASE_IO_FS_FOLDER_WATCH_H

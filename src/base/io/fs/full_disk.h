@@ -44,7 +44,7 @@ void full_disk_end_keeping(struct space_keeper *keeper);
 
 /* The process is about to stop. If a write then waits for room for long, the process ends as if killed. */
 void full_disk_expect_stop(void);
-/* It goes on after all. */
+/* It continues after all. */
 void full_disk_cancel_stop(void);
 
 /* ---- for file.c ---- */

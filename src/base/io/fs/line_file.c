@@ -65,7 +65,7 @@ static int check_opened(struct line_file *file) {
     return OE_INVALID;
 }
 
-/* O_EXCL follows no link, so the file is made in the folder that was judged. */
+/* O_EXCL follows no link, so the file is created in the folder that was judged. */
 static int create_in(struct line_file *file, int folder, const char *name) {
     file->why = NULL;
     int err = file->judge(file->context, folder);

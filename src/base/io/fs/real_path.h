@@ -7,8 +7,8 @@
 
 enum { REAL_PATH_MAX = 4096 }; /* with the NUL */
 
-/* The path is absolute, and its last parts need not exist. 0, or OE_NOTFOUND if that cannot be told: a folder
- * may not be entered, a link leads nowhere, or ".." follows what does not exist. */
+/* The path is absolute, and its last parts need not exist. 0, or OE_NOTFOUND if that cannot be determined: a
+ * folder may not be entered, a link leads nowhere, or ".." follows what does not exist. */
 int real_path_of(const char *path, char real[REAL_PATH_MAX]);
 /* The path of a deleted file ends with " (deleted)". 0, or OE_NOTFOUND: it has none, as a pipe. */
 int real_path_of_fd(int fd, char real[REAL_PATH_MAX]);

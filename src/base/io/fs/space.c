@@ -12,7 +12,7 @@
 #include "base/io/sim/sim.h"
 
 enum { SIM_SPACE = 16 << 20 };
-enum { WRITES_FIELD = 5 }; /* of a device's `stat`; Documentation/block/stat.rst of Linux */
+enum { WRITES_FIELD = 5 }; /* a field of a device's `stat` file; see Documentation/block/stat.rst of Linux */
 
 int disk_usage(const char *path, struct disk_usage *usage) {
     struct statvfs s;

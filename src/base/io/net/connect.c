@@ -17,7 +17,7 @@
 #include "base/io/sim/sim.h"
 #include "base/io/sim/sim_net.h"
 
-enum { ADDRESSES_MAX = 64 }; /* of one host */
+enum { ADDRESSES_MAX = 64 }; /* per host */
 
 int connect_wait(int fd, bool to_write, int timeout_ms) {
     if (simulated()) return sim_connect_wait(fd, to_write, timeout_ms);

@@ -32,7 +32,7 @@ enum {
     IDLE_SESSIONS_MAX = 8,
     CANCEL_CHECK_MS = 250,
     TRANSFER_BUFFER = 256 << 10, /* bytes, for a source or `into` */
-    SOCKETS_MAX = 8,             /* of one call: a name lookup, and an attempt for each address family */
+    SOCKETS_MAX = 8,             /* per call: a name lookup, and an attempt for each address family */
     CONNECTION_SECONDS = 300,    /* an older one is not used again, so that certificates are rechecked */
 };
 
@@ -48,7 +48,7 @@ struct http_client {
     struct http_tls *tls;
     struct http_guard *guard;
 
-    struct mutex lock; /* of what follows */
+    struct mutex lock; /* guards the fields below */
     struct session *idle;
     int idle_n;
 };

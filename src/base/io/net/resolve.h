@@ -3,7 +3,7 @@
 #ifndef OTTLA_BASE_IO_NET_RESOLVE_H
 #define OTTLA_BASE_IO_NET_RESOLVE_H
 
-struct addrinfo; /* of <netdb.h> */
+struct addrinfo; /* defined in <netdb.h> */
 
 /* getaddrinfo for a TCP port; freeaddrinfo afterwards. Returns 0 or an EAI_… code. When the time is over,
  * that is EAI_AGAIN, and the look-up continues on a thread that cleans up after itself. Any thread. */

@@ -49,8 +49,8 @@ void socket_end_sending(int fd);
 /* Ends both directions, so that the thread that owns the socket sees a hang-up and closes it. */
 void socket_break(int fd);
 void socket_close(int fd);
-/* Closes the socket and drops what the peer has not received yet. Otherwise the system would go on sending,
- * for minutes if the peer cannot be reached. */
+/* Closes the socket and drops what the peer has not received yet. Otherwise the system would continue
+ * sending, for minutes if the peer cannot be reached. */
 void socket_drop(int fd);
 
 /* Converts an address's text to its 4 or 16 bytes (returns how many; 0: not an address), and back (false:

@@ -21,7 +21,7 @@ int access_keys_set(struct access_keys *keys, struct access_key_texts texts, con
                     struct strbuf *error);
 
 enum access_key_format {
-    KEYS_OF_ENDPOINT, /* of a container or an instance */
+    KEYS_OF_ENDPOINT, /* as the credentials endpoint of a container or an instance returns them */
     KEYS_OF_PROCESS,  /* the output of a credential_process */
 };
 /* The same from a JSON document. */

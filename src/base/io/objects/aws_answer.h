@@ -10,7 +10,7 @@ enum { AWS_CODE_TEXT = 64, AWS_HEADER_TEXT = 256, AWS_ERROR_ANSWER_MAX = 64 << 1
 struct aws_answer {
     struct http_response http;
     struct strbuf header_lines;
-    char code[AWS_CODE_TEXT]; /* of an error, such as "NoSuchKey"; or "". It is safe to print. */
+    char code[AWS_CODE_TEXT]; /* the error code, such as "NoSuchKey"; or "". It is safe to print. */
 };
 
 void aws_answer_init(struct aws_answer *answer);
@@ -26,7 +26,7 @@ bool aws_answer_has_code(const struct aws_answer *answer, const char *code);
  * may name accounts and users. */
 bool aws_answer_mentions(const struct aws_answer *answer, const char *words);
 
-/* Of an error whose code has been read: may the same request succeed later? */
+/* May the same request succeed later? The answer must be an error whose code has been read. */
 bool aws_answer_is_transient(const struct aws_answer *answer);
 /* The pause that the server asks for, up to HTTP_RETRY_AFTER_MAX_MS; or 0. */
 int aws_answer_pause_ms(const struct aws_answer *answer);

@@ -56,7 +56,7 @@ int object_fail(struct strbuf *error, int err, const char *format, ...) __attrib
 /* 0, or OE_CLOSED. */
 int object_store_check_cancelled(struct object_store *store, struct strbuf *error);
 
-/* Of one request; all zero at first. */
+/* The retry state of one request; all zero at first. */
 struct object_attempts {
     int failures;
     int64_t give_up_ms; /* monotonic */

@@ -39,7 +39,7 @@ struct credentials {
     bool trusts_home;
     struct http_client *direct; /* for the machine's own endpoints; NULL for a connector */
 
-    struct mutex lock; /* of what follows; held while a source is asked */
+    struct mutex lock; /* guards the fields below; held while a source is asked */
     struct sts sts;
     struct access_keys *keys; /* expires_ms 0: none yet */
     bool keys_are_refused;

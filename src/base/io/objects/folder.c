@@ -164,7 +164,7 @@ static int make_top(struct folder_store *folder, struct strbuf *error) {
     return err ?: judge_folder(folder, folder->path, error);
 }
 
-/* Makes the folders between the store's own and a file. Each is judged before anything is made in it. */
+/* Creates the folders between the store's own and a file. Each is judged before anything is created in it. */
 static int make_folders(struct folder_store *folder, const char *file_path, struct strbuf *error) {
     int err = judge_folder(folder, folder->path, error);
 
@@ -283,7 +283,7 @@ static int publish_file(struct folder_store *folder, const char *partial, const 
                         struct strbuf *error) {
     int err = OE_AGAIN;
 
-    /* A delete removes folders that are empty, so also those that were made a moment ago. */
+    /* A delete removes folders that are empty, so also those that were created a moment ago. */
     for (int i = 0; err == OE_AGAIN && i < RENAME_ATTEMPTS; i++) {
         strbuf_reset(error);
         err = check_mounted(folder, error) ?: make_folders(folder, path, error);
@@ -325,7 +325,7 @@ static int folder_check_free(struct object_store *store, const char *name, struc
     char *path = path_of(folder, name);
     struct fs_stat status;
 
-    /* The guard judges the way before anything is told about what lies at its end. */
+    /* The guard judges the way before anything is revealed about what lies at its end. */
     int err = folder->guard ? make_folders(folder, path, error) : 0;
     if (err) goto out;
 

@@ -30,8 +30,8 @@ static int ask_object(struct s3_store *s3, const struct s3_request *request, str
     return s3_fail(s3, request->name, OE_NOTFOUND, "does not exist", error);
 }
 
-/* Of a successful answer: where its body begins in the object, and how large that is. false: it does not
- * say. */
+/* Reads where a successful answer's body begins in the object, and the object's size. false: the answer does
+ * not say. */
 static bool read_extent(const struct aws_answer *answer, int64_t *at, int64_t *size) {
     char text[AWS_HEADER_TEXT];
     *at = 0;
@@ -118,7 +118,7 @@ static int ask_head(struct s3_store *s3, const char *name, struct strbuf *error)
     int err = s3_ask(s3, &(struct s3_request){"HEAD", name}, &answer, error);
     if (err == OE_INVALID && answer.http.status == 404) err = OE_NOTFOUND;
 
-    /* Only the code tells throttling and expired keys from other refusals. */
+    /* Only the code distinguishes throttling and expired keys from other refusals. */
     int64_t size;
     if (err == OE_INVALID && answer.http.status) err = s3_size(&s3->store, name, &size, error);
     aws_answer_free(&answer);

@@ -31,7 +31,7 @@ struct s3_settings {
     const char *region, *bucket;
     struct s3_addressing addressing;
     struct object_encryption encryption;
-    int timeout_ms; /* of a request, which gets more for a large body */
+    int timeout_ms; /* per request; one with a large body gets more time */
 
     const char *key_id, *secret_key;
     const char *session_token; /* or NULL */
@@ -40,7 +40,7 @@ struct s3_settings {
     /* In the place of keys and role, or NULL. The store takes them over. */
     struct credentials *credentials;
 
-    const char *canned_acl; /* of new objects, or NULL */
+    const char *canned_acl; /* the ACL that new objects get, or NULL */
 };
 
 /* Letters, digits and "-._" only, because these become parts of a URL. */

@@ -210,7 +210,7 @@ static int prepare_login(struct s3_store *s3, struct login *login, struct strbuf
 
 /* ---- answers ---- */
 
-/* Of an error whose code has been read: is repeating the request useless, whatever the status says? */
+/* Is repeating the request useless, whatever the status says? The error's code must have been read. */
 static bool has_final_cause(const struct s3_request *request, const struct aws_answer *answer) {
     return s3_is_locked(answer) || aws_answer_has_code(answer, "PreconditionFailed") ||
            aws_answer_has_code(answer, "NoSuchUpload") ||

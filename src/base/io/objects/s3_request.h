@@ -23,7 +23,7 @@ enum s3_conditions {
 struct s3_store {
     struct object_store store;
     struct s3_settings settings; /* but see `region` */
-    char *prefix;                /* of all keys: "" or "a/b/" */
+    char *prefix;                /* what all keys begin with: "" or "a/b/" */
     struct http_client *http;
     struct credentials *credentials; /* NULL: the settings' keys sign the requests */
     /* A connector's store borrows its client and the texts of its settings, and stays in the region that it
@@ -36,7 +36,7 @@ struct s3_store {
     _Atomic enum s3_conditions conditions;
     atomic_bool has_passed_probe;
     _Atomic int64_t skew_ms; /* as in aws_answer.h */
-    struct mutex lock;       /* of the region */
+    struct mutex lock;       /* guards the region */
     char region[S3_REGION_TEXT];
 };
 
@@ -46,7 +46,7 @@ static inline struct s3_store *s3_of(struct object_store *store) {
 
 struct s3_request {
     const char *method;
-    const char *name;  /* of an object, without the store's prefix; NULL: the bucket */
+    const char *name;  /* the object's name, without the store's prefix; NULL: the bucket */
     const char *query; /* as in signature.h, or NULL */
     const char *content_type, *range;
     const char *tags;    /* as in struct object */

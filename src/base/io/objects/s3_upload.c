@@ -424,7 +424,7 @@ int s3_upload(struct s3_store *s3, const struct object *object, bool is_probe, s
 
 /* ---- the uploads of killed writers ---- */
 
-/* One whose age the server does not tell is left alone. */
+/* An upload whose age the server does not report is left alone. */
 static int abort_old_uploads(struct s3_store *s3, struct kstr list, int64_t before_ms, object_filter *is_own,
                              struct strbuf *error) {
     size_t prefix_len = strlen(s3->prefix);

@@ -14,7 +14,7 @@
 
 enum {
     FIRST_PAUSE_MS = 100,
-    DOUBLINGS_MAX = 6, /* of the pause */
+    DOUBLINGS_MAX = 6, /* how often the pause may double */
     CANCEL_CHECK_MS = 50,
     COMPARED_BYTES = 2 << 20, /* at a time */
     LINE_MAX_BYTES = 4096,

@@ -43,7 +43,7 @@ struct object_encryption {
 struct object_store_options {
     const char *url;      /* file:///DIR or s3://BUCKET/PREFIX; names are relative to it */
     bool takes_path;      /* for commands: a text without "://" is the path of a folder */
-    const char *endpoint; /* of S3. NULL or "": as in aws_settings.h */
+    const char *endpoint; /* the S3 endpoint. NULL or "": as in aws_settings.h */
     struct object_encryption encryption;
     bool trusts_home; /* for commands: a profile in ~/.aws may run a program (credential_process.h) */
     /* A request that fails for a passing reason is repeated, with growing pauses, until so much time has gone
@@ -68,7 +68,7 @@ void object_store_close(struct object_store *store);
 /* For a store that is opened by folder.h or s3.h: its user decides about each repetition. Embedded in that
  * user, which outlives the store. */
 struct object_retry {
-    /* The store is away or full. Pauses for at least least_ms. true: try again; false: give up. */
+    /* The store is unreachable or full. Pauses for at least least_ms. true: try again; false: give up. */
     bool (*wait)(struct object_retry *retry, const char *cause, int least_ms);
 };
 
@@ -85,7 +85,7 @@ struct object {
     struct file *file;
     int64_t file_at;
 
-    const uint8_t *sha256; /* of the content, if the caller has it anyway: it saves S3 a pass. Or NULL. */
+    const uint8_t *sha256; /* the content's hash, if the caller has it anyway: it saves S3 a pass. Or NULL. */
     /* A folder writes it past the page cache, which saves most of the kernel's work. `bytes` must be a
      * multiple of OBJECT_ALIGNMENT. */
     bool is_direct;

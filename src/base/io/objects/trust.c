@@ -14,7 +14,7 @@
 struct trust {
     struct http_tls hooks;
     const char *bundle;
-    struct mutex lock;       /* of what follows */
+    struct mutex lock;       /* guards the fields below */
     X509_STORE *authorities; /* NULL: not read yet */
 };
 

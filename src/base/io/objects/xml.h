@@ -16,7 +16,7 @@ bool xml_next(struct kstr *rest, const char *name, struct kstr *content);
 struct kstr xml_find(struct kstr xml, const char *name);
 /* The same with its entities decoded. The caller frees it. NULL also if it is not text. */
 char *xml_text(struct kstr xml, const char *name);
-/* Of an element with a time as in "2026-01-31T12:00:00.000Z". false: there is none. */
+/* Reads the time in an element, such as "2026-01-31T12:00:00.000Z". false: there is none. */
 bool xml_time(struct kstr xml, const char *name, int64_t *ms);
 
 #endif

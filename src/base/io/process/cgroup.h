@@ -8,7 +8,7 @@
 struct cgroup_limits {
     int64_t memory; /* bytes; INT64_MAX: no limit */
     int cores;      /* rounded up; INT_MAX: no limit */
-    int threads;    /* of all its processes together; INT_MAX: no limit */
+    int threads;    /* the limit for all of the cgroup's processes together; INT_MAX: no limit */
 };
 
 /* The strictest limits of the process's own groups and the groups around them. `root` is put in front of

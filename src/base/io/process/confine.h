@@ -19,7 +19,7 @@ struct confinement {
     const char *const *readable;
     const char *const *writable; /* folders */
     bool connects;               /* it may look up names, and connect by TCP and UDP */
-    bool uses_ticket_cache; /* of Kerberos, which may be behind a Unix socket or in the kernel's keyring */
+    bool uses_ticket_cache;      /* Kerberos's cache may be behind a Unix socket or in the kernel's keyring */
 };
 
 /* The readable paths that were no folders, as they were then. Begins as zeros. */
@@ -29,7 +29,7 @@ struct granted_files {
 
 /* Once, while the process has one thread: others would stay free, which is logged. It uses what the kernel
  * has, and fills *granted unless that is NULL. 0, or OE_IO with a static text in *why: the kernel has a part,
- * but it has failed, so the process must not go on. */
+ * but it has failed, so the process must not continue. */
 int confine_process(const struct confinement *confinement, struct granted_files *granted, const char **why);
 /* Has one of them been replaced or created since? The kernel knows files by their identity, so the
  * process cannot read the new one. Any thread. */

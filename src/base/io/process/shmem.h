@@ -1,4 +1,4 @@
-/* Named shared memory, which outlives the process but not the machine. It tells the next process what this
+/* Named shared memory, which outlives the process but not the machine. It shows the next process what this
  * one did last. Writing to it is a plain store.
  *
  * It is a file in /dev/shm that stays locked while its process lives. If /dev/shm is not memory or is full,

@@ -64,7 +64,7 @@ void sim_may_yield(void);
  * shared loop, and has not left it (base/io/relay.h). */
 void sim_check_may_wait(const char *does);
 
-/* Of the running task's host. */
+/* The clocks of the running task's host. */
 int64_t sim_mono_ns(void);
 int64_t sim_wall_ms(void);
 void sim_sleep_ns(int64_t ns);

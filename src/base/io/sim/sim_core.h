@@ -100,7 +100,7 @@ int64_t sim_time_of(const struct sim_host *h, int64_t mono_ns);
 
 void sim_net_init(struct sim *s);
 void sim_net_free(struct sim *s);
-/* Closes the sockets of a process that has ended. off: the machine lost power, so peers are not told. */
+/* Closes the sockets of a process that has ended. off: the machine lost power, so peers are not notified. */
 void sim_net_ended(struct sim_host *h, bool off);
 
 #endif

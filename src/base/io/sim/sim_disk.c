@@ -30,7 +30,7 @@ struct sim_disk {
     int boot, mount, life;
     int files, files_max; /* open files since the last restart; files_max 0: no limit */
     int64_t opened, refuse_at;
-    int64_t full_syncs;                    /* of everything, that have ended */
+    int64_t full_syncs;                    /* how many syncs of the whole disk have succeeded */
     int failed_writes, failed_writes_told; /* in the background; how many a sync of everything has reported */
     struct node *locked;
     struct sim_disk_machine machine; /* all NULL: no simulated machine */
@@ -41,7 +41,7 @@ struct sim_file {
     struct node *node;
     int life; /* the disk's life when the file was opened */
     bool writable, is_segment, is_direct;
-    int failed_writes; /* of the disk, that file_sync_fs need not report */
+    int failed_writes; /* how many of the disk's failed writes file_sync_fs need not report */
 };
 
 /* ---- nodes ---- */

@@ -1,10 +1,10 @@
 /* Simulations, for those that build them: hosts, their processes, and their faults.
  *
- * A simulation belongs to one OS thread. Hosts are made before sim_run by that thread, or during it by tasks.
- * A host runs one process at a time: its first task, and the tasks that this one starts. When the first task
- * returns, or the process is killed, all its tasks stop where they are, as with kill -9. Their stacks are
- * freed, but not their memory, because nobody knows which was theirs. So a simulation runs for a limited
- * time, and its OS process ends soon afterwards.
+ * A simulation belongs to one OS thread. Hosts are created before sim_run by that thread, or during it by
+ * tasks. A host runs one process at a time: its first task, and the tasks that this one starts. When the
+ * first task returns, or the process is killed, all its tasks stop where they are, as with kill -9. Their
+ * stacks are freed, but not their memory, because nobody knows which was theirs. So a simulation runs for a
+ * limited time, and its OS process ends soon afterwards.
  *
  * The seed decides which ready task runs next. A task runs until it waits, and sometimes (settings.preempt)
  * until it takes or releases a lock. Each switch takes a moment of simulated time; when all tasks wait, time
@@ -68,9 +68,9 @@ int sim_host_status(const struct sim_host *h); /* exit status of the last proces
 /* How many tasks and sockets the host's process has left behind: 0 after a clean stop. */
 int sim_host_sockets(const struct sim_host *h);
 
-/* kill -9: completed writes survive, and peers are told. */
+/* kill -9: completed writes survive, and peers are notified. */
 void sim_host_kill(struct sim_host *h);
-/* The machine loses power until sim_host_power_on: unsynced data is in doubt, and peers are not told. */
+/* The machine loses power until sim_host_power_on: unsynced data is in doubt, and peers are not notified. */
 void sim_host_power_off(struct sim_host *h);
 void sim_host_power_on(struct sim_host *h);
 /* Limits the open files and connections of each process that starts on the host from now on. 0: no limit,

@@ -4,8 +4,8 @@
  *
  * Invariants:
  *  1. the pieces of an end arrive in order; only the arrival time of the first one counts.
- *  2. an end is dead if its machine has lost power since it was made (`boot`): it sends nothing and, once the
- *     machine is up, resets a peer that sends to it.
+ *  2. an end is dead if its machine has lost power since it was created (`boot`): it sends nothing and, once
+ *     the machine is up, resets a peer that sends to it.
  *  3. a socket belongs to one host, whose tasks alone may use it. */
 #include "base/io/sim/sim_net.h"
 
@@ -89,7 +89,7 @@ struct sim_net {
     struct conn *conns;
     int conns_n;
     bool blocked[HOSTS_MAX][HOSTS_MAX];
-    bool (*picks)(const uint8_t *bytes, size_t n); /* of sim_net_hold */
+    bool (*picks)(const uint8_t *bytes, size_t n); /* the filter given to sim_net_hold */
 };
 
 static struct sim_net *net_of(const struct sim_host *h) { return h->sim->net; }

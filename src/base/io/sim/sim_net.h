@@ -27,7 +27,7 @@ struct sim_host;
 /* ---- fault injection ---- */
 
 struct sim_net_settings {
-    int64_t delay_ns;  /* of one piece: at least a tenth of this, rarely ten times as much */
+    int64_t delay_ns;  /* the delay of one piece is at least a tenth of this, rarely ten times as much */
     int loss_per_1000; /* pieces that get lost the first time */
     int odd_per_1000;  /* calls that do only part of what they could */
 };

@@ -13,7 +13,8 @@
 enum {
     VALUES_FREE = 8192, /* the budget: so many, and VALUES_PER_BYTE */
     VALUES_PER_BYTE = 32,
-    EMPTY_ITEMS_MAX = 1 << 20, /* of arrays whose items never take a byte; they are skipped at once */
+    /* the limit for arrays whose items never take a byte; they are skipped at once */
+    EMPTY_ITEMS_MAX = 1 << 20,
 };
 
 struct checker {
@@ -72,7 +73,7 @@ static const uint8_t *skip_bytes(struct checker *c, const uint8_t *at, bool text
     return next;
 }
 
-/* Of a union's branch or an enum's symbol. */
+/* Reads the index of a union's branch or of an enum's symbol. */
 static const uint8_t *read_index(struct checker *c, const uint8_t *at, const struct avro_type *t,
                                  uint64_t *index) {
     uint64_t zigzag;
@@ -136,7 +137,7 @@ static const uint8_t *check_items(struct checker *c, const uint8_t *at, const st
     return at;
 }
 
-/* Of an array or map. A block with a negative count also has its size in bytes. */
+/* Checks the blocks of an array or map. A block with a negative count also has its size in bytes. */
 static const uint8_t *check_blocks(struct checker *c, const uint8_t *at, const struct avro_type *t) {
     uint64_t zigzag, size = 0;
     for (int64_t first = 0; (at = read_number(c, at, &zigzag)) && zigzag;) {

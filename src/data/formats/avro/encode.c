@@ -202,7 +202,7 @@ static bool encode_items(struct encoder *e, const struct avro_type *t, const str
     if (json->len) add_long(e, json->len);
 
     for (uint32_t i = 0; i < json->len; i++) {
-        const struct jmember *entry = jvalue_member_at(json, i); /* of a map */
+        const struct jmember *entry = jvalue_member_at(json, i); /* used only for a map */
         if (entry) add_counted(e, entry->name.text, entry->name.len);
         if (spend(e, entry ? entry->name.len / BYTES_PER_STEP : 0) &&
             encode(e, t->members->type, entry ? &entry->value : &json->items[i]))
@@ -279,7 +279,7 @@ static bool try_bare(struct encoder *e, struct tries *tries, const struct jvalue
             int r = rank(e, branch->type, json);
             if (e->in_default ? r == RANKS : r != pass) continue;
 
-            /* Only its fields tell which record a bare value is, so none of them may be dropped. */
+            /* Only its fields show which record a bare value is, so none of them may be dropped. */
             bool skips_unknown = e->skips_unknown;
             e->skips_unknown = false;
             bool is_over = try_branch(e, tries, branch, json, ok);

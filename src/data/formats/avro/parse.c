@@ -35,7 +35,7 @@ struct builder {
     struct schema_problem *why;
     int error;
     struct strbuf text; /* for whatever is being put together */
-    /* Of one build: */
+    /* The state of one build: */
     struct avro_schema *schema;
     size_t size;
     struct hashmap own;                                /* full name: type */
@@ -218,7 +218,7 @@ static uint32_t distinct(const char **names, uint32_t count) {
     return kept;
 }
 
-/* of: the named type; NULL for a field. */
+/* The parameter `of` is the named type that has the aliases, or NULL for a field. */
 static void read_aliases(struct builder *b, const struct jvalue *list, const struct avro_type *of,
                          struct avro_notes *notes) {
     if (list->kind != J_ARRAY) {

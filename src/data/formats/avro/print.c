@@ -62,7 +62,7 @@ static bool parse_again(struct printer *p, const char *json, struct jvalue *out)
     return false;
 }
 
-/* of: the type that has them, or NULL for a field. */
+/* The parameter `of` is the type that has the properties, or NULL for a field. */
 static void add_properties(struct printer *p, const char *json, const struct avro_type *of) {
     if (!json) return;
     if (!p->sort) {
@@ -91,7 +91,7 @@ static int compare_names(const void *a, const void *b) {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* of: as above. */
+/* The parameter `of` is the type that has the aliases, or NULL for a field. */
 static void add_aliases(struct printer *p, const struct avro_notes *notes, const struct avro_type *of) {
     if (!notes->alias_count) return;
     arena_reset(&p->scratch);

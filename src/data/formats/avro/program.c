@@ -20,7 +20,7 @@ enum {
     CODE_BITS = 8,
     NUMBER_MAX = (1 << 24) - 1,
     LOOPS_MAX = 16,      /* arrays and maps within each other */
-    STEPS_PER_WORD = 16, /* of the compiler, for what takes no word */
+    STEPS_PER_WORD = 16, /* the compiler's budget of steps, which bounds work that emits no word */
 };
 
 #define HIGH_BITS 0x8080808080808080u
@@ -139,7 +139,8 @@ bool program_is_text(const uint8_t *at, const uint8_t *end) {
     return true;
 }
 
-/* Of the n bytes before `stop`. A short text is read together with the bytes before it, from `begin` on. */
+/* Checks the n bytes before `stop`. A short text is read together with the bytes before it, from `begin`
+ * on. */
 static inline bool is_text(const uint8_t *begin, const uint8_t *stop, size_t n) {
     const uint8_t *at = stop - n;
     uint64_t bits = HIGH_BITS;

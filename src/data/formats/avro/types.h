@@ -55,7 +55,7 @@ struct avro_notes {
 
 /* A field of a record, a symbol of an enum, a branch of a union, the items of an array or map. */
 struct avro_member {
-    const char *name;             /* of a branch: its type's name */
+    const char *name;             /* for a union's branch, the name of its type */
     const struct avro_type *type; /* NULL for a symbol */
     const struct avro_notes *notes;
     uint32_t sorted;   /* the index of the member that would stand here if they were sorted by name */
@@ -67,13 +67,13 @@ struct avro_member {
 struct avro_type {
     uint8_t kind, logical;
     bool is_error;                 /* a record that was declared as "error" */
-    uint32_t count;                /* of members; for a fixed type, of bytes */
-    int32_t precision, scale;      /* of a decimal; a time's scale is its digits after the second */
+    uint32_t count;                /* the number of members; for a fixed type, its size in bytes */
+    int32_t precision, scale;      /* for a decimal; a time's scale is its digits after the second */
     const char *name, *short_name; /* with and without the namespace; a type without a name has its kind's */
     struct avro_member *members;
     const struct avro_notes *notes;
     const struct avro_schema *owner;
-    struct avro_type *next; /* of the owner's types */
+    struct avro_type *next; /* the next in the list of the owner's types */
 };
 
 struct avro_schema {
@@ -82,7 +82,7 @@ struct avro_schema {
     struct avro_type *types; /* all but the bare primitives, which all schemas share */
     struct avro_schema **references;
     size_t reference_count;
-    int levels;        /* of references below this schema */
+    int levels;        /* the depth of the references below this schema */
     bool dotted;       /* it or a reference writes ".name" for a name without a namespace */
     uint32_t *program; /* or NULL; see program.h */
     size_t program_words;
@@ -113,7 +113,7 @@ const struct avro_member *avro_find(const struct avro_type *t, const char *name,
  * fits costs nothing. */
 struct avro_fault {
     int error;
-    size_t start; /* of the path, which grows towards the front */
+    size_t start; /* where the path begins; it grows towards the front */
     bool cut;     /* the outer steps had no room */
     char path[160], text[220];
 };

@@ -63,7 +63,7 @@ struct comparison {
 bool goes_on(struct comparison *c);
 void conflict(struct comparison *c, const char *rule, const struct jplace *at, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
-/* Narrows the writer by a node, which may be NULL. A copy of a writer is made by writer_copy. */
+/* Narrows the writer by a node, which may be NULL. Use writer_copy to copy a writer. */
 void writer_add(struct comparison *c, struct writer *w, const struct node *n);
 struct writer writer_copy(const struct writer *w);
 struct writer writer_of(struct comparison *c, const struct node *n);

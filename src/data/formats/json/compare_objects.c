@@ -157,7 +157,7 @@ static void compare_required(struct comparison *c, const struct node *r, const s
         bool added = own && !declares(c, &w->all, name);
         if (added && c->loud && node_target(own)->restricts && !property_of(c, w, name).all.n &&
             property_of(c, w, name).types)
-            continue; /* compare_added has told it */
+            continue; /* compare_added has reported it */
         conflict(
             c, added ? "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL" : "REQUIRED_ATTRIBUTE_ADDED",
             AT_NAME(up, added ? "properties" : "required", name),

@@ -81,7 +81,7 @@ struct entries {
 struct node {
     uint8_t types;     /* what `type` allows; 0: the schema is `false` */
     uint8_t admits;    /* no value of another type fits, by any keyword */
-    uint8_t height;    /* of the longest path in place, from 1 */
+    uint8_t height;    /* the length of the longest path of in-place edges, counted from 1 */
     bool is_visiting;  /* references.c is visiting it */
     bool restricts;    /* false: everything fits, as with `true` and {} */
     bool combines;     /* it has edges in place */

@@ -5,7 +5,8 @@
 #include "base/err.h"
 #include "data/formats/json/model.h"
 
-enum { VISITS_MAX = 1000 }; /* of nodes, which may be reached in very many ways */
+/* limits the visits to nodes, because a node may be reachable in very many ways */
+enum { VISITS_MAX = 1000 };
 
 struct gathering {
     struct schema_outline *out;

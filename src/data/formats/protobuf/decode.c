@@ -18,7 +18,7 @@ enum { OUTPUT_SPARE = 64 << 20, OUTPUT_FOR_EACH_BYTE = 16, FIELDS_MAX = 1 << 27,
 struct decoder {
     const struct pb_file *file;
     bool plain;
-    const struct field_set *wanted; /* of the outermost message */
+    const struct field_set *wanted; /* the fields to decode in the outermost message */
     struct json json;
     size_t out_max;
     int64_t fields; /* that may still be looked at; an item, which takes memory, counts as several */

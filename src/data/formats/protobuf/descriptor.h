@@ -5,7 +5,7 @@
 #include "data/formats/protobuf/wire.h"
 
 enum {
-    TAG_NAME = PB_TAG(1, PB_LEN), /* of everything that has one */
+    TAG_NAME = PB_TAG(1, PB_LEN), /* the same tag in every descriptor that has a name */
 
     FILE_PACKAGE = PB_TAG(2, PB_LEN),
     FILE_DEPENDENCY = PB_TAG(3, PB_LEN),

@@ -11,14 +11,14 @@
 #include "data/formats/protobuf/steps.h"
 #include "data/formats/protobuf/well_known.h"
 
-enum { TREE_MAX = 256 << 20 }; /* bytes for the parsed JSON and what is made from it */
+enum { TREE_MAX = 256 << 20 }; /* bytes for the parsed JSON and what is built from it */
 
 struct encoder {
     const struct pb_file *file;
     bool plain; /* a key that is one field's name and another's json_name means the first */
     struct pb_build b;
     struct strbuf *out;
-    struct strbuf bytes; /* of the scalar at hand */
+    struct strbuf bytes; /* the bytes of the current scalar */
     int depth;
 };
 
@@ -38,7 +38,7 @@ static struct pb_datum datum_of(const struct jvalue *string) {
     return (struct pb_datum){(const uint8_t *)string->text, string->len};
 }
 
-/* Of a string or number, with a NUL at its end; "" if it has one within. Valid until the next scalar. */
+/* The NUL-terminated text of a string or number; "" if it contains a NUL. Valid until the next scalar. */
 static const char *text_of(struct encoder *e, const struct jvalue *v) {
     strbuf_reset(&e->bytes);
     if ((v->kind == J_STRING || v->kind == J_NUMBER) && v->len && !memchr(v->text, 0, v->len))

@@ -68,7 +68,7 @@ static int add_packed(struct pb_items *items, const struct pb_field *f, struct p
     return err;
 }
 
-/* Of each oneof, only what came after the last change of member counts. */
+/* In each oneof, only the items after the last change of member count. */
 static void settle_oneofs(struct pb_items *items) {
     size_t members = 0, kept = 0, run = 0;
     for (size_t i = 0; i < items->count; i++) members += items->at[i].field->oneof != NULL;

@@ -11,7 +11,7 @@
 struct pb_item {
     const struct pb_field *field;
     struct pb_datum value;
-    struct pb_datum key; /* of a map's entry */
+    struct pb_datum key; /* set for a map's entry */
     size_t order;        /* in the bytes */
 };
 

@@ -130,7 +130,7 @@ const struct pb_symbol *pb_resolve(struct pb_linker *l, const struct pb_message 
     return NULL;
 }
 
-/* user: the field or method. A descriptor's name is made absolute, since text might take it for a keyword. */
+/* user: the field or method. A descriptor's name becomes absolute, since text might take it for a keyword. */
 static const struct pb_symbol *resolve_type(struct pb_linker *l, const struct pb_message *scope,
                                             const char **name, const char *user, bool only_message) {
     const struct pb_symbol *s = pb_resolve(l, scope, *name, false);
@@ -270,7 +270,7 @@ static void settle_field(struct pb_build *b, struct pb_message *scope, struct pb
 static enum pb_special special_of(const struct pb_message *m) {
     static const struct {
         char name[12];
-        uint8_t special, repeats, types[7]; /* of the fields 1, 2 ... */
+        uint8_t special, repeats, types[7]; /* `repeats` and `types` describe the fields 1, 2 ... */
     } known[] = {
         {"Any", PB_ANY, false, {PB_STRING, PB_BYTES}},
         {"Timestamp", PB_TIMESTAMP, false, {PB_INT64, PB_INT32}},

@@ -8,7 +8,7 @@
 #include "data/formats/schema.h"
 
 enum {
-    PB_NUMBER_MAX = (1 << 29) - 1, /* of a field */
+    PB_NUMBER_MAX = (1 << 29) - 1, /* the highest field number */
     PB_NAME_MAX = 4096,            /* bytes of a full name */
     PB_REQUIRED_MAX = 1024,        /* required fields of one message */
     PB_MEMORY_MAX = 128 << 20,     /* bytes for one file */
@@ -127,7 +127,7 @@ struct pb_field {
     struct pb_message *message;
     const struct pb_enum *enumeration;
     const struct pb_message *extendee;
-    const char *full_name; /* of an extension */
+    const char *full_name; /* set for an extension */
     const struct pb_value *plain_default;
     /* as written */
     const char *type_name, *extendee_name, *json_name;
@@ -199,7 +199,7 @@ struct pb_file {
     /* linked */
     struct pb_list symbols;    /* its own, by name */
     struct pb_list reach;      /* pb_file: itself, then all that it imports, directly or not */
-    struct pb_list extensions; /* of all those, by extendee and number */
+    struct pb_list extensions; /* the extensions in all those files, sorted by extendee and number */
 };
 
 static inline const struct pb_file *pb_file_of(const struct schema *s) { return (const struct pb_file *)s; }
@@ -221,7 +221,7 @@ const struct pb_field *pb_find_json_name(const struct pb_message *m, const char 
 const struct pb_field *pb_find_number(const struct pb_file *file, const struct pb_message *m, int32_t number);
 const struct pb_field *pb_find_extension(const struct pb_file *file, const struct pb_message *m,
                                          int32_t number);
-/* Of aliases, the first. */
+/* If several constants have that number, returns the first. */
 const struct pb_constant *pb_find_constant(const struct pb_enum *e, int32_t number);
 /* In the file and all that it imports. */
 const struct pb_symbol *pb_find_symbol(const struct pb_file *file, const char *full_name);
@@ -240,7 +240,7 @@ int pb_ranges_by_start(const void *a, const void *b); /* names come last */
 
 /* ---- building ---- */
 
-/* The first error stays, and later ones are dropped: a step may go on after it, and check at its end. */
+/* The first error stays, and later ones are dropped: a step may continue after it, and check at its end. */
 struct pb_build {
     struct arena *arena;
     struct pb_file *file; /* NULL if it builds only lists for a while */

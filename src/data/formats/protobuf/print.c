@@ -17,7 +17,7 @@ enum { TEXT_MAX = 8 * SCHEMA_TEXT_MAX };
 
 struct printer {
     struct strbuf *out;
-    size_t start; /* of the text in `out` */
+    size_t start; /* where the text begins in `out` */
     const struct pb_file *file;
     enum schema_form form;
     bool plain; /* not FORM_CANONICAL */

@@ -75,7 +75,7 @@ static const char *fault_of_extension(const struct pb_file *file, const struct p
         return "has a number outside the `extensions` of the message that it extends";
     if (f->is_required || f->names_json)
         return "is an extension, which cannot be required or have a json_name";
-    /* Of a clash with another file, protoc only warns. */
+    /* protoc only warns about a clash with another file. */
     const struct pb_field *other = pb_find_extension(file, f->extendee, f->number);
     const struct pb_symbol *own = other != f ? pb_find_name(&file->symbols, other->full_name) : NULL;
     return own ? "has the same number as another extension" : NULL;

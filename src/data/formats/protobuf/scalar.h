@@ -16,7 +16,7 @@ struct pb_integer {
 
 enum pb_wire pb_wire_of(enum pb_type type);
 static inline bool pb_is_real(enum pb_type type) { return type == PB_DOUBLE || type == PB_FLOAT; }
-bool pb_is_64_bits(enum pb_type type); /* of the integers */
+bool pb_is_64_bits(enum pb_type type); /* for the integer types */
 
 /* Readers treat a number that a closed enum lacks as if the field were not there. */
 static inline bool pb_is_unknown_constant(const struct pb_field *f, uint64_t n) {

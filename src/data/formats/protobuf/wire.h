@@ -36,7 +36,7 @@ static inline const uint8_t *pb_read_tag(const uint8_t *at, const uint8_t *end, 
     return n && *tag >= PB_TAG(1, 0) && (*tag & 7) <= PB_I32 ? at + n : NULL;
 }
 
-/* Of any wire type but those of groups. */
+/* Reads a value of any wire type except those of groups. */
 static inline const uint8_t *pb_read_plain(const uint8_t *at, const uint8_t *end, enum pb_wire wire,
                                            struct pb_datum *d) {
     *d = (struct pb_datum){0};

@@ -17,7 +17,7 @@
 
 static const struct story {
     const char *config;
-    const char *url; /* of the bucket; or the words of the error, if there is no URL of STS */
+    const char *url; /* the bucket's URL; or the text of the error, if there is no sts_url */
     const char *sts_url;
     const char *variable, *value;
     const char *bucket; /* NULL: "lake" */

@@ -18,7 +18,7 @@
 #include "base/io/process/machine.h"
 
 static sem_t asked, go_on, freed;
-static const char *own_address, *own_name, *name_address; /* of this machine */
+static const char *own_address, *own_name, *name_address; /* what this machine's lookups return */
 
 static struct addrinfo *address(const char *text, const char *service, struct addrinfo *next) {
     struct addrinfo *a = calloc(1, sizeof *a + sizeof(struct sockaddr_in6));

@@ -210,7 +210,7 @@ static void test_versions_and_suites_are_those_of_the_settings(void **state) {
     connects(&one, &other, "cannot connect");
     one.ciphers = "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, ECDHE-ECDSA-AES128-GCM-SHA256";
     connects(&one, &both, NULL);
-    both.ciphers = "TLS_AES_128_GCM_SHA256"; /* of TLS 1.3 only */
+    both.ciphers = "TLS_AES_128_GCM_SHA256"; /* a suite of TLS 1.3 only */
     connects(&one, &both, "cannot connect");
     connects(&other, &both, NULL);
     one.ciphers = "TLS_RSA_WITH_NOTHING";

@@ -6,7 +6,7 @@
 
 #include "node/replica/routes.h"
 
-enum { PARTITIONS = 12 /* of each leader, in each directory */ };
+enum { PARTITIONS = 12 /* per leader and directory */ };
 
 static const struct logdir *dir_at(int i) {
     static const int64_t dirs[16];

@@ -98,7 +98,7 @@ static void a_scan_begins_no_chunk_after_a_header_that_hides_a_record(void **sta
 static void a_chunk_begins_at_the_last_entry_up_to_each_boundary(void **state) {
     enum { B = CHUNK_BYTES, ENTRIES = 7 };
     const uint32_t positions[ENTRIES] = {5, B - 9, B + 1, 2 * B, 2 * B + 1, 4 * B + 1, 5 * B - 1};
-    const int beginnings[] = {1, 3, 4, 6}; /* of those entries */
+    const int beginnings[] = {1, 3, 4, 6}; /* indexes into `positions` */
     uint8_t index[ENTRIES][8];
     for (uint32_t i = 0; i < ENTRIES; i++) {
         put_u32(index[i], i);

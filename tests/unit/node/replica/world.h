@@ -63,7 +63,7 @@ struct world {
     struct image *image;
     int64_t now_ms;
     int64_t broker_epochs[NODES];
-    const char *cause; /* of the last event that a leader has told, */
+    const char *cause; /* the cause of the last event that a leader has reported, */
     int32_t about;     /* and its broker */
     bool hides_purges; /* leaders do not tell them, like Apache Kafka */
     int32_t records;   /* how many records were written, to number them */

@@ -16,7 +16,7 @@ struct fixture {
     struct follower_sessions *sessions;
     struct follower_session *held; /* as by a connection */
     int64_t broker_epoch;
-    int16_t error; /* of the last request */
+    int16_t error; /* the last request's error */
     bool full;
 };
 

@@ -199,7 +199,7 @@ static void it_is_told_to_leave_once(void **state) {
 }
 
 static void it_gives_up_its_turn(void **state) {
-    static const uint8_t part[] = {0, 0x7f, 0, 0, 0}; /* of a large request */
+    static const uint8_t part[] = {0, 0x7f, 0, 0, 0}; /* the beginning of a large request */
     struct fixture *f = *state;
     struct request_memory *memory = &f->network.request_memory;
     int fd = client(f, CLIENTS);

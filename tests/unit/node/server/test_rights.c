@@ -43,7 +43,7 @@ static const struct {
                {"ALTER_MIRRORS", "node/cluster/controller/links.c"},
                {"INCREMENTAL_ALTER_CONFIGS", "node/cluster/controller/configs.c"}};
 
-/* Of the end of a token its owner and its renewers decide, not rules. */
+/* Whether a token may be ended depends on its owner and its renewers, not on rules. */
 static const char *const free_to_all[] = {
     "API_VERSIONS",   "SASL_HANDSHAKE",         "SASL_AUTHENTICATE",      "GET_TELEMETRY_SUBSCRIPTIONS",
     "PUSH_TELEMETRY", "RENEW_DELEGATION_TOKEN", "EXPIRE_DELEGATION_TOKEN"};

@@ -16,7 +16,7 @@ static struct {
     void (*meanwhile)(void); /* called while a share partition is being opened */
     bool away;               /* the thread has left its loop */
     int ended;               /* acknowledgements and locks */
-    int rounds;              /* of dead letters */
+    int rounds;              /* how many rounds of dead letters were started */
 } the;
 
 static struct share_partition *create_meanwhile(void) {

@@ -9,7 +9,7 @@
 #include "node/storage/log.h"
 #include "node/storage/repair/repair.h"
 
-enum { VALUE_BYTES = 60, BATCH_BYTES = 130 }; /* of each record, and of its batch */
+enum { VALUE_BYTES = 60, BATCH_BYTES = 130 }; /* the size of each record's value, and of its batch */
 #define COPY_NOW INT64_C(1700000000000)
 
 struct copy {

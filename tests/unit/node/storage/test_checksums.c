@@ -44,7 +44,7 @@ static void append_bytes(struct copy *c, uint8_t *bytes, size_t len) {
     log_unlock(c->l);
 }
 
-/* Of every six batches, one is in a transaction and one ends it, mostly by an abort. Some keys come once. */
+/* In every six batches, one is in a transaction and one ends it, mostly by an abort. Some keys come once. */
 static void append_step(struct copy *c, int step) {
     struct batch_options options = BATCH_OPTIONS_NONE;
     options.base_offset = log_end_offset(c->l);

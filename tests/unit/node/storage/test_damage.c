@@ -295,7 +295,8 @@ static void repair_neighbours(struct copy *whole, enum stop how, int offset, str
 
 /* No checksum covers an offset, and a wrong one would put records in the place of others. */
 static void a_damaged_neighbour_does_not_vouch_for_an_offset(void **state) {
-    static const struct bit bits[] = {{0, 0},  {6, 0},  {7, 0},  {7, 1},  {7, 2},  {7, 3}, /* of the offset */
+    /* bits of the offset */
+    static const struct bit bits[] = {{0, 0},  {6, 0},  {7, 0},  {7, 1},  {7, 2},  {7, 3},
                                       {10, 2}, {11, 0}, {16, 2}, {26, 1}, {60, 1}, {100, 0}};
     static const int offsets[] = {2, 9, 17, 18, 20, 41, 42, 47, 48};
     const struct bit *end = bits + sizeof bits / sizeof *bits;

@@ -206,7 +206,7 @@ static void no_crash_looks_like_damage(void **state) {
 /* ---- a disk that runs full in a cleaning, and stays full ---- */
 
 struct full_case {
-    int operation; /* of the cleaning; the disk is full from this one on */
+    int operation; /* the disk is full from this operation of the cleaning on */
     enum stop how;
     bool has_checkpoint; /* from before the cleaning */
     bool room_before_stop;

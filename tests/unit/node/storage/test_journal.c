@@ -22,7 +22,7 @@
 #include "node/storage/log_internal.h"
 #include "node/storage/repair/damage.h"
 
-#define JOURNAL "/data/.ottla-journal-1" /* of the first generation */
+#define JOURNAL "/data/.ottla-journal-1" /* the file of the first generation */
 #define SEGMENT "/data/t-0/00000000000000000000.log"
 enum { BLOCK = 4096, MANY = 40 };
 

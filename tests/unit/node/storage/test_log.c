@@ -507,7 +507,7 @@ static void late_repetitions(void **state) {
     o.producer_epoch = 2;
     o.base_sequence = 0;
     put(e, &o, 10, 10, now, 0);
-    o.base_sequence = 50; /* of an earlier epoch */
+    o.base_sequence = 50; /* a sequence number from an earlier epoch */
     assert_int_equal(put(e, &o, 10, 10, now, OE_INVALID).fault, FAULT_OUT_OF_ORDER_SEQUENCE);
     log_write_queue(e->l, now);
 }

@@ -155,7 +155,7 @@ static void a_stop_writes_nothing_for_logs_that_were_only_read(void **state) {
     log_unlock(at(e, 7));
 }
 
-/* Of each log at most one file is read, once: that which names its topic. */
+/* For each log at most one file is read, and only once: the file that names its topic. */
 static void expect_ends(struct env *e, int64_t end) {
     int64_t before = sim_disk_opened(e->disk);
     for (int i = 0; i < 3 * LOGS; i++) {

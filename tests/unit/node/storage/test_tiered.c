@@ -218,7 +218,7 @@ static void an_export_gives_only_what_was_verified(void **state) {
     copy_destroy(c);
 }
 
-/* Of producer 7, as a follower gets it: a record, or the marker that aborts. */
+/* Appends a batch of producer 7, as a follower gets it: a record, or the abort marker. */
 static void append_transactional(struct copy *c, bool aborts) {
     struct batch_options o = BATCH_OPTIONS_NONE;
     struct log_append_args a = {.leader_epoch = 4, .origin = APPEND_REPLICATION, .now_ms = COPY_NOW};

@@ -29,7 +29,7 @@ struct env {
     struct log_config config;
     struct codec *codec;
     int waits, locked; /* how often it waited for the disk, and how often with the lock held */
-    int32_t epoch;     /* of the records that arrive during a flush */
+    int32_t epoch;     /* the epoch of the records that arrive during a flush */
     int64_t ticks;
 };
 

@@ -52,7 +52,7 @@ int sql_snapshot_find(struct sql_snapshot *snapshot, const char *schema, const c
     return strcmp(name, "t13") != 0 ? 0 : sql_fail(error, "42501", "permission denied");
 }
 
-/* Of a query whose one row is a count. */
+/* Runs a query whose one row is a count, and returns the count. */
 static int64_t count(const char *text) {
     static const char *const path[] = {"public", NULL};
     struct sql_context context = {.user = "ann", .database = "shop", .search_path = path};

@@ -94,7 +94,7 @@ static void test_bad_binary_forms_are_errors(void **state) {
     assert_string_equal(read_binary(SQL_TEXT, KSTR("\303")), "22021");
     assert_string_equal(read_binary(SQL_NUMERIC, KSTR("\0\1\0\0\0\0\0\0\x27\x10")), "22P03");
 
-    /* Of int8; with more items than bytes; with two dimensions. */
+    /* Arrays of int8, with more items than bytes, and with two dimensions. */
     assert_string_equal(read_binary(SQL_INT4_ARRAY, KSTR("\0\0\0\0\0\0\0\0\0\0\0\x14")), "42804");
     assert_string_equal(read_binary(SQL_INT4_ARRAY, KSTR("\0\0\0\1\0\0\0\0\0\0\0\x17\x7f\0\0\0\0\0\0\1")),
                         "22P03");

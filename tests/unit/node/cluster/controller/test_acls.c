@@ -94,7 +94,7 @@ static void a_filter_finds_what_it_names(void **state) {
     static const struct {
         const char *resource, *principal, *host; /* NULL: any */
         int8_t type, pattern, operation, permission;
-        unsigned found; /* of those that stand, as bits */
+        unsigned found; /* one bit for each rule in `standing` that is found */
     } rows[] = {
         {NULL, NULL, NULL, ACL_ANY, ACL_ANY, ACL_ANY, ACL_ANY, 15},
         {"orders", NULL, NULL, ACL_TOPIC, ACL_ANY, ACL_ANY, ACL_ANY, 1},

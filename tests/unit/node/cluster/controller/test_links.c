@@ -61,10 +61,10 @@ static struct alter_mirrors_request request(enum mirrors_operation operation, co
 }
 
 struct outcome {
-    int16_t error; /* of the request, or else of its first topic */
+    int16_t error; /* the request's error, or else that of its first topic */
     int32_t records;
     bool more;
-    struct uuid freeze_id; /* of its first topic */
+    struct uuid freeze_id; /* taken from the request's first topic */
 };
 
 static struct outcome decide(struct world *w, const struct alter_mirrors_request *q) {

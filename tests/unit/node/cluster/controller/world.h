@@ -247,7 +247,7 @@ static inline void assert_partition(struct world *w, int32_t leader, const char 
     assert_ids(partition_elr(p0(w)), p0(w)->elr_n, elr);
 }
 
-enum { WORLD_LIFETIME_MS = 1000, WORLD_RENEWAL_MS = 100, WORLD_CHECK_MS = 60000 }; /* of delegation tokens */
+enum { WORLD_LIFETIME_MS = 1000, WORLD_RENEWAL_MS = 100, WORLD_CHECK_MS = 60000 }; /* for delegation tokens */
 
 static inline struct controller_config world_config(void) {
     return (struct controller_config){.cluster_id = "cluster",

@@ -135,7 +135,8 @@ static void who_is_far_behind_gets_a_snapshot(void **state) {
         m->largest = 0;
         kworld_start(w, m->id);
         kworld_run(w, 3000);
-        assert_true(m->largest > 200 && m->largest < 400); /* of 410: the others have not changed */
+        /* fewer than all 410, because the others have not changed */
+        assert_true(m->largest > 200 && m->largest < 400);
         assert_true(kraft_log_start_offset(m->k) > 100);
     }
     kworld_check(w);

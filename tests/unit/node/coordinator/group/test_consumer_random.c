@@ -24,7 +24,7 @@ struct play {
     struct story *t;
     struct random random;
     struct client clients[CLIENTS];
-    int64_t committed; /* of t-0 */
+    int64_t committed; /* the committed offset of t-0 */
     int32_t partitions[2];
 };
 

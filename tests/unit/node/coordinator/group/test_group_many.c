@@ -23,8 +23,8 @@ struct crowd {
     struct group_shard *shard;
     struct shard_now now;
     struct shard_result result;
-    struct arena arena; /* of requests */
-    char (*ids)[ID];    /* of the members of a classic group */
+    struct arena arena; /* holds the requests */
+    char (*ids)[ID];    /* the member ids of a classic group */
     int32_t ids_n, generation;
     char leader[ID];
 };

@@ -55,7 +55,7 @@ struct world {
     _Atomic bool slow_load;
     int32_t epoch; /* the newest epoch that has appended */
     int read_error;
-    size_t max_batch, memory; /* of a request */
+    size_t max_batch, memory; /* limits in bytes: for a batch, and for a request's arena */
     struct ask {
         struct coord_op op;
         struct arena arena;

@@ -297,7 +297,7 @@ static void test_aborted(void **state) {
     s.aborted_n = 1;
     for (int i = 0; i < 6; i++) tell_append(&s, 5);
     for (int i = 1; i < 4; i++) s.log[i].producer_id = 7, s.log[i].transactional = true;
-    s.log[2].producer_id = 8; /* of another producer, committed */
+    s.log[2].producer_id = 8; /* another producer's record, which is committed */
     s.log[3].abort_marker = true;
     s.log[4].producer_id = 7; /* the producer's next transaction */
     s.log[4].transactional = true;

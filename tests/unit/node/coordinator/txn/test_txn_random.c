@@ -12,7 +12,7 @@ enum { IDS = 3, CLIENTS = 6, STEPS = 4000, SEEDS = 40 };
 struct actor {
     struct client c, guard_client;
     bool ready;
-    int token;                       /* of the current transaction; 0: none */
+    int token;                       /* identifies the current transaction; 0: none */
     int guard, guarded, guard_token; /* a record that is verified but not yet appended: its partition + 1 */
 };
 

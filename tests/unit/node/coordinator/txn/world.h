@@ -32,7 +32,7 @@ struct seen {      /* what a partition knows of a producer id */
     bool open;
     int guard;                /* 0: none */
     int32_t coordinator;      /* the highest epoch of a coordinator that has sent a marker */
-    int tokens[64], tokens_n; /* of the open transaction */
+    int tokens[64], tokens_n; /* the tokens written in the open transaction */
 };
 
 struct job { /* markers that are not written yet */
@@ -50,7 +50,7 @@ struct world {
     struct shard_now now;
     int16_t version; /* transaction.version */
     int64_t next_id; /* the next producer id; −1: there is none */
-    int32_t epoch;   /* of the coordinator */
+    int32_t epoch;   /* the coordinator's epoch */
     int16_t append_error;
     bool hold; /* appends are not committed until world_release() */
     void *held[256];
