@@ -32,7 +32,7 @@ void limits_free(struct limits *l);
 enum limit_side { SIDE_ABSENT, SIDE_NAMED, SIDE_DEFAULT };
 struct limit_entity {
     enum limit_side user, client;
-    struct kstr user_name, client_name; /* of SIDE_NAMED */
+    struct kstr user_name, client_name; /* set only for a side that is SIDE_NAMED */
 };
 /* At least one side is there. */
 void limits_set(struct limits *l, enum quota_type type, const struct limit_entity *e, double value);

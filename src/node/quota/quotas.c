@@ -24,8 +24,8 @@ struct meter {
     _Atomic double limit;
     _Atomic int64_t used_ms; /* to TOUCH_MS */
     _Atomic int64_t throttled_n, throttled_ms;
-    struct bucket bucket;  /* of changes; the controller's thread */
-    _Atomic double tokens; /* of the bucket, for readers */
+    struct bucket bucket;  /* the token bucket for changes; the controller's thread */
+    _Atomic double tokens; /* a copy of the bucket's tokens, for readers */
     int32_t user_len, client_len;
     const char *user, *client; /* in key */
     size_t key_len;
@@ -36,7 +36,7 @@ struct meter {
 
 struct quotas_own {
     struct quotas_options options;
-    struct mutex lock; /* of all below */
+    struct mutex lock; /* guards all fields below */
     struct limits *limits;
     struct hashmap meters;
     struct meter *crowd[QUOTA_TYPES];

@@ -26,7 +26,7 @@ struct meter; /* counted */
 
 struct quotas {
     _Atomic uint32_t set;        /* bit per enum quota_type: some limit is set; read with quotas_set() */
-    _Atomic uint32_t generation; /* of the limits; when it changes, meters must be looked up again */
+    _Atomic uint32_t generation; /* changes with the limits; meters must then be looked up again */
     struct quotas_own *own;
 };
 
@@ -39,7 +39,7 @@ struct quotas_options {
 
 void quotas_init(struct quotas *q, const struct quotas_options *o);
 void quotas_free(struct quotas *q); /* every meter has been given back */
-/* The limits from now on; takes them over. Meters go on with what they have counted. */
+/* The limits from now on; takes them over. Meters keep what they have counted. */
 void quotas_apply(struct quotas *q, struct limits *limits);
 static inline uint32_t quotas_set(const struct quotas *q) {
     return atomic_load_explicit(&q->set, memory_order_relaxed);
@@ -60,7 +60,7 @@ void meter_record(struct meter *m, int shard, int64_t value, int64_t now);
 /* Records, and says for how long the client must be silent, ms; 0: it is within its limit. A request's time
  * makes it wait for at most one sample. */
 int32_t meter_record_throttle(struct meter *m, int shard, int64_t value, int64_t now);
-/* The client is made to wait: for the metrics. */
+/* Records for the metrics that the client is throttled. */
 void meter_throttled(struct meter *m, int32_t ms);
 /* More than this at once is above the limit whatever else was recorded. */
 double meter_most(const struct meter *m);

@@ -17,11 +17,11 @@
 enum { RATE_SAMPLES_MAX = 10000 };
 struct rate_window {
     int32_t samples;   /* the window is samples - 1 full ones and the running one */
-    int64_t sample_ms; /* of one sample */
+    int64_t sample_ms; /* the length of one sample */
 };
 
 struct rate_sample {
-    _Atomic int64_t start, last; /* of the sample; of what was last recorded into it */
+    _Atomic int64_t start, last; /* when the sample began, and when it was last added to */
     _Atomic int64_t sum;
 };
 

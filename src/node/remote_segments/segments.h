@@ -26,7 +26,7 @@ struct remote_found {
     int64_t max_timestamp;
     int32_t size; /* bytes of the .log */
     int32_t last_epoch;
-    uint64_t last_tag; /* of that epoch */
+    uint64_t last_tag; /* the tag of that epoch */
     bool no_aborts;    /* its transaction index is known to be empty */
     enum remote_state state;
     char key[REMOTE_KEY_MAX]; /* for remote_name */

@@ -93,7 +93,8 @@ struct node {
     struct workers *workers;
     /* the active controller, or the node that is about to become it; -1: not known */
     _Atomic int32_t controller_id;
-    _Atomic int64_t broker_epoch;   /* of the current registration; -1: not registered yet. Control thread */
+    /* The epoch of the current registration; -1: not registered yet. Control thread. */
+    _Atomic int64_t broker_epoch;
     _Atomic int16_t kraft_version;  /* control thread: rises once at most */
     _Atomic int64_t broker_gone_ms; /* when one was fenced or unregistered last; monotonic, 0: never */
     _Atomic enum metadata_check metadata_check; /* control thread: changes once */
@@ -112,7 +113,7 @@ struct node {
     struct node_dirs *dirs;
     struct control *control;
     struct producer_ids *producer_ids;
-    struct topic_errors *topic_errors; /* of streams groups */
+    struct topic_errors *topic_errors; /* why the topics of streams groups could not be created */
     struct partitions *partitions;
     struct coordinators *coordinators;
     struct shares *shares;
@@ -122,7 +123,7 @@ struct node {
     struct recorder *recorder;
     struct validator *validator;
     struct dead_letters *dead_letters;
-    const struct web_figures *_Atomic web; /* of its web process; NULL: it has none */
+    const struct web_figures *_Atomic web; /* figures about its web process; NULL: it has none */
 };
 
 /* Any thread: the configuration that is in force, with a reference (config_unref). */

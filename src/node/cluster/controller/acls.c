@@ -1,6 +1,6 @@
 /* CreateAcls and DeleteAcls (AclControlManager, and what AclApis checks before it). Each rule of a request is
- * answered by itself; the good ones are made. One that stands already, or stands twice in the request, makes
- * no second record. The request has already been authorized. */
+ * answered by itself; the good ones are created. One that exists already, or occurs twice in the request,
+ * gets no second record. The request has already been authorized. */
 #include "api/create_acls.h"
 #include "api/delete_acls.h"
 #include "base/hashmap.h"

@@ -106,7 +106,7 @@ static int16_t describe_result(const struct work *w, const struct partition *p,
         if (change->leader_recovery_state >= 0) to->leader_recovery_state = change->leader_recovery_state;
         if (change->isr_n >= 0) isr = broker_ids_of(change->isr, change->isr_n);
     }
-    ASSERT(to->leader_id == w->request->broker_id); /* on success, the sender goes on leading */
+    ASSERT(to->leader_id == w->request->broker_id); /* on success, the sender remains the leader */
 
     to->isr = arena_memdup(w->arena, isr.v, (size_t)isr.n * sizeof *isr.v);
     if (!to->isr) return KERR_UNKNOWN_SERVER_ERROR;

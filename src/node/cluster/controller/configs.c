@@ -345,7 +345,7 @@ struct api_error configs_change(struct controller *c, const struct controller_co
     if (n > MAX_RECORDS_PER_OP) return API_EXCESSIVE;
     if (!edit_begin(&e, n)) return api_error_of(KERR_UNKNOWN_SERVER_ERROR);
     struct api_error err = API_OK;
-    struct hashmap last; /* of a key given twice the last counts */
+    struct hashmap last; /* if a key is given twice, its last value counts */
     hashmap_init(&last, c->config.seed);
     for (int32_t k = 0; k < n; k++)
         hashmap_put(&last, ops[k].name.s, (size_t)ops[k].name.len, (void *)(uintptr_t)&ops[k]);

@@ -22,7 +22,7 @@
  *
  * Requests and responses are the generated structs of spec/api. Response memory comes from context.arena;
  * the response may borrow strings of the request. Duplicate topic names and other checks that the reference
- * makes in ControllerApis, before its controller, are made in these functions, too, and so are its questions
+ * makes in ControllerApis, before its controller, are done in these functions, too, and so are its questions
  * about the rights to topics and configurations. Rights to the cluster are left to the server. Reference:
  * QuorumController, ReplicationControlManager, ConfigurationControlManager, ClusterControlManager, ... */
 #ifndef OTTLA_NODE_CLUSTER_CONTROLLER_CONTROLLER_H
@@ -142,22 +142,22 @@ struct controller_config {
 };
 
 struct controller_context {
-    struct arena *arena; /* of the request: memory for the response */
+    struct arena *arena; /* the request's arena, which holds the response */
     int64_t now_ms;
     /* The next five are only used by claim, tick, lost, brokers' requests, elections and configurations. */
     int64_t mono_ms;       /* monotonic time */
     int64_t next_offset;   /* the offset of the next record */
     int64_t committed;     /* offset of the last record that is committed and published here */
-    int16_t kraft_version; /* of the quorum */
+    int16_t kraft_version; /* the quorum's kraft.version */
     /* The broker that registers runs in this process: it needs no heartbeats, lives as long as this
      * controller, and no other broker has its id. */
     bool own;
     /* controller_doubts_former: there was no answer at the address of the former process. */
     bool former_silent;
-    const int32_t *voters; /* of the quorum now; for controller_alter_mirrors and _create_acls */
+    const int32_t *voters; /* the quorum's current voters; for controller_alter_mirrors and _create_acls */
     int32_t voters_n;
     bool forwarded;                       /* came through a broker (Envelope or the node itself) */
-    struct kstr sender_type, sender_name; /* of the client's principal; for delegation tokens */
+    struct kstr sender_type, sender_name; /* the client's principal; for delegation tokens */
     bool sender_by_scram;                 /* likewise; false if a broker of Apache Kafka has forwarded it */
     /* May the client do this? quietly: a denial is nothing to report, because another right may be enough, or
      * only a part of the answer depends on it. NULL: it may do everything. Ask with context_may. */
@@ -167,7 +167,7 @@ struct controller_context {
     /* Takes n partition mutations from the quota; false: not possible now (THROTTLING_QUOTA_EXCEEDED). NULL:
      * there is no quota. */
     bool (*mutate)(void *ctx, int32_t n);
-    void *ctx; /* of the callbacks above */
+    void *ctx; /* passed to the callbacks above */
 };
 
 struct controller; /* one owner */

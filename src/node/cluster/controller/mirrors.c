@@ -37,7 +37,8 @@
 
 #include <stdio.h>
 
-enum { ATOMIC_BYTES = 4 << 20 }; /* of records; with their framing they stay below the log's 8 MiB */
+/* The most bytes of records in one atomic write. With their framing they stay below the log's 8 MiB. */
+enum { ATOMIC_BYTES = 4 << 20 };
 
 typedef struct alter_mirrors_request_topic topic_request;
 
@@ -299,7 +300,7 @@ static struct api_error write_partitions(struct topic_step *t, int32_t first, in
 }
 
 static struct api_error check_partition_count(const struct topic_step *t) {
-    enum { PARTITIONS_MAX = 1000000 }; /* of a topic in the image */
+    enum { PARTITIONS_MAX = 1000000 }; /* the most that a topic in the image can have */
     bool possible = t->asked->partition_count >= 1 && t->asked->partition_count <= PARTITIONS_MAX;
     return possible ? API_OK : refuse(t, KERR_INVALID_PARTITIONS, "cannot have this number of partitions");
 }
@@ -521,7 +522,7 @@ static struct api_error (*const operations[])(struct topic_step *t) = {
 
 /* ---- the topics of a request ---- */
 
-/* What the response tells of a topic; zero if it has none. */
+/* What the response reports about a topic; zero if it has none. */
 struct topic_ids {
     struct uuid topic, freeze;
 };

@@ -9,7 +9,7 @@
 #include "records/metadata.h"
 
 enum { RECOVERED = 0, RECOVERING = 1 }; /* LeaderRecoveryState */
-enum { LEADER_STAYS = -2 };             /* of the record: NO_LEADER_CHANGE */
+enum { LEADER_STAYS = -2 };             /* NO_LEADER_CHANGE in the record */
 
 /* The kind of election: any eligible replica if the present leader cannot lead; the same with any acceptable
  * replica as a last resort; the first replica even if another one leads. */
@@ -23,7 +23,7 @@ enum recovery_outcome {
     RECOVERY_FORCED  /* it is the best one at hand, and the topic or an operator wants no waiting */
 };
 
-struct broker_ids { /* of the image, or in an arena of the change; read only */
+struct broker_ids { /* points into the image, or into an arena of the change; read only */
     int32_t *v;
     int32_t n;
 };

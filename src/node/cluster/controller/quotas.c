@@ -16,7 +16,7 @@
 enum { SENTENCE_MAX = 64 << 10 };
 #define WHOLE 9007199254740992.0 /* 2^53: numbers above have no fraction */
 
-struct entry { /* of the request, its parts as a map: each type once */
+struct entry { /* an entry of the request, with at most one part of each type */
     struct quota_part *parts;
     int32_t parts_n;
     char *text; /* as the reference prints it */
@@ -62,7 +62,7 @@ static const char *text_of(struct arena *a, struct kstr s) {
     return arena_strndup(a, s.s ? s.s : "", s.len > 0 ? (size_t)s.len : 0);
 }
 
-/* Of two parts of a type the later one counts. False: no memory. */
+/* If two parts have the same type, the later one counts. Returns false if memory runs out. */
 static bool read_entity(const struct alter_client_quotas_request_entry_data *in, struct entry *e,
                         struct arena *a) {
     struct hashmap places;

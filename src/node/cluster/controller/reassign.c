@@ -1,7 +1,7 @@
 /* AlterPartitionReassignments, ListPartitionReassignments (ReplicationControlManager). A partition gets new
  * replicas beside those it has; it keeps both until the new ones are in sync, when partition_change.c ends
  * the reassignment. A change that is reached at once (an order, or what is in sync already) ends in the same
- * record. Without replicas: the reassignment that goes on is cancelled. */
+ * record. Without replicas: the reassignment in progress is cancelled. */
 #include "api/alter_partition_reassignments.h"
 #include "api/list_partition_reassignments.h"
 #include "base/assert.h"
@@ -47,7 +47,7 @@ static struct api_error cancel(struct work *w, const struct topic *t, int32_t in
     return API_OK;
 }
 
-/* How many replicas the partition has when what goes on has ended. */
+/* How many replicas the partition has once the reassignment in progress has ended. */
 static int32_t replication(const struct partition *p) {
     int32_t n = 0;
     struct broker_ids removing = broker_ids_of(partition_removing(p), p->removing_n);
@@ -140,7 +140,7 @@ void controller_alter_partition_reassignments(struct controller *c, const struct
     response->error_message = KSTR_NULL;
 }
 
-/* ---- what goes on ---- */
+/* ---- reassignments in progress ---- */
 
 /* Copies what it lists: the response waits for a commit, and the image may be freed meanwhile. False: no
  * memory. */

@@ -16,7 +16,7 @@ struct record_list;
 struct recoveries {
     struct hashmap by_partition; /* struct recovery, by its struct partition_ref */
     size_t next;                 /* the place in the map at which the next tick continues */
-    int64_t due_ms;              /* of that tick; monotonic. Counts only while the map is not empty */
+    int64_t due_ms;              /* when that tick is due; monotonic. Valid only while the map is not empty */
 };
 
 /* Forgets all reports, and frees their memory. */

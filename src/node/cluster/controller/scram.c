@@ -3,7 +3,7 @@
  * kept are the two keys that come of it.
  *
  * Unlike in the reference, a user's delegation tokens go with their last credential. Otherwise a deleted user
- * could log in for days, and continuous queries would go on in their name. */
+ * could log in for days, and continuous queries would keep running in their name. */
 #include "api/alter_user_scram_credentials.h"
 #include "base/hashmap.h"
 #include "kafka/features/version.h"

@@ -15,7 +15,7 @@
  * BrokerHeartbeatTracker). */
 struct session {
     int32_t broker;
-    int64_t epoch;      /* of the incarnation that it is about */
+    int64_t epoch;      /* the broker epoch of the incarnation that has this session */
     int64_t heard_ms;   /* monotonic: of it, or when its session began */
     int64_t doubted_ms; /* since when it has been silent for too long; 0: it has not */
     int64_t metadata;   /* the offset up to which it has the metadata; -1: not known */
@@ -53,8 +53,8 @@ struct controller {
     struct ended_brokers ended;
     struct sweep balance, unclean, leaderless;
     struct recoveries recoveries;
-    VEC(int32_t) voters; /* of the quorum */
-    struct {             /* of the topic that was asked for last in this image */
+    VEC(int32_t) voters; /* the node ids of the quorum's voters */
+    struct {             /* caches the settings of the topic that was last looked up in this image */
         const struct topic *topic;
         int32_t min_isr;
         bool unclean;

@@ -1,6 +1,6 @@
 /* See delta.h. A delta works on its own copy of the base image (image_copy: shared until changed). Topics are
  * changed in place once they carry the copy's generation. A metadata transaction keeps a second copy from
- * where it began; the generation goes on with each copy, so that nothing that the kept one holds is ever
+ * where it began; the generation advances with each copy, so that nothing that the kept one holds is ever
  * changed in place.
  *
  * One thread at a time makes the deltas of images with a common ancestor, because they share a pool (pool.h).
@@ -32,7 +32,7 @@ struct delta_state {
     struct replay replay;
     struct image *kept;             /* from where the open transaction began, or NULL */
     struct hashmap topics, configs; /* touched: struct uuid, struct touched_config */
-    uint64_t memory[512];           /* of the arena, so that most records allocate nothing */
+    uint64_t memory[512];           /* the arena's first block, so that most records allocate nothing */
 };
 
 const char *replay_text(struct replay *r, struct kstr s) {

@@ -1,7 +1,7 @@
 /* From one image to the next. A delta starts at an image, replays records, and becomes the next image,
  * together with a list of the changes for publishers. It writes to its own (copy-on-write) image, so the base
  * stays as it was, and a delta that is dropped leaves no trace. Metadata transactions (KIP-868): the loader
- * finishes no delta between Begin and End; delta_in_transaction tells whether one is open, and
+ * finishes no delta between Begin and End; delta_in_transaction reports whether one is open, and
  * AbortTransaction returns the delta to where the transaction began.
  *
  * One owner. Reference: org.apache.kafka.image.MetadataDelta, loader.MetadataBatchLoader. */

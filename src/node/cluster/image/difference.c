@@ -60,7 +60,7 @@ static bool same_configs(const struct config_set *a, const struct config_set *b)
     return true;
 }
 
-/* Of `in`, against the other image. */
+/* Marks as changed each set of configurations in `in` that the other image lacks or has with other values. */
 static void compare_configs(struct image_delta *d, const struct image *in, const struct image *other) {
     pmap_each (const struct config_set, s, &in->configs) {
         size_t len = strlen(s->resource);

@@ -79,7 +79,8 @@ struct topic {
     struct partition_pool *pool;
     uint64_t edit;     /* the generation of the image that may still change this object */
     const char *clash; /* the name with '.' as '_'; NULL if it has neither */
-    /* Of the topic as it is, for groups (node/coordinator/group/metadata_hash.c); 0: nobody has asked yet. */
+    /* The cached hash of the topic's current state, for groups (node/coordinator/group/metadata_hash.c); 0:
+     * not computed yet. */
     _Atomic uint64_t hash;
     char name[];
 };
@@ -198,9 +199,9 @@ struct image {
     atomic_uint refs;
     uint64_t generation;         /* private */
     struct partition_pool *pool; /* private */
-    int64_t offset;              /* of the last replayed record; -1: none yet */
-    int32_t epoch;               /* of the last record */
-    int64_t timestamp_ms;        /* of the last batch */
+    int64_t offset;              /* the offset of the last replayed record; -1: none yet */
+    int32_t epoch;               /* the epoch of that record */
+    int64_t timestamp_ms;        /* the timestamp of the last batch */
     int16_t metadata_version;    /* level of metadata.version, 0: not known yet (an empty log) */
     int8_t zk_migration;         /* its state: kafka/features/zookeeper.h */
     int64_t next_producer_id;    /* -1: no block was allocated yet */

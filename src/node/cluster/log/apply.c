@@ -2,8 +2,8 @@
  *
  * An append takes these steps. The records are replayed on a copy of the latest image, so that a record that
  * cannot be replayed is never written. Batches are built and written. The copy becomes the latest image, and
- * its delta waits until its records are committed. Then it is published, and the writer is told. Images share
- * what is equal, so a pending one costs only what it changes.
+ * its delta waits until its records are committed. Then it is published, and the writer is notified. Images
+ * share what is equal, so a pending one costs only what it changes.
  *
  * All other nodes replay committed records from the log. So does a new leader, until its image contains
  * everything from before its epoch. Then it is active, and all later records are its own. Only records of
@@ -144,7 +144,7 @@ static void end_writes(struct kraft *k, int err) {
 
 void kraft_end_writes(struct kraft *k) { end_writes(k, OE_CLOSED); }
 
-/* ---- telling ---- */
+/* ---- notifications ---- */
 
 /* Reports a change of the leader or epoch. All committed records are in the image by now. */
 static bool tell_role(struct kraft *k) {
@@ -156,7 +156,7 @@ static bool tell_role(struct kraft *k) {
         k->must_abort = k->in_transaction;
     }
     bool active = kraft_is_active(k);
-    /* After a start, quorum-state may name the leader, but only other nodes can tell its address. */
+    /* After a start, quorum-state may name the leader, but only other nodes can supply its address. */
     bool reachable = leader == k->o.node_id || raft_leader_at(k->raft)->n > 0;
     if (epoch == k->told_epoch && leader == k->told_leader && active == k->told_active &&
         reachable == k->told_reachable)

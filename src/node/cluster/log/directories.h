@@ -42,7 +42,7 @@ struct directory {
     struct meta_properties identity; /* when err is 0 */
     bool is_recalled;                /* its meta.properties is damaged: `identity` is what that had said */
     bool has_metadata_log, is_new;   /* is_new: it has never held logs of a broker */
-    uint64_t device, inode;          /* of the directory, or of the nearest one above it that exists … */
+    uint64_t device, inode;          /* identify the directory, or its nearest ancestor that exists … */
     char *rest;                      /* … and the path from there */
 };
 

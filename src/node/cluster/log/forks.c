@@ -97,7 +97,7 @@ static void warn_of_other_election(const struct kraft *k, const struct raft_resp
                 p->leader, p->epoch, kraft_epoch(k), k->dir, k->promises_file.path);
 }
 
-/* The core just keeps asking, so only this tells the operator. */
+/* The core just keeps asking, so only this alerts the operator. */
 bool kraft_check_for_fork(struct kraft *k, const struct raft_response *p) {
     if (p->api != RAFT_FETCH || p->top_error || k->is_forked) return k->is_forked;
     warn_of_other_election(k, p);

@@ -1,7 +1,7 @@
 /* See format.h. The order that a crash at any point relies on:
  *   1. bootstrap.checkpoint and the first snapshot get their names
  *   2. (a first start: the server opens the metadata log, appends, answers)
- *   3. they are synced, then the names: in their directories, and of directories that were made
+ *   3. they are synced, then the names: in their directories, and of directories that were created
  *   4. meta.properties, synced; where several directories are formatted, last in the metadata directory,
  *      because a first start asks that one whether it is the first
  *
@@ -50,7 +50,7 @@ struct format {
     struct fs *fs;
     struct staged *dirs;
     int32_t n;
-    char *snapshot; /* of the metadata log, or NULL */
+    char *snapshot; /* the path of the metadata log's snapshot, or NULL */
     char *log;      /* its directory */
     bool sealed;
 };

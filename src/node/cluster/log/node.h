@@ -115,8 +115,8 @@ int kraft_open(const struct kraft_options *o, struct kraft **out, char **why);
  * nothing may have been promised that depends on it. 0, or an error with *why as above; then the node has
  * failed. */
 int kraft_settle(struct kraft *k, char **why);
-/* Begins a clean stop: a leader tells the others, so that one of them takes over at once (R-33). It is over
- * when kraft_stopped says so, after within_ms at the latest; until then the loop continues. */
+/* Begins a clean stop: a leader notifies the others, so that one of them takes over at once (R-33). It is
+ * over when kraft_stopped says so, after within_ms at the latest; until then the loop continues. */
 void kraft_stop(struct kraft *k, int64_t within_ms);
 bool kraft_stopped(const struct kraft *k);
 /* Ends all activity, however the stop went: each waiting request is answered, and each write that is not
@@ -167,8 +167,8 @@ struct kraft_status {
     bool active, voter;
     bool abstains;                /* it cannot vouch for its log, and does not vote */
     int32_t epoch, leader, voted; /* -1: none. A leader or candidate has voted for itself */
-    int64_t end, high_watermark;  /* of the log */
-    int32_t end_epoch;            /* of its last record */
+    int64_t end, high_watermark;  /* offsets in the metadata log */
+    int32_t end_epoch;            /* the epoch of the log's last record */
     int32_t leaders;              /* that have been seen since the start */
     int64_t commits, commit_ns; /* appends of this node that were committed, and how long that took in all */
     /* this node leads, and its last change of the voters is not committed yet */

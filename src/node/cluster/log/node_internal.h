@@ -45,7 +45,7 @@ struct kraft {
     bool own_logdir;
     struct log *log;
     struct log_config config; /* borrowed by the log */
-    char *dir;                /* of the log: <metadata.log.dir>/__cluster_metadata-0 */
+    char *dir;                /* <metadata.log.dir>/__cluster_metadata-0 */
     struct codec *codec;
     struct raft *raft;
     struct voter_history history; /* only while loading; then the core has it */
@@ -72,7 +72,7 @@ struct kraft {
 
     /* retain.c */
     bool writes_snapshot;        /* a worker does */
-    int64_t snapshot_size;       /* of the last one that was loaded or written, in bytes */
+    int64_t snapshot_size;       /* bytes of the snapshot that was last loaded or written */
     struct snapshot_id verified; /* the last one that was found whole, for other nodes */
     int64_t verified_until_ms;
     int64_t burst_bytes;    /* appended since burst_began_ms */
@@ -110,7 +110,7 @@ struct kraft {
     struct image *latest;
     bool must_abort; /* the next append must abort the open transaction */
     struct pending_append *pending, *last_pending;
-    struct kraft_write *lost; /* writes that must be told OE_CLOSED, in order */
+    struct kraft_write *lost; /* writes that must be failed with OE_CLOSED, in order */
 
     struct mutex status_lock;
     struct kraft_status status;
@@ -197,8 +197,8 @@ bool kraft_find_epoch_end(const struct kraft *k, int32_t epoch, struct raft_end 
  * can hold. A second batch confirms an epoch. */
 void kraft_distrust_last_epoch(struct kraft *k);
 
-/* apply.c. Tells the owner everything that the last steps have changed: the image, ended writes, the leader.
- */
+/* apply.c. Reports to the owner everything that the last steps have changed: the image, ended writes, the
+ * leader. */
 void kraft_apply(struct kraft *k);
 /* Leadership has ended: drops the appends that are not committed, since they may never be. */
 void kraft_forget_pending(struct kraft *k);

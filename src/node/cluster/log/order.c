@@ -1,8 +1,8 @@
 /* The order of the log's batches. No checksum covers a batch's offset or epoch, but in this log both follow
  * from the batch before: offsets have no gaps, and an epoch begins only with a LeaderChange record (R-30).
  *
- * So the node keeps its own list of the epochs since the snapshot that it has loaded. It is made from batches
- * that were checked in this way, and elections do not depend on leader-epoch-checkpoint.
+ * So the node keeps its own list of the epochs since the snapshot that it has loaded. It is built from
+ * batches that were checked in this way, and elections do not depend on leader-epoch-checkpoint.
  *
  * Invariants: the list is never empty. Its first entry stands for a snapshot, or for the empty log. Epochs
  * ascend, offsets do not descend, and k->last_epoch is that of the last entry. */

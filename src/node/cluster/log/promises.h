@@ -28,7 +28,7 @@ struct promises_file {
     struct fs *fs;
     char *dir, *path;
     struct meta_properties identity;
-    uint64_t sequence; /* of the newest slot */
+    uint64_t sequence; /* the sequence number in the newest slot */
     int slot;          /* the one that the next write takes; −1: the file must be created */
     bool is_durable;   /* its name and its other slot are */
 };

@@ -7,7 +7,7 @@
  * The order, so that a crash at any point leaves a log that can be loaded: the log start moves up to the end
  * of the snapshot after the deleted one; then files below it are deleted; then the snapshot.
  *
- * A snapshot of a million partitions takes a second, in which a voter must go on answering. An image never
+ * A snapshot of a million partitions takes a second, in which a voter must keep answering. An image never
  * changes, so a worker writes it; only one does at a time.
  *
  * By default, a snapshot waits while the log is busy, as it is when many brokers fail or return. It would

@@ -85,12 +85,12 @@ int snapshot_list(struct fs *fs, const char *dir, struct snapshot_id **ids, int3
 
 struct writing {
     struct file *file;
-    int64_t position, offset; /* of the next batch; offsets begin at 0, as in the reference */
+    int64_t position, offset; /* where the next batch goes; offsets begin at 0, as in the reference */
     int32_t epoch;
     int64_t now_ms;
     struct strbuf batches;      /* that are not written yet */
     struct record_list records; /* likewise, of an image */
-    int err;                    /* of draining those */
+    int err;                    /* the error from writing out those two buffers */
 };
 
 static int write_batches(struct writing *out) {

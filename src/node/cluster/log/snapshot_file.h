@@ -1,8 +1,8 @@
 /* Snapshots of the metadata log: <end offset, 20 digits>-<epoch, 10 digits>.checkpoint in its directory
  * (KIP-630). A file holds a control batch (header; with kraft.version 1 also that and the voters), the image
  * as records, a control batch (footer). It is written under another name (.part), synced and renamed: a
- * snapshot is whole or not there. bootstrap.checkpoint has the same form. Source: org.apache.kafka.snapshot.
- */
+ * snapshot is either complete or absent. bootstrap.checkpoint has the same form. Source:
+ * org.apache.kafka.snapshot. */
 #ifndef OTTLA_NODE_CLUSTER_LOG_SNAPSHOT_FILE_H
 #define OTTLA_NODE_CLUSTER_LOG_SNAPSHOT_FILE_H
 
@@ -25,7 +25,7 @@ int snapshot_list(struct fs *fs, const char *dir, struct snapshot_id **ids, int3
 
 struct snapshot_content {
     const struct record_list *records;
-    int64_t last_timestamp; /* of the last batch that it contains */
+    int64_t last_timestamp; /* the timestamp of the last batch that the snapshot covers */
     int16_t kraft_version;
     const struct voters *voters; /* with kraft_version 1; may be NULL */
     const struct image *image;   /* if `records` is NULL */

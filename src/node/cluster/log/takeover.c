@@ -39,7 +39,7 @@ struct scan {
     VEC(int64_t) segments; /* base offsets, ascending */
     int64_t from;          /* records below this offset are skipped */
 
-    int16_t level; /* of metadata.version; 0: none was found */
+    int16_t level; /* the level of metadata.version; 0: none was found */
     int8_t zk_migration;
     bool has_brokers, is_damaged;
 };

@@ -8,7 +8,7 @@
  *   the partitions beside it show               |                                |
  *   quorum-state is damaged, old or gone        | the promises replace it        | the same
  *   the promises are damaged                    | it abstains                    | they are written again
- *   neither of them tells the epoch             | it abstains, and asks for it   | the log tells it
+ *   neither of them has the epoch               | it abstains, and asks for it   | the log supplies it
  *   nothing at all: a first start, a new disk   | it only founds a cluster       | it founds one
  *
  * A broker that is no controller only cuts its log. A directory of Apache Kafka or of an earlier version has

@@ -18,7 +18,7 @@ enum {
     FETCH_TOPIC_IDS = 13,
     FETCH_REPLICA_STATE = 15,
     FETCH_ENDPOINTS = 17, /* from this version on the quorum fills them in */
-    ENDPOINTS = 1,        /* of Vote, BeginQuorumEpoch, EndQuorumEpoch, FetchSnapshot */
+    ENDPOINTS = 1,        /* the same for Vote, BeginQuorumEpoch, EndQuorumEpoch and FetchSnapshot */
 };
 
 /* name must have fewer than VOTER_NAME_MAX characters. */

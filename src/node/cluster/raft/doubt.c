@@ -11,7 +11,7 @@
  * acknowledgement which this node has since lost belongs to an earlier epoch, and nobody follows it any more.
  *
  * A node that has forgotten its epoch could follow a deposed leader, and help it to commit. So it fetches
- * without its name, which counts for nothing, until every other voter has told it an epoch. */
+ * without its name, which counts for nothing, until every other voter has reported an epoch to it. */
 #include "node/cluster/raft/state.h"
 
 #include "base/vec.h"

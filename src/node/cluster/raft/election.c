@@ -145,8 +145,8 @@ void raft_on_end_epoch(struct raft *r, uint64_t ticket, const struct raft_reques
     answer_error(r, ticket, RAFT_END_EPOCH, error);
 }
 
-/* This voter knows that the epoch has ended, or cannot be told. Once that is true of all voters, a new leader
- * is due soon, and a stopping node need not wait much longer. */
+/* This voter knows that the epoch has ended, or cannot be notified. Once that is true of all voters, a new
+ * leader is due soon, and a stopping node need not wait much longer. */
 static void take_off(struct raft *r, int32_t id) {
     int64_t soon = r->now_ms + r->o.election_timeout_ms;
     for (int32_t i = r->unacked_n; i-- > 0;)

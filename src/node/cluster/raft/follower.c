@@ -19,7 +19,8 @@ static void adopt_high_watermark(struct raft *r, int64_t leaders) {
     raft_do(r, RAFT_DO_COMMITTED)->end = offset;
 }
 
-/* Until a fetch names this node, the leader may go on counting records that it had before it lost them. */
+/* Until a fetch names this node, the leader may keep counting records that this node had before it lost
+ * them. */
 static void follow_high_watermark(struct raft *r, int64_t leaders) {
     r->has_caught_up = r->fetch_is_named && leaders >= 0 && leaders <= r->end;
     adopt_high_watermark(r, leaders);

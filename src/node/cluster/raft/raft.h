@@ -65,7 +65,7 @@ struct raft_doubt {
     enum raft_doubt_kind kind;
     struct raft_end reached; /* the log had come at least this far */
     struct raft_voter_ids voters;
-    bool is_accepted; /* an operator has decided to go on with what is left */
+    bool is_accepted; /* an operator has decided to continue with what is left */
 };
 
 struct raft_config {
@@ -110,10 +110,10 @@ enum raft_event_kind {
     RAFT_ON_FLUSHED,  /* everything below `end` is durable */
     /* the snapshot has replaced the log: its id, and its voters and kraft.version as changes */
     RAFT_ON_INSTALLED,
-    RAFT_ON_TRIMMED, /* a snapshot was made up to `end`: older voters are not needed */
+    RAFT_ON_TRIMMED, /* a snapshot was taken up to `end`: older voters are not needed */
     RAFT_ON_RESIGN,  /* the owner does not want to lead in `epoch` */
     RAFT_ON_UPGRADE, /* raise kraft.version to `version`; raft_can_upgrade has returned 0 */
-    RAFT_ON_STOP,    /* a clean stop, at the time `end` at the latest; raft_stopped tells when it is done */
+    RAFT_ON_STOP,    /* a clean stop, at the time `end` at the latest; raft_stopped reports when it is done */
     /* the last event: requests that wait for this leader are told that it no longer leads */
     RAFT_ON_QUIT,
 };
@@ -154,8 +154,9 @@ enum raft_action_kind {
     RAFT_DO_COMMITTED,     /* the high watermark is `end` */
     /* election: epoch or leader have changed. If this node leads, the records of the epoch begin at `end` */
     RAFT_DO_LEADER,
-    RAFT_DO_PIECE,   /* write these bytes of snapshot id at `position`; position 0 starts it again */
-    RAFT_DO_INSTALL, /* snapshot id is whole: make it durable, empty the log to begin at its end, load it */
+    RAFT_DO_PIECE, /* write these bytes of snapshot id at `position`; position 0 starts it again */
+    /* Snapshot id is complete: make it durable, empty the log to begin at its end, load it. */
+    RAFT_DO_INSTALL,
 };
 
 struct raft_control {
@@ -211,7 +212,7 @@ void raft_check(const struct raft *r, const struct raft_log *log);
 enum raft_state raft_state(const struct raft *r);
 const struct raft_election *raft_election(const struct raft *r);
 int64_t raft_high_watermark(
-    /* as other nodes are told; -1: none, also at a new leader */
+    /* as reported to other nodes; -1: none, also at a new leader */
     const struct raft *r);
 /* Has this node, at some time since its start, known all that was committed? */
 bool raft_is_current(const struct raft *r);

@@ -73,9 +73,9 @@ struct connection {
 /* What a node with a doubt has heard from another voter since its start. */
 struct witness {
     int32_t id;
-    bool has_answered;   /* and so has told its epoch */
+    bool has_answered;   /* and so has reported its epoch */
     int32_t asked_in;    /* the epoch of its last Vote or Fetch request; −1: none */
-    struct raft_end end; /* of its log, according to that request */
+    struct raft_end end; /* the end of its log, according to that request */
 };
 
 enum pending_kind { PENDING_NONE, PENDING_ADD, PENDING_REMOVE };
@@ -87,7 +87,7 @@ struct pending {
     bool answered;
     bool ack_when_committed;
     struct voter voter; /* to be added */
-    int64_t offset;     /* of its record; −1: not written */
+    int64_t offset;     /* the offset of its record; −1: not written */
     int64_t due_ms;
 };
 
@@ -96,15 +96,15 @@ struct raft {
     enum raft_state state;
     struct raft_election election;
     struct voter_endpoints leader_at;
-    int64_t high_watermark; /* as other nodes are told; a new leader has none for a while */
+    int64_t high_watermark; /* as reported to other nodes; a new leader has none for a while */
     int64_t committed;      /* the highest known since the start; −1: none */
-    int64_t end, flushed;   /* of the log */
+    int64_t end, flushed;   /* the log's end offset, and the offset up to which it is flushed */
     struct voter_history history;
     struct random random;
     int64_t now_ms, due_ms;
     const struct raft_log *log; /* only during a step */
     struct raft_actions actions;
-    struct arena arena; /* of the actions */
+    struct arena arena; /* memory for the actions */
     bool started, stopping;
     bool fresh;                /* still in the state in which it started */
     bool current;              /* see raft_is_current */
@@ -133,7 +133,7 @@ struct raft {
     struct raft_end snapshot;
     int64_t snapshot_bytes;
     int64_t leader_high_watermark; /* to be adopted once the records that came with it are appended */
-    int64_t fetch_offset;          /* of the request that is under way */
+    int64_t fetch_offset;          /* the offset that the fetch in flight asks for */
     bool fetch_is_named;           /* likewise: the leader knows who has sent it */
     bool has_caught_up;            /* with the high watermark in the answer to such a request */
 
@@ -146,8 +146,9 @@ struct raft {
     bool resign;
     struct pending pending;
     struct voters *volatile_voters; /* kraft.version 0: as UpdateVoter reported them; NULL: none */
-    int16_t requested_version;      /* of an upgrade whose record is already in the log; −1: none */
-    VEC(struct waiter) waiters;     /* of voters */
+    /* The kraft.version of an upgrade whose record is already in the log; −1: none. */
+    int16_t requested_version;
+    VEC(struct waiter) waiters; /* the voters' requests that wait for an answer */
 
     /* Resigned */
     struct raft_key unacked[VOTERS_MAX], ranks[VOTERS_MAX];

@@ -1,6 +1,6 @@
 /* The transitions between states (R-10 to R-17). The order in each transition: requests that wait in the
  * old state are answered; the new state is set; what must survive a crash is persisted (R-12); the owner
- * is told of the leader; earlier requests are forgotten (R-34). (QuorumState and the transitions of
+ * is notified of the leader; earlier requests are forgotten (R-34). (QuorumState and the transitions of
  * KafkaRaftClient) */
 #include "node/cluster/raft/state.h"
 

@@ -50,7 +50,7 @@ struct voter {
     int32_t id;
     struct uuid directory; /* zero with static voters */
     struct voter_endpoints at;
-    int16_t min_version, max_version; /* of kraft.version */
+    int16_t min_version, max_version; /* the range of kraft.version that it supports */
 };
 
 struct voters {

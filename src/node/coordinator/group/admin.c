@@ -12,9 +12,9 @@
 #include "node/coordinator/group/state.h"
 #include "node/coordinator/group/uncommitted.h"
 
-enum {
-    NOT_FOUND_VERSION = 6
-}; /* of DescribeGroups: before it, a group that is not there is "Dead" without an error */
+/* Before this version of DescribeGroups, a group that does not exist is reported as "Dead", without an
+ * error. */
+enum { NOT_FOUND_VERSION = 6 };
 
 static const char *state_name(const struct group_view *g) {
     if (g->modern) return g->modern->kind->state(g->modern);
@@ -69,7 +69,8 @@ void describe_step(struct group_shard *s, const struct group_event *e) {
     if (r) {
         describe_groups_response_described_group_init(r);
         r->group_id = *id;
-        /* Most of a classic group's state is never written: the coordinator that has it tells it as it is. */
+        /* Most of a classic group's state is never written: the coordinator that has it reports it from
+         * memory. */
         if (!(g.classic ? describe_classic(s, e, g.classic, r) : describe_missing(e, &g, *id, r))) r = NULL;
     }
     group_view_close(&g);

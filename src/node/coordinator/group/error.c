@@ -20,7 +20,7 @@
 #include "node/coordinator/group/state.h"
 #include "node/coordinator/group/streams/streams_result.h"
 
-enum { FETCH_ERROR_VERSION = 2 }; /* of OffsetFetch: before it errors are on each partition */
+enum { FETCH_ERROR_VERSION = 2 }; /* before this version, OffsetFetch has errors only per partition */
 
 static void *join_error(int16_t error, struct arena *a) {
     struct join_group_response *r = arena_alloc(a, sizeof *r);

@@ -146,7 +146,7 @@ int64_t metadata_hash(struct group_shard *s, const struct hashmap *topics) {
     return hash;
 }
 
-enum { REFRESH_MS = INT32_MAX }; /* changes are told; this is for what was missed */
+enum { REFRESH_MS = INT32_MAX }; /* changes are announced; this catches any that were missed */
 
 bool modern_metadata_expired(const struct group_shard *s, const struct modern *m) {
     return s->now.wall >= m->refresh_ms || m->epoch < m->refresh_epoch;

@@ -228,14 +228,14 @@ void modern_timers_free(struct group_shard *s);
 
 /* ---- offsets ---- */
 
-enum { COMMIT_EPOCH_VERSION = 9 }; /* of OffsetCommit: with it a member epoch may be sent */
+enum { COMMIT_EPOCH_VERSION = 9 }; /* from this version on, OffsetCommit may carry a member epoch */
 
 /* The committing member. instance: null if not static. */
 struct modern_committer {
     struct kstr member, instance;
     int32_t epoch; /* or generation */
     bool transactional;
-    int16_t version; /* of the request */
+    int16_t version; /* the request's API version */
 };
 
 /* ---- configuration ---- */

@@ -20,7 +20,7 @@ static int64_t since(const struct group_shard *s, int64_t ms) {
     return ms >= s->now.wall ? 0 : ms < 0 ? s->now.wall : s->now.wall - ms;
 }
 
-/* Of a time in a group's story; -1: it has not happened. */
+/* Milliseconds since an event in a group's story; -1: it has not happened. */
 static int64_t since_event(const struct group_shard *s, int64_t ms) { return ms ? since(s, ms) : -1; }
 
 static bool has_prefix(struct kstr text, struct kstr prefix) {
@@ -55,7 +55,7 @@ static int64_t stall_threshold_of(const struct group_shard *s, const struct grou
     return (int64_t)s->config->stall_threshold_ms * (is_sink && !commits_often(s, g) ? 2 : 1);
 }
 
-/* Each heartbeat moves the end of a member's session, so that end tells when the last one came. */
+/* Each heartbeat moves the end of a member's session, so that end shows when the last one came. */
 static int64_t silent_ms(const struct group_shard *s, int32_t session_ms, int64_t end_ms) {
     int64_t renewed_ms = end_ms - session_ms;
     return renewed_ms < s->now.mono ? s->now.mono - renewed_ms : 0;

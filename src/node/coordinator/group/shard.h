@@ -10,8 +10,8 @@
  *
  * then appends result.records to the partition as one batch, calls group_shard_replay() for each of them if
  * result.replay, and when they are committed group_shard_written(shard, result.after, 0) and, if
- * result.answer, sends the answer. If the append fails nothing is replayed and group_shard_written() is told
- * the error.
+ * result.answer, sends the answer. If the append fails nothing is replayed and group_shard_written() is
+ * called with the error.
  *
  * Two ways to answer a request, by event.handle:
  *   - result.answer: `result.response` (or `result.error`, for group_error_response()) goes out after the
@@ -138,7 +138,7 @@ struct replaced_offsets {
 /* A request. All of it is borrowed until the answer. */
 struct group_event {
     enum group_api api;
-    int16_t version;                   /* of the request */
+    int16_t version;                   /* the request's API version */
     struct kstr client_id;             /* may be null */
     struct kstr client_host;           /* as Java prints an address: "/127.0.0.1" */
     const struct group_client *client; /* NULL: it sees all topics */

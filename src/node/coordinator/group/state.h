@@ -30,7 +30,7 @@ struct group {
     struct classic *classic; /* if it is one */
     struct modern *modern;   /* a group of the newer kinds */
     struct offsets offsets;
-    struct changes changes; /* of what the group is; those of offsets are theirs */
+    struct changes changes; /* uncommitted changes to the group itself; offsets keep their own */
     struct story story;
 };
 
@@ -40,7 +40,7 @@ struct group {
 struct expiry {
     size_t group, topic;
     int32_t looks;      /* how many offsets and groups may still be looked at in this slice */
-    int32_t tombstones; /* of this walk */
+    int32_t tombstones; /* how many tombstones this walk has produced */
     bool left;          /* some offset of the group stays */
     bool paused, second;
 };
@@ -66,7 +66,7 @@ struct group_shard {
     struct heap timers;
     struct group_timer expire_timer;
     struct expiry expiry;
-    struct hashmap member_timers;   /* of modern groups; modern.c */
+    struct hashmap member_timers;   /* the timers of the members of modern groups; modern.c */
     struct image *image;            /* the newest metadata, a reference; NULL: none yet */
     size_t large_group;             /* items of work beyond which a worker computes a target */
     uint64_t lives;                 /* groups that there were */
@@ -75,11 +75,11 @@ struct group_shard {
     struct classic *prepared;       /* for the replay of this step's group record; consumer_convert.c */
     const char *prepared_rebalance; /* why it then has to rebalance; NULL: it has not */
     bool is_loaded;                 /* what is replayed from now on happens now */
-    /* Of the step before. */
+    /* Left by the previous step. */
     struct target_job *unconfirmed_job; /* target_job_confirm */
-    /* Of the step under way. */
+    /* Used by the current step. */
     struct arena scratch;  /* records, and responses that go through reply */
-    struct arena decoding; /* of the record that is replayed */
+    struct arena decoding; /* memory for decoding the record that is being replayed */
     uint64_t scratch_first[256], decoding_first[64];
     struct shard_now now;
     struct shard_result *result;
@@ -182,7 +182,7 @@ struct after_assignment {
 struct group_after {
     enum after_kind kind;
     struct kstr group_id;
-    uint64_t life; /* of the classic group: another one may have the id by now */
+    uint64_t life; /* identifies the classic group, because another one may have its id by now */
     int32_t generation;
     struct after_assignment *assignments; /* AFTER_SYNC */
     int32_t assignments_n;

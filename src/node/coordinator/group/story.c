@@ -1,6 +1,6 @@
-/* See story.h. A rebalance is told as the events that lead to it, and then one that ends it. A classic group
- * says itself when it begins and ends. In the newer kinds it begins with a new group epoch, and ends when all
- * members have reached that. */
+/* See story.h. A rebalance is reported as the events that lead to it, and then one that ends it. A classic
+ * group says itself when it begins and ends. In the newer kinds it begins with a new group epoch, and ends
+ * when all members have reached that. */
 #include "node/coordinator/group/story.h"
 
 #include <stdio.h>
@@ -70,7 +70,7 @@ void story_committed(struct group_shard *s, const struct offset_commit_request *
         }
 }
 
-/* A reset is told only when a member comes, because until then it can be taken back. */
+/* A reset is reported only when a member comes, because until then it can be taken back. */
 static void tell_reset(const struct group_shard *s, struct group *g) {
     struct outside_commits outside = g->story.outside;
     int64_t shift = outside.skipped - outside.rewound;
@@ -188,7 +188,8 @@ void story_came(struct group_shard *s, struct kstr group, struct story_member m)
 void story_returned(struct group_shard *s, struct kstr group, struct story_member m) {
     struct group *g = group_find(s, group);
     if (g) {
-        count_exit(s, &g->story, m, false); /* of its former process, which may have ended unnoticed */
+        /* The exit of its former process, which may have ended unnoticed. */
+        count_exit(s, &g->story, m, false);
         count_arrival(s, &g->story, m);
     }
     note_event(s, event_of(group, m, "returned", "took its place as a static member again"), KSTR_NULL);
@@ -281,7 +282,7 @@ bool story_is_subscribed(const struct group *g, struct kstr topic) {
     return !g->classic->topics_known || classic_subscribed(g->classic, topic);
 }
 
-/* Between two runs of its consumers, a group has no subscriptions to tell which offsets are left over. */
+/* Between two runs of its consumers, a group has no subscriptions to show which offsets are left over. */
 static void remember_subscriptions(struct group *g) {
     const struct hashmap_entry *entry;
     for (size_t i = 0; (entry = hashmap_next(&g->offsets.topics, &i));) {

@@ -59,7 +59,7 @@ struct story_member {
     struct kstr id, client, host;
     struct kstr instance; /* empty or null: it is not static */
 };
-/* Of a struct classic_member or modern_member. */
+/* Builds a story_member from a struct classic_member or modern_member. */
 #define STORY_MEMBER(m) ((struct story_member){(m)->id, (m)->client_id, (m)->client_host, (m)->instance_id})
 
 enum story_exit {

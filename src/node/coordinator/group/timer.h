@@ -12,7 +12,7 @@ enum group_timer_kind {
     TIMER_INITIAL_JOIN, /* the initial rebalance's delay is over; owner: classic */
     TIMER_JOIN,         /* the members had the time to rejoin; owner: classic */
     TIMER_SYNC,         /* the members had the time to send SyncGroup; owner: classic */
-    /* Of a member of a modern group; owner: member_timers. */
+    /* Timers for a member of a modern group; owner: member_timers. */
     TIMER_MEMBER_SESSION,
     TIMER_MEMBER_REBALANCE,
     TIMER_MEMBER_JOIN,

@@ -11,8 +11,8 @@
 enum change_of { CHANGE_OFFSET, CHANGE_RECORD, CHANGE_KIND };
 
 struct change {
-    struct change *next;          /* of the shard, in order of `at` */
-    struct change *older, *newer; /* of the group's `changes` that it belongs to */
+    struct change *next;          /* the shard's next change, in order of `at` */
+    struct change *older, *newer; /* neighbours in the group's `changes` that it belongs to */
     struct group *group;
     int64_t at;
     enum change_of of;
@@ -29,7 +29,7 @@ struct offset_change {
 struct record_change {
     struct change c;
     int16_t type;
-    struct kstr second;  /* of the key; may be null */
+    struct kstr second;  /* the part of the record's key after the group id; may be null */
     struct kbytes value; /* null: there was no such record */
     char text[];
 };
@@ -288,7 +288,7 @@ void uncommitted_forget(struct group_shard *s, int64_t offset) {
 void uncommitted_check(const struct group_shard *s) {
     int64_t at = s->committed;
     for (struct change *c = s->changes; c; c = c->next) {
-        ASSERT(c->at >= at); /* or it is forgotten too late, and reads tell what was before */
+        ASSERT(c->at >= at); /* or it is forgotten too late, and reads return the old state */
         at = c->at;
         ASSERT(c->older ? c->older->newer == c && c->older->at <= at : list_of(c)->oldest == c);
         ASSERT(c->newer ? c->newer->older == c : list_of(c)->newest == c);

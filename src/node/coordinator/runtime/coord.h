@@ -95,7 +95,7 @@ struct coord_op {
     int api;
     int16_t version;
     struct kstr client_id, client_host;
-    const struct group_client *client; /* of groups: node/coordinator/group/shard.h */
+    const struct group_client *client; /* only for group operations: node/coordinator/group/shard.h */
     struct replaced_offsets *replaced; /* likewise */
     const void *request;
     /* For a read: does not wait for a write of its partition that hangs, but fails as during a load. */
@@ -134,8 +134,8 @@ bool coord_stop(struct coord *c);
 
 /* [any] The partition that a key belongs to. */
 int32_t coord_partition_of(const struct coord *c, struct kstr key);
-/* [any] How many of its partitions are loaded, and serve requests. That may change while a list is made, so
- * only the op's partitions_asked tells whether the list is complete. */
+/* [any] How many of its partitions are loaded, and serve requests. That may change while a list is built, so
+ * only the op's partitions_asked shows whether the list is complete. */
 int32_t coord_count_active(const struct coord *c);
 /* [any] The topic was created with another number of partitions than expected. Call before the first
  * election. */

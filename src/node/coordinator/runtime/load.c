@@ -14,7 +14,7 @@
 
 enum {
     READ_LIMIT = 256 << 20,  /* bytes of one read */
-    PLAIN_LIMIT = 256 << 20, /* of one batch decompressed */
+    PLAIN_LIMIT = 256 << 20, /* bytes of one batch after decompression */
     LAST_RETRY_MS = 500,
 };
 

@@ -21,12 +21,12 @@ struct coord_measures {
     _Atomic int64_t queued;                  /* requests whose step has not begun */
     struct histogram queue;                  /* from coord_submit to the step */
     struct histogram step;                   /* the step, including its append */
-    struct histogram append;                 /* of one batch */
+    struct histogram append;                 /* the append of one batch */
     /* from the append to the commit, for requests that had to wait */
     struct histogram commit;
     struct histogram answer; /* from coord_submit to the answer, for timed_api */
     int timed_api;
-    struct mutex lock; /* of the loads */
+    struct mutex lock; /* guards the load times */
     struct coord_load_time loads[COORD_LOADS];
     uint32_t loads_n; /* in total; the last COORD_LOADS are kept */
 };
@@ -39,7 +39,7 @@ void coord_measures_free(struct coord_measures *m); /* NULL: nothing */
 struct coord_measures_view {
     int64_t partitions[COORD_STATES], queued;
     struct histogram_view queue, step, append, commit, answer;
-    int64_t loads, loads_ms, longest_load_ms; /* of the last 30 seconds */
+    int64_t loads, loads_ms, longest_load_ms; /* over the last 30 seconds */
 };
 void coord_measures_add_to(struct coord_measures *m, int64_t now_ms, struct coord_measures_view *v);
 

@@ -43,7 +43,7 @@ struct coord_partition {
     int64_t reads_wait_until;
     struct coord_wait *waiting, *last;
     struct coord_wait *due_first; /* the first of them that still has a deadline; NULL: none has */
-    struct heap_node due;         /* of coord->due */
+    struct heap_node due;         /* its node in the heap coord->due */
     struct job load;
     /* Its records are being written; if the disk hangs, others run the loop meanwhile. The shard belongs to
      * the writer, and letters about the partition are held until it is done (coord_partition_hold). */

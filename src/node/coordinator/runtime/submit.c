@@ -13,7 +13,7 @@
 /* ---- requests that were submitted together, and may be on different threads ---- */
 
 struct coord_siblings {
-    struct mutex lock; /* of their arena and their owner; never held during an append */
+    struct mutex lock; /* guards their arena and their owner; never held during an append */
     int32_t left;
 };
 
@@ -210,7 +210,7 @@ static void on_submitted(struct mail *m) {
 }
 
 void coord_submit_here(struct coord *c, struct coord_op *op) {
-    ASSERT(c->kind->key(op).len >= 0); /* an op for all partitions would go on to other members */
+    ASSERT(c->kind->key(op).len >= 0); /* an op for all partitions would be passed on to other members */
     op->coord = c;
     op->siblings = NULL;
     op->submitted_ns = coord_measure_submit(c->config->measures);

@@ -6,9 +6,9 @@
  *    ACQUIRED → ARCHIVING → ARCHIVED            with dead letters: rejected, or at the delivery limit
  *    any → ARCHIVED                             gone from the log, aborted (delivery_archive)
  *
- * With a write (delivery_begin … delivery_end) the transition is made at once, but no other one is allowed
- * until the write has ended. If the write fails, the old state and member are restored, unless the lock has
- * ended meanwhile: then the record is available again.
+ * With a write (delivery_begin … delivery_end) the transition takes effect at once, but no other one is
+ * allowed until the write has ended. If the write fails, the old state and member are restored, unless the
+ * lock has ended meanwhile: then the record is available again.
  *
  *  1. A delivery with a member is ACQUIRED, or was and is being written; it is in the member's list if it is
  *     ACQUIRED.

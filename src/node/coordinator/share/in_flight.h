@@ -27,7 +27,7 @@ struct delivery {
     struct share_member *was_member; /* the state before the write, like the following */
     int64_t failed_ms;               /* when its back-off began */
     uint32_t write;                  /* the write under way that changes it; 0: none */
-    int16_t count;                   /* of deliveries */
+    int16_t count;                   /* how often it has been delivered */
     int16_t was_limit;
     uint8_t state, was; /* enum record_state */
     bool lock_ended;    /* its lock ended while a write was under way */
@@ -46,7 +46,7 @@ struct in_flight_batch {
     uint32_t settled;      /* how many of its first offsets are final */
     struct delivery whole; /* while offsets == NULL */
     struct delivery *offsets;
-    struct bitset available;                      /* of the offsets */
+    struct bitset available;                      /* which of `offsets` are available */
     uint32_t available_by_count[DELIVERY_COUNTS]; /* how many of them have each count */
 };
 

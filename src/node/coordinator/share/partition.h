@@ -93,7 +93,7 @@ struct share_write {
     int64_t dropped, last_dropped;   /* at the delivery limit, or because their letter is no longer wanted */
     int64_t rejected, last_rejected; /* because a consumer has rejected them */
     int64_t expired;                 /* offsets whose locks have ended */
-    int32_t merges;                  /* of finished ranges, which this write repeats in the stored state */
+    int32_t merges; /* counts the merges of finished ranges that this write repeats in the stored state */
     bool has_accepted;
 };
 

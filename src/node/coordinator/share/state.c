@@ -30,7 +30,7 @@
 #include "records/share.h"
 
 enum {
-    SCRATCH = 192 << 20, /* of one step: a request is smaller than half of it */
+    SCRATCH = 192 << 20, /* bytes of memory for one step: a request is smaller than half of it */
     COLD_SLICE = 500,    /* snapshots in one step */
     START_UNKNOWN = -1,
     COMPLETE_UNKNOWN = -1,
@@ -70,8 +70,8 @@ struct share_state {
     int64_t redundant; /* −1: unknown */
     int64_t pruned;
     int64_t prune_at, cold_at; /* monotonic */
-    size_t cold_from;          /* where snapshot_cold goes on; 0: it begins */
-    struct arena scratch;      /* of the running step, and its records */
+    size_t cold_from;          /* where snapshot_cold continues; 0: at the beginning */
+    struct arena scratch;      /* memory for the running step and its records */
     VEC(struct shard_record) records;
 };
 
@@ -253,7 +253,8 @@ static int replay(struct share_state *s, int64_t offset, struct kbytes key, stru
     struct share_snapshot_key k;
     int16_t type = read_i16(&r);
     if (r.err) return OE_CORRUPT;
-    if (type != SHARE_SHARE_SNAPSHOT && type != SHARE_SHARE_UPDATE) return 0; /* of a later release */
+    /* A record type from a later release. */
+    if (type != SHARE_SHARE_SNAPSHOT && type != SHARE_SHARE_UPDATE) return 0;
     if (share_snapshot_key_decode(&k, &r, 0, &s->scratch)) return OE_CORRUPT; /* both keys are the same */
     if (value.len < 0) {
         struct entry *e = find(s, k.group_id, &k.topic_id, k.partition);

@@ -52,7 +52,7 @@ struct share_state_request {
 };
 
 struct share_state_response {
-    int16_t error;   /* of kerr */
+    int16_t error;   /* a KERR_ code */
     const char *why; /* with an error */
     int32_t state_epoch, leader_epoch, delivery_complete;
     int64_t start_offset;

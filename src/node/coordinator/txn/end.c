@@ -10,7 +10,7 @@
  *     CompleteAbort    done          epoch bump    invalid        invalid
  *     CompleteCommit   invalid       epoch bump    done           invalid
  *
- * An epoch that is used up is followed by epoch 0 of a new producer id, which the answer tells. */
+ * An epoch that is used up is followed by epoch 0 of a new producer id, which the answer reports. */
 #include "base/assert.h"
 #include "base/log.h"
 #include "kafka/wire/kerr.h"

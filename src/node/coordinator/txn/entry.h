@@ -48,7 +48,7 @@ struct txn_entry {
     bool awaits_disk; /* a completion is not on the disk yet, so no transaction may begin */
     struct txn_entry *queue_next;
     bool queued;
-    int64_t retry_at;      /* of a completion, monotonic */
+    int64_t retry_at;      /* when its completion is tried again; monotonic */
     int32_t markers_epoch; /* the coordinator epoch in which its markers were sent */
 };
 

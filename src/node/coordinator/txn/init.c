@@ -19,7 +19,7 @@ static int16_t check(const struct txn_config *c, const struct init_producer_id_r
     return valid_timeout(c, in) ? KERR_NONE : KERR_INVALID_TRANSACTION_TIMEOUT;
 }
 
-/* Is the producer that the client believes to be the one that it may go on as? */
+/* May the client continue with the producer id and epoch that it believes it has? */
 static bool may_go_on(const struct txn_entry *e, const struct init_producer_id_request *in) {
     return in->producer_id == TXN_NO_ID || e->now.epoch == TXN_NO_EPOCH ||
            in->producer_id == e->now.producer_id ||

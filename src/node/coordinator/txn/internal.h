@@ -21,7 +21,7 @@ struct txn_shard {
     struct arena scratch; /* records and `after` of a step; reset by the next */
     struct txn_queue timed_out, done, expired;
     int64_t next_abort, next_expiry;  /* monotonic; INT64_MAX before it is loaded */
-    VEC(struct shard_record) records; /* of the step */
+    VEC(struct shard_record) records; /* what the current step writes */
 };
 
 enum txn_after_kind { TXN_AFTER_PLAIN, TXN_AFTER_END, TXN_AFTER_FENCE, TXN_AFTER_COMPLETE, TXN_AFTER_DEAD };

@@ -1,5 +1,5 @@
 /* ListTransactions and DescribeTransactions. TransactionStateManager.listTransactionStates,
- * TransactionCoordinator.handleDescribeTransactions. Both tell at once what is committed. */
+ * TransactionCoordinator.handleDescribeTransactions. Both answer at once, from the committed state. */
 #include "api/describe_transactions.h"
 #include "api/list_transactions.h"
 #include "kafka/wire/kerr.h"

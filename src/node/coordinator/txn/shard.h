@@ -83,7 +83,7 @@ struct txn_ended {
 
 struct txn_list {
     const struct list_transactions_request *request;
-    /* Of the pattern; NULL: none was given. */
+    /* Tests an id against the request's pattern; NULL: no pattern was given. */
     bool (*matches)(void *arg, struct kstr id);
     void *arg;
 };
@@ -104,7 +104,7 @@ struct txn_marked {
 struct txn_event {
     enum txn_api api;
     const void *request;
-    struct arena *arena; /* of the response */
+    struct arena *arena; /* memory for the response */
 };
 
 /* config and env are borrowed; config may change between steps. */

@@ -1,4 +1,4 @@
-/* Called by handlers/incremental_alter_configs.c, for both APIs. What passes here goes on to
+/* Called by handlers/incremental_alter_configs.c, for both APIs. What passes here is handed to
  * controller/configs. */
 #include "node/server/control/alter.h"
 

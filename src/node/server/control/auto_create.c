@@ -30,19 +30,20 @@
 
 enum {
     NAMES_MAX = 1000,
-    CREATING_MAX = 10000 /* that the controller is asked for: it may be away, and clients make up names */
+    CREATING_MAX = 10000 /* topics in flight: the controller may be down, and clients make up names */
 };
 
 struct auto_create {
     struct mail mail;
     struct controller_call call;
-    struct forwarding forwarding; /* of auto_create_submit_for; without an arena: the node itself asks */
-    struct actor actor;           /* likewise */
+    /* Set by auto_create_submit_for; if it has no arena, the node itself asks. */
+    struct forwarding forwarding;
+    struct actor actor; /* likewise */
     struct node *node;
     struct arena arena;
     struct create_topics_request in;
     int32_t room;              /* for topics */
-    struct change_quota quota; /* of the client that asked */
+    struct change_quota quota; /* the quota of the client that asked */
     int64_t keep_ms;           /* 0: names; else topics whose errors are kept */
 };
 

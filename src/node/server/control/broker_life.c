@@ -52,13 +52,13 @@ struct broker_life {
     bool asked_here, own; /* by the controller of this process, which has led ever since */
     struct broker_registration_request registration;
     struct broker_heartbeat_request heartbeat;
-    struct arena arena; /* of the registration */
+    struct arena arena; /* memory for the registration */
     struct uuid *offline, *cordoned;
     int32_t offline_n;
     int64_t offline_since; /* an offline directory that no controller knows of; 0: none */
     int64_t began_ms, registered_ms, leaving_ms, answered_ms;
     int64_t refused_ms; /* since when every registration has been refused; 0: the last was not */
-    int timeouts;       /* of registrations, in a row */
+    int timeouts;       /* how many registrations in a row have timed out */
     int leaving_steps;
     struct timer timer;
     struct mail leave, look;
@@ -290,7 +290,7 @@ static void fill_heartbeat(struct broker_life *l) {
     look_at_directories(l);
 }
 
-/* Where a directory has failed and no controller can be told, others go on believing that this node has what
+/* If a directory has failed and no controller can be notified, others still believe that this node has what
  * lay in it. */
 static void check_directories(const struct broker_life *l) {
     int64_t most = setting(l, CFG_LOG_DIR_FAILURE_TIMEOUT_MS);

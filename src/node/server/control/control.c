@@ -241,7 +241,7 @@ static void resign(struct control *c) {
     controller_resign(c->controller);
 }
 
-/* What time brings, and what connections tell. */
+/* Handles the passing of time, and what the connections report. */
 static void tick_controller(struct control *c) {
     struct record_list records;
     struct controller_context x = {0};

@@ -42,7 +42,7 @@ struct control {
     bool flush_soon;               /* kraft_flush at the end of the round */
     struct timer tick;             /* kraft's and the controller's */
     struct backlog backlog;
-    int64_t stalled_ms;      /* kraft_stalled_ms, as far as the controller has been told */
+    int64_t stalled_ms;      /* kraft_stalled_ms, as last reported to the controller */
     int64_t quorum_heard_ms; /* when a controller of this cluster last answered; monotonic, 0: never */
     struct freshness *freshness;
     struct to_controller *to;

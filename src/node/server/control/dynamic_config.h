@@ -21,7 +21,8 @@ void dynamic_config_load(struct node *n, const struct image *image);
 bool dynamic_config_apply(struct node *n, const struct image_delta *delta);
 
 /* The entries of a set (NULL: none) as pairs, in the arena; they point into the set. NULL: the arena is full.
- * The keys of links are left out: they are no settings, and nothing that is made of pairs may show them. */
+ * The keys of links are left out: they are no settings, and nothing that is built from pairs may show
+ * them. */
 struct config_pair *config_set_pairs(const struct config_set *set, struct arena *a, int32_t *count);
 
 #endif

@@ -14,7 +14,7 @@ struct request;
 struct forwarding {
     struct envelope_request envelope;
     struct request_header header;
-    struct arena *arena; /* of all that is in it, and of the answer */
+    struct arena *arena; /* holds everything in this struct, and the answer */
 };
 
 /* Loop thread: for a request of that API which the client of `r` has sent, or has caused. Nothing of `r` is

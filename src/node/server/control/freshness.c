@@ -26,7 +26,7 @@ struct question {
 
 struct freshness {
     struct control *control;
-    int64_t lifetime_ms;                               /* of any evidence */
+    int64_t lifetime_ms;                               /* how long any evidence stays valid */
     _Atomic int64_t current_until_ms, listed_until_ms; /* monotonic */
     int64_t awaited_offset;                            /* the leader's high watermark at an earlier fetch */
 

@@ -1,8 +1,9 @@
 /* Can this node believe what its metadata says of it? A node that is cut off, or waits for its disk, never
  * learns that it was fenced. So the metadata counts only for broker.session.timeout.ms after the last fetch.
  *
- * The fetches also end when all controllers are away. Then nobody is fenced, and the brokers keep serving. To
- * tell the two apart, a broker that has health checks asks the other brokers whether they still list it.
+ * The fetches also end when all controllers are unreachable. Then nobody is fenced, and the brokers keep
+ * serving. To tell the two apart, a broker that has health checks asks the other brokers whether they still
+ * list it.
  *
  * Control thread, or while that does not run, except for freshness_now. */
 #ifndef OTTLA_NODE_SERVER_CONTROL_FRESHNESS_H

@@ -120,7 +120,7 @@ static enum change why_it_left(const struct image_delta *d, const struct partiti
     return LAGGED;
 }
 
-/* The broker that tells of partitions without a leader. */
+/* The broker that reports partitions without a leader. */
 static bool is_first_broker(const struct node *n, const struct image *image) {
     for (int32_t i = 0; i < image_brokers_n(image); i++)
         if (!image_broker_at(image, i)->fenced) return image_broker_at(image, i)->id == n->id;

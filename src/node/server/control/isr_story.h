@@ -1,5 +1,5 @@
-/* Tells the event log why replicas leave their ISRs, as far as the metadata shows it, and which brokers stop
- * and return. Of a partition only its leader tells; that a follower has lagged, it tells from
+/* Reports to the event log why replicas leave their ISRs, as far as the metadata shows it, and which brokers
+ * stop and return. Only a partition's leader reports on it. A follower that lags is reported from
  * node/replica/leader.c. */
 #ifndef OTTLA_NODE_SERVER_CONTROL_ISR_STORY_H
 #define OTTLA_NODE_SERVER_CONTROL_ISR_STORY_H
@@ -8,7 +8,7 @@ struct image_delta;
 struct node;
 struct replicas;
 
-/* Control thread. A node that is catching up tells nothing: what it replays is old.
+/* Control thread. A node that is catching up reports nothing: what it replays is old.
  * Call it before the replicas get the change. `replicas` may be NULL. */
 void isr_story_apply(struct node *n, struct replicas *replicas, const struct image_delta *delta);
 

@@ -1,5 +1,5 @@
 /* What the metadata says of the cluster's nodes, and no request of Kafka's tells a client: the part `layout`
- * of DescribeCauses. It also tells how this node was launched. It needs no active controller. */
+ * of DescribeCauses. It also reports how this node was launched. It needs no active controller. */
 #ifndef OTTLA_NODE_SERVER_CONTROL_LAYOUT_H
 #define OTTLA_NODE_SERVER_CONTROL_LAYOUT_H
 

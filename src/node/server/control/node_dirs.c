@@ -66,7 +66,8 @@ static void choose_cluster_id(const struct directories *d, struct random *random
         if (!d->all[i].err) memcpy(id, d->all[i].identity.cluster_id, sizeof d->all[i].identity.cluster_id);
 }
 
-/* No file was given: the directories are made and formatted as `ottla storage format --standalone` does. */
+/* No file was given: the directories are created and formatted as `ottla storage format --standalone`
+ * does. */
 static int format_first(struct node *n, struct directories *d, char **why) {
     struct random random;
     char id[sizeof d->all->identity.cluster_id];

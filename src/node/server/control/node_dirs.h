@@ -15,11 +15,11 @@ struct node;
 struct strbuf;
 
 struct node_dirs {
-    struct open_files *open_files; /* of all segments */
+    struct open_files *open_files; /* shared by all segments */
     struct logdir **logdirs;
     int logdirs_n;
     struct uuid *directory_ids;          /* one a logdir */
-    struct log_config *default_settings; /* of logs before their topic is known */
+    struct log_config *default_settings; /* used by logs until their topic is known */
     struct disk_watch *watch;            /* node/server/partitions/disk_watch.h */
     bool writes_failed;                  /* before this process started (struct logdir_options) */
     bool has_new_dir;                    /* logs that were lost with another directory may start over */

@@ -38,9 +38,9 @@ struct waiting {
 };
 
 struct producer_ids {
-    struct mutex lock;             /* of all but the question */
-    int64_t next, end;             /* of the block in use */
-    int64_t after_next, after_end; /* of the next one */
+    struct mutex lock;             /* guards everything but the request to the controller */
+    int64_t next, end;             /* the ids that are left in the current block */
+    int64_t after_next, after_end; /* the ids of the next block */
     int64_t lowest;                /* ids below it may be another cluster's, too */
     bool asking;
     struct waiting *waiting;

@@ -14,7 +14,7 @@ int32_t *pure_controllers_list(struct request *r, const struct image *image, int
 
 struct passed_request {
     int32_t controller;
-    const void *in; /* of the same API as the client's request */
+    const void *in; /* a request with the same API as the client's */
     void *out;      /* borrows from the request's memory; undefined after an error */
 };
 /* On a worker: waits for that node, for 1.5 s at most. The controller sees this broker as the sender, so the

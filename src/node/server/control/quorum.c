@@ -23,7 +23,7 @@
 
 enum {
     MAX_RESPONSE = 64 << 20, /* a fetch brings 8 MiB, or a batch that is larger */
-    MEMORY = 1 << 20,        /* of one question; records are borrowed from the channel */
+    MEMORY = 1 << 20,        /* bytes of memory for one request; records are borrowed from the channel */
     BACKOFF_MS = 50,
     BACKOFF_MAX_MS = 1000,
     TELL_MS = 60000, /* between two lines about a peer that does not answer */
@@ -145,8 +145,8 @@ static void sweep(struct timer *t) {
     vec_free(&closing);
 }
 
-/* An answer of this very channel, or a step of the core, may have brought the new address: neither bears to
- * be told of lost answers now. */
+/* Closes the channel from a timer. The new address may have come with an answer on this very channel, or with
+ * a step of the core, and neither can handle a report of lost answers now. */
 static void close_later(struct quorum *q, struct channel *c) {
     vec_push(&q->former, c);
     loop_timer_set(q->o.loop, &q->sweep, clock_mono_ms());
@@ -201,7 +201,7 @@ void quorum_send(struct quorum *q, uint64_t ticket, const struct raft_peer *to,
     k->ticket = ticket;
     k->api = request->api;
     arena_init(&k->arena, MEMORY);
-    /* The core's pointers are valid for this step only: what is sent is made now. */
+    /* The core's pointers are valid for this step only: what is sent is built now. */
     k->call = (struct channel_call){
         .key = raft_api_key(request->api),
         .at_most = -1,

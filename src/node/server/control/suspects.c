@@ -172,7 +172,7 @@ static void look_later(struct suspects *all, struct suspect *s) {
     all->first = s;
 }
 
-/* Is it worth a look? */
+/* Is it worth a check? */
 static void probe_if_relevant(struct mail *m) {
     struct suspect *s = (struct suspect *)m;
     struct control *c = s->node->control;

@@ -31,7 +31,7 @@
 #include "node/server/node.h"
 
 enum {
-    MEMORY = 256 << 20, /* of one answer */
+    MEMORY = 256 << 20, /* bytes of memory for one answer */
     MAX_RESPONSE = 128 << 20,
     RETRY_MS = 50,
     BACKOFF_MS = 50,
@@ -175,7 +175,8 @@ static void answered(struct channel_call *way, int err, struct reader *body) {
     arena_init(&a, MEMORY);
     if (!err && !t->stale) note_versions(t, t->lines[line_of(call->key)]);
     if (!err) err = read_answer(call, body, &a, &response);
-    bool early = err == OE_TIMEOUT && clock_mono_ms() < call->deadline_ms; /* of the way, not of the call */
+    /* The channel has timed out, but the call still has time. */
+    bool early = err == OE_TIMEOUT && clock_mono_ms() < call->deadline_ms;
     bool moved = !err && response_has_error(call->key, response, KERR_NOT_CONTROLLER);
     if (!t->ended && (err == OE_CLOSED || early || moved))
         wait_for(t, call);

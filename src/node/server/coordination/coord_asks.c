@@ -3,8 +3,8 @@
  * which reaches the other broker's handlers.
  *
  * An operation always goes to the thread that has its partition, or would have it if this node were the
- * leader. There the newest metadata tells whether it is served, or sent on over that thread's connection. So
- * the questions about one key keep their order. On a node that is alone this costs one comparison. */
+ * leader. There the newest metadata decides whether it is served, or sent on over that thread's connection.
+ * So the questions about one key keep their order. On a node that is alone this costs one comparison. */
 #include "node/server/coordination/coord_asks.h"
 
 #include <stdlib.h>

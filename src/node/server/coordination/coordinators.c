@@ -3,7 +3,7 @@
  *
  * Only a thread's own loop touches its coordinators. That thread also writes their appends, under the log's
  * lock, as for a producer. It leaves the loop meanwhile (base/io/relay.h): if a disk hangs, the partitions on
- * others go on. */
+ * other disks continue. */
 #include "node/server/coordination/coordinators.h"
 
 #include <stdatomic.h>
@@ -63,7 +63,7 @@ struct coordinator {
     struct coord_config config;
     struct kstr topic;
     uint32_t load_buffer; /* bytes of one read at load */
-    int32_t partitions;   /* of the topic, before it is there */
+    int32_t partitions;   /* the topic's number of partitions, used until the topic exists */
 };
 
 struct coordinator_thread {
@@ -77,7 +77,7 @@ struct coordinator_thread {
     struct txn_env txn_env;
     struct group_config group;
     struct group_counters counters;
-    struct codec *_Atomic codec; /* of appends that recompress; NULL: one has it */
+    struct codec *_Atomic codec; /* for appends that recompress; NULL: an append has taken it */
     struct mail tune;
     atomic_bool tuning;
 };
@@ -105,7 +105,7 @@ static struct replica *replica_of(struct coordinator *k, int32_t partition) {
 
 /* What is not committed at once. */
 struct commit_note {
-    struct commit_waiter waiter; /* of what a shard found when it was loaded */
+    struct commit_waiter waiter; /* waits for the commit of what a shard found when it was loaded */
     struct coordinator *owner;
     int32_t partition;
 };
@@ -554,7 +554,7 @@ static void *run(void *arg) {
     return NULL;
 }
 
-/* Goes on while the thread waits for a disk. */
+/* Keeps running while the thread waits for a disk. */
 static void *run_help(void *arg) {
     struct coordinator_thread *t = arg;
     loop_help(t->loop);

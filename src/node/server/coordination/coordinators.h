@@ -60,7 +60,7 @@ bool coordinators_alone(const struct coordinators *c);
 struct peers *coordinators_peers(const struct coordinators *c);
 struct peers *coordinators_lag_peers(const struct coordinators *c); /* for node/server/coordination/lags.h */
 struct share_inits *coordinators_share_inits(const struct coordinators *c);
-/* Any thread. coord_partition_of() of the first tells which partition a key belongs to. */
+/* Any thread. coord_partition_of() of the first returns which partition a key belongs to. */
 struct coord *coordinators_get(const struct coordinators *c, enum coordinator_kind kind);
 struct kstr coordinators_topic(const struct coordinators *c, enum coordinator_kind kind);
 /* Any thread, for /metrics. views: one for each kind. False: nothing is measured. */

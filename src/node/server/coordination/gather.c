@@ -22,7 +22,7 @@ struct outbox {
     struct mail mail;
     struct gather_list waiting, taken;
     struct peer_call call;
-    struct arena arena; /* of the request */
+    struct arena arena; /* memory for the request */
 };
 
 struct gather {

@@ -35,7 +35,7 @@ struct question {
     struct peer_call call;
     struct measure_lags_request in;
     VEC(struct measure_lags_request_position) positions;
-    VEC(int) places;                           /* of each position, in group_lags.at */
+    VEC(int) places;                           /* for each position, its index in group_lags.at */
     struct measure_lags_response_lag *answers; /* NULL: there are none */
     struct awaited *awaited;
 };
@@ -131,7 +131,8 @@ static void on_answer(struct peer_call *c, int err, const void *response) { /* c
     awaited_arrive(q->awaited);
 }
 
-/* A leader does not open a closed log for a batch's time, so the time that it told before stays in use. */
+/* A leader does not open a closed log for a batch's time, so the time that it reported before stays in
+ * use. */
 static void take_answers(struct gathering *g, const struct question *q) {
     for (int32_t i = 0; i < q->in.positions_n; i++) {
         const struct measure_lags_request_position *at = &q->in.positions[i];

@@ -37,9 +37,9 @@ struct group_lags {
     struct arena arena;
     const struct list_groups_response_listed_group *groups;
     int32_t groups_n;
-    /* Of each group: its members, and when its offsets moved. NULL: not known, or not asked for. */
+    /* For each group: its members, and when its offsets moved. NULL: not known, or not asked for. */
     struct describe_causes_response_progress **progress;
-    enum lag_cause *causes; /* of each group; NULL until somebody has judged them */
+    enum lag_cause *causes; /* one for each group; NULL until they have been determined */
     VEC_OF(struct lag);
     VEC(struct lag_topic) topics;
     bool incomplete; /* groups are being loaded, a disk hangs, or a leader has not answered */

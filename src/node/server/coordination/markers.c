@@ -292,7 +292,7 @@ struct markers {
     struct coord *txn;       /* this thread's member of the team */
     struct gather *others;   /* to other brokers */
     struct marker_job *jobs; /* all */
-    int running;             /* of them are not waiting for their timer */
+    int running;             /* how many jobs are not waiting for their timer */
     bool stopped;
 };
 

@@ -33,7 +33,7 @@ struct share_inits {
 
 struct init {
     struct share_inits *owner;
-    struct arena arena; /* of all below, and of responses */
+    struct arena arena; /* holds the fields below, and the responses */
     struct group_share_states what;
     struct share_state_request *asked;
     struct coord_op *ops, told;
@@ -41,7 +41,7 @@ struct init {
     struct share_retry retry;
     struct mail mail;
     struct timer timer;
-    struct init *next, *prev; /* of those that wait */
+    struct init *next, *prev; /* links in the list of those that wait */
 };
 
 static void initialize_states(struct init *j);

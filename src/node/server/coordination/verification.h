@@ -43,7 +43,7 @@ struct verification_call {
 void verification_init(struct verification_call *c, struct request *r, enum verification_kind kind,
                        struct kstr transactional_id, int64_t producer_id, int16_t epoch);
 void verification_add(struct verification_call *c, struct kstr topic, int32_t partition);
-/* `done` runs on the request's loop. There verification_error() tells the outcome for each partition; then
+/* `done` runs on the request's loop. There verification_error() returns the outcome for each partition; then
  * call verification_free(). */
 void verification_send(struct verification_call *c, void (*done)(struct verification_call *c));
 /* 0, or the coordinator's error in the form that the producer may get. */

@@ -19,9 +19,9 @@ struct txn_asked {
     struct txn_partitions partitions, denied; /* owned */
     const struct add_partitions_to_txn_request_add_partitions_to_txn_topic *topics;
     int32_t topics_n;
-    int16_t error; /* of the whole transaction, without asking for more */
+    int16_t error; /* fails the whole transaction, without further checks */
     bool refused;  /* some do not exist, or are denied: the coordinator is not asked */
-    int32_t op;    /* of the call; −1: none */
+    int32_t op;    /* its index in the call's ops; −1: none */
 };
 
 struct add {

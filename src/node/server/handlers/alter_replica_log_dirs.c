@@ -23,7 +23,7 @@ struct state {
     bool allowed;
     const struct alter_replica_log_dirs_request *in;
     struct alter_replica_log_dirs_response out;
-    ANSWER *answers; /* of all topics */
+    ANSWER *answers; /* one array for the partitions of all topics */
     struct requested_move *requested;
     size_t n;
 };

@@ -27,8 +27,8 @@ struct altering {
     const struct alter_share_group_offsets_request *in;
     struct alter_share_group_offsets_response *out;
     struct letter_guard guard;
-    struct group_share_states states; /* what is to be made */
-    PARTITION **answers;              /* of each share partition of states */
+    struct group_share_states states; /* the states to create */
+    PARTITION **answers;              /* one for each share partition in `states` */
     int64_t *starts;
     int32_t n;
     bool has_asked_epochs;

@@ -1,7 +1,7 @@
 /* DeleteGroups: deletes empty groups with their offsets. KafkaApis.handleDeleteGroupsRequest,
  * GroupCoordinatorService.deleteGroups. A name that is listed twice counts once.
  *
- * The steps: the group coordinator tells which share partitions each group has states of (only share groups
+ * The steps: the group coordinator reports which share partitions each group has states of (only share groups
  * have any); the share coordinator deletes the states; the group coordinator deletes the groups for which
  * that succeeded. */
 #include "node/server/handlers/handlers.h"
@@ -18,7 +18,7 @@
 struct deletion {
     struct group_share_states asked; /* the group alone */
     struct group_share_states gone;  /* its share partitions */
-    int16_t error;                   /* of its share partitions */
+    int16_t error;                   /* the error from deleting its share partitions */
 };
 
 struct deletions {

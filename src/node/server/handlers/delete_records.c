@@ -3,8 +3,8 @@
  * retention deletes the segments that are entirely below it.
  *
  * The answer waits until the log starts of all live replicas have passed the offset (R-237), which their
- * fetches tell, or until its time is over (server/partitions/commit_wait). It also waits while tiering might
- * bring the records back (server/tiering/stamp.c). */
+ * fetches report, or until its time is over (server/partitions/commit_wait). It also waits while tiering
+ * might bring the records back (server/tiering/stamp.c). */
 #include "node/server/handlers/handlers.h"
 
 #include "api/delete_records.h"

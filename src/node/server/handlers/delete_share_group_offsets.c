@@ -23,7 +23,7 @@ struct deleting {
     struct delete_share_group_offsets_response *out;
     struct letter_guard guard;
     struct group_share_states states;      /* topics that exist */
-    const struct group_share_states *gone; /* of them, what the group coordinator says */
+    const struct group_share_states *gone; /* those that the group coordinator says to delete */
 };
 
 static void reject_request(struct request *r, int16_t error) {

@@ -3,7 +3,7 @@
  * ConfigHelper.
  *
  * A client may ask for 100,000 topics, each with dozens of rows. So the handler only finds out what cannot be
- * described; the rows of a resource are made when it is its turn to be written, and forgotten after it. */
+ * described; the rows of a resource are built when it is its turn to be written, and forgotten after it. */
 #include "node/server/handlers/handlers.h"
 
 #include <string.h>
@@ -28,7 +28,7 @@ struct query {
     const struct describe_configs_request *in;
     const struct describe_configs_request_describe_configs_resource *asked;
     struct describe_configs_response_describe_configs_result *to;
-    const char *name; /* of the resource that is asked for */
+    const char *name; /* the name of the requested resource */
     struct config *config;
     struct arena *arena; /* for this resource */
     /* Most topics have few overrides or none, and there may be very many: these rows serve them all. Empty

@@ -33,9 +33,9 @@ enum { UNKNOWN = -1 };
 struct describing {
     const struct describe_share_group_offsets_request *in;
     struct describe_share_group_offsets_response *out;
-    PARTITION **answers; /* of each share partition that is asked for */
+    PARTITION **answers; /* one for each requested share partition */
     int32_t n;
-    struct partition_end *ends; /* of those with a lag, with their answers and delivered records */
+    struct partition_end *ends; /* the ends of those with a lag; their answers and delivered records follow */
     PARTITION **ended;
     int32_t *delivered, ends_n;
 };

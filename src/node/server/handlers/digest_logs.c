@@ -38,7 +38,7 @@ struct digest_logs {
     struct digest_logs_response out;
     struct replica **replicas; /* one reference for each of out.replicas; NULL: this node has none */
     int32_t next;
-    struct digesting *digesting; /* of the next one; NULL: not begun */
+    struct digesting *digesting; /* the digest in progress for replicas[next]; NULL: not begun */
     struct pace pace;
     bool no_memory;
 };

@@ -44,7 +44,7 @@ struct feeding {
     struct request *request;
     struct feed_mirror_response out;
     struct commit_wait wait;
-    bool start_moved; /* of any partition */
+    bool start_moved; /* the log start of some partition has moved */
 };
 
 static void finish(struct request *r) {
@@ -208,7 +208,7 @@ void handle_feed_mirror(struct request *r, const struct feed_mirror_request *in)
     }
     loop_return(r->net->loop, left);
 
-    /* As after DeleteRecords: nobody will tell the start again, so it goes into the checkpoint now. */
+    /* As after DeleteRecords: nobody will send the start again, so it goes into the checkpoint now. */
     if (feeding->start_moved) housekeeping_wake(r->node->partitions->housekeeping);
     commit_wait_limit(&feeding->wait, in->timeout_ms);
     commit_wait_settle(&feeding->wait);

@@ -571,7 +571,7 @@ static void on_worker_done(struct mail *m) {
 
 static void on_cancel_during_read(struct request *r) { ((struct fetch *)r->state)->gone = true; }
 
-/* The job waits for one disk: if there is more to wait for on another one, it goes on there. */
+/* The job waits for one disk: if there is more to wait for on another one, it continues there. */
 static void submit_read(struct fetch *f) {
     struct request *r = f->request;
     fetch_read_drop(&f->read);

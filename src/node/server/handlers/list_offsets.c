@@ -60,7 +60,8 @@ struct listing {
 };
 
 static bool known_timestamp(int64_t timestamp, int16_t version) {
-    static const int8_t first[] = {0, 0, 7, 8, 9, 11}; /* of −1, −2, … */
+    /* The first version that knows each special timestamp: −1, −2, … */
+    static const int8_t first[] = {0, 0, 7, 8, 9, 11};
     return timestamp >= 0 || (timestamp >= EARLIEST_PENDING_UPLOAD && version >= first[-timestamp - 1]);
 }
 

@@ -26,7 +26,7 @@
 
 enum {
     PARTITIONS_MOST = 1024,
-    SEGMENTS = 1024, /* of all partitions together; each has one at least */
+    SEGMENTS = 1024, /* the budget for all partitions together; each gets at least one */
 };
 
 struct locating {

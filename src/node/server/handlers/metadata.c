@@ -30,7 +30,7 @@ struct query {
     struct metadata_response *out;
     const struct image *image;
     struct auto_create *create; /* topics that do not exist yet */
-    int64_t partitions;         /* of the topics in the answer */
+    int64_t partitions;         /* how many the topics in the answer have in all */
 };
 
 static void list_brokers(struct query *q) {
@@ -115,7 +115,7 @@ static bool list_partitions(struct query *q) {
     return true;
 }
 
-/* Whether it exists is not told: by name, the id is missing; by id, the name. */
+/* The answer does not reveal whether it exists: by name, the id is missing; by id, the name. */
 static void answer_denied(struct query *q, const struct metadata_request_metadata_request_topic *asked,
                           bool by_id) {
     struct metadata_response_metadata_response_topic *o = &q->out->topics[q->out->topics_n++];

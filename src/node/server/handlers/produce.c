@@ -54,7 +54,7 @@ enum {
     FIRST_VERSION_WITH_ABORTABLE = 11, /* knows TRANSACTION_ABORTABLE */
     FIRST_VERSION_WITH_LEADERS = 10,
     FIRST_VERSION_WITH_ZSTD = 7,
-    LEAST_LENGTH = 14, /* of a message in the oldest format */
+    LEAST_LENGTH = 14, /* the smallest length field of a message in the oldest format */
     ACKS_ALL = -1,
     UNLOCKED_NS = 20000, /* a batch that takes this long is checked before its log is locked */
 };
@@ -70,12 +70,12 @@ struct produce_slot {
     struct awaited wait;
     struct produce *produce;
     partition_answer *answer;
-    uint8_t *bytes; /* of the batch */
+    uint8_t *bytes; /* the batch */
     size_t n;
-    uint64_t guard;                   /* of log_verification_begin */
+    uint64_t guard;                   /* returned by log_verification_begin */
     const struct validation *checked; /* by the screening or by check_unlocked; NULL: the append checks it */
     struct log_append_result result;
-    int16_t code;   /* of the answer, when it is committed */
+    int16_t code;   /* the error code to answer with once the batch is committed */
     bool unchecked; /* its topic was read-only, so neither the screening nor the coordinator was asked */
 };
 

@@ -5,7 +5,7 @@
  * bytesRead and the fields after it count from the node's start. The answer to `start` has their values
  * before the pass, and that pass is over when endedMs has reached its nowMs.
  *
- * The answer also tells what no request of Kafka's does: whether the directory of the metadata log hangs or
+ * The answer also reports what no request of Kafka's does: whether the directory of the metadata log hangs or
  * is full, whether this controller abstains, whether repairs and followers advance, and how the node's web
  * process fares (base/metrics/web.h). So it must not need the control thread.
  *

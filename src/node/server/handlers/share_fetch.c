@@ -40,7 +40,7 @@ struct share_fetching {
     int64_t deadline;
     bool fetched, acknowledged; /* both: it can be answered */
     bool gone;                  /* the client */
-    struct timer idle;          /* of a session that could not be */
+    struct timer idle;          /* delays the answer if no session could be created */
 };
 
 /* ---- answering ---- */
@@ -120,7 +120,7 @@ static void on_look(struct request *r, bool expired) {
 static void on_cancel(struct request *r) { /* the client has gone: what it would acquire, it would lose */
     struct share_fetching *f = r->state;
     f->gone = true;
-    if (f->fetched) return; /* the acknowledgements go on */
+    if (f->fetched) return; /* the acknowledgements continue */
     end_wait(f);
     f->fetched = true;
     maybe_answer(f);

@@ -1,4 +1,4 @@
-/* StreamsGroupHeartbeat: KafkaApis.handleStreamsGroupHeartbeat. The coordinator tells which internal topics
+/* StreamsGroupHeartbeat: KafkaApis.handleStreamsGroupHeartbeat. The coordinator reports which internal topics
  * are missing. They are created in the background; the next heartbeats find them, or return the reason why
  * they could not be created. */
 #include "node/server/handlers/handlers.h"
@@ -137,7 +137,8 @@ static void finish(struct request *r) {
     struct streams_heartbeat_result *result = coord_call_response(r);
     if (!result) return;
     if (result->topics_n && may_create(r, result)) {
-        add_errors(r, result); /* of earlier attempts; the next heartbeat tells the errors of this one */
+        /* These errors are from earlier attempts. The next heartbeat reports those of this one. */
+        add_errors(r, result);
         create_topics(r, result);
     }
     request_finish(r, &result->response);

@@ -10,7 +10,7 @@
  *   6. Coordinators and housekeeping start; the broker is unfenced; connections are accepted.
  *
  * A node that is the only voter leads its quorum after step 3 and takes all steps before node_start returns.
- * What steps 3 to 6 have written is made durable at once; on a first start the node answers already while
+ * What steps 3 to 6 have written is synced at once; on a first start the node answers already while
  * that happens (node/server/control/control.h). Any other broker registers from the control thread
  * (node/server/control/broker_life.h), which takes step 4 and the rest of 6 when the controller says that the
  * broker has caught up, and lets clients in when it is unfenced. The listeners of controllers, which the

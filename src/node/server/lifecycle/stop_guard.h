@@ -3,7 +3,7 @@
  * directories are left as after a kill, which costs nothing as long as the machine runs
  * (node/storage/directory/write_marks.h).
  *
- * The stop is made of parts. Each is done either by the thread that stops the node, in this order, or, once
+ * The stop consists of parts. Each is done either by the thread that stops the node, in this order, or, once
  * the guard has taken over, by the guard. */
 #ifndef OTTLA_NODE_SERVER_LIFECYCLE_STOP_GUARD_H
 #define OTTLA_NODE_SERVER_LIFECYCLE_STOP_GUARD_H

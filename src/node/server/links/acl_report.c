@@ -31,7 +31,7 @@ void acl_report_warn(struct acl_report *report, struct arena *a, const char *for
     report->warnings = warnings;
 }
 
-/* Apache Kafka and older versions of ottla do not tell theirs. */
+/* Apache Kafka and older versions of ottla do not report theirs. */
 static void warn_of_unknown_default(struct acl_report *report, struct arena *a, const struct acl_copy *copy) {
     acl_report_warn(report, a,
                     "This cluster sets " ACL_ALLOW_IF_NO_RULE ", and the source does not tell whether it "

@@ -84,7 +84,7 @@ static void add_source_rule(struct plan *plan, struct acl_rule rule, struct kstr
     vec_push(&plan->copy.source, rule);
 }
 
-/* Only ottla tells it. Silence must not count as "unknown": that would close topics which were open, just
+/* Only ottla reports it. Silence must not count as "unknown": that would close topics which were open, just
  * when the source is lost. */
 static bool read_source_default(struct plan *plan) {
     struct work *w = plan->work;
@@ -133,7 +133,7 @@ static void add_source_groups(struct plan *plan) {
                            g->commits.n ? ACL_FACT_BROUGHT : ACL_FACT_NAMED);
 }
 
-/* False: the source has not told its ACLs. */
+/* False: the source has not reported its ACLs. */
 static bool read_source_rules(struct plan *plan) {
     struct work *w = plan->work;
     const struct describe_acls_request all = {.resource_type_filter = ACL_ANY,
@@ -330,7 +330,7 @@ bool acls_precede_mirrors(struct work *w) {
 bool acls_narrow(struct work *w) {
     struct plan plan;
     plan_begin(&plan, w, false);
-    w->silent.n = 0; /* no progress is gathered that would tell when they are back */
+    w->silent.n = 0; /* no progress is gathered that would show when they are back */
 
     bool is_sent = true;
     if (plan.copy.held.n) {

@@ -32,7 +32,7 @@ bool acls_read_source(struct work *w, struct acl_rules *rules, enum acl_default 
 /* Sets the request's ACLs; in `scratch`. It borrows their texts. */
 void acls_put(struct work *w, struct alter_mirrors_request *q, const struct acl_rules *rules);
 /* After work_read_source: brings the link's ACLs in line with the source's. Topics that are about to be
- * created get only claims and the rules that deny. If the source does not tell its ACLs, it does what
+ * created get only claims and the rules that deny. If the source does not report its ACLs, it does what
  * acls_narrow does, and fails. is_last: mirrors are about to end, so the controller is asked even if nothing
  * seems to differ. */
 bool acls_sync(struct work *w, bool is_last, struct acl_report *report);
@@ -48,7 +48,7 @@ bool acls_finish(struct work *w, struct acl_report *report);
 
 /* ---- acl_report.c; any thread ---- */
 
-/* From a plan that is made; in the arena. */
+/* From a plan that is complete; in the arena. */
 struct acl_report acl_report_make(const struct acl_copy *copy, struct arena *a);
 void acl_report_warn(struct acl_report *report, struct arena *a, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

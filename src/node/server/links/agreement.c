@@ -1,6 +1,6 @@
-/* A broker that is cut off from its cluster keeps the metadata that it had, and goes on leading its
- * partitions as far as it knows. It would tell a promotion ends that the real leaders have long passed. So
- * the metadata that a promotion relies on is compared with that of every broker which it lists. */
+/* A broker that is cut off from its cluster keeps the metadata that it had, and keeps leading its
+ * partitions as far as it knows. It would give a promotion log ends that the real leaders have long passed.
+ * So the metadata that a promotion relies on is compared with that of every broker which it lists. */
 #include "node/server/links/verb.h"
 
 enum { TIMEOUT_MS = 5000, BROKERS_AT_ONCE = 8 /* each answer lists all topics */ };

@@ -37,7 +37,7 @@ void link_brokers_close(struct link_brokers *b);
 
 /* Learns the ids and addresses of a source's brokers. */
 void link_brokers_learn(struct link_brokers *b, const struct metadata_response *metadata);
-/* Lets link_brokers_ask_any go to another broker. One that is cut off keeps telling what it knew last. */
+/* Lets link_brokers_ask_any go to another broker. One that is cut off keeps reporting what it knew last. */
 void link_brokers_move_on(struct link_brokers *b);
 
 /* Does not wait. False: there is no such broker; the call has its error, and `done` is not called. An answer

@@ -27,7 +27,7 @@ enum {
     TIMEOUT_MS = 10000,
     ENTRY_BYTES = 256 << 10,  /* an entry of a group becomes one batch of __consumer_offsets */
     REQUEST_BYTES = 16 << 20, /* what is left goes with the next round */
-    RECORD_BYTES = 400,       /* of a commit with the longest topic name, but without group and metadata */
+    RECORD_BYTES = 400, /* the size of a commit with the longest topic name, without group and metadata */
 };
 
 /* What goes to one broker. */
@@ -35,7 +35,7 @@ struct delivery {
     int32_t broker;
     struct mirror_commits_request request;
     VEC(struct mirror_commits_request_group) entries;
-    VEC(struct source_commit *) origins; /* of the entries' commits, in their order */
+    VEC(struct source_commit *) origins; /* the origin of each commit in `entries`, in the same order */
     size_t bytes;
     struct broker_call call;
 };
@@ -185,7 +185,7 @@ static void look_up_topic(struct plan *plan, const struct uuid *id) {
     plan->topic_id = *id;
     plan->source = t ? work_source_of(plan->work, t) : NULL;
 
-    /* While the source is away, the commits that were read last still move up with their mirrors. */
+    /* While the source is unreachable, the commits that were read last still move up with their mirrors. */
     bool is_same_topic = plan->source || !plan->work->metadata;
     plan->mirror = t && t->mirror.state == MIRROR_FOLLOWING && is_same_topic ? t : NULL;
 }
@@ -209,7 +209,7 @@ static void ask_for_epoch(struct plan *plan, int32_t partition, int32_t epoch) {
     if (epoch > (*raise)->epochs[partition].leader_epoch) (*raise)->epochs[partition].leader_epoch = epoch;
 }
 
-/* Rule 4. Only a topic id tells that the topic has not been deleted and made again. */
+/* Rule 4. Only a topic id shows that the topic has not been deleted and recreated. */
 static bool translate_deletion(const struct plan *plan, const struct source_commit *from, copied_commit *to) {
     enum { SPREAD_MS = 1500 }; /* for the news of a deleted topic to reach all brokers of the source */
     bool topic_remains = plan->source && !uuid_is_zero(&plan->source->topic_id) &&

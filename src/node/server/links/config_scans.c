@@ -48,7 +48,7 @@ void config_scans_expire(struct work *w) {
         if (!topic || work_topic(w, source->name)) continue;
         if (topic->scan.is_done && !topic->scan.has_format) continue;
 
-        /* A long log may take more than KEEP_MS to read, so its scan goes on where it is. */
+        /* A long log may take more than KEEP_MS to read, so its scan continues where it is. */
         topic->scan.is_done = false;
         hashmap_del(&w->config_scans, topic->name, (size_t)source->name.len);
         hashmap_put(&kept, topic->name, (size_t)source->name.len, topic);
@@ -99,7 +99,7 @@ static bool is_apache_kafka(struct work *w) {
            OE_UNSUPPORTED;
 }
 
-/* Both return whether the scan can go on at once. */
+/* Both return whether the scan can continue at once. */
 static bool take_start(struct topic_scan *topic, const struct list_offsets_response *response) {
     if (response->topics_n != 1 || response->topics->partitions_n != 1) return false;
     typeof(response->topics->partitions) answer = response->topics->partitions;

@@ -48,7 +48,7 @@ enum connect_verdict connect_topics_judge(struct work *w, const topic_settings *
     return verdict;
 }
 
-/* NULL: the source does not tell. */
+/* NULL: the source does not report it. */
 static const void *ask_source(struct work *w, int16_t key, const void *request) {
     struct broker_call call = {.key = key, .request = request, .arena = &w->source_arena};
     int64_t until_ms = clock_mono_ms() + work_timeout(w, ASK_MS);

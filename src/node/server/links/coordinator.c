@@ -24,7 +24,7 @@ struct intake {
     void *arg;
 
     int64_t link_created_ms;
-    const char *group_pattern; /* of the link, for a reversal */
+    const char *group_pattern; /* the link's pattern, for a reversal */
     struct list_groups_request list_request;
     struct coord_op list, *ops;
     int32_t left;

@@ -18,7 +18,7 @@
 enum {
     GROUPS_MS = 10000,
     GRACE_MS = 2000, /* for open transactions to end by themselves */
-    /* The copier goes on between the report of the largest producer id and the end. */
+    /* The copier keeps copying between the report of the largest producer id and the end. */
     PRODUCER_ID_MARGIN = 1000,
 };
 
@@ -394,7 +394,7 @@ static bool fence_commits(struct verb *v) {
 }
 
 /* Do the leaders in w->metadata serve all groups, with every commit that was acknowledged? A new leader may
- * return older commits until it knows its high watermark, and refuses to tell that until then (KIP-207). */
+ * return older commits until it knows its high watermark, and refuses to report that until then (KIP-207). */
 static bool coordinators_are_ready(struct work *w) {
     const source_topic *offsets = work_source_topic(w, KSTR(SOURCE_OFFSETS_TOPIC));
     if (!offsets) return true;

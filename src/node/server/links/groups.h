@@ -15,7 +15,7 @@ struct source_commit {
     int32_t metadata_len;
     int64_t moved_ms;  /* monotonic: when this offset was first seen; 0: not known */
     struct uuid fence; /* the link's commit_fence when the source was last asked for it */
-    /* of commits.c */
+    /* Used by commits.c. */
     int64_t written_offset; /* -1: none */
     int32_t written_epoch;
     int32_t written_revision; /* the mirror's: after a rewind everything is written again */
@@ -29,7 +29,7 @@ struct source_group {
     enum hold hold;                    /* only with HOLD_NONE are its commits written */
     bool is_transactional;             /* it may commit in transactions */
     VEC(struct source_commit) commits; /* by topic and partition */
-    int64_t seen_ms;                   /* when a coordinator last told them */
+    int64_t seen_ms;                   /* when a coordinator last reported them */
     int64_t listed_ms;                 /* when the pass began in which `broker` last listed it */
     int32_t broker;                    /* that coordinator */
     int32_t id_len;

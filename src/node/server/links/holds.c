@@ -1,5 +1,5 @@
-/* No request tells whether a commit was made in a transaction, or where that has written. But
- * DescribeProducers tells which partitions of __consumer_offsets have transactional producers. A group of
+/* No request reveals whether a commit was part of a transaction, or where that has written. But
+ * DescribeProducers reports which partitions of __consumer_offsets have transactional producers. A group of
  * such a partition goes through these states when its commits change; any other goes straight back:
  *
  *     HOLD_NONE ──► HOLD_UNSORTED ──► HOLD_WAITING ──► HOLD_NONE
@@ -167,7 +167,7 @@ void holds_sort_groups(struct holds *holds, struct work *w, int64_t read_ms) {
 
 /* ---- what they wait for ---- */
 
-/* Leaves those committers that are writing markers. A coordinator that does not tell has had a round's
+/* Leaves those committers that are writing markers. A coordinator that does not report that has had a round's
  * time. False: one cannot answer now. */
 static bool ask_coordinators(struct holds *holds, struct work *w) {
     struct kstr state = KSTR("PrepareCommit");
@@ -194,7 +194,7 @@ static bool ask_coordinators(struct holds *holds, struct work *w) {
     return true;
 }
 
-/* Of many busy producers, some are writing the markers of a later transaction at any moment. With one
+/* Among many busy producers, some are writing the markers of a later transaction at any moment. With one
  * question in each round, it would take many rounds to see each of them do something else. */
 static void await_committers(struct holds *holds, struct work *w) {
     for (int asked = 0; holds->committers.n && asked < QUESTIONS; asked++)

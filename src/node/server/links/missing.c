@@ -24,7 +24,7 @@ enum {
     POLL_MS = 10,
     SLACK_MS = 250, /* an answer's way from the source, and the difference of the clocks */
     STALE_MS = 10000,
-    WARNINGS_MAX = 20, /* of one kind */
+    WARNINGS_MAX = 20, /* per kind of warning */
     KEPT_BYTES = 12000,
 };
 
@@ -51,7 +51,7 @@ struct missing {
     VEC(struct mirror_commits_request_marker) markers;
     struct txn_parts parts;
 
-    /* Of the driver: the groups that commit in transactions, and when their commits were read. */
+    /* Reported by the driver: the groups that commit in transactions, and when their commits were read. */
     const struct mirror_commits_response_held_group *held_groups;
     int32_t held_groups_n;
     int64_t held_commits_ms;
@@ -154,7 +154,7 @@ static struct txn_part part_of(int32_t log, const struct mirror_commits_response
     return part;
 }
 
-/* A mirror that goes on following will get the rest of its open transactions. */
+/* A mirror that keeps following will get the rest of its open transactions. */
 static void match_parts(struct missing *m) {
     int64_t *ends = work_array(&m->verb->arena, m->logs.n, sizeof *ends);
     m->parts.n = 0;

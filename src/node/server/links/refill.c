@@ -51,10 +51,10 @@ struct refill {
     struct work *work;
     struct replica *replica;
     struct log *side;
-    struct log_config config; /* of the side log */
-    int32_t revision;         /* of the mirror's state */
+    struct log_config config; /* the side log's settings */
+    int32_t revision;         /* the revision of the mirror's state */
     int64_t next;             /* the offset to fetch */
-    int64_t goal;             /* of step 1 */
+    int64_t goal;             /* the offset at which step 1 ends */
     int64_t source_end;       /* its highest high watermark so far; -1: it has not answered */
     bool differs;             /* the last batch that both logs have is not the same */
 };

@@ -17,7 +17,7 @@ struct reporter {
     const struct describe_links_request *in;
     struct image *image;
     struct arena *arena;
-    struct linked_topic *topics; /* of all links */
+    struct linked_topic *topics; /* the topics of all links */
     int32_t topics_n;
 };
 

@@ -2,8 +2,8 @@
  *
  *     the source's topic                            the mirror
  *     is the same                                   rewinds: its leaders cut off what the source lacks
- *     was made again, with enough partitions        rewinds, and starts over
- *     was made again otherwise                      is deleted, and the driver creates it again
+ *     was recreated, with enough partitions         rewinds, and starts over
+ *     was recreated otherwise                       is deleted, and the driver creates it again
  *     is gone                                       stays as it is: it may be the only copy
  *
  * Without force, a paused link runs again and its stopped mirrors stay stopped. */

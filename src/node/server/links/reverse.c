@@ -57,7 +57,7 @@ static bool has_ended_there(const struct reversal *r, const struct linked_topic 
     return kstr_is(kstr_of(state_there(r, t)), mirror_state_name(MIRROR_ENDED));
 }
 
-/* Has the topic there yet to become this one's mirror? Never if it was made again, and so is another's. */
+/* Has the topic there yet to become this one's mirror? Never if it was recreated, and so is another's. */
 static bool is_to_give(const struct reversal *r, const struct linked_topic *t) {
     return work_source_of(&r->verb->work, t) && !state_there(r, t);
 }
@@ -246,7 +246,7 @@ static bool list_ended_partitions(struct reversal *r, struct source_partitions *
     return true;
 }
 
-/* A partition that lacks replicas may not tell its high watermark, and must not hold up the reversal. */
+/* A partition that lacks replicas may not report its high watermark, and must not hold up the reversal. */
 static void look_for_open_transactions(struct work *w, struct source_partitions *all) {
     source_partitions_try(w, all, SOURCE_HIGH_WATERMARK, TRANSACTIONS_MS);
     source_partitions_try(w, all, SOURCE_STABLE, TRANSACTIONS_MS);
@@ -314,7 +314,7 @@ static bool may_cut(struct reversal *r) {
 
 /* ---- read-only ---- */
 
-/* NULL: this try has not made the topic read-only. Zero: the controller there is too old to tell. */
+/* NULL: this try has not made the topic read-only. Zero: the controller there is too old to report it. */
 static const struct uuid *freeze_of(const struct reversal *r, struct kstr topic) {
     return topic.len > 0 ? hashmap_get(&r->freezes, topic.s, (size_t)topic.len) : NULL;
 }
@@ -351,7 +351,7 @@ static struct alter_mirrors_request *change_there(struct reversal *r, enum mirro
 }
 
 /* How many of this try's freezes a broker has. One that is behind may show an earlier freeze, and has yet to
- * take records after that one. An older broker tells only the names. */
+ * take records after that one. An older broker reports only the names. */
 static int32_t count_freezes(const struct reversal *r, const struct describe_links_response *broker) {
     int32_t n = 0;
     for (int32_t i = 0; i < broker->read_only_topics_n; i++) {
@@ -424,7 +424,7 @@ static void make_writable(struct reversal *r, enum link_state before) {
               w->name);
 }
 
-/* Everything that can be undone. A topic that turns up meanwhile is made read-only, too. */
+/* Everything that can be undone. A topic that turns up meanwhile becomes read-only, too. */
 static bool freeze_and_drain(struct reversal *r) {
     struct verb *v = r->verb;
     struct work *w = &v->work;
@@ -441,7 +441,7 @@ static bool freeze_and_drain(struct reversal *r) {
         return work_fail(w, KERR_REQUEST_TIMED_OUT,
                          "A topic was created at the source meanwhile. Try again.");
 
-    /* A drain may take long. If the operator has released the source meanwhile, the link must go on. */
+    /* A drain may take long. If the operator has released the source meanwhile, the link must continue. */
     return !runs || check_topics_there(r);
 }
 
@@ -451,7 +451,7 @@ static bool plan_acls(struct reversal *r, bool ended) {
     return acl_adoption_plan(&r->acls, r->verb, change_there(r, MIRRORS_ADOPT), ended);
 }
 
-/* A running link may be on its way back, so its driver tells which ACLs this cluster has kept. */
+/* A running link may be on its way back, so its driver reports which ACLs this cluster has kept. */
 static bool preview_acls(struct reversal *r, bool ended) {
     if (!ended) ending_preview_acls(r->verb);
     if (!r->exists && !plan_acls(r, ended)) return false;
@@ -544,7 +544,7 @@ static bool reverse(struct reversal *r) {
 
     await_following(r);
 
-    /* If the time is over, the client still waits long enough for one look at the ACLs. */
+    /* If the time is over, the client still waits long enough for one check of the ACLs. */
     w->deadline_ms += LAST_LOOK_MS;
     w->deadline_ms = clock_mono_ms() + work_timeout(w, ACLS_MS);
     acl_adoption_confirm(&r->acls, v);

@@ -49,7 +49,8 @@ static bool is_claim_on_topic(const struct acl_rule *rule) {
 
 /* ---- 1 and 2 ---- */
 
-/* NULL: the source does not tell. Without an answer the verb goes on, because these are only warnings. */
+/* NULL: the source does not report it. Without an answer the verb continues, because these are only
+ * warnings. */
 static void *ask(struct work *w, int16_t key, const void *request) {
     struct broker_call call = {.key = key, .request = request, .arena = &w->scratch};
     int64_t until_ms = clock_mono_ms() + work_timeout(w, ASK_MS);

@@ -6,7 +6,7 @@
 #include "node/server/network/security/access.h"
 #include "node/server/node.h"
 
-enum { TEXT_MAX = 8000 }; /* of an address list or an expression */
+enum { TEXT_MAX = 8000 }; /* the longest address list or expression, in bytes */
 
 static bool take_text(struct verb *v, struct kstr given, const char **to) {
     if (given.len > TEXT_MAX)
@@ -202,7 +202,7 @@ bool verb_alter(struct verb *v) {
         if (!verb_check_login_stays(v, link.source)) return false;
         if (!take_settings(v, &link)) return false;
 
-        /* Other settings can change while the source is away. Opening it checks the expressions. */
+        /* Other settings can change while the source is unreachable. Opening it checks the expressions. */
         if (!(moves ? try_source(v, &link) : work_open_source(w, &link))) return false;
 
         struct alter_mirrors_request *q = change_begin(w, MIRRORS_CHANGE_LINK, -1);

@@ -20,12 +20,13 @@
 #include "node/storage/log.h"
 
 enum {
-    LEAST_BYTES = 256 << 10, /* of a tail: timestamps may be wrong, and records lie before their markers */
+    /* The smallest tail that is read: timestamps may be wrong, and records lie before their markers. */
+    LEAST_BYTES = 256 << 10,
     MOST_BYTES = 16 << 20,
     CHUNK_BYTES = 1 << 20,
     PLAIN_BATCH_MAX = 64 << 20,
     NEAREST_PARTS = 16,
-    PARTS_MAX = 200000,       /* of one answer */
+    PARTS_MAX = 200000,       /* per answer */
     SCHEMA_HEADER = 5,        /* a zero, and the id */
     SCHEMA_IDS_AHEAD = 10000, /* a value that begins with a much higher id only happens to look like one */
     MARKER_HISTORY_BYTES = 64,

@@ -1,5 +1,5 @@
-/* Private to links/: what a broker tells a failover about the last records of the mirrors that it leads. The
- * question and the answer are tagged fields of MirrorCommits, which only brokers may send:
+/* Private to links/: what a broker reports to a failover about the last records of the mirrors that it leads.
+ * The question and the answer are tagged fields of MirrorCommits, which only brokers may send:
  *
  *     wantsTails      every partition of the link that it leads gets a Tail
  *     tailsToRead     of these, the last batches are read; tailsSinceMs says how far back at least

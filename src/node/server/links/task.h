@@ -39,7 +39,8 @@ struct task {
     struct node *node;
     struct loop *loop;
     struct workers *workers; /* for its channels: they report to `loop`, so they must end before it does */
-    VEC(struct client_security *) retired; /* of closed channels, whose logins may still run there */
+    /* Security settings of closed channels, whose logins may still run on the workers. */
+    VEC(struct client_security *) retired;
     void *arg;
     /* private */
     enum task_kind kind;

@@ -1,5 +1,5 @@
 /* Compares the source's topics with this cluster's, and asks the controller for what is missing: mirrors,
- * partitions, epochs, configurations. It only adds. Whether a topic is gone at the source, or was made again,
+ * partitions, epochs, configurations. It only adds. Whether a topic is gone at the source, or was recreated,
  * is for the copier to judge, because one broker's metadata may be out of date. */
 #include "api/describe_configs.h"
 #include "base/number.h"
@@ -36,7 +36,7 @@ struct candidate {
     const struct common_defaults *defaults;
     const source_topic *source;
     const struct linked_topic *mirror; /* NULL: it is to be created */
-    const described_topic *configs;    /* NULL: the source has not told them */
+    const described_topic *configs;    /* NULL: the source has not reported them */
 };
 
 static void leave(struct work *w, struct left_topics *left, struct kstr name, const char *reason,

@@ -1,5 +1,6 @@
 /* Finds out whether the transactions that are open at the source may be aborted here. A coordinator
- * acknowledges a commit before it writes the markers, so a partition's log does not tell. Two questions do:
+ * acknowledges a commit before it writes the markers, so a partition's log does not show it. Two questions
+ * do:
  *
  *     DescribeProducers, to the leaders   who writes to the partitions that have an open transaction
  *     ListTransactions, to all brokers    what the coordinators have decided for those producers
@@ -18,14 +19,14 @@
 enum {
     TIMEOUT_MS = 5000,
     POLL_MS = 100,
-    LAST_MS = 700, /* before the deadline: time for one more look, whose result the user gets */
+    LAST_MS = 700, /* before the deadline: time for one more check, whose result the user gets */
 };
 
 struct producer {
     int64_t id;
     bool cleared;
 
-    /* What the present look has found. */
+    /* What the current check has found. */
     bool asked, listed;
     const struct source_partition *open_in; /* NULL: its last marker is in the log, but may not stay there */
     const char *committing;                 /* its transactional id, if that is in PrepareCommit */
@@ -35,7 +36,7 @@ struct inquiry {
     struct verb *verb;
     struct source_partitions *partitions;
     struct hashmap producers; /* struct producer by id, in the verb's arena */
-    VEC(int64_t) asked;       /* the ids of the present look */
+    VEC(int64_t) asked;       /* the ids of the current check */
 };
 
 static bool is_unstable(const struct source_partition *p) { return p->offsets[SOURCE_STABLE] < p->goal; }

@@ -102,7 +102,7 @@ struct source_partition {
     int32_t index;
     int32_t epoch;                        /* for SOURCE_EPOCH_END; -1: it is not asked */
     int64_t offsets[SOURCE_OFFSET_KINDS]; /* -1: not asked, or the source does not know the epoch */
-    int64_t goal;                         /* of source_partitions_note_ends */
+    int64_t goal;                         /* the end offset that source_partitions_note_ends has recorded */
 };
 
 /* Those of a topic are adjacent, and share the pointer to its name. */

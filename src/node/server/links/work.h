@@ -36,7 +36,7 @@ struct connect_topic {
 
 struct work {
     struct task *task;
-    const char *name;     /* of the link; borrowed */
+    const char *name;     /* the link's name; borrowed */
     int64_t deadline_ms;  /* monotonic: no step waits much longer */
     struct arena scratch; /* for requests and responses; the owner resets it between steps */
     int16_t error;        /* the Kafka error code that goes with `problem` */
@@ -68,7 +68,7 @@ struct work {
     struct arena source_arena;
     /* The state topics of its separate workers (client/service_copy/renamed.h), or NULL. */
     char *worker_topics[3];
-    uint64_t worker_topics_digest;            /* of the topics that it had when those were looked up */
+    uint64_t worker_topics_digest; /* a hash of the source's topic names when those were looked up */
     VEC(struct connect_topic) connect_topics; /* others that get no mirror (connect_topics.h) */
     struct hashmap config_scans;              /* private to config_scans.c */
     int64_t config_scans_ms;                  /* monotonic: when the oldest of those began */
@@ -111,7 +111,7 @@ bool work_check_properties(struct work *w);
 /* Reads the source's brokers and all of its topics. */
 bool work_read_source(struct work *w);
 const source_topic *work_source_topic(const struct work *w, struct kstr name); /* NULL: none */
-/* The same, but only if it is the topic that has been mirrored, as far as ids tell. */
+/* The same, but only if it is the topic that has been mirrored, as far as ids show. */
 const source_topic *work_source_of(const struct work *w, const struct linked_topic *t);
 /* Asks any broker of the source. NULL: none answers. The response is in `scratch`. */
 void *work_ask_source(struct work *w, int16_t key, const void *request);
@@ -149,7 +149,7 @@ bool change_apply(struct work *w, const struct alter_mirrors_request *q);
 /* Any thread that may wait for a log's lock. What this broker knows itself; in the arena. */
 void report_own(struct node *n, const struct describe_links_request *in, struct arena *a,
                 struct describe_links_response *out);
-/* Asks all running brokers at once. What a silent one would have told stays unknown. */
+/* Asks all running brokers at once. What a silent one would have reported stays unknown. */
 void progress_gather(struct work *w, bool with_epochs);
 /* What the partition's leader has reported; never NULL. */
 const partition_report *progress_of(const struct work *w, const struct linked_topic *t, int32_t partition);

@@ -26,7 +26,7 @@ void appender_add(struct appender *a, struct append_task *t) {
     a->last = &t->next;
 }
 
-/* Writes what the tasks from `first` up to `end` have queued, and tells them. With the log's lock. */
+/* Writes what the tasks from `first` up to `end` have queued, and notifies them. With the log's lock. */
 static void write_queued(const struct appender *a, struct replica *p, struct append_task *first,
                          const struct append_task *end) {
     int err = log_write_queue(p->log, loop_wall(a->net->loop));

@@ -3,7 +3,7 @@
  * not all choose the same receiver.
  *
  * A move turns a gap g between two loops into |g - 2w|, where w is the connection's load. Only moves with
- * w <= 2g/3 are made. So the gap shrinks, connections do not move back and forth, and one that keeps a loop
+ * w <= 2g/3 are taken. So the gap shrinks, connections do not move back and forth, and one that keeps a loop
  * busy on its own stays there.
  *
  * In a simulation work takes no time, so connections move at random. */

@@ -17,7 +17,7 @@
 struct net;
 struct network;
 
-enum { FULL_LOAD = 1000000 }; /* of a loop that never waits */
+enum { FULL_LOAD = 1000000 }; /* the load of a loop that never waits */
 
 struct balance {
     int64_t busy_ms;          /* in this period */

@@ -1,10 +1,10 @@
 /* Turns bytes into requests, and answers into bytes.
  *
- * A burst: one recv() is made; all whole requests in it run; the batches that produce requests have gathered
- * are written; and all answers whose turn it is leave in one send(). A request that is not API_PIPELINED runs
- * alone: it begins when all earlier ones of the connection are answered, and nothing after it is read until
- * it is answered, as the reference does by muting. So a connection can make the server hold at most
- * MAX_IN_FLIGHT requests.
+ * A burst: recv() is called once; all complete requests that it returns run; the batches that produce
+ * requests have gathered are written; and all answers whose turn it is leave in one send(). A request that is
+ * not API_PIPELINED runs alone: it begins when all earlier ones of the connection are answered, and nothing
+ * after it is read until it is answered, as the reference does by muting. So a connection can make the server
+ * hold at most MAX_IN_FLIGHT requests.
  *
  * Before memory is taken for more, request_memory.h is asked. A connection that must wait is put on the
  * loop's list, and continues from there.
@@ -242,7 +242,7 @@ static void stop_answering(struct connection *c) {
     fetch_wait_limit(c, loop_now(c->net->loop));
 }
 
-/* If the failure is ours, such as a file that cannot be read, the client waits and must be told. */
+/* If the failure is ours, such as a file that cannot be read, the client waits and must be notified. */
 static void handle_failed_send(struct connection *c) {
     if (socket_peer_ended(c->stream.fd))
         stop_answering(c);

@@ -29,14 +29,14 @@ struct throttle;
 
 struct connection {
     struct stream stream;
-    struct handshake *handshake; /* of TLS, while it lasts: io is not watched yet */
-    struct login *login;         /* of a listener with SASL; owned */
+    struct handshake *handshake; /* the TLS handshake in progress; meanwhile io is not watched */
+    struct login *login;         /* the login state, if the listener has SASL; owned */
     struct identity *who;        /* network/principal; NULL: the client is not authenticated */
     struct loop_fd io;           /* its descriptor */
     uint32_t interest;           /* the events that the loop watches now */
     struct net *net;
     struct acceptor *acceptor;
-    enum api_listener listener; /* of brokers or of controllers */
+    enum api_listener listener; /* whether it is a broker's or a controller's listener */
     struct socket_peer peer;
     struct inbuf *in; /* NULL: no part of a request is waiting */
     struct request *first, **last;
@@ -81,14 +81,14 @@ struct connection {
     int64_t read_ns;
     /* the client's name and version from ApiVersions; owned, may be NULL */
     char *software_name, *software_version;
-    struct software *counted_as;  /* network/measure; may be NULL */
-    uint32_t quirks;              /* of that: network/quirks */
-    struct silence *silence;      /* likewise; owned, may be NULL */
-    int64_t committed_producer;   /* whose commit was the last end of a transaction on it; -1: nobody's */
-    int32_t broker;               /* the broker that sends its heartbeats on it, */
-    int64_t broker_epoch;         /* and its epoch; -1: none has */
-    struct uuid client_instance;  /* the instance of client metrics that ends with it; zero: none */
-    char *client_id;              /* of its first requests, for network/complaints; owned, may be NULL */
+    struct software *counted_as; /* network/measure; may be NULL */
+    uint32_t quirks;             /* the quirks of that software: network/quirks */
+    struct silence *silence;     /* likewise; owned, may be NULL */
+    int64_t committed_producer;  /* whose commit was the last end of a transaction on it; -1: nobody's */
+    int32_t broker;              /* the broker that sends its heartbeats on it, */
+    int64_t broker_epoch;        /* and its epoch; -1: none has */
+    struct uuid client_instance; /* the instance of client metrics that ends with it; zero: none */
+    char *client_id; /* taken from its first requests, for network/complaints; owned, may be NULL */
     struct hashmap *last_commits; /* coordination/resets; owned with its values, may be NULL */
     bool wakes_fetches;           /* a follower has sent WakeFetch on it, */
     int32_t idle_wait_ms;         /* and its idle fetches may wait this long */
@@ -98,7 +98,7 @@ struct connection {
     /* network/disconnects */
     bool is_end_noted;
     int32_t first_correlation_id; /* once is_remembered */
-    uint64_t refusal_symptom;     /* of its last refused write, or 0 */
+    uint64_t refusal_symptom;     /* the symptom of its last refused write, or 0 */
     int64_t refused_ms;           /* monotonic */
     /* partitions/fetch_read: its consumer, as of its first fetch; 0: it has not fetched */
     uint32_t consumer_key;
@@ -134,8 +134,8 @@ void connection_turn_over(struct connection *c);
 /* A request of this connection is done. Sends the answers whose turn it is, unless the connection is entered:
  * then that happens when it is left. */
 void connection_answer(struct connection *c);
-/* Call these around code that may leave the loop (base/io/relay.h) and then goes on with the connection or
- * one of its requests. Meanwhile other callbacks only leave a mark. connection_leave acts on it, and may
+/* Call these around code that may leave the loop (base/io/relay.h) and then continues to use the connection
+ * or one of its requests. Meanwhile other callbacks only leave a mark. connection_leave acts on it, and may
  * close the connection or hand it to another loop. */
 void connection_enter(struct connection *c);
 void connection_leave(struct connection *c);

@@ -7,9 +7,9 @@
 #include "kafka/record/validate.h"
 
 int16_t kerr_of_fault(enum append_fault fault);
-/* Of an enum oerr that storage has returned. */
+/* Translates an enum oerr that storage has returned. */
 int16_t kerr_of_storage(int err);
-/* Of a commit_waiter. */
+/* Translates the error with which a commit_waiter has ended. */
 int16_t kerr_of_commit(int err);
 
 #endif

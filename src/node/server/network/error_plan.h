@@ -10,7 +10,7 @@
 
 enum { PLAN_CODES = 2, PLAN_BRANCHES = 4 };
 
-/* Of a struct: its own codes, and members that hold more. */
+/* Where a struct has error codes: its own, and the members that hold more. */
 struct error_plan {
     const struct shape *shape;
     int codes_n, branches_n;

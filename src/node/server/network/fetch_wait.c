@@ -40,7 +40,7 @@ struct fetch_wait {
     struct net *net;
     void (*check)(struct request *r, bool expired);
     struct timer timer;
-    int64_t until; /* of the timer; monotonic ms */
+    int64_t until; /* when the timer is due; monotonic ms */
     struct mail mail;
     _Atomic int state;
     bool expired;    /* its time is over */

@@ -26,7 +26,7 @@ struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas
 void fetch_wait_signal(struct fetch_wait *w);
 /* For the metrics: it also waits for n partitions that signal it by a due list. */
 void fetch_wait_count_others(struct fetch_wait *w, int n);
-/* Moves its time limit. If the former one has passed, it goes on waiting. */
+/* Moves its time limit. If the former one has passed, it continues to wait. */
 void fetch_wait_until(struct fetch_wait *w, int64_t until);
 /* The client may be gone: no fetch of the connection waits beyond `until` (monotonic ms), now or later. */
 void fetch_wait_limit(struct connection *c, int64_t until);

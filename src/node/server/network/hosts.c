@@ -18,7 +18,7 @@ struct host {
 
 struct hosts {
     struct mutex lock;
-    struct hashmap by_name; /* of struct host */
+    struct hashmap by_name; /* name → struct host */
 };
 
 struct hosts *hosts_create(uint64_t seed) {

@@ -16,7 +16,7 @@ struct stream;
 /* A buffer with the bytes [from, to) that are not handled yet. */
 struct inbuf {
     size_t from, to, cap;
-    size_t counted; /* of net_hold */
+    size_t counted; /* bytes that were charged with net_hold */
     uint8_t bytes[];
 };
 

@@ -90,7 +90,7 @@ void burst_out_reset(struct burst *b) {
         writer_reset(&b->out);
 }
 
-/* One by one: the loop may be left in between, and another thread goes on with the rest. */
+/* One by one: the loop may be left in between, and another thread continues with the rest. */
 static bool deliver_settled(struct net *n) {
     if (!n->settling && atomic_load_explicit(&n->settled, memory_order_relaxed))
         n->settling = atomic_exchange(&n->settled, NULL);

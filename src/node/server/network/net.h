@@ -39,7 +39,7 @@ struct burst {
     int64_t checks_until;          /* ns; server/validation. 0: nothing was checked in this burst */
 };
 
-/* Of this thread, which runs a network loop or has left it. */
+/* Returns the burst of the calling thread, which runs a network loop or has left it. */
 static inline struct burst *burst_here(void) { return this_thread.own; }
 
 struct net {
@@ -47,7 +47,7 @@ struct net {
     struct node *node;
     int index;
     struct thread thread;
-    struct burst first; /* of the loop's own thread, and of net_settle */
+    struct burst first; /* the burst that the loop's own thread and net_settle use */
     struct inbuf *spare[POOLED_BUFFERS];
     int spare_count;
     struct request *free_requests;
@@ -59,8 +59,8 @@ struct net {
          */
         **retry_last;
     struct timer retry_timer;
-    struct memory_share memory; /* of node->network->request_memory */
-    int64_t held_bytes;         /* of that: parts of requests and of answers */
+    struct memory_share memory; /* this loop's share of node->network->request_memory */
+    int64_t held_bytes;         /* how much of that share holds parts of requests and of answers */
     struct timer pressure_timer;
     struct connection *turn; /* the connection of this loop that has the turn (request_memory) */
     struct timer turn_timer;

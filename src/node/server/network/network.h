@@ -27,7 +27,7 @@ struct network {
      * and no others, so that the quorum and heartbeats never wait behind a client. Otherwise it is the first
      * loop. */
     struct net *accept_net;
-    struct relay_watch *relays;        /* of the loops */
+    struct relay_watch *relays;        /* watches the relays of the loops */
     struct workers *readers;           /* for old records, which may have to come from the disk */
     struct workers *handshake_workers; /* for TLS handshakes and the steps of SASL */
     /* how this node connects to others (client/security.h); NULL: in the clear */

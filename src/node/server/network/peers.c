@@ -1,4 +1,4 @@
-/* There is one channel for each broker. It is made with the first question to that broker, and made again
+/* There is one channel for each broker. It is created with the first request to that broker, and recreated
  * when the metadata has another address. On a node that is alone nothing of this exists, no thread and no
  * descriptor either.
  *
@@ -24,7 +24,7 @@
 
 enum {
     MAX_RESPONSE = 256 << 20, /* the state of a share partition, at most */
-    MEMORY = 1 << 30,         /* of a decoded response, which is larger than its bytes */
+    MEMORY = 1 << 30, /* bytes of memory for a decoded response, which is larger than the encoded one */
     CONNECT_MS = 10000,
     BACKOFF_MS = 50,
     BACKOFF_MAX_MS = 1000,
@@ -44,7 +44,7 @@ struct peers {
     bool stopped;
     struct mail changed;
     atomic_bool changing; /* the letter is on its way */
-    struct arena memory;  /* of the response that is being told */
+    struct arena memory;  /* holds the response that is being delivered */
 };
 
 /* ---- who and where ---- */

@@ -23,7 +23,7 @@
 #include "node/server/observe/clients/experience.h"
 
 enum { LARGE_REQUEST = 64 << 10 }; /* bytes of its arena once it is decoded: thousands of partitions */
-enum { KEPT_BACK = 64 << 10 };     /* of the arena's limit, for request_alloc */
+enum { KEPT_BACK = 64 << 10 };     /* bytes of the arena's limit that are reserved for request_alloc */
 
 void *request_alloc(struct request *r, size_t size) {
     ASSERT(size <= KEPT_BACK);

@@ -59,7 +59,7 @@ enum api_flags {
 /* An API as one kind of listener serves it. */
 struct handler {
     const char *name;         /* as in the reference */
-    size_t in_size, out_size; /* of the structs of request and response */
+    size_t in_size, out_size; /* the sizes of the request and response structs */
     int (*decode)(void *in, struct reader *from, int16_t version, struct arena *a);
     int (*encode)(const void *out, struct writer *to, int16_t version);
     void (*handle)(struct request *r, void *in);
@@ -114,7 +114,7 @@ struct request {
     struct kstr client_id;
     const struct sender *sender; /* NULL: it did not come in an Envelope */
     struct identity *who;        /* network/principal; NULL: the client is not authenticated */
-    const char *host;            /* of request_keep_host, or NULL */
+    const char *host;            /* set by request_keep_host, or NULL */
     bool done, silent, orphan;
     bool off_loop;         /* its handler runs off the loop */
     bool asks_coordinator; /* coordination/coord_call */
@@ -136,14 +136,14 @@ struct request {
     bool metered, charged;
     int32_t throttle_ms;  /* how long a quota wants the client to be silent after the answer */
     struct timing timing; /* while net->measures is not NULL */
-    int64_t local_ns;     /* of the loop, in its handler; while quotas on time are set */
+    int64_t local_ns;     /* the loop's time in its handler; measured while quotas on time are set */
     const void *out;      /* the response, once done */
     const void *audited;  /* network/audited: the decoded request; NULL: its response leaves no entry */
     const void *denied;   /* server/network/rights: the errors that the response gets; NULL: none */
     /* Set by a handler whose answer would not fit into the request's memory: writes it piece by piece from
      * `out`, once, in the place of the API's encoder. 0 or an error. */
     int (*write)(const struct request *r, struct writer *w);
-    void (*resume)(struct request *r); /* of request_resume */
+    void (*resume)(struct request *r); /* the callback for request_resume */
     void (*cancel)(
         /* set by a handler that waits: called when the client goes. NULL: the request continues */
         struct request *r);
@@ -157,7 +157,7 @@ struct request {
     void *asked;            /* for server/control/ask_controller */
     void *owned;            /* freed together with the request; NULL: nothing */
     size_t owned_n;         /* bytes of it that count as memory of requests */
-    struct image *image;    /* of request_image */
+    struct image *image;    /* the image that request_image returns */
     struct mail mail;
     struct arena arena;
     uint64_t memory[REQUEST_INLINE / 8];

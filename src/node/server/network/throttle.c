@@ -1,5 +1,6 @@
 /* States of a connection: open → (a request is above a limit: c->throttled, no new request begins) → its
- * answer is made and the timer runs → open. Answers to requests that had already begun leave in the meantime.
+ * answer is built and the timer runs → open. Answers to requests that had already begun leave in the
+ * meantime.
  *
  * Called by server/network/dispatch, server/network/request and handlers/fetch. Calls quota/quotas. */
 #include "node/server/network/throttle.h"
@@ -21,7 +22,7 @@
 struct throttle {
     struct timer timer;
     struct connection *connection;
-    int64_t until; /* of the timer; 0: none */
+    int64_t until; /* when the timer is due; 0: it is not set */
     uint32_t generation;
     struct kstr client_id; /* whose meters these are */
     struct meter *meters[QUOTA_TYPES];

@@ -22,7 +22,7 @@ struct connection;
 struct image;
 struct net;
 struct request;
-struct throttle; /* of a connection; NULL until a quota is set */
+struct throttle; /* a connection's state; NULL until a quota is set */
 
 /* One bit for each enum quota_type; almost always 0. Any thread. */
 static inline uint32_t throttle_on(const struct node *n) { return quotas_set(&n->network->quotas); }
@@ -68,7 +68,7 @@ void change_quota_begin(struct change_quota *q, struct request *r, int16_t stric
 bool change_quota_take(void *q, int32_t partitions);
 /* The command has run. Control thread. */
 void change_quota_free(struct change_quota *q);
-/* Loop thread, before request_finish: tells the client and makes it wait. */
+/* Loop thread, before request_finish: notifies the client and makes it wait. */
 void change_quota_end(const struct change_quota *q, struct request *r);
 
 /* ---- the node ---- */

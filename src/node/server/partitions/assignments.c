@@ -46,9 +46,9 @@ struct assignments {
     struct timer soon, retry;
     struct controller_call call;
     struct assign_replicas_to_dirs_request in;
-    struct arena arena;             /* of the request */
+    struct arena arena;             /* memory for the request */
     bool armed, under_way;          /* armed: soon */
-    VEC(struct assignment) waiting; /* of one directory and topic mostly together */
+    VEC(struct assignment) waiting; /* those with the same directory and topic are mostly adjacent */
 };
 
 static const struct uuid *directory_of(const struct node *n, const struct log *log) {
@@ -152,7 +152,7 @@ static void fill_request(struct assignments *a) {
     qsort(a->waiting.at, (size_t)a->waiting.n, sizeof *a->waiting.at, by_place);
     for (int i = 0; i < a->waiting.n; i++) {
         const struct assignment *x = &a->waiting.at[i];
-        if (i && !by_place(x - 1, x)) continue; /* it was told again */
+        if (i && !by_place(x - 1, x)) continue; /* it was reported again */
         bool other = !d || !uuid_equal(&d->id, &x->dir);
         if (other) {
             d = &r->directories[r->directories_n++];
@@ -207,7 +207,7 @@ static void on_soon(struct timer *t) {
 
 static void on_retry(struct timer *t) {
     struct assignments *a = container_of(t, struct assignments, retry);
-    if (a->under_way) { /* what the one before it had asked is still to be told */
+    if (a->under_way) { /* what the one before it had asked is still to be reported */
         loop_timer_set(a->node->control->loop, t, clock_mono_ms() + RETRY_MS);
         return;
     }

@@ -32,7 +32,7 @@ struct cleaner {
     int index;
     bool ended;
     struct replica *replica; /* whose log it is cleaning, with a reference; NULL: the log has none */
-    /* of its last cleaning */
+    /* Figures from its last cleaning. */
     struct clean_stats stats;
     int64_t took_ms, delay_ms;
 };
@@ -43,7 +43,7 @@ struct cleaners {
     struct cond changed;
     struct cleaner *all;
     bool stopping;
-    int64_t calls; /* of cleaners_wake */
+    int64_t calls; /* how often cleaners_wake has been called */
     int wanted;
     struct pace pace;
     int64_t last_run_ms, cleanings, failures;

@@ -88,7 +88,7 @@ int32_t commit_wait_whom(const struct awaited *a) {
 
 /* ---- the time limit ---- */
 
-/* Tells the metrics how many parts wait by now. */
+/* Reports to the metrics how many parts wait by now. */
 static void count_waiting(struct commit_wait *w, int32_t watched) {
     struct measures *m = w->request->net->measures;
     if (m) {

@@ -45,7 +45,7 @@ void commit_wait_init(struct commit_wait *w, struct request *r, enum measured_wa
                       void (*finish)(struct request *r));
 /* Any thread that settles one of the parts itself later. */
 void commit_wait_add(struct commit_wait *w);
-/* The same, with the replica's log locked: `await` tells the replica. */
+/* The same, with the replica's log locked: `await` notifies the replica. */
 void commit_wait_begin(struct commit_wait *w, struct awaited *a, struct replica *p,
                        void (*await)(struct replica *p, struct commit_waiter *in_replica));
 /* Loop thread: limits the time, from now on, if something waits. Does nothing when it is limited already. */

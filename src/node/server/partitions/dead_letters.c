@@ -62,7 +62,7 @@ struct own_attempt {
     int16_t error;
     int commit_error;
     bool waits;      /* for the commit */
-    int arrivals;    /* of its two letters */
+    int arrivals;    /* how many of its two mails have arrived */
     bool must_flush; /* after the commit */
     int32_t partition;
     char topic[TOPIC_NAME_MAX + 1];
@@ -141,7 +141,7 @@ static void append_here(struct job *j) { /* worker */
     if (!a->waits) on_committed(a, 0, 0);
 }
 
-/* The commit may be told before the job has ended. */
+/* The commit may be reported before the job has ended. */
 static void arrive(struct own_attempt *a) {
     struct letter_write *d = a->write;
     if (++a->arrivals < 2) return;

@@ -3,7 +3,7 @@
  *     answers -> a probe has waited for half a session, and the device has stopped writing -> hangs
  *     hangs   -> probes have been answered at once for a while                             -> answers
  *
- * A busy disk may delay a probe, but its device goes on completing writes. A disk that hangs again soon must
+ * A busy disk may delay a probe, but its device keeps completing writes. A disk that hangs again soon must
  * answer for twice as long before it is used again.
  *
  * While a directory hangs, requests for its partitions are refused without locking their logs (lookup.c), and
@@ -90,7 +90,8 @@ static int64_t clamp(int64_t value, int64_t least, int64_t most) {
 
 /* ---- on a worker ---- */
 
-/* The job may be submitted again as soon as the probe is done: a look can wait for a lock, or for room. */
+/* The job may be submitted again as soon as the probe is done: the check that follows can wait for a lock, or
+ * for room. */
 static void probe_and_look(struct job *job) {
     struct watched_dir *d = (struct watched_dir *)job;
     d->probe = PROBE_RUNS;

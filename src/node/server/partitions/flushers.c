@@ -1,5 +1,5 @@
 /* See flushers.h. A directory keeps its logs in the order in which they are due (logdir_work.c). A job begins
- * with the first of them, and goes on for as long as it finds more. */
+ * with the first of them, and continues for as long as it finds more. */
 #include "node/server/partitions/flushers.h"
 
 #include <stdatomic.h>

@@ -33,7 +33,7 @@ enum {
     IDLE_LOG_MS = 10 * 60 * 1000,
     FIRST_TICK_MS = 1000,
     LONG_MS = 60 * 60 * 1000,
-    RECOVER_MS = 200, /* of a round */
+    RECOVER_MS = 200, /* the time for recovery in one round */
     WORKED_MS = 5     /* processor time that may have left memory worth giving back */
 };
 
@@ -62,7 +62,7 @@ struct housekeeping {
     int64_t retention_every, checkpoint_every, marks_every, expiry_every;
     /* monotonic; processor time: see give_memory_back, which only the first scheduler calls */
     int64_t looked_ms, looked_cpu_ms, given_cpu_ms;
-    bool stopping, told; /* told: that nothing is left to be recovered */
+    bool stopping, told; /* told: it has reported that nothing is left to recover */
     int schedulers_n;
     struct dir_scheduler schedulers[];
 };

@@ -1,7 +1,7 @@
 /* See mover.h. The states of a move:
  *
  *     copying   slice by slice, until nothing is left to copy
- *     telling   the controller is told; copying continues until the image has the new directory
+ *     telling   the controller is notified; copying continues until the image has the new directory
  *     finishing the next time that nothing is left, the copy takes the log's place, and the move ends
  *
  * If a move is cancelled, or one of its logs is deleted or fails, the copy is deleted. If the controller
@@ -43,9 +43,9 @@
 
 enum {
     SLICE = 1 << 20,
-    EAGER_AFTER = 50,     /* tries to finish before producers are made to wait for the disk */
+    EAGER_AFTER = 50,     /* tries to finish before producers have to wait for the disk */
     PAUSE_MS = 10,        /* before they are looked at again, when nothing was to be done for any */
-    TELL_AGAIN_MS = 1000, /* the controller may not have known this broker, or have been away for too long */
+    TELL_AGAIN_MS = 1000, /* the controller may not have known this broker, or have been down for too long */
     PREFERRED_MAX = 1000, /* directories that are remembered for partitions that are not there */
 };
 
@@ -54,8 +54,8 @@ struct move {
     struct replica *replica; /* a reference */
     struct logdir *target;
     struct log *future;       /* NULL: not begun, or it has taken the first one's place */
-    struct log_config config; /* of future */
-    int64_t tell_at;          /* monotonic; 0: it has not been told yet */
+    struct log_config config; /* the settings of `future` */
+    int64_t tell_at;          /* monotonic; 0: the controller has not been notified yet */
     bool given_up;
     int tries;
 };
@@ -77,7 +77,7 @@ struct route {
     struct codec *codec;
     bool look; /* a directory has failed: those that it concerns come first */
     bool running;
-    /* of the job */
+    /* Used by the job. */
     bool may_finish;
     bool gives_up; /* the copy is not wanted any more */
     bool waits;    /* out: for the end of a recovery */
@@ -430,7 +430,7 @@ struct log *mover_promote(struct mover *m, const char *name, const struct uuid *
     return copy;
 }
 
-/* Is the copy of this very topic, and has neither of the two lost anything since it was made? */
+/* Is the copy of this very topic, and has neither of the two lost anything since it was created? */
 static bool can_go_on(const struct replica *r, struct log *copy) {
     struct uuid id = log_find_topic_id(copy);
     return uuid_equal(&id, &r->topic->id) && logdir_is_whole(log_dir(copy)) &&

@@ -1,7 +1,7 @@
 /* Moves replicas between the log directories of this node (AlterReplicaLogDirs). A worker copies one slice of
  * a log at a time, and the logs that move from one directory to another take turns, at
- * replica.alter.log.dirs.io.max.bytes.per.second. When a copy has caught up, the controller is told of the
- * new directory; then the copy takes the log's place (node/storage/directory/move.h), as in
+ * replica.alter.log.dirs.io.max.bytes.per.second. When a copy has caught up, the controller is notified of
+ * the new directory; then the copy takes the log's place (node/storage/directory/move.h), as in
  * ReplicaManager.alterReplicaLogDirs and ReplicaAlterLogDirsThread.
  *
  * All functions: control thread, unless stated otherwise. After a stop or a kill the next start continues the

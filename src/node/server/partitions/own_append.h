@@ -17,8 +17,8 @@ struct own_append {
     uint8_t *batch; /* a single batch; its offsets are set */
     size_t n;
     int32_t leader_epoch;        /* the leader epoch in which this node must lead; -1: any */
-    int16_t transaction_version; /* of a marker */
-    bool verify;                 /* of a transactional batch, both: see log_append_args */
+    int16_t transaction_version; /* only for a marker */
+    bool verify;                 /* this and `guard` are for a transactional batch: see log_append_args */
     uint64_t guard;
     int64_t now_ms;      /* wall clock */
     struct codec *codec; /* NULL: the batch is appended as it is */

@@ -120,7 +120,7 @@ static bool needs_look(const struct leaderless *l, const struct replica *p, int3
     return replica_is_unavailable(p) || log_needs_repair(p->log);
 }
 
-/* SUMMARY_RECOVERING: it cannot be told yet. p may be NULL. */
+/* SUMMARY_RECOVERING: it is not known yet. p may be NULL. */
 static struct log_summary summarize(struct reporter *r, struct leaderless *l, struct replica *p,
                                     int32_t leader_epoch) {
     struct log_summary s = {.state = SUMMARY_RECOVERING};

@@ -39,7 +39,7 @@ struct copies {
     struct node *node;
     const struct image *image;
     struct peer *peers;
-    struct arena arena; /* of the last response */
+    struct arena arena; /* holds the last response */
     const char *why;
 };
 

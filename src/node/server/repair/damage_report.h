@@ -19,7 +19,7 @@ struct reported_range {
     int32_t partition;
     int64_t from, to; /* offsets; `to` is the first one after it */
     enum damage_state state;
-    char *file; /* of a loss; otherwise NULL */
+    char *file; /* set only for a loss; otherwise NULL */
 };
 
 struct damage_report {

@@ -6,7 +6,7 @@
  * answer is waited for, until the operator unregisters its broker.
  *
  * R-408: a replica of a mirror may have missed a cut, and hold other records at the same offsets in the same
- * epoch. Logs that have parted stay different, so the batches next to the range tell:
+ * epoch. Logs that have parted stay different, so the batches next to the range decide:
  *
  *     after the range   before it    the other replica's batches are
  *     the same                       copies

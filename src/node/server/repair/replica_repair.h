@@ -15,7 +15,7 @@ struct repair_round {
     struct copies *copies;
     const _Atomic bool *stopping;       /* the node does: it ends soon then */
     const _Atomic bool *is_interrupted; /* the same, or new damage has been found */
-    bool explains;                      /* the node's log is told what a repair waits for */
+    bool explains;                      /* log what a repair waits for */
 };
 
 /* Does what can be done now. Whether that was all, log_needs_repair says. */

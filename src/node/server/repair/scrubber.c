@@ -29,7 +29,7 @@ struct scrubbed_dir {
     struct scrubber *all;
     struct logdir *dir;
     bool working;
-    int64_t renewed; /* damaged snapshots of which the metadata log has been told */
+    int64_t renewed; /* damaged snapshots that have been reported to the metadata log */
 
     /* The job's while it runs. */
     struct scrub *scrub; /* NULL until the first job */

@@ -129,7 +129,7 @@ struct build {
     struct letter_batch *out;
     struct cursor cursor;
     struct batch_builder builder;
-    struct strbuf headers; /* of the current letter, encoded */
+    struct strbuf headers; /* the current letter's headers, encoded */
     int32_t header_count;
     bool is_full;
 };

@@ -22,7 +22,7 @@ struct letter_batch {
 
     /* The outcome; zero before. */
     int64_t offsets;     /* how many of the failures' first offsets it covers, including gaps and markers */
-    int32_t count;       /* of letters */
+    int32_t count;       /* the number of letters */
     int64_t last_offset; /* in the source, of the last letter */
     struct letters *letters; /* the caller frees it; NULL: those offsets need none */
 };

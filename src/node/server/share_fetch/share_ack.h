@@ -18,7 +18,7 @@ struct share_ack {
     const struct share_acknowledgement *batches;
     int32_t batches_n;
     struct share_acks *all;
-    _Atomic int16_t error; /* of the end */
+    _Atomic int16_t error; /* the final result */
     const char *why;       /* with an error from the share partition or its state */
 };
 

@@ -15,7 +15,7 @@ struct shared_partition;
 /* All zeros: nothing is known. */
 struct share_log_mark {
     int64_t end;                  /* the text describes the records before this offset */
-    int32_t epoch;                /* of the last of them */
+    int32_t epoch;                /* the epoch of the last of those records */
     char text[POSITION_TEXT_MAX]; /* changes only with the epoch, so its own offset may be lower */
 };
 

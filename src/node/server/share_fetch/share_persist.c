@@ -54,11 +54,11 @@ struct persist {
     struct timer timer;
     struct mail mail;
     struct share_retry retry;
-    struct remote_search search; /* of a load, for a start by time */
+    struct remote_search search; /* finds a start offset by time, during a load */
     bool waits_for_store;        /* likewise */
     bool is_check, revives;      /* a read for an idle partition; a member waits for it */
-    int64_t began_ns;            /* of a load, while it is measured */
-    struct persist *next, *prev; /* of those that wait to try again */
+    int64_t began_ns;            /* when the load began, if it is measured */
+    struct persist *next, *prev; /* links in the list of those that wait to try again */
     struct persist *after;       /* the share partition's next write */
 };
 

@@ -14,7 +14,7 @@ enum { WINDOW = 8192, CONTROL_MAX = 512, FIRST_CAP = 32 };
 
 struct window {
     const struct log_slice *slice;
-    uint32_t at, len; /* of the slice; what of it is in bytes */
+    uint32_t at, len; /* the range of the slice that is in `bytes` */
     uint8_t bytes[WINDOW];
 };
 

@@ -44,7 +44,7 @@ struct session {
 enum { ITEM_KEY = offsetof(struct share_item, named) };
 
 struct share_link {
-    struct group *group; /* of the session that began last, which may have ended */
+    struct group *group; /* the group of the session that began last, which may have ended */
     struct session *first;
 };
 

@@ -31,7 +31,7 @@ struct share_item {
 struct share_context {
     int16_t error;
     bool limited;
-    bool incremental;         /* of a session that existed before */
+    bool incremental;         /* the request continues an existing session */
     int32_t next_epoch;       /* that the session has now */
     int64_t session;          /* the session's number, if the request ends it */
     struct share_item *items; /* to fetch, in order; in the arena */

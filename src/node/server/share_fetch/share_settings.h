@@ -17,7 +17,7 @@ enum share_start { SHARE_START_LATEST, SHARE_START_EARLIEST, SHARE_START_BY_DURA
 struct share_settings {
     struct share_limits limits;
     struct share_policy policy;
-    int64_t metadata_offset; /* of the image that they come from */
+    int64_t metadata_offset; /* the offset of the image that they come from */
     bool read_committed;
     enum share_start start;    /* share.auto.offset.reset */
     int64_t start_duration_ms; /* by duration */
@@ -32,8 +32,8 @@ struct letter_settings {
     char topic[256];                /* empty: the group wants none */
     bool copies;                    /* errors.deadletterqueue.copy.record.enable */
     bool creates_topic;             /* it is missing, and the broker may create it */
-    int32_t max_bytes;              /* of a batch */
-    int32_t max_decompressed_bytes; /* of a record in a compressed batch */
+    int32_t max_bytes;              /* the limit for a batch */
+    int32_t max_decompressed_bytes; /* the limit for a record in a compressed batch */
     enum letter_obstacle obstacle;
     const char
         *problem; /* why the topic must not be written; static text that refers to it as "it"; or NULL */

@@ -143,7 +143,7 @@ static void on_cancel(struct request *r) {
 static void on_some_done(struct request *r) {
     struct coord_call *some = r->state;
     struct retries *p = some->context;
-    int16_t error = 0; /* of one that still waits */
+    int16_t error = 0; /* the error of an operation that still waits */
     int32_t at = 0;
     for (int32_t i = 0; i < p->all->n; i++) {
         if (!waits(&p->all->ops[i])) continue;

@@ -51,7 +51,7 @@ bool share_take_open(struct share_take *t) {
     return any && t->max_records > 0 && t->max_bytes > 0;
 }
 
-/* ---- a look ---- */
+/* ---- an evaluation ---- */
 
 /* It has ended here: because another broker leads the partition now? */
 static void look_whether_led(struct share_take *t, struct share_part *p) {
@@ -167,8 +167,8 @@ static uint32_t limit_of(const struct share_take *t, int32_t readable, int32_t w
     return which < t->max_bytes; /* a byte for the first of them */
 }
 
-/* Of those that are loaded for it a fetch gets the first that has records: the reference answers when that is
- * loaded, and there are clients whose tests count on it. */
+/* If several share partitions are being loaded for a fetch, it gets the first that has records: the reference
+ * answers when that is loaded, and there are clients whose tests count on it. */
 void share_take_look(struct share_take *t) {
     struct loop *loop = t->request->net->loop;
     int32_t readable = 0, which = 0;

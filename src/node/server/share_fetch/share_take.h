@@ -24,15 +24,15 @@ struct share_part {
     struct shared_partition *shared; /* a reference; NULL with an error */
     struct share_waiter waiter;
     int16_t error;         /* in the answer */
-    bool readable;         /* in the running look: it is active and may acquire, at `offset` */
-    bool remote;           /* in the running look: it reads from remote storage */
+    bool readable;         /* in the current evaluation: it is active and may acquire, at `offset` */
+    bool remote;           /* in the current evaluation: it reads from remote storage */
     bool restoring;        /* this fetch has met it in a restore, and keeps that error */
     bool fresh;            /* it was loaded for this fetch */
     int64_t offset, reach; /* see share_partition_reach */
     struct log_slice slice;
     bool answered, has_records;          /* it is in the answer */
     struct share_acquired_list acquired; /* to be freed */
-    uint32_t from, len;                  /* of the slice */
+    uint32_t from, len;                  /* the range of the slice that is sent, in bytes */
 };
 
 struct share_take {
@@ -43,10 +43,10 @@ struct share_take {
     int32_t batch_size, max_records, max_bytes, min_bytes;
     struct share_part *parts; /* with their items */
     int32_t parts_n;
-    bool at_once;   /* this look met an error or a segment's end, so the fetch does not wait */
-    bool loading;   /* this look waits for remote storage */
+    bool at_once;   /* this evaluation met an error or a segment's end, so the fetch does not wait */
+    bool loading;   /* this evaluation waits for remote storage */
     bool elsewhere; /* another node leads one of them: the client is to go there at once */
-    int64_t bytes;  /* of the last look */
+    int64_t bytes;  /* how many the last evaluation has read */
 };
 
 /* Opens the share partitions. false: waiting would not help, because there is none. */
@@ -55,7 +55,7 @@ void share_take_look(struct share_take *t);
 /* Waiting is pointless: there is something to send, an error or another leader, all have failed, or nothing
  * can change. */
 bool share_take_is_enough(const struct share_take *t);
-/* What the last look has read is not used. */
+/* What the last evaluation has read is not used. */
 void share_take_drop(struct share_take *t);
 void share_take_acquire(struct share_take *t);
 /* Gives back what it holds. */

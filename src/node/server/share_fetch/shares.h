@@ -62,14 +62,14 @@ struct shared_partition {
     struct kstr group;       /* points into key, like the next two */
     struct uuid topic;
     int32_t index, leader_epoch;
-    struct mutex lock; /* of the following fields */
+    struct mutex lock; /* guards the following fields */
     enum shared_state state;
-    int16_t error; /* of SHARED_FAILED */
+    int16_t error; /* the reason for SHARED_FAILED */
     struct share_partition *core;
     struct share_log_mark mark; /* behind all that was delivered */
     int64_t truncations;        /* that its load has found */
     struct share_limits limits; /* as last used */
-    int64_t policy_offset;      /* of the metadata that the core's policy comes from */
+    int64_t policy_offset;      /* the offset of the metadata that the core's policy comes from */
     bool wants_letters;         /* by that policy */
     struct share_letters letters;
     /* The group has no sessions, but the partition stays for its pending work. Meanwhile an administrator may
@@ -82,7 +82,7 @@ struct shared_partition {
     bool arming;                         /* the mail is on its way */
     _Atomic bool rests;                  /* shared_rest waits for the load or the writes */
     int64_t locks_ended;                 /* offsets */
-    struct offset_times done_times;      /* of share_partition_done */
+    struct offset_times done_times;      /* when share_partition_done passed which offset */
     int64_t dropped; /* records that have reached the delivery limit since it was opened, */
     int64_t dropped_offset, dropped_ms; /* and the last of them */
     struct {

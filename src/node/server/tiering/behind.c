@@ -11,12 +11,12 @@
  *   records that may be either                 serves nobody until the operator has chosen
  *
  * Each manifest has the log's history, so tags tell the first two apart. Without tags, only a segment that
- * has the log's last batch and goes on after it shows that the log is continued. The store may have several
- * histories, of which the log goes on after one: the others' segments are not listed again.
+ * has the log's last batch and extends beyond it shows that the log is continued. The store may have several
+ * histories, and the log continues one of them: the others' segments are not listed again.
  *
- * A store that is away must not stop every partition after a restart. So a leader waits for it only if there
- * is a sign of a loss: its log is blank, or the metadata lists later records. Otherwise it serves after a
- * moment, and compares when the store is back. It notes where its log ended, so what it has acknowledged by
+ * A store that is unreachable must not stop every partition after a restart. So a leader waits for it only if
+ * there is a sign of a loss: its log is blank, or the metadata lists later records. Otherwise it serves after
+ * a moment, and compares when the store is back. It notes where its log ended, so what it has acknowledged by
  * then is kept even if the store has nothing left to compare it with. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,7 +46,7 @@ struct check {
     struct tier_view view;
     int64_t has_to;         /* the log has the records below this offset, as far as it knows */
     int64_t unchecked_from; /* it has taken records from here on without a check; INT64_MAX: it has not */
-    int32_t last_epoch;     /* of its last record; -1: there is none */
+    int32_t last_epoch;     /* the epoch of its last record; -1: there is none */
     bool is_suspect;        /* by the log alone, it may have lost records */
     bool was_out_of_sync;   /* when it was elected */
     bool keeps_its_log;     /* whatever the store has */
@@ -437,7 +437,7 @@ static int advance_last_segment(struct check *c, bool among_listed, const struct
     return 0;
 }
 
-/* The segment after which the log goes on. It is of the log's own history, and of the one that the metadata
+/* The segment after which the log continues. It is of the log's own history, and of the one that the metadata
  * lists, as far as those are known. OE_AGAIN: none is left. */
 static int find_last_segment(struct check *c, struct remote_found *last) {
     const struct reader_position *from = has_records(c) ? &c->position : NULL;
@@ -476,7 +476,7 @@ static int reach_epoch(struct check *c, int32_t wanted, int32_t least) {
     return 0;
 }
 
-/* With the log's lock. The log is about to go on at this offset, and was copied up to `stored_to`. */
+/* With the log's lock. The log is about to continue at this offset, and was copied up to `stored_to`. */
 static int give_up_tail(const struct check *c, int64_t offset, int64_t stored_to, int64_t now_ms) {
     struct log *log = c->tier->replica->log;
     int64_t end = c->view.log.end;
@@ -724,7 +724,7 @@ static void report_unelected_records(struct check *c) {
     }
 }
 
-/* The metadata may have been away too when the leader began to serve unchecked. */
+/* The metadata may have been unavailable too when the leader began to serve unchecked. */
 static bool may_be_overwritten(const struct check *c, const struct remote_found *listed) {
     return listed->end_offset >= c->unchecked_from && listed->last_epoch < c->view.leader_epoch &&
            !c->was_out_of_sync;

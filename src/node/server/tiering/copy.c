@@ -182,7 +182,7 @@ static int copy_prepared(struct tiering *t, struct tier *tier, const struct tier
     LOG_DEBUG("tiering", "%s: copied offsets %lld to %lld", log_name(p->log), (long long)x->base,
               (long long)x->end - 1);
 
-    /* A copy that does not count must not be made again at once, and without end. */
+    /* A copy that does not count must not be repeated at once, and without end. */
     return remote_segments_reach(t->segments, &view->log, x->end - 1) >= x->end ? 0 : OE_AGAIN;
 }
 

@@ -1,7 +1,8 @@
-/* The first job of each round. It brings the partition's metadata up to date, checks that it is whole
+/* The first job of each round. It brings the partition's metadata up to date, checks that it is complete
  * (gaps.c), and on the leader applies retention.bytes and retention.ms. That only moves the log start, which
- * needs no store, so expired segments leave the disk even while the store is away (KAFKA-19952). clean.c
- * deletes the objects. Only a broker that has never read the partition's stamp waits for the store. */
+ * needs no store, so expired segments leave the disk even while the store is unreachable (KAFKA-19952).
+ * clean.c deletes the objects. Only a broker that has never read the partition's stamp waits for the
+ * store. */
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "node/replica/replica.h"

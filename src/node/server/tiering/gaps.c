@@ -1,4 +1,4 @@
-/* A *gap* is a range below the local start that no known segment has. The store tells why it is there:
+/* A *gap* is a range below the local start that no known segment has. The store shows why it is there:
  *
  *   the store has there       the gap is     cause                     done
  *   ------------------------+--------------+-------------------------+------------------------------------
@@ -9,7 +9,7 @@
  *   nothing, though records | at the start | the metadata is lost,   | an error. If no segment of the log
  *   were left to it, and    |              | and the store is the    | is known, nothing is copied or
  *   never deleted           |              | wrong one or lacks them | deleted
- *   nothing                 | elsewhere    | the records are gone    | an error; the rest goes on
+ *   nothing                 | elsewhere    | the records are gone    | an error; the rest continues
  *   other epochs' segments  | anywhere     | not known               | the same
  *
  * The start never moves past a whole segment (listing.c), whatever the cache says, unless its deletion has

@@ -1,6 +1,6 @@
 /* A cluster that is started from a copy of another's disks has the same ids and metadata, and would delete
- * the other's objects. Nothing on its disks tells it from one that was restored, but the original is still
- * alive, or ran elsewhere. So each broker keeps renaming a small object, which says where it runs:
+ * the other's objects. Nothing on its disks distinguishes it from one that was restored, but the original is
+ * still alive, or ran elsewhere. So each broker keeps renaming a small object, which says where it runs:
  *
  *     tiering/CLUSTERID/brokers/ID/COUNT-RUN      RUN is random for each process
  *

@@ -54,7 +54,7 @@ struct tier_job {
     int kind; /* enum job_kind, or HEARTBEAT_QUEUE */
     enum outcome outcome;
     int64_t took_ms;
-    struct strbuf problem; /* of a run that fails; empty: it only has to wait */
+    struct strbuf problem; /* why the run has failed; empty: it only has to wait */
 
     /* The loop's. */
     struct tier_job *next;
@@ -85,7 +85,7 @@ struct tier {
     bool is_recovered;              /* its topic was created from the store */
     struct tier_job jobs[JOB_KINDS];
     int32_t leader_epoch; /* the loop's, like the next two */
-    bool listed;          /* the last look at the replicas has found it */
+    bool listed;          /* the last survey of the replicas has found it */
     bool damaged;         /* its log needed a repair at the last tick */
     bool is_restoring;    /* the loop's: a restore fills its topic */
     _Atomic bool dropped; /* the replica is gone, or its topic is not tiered any more */
@@ -151,7 +151,7 @@ enum standing {
 };
 
 struct heartbeat {
-    struct uuid run;               /* of this process */
+    struct uuid run;               /* identifies this process */
     int64_t count;                 /* in the name of its last object */
     int64_t first_seen, last_seen; /* the counts of another process; 0: there is none */
     int64_t seen_ms;               /* when the last one appeared; monotonic */
@@ -180,7 +180,7 @@ struct tiering {
     struct mail stop_mail;
     struct job_queue queues[JOB_QUEUES];
     struct tier_job sweep, beat;
-    _Atomic bool rounds_are_due;       /* of all tiers, and the sweep */
+    _Atomic bool rounds_are_due;       /* applies to all tiers, and to the sweep */
     struct remote_partitions suspects; /* the sweep's: stamps in the store whose topics are not tiered */
     _Atomic int64_t scan_at_ms;        /* when it looks for them again; monotonic */
     int64_t tidy_at_ms;                /* the sweep's; monotonic */
@@ -204,9 +204,9 @@ struct tiering {
     bool first_use_is_noted;
 
     /* metadata.c */
-    struct rwlock topic_lock; /* of the rest; held for reading while a shard is in use */
+    struct rwlock topic_lock; /* guards the rest; held for reading while a shard is in use */
     struct uuid topic_id;
-    int64_t topic_seen_at; /* the offset of the image that has told its id */
+    int64_t topic_seen_at; /* the offset of the image that has supplied its id */
     struct shard *shards;
     int32_t shards_n;
     _Atomic int sampling; /* jobs that need all shards to stay in the cache */
@@ -289,7 +289,8 @@ struct stored_segment_id {
 struct stored_segment_ids {
     VEC_OF(struct stored_segment_id);
 };
-/* Appends the partition's segments that have a manifest, and so are whole, in the order of their offsets. */
+/* Appends the partition's segments that have a manifest, and so are complete, in the order of their
+ * offsets. */
 int tiering_list_segments(struct tiering *t, const struct remote_partition *of,
                           struct stored_segment_ids *segments, struct strbuf *problem);
 /* The ids, the topic, the partition and the start offset. It borrows `of`. */

@@ -1,4 +1,4 @@
-/* What the jobs share: a look at the replica, its figures, and the steps that touch the store. */
+/* What the jobs share: a view of the replica, its figures, and the steps that touch the store. */
 #include <stdio.h>
 
 #include "base/err.h"
@@ -277,7 +277,7 @@ int tiering_check_store(struct tiering *t, struct strbuf *problem) {
     return err;
 }
 
-/* The manifest goes first: while it is there, the segment is whole. */
+/* The manifest goes first: while it is there, the segment is complete. */
 int tiering_delete_objects(struct tiering *t, const char *key, struct strbuf *problem) {
     char name[REMOTE_NAME_MAX];
     int err = 0;

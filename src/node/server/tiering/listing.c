@@ -1,5 +1,5 @@
 /* What the store has of a partition, whatever __remote_log_metadata says. A manifest is written last and
- * deleted first, so it proves that its segment is whole. Backups in the same folder have none. */
+ * deleted first, so it proves that its segment is complete. Backups in the same folder have none. */
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>

@@ -35,11 +35,11 @@ enum {
     FIRST_PAUSE_MS = 100,
 };
 
-enum { LATEST = -1, EARLIEST = -2 }; /* of ListOffsets */
+enum { LATEST = -1, EARLIEST = -2 }; /* the special timestamps of ListOffsets */
 
 struct shard {
     struct mutex lock; /* held during a read */
-    int64_t position;  /* of the next record */
+    int64_t position;  /* the offset of the next record to read */
     int64_t read_ns;   /* when the last read began that reached the end; 0: none has */
     int64_t failed_ns; /* when the last one failed, */
     int16_t failure;   /* and why */

@@ -22,7 +22,7 @@ enum tier_figure {
     TIER_COPY_LAG_SEGMENTS,
     TIER_DELETE_LAG_BYTES,
     TIER_DELETE_LAG_SEGMENTS,
-    TIER_RETENTION_PERCENT, /* of retention.bytes; 0 without a limit */
+    TIER_RETENTION_PERCENT, /* the size as a percentage of retention.bytes; 0 without a limit */
     TIER_LOCAL_RETENTION_PERCENT,
     TIER_FIGURES
 };

@@ -27,14 +27,14 @@ struct rewinding {
     struct tier *tier;
     const struct tier_view *view;
     struct strbuf *problem;
-    uint32_t turn; /* of the mirror */
+    uint32_t turn; /* the mirror's turn */
 };
 
 /* An offset at which a remote segment of the log ends, or the log start. */
 struct boundary {
     int64_t offset;
     struct remote_found before; /* ends there, unless that is the log start */
-    bool limit_is_inside;       /* a segment goes on across the limit of the search */
+    bool limit_is_inside;       /* a segment extends across the limit of the search */
 };
 
 /* The last one at or below the limit. */

@@ -32,8 +32,8 @@ enum {
     FIRST_PAUSE_MS = 100,
     RESTORING_INTERVAL_MS = 1000, /* a restore would fill a disk within the usual one */
     QUIET_PAUSE_MS = 800,         /* a failure is reported once the pause is as long: elections end sooner */
-    STORE_RETRY_MS = 5000,        /* of one request; then the job is repeated */
-    THREADS_MAX = 64,             /* of one kind */
+    STORE_RETRY_MS = 5000,        /* how long one request is retried; then the job is repeated */
+    THREADS_MAX = 64,             /* per kind of job */
     FIRST_TIDY_MS = 60 * 60 * 1000,
 };
 

@@ -211,7 +211,7 @@ int stamps_list(struct tiering *t, struct remote_partitions *partitions, struct 
 
 struct settings {
     struct stamp stamp;                    /* without a number */
-    struct remote_decisions about_default; /* of the cluster */
+    struct remote_decisions about_default; /* decisions about the cluster's default */
     /* They were read during a change, so a shorter retention may still lack its decision. */
     bool may_be_torn;
 };
@@ -315,7 +315,7 @@ static bool copy_stamp(struct tiering *t, const struct tier *tier, struct stamp 
     return has_stamp;
 }
 
-/* A decision that was made while this broker ran is later than any that a snapshot has undone. The value is
+/* A decision taken while this broker ran is later than any that a snapshot has undone. The value is
  * the log's, which may be from before that decision. */
 static bool is_newly_decided(const struct tier *tier, const struct settings *now, int limit, int64_t value) {
     return now->stamp.decided.at_ms[limit] > tier->decided_when_added.at_ms[limit] &&
@@ -534,7 +534,8 @@ int tier_update_stamp(struct tiering *t, struct tier *tier, const struct tier_vi
     struct settings now;
     struct stamp stamp;
 
-    /* A follower reads it once, so that it can apply retention if it takes over while the store is away. */
+    /* A follower reads it once, so that it can apply retention if it takes over while the store is
+     * unreachable. */
     bool has_stamp = copy_stamp(t, tier, &stamp);
     if (!has_stamp || (view->leads && tier->stamp_read_in != view->leader_epoch)) {
         int err = stamp_read(t, &tier->stored, &stamp, problem);

@@ -136,7 +136,7 @@ static int delete_segments(struct sweeping *s, enum fate fate) {
     if (err) return err;
     remote_segments_survey(t->segments, &nothing, SEGMENTS_AT_ONCE, &all, &totals);
 
-    /* What was started before comes first, so that a store that is away does not fill the metadata. */
+    /* What was started before comes first, so that a store that is unreachable does not fill the metadata. */
     if (fate == TOPIC_UNTIERED && all.n && all.at->state != REMOTE_DELETE_STARTED)
         err = start_deletions(s, &all);
 
@@ -261,7 +261,7 @@ static void find_suspects(struct tiering *t, struct remote_partitions *listed) {
         if (!stays(t, p) && find_partition(&t->suspects, p) < 0) vec_push(&t->suspects, *p);
 }
 
-/* Also while the store is away: replicas wait for it. */
+/* Also while the store is unreachable: replicas wait for it. */
 static void end_holds(struct tiering *t, struct remote_partitions *partitions) {
     struct strbuf ignored; /* they report it */
     strbuf_init(&ignored, TIER_PROBLEM_MAX);

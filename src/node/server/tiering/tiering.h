@@ -1,8 +1,8 @@
 /* Tiered storage on a broker (KIP-405): closed segments are copied to an object store, and deleted from the
  * disk sooner than the topic's retention says. README.md has the design.
  *
- * node->tiering is NULL unless remote.log.storage.system.enable is set. It is made before the listeners and
- * the replicas, and freed after them. */
+ * node->tiering is NULL unless remote.log.storage.system.enable is set. It is created before the listeners
+ * and the replicas, and freed after them. */
 #ifndef OTTLA_NODE_SERVER_TIERING_TIERING_H
 #define OTTLA_NODE_SERVER_TIERING_TIERING_H
 

@@ -1,10 +1,11 @@
-/* Two things go on side by side, each with a connection of its own:
+/* Two things run side by side, each with a connection of its own:
  *
  * Following. The topic is read as it grows, and a snapshot is published whenever its end is reached.
  *
- * Catching up. For those who wait, the leader is asked for the end of the topic, and they are told when the
- * following has reached it. All who came before a question began share its answer. There is one question at a
- * time, with a pause after it, so a producer of unknown ids cannot cause more than a few hundred a second.
+ * Catching up. For those who wait, the leader is asked for the end of the topic, and they are notified when
+ * the following has reached it. All who came before a question began share its answer. There is one question
+ * at a time, with a pause after it, so a producer of unknown ids cannot cause more than a few hundred a
+ * second.
  *
  * A topic that this node's metadata does not have may have been created a moment ago. So the controller is
  * asked whether it could be created, and only its yes means that the registry is empty.
@@ -56,7 +57,7 @@ struct schemas {
     /* Catching up. */
     struct probe end_probe;
     struct schemas_wait *first, **last;
-    int64_t round, asked_ms, ask_at_ms;       /* of the last question; when the next may begin */
+    int64_t round, asked_ms, ask_at_ms;       /* the last request's round and time; when the next may begin */
     int64_t answered_round, answered_ms, end; /* the last answer; round 0: none */
     struct absence {
         struct controller_call call;

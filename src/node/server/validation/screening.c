@@ -57,7 +57,7 @@ struct screening {
     struct held *first, **last;
     void (*done)(struct request *r);
     int64_t deadline_ms;
-    struct registry *current; /* of step 3 */
+    struct registry *current; /* the registry after the catch-up of step 3 */
     bool wants_current;
     int deliveries; /* under way; belongs to the dead letters' thread */
     struct job job;
@@ -116,7 +116,8 @@ static void reject(struct held *h, const char *obstacle) {
 
 /* ---- on a worker ---- */
 
-/* A schema that cannot be used would send every record to the dead-letter topic, and tell no producer. */
+/* A schema that cannot be used would send every record to the dead-letter topic, and no producer would be
+ * notified. */
 static bool makes_letters(const struct judge *j) {
     for (int32_t i = 0; i < j->finding_count; i++)
         if (j->findings[i].cause == CAUSE_UNUSABLE_SCHEMA) return false;
@@ -242,7 +243,7 @@ static int in_stage(const struct screening *s, enum stage stage) {
     return n;
 }
 
-/* The screening goes on only on this loop, so it stays while they are sent. */
+/* The screening continues only on this loop, so it stays while they are sent. */
 static void deliver(struct screening *s) {
     struct dead_letters *writer = s->request->node->dead_letters;
     bool is_running = dead_letters_start(writer);

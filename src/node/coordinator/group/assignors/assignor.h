@@ -30,7 +30,7 @@ struct assign_input {
     struct assign_member *members; /* in order of ids */
     int32_t members_n;
     bool homogeneous;     /* all members are subscribed to the same topics */
-    int32_t partitions_n; /* of all topics: set by assign_input_number */
+    int32_t partitions_n; /* the total over all topics; set by assign_input_number */
 };
 
 /* All return false without memory. */

@@ -19,7 +19,7 @@ struct target_job {
 
     int32_t epoch;
     struct image *image; /* a reference */
-    struct arena arena;  /* of the copies and the result */
+    struct arena arena;  /* holds the copies and the result */
     bool failed;         /* a copy or the assignor had no memory */
 
     /* private */

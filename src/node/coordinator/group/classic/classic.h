@@ -27,7 +27,7 @@ struct protocols {
 
 struct classic_member {
     struct classic *classic;
-    struct classic_member *next, *prev;                  /* of classic->members */
+    struct classic_member *next, *prev;                  /* links in classic->members */
     struct kstr id, instance_id, client_id, client_host; /* owned; instance_id null: a dynamic member */
     int32_t rebalance_timeout_ms, session_timeout_ms;
     struct protocols protocols;
@@ -66,8 +66,9 @@ struct classic {
     /* The join timer ends the join phase; during a group's first rebalance it is extended while members
      * arrive. */
     struct group_timer join_timer, sync_timer;
-    int32_t delay_ms, remaining_ms; /* of the initial rebalance */
-    int32_t sync_generation;        /* for which sync_timer was set */
+    /* The initial rebalance's current delay, and how much longer it may be delayed. */
+    int32_t delay_ms, remaining_ms;
+    int32_t sync_generation; /* for which sync_timer was set */
     /* Its first record is not committed yet, so the committed group is still the empty one that gave way
      * to it, or none. */
     bool unwritten;

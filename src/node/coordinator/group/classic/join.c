@@ -221,7 +221,7 @@ static void update_member(struct group_shard *s, const struct group_event *e, st
     rebalance_prepare_or_complete(s, m->classic, reason);
 }
 
-/* The generation that there is; the member goes on with SyncGroup. */
+/* Answers with the current generation; the member continues with SyncGroup. */
 static void reply_current(struct group_shard *s, const struct group_event *e, struct classic_member *m,
                           bool with_members) {
     struct join_group_response r;

@@ -32,7 +32,7 @@ struct said {
 struct resolved {
     struct kstr regex; /* owned */
     struct names topics;
-    int64_t version, ms; /* of the metadata; wall clock */
+    int64_t version, ms; /* the version of the metadata that it was resolved with, and when (wall clock) */
 };
 
 struct consumer {
@@ -78,7 +78,7 @@ const struct assigned *consumer_target(const struct consumer *c, struct kstr mem
  * "uniform", or the first one in the configuration. */
 struct kstr consumer_assignor(const struct group_shard *s, const struct consumer *c,
                               const struct consumer_member *old, const struct consumer_member *now);
-/* The same for a committed group (uncommitted.h), of which only the members are whole. */
+/* The same for a committed group (uncommitted.h), of which only the members are complete. */
 struct kstr consumer_view_assignor(const struct group_shard *s, const struct consumer *c);
 void consumer_check(const struct consumer *c);
 

@@ -83,7 +83,7 @@ enum regex_change consumer_step_regex(struct consumer_step *st) {
     return change;
 }
 
-/* Of the topics that members name or that were found, as they were in the job's image. */
+/* Hashes the topics that members name or that the job has found, as they were in the job's image. */
 static int64_t hash_found(const struct consumer *c, const struct regex_job *j) {
     struct hashmap_entry *e;
     size_t n = 0, most = c->m.topics.count;

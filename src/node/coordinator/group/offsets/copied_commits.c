@@ -21,7 +21,7 @@
  * A rewind brings commits back to the cut. After a reversal that is not enough: what the group made of the
  * records may have been cut from another topic, so it must read them again. A commit from before the reversal
  * goes back to the source's. A rewind deletes none: the link may never have been allowed to copy it, and
- * nobody would be told. That is left to the verb (links/stranded_positions.c).
+ * nobody would be notified. That is left to the verb (links/stranded_positions.c).
  *
  * If the source has created the topic again, the old topic's commits are deleted, as they were there. Only a
  * group that has members here keeps one, at the start of the new topic. */

@@ -31,7 +31,7 @@ struct group_copied_commits {
     const struct mirror_commits_request_group *at_source;
 };
 
-/* GROUP_API_LINK_USE: for which topics does a group have commits? That tells whether it is the link's. */
+/* GROUP_API_LINK_USE: for which topics does a group have commits? That shows whether it is the link's. */
 struct group_link_question {
     struct kstr group_id;
     struct uuid link_id;
@@ -39,7 +39,7 @@ struct group_link_question {
 
 struct group_link_use {
     int16_t error;
-    bool reads_mirrors; /* of this link, also those that have ended */
+    bool reads_mirrors; /* it has commits for this link's mirrors, including those that have ended */
     bool reads_others;
 };
 

@@ -13,8 +13,8 @@
 #include "node/coordinator/group/streams/streams.h"
 #include "node/coordinator/group/uncommitted.h"
 
-enum { GROUP_NOT_FOUND_VERSION = 9 }; /* of OffsetCommit */
-enum { EXACT_ERRORS_VERSION = 6 };    /* of TxnOffsetCommit; older ones know only ILLEGAL_GENERATION */
+enum { GROUP_NOT_FOUND_VERSION = 9 }; /* the first version of OffsetCommit with that error */
+enum { EXACT_ERRORS_VERSION = 6 };    /* before this version, TxnOffsetCommit knows only ILLEGAL_GENERATION */
 
 /* ---- OffsetCommit, TxnOffsetCommit ---- */
 
@@ -158,7 +158,7 @@ void offset_commit_step(struct group_shard *s, const struct group_event *e) {
 
 /* ---- OffsetFetch ---- */
 
-/* The response outlives the state it is made of. */
+/* The response outlives the state that it is built from. */
 static struct kstr copied(const struct group_event *e, struct kstr a) {
     return a.len <= 0 ? KSTR("")
                       : (struct kstr){.s = arena_memdup(e->arena, a.s, (size_t)a.len), .len = a.len};

@@ -73,7 +73,8 @@ static void assign(struct committed *to, const struct committed *from) {
     kstr_disown(&metadata);
 }
 
-/* Of any two numbers, since they come from clients and from records. 0 unless `to` is the higher one. */
+/* Returns how far `to` is above `from`, or 0 if it is not. Safe for any two numbers, since they come from
+ * clients and from records. */
 static uint32_t distance(int64_t from, int64_t to) {
     uint64_t difference = to > from ? (uint64_t)to - (uint64_t)from : 0;
     return difference < UINT32_MAX ? (uint32_t)difference : UINT32_MAX;

@@ -27,7 +27,7 @@ struct jump {
 
 struct committed {
     int64_t offset, commit_ms, expire_ms; /* expire_ms -1: the broker's retention applies */
-    int64_t record_offset;                /* of the record in __consumer_offsets */
+    int64_t record_offset;                /* where the commit's record is in __consumer_offsets */
     int32_t partition, leader_epoch;      /* -1: none */
     struct uuid topic_id;                 /* zero: not known */
     struct kstr metadata;                 /* owned by the store's copy */
@@ -49,7 +49,7 @@ struct changes {
     struct change *oldest, *newest;
 };
 
-/* Of one group. */
+/* The offsets of one group. */
 struct offsets {
     struct hashmap topics; /* name → struct topic_offsets */
     struct hashmap open;   /* partition and topic → struct open_partition */

@@ -15,7 +15,7 @@
 #include "node/coordinator/group/share/share_answer.h"
 #include "node/coordinator/group/share/share_group.h"
 
-enum { FIRST_EPOCH = 1 }; /* of a group that this makes */
+enum { FIRST_EPOCH = 1 }; /* the epoch of a group that is created here */
 
 /* The answer with room for the partitions of n topics; NULL: out of memory is noted. */
 static struct group_share_offsets *new_answer(struct group_shard *s, const struct group_event *e, int32_t n) {

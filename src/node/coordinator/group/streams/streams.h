@@ -45,10 +45,11 @@ struct streams_progress {
 };
 
 struct streams {
-    struct modern m;             /* targets: member id → struct streams_target */
-    int32_t validated_epoch;     /* of the topology whose topics were found to be right; -1: they are not */
+    struct modern m; /* targets: member id → struct streams_target */
+    /* The epoch of the topology whose topics were found to be valid; -1: they are not. */
+    int32_t validated_epoch;
     struct topology *topology;   /* NULL: none yet */
-    struct streams_pairs config; /* what the last group epoch was made with */
+    struct streams_pairs config; /* the settings that the last group epoch used */
     /* What a plug-in of Apache Kafka has done with the topology's description (KIP-1331). Kept for it. */
     int32_t stored_description_epoch, failed_description_epoch;
     /* Not of records. */
@@ -87,7 +88,7 @@ const char *streams_state(const struct modern *m);
 bool streams_reads(const struct modern *m, struct kstr topic);
 void streams_check(const struct streams *g);
 bool streams_pairs_equal(const struct streams_pairs *a, const struct streams_pairs *b);
-/* What assignments are made with: the number of standbys, and the tags; in scratch. */
+/* The settings for computing assignments: the number of standbys, and the tags; in scratch. */
 struct streams_pairs streams_config(struct group_shard *s, struct kstr group);
 /* The client tags that members should have and `m` lacks, joined by `separator`. With m NULL: all of them. In
  * scratch; "" if there are none. */

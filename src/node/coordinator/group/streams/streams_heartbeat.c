@@ -409,7 +409,7 @@ void streams_heartbeat_step(struct group_shard *s, const struct group_event *e) 
 
 /* ---- timers ---- */
 
-/* As the group's last epoch was made with. */
+/* Returns the number of standbys that the group's last epoch used. */
 static int32_t recorded_standbys(const struct streams *g) {
     for (int32_t i = 0; i < g->config.n; i++)
         if (kstr_is(g->config.list[i].key, "num.standby.replicas"))

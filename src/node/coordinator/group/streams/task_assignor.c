@@ -1,5 +1,5 @@
 /* Tasks are numbered consecutively, the first subtopology's first. A task has one active member and a few
- * standbys at most, so a short list for each task tells which processes have it. */
+ * standbys at most, so a short list for each task records which processes have it. */
 #include "node/coordinator/group/streams/task_assignor.h"
 
 #include <stdlib.h>
@@ -13,7 +13,7 @@ enum { NOBODY = -1 };
 
 struct process {
     struct kstr id;
-    int32_t first, members_n; /* of the list of members by process */
+    int32_t first, members_n; /* its members' range in by_process */
     int32_t tasks_n;
 };
 
@@ -45,7 +45,7 @@ struct sticky {
     struct process *processes;
     int32_t processes_n;
     int32_t *by_process;       /* members, grouped by process */
-    int32_t *process_of, *has; /* of a member: its process, how many tasks it has */
+    int32_t *process_of, *has; /* for each member: its process, and how many tasks it has */
     struct task_place *tasks;
     int32_t tasks_n;
     int32_t *base;          /* number of each subtopology's first task */

@@ -2,7 +2,7 @@
  * Private to group/. Source: TasksTuple, TasksTupleWithEpochs, TaskId.
  *
  * A list is in order of subtopology (as bytes) and partition, without duplicates. Texts and lists are
- * borrowed unless they were made by task_list_own. */
+ * borrowed unless they were created by task_list_own. */
 #ifndef OTTLA_NODE_COORDINATOR_GROUP_STREAMS_TASKS_H
 #define OTTLA_NODE_COORDINATOR_GROUP_STREAMS_TASKS_H
 

@@ -121,7 +121,7 @@ void topology_subscriptions(struct hashmap *topics, const struct topology *t, in
 
 const struct streams_group_topology_value_subtopology *topology_reader(const struct topology *t,
                                                                        struct kstr topic) {
-    const struct streams_group_topology_value_subtopology *found = NULL; /* of several the last */
+    const struct streams_group_topology_value_subtopology *found = NULL; /* if several match, the last */
     for (int32_t i = 0; i < t->v.subtopologies_n; i++) {
         const struct streams_group_topology_value_subtopology *s = t->sorted[i];
         for (int32_t k = 0; k < s->source_topics_n; k++)

@@ -58,7 +58,7 @@ struct configured_subtopology {
 struct configured {
     struct topology *topology;
     enum streams_status status;                   /* STREAMS_READY: all topics are there and fit */
-    const char *detail;                           /* of status */
+    const char *detail;                           /* explains the status */
     struct configured_subtopology *subtopologies; /* in order of ids; only if known */
     int32_t subtopologies_n;
     bool known;

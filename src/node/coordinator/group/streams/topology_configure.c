@@ -32,7 +32,7 @@ struct configuring {
     struct hashmap decided;  /* name → struct decided */
     struct hashmap internal; /* name → the repartition topic's struct …_topic_info */
     int16_t error;
-    const char *message; /* of error */
+    const char *message; /* explains the error */
 };
 
 static const char *no_memory(struct configuring *x) {
@@ -149,7 +149,8 @@ static int32_t most_read(const struct configuring *x,
     return most;
 }
 
-/* One look at all that is written; returns whether something was found out, *open: something still is not. */
+/* One pass over all topics that are written to. Returns whether it has determined anything new. *open:
+ * something is still undetermined. */
 static bool find_out(struct configuring *x, bool *open) {
     bool progress = false;
     *open = false;

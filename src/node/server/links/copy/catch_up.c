@@ -8,8 +8,8 @@
  *   each connection that it reads the same log as the session.
  * - If a chunk ends before the next begins, its connection fetches the rest first.
  *
- * A link does this for one partition at a time, which bounds the memory. The others go on in their sessions.
- * After any trouble the partition returns to its session, which deals with it. */
+ * A link does this for one partition at a time, which bounds the memory. The others continue in their
+ * sessions. After any trouble the partition returns to its session, which deals with it. */
 #include <stdlib.h>
 
 #include "base/container_of.h"
@@ -52,7 +52,7 @@ struct catch_up {
     struct lane lanes[LANES]; /* a ring, in the order of offsets */
     int first, busy_n;
     double bytes_per_offset;
-    int64_t next_offset; /* of the next chunk */
+    int64_t next_offset; /* where the next chunk begins */
 };
 
 static struct lane *lane_at(struct catch_up *k, int place) { return &k->lanes[(k->first + place) % LANES]; }

@@ -17,7 +17,7 @@ enum {
     REPEAT_MS = 1000,
     APART_MS = 20,
     DEADLINE_MS = 5000,
-    LOSSES_AT_ONCE = 32, /* of a topic: the metadata must still have each when this broker looks */
+    LOSSES_AT_ONCE = 32, /* per topic: each must still be in the metadata when this broker checks */
 };
 
 struct controller_request {

@@ -414,7 +414,7 @@ void copier_destroy(struct copier *c) {
 
 /* ---- progress: any thread ---- */
 
-/* With the copier's lock held. Fills in what the report alone can tell. */
+/* With the copier's lock held. Fills in what follows from the report alone. */
 static void read_report(const struct copy_report *r, int64_t now_ms, struct copy_progress *out) {
     int64_t heard_ms = r->heard_ms ? atomic_load_explicit(r->heard_ms, memory_order_relaxed) : -1;
     int64_t seen_ms = heard_ms > r->seen_ms ? heard_ms : r->seen_ms;

@@ -23,7 +23,7 @@ enum { COPY_PROBLEM_MAX = 320 };
 
 /* How far one partition of a mirror is. Whatever is not known is -1, never 0. */
 struct copy_progress {
-    int64_t end;       /* of the mirror's log */
+    int64_t end;       /* the end offset of the mirror's log */
     int64_t committed; /* the mirror's high watermark */
     /* Every record that the source has below this offset is here and committed. It is known only while the
      * mirror is known to continue the source's log. A promotion waits for it. */
@@ -68,13 +68,13 @@ bool copier_progress(struct copier *c, const struct uuid *topic, int32_t partiti
 
 /* ---- any thread ---- */
 
-/* Of one mirror, over the partitions that this broker leads. */
+/* The totals of one mirror, over the partitions that this broker leads. */
 struct copy_totals {
     char *link, *topic;
     bool stopped;
     int64_t lag, lag_ms; /* the sum, and the largest; -1: not known for some partition */
     int64_t bytes;
-    int64_t lost; /* of all its partitions, whoever leads them */
+    int64_t lost; /* offsets lost in all its partitions, whoever leads them */
 };
 
 /* Opens no log. c may be NULL. Free the result with copy_totals_free. */

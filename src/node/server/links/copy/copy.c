@@ -4,8 +4,8 @@
  *     IDLE, WAITS ──► ASKS ──► COMPARES ──► FETCHES ◄──► CATCHES_UP
  *
  * Records are appended only in the last two states, which last as long as one connection to one leader in one
- * epoch. Whatever ends that leads back to ASKS, once new metadata has come. There the source tells where its
- * log starts, and where the mirror's last epoch ends in it. COMPARES then reads the mirror's last batches
+ * epoch. Whatever ends that leads back to ASKS, once new metadata has come. There the source reports where
+ * its log starts, and where the mirror's last epoch ends in it. COMPARES then reads the mirror's last batches
  * from the source, with its history. The batches show what no history does: holes, and a source without tags
  * that has lost its tail and written other records in the same epoch.
  *
@@ -209,7 +209,7 @@ void copy_begin(struct copy *c) {
 }
 
 /* Is this leader epoch lower than one that the source has had? A broker that was cut off may say so, and
- * believe that it leads. So may a topic that was made again, but then every broker keeps saying it. */
+ * believe that it leads. So may a topic that was recreated, but then every broker keeps saying it. */
 static bool is_stale(struct copy *c, int32_t leader_epoch) {
     int64_t now = loop_now(copy_loop(c));
     if (leader_epoch < 0 || (leader_epoch >= c->leader_epoch && leader_epoch >= c->last_epoch)) {
@@ -449,7 +449,7 @@ static bool may_have_gone_back(const struct copy *c) {
     return c->source_epoch < 0 || c->source_epoch < c->last_epoch || c->source_epoch_end < c->end;
 }
 
-/* With the log's lock held. The first offset that the source lacks, as far as epochs tell; else the end. */
+/* With the log's lock held. The first offset that the source lacks, as far as epochs show; else the end. */
 static int find_divergence(struct copy *c, int64_t *lacks_from) {
     *lacks_from = c->end;
     if (c->start == c->end) {

@@ -44,9 +44,9 @@ enum copy_state {
     COPY_CATCHES_UP, /* the same, over the connections of catch_up.c */
 };
 
-/* What copier_progress tells. Written with the copier's lock held. */
+/* What copier_progress returns. Written with the copier's lock held. */
 struct copy_report {
-    uint32_t turn;                   /* of the mirror, for which it holds */
+    uint32_t turn;                   /* the mirror's turn for which this report is valid */
     bool continues;                  /* the mirror is known to be a prefix of the source */
     const _Atomic int64_t *heard_ms; /* its session's: an answer that leaves it out says "no news"; or NULL */
     int64_t source_end, seen_ms;     /* -1: never seen */
@@ -67,12 +67,13 @@ struct copy {
     /* The mirror's log (struct mirror_position). */
     uint32_t turn;
     int64_t start, end;
-    int32_t last_epoch; /* of its last batch, also once that is deleted; -1: not known */
-    uint64_t last_tag;  /* of that epoch */
+    int32_t last_epoch; /* the epoch of its last batch, even after that is deleted; -1: not known */
+    uint64_t last_tag;  /* the tag of that epoch */
 
     /* The source's partition; -1: not known. */
     int32_t leader, leader_epoch;
-    int64_t located_by, must_locate_by; /* the metadata request that told them; the first one that counts */
+    /* The metadata request that supplied them; the first one that counts. */
+    int64_t located_by, must_locate_by;
     int64_t source_start, source_end;
     int64_t older_since_ms; /* since when its leader epoch is said to be lower than it was; 0: it is not */
     int32_t wanted_epoch;   /* the mirror's epoch must be raised to this one first; -1: no need */
@@ -111,7 +112,7 @@ struct copy {
     /* A tail that the source may have compacted away. */
     bool compacted;
     struct tail {
-        int64_t offset;   /* at which it stood at the last look; -1: it was not behind */
+        int64_t offset;   /* at which it stood at the last check; -1: it was not behind */
         int64_t empty_to; /* the high watermark of an answer that had no record from there on; 0: none */
     } tail;
 
@@ -125,7 +126,8 @@ struct copied_topic {
     struct mirror_config mirror;
     VEC(struct copy *) copies; /* by index; NULL: another broker leads it. Changed with the copier's lock */
     int led_n;
-    int64_t former_bytes;     /* of the partitions that it has led. Changed with the copier's lock */
+    /* Bytes copied for partitions that it used to lead. Changed with the copier's lock. */
+    int64_t former_bytes;
     int64_t lost;             /* offsets, of all its partitions. The same */
     int64_t doubted_since_ms; /* since when the source says that it is gone or another; 0: it does not */
     int denials;              /* such answers since then */
@@ -167,7 +169,7 @@ struct session {
 
 struct upstream {
     struct copier *copier;
-    struct arena arena; /* of `link`; secret */
+    struct arena arena; /* memory for `link`, which contains secrets */
     struct link_config link;
     bool listed; /* while an image is applied: it has this link */
     struct client_security *security;

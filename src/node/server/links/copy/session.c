@@ -98,7 +98,7 @@ static void remove_member(struct copy *c, bool stays_fetched) {
     s->asking_n -= c->state == COPY_ASKS;
     s->fetching_n -= is_fetched(c->state);
 
-    /* Answers in flight will not count for it, and a session tells a new log start only once. */
+    /* Answers in flight will not count for it, and a session reports a new log start only once. */
     if (is_fetched(c->state) && (!stays_fetched || s->fetches_n)) s->outdated = true;
     if (c->state == COPY_CATCHES_UP) catch_up_release(s->upstream);
 

@@ -92,7 +92,7 @@ static void on_probed(struct channel_call *call, int err, struct reader *body) {
     free(probe);
 }
 
-/* Has it been behind, and at the same offset, since the last look? */
+/* Has it been behind, and at the same offset, since the last check? */
 static bool stands_still(struct copy *c) {
     bool behind = c->state == COPY_COMPARES || (c->state == COPY_FETCHES && c->offset < c->source_end);
     if (!c->compacted || !behind || c->probes_end) {

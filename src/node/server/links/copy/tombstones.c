@@ -22,7 +22,7 @@ static bool read_last_timestamp(const struct copy *c, int64_t *timestamp) {
     return true;
 }
 
-/* When the mirror was last in touch with its source, as far as its log and its state tell. */
+/* When the mirror was last in touch with its source, as far as its log and its state show. */
 static int64_t estimate_in_touch(const struct copy *c, int64_t written_ms) {
     const struct mirror_config *mirror = &c->topic->mirror;
     if (written_ms < 0) return mirror->since_ms;

@@ -200,7 +200,7 @@ static void doubt_topic(struct copied_topic *t, enum mirror_reason reason) {
         controller_request_stop(t, reason, -1, -1);
 }
 
-/* A source may get topic ids, by an upgrade, after the mirror was made. */
+/* A source may get topic ids, by an upgrade, after the mirror was created. */
 static void learn_source_id(struct copied_topic *t, const struct uuid *id) {
     struct hashmap *by_source_id = &t->upstream->by_source_id;
     if (!uuid_is_zero(&t->source_id) || uuid_is_zero(id) || hashmap_get(by_source_id, id, sizeof *id)) return;

@@ -39,7 +39,7 @@ struct acceptor {
     struct socket_peer slow_peer;
     int slow_fd;
     enum api_listener kind;
-    struct connection_limits *limits; /* of its kind */
+    struct connection_limits *limits; /* the limits for its kind of listener */
     _Atomic int refs;                 /* the list's and each connection's */
     bool early;                       /* early.start.listeners: it does not wait for the authorizer */
     bool begun;                       /* acceptors_start has had it; of the list */

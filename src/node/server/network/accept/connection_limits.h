@@ -22,7 +22,7 @@ struct config;
 
 struct connection_limits {
     struct mutex lock;
-    struct hashmap by_host; /* of struct from_address */
+    struct hashmap by_host; /* host → struct from_address */
     int count, leaving;     /* leaving: how many of them were asked to make room */
     int listeners_n;        /* that are open */
     int max, max_per_ip;

@@ -22,7 +22,7 @@
 
 struct connection_rates {
     struct node *node;
-    struct mutex lock; /* of what follows */
+    struct mutex lock; /* guards the fields below */
     struct connections *counted;
     struct job ask;      /* for the addresses of hosts in quotas, while `asking` */
     struct image *named; /* which has them; owned */

@@ -34,27 +34,27 @@ struct decided {
 };
 
 struct access {
-    struct mutex lock; /* of authorizer, and of the list of caches */
+    struct mutex lock; /* guards `authorizer` and the list of caches */
     struct authorizer *authorizer;
-    _Atomic uint64_t version; /* of authorizer; never 0 */
+    _Atomic uint64_t version; /* the version of `authorizer`; never 0 */
     _Atomic bool ready;
     struct audit *audit;
     struct access_cache *caches;   /* they last as long as the node serves */
     _Atomic int64_t elsewhere[2];  /* decided by threads without one */
-    struct decided before, latest; /* looks of /metrics, at least WINDOW_MS apart */
+    struct decided before, latest; /* samples taken for /metrics, at least WINDOW_MS apart */
     int32_t node_id;
     int32_t lagging_broker; /* that the log has named last for ignoring networks, or -1; control thread */
 };
 
 /* An allowed question. */
 struct allowed {
-    uint64_t version; /* of the authorizer that allowed it; 0: the slot is empty */
+    uint64_t version; /* the version of the authorizer that allowed it; 0: the slot is empty */
     uint8_t len, key[KEY_MAX];
 };
 
 struct access_cache {
     struct access *of;
-    struct access_cache *next; /* of the same */
+    struct access_cache *next; /* the next cache of the same struct access */
     struct counter decided[2];
     struct authorizer *authorizer;
     uint64_t version, seed;

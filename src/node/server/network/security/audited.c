@@ -198,7 +198,7 @@ static void add_share_offsets(struct changes *c, struct request *r) {
 
 /* ---- transactions ---- */
 
-/* Of several markers for one producer, the last one counts. */
+/* If one producer has several markers, the last one counts. */
 static bool is_commit(const struct write_txn_markers_request *in, int64_t producer_id) {
     for (int32_t i = in->markers_n; i-- > 0;)
         if (in->markers[i].producer_id == producer_id) return in->markers[i].transaction_result;

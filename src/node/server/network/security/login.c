@@ -45,9 +45,9 @@ struct login {
     int64_t renews_ms;            /* if it does: when its last quarter begins */
     int64_t again_ms;             /* when the client began to log in again last; 0: never */
     uint64_t deletions_seen;      /* the newest deletion of a user that does not concern it */
-    char *requester;              /* of the delegation token that it has logged in with, or NULL */
+    char *requester;              /* who requested the delegation token that it has logged in with, or NULL */
     bool is_of_node;              /* it has carried a request that only nodes send */
-    struct timer timer;           /* of a refusal */
+    struct timer timer;           /* delays a refusal */
     struct request *refused;      /* which waits for it, or NULL */
     const void *answer;
 };
@@ -97,7 +97,7 @@ static void fail_login(struct login *l, struct request *r, const void *answer, c
 struct scram_users {
     const struct image *image;
     struct token_keys *tokens;
-    struct token_key key; /* of the token that was asked for */
+    struct token_key key; /* the key of the requested token */
 };
 
 static bool find_token(struct scram_users *u, int8_t mechanism, struct kstr id, struct sasl_scram_key *k) {

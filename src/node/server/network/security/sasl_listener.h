@@ -24,21 +24,21 @@ struct sasl_way {
     const struct sasl_mechanism *mechanism;
     struct jaas *jaas;   /* NULL: none */
     int64_t lifetime_ms; /* connections.max.reauth.ms; 0: forever */
-    /* of OAUTHBEARER */
+    /* For OAUTHBEARER. */
     struct jwt_rules *tokens;
     struct jwks_source *keys;  /* NULL: tokens are not signed */
-    struct kerberos *kerberos; /* of GSSAPI */
+    struct kerberos *kerberos; /* for GSSAPI */
 };
 
 struct sasl_listener {
-    struct arena memory; /* of the strings */
+    struct arena memory; /* holds the strings */
     const char *name;
     struct sasl_way *ways; /* ends with an empty one */
-    struct kstr *names;    /* of their mechanisms, in the order of the reference */
+    struct kstr *names;    /* the names of their mechanisms, in the order of the reference */
     int32_t n;
-    struct token_keys *tokens; /* of delegation tokens; NULL: there are none */
-    int32_t max_bytes;         /* of a frame, before the client is known */
-    int32_t delay_ms;          /* of the answer to a failed login */
+    struct token_keys *tokens; /* the keys of delegation tokens; NULL: there are none */
+    int32_t max_bytes;         /* the largest frame that is accepted before the client is authenticated */
+    int32_t delay_ms;          /* how long the answer to a failed login is delayed */
 };
 
 /* 0 with *out (NULL: the listener has no SASL), or OE_INVALID with one line in *error. */

@@ -25,7 +25,7 @@ struct slot {
 };
 
 struct token_keys {
-    struct mutex lock; /* of slots */
+    struct mutex lock; /* guards the slots */
     uint64_t seed;
     char *secret_key;
     struct slot slots[SLOTS]; /* by hash; memory only when used */

@@ -14,7 +14,7 @@ enum { TOKEN_SALT = 16 };
 
 struct token_key {
     uint8_t salt[TOKEN_SALT], stored[SCRAM_KEY_MAX], server[SCRAM_KEY_MAX];
-    int32_t len; /* of the last two */
+    int32_t len; /* bytes used in `stored` and in `server` */
 };
 
 /* NULL without a secret key (NULL or ""): there are no tokens. */

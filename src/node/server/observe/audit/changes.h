@@ -7,7 +7,7 @@
 
 /* The sender of a request. Borrows its texts. */
 struct actor {
-    struct kstr type, name; /* of the principal */
+    struct kstr type, name; /* the principal */
     struct kstr address, client_id;
 };
 

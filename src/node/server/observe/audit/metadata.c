@@ -16,7 +16,7 @@ struct reading {
     struct changes *changes;
     int16_t key;
     const struct image *before;
-    struct arena arena; /* of one record */
+    struct arena arena; /* memory for one record */
 
     /* The topic that is being created, or gets more partitions. Its entry is open until end_topic. */
     struct uuid topic;

@@ -29,7 +29,7 @@
 enum {
     HOSTS_MAX = 4096,
     WATCHES_MAX = 256,
-    ANSWERS_WATCHED = 250, /* of a connection */
+    ANSWERS_WATCHED = 250, /* per connection */
     RETRIES = 2,
     TURN_INTERVAL_MS = 500,
     SILENT_MS = 30000,      /* a client that has not asked for this long starts over */

@@ -34,7 +34,7 @@ struct absentee {
     char listener[ARRIVAL_LISTENER], host[48];
     struct destinations others; /* at least one */
 
-    /* Of a client that may have lost its route (lost_route.h); otherwise 0 and empty. */
+    /* Set for a client that may have lost its route (lost_route.h); otherwise 0 and empty. */
     int64_t searching_ms;
     char client_id[64];
 };

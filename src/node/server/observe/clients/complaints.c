@@ -338,7 +338,7 @@ static void log_error_event(struct search *s, const struct place *where, int16_t
     if (e.resource_type == ACL_GROUP) s->events_left = 0; /* its error is repeated for each partition */
 }
 
-/* A client that names a topic by its id goes on doing so after the topic is deleted. */
+/* A client that names a topic by its id keeps doing so after the topic is deleted. */
 static void name_deleted_topic(struct event *e, const struct request *r, const struct place *p,
                                char name[SYMPTOM_NAME]) {
     const struct uuid *id = field_at(p, FIELD_UUID, "topicId", NULL);

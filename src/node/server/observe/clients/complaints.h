@@ -1,5 +1,5 @@
-/* Tells the event log, and the symptoms (experience.h), what clients were refused, throttled or kept waiting
- * for. The functions are called only when that happens, but for complain_of_response.
+/* Reports to the event log, and to the symptoms (experience.h), what clients were refused, throttled or kept
+ * waiting for. The functions are called only when that happens, but for complain_of_response.
  *
  * The refusals of probes (kafka/wire/probe.h) go to a chapter of their own, so that they bury nothing. No
  * denial is dropped, and that of reading records or of a change never goes there. */

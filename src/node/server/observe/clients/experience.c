@@ -144,7 +144,7 @@ static bool awaits_topic(const struct request *r, const struct event *e) {
     if (r->handler->key != API_METADATA || !strstr(e->cause, "UNKNOWN_TOPIC")) return false;
     if (!((const struct metadata_request *)r->in)->allow_auto_topic_creation) return true;
 
-    /* A producer goes on asking for each topic that it has ever used, even if it has nothing to write. */
+    /* A producer keeps asking for each topic that it has ever used, even if it has nothing to write. */
     return r->conn &&
            recent_changes_have_topic(r->node->recent_changes, e->resource, r->conn->served_since_ms);
 }

@@ -8,8 +8,9 @@
  * A node can stop if every partition that counts on it has all replicas in sync, and, if it is a controller,
  * no other controller's broker is fenced.
  *
- * Old metadata proves none of this (control/freshness.h). While only the controllers are away, a broker stays
- * ready, or a load balancer would drop all brokers at once. But it is not in sync, and cannot stop.
+ * Old metadata proves none of this (control/freshness.h). While only the controllers are unreachable, a
+ * broker stays ready, or a load balancer would drop all brokers at once. But it is not in sync, and cannot
+ * stop.
  *
  * Replicas that a reassignment is adding count for neither: they may copy for hours, and nothing relies on
  * them yet. */

@@ -1,5 +1,5 @@
-/* A listener is a socket of libmicrohttpd, with a thread for each connection. Answers to /metrics are made as
- * they are sent (scrape.h). They take turns, so that all of them together use at most one core. The others
+/* A listener is a socket of libmicrohttpd, with a thread for each connection. Answers to /metrics are built
+ * as they are sent (scrape.h). They take turns, so that all of them together use at most one core. The others
  * are small and made at once: a check of health never waits for a scrape, which may wait for a disk or for
  * another broker. */
 #include "node/server/observe/endpoints/http.h"
@@ -41,7 +41,7 @@ struct http {
     struct way ways[HTTP_LISTENERS];
     int n;
     struct thread starter;
-    struct mutex turn; /* of scrapes; it guards their memory */
+    struct mutex turn; /* lets one scrape run at a time, and guards their memory */
     struct scrape_memory memory;
     atomic_bool leaving, stopping;
     bool aliases;

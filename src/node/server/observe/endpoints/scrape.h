@@ -64,13 +64,13 @@ struct scrape {
     struct image *image;
     struct config *config;
     struct metric_text out; /* the piece */
-    size_t sent;            /* of it */
+    size_t sent;            /* bytes of `out` that have been sent */
     int part;               /* which is at work */
     size_t at;              /* its own: 0 when it begins */
     int family;             /* its own, likewise */
     struct replica **replicas;
     size_t replicas_n;
-    struct group_lags *lags; /* of scrape_groups */
+    struct group_lags *lags; /* used by scrape_groups */
     int lag_topic;           /* likewise */
     struct quorum_rates quorum_rates;
     double nets_idle, coordinators_idle;

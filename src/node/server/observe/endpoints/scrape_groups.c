@@ -100,7 +100,8 @@ static bool add_partition(struct scrape *s, const struct lag_family *f) {
     return true;
 }
 
-/* Of a topic with a partition whose lag is not known, the sum is left out: it would be too small. */
+/* If the lag of one of a topic's partitions is not known, the topic's sum is left out: it would be too
+ * small. */
 static bool add_sum(struct scrape *s, const struct lag_family *f) {
     const struct group_lags *l = s->lags;
     if (s->at == (size_t)l->topics.n) return false;

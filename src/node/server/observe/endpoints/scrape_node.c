@@ -112,7 +112,7 @@ static void add_authorizer(struct scrape *s) {
     }
 }
 
-/* One node tells it, so that the sum over all is right. */
+/* Only one node reports it, so that the sum over all is right. */
 static void add_brokers(struct scrape *s) {
     int64_t running = 0;
     int32_t first = -1;

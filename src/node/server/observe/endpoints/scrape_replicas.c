@@ -110,7 +110,7 @@ static bool add_each(struct scrape *s, enum metric_id id,
     return false;
 }
 
-/* What only the leader tells, so that the sum over all nodes is right. */
+/* What only the leader reports, so that the sum over all nodes is right. */
 static int64_t of_leader(const struct partition *p, enum metric_id id) {
     int32_t replicas = p->replicas_n - p->adding_n;
     switch (id) {

@@ -80,7 +80,7 @@ static const struct {
                 {METRIC_CLIENTS_REFUSED_AGAIN, offsetof(struct measures, refused[1]), false}};
 enum { FAMILIES = sizeof families / sizeof *families };
 
-/* Of each listener, beside the sum. */
+/* Adds the value for each listener, beside the sum. */
 static void add_listeners(struct scrape *s, enum metric_id id) {
     static const enum metric_id ids[LOGINS] = {METRIC_CLIENTS_KNOWN, METRIC_CLIENTS_REFUSED,
                                                METRIC_CLIENTS_KNOWN_AGAIN, METRIC_CLIENTS_REFUSED_AGAIN};
@@ -194,10 +194,10 @@ enum { OF_APIS = sizeof of_apis / sizeof *of_apis };
 
 enum { ALL_FETCHES = MEASURED_APIS, RECENT_MS = 60 * 1000 };
 
-/* Of one histogram, as it was at two scrapes that were at least RECENT_MS apart. Quantiles are taken since
- * the older one, so they cover a minute or two, however often and by how many the node is scraped. */
+/* One histogram, as it was at two scrapes that were at least RECENT_MS apart. Quantiles are taken since the
+ * older one, so they cover a minute or two, however often and by how many the node is scraped. */
 struct recent_times {
-    int64_t at_ms; /* of `newer`; 0: there was none */
+    int64_t at_ms; /* when `newer` was taken; 0: never */
     struct histogram_view older, newer;
 };
 

@@ -24,7 +24,7 @@ struct event_log_total {
     const char *cause;
     int64_t count;
 };
-enum { EVENT_LOG_CAUSES = 64 }; /* of a chapter; further ones are not counted */
+enum { EVENT_LOG_CAUSES = 64 }; /* the most causes per chapter; further ones are not counted */
 
 struct event_log *event_log_create(uint64_t seed);
 void event_log_free(struct event_log *j); /* NULL is allowed */

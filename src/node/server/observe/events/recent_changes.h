@@ -21,9 +21,9 @@ struct recent_change {
     /* Whose quota it is: "" is the default, and NULL no such part. An ACL has its principal as `user`. */
     const char *user, *client, *host;
 
-    int8_t resource_type; /* of an ACL, as are the next two */
+    int8_t resource_type; /* this and the next two fields describe an ACL */
     bool is_prefix, denies;
-    struct uuid topic_id; /* of a deleted topic */
+    struct uuid topic_id; /* set for a deleted topic */
 };
 
 struct recent_changes *recent_changes_create(void);

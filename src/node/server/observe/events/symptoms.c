@@ -28,7 +28,7 @@ struct connection_run {
 struct entry {
     struct symptom symptom;
     uint8_t sender;  /* a hash of the first address, the user and the cause */
-    uint64_t victim; /* of the symptom's streak; see victim_of */
+    uint64_t victim; /* whom the symptom's streak concerns; see victim_of */
     /* When a client last sent a request during a throttle, which takes a new connection; 0: none. */
     int64_t came_back_ms;
     bool has_recovered; /* since the last occurrence */

@@ -1,5 +1,5 @@
 /* What keeps happening to this broker's clients (kafka/diagnosis/symptom.h). The event log lists who was
- * refused what since the start. This table says what is going on now: it counts all clients of a user
+ * refused what since the start. This table says what is happening now: it counts all clients of a user
  * together, so that short-lived ones add up, and it has the retriable errors and the waits too.
  *
  * Each activity has room for SYMPTOMS_OF_ACTIVITY. A new symptom replaces one that is over, or else one that
@@ -49,8 +49,8 @@ struct symptom {
 
 /* Is it an error at which a producer may give up? */
 bool symptom_may_stop_producer(const struct symptom *s);
-/* A consumer gets over deleted records at once. Such a symptom is still told afterwards, because it leads to
- * the change that explains the loss. */
+/* A consumer gets over deleted records at once. Such a symptom is still reported afterwards, because it leads
+ * to the change that explains the loss. */
 bool symptom_may_be_loss(const struct symptom *s);
 
 struct symptoms *symptoms_create(uint64_t seed);

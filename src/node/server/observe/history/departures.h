@@ -1,5 +1,5 @@
 /* Since when brokers have been out of service. A broker's history is only on that broker, so the sums of the
- * others lack its part before that time, and are whole after it. Any thread. */
+ * others lack its part before that time, and are complete after it. Any thread. */
 #ifndef OTTLA_NODE_SERVER_OBSERVE_HISTORY_DEPARTURES_H
 #define OTTLA_NODE_SERVER_OBSERVE_HISTORY_DEPARTURES_H
 

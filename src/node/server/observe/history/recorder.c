@@ -40,7 +40,7 @@ struct recorder {
     struct thread thread;
 
     struct mutex open_lock;
-    int err;          /* of the last attempt to open the file */
+    int err;          /* the result of the last attempt to open the file */
     int64_t tried_ms; /* when that was; monotonic */
     struct rings *rings;
 

@@ -42,7 +42,7 @@ const struct ring ring_table[RINGS] = {
 struct rings {
     struct file *file;
     struct siphash_key secret;
-    struct mutex lock; /* of reads and writes, so that no reader sees half a row */
+    struct mutex lock; /* serializes reads and writes, so that no reader sees half a row */
     /* The writer's: the newest row of each ring, as exact as it was measured. */
     struct newest {
         int64_t index; /* −1: none yet */
@@ -90,7 +90,7 @@ int rings_open(struct fs *fs, const char *path, const char *owner, int64_t step_
     *fresh = n > 0 && !fits;
     if (fits) memcpy(header, found, HEADER);
     if (!fits) err = n < 0 ? (int)n : start_over(f, header, entropy);
-    /* With its room reserved, the history goes on when the disk is full. */
+    /* With its room reserved, the history is still recorded when the disk is full. */
     if (!err && file_size(f) < start_of(RINGS)) err = file_allocate(f, start_of(RINGS));
     if (err) {
         file_unref(f);

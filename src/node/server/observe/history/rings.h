@@ -23,9 +23,9 @@ enum { RINGS = 4 };
  * 1970. */
 extern const struct ring ring_table[RINGS];
 
-/* Opens the file, or makes it. One that is damaged, or that another owner or another step has written, starts
- * over; *fresh tells whether the history is empty for one of these reasons. owner: a text that only this node
- * has. entropy: for a new file's secret. 0, or an error of base/io/fs/file.h. */
+/* Opens the file, or creates it. One that is damaged, or that another owner or another step has written,
+ * starts over; *fresh says whether the history is empty for one of these reasons. owner: a text that only
+ * this node has. entropy: for a new file's secret. 0, or an error of base/io/fs/file.h. */
 int rings_open(struct fs *fs, const char *path, const char *owner, int64_t step_ms, uint64_t entropy,
                struct rings **r, bool *fresh);
 void rings_close(struct rings *r); /* NULL: nothing */

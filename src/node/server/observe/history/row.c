@@ -61,7 +61,8 @@ void row_clear(struct row *r) {
     }
 }
 
-/* Of a topic its bytes, nearly; of a group its lag, and then how much it reads. */
+/* Ranks an entry by the sum of its values. For a topic that is roughly its bytes; for a group it is mainly
+ * its lag, and then how much it reads. */
 static float weight(const struct row_entry *e) {
     float sum = 0;
     for (int i = 0; i < ROW_VALUES; i++) sum += isnan(e->values[i]) ? 0 : e->values[i];

@@ -24,8 +24,8 @@ enum figure {
     FIGURE_CONNECTIONS,
     FIGURE_DISK_PERCENT, /* used, of the fullest directory */
     FIGURE_DISK_FREE,    /* bytes, of the directory that has least */
-    FIGURE_LAG_RECORDS,  /* of all groups that the node coordinates */
-    FIGURE_LAG_SECONDS,  /* of the one that is furthest behind */
+    FIGURE_LAG_RECORDS,  /* summed over all groups that the node coordinates */
+    FIGURE_LAG_SECONDS,  /* the lag of the group that is furthest behind */
     FIGURE_UNDER_REPLICATED,
     FIGURES
 };
@@ -37,7 +37,7 @@ enum { ROW_VALUES = 3, ROW_ENTRIES = 256, ROW_KEY_BITS = 48 };
 
 struct figure_kind {
     const char *name;
-    bool peak; /* of several steps the highest value counts; otherwise their mean */
+    bool peak; /* when steps are merged, the highest value counts; otherwise their mean */
 };
 extern const struct figure_kind row_figures[FIGURES], row_values[ROW_KINDS][ROW_VALUES];
 
@@ -54,7 +54,7 @@ struct row_list {
 };
 
 struct row {
-    int32_t samples; /* that it was made of; 0: it is empty */
+    int32_t samples; /* how many it was built from; 0: it is empty */
     float figures[FIGURES];
     struct row_list lists[ROW_KINDS];
 };

@@ -46,7 +46,7 @@ struct measurement {
     struct job job;
     struct sampler *sampler;
     bool runs, fresh;      /* fresh: it has a result that no row has yet */
-    const char *path;      /* of a directory */
+    const char *path;      /* the directory that is measured */
     int64_t total, usable; /* bytes there */
 };
 
@@ -59,7 +59,7 @@ struct sampler {
     int64_t image_offset;  /* at which under_replicated was counted */
     int32_t under_replicated;
 
-    /* of the job that looks at the groups */
+    /* Used by the job that surveys the groups. */
     struct lag_times lag_times;
     struct hashmap groups; /* key → struct counted */
     int64_t groups_at_ns;

@@ -1,4 +1,4 @@
-/* Of the rings that reach back far enough, the coarsest is read that is fine enough for the points. If its
+/* A query reads the coarsest ring that reaches back far enough and is fine enough for the points. If its
  * rows had no room for the topic or group, a coarser ring with larger rows is read instead, as long as that
  * leaves enough points for a line. Points begin at multiples of their distance, so that a chart that is drawn
  * again only moves, and the points of all nodes line up. */

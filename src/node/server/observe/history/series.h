@@ -6,16 +6,16 @@
 
 /* In the place of a value: */
 enum {
-    SERIES_NONE = -1,     /* the node was away, or had nothing to measure */
+    SERIES_NONE = -1,     /* the node was down, or had nothing to measure */
     SERIES_LEFT_OUT = -2, /* the row had no room for this topic or group */
 };
 
 struct series_query {
-    int64_t step_ms, now_ms;   /* of the file; the wall clock */
+    int64_t step_ms, now_ms;   /* the file's step; the wall clock */
     int64_t end_ms, span_ms;   /* both above 0 */
     int32_t points;            /* at most; above 0 */
     enum row_kind kind;        /* ROW_KINDS: the node's own figures */
-    uint64_t key;              /* of the topic or group */
+    uint64_t key;              /* identifies the topic or group */
     struct row *total;         /* becomes the row of the whole range; may be NULL */
     const struct row *current; /* the step in progress at now_ms; may be NULL */
 };

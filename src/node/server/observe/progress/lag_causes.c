@@ -34,7 +34,7 @@ struct question {
     struct peer_call call;
     struct describe_causes_request request;
     VEC(position) positions;
-    VEC(struct place) places; /* of each position */
+    VEC(struct place) places; /* one for each position */
     struct awaited *awaited;
 };
 

@@ -186,7 +186,7 @@ static bool needs_header(const struct replica *p, const position *at, int64_t ne
 }
 
 /* Dead letters aside, a verdict needs a header only because of transactions. For recent records, the log's
- * producers tell without the disk that there were none. The log is open. */
+ * producers show, without a disk read, that there were none. The log is open. */
 static bool is_free_of_transactions(struct arena *arena, struct replica *p, int64_t next, int64_t waited_ms) {
     const struct offset_times *times = &p->watermark_times;
     int64_t kept_ms = log_config(p->log)->producer_id_expiration_ms / 2; /* the wait is an estimate */

@@ -36,7 +36,7 @@ static bool may_see_change(const struct report *report, const struct recent_chan
     }
 }
 
-/* NULL: there is none to tell. */
+/* NULL: there is none to report. */
 static struct describe_causes_response_change *describe_change(const struct report *report,
                                                                const struct symptom *s) {
     bool explains = false;

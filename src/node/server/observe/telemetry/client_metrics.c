@@ -1,5 +1,5 @@
 /* See client_metrics.h. Instances are in a map by id, and in a list ordered by when they were last heard
- * from. If subscriptions have changed since an instance was made, it is made again at its next request. Its
+ * from. If subscriptions have changed since an instance was created, it is recreated at its next request. Its
  * values are kept; its times and errors start over, as in the reference. */
 #include "node/server/observe/telemetry/client_metrics.h"
 
@@ -26,7 +26,7 @@
 
 enum {
     INSTANCES_MAX = 16384,
-    SERIES_MAX = 2000,     /* of an instance */
+    SERIES_MAX = 2000,     /* per instance */
     VALUES_MAX = 64 << 20, /* bytes of all values */
     EXPIRY_MS = 60000,
     INTERVAL_DEFAULT = 300000,
@@ -54,7 +54,7 @@ struct instance {
     struct uuid id;
     char *identity[CLIENT_ATTRIBUTES]; /* NULL: not known */
     int32_t subscription_id, interval_ms;
-    uint32_t version; /* of the subscriptions that it was made of */
+    uint32_t version; /* the version of the subscriptions that it was built from */
     char **metrics;
     int32_t metrics_n;
     int64_t last_get_ms, last_push_ms, expires_ms;
@@ -83,7 +83,7 @@ static uint32_t spread(const char *s) {
     return h ^ h >> 16;
 }
 
-/* Of a table that has grown by n insertions. */
+/* Returns how many buckets a table has after it has grown by n insertions. */
 static uint32_t buckets_of(int32_t n) {
     uint32_t buckets = 16;
     while ((uint32_t)n * 4 > buckets * 3) buckets *= 2;

@@ -71,7 +71,7 @@ struct client_metrics_value {
     const char *name, *labels; /* as in otlp.h; the client's own labels come in addition */
     double value;
     bool total;      /* a counter: deltas were added up since the instance began */
-    int64_t time_ms; /* of the push */
+    int64_t time_ms; /* when it was pushed */
 };
 /* Calls `see` for all stored values, with the lock held: it must be short and not call back. */
 void client_metrics_each(struct client_metrics *m,

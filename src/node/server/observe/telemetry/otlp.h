@@ -15,7 +15,7 @@ enum otlp_kind {
     OTLP_TOTAL, /* a sum since the start */
 };
 
-enum { OTLP_POINTS_MAX = 10000 }; /* of one payload */
+enum { OTLP_POINTS_MAX = 10000 }; /* per payload */
 
 struct otlp_point {
     const char *name, *labels; /* labels: a="b",c="d" in Prometheus' notation; resource first */

@@ -12,7 +12,7 @@
 
 struct fetch_wait;
 
-/* Is the partition on the list, and must the fetcher be told with the next answer, or at once? */
+/* Is the partition on the list, and must the fetcher be notified with the next answer, or at once? */
 enum due { DUE_NOT, DUE_LATER, DUE_NOW };
 
 /* Embedded in a partition's struct; begins as zeros. */

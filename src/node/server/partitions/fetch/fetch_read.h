@@ -49,8 +49,8 @@ struct fetch_read {
     int32_t replica_id; /* ≥ 0: a broker; −1: a consumer */
     int64_t replica_epoch;
     struct fetching_client client;
-    int64_t read_ms;  /* of offset_times_now; private */
-    struct kstr rack; /* of a consumer that may be sent to another replica; else empty */
+    int64_t read_ms;  /* when it was read, by offset_times_now; private */
+    struct kstr rack; /* the rack of a consumer that may be sent to another replica; else empty */
     /* The request's listener, by which the client must reach the other replica. Kept with rack: the
      * connection may end meanwhile. */
     const char *listener;
@@ -65,7 +65,7 @@ struct fetch_read {
     /* The outcome. */
     int64_t bytes;
     struct fetch_remote {
-        int64_t bytes;      /* of `bytes` */
+        int64_t bytes;      /* the part of the outer `bytes` that is from remote storage */
         bool failed;        /* records cannot be read, or are still being restored */
         bool pending, soon; /* REMOTE_PENDING or REMOTE_SOON; the second */
     } remote;

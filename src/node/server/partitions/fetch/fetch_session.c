@@ -32,7 +32,7 @@ struct fetch_sessions {
     struct mutex lock;
     struct hashmap by_id;
     struct heap by_age;
-    _Atomic int64_t items_n; /* of all sessions */
+    _Atomic int64_t items_n; /* the total over all sessions */
     int64_t items_max;
     int64_t evictions;
     int slots;

@@ -63,7 +63,7 @@ void fetch_sessions_destroy(struct fetch_sessions *s);
  * `first` (in the arena). */
 struct fetch_context {
     int16_t error;
-    bool full;                     /* a session may be made from it (fetch_context_keep) */
+    bool full;                     /* a session may be created from it (fetch_context_keep) */
     struct fetch_session *session; /* a reference; release it with fetch_context_end */
     struct fetch_item *first;      /* in the session or in the arena */
     int32_t items_n;

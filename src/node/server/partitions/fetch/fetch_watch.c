@@ -54,14 +54,14 @@ struct fetch_watch {
     struct watch_terms terms; /* with a reference to the session */
     int64_t request;          /* the number of the latest; with a session, as that counts them */
     _Atomic unsigned state;
-    _Atomic int refs;   /* of the struct alone: its owner has one, and its contents have one */
+    _Atomic int refs;   /* references to the struct alone: its owner has one, and its contents have one */
     struct arena arena; /* topics, partitions, and their items if there is no session */
     struct hashmap topics, by_key;
     struct watched_list partitions, active, named;
     struct due_list due;
     int recheck_next;     /* an index of `partitions` */
     int64_t recheck_owed; /* partitions times ms */
-    int64_t began_ms;     /* of the latest request */
+    int64_t began_ms;     /* when the latest request began */
     int64_t well_used_ms; /* when the client last fetched at least half of the partitions */
     struct job job;       /* frees its contents */
 };
@@ -234,7 +234,7 @@ static void name_partition(struct fetch_watch *watch, struct watched *p,
     vec_push(&watch->named, p);
 }
 
-/* Clients keep or rotate their order, so the last request mostly tells which partition comes next. */
+/* Clients keep or rotate their order, so the last request mostly predicts which partition comes next. */
 static bool apply_full_request(struct fetch_watch *watch, const struct fetch_request *in) {
     struct watched *previous = NULL;
     watch->named.n = 0;

@@ -38,7 +38,7 @@ struct follower_request {
     int64_t began_ms, deadline;
     int64_t idle_until_ms; /* its deadline while there is nothing to say; 0: there is no such deadline */
     bool wakeable, woken;  /* by the follower */
-    int64_t bytes;         /* of the last read */
+    int64_t bytes;         /* how many the last read has returned */
     bool full;             /* the answer has all partitions */
     bool at_once; /* an error, a diverging epoch, a segment's end, or a high watermark for consumers there: no
                      waiting */

@@ -1,4 +1,4 @@
-/* Fetch sessions of brokers that follow partitions of this node (KIP-227). They are made for thousands of
+/* Fetch sessions of brokers that follow partitions of this node (KIP-227). They are designed for thousands of
  * partitions, few of which change between two requests.
  *
  * A session has an entry in each replica that it fetches. An append or a new high watermark puts the
@@ -53,9 +53,9 @@ struct followed {
     struct waiter at_end, at_mark; /* its entries in the replica */
     int32_t max_bytes, leader_epoch, last_epoch;
     uint64_t last_tag;
-    int64_t offset, log_start;     /* of the follower */
+    int64_t offset, log_start;     /* the follower's fetch offset and log start */
     int64_t said_mark, said_start; /* as in the last answer; -1: not answered yet */
-    struct serve_answer found;     /* as of the last look */
+    struct serve_answer found;     /* as of the last evaluation */
 };
 
 struct follower_session {
