@@ -51,6 +51,16 @@ WORDING = [
     (re.compile(r"\ban own\b"), 'write "its own"'),
 ]
 
+# Only in the comments of src/. Users' scripts and the tests look for some messages that have these words.
+COMMENT = re.compile(r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|(/\*.*?\*/)""", re.S)
+COMMENT_WORDING = [
+    (re.compile(r"\A/\* [Oo]f\b"), 'a comment names its subject, and does not begin with "of"'),
+    (re.compile(r"\b(?:is|are) away\b"), 'write "is unreachable" or "is down", not "is away"'),
+    (re.compile(r"\b[Gg]o(?:es)? on\b"), 'write "continues", not "goes on"'),
+    (re.compile(r"\b(?:is|are) whole\b"), 'write "is intact" or "is complete", not "is whole"'),
+    (re.compile(r"\bis made\b(?! of| from| up)"), 'write "is created", not "is made"'),
+]
+
 # Matched inside identifiers too. "Amend", "recommend" and "repetition" are other words.
 INVENTED = [
     (re.compile(r"patien(?:ce|t)", re.I), "timeout, max_wait, fail_fast or stall_threshold"),
@@ -77,6 +87,13 @@ def invented_words(path: str, text: str) -> Iterator[Problem]:
             yield Problem(path, text.count("\n", 0, found.start()) + 1, f'write {better}, not "{found.group()}"')
 
 
+def awkward_comments(path: str, text: str) -> Iterator[Problem]:
+    for comment in COMMENT.finditer(text):
+        for pattern, advice in COMMENT_WORDING if comment[1] else ():
+            if found := pattern.search(comment[1]):
+                yield Problem(path, text.count("\n", 0, comment.start() + found.start()) + 1, advice)
+
+
 @check("english", "none of the phrases that read like a translation, and no invented words")
 def english(tree: Tree) -> Iterator[Problem]:
     for path in tree.files:
@@ -85,6 +102,8 @@ def english(tree: Tree) -> Iterator[Problem]:
         is_prose = path.startswith(("src/", "gen/")) or path.endswith(".md")
         if (is_prose or path.startswith(("tests/", "bench/", "tools/"))) and path not in QUOTES_THE_WORDS:
             yield from invented_words(path, tree.text(path))
+        if path.startswith("src/") and path.endswith((".c", ".h")):
+            yield from awkward_comments(path, tree.text(path))
         if not is_prose:
             continue
         for number, line in enumerate(tree.text(path).splitlines(), 1):
