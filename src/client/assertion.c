@@ -25,7 +25,7 @@
 enum { FILE_MAX = 1 << 20, TREE_MAX = 256 << 20, HALF = 32, EXP_SECONDS = 300, NBF_SECONDS = 60 };
 
 struct assertion {
-    char *file; /* NULL: it is made */
+    char *file; /* NULL: the assertion is created here, not read from a file */
     char *algorithm, *key_file, *passphrase, *template_file;
     char *audience, *issuer, *subject; /* or NULL */
     int64_t exp_seconds, nbf_seconds;

@@ -10,8 +10,8 @@
 
 struct assertion;
 
-/* From sasl.oauthbearer.assertion.…; needed: without these settings it is an error, not NULL. 0, or
- * OE_INVALID with one line in *error. */
+/* Reads the settings sasl.oauthbearer.assertion.…. If they name neither a file nor an issuer, that is an
+ * error if `needed`, and otherwise *out is NULL. 0, or OE_INVALID with one line in *error. */
 int assertion_read(struct assertion **out, const char *(*get)(const void *from, const char *name),
                    const void *from, bool needed, struct strbuf *error);
 void assertion_free(struct assertion *a); /* NULL is allowed */

@@ -25,10 +25,10 @@ enum { TOKEN_MAX = 1 << 20, TIMEOUT_MS = 10000, HOUR = 3600, SAID_MAX = 200 };
 
 struct bearer {
     enum { UNSIGNED, GIVEN, FROM_FILE, BY_SECRET, BY_ASSERTION, BY_BEARER } way;
-    char *subject; /* of an unsigned token */
+    char *subject; /* the subject claim of an unsigned token */
     int64_t lifetime_ms;
     char *url;                 /* sasl.oauthbearer.token.endpoint.url */
-    char *id, *secret, *scope; /* of the client; or NULL */
+    char *id, *secret, *scope; /* the client's credentials and scope at the provider; or NULL */
     bool encodes;              /* id and secret as in an address, which RFC 6749 asks for */
     struct assertion *assertion;
     struct http_client *http; /* for the provider */

@@ -19,21 +19,21 @@ struct bearer;
 struct http_guard;
 struct jaas;
 
-/* From sasl.oauthbearer.…, sasl.login.… and the login module (jaas may be NULL). node: it tries again by
- * itself, and bearer_token does not. 0, or OE_INVALID with one line in *error. */
+/* Reads sasl.oauthbearer.…, sasl.login.… and the login module (jaas may be NULL). node: the caller is a node,
+ * which retries by itself, so bearer_token does not retry. 0, or OE_INVALID with one line in *error. */
 int bearer_read(struct bearer **out, const char *(*get)(const void *from, const char *name), const void *from,
                 const struct jaas *jaas, bool node, struct strbuf *error);
 void bearer_free(struct bearer *b); /* NULL is allowed */
-/* Before the first token: the provider is reached only as the guard allows. The guard is borrowed, and called
- * by one thread at a time. */
+/* Call it before the first token. The provider is then contacted only as the guard allows. The guard is
+ * borrowed, and called by one thread at a time. */
 void bearer_set_guard(struct bearer *b, struct http_guard *guard);
 /* A token for the login that begins now. Asking a provider blocks. Any thread. 0, or an error with one line.
  */
 int bearer_token(struct bearer *b, struct strbuf *out, struct strbuf *error);
-/* May the text be passed on as a token? Only with RFC 6750's characters, because another could end the token
- * within SASL's message. */
+/* May the text be passed on as a token? Only with RFC 6750's characters, because any other character could
+ * end the token within SASL's message. */
 bool bearer_is_token(const char *text);
-/* Of a bearer that was made with BEARER_GIVEN: later logins use a copy of this token. Any thread. */
+/* Only for a bearer that was created with BEARER_GIVEN: later logins use a copy of this token. Any thread. */
 void bearer_replace_token(struct bearer *b, const char *token);
 
 #endif

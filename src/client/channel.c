@@ -43,7 +43,8 @@ enum {
     REQUEST_MAX = 1 << 30,
     KEPT_BUFFER = 1 << 20, /* a larger one shrinks after SMALL_FRAMES in a row that did not need it */
     SMALL_FRAMES = 8,
-    TRUSTED_FRAME = 16 << 20, /* gets its memory when its size is told; a larger one as it comes */
+    /* bytes; a frame up to this size is allocated at once, a larger one as it arrives */
+    TRUSTED_FRAME = 16 << 20,
     AGAIN_BEFORE = 8, /* in the last eighth of a session, as the reference does in its last seventh or so */
     VERSIONS_MAX = 1 << 20, /* bytes of the first answer; another kind of server may send any length */
     FRAME_HEAD = 4,
@@ -87,15 +88,15 @@ struct channel {
     struct client_address to;
     enum channel_state state;
     struct loop_fd fd;
-    struct stream stream;               /* over fd */
-    uint32_t events;                    /* what the loop watches */
-    struct look_up *look_up;            /* may go on when its attempt has ended; the next one waits for it */
+    struct stream stream;    /* over fd */
+    uint32_t events;         /* what the loop watches */
+    struct look_up *look_up; /* may still run after its attempt has ended; the next one waits for it */
     struct calls waiting, sent, failed; /* failed: to get their err from the timer */
     struct timer timer;
     int64_t armed_ms; /* when it is due, INT64_MAX: never; it may be early */
     bool tell_lost;
     int64_t attempt_ends_ms, not_before_ms;
-    int64_t resume_ms; /* when a paused handshake goes on; 0: none is paused */
+    int64_t resume_ms; /* when a paused handshake continues; 0: none is paused */
     int backoff_ms;
     unsigned turn; /* which of the host's addresses: after one that did not answer comes the next */
     int32_t next_correlation;
@@ -414,7 +415,7 @@ static void keep_ranges(struct channel *c, const struct api_versions_response *r
     for (int i = 0; i <= API_KEY_LAST; i++) c->ranges[i] = (struct client_range){0, -1};
     for (int32_t i = 0; i < r->api_keys_n; i++) {
         int16_t key = r->api_keys[i].api_key;
-        if (key < 0 || key > API_KEY_LAST) continue; /* of a newer broker */
+        if (key < 0 || key > API_KEY_LAST) continue; /* an API that only a newer broker knows */
         c->ranges[key] = (struct client_range){r->api_keys[i].min_version, r->api_keys[i].max_version};
     }
 }

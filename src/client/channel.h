@@ -18,7 +18,7 @@
 struct channel;
 struct workers;
 
-/* Of the channels of one loop; any thread may read it. */
+/* Counts the traffic of all channels of one loop; any thread may read it. */
 struct channel_traffic {
     struct counter requests, responses, bytes_out, bytes_in;
 };
@@ -34,9 +34,10 @@ struct channel_options {
     int silence_ms;
     int connect_ms;                 /* socket.connection.setup.timeout.ms */
     int backoff_ms, backoff_max_ms; /* between attempts to connect; doubles (reconnect.backoff.ms, .max.ms) */
-    /* A request that was given up must not arrive later: it is asked for again, perhaps elsewhere. */
+    /* Set this if a request that was given up must not arrive later, because it is sent again, perhaps
+     * elsewhere. */
     bool drops;
-    /* An open connection has ended, by either side; its calls have been told before. May be NULL. */
+    /* An open connection has ended, by either side; its calls have already been completed. May be NULL. */
     void (*lost)(void *ctx);
     void *ctx;
     struct channel_traffic *traffic; /* borrowed for the channel's life; NULL: it is not counted */
@@ -49,13 +50,13 @@ struct channel_call {
     int16_t at_least;    /* version: the lowest that can express the request */
     const void *request; /* struct of that API */
     int64_t deadline_ms; /* monotonic; INT64_MAX: none. After it the answer is not waited for */
-    /* Exactly once. err 0: body is the response after its header in version `version`; it lies in the
+    /* Called exactly once. err 0: body is the response after its header in version `version`; it lies in the
      * channel's buffer, which is valid until done returns. OE_CLOSED: not connected, or the connection ended
      * before the answer (the node may have done what was asked); OE_TIMEOUT; OE_UNSUPPORTED: the node does
      * not know the API; OE_INVALID: the request cannot be encoded. channel_send may be called in it,
      * channel_destroy may not. */
     void (*done)(struct channel_call *call, int err, struct reader *body);
-    /* the channel's */
+    /* private to the channel */
     int16_t version;
     int32_t correlation;
     int err;

@@ -5,10 +5,10 @@
  *   - NOT_CONTROLLER, NOT_COORDINATOR, COORDINATOR_*: forget who it is, look again
  *   - another retriable error: the same node again
  *
- * Attempts go on until the deadline, with a pause between them that doubles from 50 ms to 1 s. What waiting
- * will hardly fix fails at once, because a human waits for the answer: every bootstrap server refuses the
- * connection; the cluster does not know the node; the cluster has only one node, and that cannot be reached
- * at the address that it advertises. */
+ * Attempts continue until the deadline, with a pause between them that doubles from 50 ms to 1 s. What
+ * waiting will hardly fix fails at once, because a human waits for the answer: every bootstrap server refuses
+ * the connection; the cluster does not know the node; the cluster has only one node, and that cannot be
+ * reached at the address that it advertises. */
 #include "client/client.h"
 
 #include <stdio.h>
@@ -29,7 +29,7 @@
 #include "kafka/wire/kerr.h"
 
 enum {
-    NODES_MAX = 4096, /* of a cluster's answer */
+    NODES_MAX = 4096, /* the most nodes that are accepted in a cluster's answer */
     BOOTSTRAP_MAX = 64,
     PAUSE_FIRST_MS = 50,
     PAUSE_LAST_MS = 1000,
@@ -68,7 +68,7 @@ struct client {
     int fail_fast_ms; /* 0: it does not fail fast */
     int32_t *ids;
     int32_t controller;  /* -1: not known */
-    int32_t coordinator; /* of coordinator_for; -1: not known */
+    int32_t coordinator; /* the node that coordinates coordinator_for; -1: not known */
     char *coordinator_for;
     enum client_target coordinator_kind; /* CLIENT_ANY: the next call looks it up again */
     int16_t last_version;
@@ -248,8 +248,8 @@ static int open_node(struct client *c, struct node *n, int64_t deadline) {
     if (!err) n->is_met = true;
     if (n->is_met || (err != OE_NOTFOUND && err != OE_CLOSED && err != OE_TIMEOUT)) return err;
 
-    /* A broker that is alone has just answered, so it is not away. Of any other, only the cluster can
-     * tell. */
+    /* The only broker of a cluster has just answered, so it is not down. With more brokers, only the cluster
+     * knows whether this one is. */
     const char *verb = err == OE_NOTFOUND ? "resolve" : "connect to";
     if (c->nodes_n > 1) {
         snprintf(c->why, sizeof c->why,

@@ -42,11 +42,12 @@ struct client_call {
 /* 0; OE_MALFORMED when bootstrap is not an address list (client_why names the bad one). Does not connect. */
 int client_create(const struct client_options *o, struct client **c);
 void client_destroy(struct client *c); /* NULL is allowed */
-/* Whether its requests that only describe are probes (kafka/wire/probe.h) from now on. At first they are
- * not. */
+/* Sets whether requests that only describe are sent as probes (kafka/wire/probe.h) from now on. Off by
+ * default. */
 void client_set_probing(struct client *c, bool is_probing);
 /* For a server that acts for somebody at this address; NULL: for nobody. Requests that the audit log notes
- * then have a client id such as "ottla-web@10.0.0.7". Others keep theirs, so that its quotas apply. */
+ * then have a client id such as "ottla-web@10.0.0.7". Other requests keep the plain client id, so that its
+ * quotas apply. */
 #define CLIENT_ORIGIN_MARK "@"
 void client_set_origin(struct client *c, const char *address);
 /* What failed last, for a human. */
@@ -59,7 +60,7 @@ bool client_is_reached(const struct client *c);
 
 /* 0 when there is a response, which may hold an error that retries did not resolve. OE_CLOSED, OE_TIMEOUT,
  * OE_NOTFOUND: no node answers, or there is no such node; OE_UNSUPPORTED: it does not know the API;
- * OE_MALFORMED, OE_LIMIT: its answer cannot be read; OE_INVALID: the request. */
+ * OE_MALFORMED, OE_LIMIT: its answer cannot be read; OE_INVALID: the request cannot be encoded. */
 int client_do(struct client *c, const struct client_call *call);
 /* Which node coordinated the group or transaction that was asked about last; -1: not known. */
 int32_t client_coordinator(const struct client *c);
@@ -73,8 +74,8 @@ int client_nodes(struct client *c, const int32_t **ids, int *n);
 int client_reach(struct client *c, bool every);
 /* What the client was created with, for more connections with the same login. Lives as long as it does. */
 const struct client_options *client_options_of(const struct client *c);
-/* Lets requests to any node go to another of the nodes that are known. For a caller that doubts the answers:
- * a node that is cut off from its cluster keeps telling what it knew last. */
+/* Switches requests for CLIENT_ANY to another known node. For a caller that doubts the answers: a node that
+ * is cut off from its cluster keeps reporting what it knew last. */
 void client_move_on(struct client *c);
 /* The bootstrap server that has answered last. */
 const struct client_address *client_bootstrap_address(const struct client *c);

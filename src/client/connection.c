@@ -24,7 +24,7 @@
 enum {
     REQUEST_MAX = 1 << 30,
     FRAME_FIRST = 4096,
-    STALL_MS = 50, /* of sending, after which a response that has arrived is read first */
+    STALL_MS = 50, /* if sending stalls for this long, a response that has arrived is read first */
 };
 
 __attribute__((format(printf, 3, 4))) static int broken(struct client_connection *c, int err,
@@ -249,7 +249,7 @@ static void keep_ranges(struct client_connection *c, const struct api_versions_r
     for (int i = 0; i <= API_KEY_LAST; i++) c->ranges[i] = (struct client_range){0, -1};
     for (int32_t i = 0; i < r->api_keys_n; i++) {
         int16_t key = r->api_keys[i].api_key;
-        if (key < 0 || key > API_KEY_LAST) continue; /* of a newer broker */
+        if (key < 0 || key > API_KEY_LAST) continue; /* an API that only a newer broker knows */
         c->ranges[key] = (struct client_range){r->api_keys[i].min_version, r->api_keys[i].max_version};
     }
 }

@@ -48,10 +48,11 @@ struct client_connection {
     char why[CLIENT_WHY_MAX]; /* what the last error was, for a human */
 };
 
-/* n characters that base/host_port.h can read, with a host and a port from 1 to 65535. 0 or OE_MALFORMED. */
+/* Parses n characters as base/host_port.h does. They must have a host and a port from 1 to 65535. 0 or
+ * OE_MALFORMED. */
 int client_address_parse(const char *text, size_t n, struct client_address *a);
-/* Does nothing but prepare c. client_id and security (NULL: in the clear) are borrowed; max_response in
- * bytes. */
+/* Only initializes c, without connecting. client_id and security (NULL: in the clear) are borrowed;
+ * max_response in bytes. */
 void client_connection_init(struct client_connection *c, const char *client_id, size_t max_response,
                             struct client_security *security);
 /* Connects and asks for the broker's versions. 0, OE_NOTFOUND, OE_CLOSED, OE_TIMEOUT, OE_MALFORMED (not a

@@ -1,5 +1,5 @@
-/* The brokers of one cluster, as the clients of a process have heard of them. A client that is made while the
- * bootstrap servers are down finds the cluster by these. Any thread. */
+/* The brokers of one cluster, as the clients of a process have heard of them. A client that is created while
+ * the bootstrap servers are down finds the cluster by these. Any thread. */
 #ifndef OTTLA_CLIENT_KNOWN_BROKERS_H
 #define OTTLA_CLIENT_KNOWN_BROKERS_H
 

@@ -18,15 +18,15 @@ struct client_security;
 
 struct client_login {
     const struct client_security *security;
-    struct sasl_client *exchange;      /* NULL: none goes on */
-    struct strbuf told, token, bearer; /* told: by the node, for the next step */
+    struct sasl_client *exchange;      /* NULL: no exchange is in progress */
+    struct strbuf told, token, bearer; /* told: the node's last message, for the next step */
     char host[CONNECT_NAME];
     struct sasl_credentials who;
     struct sasl_handshake_request handshake;
     struct sasl_authenticate_request authenticate;
     int16_t key, at_least; /* what to ask next, and in which version */
     const void *request;
-    int64_t lifetime_ms; /* at the end: of the session; 0: forever */
+    int64_t lifetime_ms; /* after the login: the session's lifetime; 0: forever */
     char why[SASL_WHY + 80];
 };
 
@@ -37,13 +37,13 @@ union client_login_response {
 
 /* host: borrowed for the call; as the caller has it, a name or an address. */
 void client_login_begin(struct client_login *l, const struct client_security *s, const char *host);
-/* The answer. OE_AGAIN: the next step's turn; OE_INVALID: the client is not let in, and `why` says why;
- * OE_UNSUPPORTED: because the node does not take this mechanism. */
+/* Consumes the node's answer. OE_AGAIN: call client_login_step next; OE_INVALID: the login is refused, and
+ * `why` says why; OE_UNSUPPORTED: it is refused because the node does not offer this mechanism. */
 int client_login_answer(struct client_login *l, const union client_login_response *r);
-/* Any thread. OE_AGAIN: ask next; 0: the client is in; OE_INVALID as above. */
+/* Any thread. OE_AGAIN: send `request` next; 0: the login has succeeded; OE_INVALID as above. */
 int client_login_step(struct client_login *l);
 bool client_login_takes_long(const struct client_login *l);
-/* At any time, also when it did not begin. */
+/* May be called at any time, even if the login has not begun. */
 void client_login_end(struct client_login *l);
 
 #endif

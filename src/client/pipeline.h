@@ -18,14 +18,14 @@ struct pipeline {
     struct arena *arena; /* the responses and `why` borrow from it */
     /* the result; zero at first */
     int sent, received; /* requests; the first `received` of them have their response */
-    int written;        /* the first so many of them may have reached the node */
-    int err;            /* the first failure, as of client_do */
-    const char *why;    /* of that failure, for a human; may be NULL */
+    int written;        /* how many of the requests, from the first on, may have reached the node */
+    int err;            /* the first failure, an error of client_do */
+    const char *why;    /* describes that failure for a human; may be NULL */
     void *responses[PIPELINE_DEPTH];
 };
 
-/* At most PIPELINE_DEPTH times. The request may be freed afterwards; `response` is filled by this or a later
- * call. at_most: the highest version to use. */
+/* Call it at most PIPELINE_DEPTH times. The request may be freed afterwards; `response` is filled by this or
+ * a later call. at_most: the highest version to use. */
 void pipeline_send(struct pipeline *p, int16_t key, int16_t at_most, const void *request, void *response);
 /* Waits for the remaining responses. */
 void pipeline_finish(struct pipeline *p);

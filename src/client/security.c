@@ -144,7 +144,7 @@ struct listener_values {
 
 static const char *of_listener(const void *from, const char *name) {
     const struct listener_values *v = from;
-    if (config_find(name) < 0) return NULL; /* of clients only */
+    if (config_find(name) < 0) return NULL; /* a setting that only clients have */
     return config_for_listener(v->config, v->listener, v->mechanism, (enum cfg_id)config_find(name));
 }
 
@@ -224,7 +224,7 @@ struct host_limits {
     struct arena arena;
     struct host_limits *next;
 
-    /* Of the first in the list, for the identity provider. */
+    /* Used only in the first entry of the list, for connections to the identity provider. */
     struct http_guard guard;
     struct resolved provider;
 };

@@ -18,23 +18,24 @@ struct kerberos;
 
 struct client_security {
     enum security_protocol protocol;
-    struct tls_cell tls;                    /* with TLS */
-    uint8_t refused[32];                    /* the settings that were refused last: said once */
+    struct tls_cell tls; /* with TLS */
+    uint8_t refused[32]; /* identifies the settings that were refused last, so that they are logged once */
     const struct sasl_mechanism *mechanism; /* NULL: it does not log in */
     struct sasl_credentials who;
-    struct jaas *jaas;         /* which may have them, */
-    char *user, *password;     /* or these */
-    struct bearer *bearer;     /* of OAUTHBEARER: it has the tokens */
-    struct kerberos *kerberos; /* of GSSAPI */
+    struct jaas *jaas;         /* the login module, which may hold the credentials */
+    char *user, *password;     /* otherwise these hold them */
+    struct bearer *bearer;     /* for OAUTHBEARER: provides the tokens */
+    struct kerberos *kerberos; /* for GSSAPI */
     struct host_limits *hosts; /* NULL: it may be used with any host */
 };
 
-/* From the settings of a client's configuration: security.protocol, ssl.…, sasl.…; get answers NULL for what
+/* Reads the settings of a client's configuration: security.protocol, ssl.…, sasl.…; get answers NULL for what
  * is not set. outside: where KAFKA_OPTS may name a file with login modules; NULL: it is not looked at. 0 with
  * *out (NULL: PLAINTEXT), or OE_INVALID with one line in *error that names the key. */
 int client_security_read(struct client_security **out, const char *(*get)(const void *from, const char *name),
                          const void *from, const struct config_outside *outside, struct strbuf *error);
-/* The same for one of many, which fetch each revocation list only once (kafka/security/revocation.h). */
+/* The same for one of many clients that share `points`, so that each revocation list is fetched only once
+ * (kafka/security/revocation.h). */
 int client_security_read_sharing(struct client_security **out,
                                  const char *(*get)(const void *from, const char *name), const void *from,
                                  const struct config_outside *outside, struct revocation *points,
@@ -45,7 +46,7 @@ int client_security_of_listener(struct client_security **out, const struct confi
 /* One thread at a time: applies changes in the configuration or the store files to new connections. Invalid
  * settings are refused with a line in the log, and the old ones stay. */
 void client_security_follow(struct client_security *s, const struct config *c, const char *listener);
-/* The same for what client_security_read has made. whose: "the registry's connections", for the log. */
+/* The same for what client_security_read has created. whose: "the registry's connections", for the log. */
 void client_security_reload(struct client_security *s, const char *(*get)(const void *from, const char *name),
                             const void *from, const char *whose);
 /* Before it is shared: channels that use it connect only to the hosts of this list

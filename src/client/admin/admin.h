@@ -20,20 +20,20 @@ struct admin {
 /* A `fail` for a caller that only needs to know whether a query has failed. */
 void admin_ignore_failure(struct admin *a, const char *line);
 
-/* Tells one line; returns ADMIN_FAILED. */
+/* Passes one line to `fail`; returns ADMIN_FAILED. */
 int admin_fail(struct admin *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The same for an error code of Kafka's about `what`. message: from the broker, may be null. */
 int admin_reject(struct admin *a, const char *what, int16_t code, struct kstr message);
-/* The sentence of the latter, in `text`. */
+/* Writes the sentence that admin_reject would report to `text`. */
 void admin_rejection(const char *what, int16_t code, struct kstr message, char *text, size_t size);
 
 /* Like client_do. */
 int admin_call(struct admin *a, const struct client_call *call);
-/* The same for a request of ottla's own (kafka/wire/api.h). ADMIN_NOT_OFFERED, and no line: the node does not
- * know it, being Apache Kafka or an older ottla, and nothing was sent. client_do says that by
- * OE_UNSUPPORTED. */
+/* The same for one of ottla's own requests (kafka/wire/api.h). Returns ADMIN_NOT_OFFERED, without sending or
+ * reporting anything, if the node does not know the request because it is Apache Kafka or an older ottla.
+ * client_do returns OE_UNSUPPORTED in that case. */
 int admin_call_own(struct admin *a, const struct client_call *call);
-/* The result of client_do or client_nodes: 0, or ADMIN_FAILED after one line. */
+/* Converts a result of client_do or client_nodes: returns 0, or reports one line and returns ADMIN_FAILED. */
 int admin_done(struct admin *a, int err);
 /* Sends a request to any node. The response has no common error code. */
 int admin_ask(struct admin *a, int16_t key, const void *request, void *response);
@@ -45,7 +45,7 @@ int admin_metadata(struct admin *a, char *const *names, int n, struct metadata_r
 const char *admin_code_text(int16_t code);
 /* The error as text: the broker's message if there is one, otherwise that of the code. From the arena. */
 const char *admin_error_text(struct admin *a, int16_t code, struct kstr message);
-/* A NUL-ended copy in the arena. */
+/* A NUL-terminated copy in the arena. */
 const char *admin_cstr(struct admin *a, struct kstr s);
 
 #endif

@@ -1,4 +1,4 @@
-/* What an operator asks of single brokers, and does with them. All memory is from the admin's arena. */
+/* An operator's queries and actions on single brokers. All memory is from the admin's arena. */
 #ifndef OTTLA_CLIENT_ADMIN_BROKERS_H
 #define OTTLA_CLIENT_ADMIN_BROKERS_H
 

@@ -1,5 +1,5 @@
-/* Damage to the nodes' logs, as ScrubLogs tells it, and the words for it that health, `ottla why` and `ottla
- * log scrub` share. All memory is from the admin's arena. Texts hold what a node has sent. */
+/* Damage to the nodes' logs, as ScrubLogs reports it, and the words for it that health, `ottla why` and
+ * `ottla log scrub` share. All memory is from the admin's arena. Texts hold what a node has sent. */
 #ifndef OTTLA_CLIENT_ADMIN_DAMAGE_H
 #define OTTLA_CLIENT_ADMIN_DAMAGE_H
 
@@ -18,7 +18,7 @@ struct node_damage {
     int32_t id;
     int32_t via; /* the broker that is asked: another node, if this one is only a controller */
     enum damage_reply reply;
-    const char *why;                   /* of DAMAGE_SILENT */
+    const char *why;                   /* the reason for DAMAGE_SILENT */
     struct scrub_logs_response answer; /* empty unless DAMAGE_TOLD; its ranges have valid states */
 };
 
@@ -27,7 +27,8 @@ struct cluster_damage {
     int32_t count;
 };
 
-/* Asks the node that id and via name, and sets the rest. start: it begins a pass. Reports no failure. */
+/* Asks the node that id and via name, and sets the rest. start: the node also begins a scrub pass. Reports no
+ * failure. */
 void damage_ask_node(struct admin *a, struct node_damage *node, bool start);
 /* May this broker answer a fetch of a damaged batch with no records and no error? ottla does, until it has
  * repaired the batch; Apache Kafka sends it. True also if the broker is silent. Reports no failure. */
@@ -50,7 +51,8 @@ const char *damage_sentence(struct admin *a, const struct node_damage *node,
 /* What the operator can do about it. */
 const char *damage_next_step(struct admin *a, const struct scrub_logs_response_range *range);
 
-/* Has the log lost its tail there, and gone on after what tiered storage has? Then it may have lost more. */
+/* Did the log lose its tail there, and continue after the records in tiered storage? Then it may have lost
+ * more. */
 bool damage_is_lost_tail(const struct scrub_logs_response_range *range);
 
 #endif

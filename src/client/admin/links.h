@@ -38,9 +38,10 @@ struct link_summary {
     int32_t left_alone; /* topics of the source that are not copied, though the link names them */
     int32_t ended;      /* former mirrors */
 
-    /* Of all mirrors: the sum, and the longest. -1: it is unknown for one of them, or there is none. */
+    /* Over all mirrors: the sum of the lags in records, and the longest lag in ms. -1: the lag of one mirror
+     * is unknown, or there is no mirror. */
     int64_t lag_records, lag_ms;
-    int64_t lost_records; /* that the source deleted before they were copied */
+    int64_t lost_records; /* records that the source deleted before they were copied */
 };
 
 struct link_summary link_summarize(const struct describe_links_response_link *link);

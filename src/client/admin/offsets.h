@@ -26,7 +26,7 @@ int offsets_try_stable(struct admin *a, struct offset_at *q, int n);
  * with a replica. */
 int offsets_try_written(struct admin *a, struct offset_at *q, int n);
 
-/* For a caller that retries: it waits so long for each leader, and reports nothing. The partitions of a
+/* For a caller that retries: it waits timeout_ms for each leader, and reports nothing. The partitions of a
  * leader that does not answer get KERR_NETWORK_EXCEPTION. */
 void offsets_try_within(struct admin *a, struct offset_at *q, int n, bool committed, int timeout_ms);
 

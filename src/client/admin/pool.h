@@ -1,6 +1,6 @@
 /* Keeps clients between requests, so that a request seldom has to connect and log in.
  *
- * A pool has one identity: all its clients log in with the `security` that it was made with, and it takes
+ * A pool has one identity: all its clients log in with the `security` that it was created with, and it takes
  * back no others. A server that acts for several users has a pool for each. Any thread. */
 #ifndef OTTLA_CLIENT_ADMIN_POOL_H
 #define OTTLA_CLIENT_ADMIN_POOL_H
@@ -18,20 +18,20 @@ struct idle_client {
 };
 
 struct client_pool {
-    struct client_options options; /* of its clients; they never change */
+    struct client_options options; /* what its clients are created with; never changes */
 
     /* private */
     int idle_max;
     struct known_brokers *own_brokers; /* if the options had none */
-    struct mutex lock;                 /* of what follows */
+    struct mutex lock;                 /* protects the fields below */
     VEC(struct idle_client) idle;      /* the oldest first */
     bool is_closed;
 };
 
 /* Does not connect. It borrows what the options point to; `bootstrap` must be a valid list by the time that a
- * client is taken. idle_max: it keeps at most so many. */
+ * client is taken. idle_max: the most idle clients that it keeps. */
 void client_pool_init(struct client_pool *pool, const struct client_options *options, int idle_max);
-/* When all its clients are back. */
+/* Call it only after all its clients have been returned. */
 void client_pool_free(struct client_pool *pool);
 
 /* A client for one thread, until it is returned. Does not connect, and never waits for another thread. */
@@ -39,7 +39,7 @@ struct client *client_pool_take(struct client_pool *pool);
 /* The client forgets its origin and stops probing. It may be destroyed, as may others that were idle for
  * CLIENT_POOL_IDLE_MS. */
 void client_pool_return(struct client_pool *pool, struct client *client);
-/* Destroys the clients that have been idle for at least so long; with 0, all that are not in use. */
+/* Destroys the clients that have been idle for at least idle_ms; with 0, all that are not in use. */
 void client_pool_close_idle(struct client_pool *pool, int idle_ms);
 /* Keeps no client from now on, so that each request has to log in. */
 void client_pool_close(struct client_pool *pool);

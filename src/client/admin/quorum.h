@@ -17,7 +17,7 @@ struct quorum_question {
     struct describe_quorum_request_topic_data topic;
     struct describe_quorum_request_partition_data partition;
 };
-/* Prepares both. */
+/* Initializes the question and the view. */
 void quorum_begin(struct quorum_question *question, struct quorum_view *q);
 /* Fills the view from its `answer`. Returns whether an active controller has described the quorum. */
 bool quorum_read(struct quorum_view *q);

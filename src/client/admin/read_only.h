@@ -13,7 +13,7 @@ struct read_only_topic {
     struct kstr name;
     enum mirror_state state;
     struct kstr link; /* null unless it is a link's mirror */
-    bool is_paused;   /* its link */
+    bool is_paused;   /* its link is paused */
 };
 
 struct read_only_topics {

@@ -33,9 +33,9 @@ static const struct policy kafkas_default = {{INT64_C(7) * 86400000, UNLIMITED, 
 
 struct preview {
     struct admin *a;
-    enum source source; /* of the changes */
+    enum source source; /* the level at which the changes are applied */
     const config_change *changes[KEYS];
-    int64_t static_ms; /* of ask_static_retention_ms; 0: not asked yet */
+    int64_t static_ms; /* the cached result of ask_static_retention_ms; 0: not asked yet */
     bool is_unknown;   /* some topic could not be judged */
 
     int32_t topics; /* that lose something */

@@ -8,9 +8,9 @@
 /* Is it retention.ms, retention.bytes or cleanup.policy, for CONFIG_BROKER with "log." in front? */
 bool retention_depends_on(enum config_type type, struct kstr key);
 
-/* A sentence about the records that n changes of a topic or a broker ("": all brokers) would give up, or one
- * that says that this cannot be found out. NULL: none, also if the broker is going to refuse the values,
- * which must have no units. In the arena. Reports no failure; blocks. */
+/* A sentence about the records that n changes of a topic or a broker ("": all brokers) would delete, or a
+ * sentence saying that this cannot be determined. NULL: nothing would be deleted, or the broker will refuse
+ * the values. The values must have no units. The result is in the arena. Reports no failure; blocks. */
 const char *retention_preview(struct admin *a, enum config_type type, const char *name,
                               const config_change *changes, int n);
 

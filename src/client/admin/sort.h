@@ -1,5 +1,5 @@
-/* Sorts the arrays of responses, and those made of them. A count below 1 is an empty array, which may be
- * NULL. Pure. */
+/* Sorts the arrays of responses, and arrays derived from them. A count below 1 is an empty array, which may
+ * be NULL. Pure. */
 #ifndef OTTLA_CLIENT_ADMIN_SORT_H
 #define OTTLA_CLIENT_ADMIN_SORT_H
 
@@ -7,7 +7,8 @@
 
 #include "base/kstr.h"
 
-/* Each is a struct kstr, a C string, an int32_t or an int64_t: the items themselves, or their `member`. */
+/* The sort key is a struct kstr, a C string, an int32_t or an int64_t: the items themselves, or their
+ * `member`. */
 #define sort_values(items, n)                                                                                \
     sort_items(items, n, sizeof *(items), (struct sort_key){SORT_TYPE(*(items)), 0}, (struct sort_key){0})
 #define sort_by(items, n, member)                                                                            \

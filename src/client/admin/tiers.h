@@ -1,5 +1,5 @@
-/* How tiered storage is doing, as the brokers tell it by DescribeTiers. All memory is from the admin's arena.
- * Texts hold what a node has sent. */
+/* How tiered storage is doing, as the brokers report it in DescribeTiers. All memory is from the admin's
+ * arena. Texts hold what a node has sent. */
 #ifndef OTTLA_CLIENT_ADMIN_TIERS_H
 #define OTTLA_CLIENT_ADMIN_TIERS_H
 

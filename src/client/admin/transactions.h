@@ -1,6 +1,7 @@
 /* Transactions, as their coordinators and their partitions know them. A transaction hangs if no coordinator
- * knows that it is open in a partition, so that it will never end (KIP-664, TransactionsCommand). An int is 0
- * or ADMIN_FAILED. Results are in the admin's arena. On the admin's thread; blocks. */
+ * knows that it is open in a partition, so that it will never end (KIP-664, TransactionsCommand). Functions
+ * with an int result return 0 or ADMIN_FAILED. Results are in the admin's arena. On the admin's thread;
+ * blocks. */
 #ifndef OTTLA_CLIENT_ADMIN_TRANSACTIONS_H
 #define OTTLA_CLIENT_ADMIN_TRANSACTIONS_H
 
@@ -40,7 +41,7 @@ int txn_ask_producers(struct admin *a, struct txn_finding *f, const char *topic,
 /* Is that producer's partition part of the coordinator's transaction? */
 bool txn_writes_to(const struct describe_transactions_response_transaction_state *s,
                    const struct txn_found *x);
-/* Removes those that this transaction writes to. The others keep their order. */
+/* Removes the entries whose partitions this transaction writes to. The others keep their order. */
 void txn_finding_drop_known(struct txn_finding *f,
                             const struct describe_transactions_response_transaction_state *s);
 /* Keeps only the transactions that no coordinator will end. */

@@ -53,7 +53,8 @@ struct backup {
     void (*warn)(struct backup *backup, const char *line);
     /* The owner's thread, a few times a second while workers run. step: "saving", "checking", … */
     void (*show_progress)(struct backup *backup, const char *step, double fraction, int64_t bytes);
-    /* Names this process, and tells whether one of such a name has certainly ended (runs.h). */
+    /* The name of this process, and a check whether the process with such a name has certainly ended
+     * (runs.h). */
     const char *process;
     bool (*process_has_ended)(const char *process);
 
@@ -66,8 +67,8 @@ struct backup {
     struct cond changed; /* a task is done, or there is a failure */
     atomic_bool failed;
     char error[BACKUP_LINE_MAX];
-    _Atomic int64_t done, total; /* of the current step, in a unit of its choice */
-    _Atomic int64_t bytes;       /* that it has moved */
+    _Atomic int64_t done, total; /* progress of the current step, in a unit of its choice */
+    _Atomic int64_t bytes;       /* bytes that the step has transferred */
 };
 
 /* Sends nothing yet. Call backup_end in any case; the store stays the owner's. */

@@ -91,7 +91,7 @@ static const char *key_of(struct admin *admin, const char *url) {
 
 const char *latest_backup_note(struct admin *admin, const char *url, int64_t time_ms,
                                struct state_message *warning) {
-    /* If this fails, the write tries again, and tells why. */
+    /* If this fails, the write tries again, and reports why. */
     if (state_topic_prepare(&state_topics[STATE_BACKUPS], admin, warning)) *warning->text = 0;
     return write_note(admin, (struct note){key_of(admin, url), time_ms});
 }

@@ -12,8 +12,8 @@ enum { LATEST_BACKUPS_MAX = 32 };
 struct latest_backups {
     struct latest_backup {
         const char *url;      /* in the admin's arena. Whoever may write the topic has chosen it */
-        int64_t time_ms;      /* of its last point */
-    } at[LATEST_BACKUPS_MAX]; /* of more places, the oldest are left out */
+        int64_t time_ms;      /* the time of its last point */
+    } at[LATEST_BACKUPS_MAX]; /* if there are more URLs, the oldest backups are left out */
     int n;
 };
 
@@ -23,8 +23,8 @@ const char *latest_backup_note(struct admin *admin, const char *url, int64_t tim
                                struct state_message *warning);
 /* Writes the tombstone for a place. NULL, or why it failed, as it does if the place is not noted. */
 const char *latest_backup_forget(struct admin *admin, const char *url);
-/* 0 or Kafka's error code. A cluster that was never backed up has no entry.
- * is_silent may be NULL; it tells of brokers that are known not to answer, so that none is waited for. */
+/* 0 or Kafka's error code. A cluster that was never backed up has no entry. is_silent may be NULL; it
+ * identifies brokers that are known not to answer, so that none is waited for. */
 int16_t latest_backups_read(struct admin *admin, bool (*is_silent)(void *ctx, int32_t broker), void *ctx,
                             struct latest_backups *backups);
 /* The same for one place, whether it is written as a path or as file://. *time_ms -1: none is known. */

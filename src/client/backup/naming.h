@@ -8,7 +8,7 @@
 struct naming {
     struct backup *backup;
     const char *sentence; /* borrowed; at most a third of BACKUP_LINE_MAX */
-    int count;            /* of all names so far */
+    int count;            /* how many names have been added so far */
     char names[BACKUP_LINE_MAX * 2 / 3];
 };
 

@@ -236,7 +236,7 @@ static void warn_of_deleted_topics(struct backup *backup, const struct backup_se
     for (int i = catalog->n - 1; i >= 0 && !err && points < POINTS_MAX && objects < OBJECTS_MAX; i--) {
         if (catalog->at[i] >= point->time_ms) continue;
 
-        /* The restore does not need this point, so it goes on if the point cannot be read. */
+        /* The restore does not need this point, so it continues if the point cannot be read. */
         struct point earlier;
         point_init(&earlier);
         err = catalog_read_point(&backup->main, catalog->at[i], &earlier);

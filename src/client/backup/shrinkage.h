@@ -1,4 +1,4 @@
-/* Keeps `create` and `restore` from going on as usual with a point that has much less than those before it
+/* Keeps `create` and `restore` from continuing as usual with a point that has much less than those before it
  * (coverage.h), or with a store that has lost its points. Each returns a status; the owner's thread. */
 #ifndef OTTLA_CLIENT_BACKUP_SHRINKAGE_H
 #define OTTLA_CLIENT_BACKUP_SHRINKAGE_H

@@ -77,18 +77,18 @@ struct restore_options {
     VEC(struct point_config) configs; /* replace the saved ones */
     int16_t replicas;                 /* -1: the target's default */
     bool all_acls;                    /* as they are, whatever the target has (acls.h) */
-    bool inexact;                     /* --until goes on although records of that time are missing */
+    bool inexact;                     /* --until continues although records of that time are missing */
     bool single_pass, dry_run;
     const struct restore_observer *observer; /* may be NULL */
 };
 
 struct backup_restored {
-    int64_t time_ms; /* of the point */
+    int64_t time_ms; /* the time of the restored point */
     struct point_totals totals;
     int64_t acls, quotas;
-    int64_t skipped_acls;        /* of the point: not restored, or only in part */
-    int64_t inexact_topics;      /* that lack records of the time of --until, or may lack some */
-    int services[SERVICE_KINDS]; /* that have arrived */
+    int64_t skipped_acls;        /* ACLs in the point that were not restored, or only in part */
+    int64_t inexact_topics;      /* topics that lack records of the time of --until, or may lack some */
+    int services[SERVICE_KINDS]; /* how many services of each kind have arrived */
     bool needs_resume;
 };
 

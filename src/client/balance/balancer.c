@@ -16,7 +16,7 @@
 #include "client/text/words.h"
 
 enum {
-    PAUSE_MS = 500, /* between two looks, and for a change to reach all brokers */
+    PAUSE_MS = 500, /* between two snapshots, and for a change to reach all brokers */
     PAUSE_MAX_MS = 3000,
     REPORT_MS = 30000,
     STALL_MS = 600000, /* a step that gets no closer to its end for this long is given up */
@@ -35,7 +35,7 @@ struct balancer {
 
     struct snapshot now; /* in the admin's arena */
     int64_t look_ms;     /* how long it took to get */
-    struct arena kept;   /* of the plan and the step */
+    struct arena kept;   /* holds the plan and the step */
     struct balance_plan plan;
     struct step step;
 
@@ -78,14 +78,14 @@ static int look(struct balancer *b) {
     return status;
 }
 
-/* A large cluster, for which a look is much work, gets longer pauses. */
+/* A large cluster, whose snapshot takes much work, gets longer pauses. */
 static int pause_and_look(struct balancer *b) {
     int64_t pause = PAUSE_MS + 2 * b->look_ms;
     clock_sleep_ms(pause < PAUSE_MAX_MS ? (int)pause : PAUSE_MAX_MS);
     return b->options->is_stopped() ? GIVE_UP : look(b);
 }
 
-/* Lets what is in the admin's arena outlive the next looks, in place of what was kept before. */
+/* Lets what is in the admin's arena outlive the next snapshots, in place of what was kept before. */
 static void keep_arena(struct balancer *b) {
     arena_free(&b->kept);
     b->kept = b->admin->arena;
@@ -123,7 +123,8 @@ static int wait_until_well(struct balancer *b) {
 
 /* ---- steps ---- */
 
-/* Cancels what still runs of the step, by the last look. The throttles go only after that. */
+/* Cancels the step's moves that still run according to the last snapshot. The throttles are removed only
+ * after that. */
 static int clean_up(struct balancer *b) {
     if (step_cancel(b->admin, &b->step, &b->now) || balance_throttle_clear(b->admin, &b->now))
         return ADMIN_FAILED;

@@ -14,7 +14,7 @@ struct balance_options {
     int32_t excluded_n;
 
     bool (*is_stopped)(void);                           /* the user wants it to end */
-    void (*report)(const char *line);                   /* of progress */
+    void (*report)(const char *line);                   /* receives each line of progress */
     void (*show_plan)(const struct balance_plan *plan); /* before a plan with moves begins; may be NULL */
 };
 

@@ -10,7 +10,7 @@ struct balance_move {
     const int32_t *from; /* the replicas before; as many as in `to` */
     struct kstr *paths;  /* for each replica of `to`: the directory that it is copied to; empty: it stays */
     int32_t copies;      /* how many are copied; 0: only the leader changes */
-    int64_t bytes, traffic; /* of one replica, as in struct layout_partition */
+    int64_t bytes, traffic; /* size and write rate of one replica, as in struct layout_partition */
     bool is_taken;          /* by a step */
 };
 
@@ -27,7 +27,7 @@ struct balance_plan {
  * ADMIN_FAILED. */
 int balance_plan_make(struct admin *a, const struct snapshot *s, struct planner_limits limits,
                       struct balance_plan *plan);
-/* Does the cluster still have the brokers, racks and open disks that the plan was made for? */
+/* Does the cluster still have the brokers, racks and open disks that the plan was computed for? */
 bool balance_plan_is_current(const struct balance_plan *plan, const struct snapshot *now);
 /* Is the replica at this place of `to` new on its broker? */
 bool balance_move_adds(const struct balance_move *m, int32_t place);

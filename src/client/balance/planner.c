@@ -53,7 +53,7 @@ struct planner {
     struct broker_state *brokers;
     bool *is_large;                  /* for each partition */
     int32_t *ranking[LOADS], open_n; /* the open brokers, by rising level */
-    double scale[LOADS];             /* of an average broker */
+    double scale[LOADS];             /* converts a load to a level, for an average broker */
     double aim;                      /* the gap that moves between brokers try to get below */
     double overhead;                 /* what any move costs besides its bytes, in bytes */
 };

@@ -18,7 +18,7 @@ enum load { LOAD_BYTES, LOAD_TRAFFIC, LOAD_REPLICAS, LOAD_LEADERS, LOAD_LEADER_T
 struct layout_disk {
     int64_t capacity, used; /* bytes of its file system; capacity > 0 if its broker is open */
     bool is_open;           /* it takes new replicas */
-    int64_t bytes;          /* of its replicas; from layout_count */
+    int64_t bytes;          /* the total size of its replicas; from layout_count */
 };
 
 struct layout_broker {
@@ -35,7 +35,7 @@ struct layout_replica {
 struct layout_partition {
     struct layout_replica *replicas; /* the preferred leader first */
     int32_t replicas_n, topic;
-    int64_t bytes;   /* of one replica */
+    int64_t bytes;   /* the size of one replica */
     int64_t traffic; /* bytes a second that producers write */
     bool is_pinned;
 };

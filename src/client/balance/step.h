@@ -23,7 +23,7 @@ int step_begin(struct admin *a, const struct step *step, const struct snapshot *
 
 struct step_progress {
     int32_t running;    /* moves */
-    int64_t bytes_left; /* of those */
+    int64_t bytes_left; /* bytes that the running moves have yet to copy */
     const char *danger; /* why the step should be cancelled, or NULL; static */
 };
 

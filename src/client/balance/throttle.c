@@ -269,7 +269,7 @@ int balance_throttle_find_step(struct admin *a, const struct snapshot *s, struct
         return ADMIN_FAILED;
     sort_by(lists.results, lists.results_n, resource_name); /* like the snapshot's topics */
 
-    /* Moves between directories have no list, so the rate must tell whose they are. */
+    /* Moves between directories have no list, so the rate must show whose they are. */
     bool owns_disks = is_marked(value_of(a, rates.results, rate_keys[DISK]));
     for (int32_t i = 0; i < s->layout.partitions_n && step->n < STEP_MOVES; i++) {
         const struct snapshot_partition *p = &s->partitions[i];

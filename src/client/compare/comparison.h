@@ -50,7 +50,7 @@ struct compared_topic {
 
 /* What the links between the two clusters do. */
 struct compare_links {
-    VEC(struct re2_pattern *) patterns; /* of the topics of running links */
+    VEC(struct re2_pattern *) patterns; /* the topic patterns of running links */
     VEC(const char *) idle_topics;      /* sorted; no link copies them, although a pattern may match */
     VEC(const char *) mirrors;          /* sorted; a running link copies them */
     bool is_running;                    /* one of them */
@@ -69,7 +69,7 @@ struct cluster_comparison {
     struct service_cluster *services;            /* one for each side */
 
     struct compare_worker workers[COMPARE_WORKERS]; /* the first is the calling thread */
-    struct mutex lock;                              /* of the facts, the report, and the callbacks */
+    struct mutex lock;                              /* protects the facts, the report, and the callbacks */
     struct facts facts;
     _Atomic int64_t done, total; /* offsets, while records are read */
 };

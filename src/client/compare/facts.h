@@ -25,11 +25,12 @@ enum fact_kind {
 struct fact_reading {
     struct compare_subject subject;
     const char *text; /* the value for people; may be "" */
-    uint64_t digest;  /* of the value; the same in both clusters if it is equal. 0: use `text` */
+    /* A digest of the value, which is the same in both clusters if the value is. 0: use `text`. */
+    uint64_t digest;
     /* What differs if the texts are equal and the digests are not, such as "the metadata". Static. */
     const char *hidden;
     enum fact_kind kind;
-    int64_t number;   /* of FACT_OFFSET */
+    int64_t number;   /* the offset, for FACT_OFFSET */
     bool is_linked;   /* a running link copies it */
     uint64_t variant; /* tells facts apart whose subjects may read the same; else 0 */
 };
@@ -43,9 +44,9 @@ struct fact {
     const char *hidden;
     bool is_linked;
     struct fact_side {
-        const char *text;     /* of the last round; NULL: the cluster has no such fact */
+        const char *text;     /* as read in the last round; NULL: the cluster has no such fact */
         uint64_t first, last; /* digests; 0: it has none */
-        int64_t low, high;    /* of all numbers; low > high: there was none */
+        int64_t low, high;    /* the range of all numbers seen; low > high: there was none */
         int round;            /* in which it was last read; 0: never */
     } sides[COMPARE_SIDES];
     int64_t gap; /* between the two sides' numbers, in the last round */

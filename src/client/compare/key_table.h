@@ -11,7 +11,7 @@
 struct key_entry {
     uint64_t key;                    /* a digest; 0: the slot is empty */
     uint64_t records[COMPARE_SIDES]; /* digests; 0: the key is deleted there, or was never written */
-    int64_t offset;                  /* of its last record in either cluster; -1: it does not count */
+    int64_t offset; /* where the key's last record is, in either cluster; -1: it does not count */
 };
 
 struct key_table {
@@ -32,7 +32,7 @@ void key_table_forget(struct key_table *table, const struct record *record);
 
 struct key_tally {
     int64_t equal, different; /* keys; those that are deleted in both clusters are neither */
-    int64_t first_offset;     /* of the last record of a different key, if there is one */
+    int64_t first_offset;     /* where the last record of a differing key is, if there is such a key */
 };
 
 /* Adds the slice's keys to *tally, except those whose last records lie before the offset `from`. */

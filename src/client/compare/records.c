@@ -26,9 +26,9 @@ struct log_pair {
     int64_t reported; /* progress has been counted up to this offset */
 
     int64_t equal, different; /* records, or keys */
-    int64_t first_offset;     /* of those that differ */
+    int64_t first_offset;     /* where the first difference is */
     const char *first_how;    /* NULL: they were compared by key */
-    bool has_lone_records;    /* of a compacted partition: the other log lacks them */
+    bool has_lone_records;    /* a compacted partition has records that the other log lacks */
 };
 
 static int64_t smaller(int64_t a, int64_t b) { return a < b ? a : b; }

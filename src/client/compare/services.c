@@ -74,7 +74,7 @@ static void read_services_of(struct cluster_comparison *comparison, int side) {
         if (service->kind != SERVICE_MISSING && service->kind != SERVICE_SHARE)
             add_service(&reading, service);
 
-        /* A stored one tells what a link could not read at its source, which shows as a difference. */
+        /* A stored one records what a link could not read at its source, which shows as a difference. */
         bool is_unread =
             service->kind == SERVICE_MISSING && kstr_begins_with(kstr_of(service->name), MISSING_UNREAD);
         if (is_unread && !service->is_stored)

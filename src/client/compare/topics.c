@@ -71,8 +71,8 @@ static void check_is_visible(struct cluster_comparison *comparison, int side, co
                                  "this user may not describe it");
 }
 
-/* Only a user who may describe any topic is told that one with a random name does not exist. Any other user
- * can compare the topics that it names, as in "orders|payments". */
+/* Only a user who may describe any topic gets the answer that a topic with a random name does not exist. Any
+ * other user can compare the topics that it names, as in "orders|payments". */
 static void check_sees_all_topics(struct cluster_comparison *comparison, int side) {
     char name[32];
     snprintf(name, sizeof name, "%016" PRIx64, clock_entropy());

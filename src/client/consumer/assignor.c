@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 enum { RANGE, ROUND_ROBIN, COOPERATIVE, NOBODY = -1 };
-/* Of the consumers' protocol. With version 0, which lacks the owned partitions, librdkafka's sticky assignor
- * crashes. */
+/* The version of the consumer protocol. With version 0, which lacks the owned partitions, librdkafka's sticky
+ * assignor crashes. */
 enum { VERSION = 1 };
 
 /* The last is round robin as KafkaJS names it. */
@@ -19,7 +19,7 @@ struct candidate {
     struct kstr id;
     struct consumer_protocol_subscription subscription; /* its topics are sorted */
     struct consumer_protocol_assignment gets;
-    int32_t count; /* of the topic at hand */
+    int32_t count; /* how many partitions of the current topic the member gets */
 };
 
 const char *assignor_name(int i) { return names[i]; }
@@ -132,7 +132,7 @@ static bool hand_out(struct assigning *s, const topic *t, const int32_t *owners)
     return true;
 }
 
-/* readers: room for all members. *turn goes on from topic to topic. */
+/* readers: room for all members. *turn carries over from topic to topic. */
 static bool assign_topic(struct assigning *s, const topic *t, int32_t *readers, int64_t *turn) {
     int32_t n = 0, *owners = arena_calloc(s->arena, (size_t)t->partitions_n + 1, sizeof *owners);
     for (int32_t i = 0; i < s->joined->members_n; i++)

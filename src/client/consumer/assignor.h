@@ -19,8 +19,9 @@ const char *assignor_name(int i);
 /* Sorts the names, and drops repeated ones. Returns how many are left. */
 int32_t topic_names_sort(struct kstr *names, int32_t n);
 
-/* The consumers' protocol within JoinGroup and SyncGroup. In the arena; null, or false: it is full, or the
- * bytes are malformed. No bytes are an empty assignment. */
+/* Encode and decode the consumer protocol within JoinGroup and SyncGroup, using the arena. A null or false
+ * result means that the arena is full or the bytes are malformed. Zero bytes decode as an empty
+ * assignment. */
 struct kbytes subscription_encode(struct arena *a, struct kstr *topics, int32_t n);
 bool assignment_decode(struct arena *a, struct kbytes bytes, struct consumer_protocol_assignment *out);
 

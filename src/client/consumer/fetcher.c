@@ -23,7 +23,7 @@ struct source {
     struct source *next;
     int32_t node;
     struct client_address address; /* port 0: it must be looked up */
-    uint64_t epoch;                /* of the positions when its fetch was sent */
+    uint64_t epoch;                /* the positions' epoch when its fetch was sent */
     bool is_fresh;                 /* this poll has sent that fetch */
     bool is_awaited;               /* and the broker answers it at once */
     bool is_dry;                   /* this poll has got all that the leader had */

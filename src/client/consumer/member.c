@@ -39,7 +39,7 @@ enum {
 
 struct member {
     struct member_options o; /* login: with the lock */
-    struct arena memory;     /* of the options */
+    struct arena memory;     /* holds the copies of the options */
     atomic_int holders;      /* its owner, and its steps */
     atomic_bool is_idle;
 
@@ -53,7 +53,7 @@ struct member {
     int16_t group_error, topic_error;
     bool is_leaving, has_left;
 
-    /* of the steps */
+    /* used only by the steps */
     struct job job;
     struct waiter waiter;
     struct uplink link;
@@ -61,13 +61,13 @@ struct member {
     int64_t asked_ms, refresh_at_ms;
     int32_t joined_generation;
     bool must_join, is_revoked, is_leader;
-    uint64_t own_digest, led_digest; /* of the topics that it has joined with, and that it has assigned */
+    uint64_t own_digest, led_digest; /* digests of the topics that it joined with, and that it assigned */
     struct arena led_memory;
     struct kstr *led; /* the latter */
     int32_t led_n;
 };
 
-static const char lane; /* of members without one: requests cannot hold up heartbeats */
+static const char lane; /* The default lane for members, so that other requests cannot hold up heartbeats. */
 
 static void drop(struct member *m) {
     if (atomic_fetch_sub(&m->holders, 1) > 1) return;

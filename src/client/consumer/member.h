@@ -15,7 +15,8 @@ struct member;
 struct member_options {
     struct workers *workers;
     struct waiting *waiting;
-    const void *lane; /* of the workers, so that a user whose requests wait holds up no other; may be NULL */
+    /* the workers' lane, so that one user's waiting requests hold up no other user; may be NULL */
+    const void *lane;
     struct login login;
     const char *group, *client_id;
     const char *protocol_type, *log_area; /* literals */
@@ -27,9 +28,9 @@ struct member_options {
     const char *only_assignor; /* a literal; NULL: it offers the usual strategies of assignor.h */
     int32_t session_ms;
     int32_t refresh_ms;     /* how often it looks for new topics and partitions */
-    _Atomic int64_t *meter; /* of its memory; may be NULL */
-    /* On a worker, before it joins again; member_look shows it as not stable. false: call again soon. Both
-     * may be NULL. */
+    _Atomic int64_t *meter; /* counts its memory, in bytes; may be NULL */
+    /* Called on a worker before the member joins again; member_look then shows it as not stable. false: call
+     * again soon. Both callbacks may be NULL. */
     bool (*revoke)(void *owner, struct member *m, struct admin *a);
     void (*ended)(void *owner); /* no more calls follow */
     void *owner;
@@ -37,7 +38,8 @@ struct member_options {
 
 /* NULL: no memory; `ended` is not called then. */
 struct member *member_begin(const struct member_options *o);
-/* Leaves the group, and gives up the caller's hold. Blocks briefly. a NULL: it leaves in its next step. */
+/* Leaves the group, and gives up the caller's hold. Blocks briefly. If `a` is NULL, the member leaves in its
+ * next step. */
 void member_leave(struct member *m, struct admin *a);
 /* New connections log in as this user. */
 void member_set_login(struct member *m, struct login who);

@@ -100,7 +100,7 @@ void positions_settle(struct positions *p, bool is_delivered) {
 
 /* ---- looking up ---- */
 
-/* false: the broker that tells this is behind. */
+/* false: the broker's metadata is older than what is already known. */
 static bool note_leader(struct position *one, const struct uuid *topic_id,
                         const struct metadata_response_metadata_response_partition *told) {
     /* A topic that is created again counts its epochs from 0. Before Kafka 2.8 no id shows that. */

@@ -8,7 +8,7 @@
 #include "client/fetch/tombstones.h"
 #include "kafka/record/reader_position.h"
 
-/* An offset that is yet to be looked up is this one, OFFSET_EARLIEST or OFFSET_LATEST. */
+/* An offset that is yet to be looked up is OFFSET_COMMITTED, OFFSET_EARLIEST or OFFSET_LATEST. */
 enum { OFFSET_COMMITTED = -4, OFFSET_NONE = -5 };
 
 struct position {
@@ -18,11 +18,11 @@ struct position {
     int64_t taken;        /* after the last one in the answer that is under way; else `offset` */
     int64_t committed;    /* as far as this consumer knows; -1: nothing */
     struct kstr metadata; /* only in lists of a request */
-    /* The newest that any broker has told of, for the topic with this id. A fetch carries it, so that a
-     * former leader refuses the fetch instead of calling the offset out of range (KIP-320). */
+    /* The newest leader epoch that any broker has reported for the topic with this id. A fetch carries it, so
+     * that a former leader refuses the fetch instead of calling the offset out of range (KIP-320). */
     int32_t leader_epoch;
     struct uuid topic_id;
-    bool is_recreated; /* the id has changed, so `offset` is of a deleted topic; the owner clears it */
+    bool is_recreated; /* the id has changed, so `offset` belongs to a deleted topic; the owner clears it */
     /* What has been read up to `taken`. In a list of a request: up to `committed`, or to the `offset` that is
      * to be committed; all zeros if nothing is known of that. */
     struct reader_position read;
@@ -63,14 +63,14 @@ struct position *positions_find(struct position *v, int32_t n, struct kstr topic
 /* The partitions are now those of the list. keep: those that stay keep their positions. false: no memory;
  * nothing has changed. */
 bool positions_assign(struct positions *p, struct position *v, int32_t n, bool keep);
-/* Going back, it remembers what was read before that offset. */
+/* Moves the position. When it moves back, it remembers what was read before that offset. */
 void positions_seek(struct positions *p, struct position *one, int64_t offset);
 /* Continues where a reader has been before. The log is checked against that before a record is taken. */
 void positions_resume(struct positions *p, struct position *one, const struct reader_position *read);
-/* The answer that was under way has reached the client, or will not. */
+/* Call it once the answer that was under way has reached the client, or is known to be lost. */
 void positions_settle(struct positions *p, bool is_delivered);
 
-/* Sets `leader` in a sorted list; *r has the brokers' addresses. An error is one that waiting does not
+/* Sets `leader` in a sorted list; *r has the brokers' addresses. Returns only errors that waiting does not
  * fix. */
 int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, struct metadata_response *r);
 /* The part of a commit's metadata that its list had. */

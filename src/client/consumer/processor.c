@@ -47,7 +47,7 @@ int16_t processor_claim(struct processor *p, int32_t partition) {
 
 int16_t processor_commit(struct processor *p, struct producer_transaction *transaction,
                          const struct producer_offset *offsets, int n) {
-    /* The group must be told the generation in which the records were read. */
+    /* The commit must name the generation in which the records were read. */
     ASSERT(p->taken_serial == p->consumer.serial);
     struct committer who = consumer_committer(&p->consumer);
     struct producer_offsets of_group = {who.group, who.member, who.generation, offsets, n};
@@ -145,7 +145,7 @@ int16_t processor_run_step(struct processor *p) {
     if (!code && p->has_partitions) code = let_owner_step(p);
     p->is_healthy = !code;
 
-    /* The owner may have read further than what is stored. The offsets say where to go on. */
+    /* The owner may have read further than what is stored. The offsets say where to continue. */
     if (code) p->taken_serial = 0;
     return is_handover(code) ? 0 : code;
 }

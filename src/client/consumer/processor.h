@@ -19,7 +19,7 @@
 
 /* Each returns false if it has failed; the owner keeps the reason. */
 struct processor_ops {
-    /* Forgets how far it has read, and tells how many partitions the topic has now. */
+    /* Forgets how far it has read, and reports how many partitions the topic has now. */
     bool (*reset)(void *owner, int32_t *partitions_n);
     /* These partitions are the owner's from now on. Each has `committed`, which may be -1, and `metadata`. */
     bool (*restore)(void *owner, const struct position *partitions, int32_t n);
@@ -48,14 +48,14 @@ struct processor {
     int transaction_timeout_ms;
     struct producer *producer; /* with the id that was claimed last; NULL: the claim is lost */
     int16_t commit_error;
-    uint64_t taken_serial; /* of the assignment that the owner has; 0: none */
+    uint64_t taken_serial; /* identifies the assignment that the owner has; 0: none */
     int64_t stable_ms;     /* monotonic time when it last had a valid one */
 };
 
 /* Does not connect. It borrows the group's name, and what the options point to; their addresses are valid. */
 void processor_init(struct processor *p, const struct client_options *options, const char *group,
                     int transaction_timeout_ms);
-/* After consumer_leave, if it has had a member. */
+/* If it has had a member, call consumer_leave first. */
 void processor_free(struct processor *p);
 
 /* Follows the group, takes over new partitions, and lets the owner take one step. Call it again and again. It

@@ -13,7 +13,7 @@ struct login_ops {
     void (*release)(void *users, void *user);
 };
 
-/* Whose requests they are. */
+/* The user on whose behalf requests are sent. */
 struct login {
     struct client_pool *pool;
     const struct login_ops *ops; /* NULL: the pool outlives all who use the login */
@@ -39,15 +39,15 @@ struct uplink {
 bool uplink_open(struct uplink *l, struct login who, const char *client_id, struct kstr host, int32_t port);
 void uplink_close(struct uplink *l);
 static inline bool uplink_is_open(const struct uplink *l) { return l->login.pool != NULL; }
-/* A request is out. */
+/* Is a request waiting for its answer? */
 static inline bool uplink_is_busy(const struct uplink *l) {
     return uplink_is_open(l) && l->connection.pending_n;
 }
-/* at_most: the version; -1: any. late_ms: how long the broker may take by right. After false from either of
- * these the link is closed. */
+/* at_most: the highest version; -1: any. late_ms: how long the broker may legitimately delay its answer. If
+ * either function returns false, the uplink is closed. */
 bool uplink_send(struct uplink *l, int16_t key, int16_t at_most, const void *request, int64_t late_ms);
 bool uplink_receive(struct uplink *l, void *response, struct arena *a);
-/* Of a busy link: the answer has begun to arrive, or it is overdue. Only then call uplink_receive. */
+/* For a busy uplink: has the answer begun to arrive, or is it overdue? Only then call uplink_receive. */
 bool uplink_is_due(const struct uplink *l);
 
 /* For requests that are answered at once: a client from the user's pool. */

@@ -31,13 +31,13 @@ struct explanation {
     struct finding findings[FINDINGS_MAX];
     int32_t findings_n;
     struct events events;
-    const char *notes[NOTES_MAX]; /* what cannot be told, and why */
+    const char *notes[NOTES_MAX]; /* what cannot be determined, and why */
     int32_t notes_n;
-    /* Of a topic or a node. */
+    /* Only when a topic or a node is explained. */
     struct absent_replica *absent;
     int32_t absent_n;
-    /* Of a group. Its own events are in its rebalances, the oldest first; `events` has its clients'
-     * refusals. */
+    /* Only when a group is explained. Its own events are in its rebalances, the oldest first; `events` has
+     * its clients' refusals. */
     struct group_lag *lag;
     struct rebalance *rebalances;
     int32_t rebalances_n;

@@ -145,7 +145,7 @@ static void tell_alike(struct admin *a, struct explanation *x, const struct meta
     f->node = r->broker;
 }
 
-/* Of the brokers that have told their events: the others would only be waited for again. */
+/* Asks only the brokers that have reported their events, because the others would just time out again. */
 static int ask_damage(struct admin *a, const struct explanation *x, const struct metadata_response *m,
                       struct cluster_damage *damage) {
     int32_t *ids = arena_calloc(&a->arena, (size_t)m->brokers_n + 1, sizeof *ids), n = 0;

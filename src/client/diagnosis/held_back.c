@@ -1,5 +1,5 @@
-/* The offsets tell where records are held back, the leader by which producer, and the coordinators under
- * which transactional id. */
+/* The offsets show where records are held back. The leader reports which producer holds them, and the
+ * coordinators report its transactional id. */
 #include "client/diagnosis/held_back.h"
 
 #include "base/io/clock.h"

@@ -14,13 +14,13 @@ struct held_back {
     /* The transaction in the partition that holds back the most. What the user may not see stays unknown: its
      * producer needs Read on the topic, and the rest Describe on its transactional id. */
     int32_t partition;
-    int64_t offset;              /* of its first record */
+    int64_t offset;              /* where the transaction's first record is */
     int64_t producer_id;         /* -1: not known */
     struct kstr id;              /* null: not known, or no coordinator has it open */
     int64_t open_ms, timeout_ms; /* with `id` */
 };
 
-/* partition -1: all. NULL: nothing is held back, or the leaders do not tell. No failure is reported. */
+/* partition -1: all. NULL: nothing is held back, or the leaders do not say. No failure is reported. */
 const struct held_back *held_back_ask(struct admin *a, const char *topic, int32_t partition);
 
 /* "transaction 'w' (…) holds back 5 records of orders:0, from offset 7 on". It holds a name that a client

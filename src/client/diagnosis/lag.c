@@ -173,7 +173,7 @@ int lag_of_progress(struct admin *a, const struct list_groups_response_listed_gr
     return 0;
 }
 
-/* For a coordinator that tells no progress. Kafka Streams purges records right after it has committed them,
+/* For a coordinator that reports no progress. Kafka Streams purges records right after it has committed them,
  * so an offset that was read before the partition's start proves no loss unless it is still the same. */
 static int confirm_deleted(struct admin *a, struct group_lag *l) {
     bool any = false;
@@ -308,8 +308,8 @@ int lag_ask_leaders(struct admin *a, struct group_lag *lags, int32_t lags_n, lag
 
 /* ---- one group ---- */
 
-/* Its ages by timestamps are shown, so all headers are read. A leader that has told no end is not waited for
- * again. */
+/* The group's ages by timestamps are shown, so all headers are read. A leader that has reported no end is not
+ * waited for again. */
 static int send_for_one(void *lag, struct admin *a, int32_t node, const void *request, void *response) {
     const struct group_view *view = &((struct group_lag *)lag)->view;
     const struct describe_causes_request *q = request;

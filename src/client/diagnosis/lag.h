@@ -17,7 +17,7 @@ struct group_lag {
     struct group_facts facts;
     struct partition_facts *partitions; /* in the order of the view's */
     struct lag_verdict verdict;         /* the result; its `worst` is an index into these */
-    /* NULL: the coordinator does not tell when offsets moved, as Apache Kafka does not. */
+    /* NULL: the coordinator does not report when offsets moved, as in Apache Kafka. */
     const struct describe_causes_response_progress *progress;
     const struct held_back *held_back; /* lag_ask_transaction's; may be NULL */
     const struct node_event *obstacle; /* a refusal or quota that stops its consumers; may be NULL */
@@ -33,11 +33,11 @@ struct group_lag {
 int lag_ask(struct admin *a, const char *group, struct group_lag *lag, bool *missing);
 /* If the group waits for an open transaction, asks which one that is, so that the words can name it. */
 void lag_ask_transaction(struct admin *a, struct group_lag *lag);
-/* For a coordinator that does not tell when offsets moved: judges again, knowing the same group as it was
+/* For a coordinator that does not report when offsets moved: judges again, knowing the same group as it was
  * `ms` earlier. An offset that has stayed since then counts as stuck. */
 void lag_compare(struct group_lag *lag, const struct group_lag *earlier, int64_t ms);
 
-/* For many groups at once. First each one's view and facts are made from its progress, which they borrow.
+/* For many groups at once. First each one's view and facts are built from its progress, which they borrow.
  * Then the caller sets the partitions' leaders, and lag_ask_leaders judges them all, with few requests. The
  * ages by timestamps stay unknown. Both return 0 or ADMIN_FAILED. */
 int lag_of_progress(struct admin *a, const struct list_groups_response_listed_group *group,

@@ -13,7 +13,7 @@
 
 enum {
     MANY_REFUSALS = 3,      /* a rebalance causes one or two */
-    THROTTLE_SHARE = 10,    /* of the stall threshold: a shorter delay explains nothing */
+    THROTTLE_SHARE = 10,    /* a delay below the stall threshold divided by this explains nothing */
     COMMIT_THRESHOLDS = 80, /* a job may commit only once an hour */
 };
 

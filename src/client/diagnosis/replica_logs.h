@@ -1,4 +1,4 @@
-/* What the replicas of one partition hold, as their brokers tell it. Memory is from the caller's arena. */
+/* What the replicas of one partition hold, as their brokers report it. Memory is from the caller's arena. */
 #ifndef OTTLA_CLIENT_DIAGNOSIS_REPLICA_LOGS_H
 #define OTTLA_CLIENT_DIAGNOSIS_REPLICA_LOGS_H
 

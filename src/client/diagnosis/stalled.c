@@ -17,7 +17,7 @@ enum { TIMEOUT_MS = 2000, PAUSE_MS = 100 };
 /* A partition whose high watermark is checked. The `offset_at` with the same index has it. */
 struct looked_at {
     const PARTITION *p;
-    int64_t end; /* of the leader's log when it was first asked */
+    int64_t end; /* the leader's log end when it was first asked */
 };
 
 /* Lists the partitions that have followers in sync; returns how many there are. */

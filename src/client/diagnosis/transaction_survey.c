@@ -192,7 +192,7 @@ static int ask_coordinators(struct admin *a, struct txn_survey *survey) {
     return status;
 }
 
-/* ---- transactions that no coordinator has told of ---- */
+/* ---- transactions that no coordinator has reported ---- */
 
 /* NULL: it does not exist, or the user may not describe it. */
 static const topic_metadata *find_state_topic(const struct metadata_response *metadata) {

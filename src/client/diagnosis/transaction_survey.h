@@ -10,7 +10,7 @@ struct txn_part {
     struct txn_found found;
     int64_t end; /* the partition's high watermark; -1: not known */
     const struct describe_transactions_response_transaction_state
-        *owner;        /* NULL: no coordinator told of it */
+        *owner;        /* NULL: no coordinator reported it */
     const char *doubt; /* without an owner: a static sentence on why it may yet end; NULL: it hangs */
 };
 
@@ -22,7 +22,7 @@ struct txn_survey {
     int32_t unchecked; /* partitions that did not answer, that the user may not read, or beyond 50,000 */
 };
 
-/* 0 or ADMIN_FAILED. It fails unless all running brokers tell their transactions. */
+/* 0 or ADMIN_FAILED. It fails unless all running brokers report their transactions. */
 int txn_survey_ask(struct admin *a, struct txn_survey *survey);
 
 /* As txn_keep_hanging. *doubt is a static sentence on why one of those that are kept may still commit, or

@@ -87,7 +87,7 @@ static int16_t fetch_once(struct batch_reader *reader) {
         reader->aborted_n = answer->aborted_transactions_n > 0 ? answer->aborted_transactions_n : 0;
         sort_by(answer->aborted_transactions, reader->aborted_n, first_offset);
 
-        /* The first batch of an answer is whole, however large it is (KIP-74). */
+        /* The first batch of an answer is complete, however large it is (KIP-74). */
         return has_whole_batch(reader) ? 0 : KERR_CORRUPT_MESSAGE;
     }
 
@@ -146,7 +146,7 @@ const uint8_t *batch_reader_next(struct batch_reader *reader) {
     }
     if (*reader->error || reader->next >= reader->to) return NULL;
 
-    /* Before magic 2, a batch tells only its last offset. The CRC does not cover the base offset. */
+    /* Before magic 2, a batch states only its last offset. The CRC does not cover the base offset. */
     const uint8_t *batch = reader->at;
     bool is_intact = !batch_check(batch, (size_t)batch_size(batch));
     int64_t first = batch_base_offset(batch);

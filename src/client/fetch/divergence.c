@@ -90,8 +90,8 @@ static int16_t ask_history(struct admin *admin, const struct leader *leader,
 
 struct probe {
     int64_t offset;
-    int64_t base_offset; /* of the first batch that ends above the offset; INT64_MAX: there is none */
-    int32_t epoch;       /* of that batch */
+    int64_t base_offset; /* where the first batch that ends above `offset` begins; INT64_MAX: there is none */
+    int32_t epoch;       /* that batch's leader epoch */
     enum { RECORD_IS_GONE, RECORD_IS_MARKER, RECORD_IS_THERE } record;
     uint32_t checksum;
 };

@@ -104,7 +104,7 @@ void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partiti
         if (n < 0) note_damage(f, f->next);
         if (n <= 0 || n > p->records.len - at) break; /* or the answer ends within a batch */
 
-        /* Apache Kafka notes the high watermark before it reads, so an answer may go on with batches that
+        /* Apache Kafka notes the high watermark before it reads, so an answer may continue with batches that
          * were committed in between. The next answer has them too. */
         if (is_beyond(batch, p->high_watermark) && batch_base_offset(batch) <= f->next) break;
 
@@ -193,7 +193,8 @@ static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
         f->last_stable = p->last_stable_offset;
         f->high_watermark = p->high_watermark;
         admin_fetch_read(f, p);
-        /* The first batch of an answer is whole, however large it is (KIP-74), unless its length is wrong. */
+        /* The first batch of an answer is complete, however large it is (KIP-74), unless its length is
+         * wrong. */
         if (f->received && f->next == f->from && f->from < f->to && !f->doubts_gap &&
             batch_peek(p->records.p, (size_t)f->received) > f->received)
             note_damage(f, f->from);

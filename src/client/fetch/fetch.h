@@ -10,8 +10,8 @@
 struct admin_fetch {
     struct kstr topic;
     int32_t partition, leader;
-    int64_t from, to; /* offsets; to is not read any more */
-    int32_t bytes;    /* about as many */
+    int64_t from, to; /* offsets; `to` is exclusive */
+    int32_t bytes;    /* roughly how many bytes to fetch */
     int wait_ms;      /* for the first record */
     /* Gets each record that is there, in order; without those of aborted transactions. */
     void (*each)(void *ctx, const struct record *r);
@@ -22,7 +22,7 @@ struct admin_fetch {
     /* Unless the id is zero, a broker refuses if it has another topic of that name, or another epoch. */
     struct uuid topic_id;
     int32_t leader_epoch;
-    /* In silence, as consumers do. Otherwise lost records (kafka/record/hole.h) count as damage. */
+    /* Skip lost records (kafka/record/hole.h) silently, as consumers do. Otherwise they count as damage. */
     bool passes_holes;
     bool reads_uncommitted;
     /* May be NULL. What the reader has read before; its offset is `from`. The log is checked against it
@@ -34,20 +34,21 @@ struct admin_fetch {
     /* With a position. Unless its verdict is POSITION_SAME, nothing was read, and the result is
      * KERR_OFFSET_OUT_OF_RANGE. */
     struct position_check check;
-    int64_t next;     /* where to go on */
+    int64_t next;     /* the offset at which to continue */
     int32_t received; /* bytes */
-    /* Reading has stopped at a damaged batch. `next` lies behind its beginning, unless not even its size can
+    /* Reading has stopped at a damaged batch. `next` lies after its beginning, unless not even its size can
      * be read. */
     bool unreadable;
     int64_t damaged_offset; /* where that batch begins, or as near before it as is known */
-    /* Of unreadable: the node sends nothing there until it has repaired the batch, and `next` is `from`. */
+    /* Only with `unreadable`: the node sends nothing there until it has repaired the batch, and `next` is
+     * `from`. */
     bool withheld;
     bool throttled; /* by a quota: an answer without records does not mean that there are none */
     int64_t log_start, last_stable, high_watermark; /* offsets of the partition */
 };
 
 /* One Fetch, or two if the records wait for a repair or for remote storage. 0, or Kafka's error code; a node
- * that does not answer is KERR_NETWORK_EXCEPTION, and remote storage that has not is
+ * that does not answer is KERR_NETWORK_EXCEPTION, and remote storage that has not answered is
  * KERR_REQUEST_TIMED_OUT. */
 int16_t admin_fetch(struct admin *a, struct admin_fetch *f);
 /* For callers that fetch by themselves: reads a partition's answer, and sets `next` and the damage. `each`

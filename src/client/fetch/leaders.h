@@ -19,12 +19,13 @@ struct leader {
     struct uuid topic_id; /* zero: whichever topic has the name, until one is found */
     int32_t partition;
     int32_t node, epoch;  /* node -1: there is no leader, or it is not known yet */
-    int32_t partitions_n; /* of the topic */
-    /* A follower could have replaced it, and none has confirmed it. The log may go on at another broker. */
+    int32_t partitions_n; /* how many partitions the topic has */
+    /* A follower could have replaced it, and none has confirmed it. The log may continue at another
+     * broker. */
     bool is_unconfirmed;
 
     /* private */
-    int32_t followers[LEADER_FOLLOWERS_MAX]; /* that are running */
+    int32_t followers[LEADER_FOLLOWERS_MAX]; /* only those that are running */
     int followers_n;
     bool has_successor;  /* one of them is in sync, and so could be elected */
     int32_t witness;     /* the follower that has confirmed it last; -1: none */
@@ -49,17 +50,17 @@ struct leaders {
     struct leader *at; /* those of one topic are side by side */
     int n;
 
-    int retry_ms;       /* how long leaders_retry goes on after the first failure */
+    int retry_ms;       /* how long leaders_retry keeps trying after the first failure */
     bool caller_pauses; /* leaders_retry does not sleep */
-    bool is_hasty;      /* the caller goes on without a confirmation, so followers get no second chance */
+    bool is_hasty;      /* the caller continues without a confirmation, so followers get no second chance */
     /* Each of these may be NULL. */
     bool (*is_silent)(void *ctx, int32_t broker); /* the caller knows that waiting for it is of no use */
     bool (*gives_up)(void *ctx, const struct leaders *leaders); /* asked before each retry */
     void *ctx;
 
     /* Results of leaders_retry and leaders_ask_offsets. */
-    int attempts;         /* that have failed; set it to 0 after a success, to use the struct again */
-    int16_t lookup_error; /* of the last leaders_find between two attempts */
+    int attempts;         /* how many have failed; set it to 0 after a success, to use the struct again */
+    int16_t lookup_error; /* the result of the last leaders_find between two attempts */
     int failed;           /* the index of a partition that the error belongs to */
     int64_t deadline_ms;  /* private */
 };
@@ -74,8 +75,8 @@ bool leaders_confirm(struct leaders *leaders);
 int16_t leaders_find(struct leaders *leaders);
 /* Like leaders_find, for a caller that asks often: mostly it asks only one follower. */
 int16_t leaders_recheck(struct leaders *leaders);
-/* After a retriable error, whose cause may be a broker with old news: the next recheck looks the leaders up,
- * and the client asks another broker about the cluster. leaders_retry does this by itself. */
+/* After a retriable error, whose cause may be a broker with stale metadata: the next recheck looks the
+ * leaders up, and the client asks another broker about the cluster. leaders_retry does this by itself. */
 void leaders_doubt(struct leaders *leaders);
 /* The first with is_unconfirmed, or NULL. */
 const struct leader *leaders_first_unconfirmed(const struct leaders *leaders);
@@ -84,7 +85,7 @@ const struct leader *leaders_first_unconfirmed(const struct leaders *leaders);
  * again. Otherwise it returns the final error: that is not retriable, the time is over, or `gives_up`. */
 int16_t leaders_retry(struct leaders *leaders, int16_t code);
 
-/* Gets an offset of each partition, and retries. Of queries[i], which belongs to leaders->at[i], the caller
+/* Gets an offset of each partition, and retries. In queries[i], which belongs to leaders->at[i], the caller
  * sets only the timestamp. committed: OFFSET_LATEST is the last stable offset, not the high watermark. */
 int16_t leaders_ask_offsets(struct leaders *leaders, struct offset_at *queries, bool committed);
 /* One attempt at a request to the leader. It sets the call's target. */

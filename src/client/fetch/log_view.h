@@ -31,7 +31,7 @@ struct log_view {
     struct record record;
     struct codec *codec;
     VEC(struct fetch_response_aborted_transaction) tail_aborted; /* by first offset */
-    int64_t fetches;       /* of the reader, when `passed_aborted` was 0 */
+    int64_t fetches;       /* the reader's count of fetches when `passed_aborted` was last reset */
     int passed_aborted;    /* so many of the aborted transactions have begun */
     VEC(int64_t) aborting; /* the producers of those that have not ended yet */
 };

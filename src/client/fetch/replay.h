@@ -8,10 +8,10 @@
 
 struct replay {
     /* Says where to read and from which offset, and who gets the records. The replay sets `to` and `bytes`.
-     * After success, `next` is where to go on. Both functions below get its `ctx`. */
+     * After success, `next` is where to continue. Both functions below get its `ctx`. */
     struct admin_fetch fetch;
     /* The offset is gone, because somebody has deleted records, or the log has forked from the fetch's
-     * position. What has been read is void, and the replay goes on from `offset`, the partition's first. */
+     * position. What has been read is void, and the replay continues from `offset`, the partition's first. */
     void (*restart)(void *ctx, int64_t offset);
     /* After each fetch, which may have passed a damaged batch. false: the replay ends here, without error. */
     bool (*fetched)(void *ctx, const struct admin_fetch *fetch);

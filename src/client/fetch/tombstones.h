@@ -1,11 +1,12 @@
 /* For a reader that applies deletes. Compaction removes a tombstone after delete.retention.ms, and a reader
  * that comes later would keep the deleted key forever. So it stops if two things are true:
  *
- * 1. It has been away from the partition for longer than that, or has been that far behind.
+ * 1. It has not read the partition for longer than that, or has been that far behind.
  * 2. An offset that was filled meanwhile has no record any more.
  *
- * The second spares a topic that was quiet, or that was not cleaned. The clock only decides whether to stop,
- * never what is read. admin_fetch_read keeps the watch, and ends before such a gap. One owner. */
+ * The second condition avoids stopping for a topic that was quiet, or that was not cleaned. The clock only
+ * decides whether to stop, never what is read. admin_fetch_read keeps the watch, and ends before such a gap.
+ * One owner. */
 #ifndef OTTLA_CLIENT_FETCH_TOMBSTONES_H
 #define OTTLA_CLIENT_FETCH_TOMBSTONES_H
 
@@ -28,7 +29,8 @@ struct tombstone_watch {
 /* The reader, at the offset `next`, has just learned where the partition starts and ends. Pure. */
 void tombstone_watch_touch(struct tombstone_watch *watch, int64_t next, int64_t start, int64_t end,
                            int64_t now_ms);
-/* The same for a reader that measures by itself how long it has been away, and how far it is behind. Pure. */
+/* The same for a reader that measures by itself how long it has been absent, and how far it is behind.
+ * Pure. */
 void tombstone_watch_note(struct tombstone_watch *watch, int64_t next, int64_t start, int64_t end,
                           int64_t away_ms, int64_t behind_ms);
 /* Does the reader at `next` meet a gap in or before this batch that must be judged? Pure. */

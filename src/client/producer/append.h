@@ -15,11 +15,11 @@ struct producer_append {
     struct uuid topic_id; /* unless it is zero, a broker of Kafka 4.1 or later checks it */
     int32_t partition, leader;
     struct batch_options options; /* compression, and the producer id and sequence, if any */
-    size_t max_bytes;             /* of the batch before compression */
+    size_t max_bytes;             /* the size limit of the batch before compression */
     int timeout_ms;               /* the client's */
     /* the result, if there is a response */
     int16_t error;  /* Kafka's code */
-    int64_t offset; /* of the first record */
+    int64_t offset; /* the offset that the first record was given */
 };
 
 struct producer_records {

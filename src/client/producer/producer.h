@@ -86,7 +86,7 @@ bool producer_error_is_invalid_record(int16_t error);
 struct producer_offset {
     struct kstr topic;
     int32_t partition;
-    int64_t offset; /* of the next record to read */
+    int64_t offset; /* the next offset to read */
     struct kstr metadata;
 };
 

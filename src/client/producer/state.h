@@ -11,11 +11,11 @@ struct producer_partition {
     /* Outside of transactions, a producer may raise its epoch by itself to begin again at sequence 0
      * (KIP-360). Leaders check that by partition, so each has its own. */
     int16_t epoch;
-    int32_t sequence; /* of the next batch */
+    int32_t sequence; /* the first sequence number of the next batch */
     bool has_gap;     /* a batch has failed, so the leader may expect an earlier sequence */
     bool is_in_transaction;
-    /* Of the open transaction's first record here. The offset is -1 until it is acknowledged, and 0 if the
-     * leader has not told it. */
+    /* The sequence number and offset of the open transaction's first record here. The offset is -1 until it
+     * is acknowledged, and 0 if the leader has not reported it. */
     int32_t first_sequence;
     int64_t first_offset;
     int64_t needless_until_ms; /* monotonic; until then it counts as needing no flush */
@@ -42,8 +42,8 @@ struct producer {
     int64_t ask_id_ms; /* monotonic; until then it writes without one */
 
     enum { TRANSACTION_NONE, TRANSACTION_OPEN, TRANSACTION_ENDING } transaction;
-    bool may_have_begun;       /* at the coordinator, which must then be told of its end */
-    int16_t transaction_error; /* of its first record or offset that has failed */
+    bool may_have_begun;       /* at the coordinator, which must then be notified of its end */
+    int16_t transaction_error; /* the error of its first record or offset that has failed */
     char *group;               /* whose offsets it has; NULL: none */
     int64_t needless_until_ms; /* as of a partition, for the logs of its coordinators */
     bool is_flushing;          /* by the brokers' last answer */
@@ -64,7 +64,7 @@ int16_t producer_update_topic(struct producer *p, struct producer_topic *topic,
 int16_t producer_refresh_topic(struct producer *p, struct producer_topic *topic, int timeout_ms);
 /* Gets a producer id if one is needed. If duplicates are allowed, it is no error to get none. */
 int16_t producer_ensure_id(struct producer *p);
-/* Goes on without a producer id for a while. */
+/* Continues without a producer id for a while. */
 void producer_drop_id(struct producer *p);
 /* Tells the coordinator that the open transaction writes to these partitions. */
 int16_t producer_add_to_transaction(struct producer *p, struct producer_topic *topic, int32_t *partitions,

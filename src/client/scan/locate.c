@@ -8,7 +8,8 @@
 #include "base/err.h"
 #include "base/mem.h"
 
-enum { PARTITIONS_MOST = 1024 /* of a request */, TIMEOUT_MS = 5000, MEMORY_MAX = 256 << 20 };
+/* PARTITIONS_MOST limits the partitions in one request. */
+enum { PARTITIONS_MOST = 1024, TIMEOUT_MS = 5000, MEMORY_MAX = 256 << 20 };
 
 static int by_leader(const void *x, const void *y) {
     const struct located *a = *(struct located *const *)x, *b = *(struct located *const *)y;

@@ -16,7 +16,7 @@ struct located {
     bool not_offered; /* the leader has no key indexes, being Apache Kafka */
 };
 
-/* It cannot fail: if a leader does not tell, all offsets are one range that is not indexed, and reading it
+/* It cannot fail: if a leader gives no ranges, all offsets are one range that is not indexed, and reading it
  * finds out what is wrong. Earlier ranges are freed. Reorders v. */
 void locate_key(struct admin *a, struct kstr topic, struct kstr key, bool newest_first, struct located **v,
                 int n);

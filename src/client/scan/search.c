@@ -13,8 +13,8 @@
  * With a key, a cursor jumps over the offsets that the leader's index rules out. Where there is no index yet,
  * it asks again from time to time, because the first question has made the leader begin one.
  *
- * A leader that moves, or is away, is waited for; retention may take away what is about to be read. Live, one
- * request to each leader tells which partitions have something new. */
+ * A leader that moves, or is unreachable, is waited for; retention may take away what is about to be read.
+ * Live, one request to each leader shows which partitions have something new. */
 #include "client/scan/search.h"
 
 #include <stdio.h>
@@ -36,9 +36,9 @@ enum {
     WINDOW = 100, /* offsets; of the first one */
     SEARCH_WINDOW = 1000,
     WINDOW_BYTES = 8 << 20,   /* one that has so many does not grow */
-    WAITING_MAX = 16 << 20,   /* of all records that wait to be merged */
+    WAITING_MAX = 16 << 20,   /* bytes of all records that wait to be merged */
     WAITING_LEAST = 64 << 10, /* a partition's part of them */
-    STEP_BYTES = 4 << 20,     /* of records, from one step of a resumable search */
+    STEP_BYTES = 4 << 20,     /* bytes of records from one step of a resumable search */
     MEMORY_MAX = 64 << 20,    /* for questions about leaders and offsets */
     SCAN_BYTES = 32 << 20,    /* without an index; less is read in a moment */
     LOCATE_AGAIN_MS = 500,
@@ -59,9 +59,10 @@ struct cursor {
     const struct leader *leader;
     int64_t at, end;     /* forwards: reads [at, end) */
     int64_t low, window; /* backwards: what is below `at` and not below low is left */
-    int64_t until;       /* of the window [at, until) that is being read, up to `end` so far; -1: none */
+    /* The end of the window [at, until), which has been read up to `end` so far; -1: there is no window. */
+    int64_t until;
     int64_t bytes;       /* read in it */
-    bool missing;        /* nobody tells its offsets */
+    bool missing;        /* no broker reports its offsets */
     int64_t began, high; /* the first value of `at`, and where the offsets that may be shown end */
     int64_t reached_ms;  /* the time of the record that borders on what is left to read; -1: not known */
     int64_t window_ms;   /* the time of the window's first record; -1: it has none yet */
@@ -78,14 +79,14 @@ struct search {
     struct search_options o;
     struct search_report report;
     struct cursor *cursors, *now;
-    struct admin_fetch *fetch; /* of `now`, while it is read */
+    struct admin_fetch *fetch; /* the fetch for the cursor `now`, while it is read */
     struct strbuf *out;
     int n, turn;
     bool back;
     bool by_index;          /* cursors follow `located` */
     bool narrowed;          /* see narrow */
     bool trimmed;           /* a partition has lost its first records */
-    size_t share;           /* of WAITING_MAX */
+    size_t share;           /* each partition's share of WAITING_MAX, in bytes */
     struct leaders leaders; /* one for each cursor */
     int64_t found_ms;       /* monotonic time when they were last confirmed */
     char unconfirmed[SENTENCE_MAX];
@@ -105,7 +106,7 @@ static bool is_over(const struct search *s, const struct cursor *c) {
 
 /* ---- questions besides Fetch ---- */
 
-/* What they take is given back at once, because a search may go on for days. */
+/* Their memory is freed at once, because a search may run for days. */
 static struct arena borrow_memory(struct search *s) {
     struct arena kept = s->admin->arena;
     arena_init(&s->admin->arena, MEMORY_MAX);
@@ -130,7 +131,7 @@ static struct offset_at *ask_offsets(struct search *s, const struct cursor *c, i
     return NULL;
 }
 
-/* A search goes on in a topic that has been deleted and created again. */
+/* A search continues in a topic that has been deleted and created again. */
 static void accept_new_topic(struct search *s, int16_t lookup_error) {
     if (lookup_error != KERR_UNKNOWN_TOPIC_OR_PARTITION) return;
     for (int i = 0; i < s->n; i++) s->leaders.at[i].topic_id = (struct uuid){0};
@@ -271,7 +272,7 @@ static void on_record(void *ctx, const struct record *r) {
 
     bool is_full = c->found.len > s->share;
     if (s->back && is_full && c->lines.n > 1) leave_oldest(c);
-    /* One record beyond the limit tells that there is another page. */
+    /* One record beyond the limit shows that there is another page. */
     if (!s->back && (is_full || c->lines.n > s->o.limit - s->report.shown)) s->fetch->to = r->offset + 1;
 }
 
@@ -488,7 +489,7 @@ enum search_state search_step(struct search *s, struct strbuf *out) {
     return SEARCH_BROKEN;
 }
 
-/* ---- what is told of it ---- */
+/* ---- reporting ---- */
 
 struct search_report search_report(const struct search *s) {
     struct search_report r = s->report;

@@ -22,13 +22,13 @@ struct search_options {
     int64_t at;            /* the offset, or the time in ms */
     int64_t limit;         /* records */
     bool newest; /* backwards: the limit is 1, and no other partition has a newer record that fits */
-    bool live;   /* goes on with what is written */
+    bool live;   /* continues with new records as they are written */
     /* Times in ms; 0: none. Each partition ends before its first record of end_ms or later. */
     int64_t since_ms, end_ms;
     /* The next four are not for a live search. */
     struct search_position after;  /* forwards, it begins there, whatever `from` says */
     struct search_position before; /* backwards it begins there, and forwards it ends there */
-    /* Another search can go on where this one has stopped (search_span). So it ends at the first open
+    /* Another search can continue where this one has stopped (search_span). So it ends at the first open
      * transaction, and a step yields a few MiB at most. With a limit, it must be ordered too. */
     bool resumable;
     bool ordered; /* the partitions are merged by time, also forwards and with a filter */
@@ -47,7 +47,7 @@ enum search_state {
     SEARCH_ALL,    /* the rest are ends: there is no more */
     SEARCH_LIMIT,  /* there may be */
     SEARCH_BROKEN, /* see `error` */
-    SEARCH_FAILED, /* the admin's `fail` has been told why */
+    SEARCH_FAILED, /* the reason was passed to the admin's `fail` */
 };
 
 struct search_report {
@@ -56,7 +56,7 @@ struct search_report {
     size_t held;               /* bytes of records that wait for their turn */
     int16_t error;             /* Kafka's */
     bool unreadable;           /* damaged batches were left out */
-    int32_t damaged_partition; /* of the first of them */
+    int32_t damaged_partition; /* where the first damaged batch is */
     int64_t damaged_offset;
     /* A sentence on why the newest records may be missing, which lives as long as the search; or NULL. */
     const char *unconfirmed;
@@ -67,9 +67,8 @@ struct search_report {
 
 struct search;
 
-/* topic: of a Metadata response, without an error; it is borrowed. NULL: the admin's `fail` has been told
- * why.
- */
+/* topic: from a Metadata response, without an error; it is borrowed. NULL: the reason was passed to the
+ * admin's `fail`. */
 struct search *search_begin(struct admin *a, const struct metadata_response_metadata_response_topic *topic,
                             const struct search_options *o);
 void search_end(struct search *s); /* NULL is allowed */
@@ -85,7 +84,7 @@ int32_t search_next_missing(const struct search *s, int *at);
 struct search_span {
     int64_t first, from, to, end;
 };
-/* Of a resumable search, between any two steps. */
+/* Only for a resumable search; call it between any two steps. */
 struct search_span search_span(const struct search *s, int32_t partition);
 
 /* Why a key may once have had more records than a search finds. A tombstone says that a key was deleted;

@@ -50,7 +50,7 @@ struct term {
     enum { AND, OR, NOT, COMPARE, LIKE, IS_NULL } kind;
     struct term *left, *right;
     enum source source;
-    struct path *path; /* of a header: its name */
+    struct path *path; /* for a header, this holds its name */
     unsigned outcomes; /* COMPARE: for which it is true */
     struct scalar literal;
 };
@@ -252,7 +252,7 @@ struct subject {
     const struct record *record;
     struct jvalue json[VALUE + 1]; /* null also if it is not JSON */
     bool parsed[VALUE + 1];
-    struct arena arena; /* of json */
+    struct arena arena; /* holds the values in `json` */
 };
 
 static struct scalar of_bytes(const void *bytes, int32_t n) {

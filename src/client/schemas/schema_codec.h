@@ -35,7 +35,7 @@ struct schema_query {
 struct known_schema {
     struct schema *parsed; /* NULL: there is none, or it cannot be used */
     char *subject;         /* or NULL */
-    int32_t id, version;   /* 0: the registry has not told it */
+    int32_t id, version;   /* 0: the registry has not reported it */
     int refusal;           /* why there is none: an enum registry_code, or 0 */
 };
 

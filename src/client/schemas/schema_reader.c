@@ -26,7 +26,8 @@ static void take_batch(void *context, const uint8_t *batch) {
     r->place.ends_in_noop = false;
     if (!batch_is_hole(batch)) return;
 
-    /* No replica had these records whole. They will not come back, so the registry goes on without them. */
+    /* No replica had an intact copy of these records. They will not come back, so the registry continues
+     * without them. */
     LOG_LIMITED(LOG_ERROR, "schemas",
                 "offsets %lld to %lld of " SCHEMAS_TOPIC " are lost: schemas may be missing",
                 (long long)batch_base_offset(batch), (long long)batch_last_offset(batch));

@@ -27,15 +27,15 @@
 
 enum {
     CALL_MS = 4000,    /* for one request, or a quarter of the whole time if that is more */
-    TIMEOUT_MS = 3000, /* of a read that has something to fall back on */
+    TIMEOUT_MS = 3000, /* for a read that has something to fall back on */
     REST_MS = 500,     /* after a failure, such reads do not ask at all */
     PAUSE_MS = 20,
     YIELD_MS = 1000, /* to a store that has announced a change */
     LOSSES = 4,      /* in a row, before a store does so */
     CHECK_MS = 1000, /* for which the topic's configuration is trusted */
     STAY_MS = 1000,
-    STALL_MS = 5000, /* of a turn, after which the topic is taken to be away */
-    LOOK_MS = 250,   /* between two looks at that */
+    STALL_MS = 5000, /* if a turn lasts this long, the topic counts as unreachable */
+    LOOK_MS = 250,   /* between two checks for such a stall */
     WAITING_MAX = 16,
     RESPONSE_MAX = 256 << 20,
     NS_PER_MS = 1000000,
@@ -48,22 +48,22 @@ struct view {
 
 struct schema_store {
     int timeout_ms;
-    struct schema_reader reader; /* of the thread that has set is_reading */
-    _Atomic int waiting;         /* changes, for a topic that is away */
+    struct schema_reader reader; /* belongs to the thread that has set is_reading */
+    _Atomic int waiting;         /* how many changes wait for an unreachable topic */
     _Atomic int64_t turn_ms; /* when the turn began, or the first of those that timed out before it; or 0 */
 
-    struct mutex lock; /* of this paragraph; never held while the cluster is asked */
+    struct mutex lock; /* protects this group of fields; never held while the cluster is asked */
     struct cond read;
     struct view view;
-    uint64_t changes;      /* of the reader, in `view` */
+    uint64_t changes;      /* the reader's count of changes when `view` was taken */
     uint64_t begun, ended; /* reads */
     bool is_reading;
-    int16_t failure; /* of the last read */
+    int16_t failure; /* Kafka's error code from the last read, or 0 */
     int64_t failed_ms;
     int64_t fresh_ms; /* when the last read began that did not fail */
     struct state_message why;
 
-    struct mutex turn; /* of this paragraph; taken before `lock` */
+    struct mutex turn; /* protects this group of fields; taken before `lock` */
     struct schema_client writer;
     int64_t checked_ms;           /* the topic; 0: not with success */
     struct state_message warning; /* about the topic, as it was logged last */
@@ -302,7 +302,8 @@ static bool decide(struct attempt *t, int64_t min_id) {
     return t->answer->records != NULL;
 }
 
-/* All that follows is with the turn. If the group's coordinator is away, the last word on it holds. */
+/* All functions from here on are called with `turn` held. If the group's coordinator is unreachable, its last
+ * answer still counts. */
 static int16_t check_alone(struct schema_store *s) {
     int16_t code = schema_writer_check_alone(&s->writer);
     if (code && code != KERR_NON_EMPTY_GROUP) return s->company == ALONE ? 0 : code;
@@ -431,7 +432,7 @@ bool schema_store_change(struct schema_store *s, const struct registry_change *c
     struct attempt t = {s, c, a, clock_mono_ms() + s->timeout_ms, .min_id = 1};
     bool is_fresh = read_view(s, t.deadline, true, &t.view, a),
          must_write = t.view.snapshot && decide(&t, t.min_id);
-    /* While the cluster is away, producers still get the ids of known schemas. All else needs a fresh
+    /* While the cluster is unreachable, producers still get the ids of known schemas. All else needs a fresh
      * view. */
     if (t.view.snapshot && !is_fresh && (must_write || a->code || c->verb != CHANGE_REGISTER)) {
         registry_release(t.decided);

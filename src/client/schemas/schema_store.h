@@ -33,8 +33,9 @@ bool schema_store_is_recent(struct schema_store *s, int ms);
 /* Waits until the topic can be read again. false: `a` is refused, at once if many are waiting already. */
 bool schema_store_wait(struct schema_store *s, struct registry_answer *a);
 /* Decides and writes, and creates the topic if it is missing. When it returns true, the change is on all
- * replicas in sync, and in every later snapshot. After REGISTRY_TIMED_OUT it may have been made or not.
- * visitor: for whom it is made, as client_set_origin takes it; NULL: for the store's own login. */
+ * replicas in sync, and in every later snapshot. After REGISTRY_TIMED_OUT it may or may not have been
+ * applied. visitor: on whose behalf the change is written, as client_set_origin takes it; NULL: for the
+ * store's own login. */
 bool schema_store_change(struct schema_store *s, const struct registry_change *c, const char *visitor,
                          struct registry_answer *a);
 

@@ -19,7 +19,7 @@ struct schema_place {
     struct state_place at;  /* if it exists */
     bool ends_in_noop;      /* a store has announced a change */
     bool is_damaged;        /* a batch could not be read */
-    int64_t damaged_offset; /* of the first such batch */
+    int64_t damaged_offset; /* where the first such batch is */
     int64_t deleted_below;  /* as in struct state_reader */
     int32_t lost_id;        /* the highest id that the reader had seen when records were deleted; 0: none */
 };
@@ -32,7 +32,7 @@ int16_t schema_explain(struct schema_client *c, int16_t code);
 struct schema_reader {
     struct schema_client client;
     bool trusts_leader;        /* is_unconfirmed is never set */
-    struct registry *registry; /* of the records before place.at.end; NULL at first */
+    struct registry *registry; /* built from the records before place.at.end; NULL at first */
     struct schema_place place;
     bool is_unconfirmed; /* the leader may have been replaced, so records may be missing; see client.why */
     int32_t highest_id;  /* that it has ever read */
@@ -40,7 +40,7 @@ struct schema_reader {
     struct state_reader topic; /* the owner frees it */
 };
 
-/* One attempt to read everything that is committed. After an error, the next attempt goes on from there. */
+/* One attempt to read everything that is committed. After an error, the next attempt continues from there. */
 int16_t schema_reader_catch_up(struct schema_reader *r);
 
 /* ---- schema_writer.c ---- */

@@ -27,7 +27,7 @@ struct landing {
     struct service_list *services;
     struct service_list own;
     struct service_ends ends;
-    const char *lacking_secrets;     /* of the service that is arriving; NULL: none */
+    const char *lacking_secrets;     /* the secrets that the arriving service lacks; NULL: none */
     int8_t may_change[STATE_TOPICS]; /* 0: not asked yet; -1: no */
 };
 

@@ -82,7 +82,7 @@ void *service_cluster_alloc(struct service_cluster *cluster, int count, size_t s
 
 /* ---- the survey ---- */
 
-/* Apache Kafka does not know the request, and gets an answer that tells nothing. */
+/* Apache Kafka does not know the request; the response then holds no information. */
 static int ask_causes(struct service_cluster *cluster, enum acl_resource type, const char *name,
                       struct describe_causes_response *response) {
     struct describe_causes_request request;

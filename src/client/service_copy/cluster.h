@@ -35,9 +35,9 @@ struct service_cluster {
     const char *given_topics[CONNECT_TOPICS];
 
     /* From the last survey; in the admin's arena. */
-    const char *user;                        /* "USER" if the cluster does not tell */
-    const char *renewer;                     /* of the queries' tokens; NULL: not known */
-    bool may_describe, may_describe_configs; /* of the cluster; true if it does not tell */
+    const char *user;                        /* "USER" if the cluster does not report it */
+    const char *renewer;                     /* the renewer of the queries' tokens; NULL: not known */
+    bool may_describe, may_describe_configs; /* rights on the cluster; true if it does not report them */
     int8_t ownership;                        /* enum ownership */
     const struct kstr *receivers;
     int receivers_n;
@@ -75,9 +75,9 @@ bool service_cluster_is_application_topic(const struct service_cluster *cluster,
 /* ---- rights ---- */
 
 struct service_rights {
-    int32_t operations;   /* bits of enum acl_operation; all, if the cluster does not tell */
+    int32_t operations;   /* bits of enum acl_operation; all, if the cluster does not report them */
     bool is_read_only;    /* the topic is a mirror, or missing */
-    bool has_sql_catalog; /* the topic is that catalog, and exists; told even without Describe */
+    bool has_sql_catalog; /* the topic is that catalog, and exists; reported even without Describe */
 };
 
 int service_cluster_ask_rights(struct service_cluster *cluster, const char *topic,

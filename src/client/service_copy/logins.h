@@ -11,9 +11,9 @@
 int logins_list(struct service_cluster *cluster, struct service_list *services);
 /* The same for those who have quotas. If the user may not see these, it adds a sentence that says so. */
 int quotas_list(struct service_cluster *cluster, struct service_list *services);
-/* Sets is_signed of each query that a token of its owner has signed. A broker tells that. Where it does not,
- * the user must be allowed to see the token. With `lists`, it adds the owners of the other tokens that the
- * user sees as missing services. The table may be NULL. */
+/* Sets is_signed of each query that a token of its owner has signed. A broker reports that. Where it does
+ * not, the user must be allowed to see the token. With `lists`, it adds the owners of the other tokens that
+ * the user sees as missing services. The table may be NULL. */
 int tokens_read(struct service_cluster *cluster, const struct state_table *queries, bool lists,
                 struct service_list *services);
 

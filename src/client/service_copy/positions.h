@@ -15,7 +15,7 @@ int positions_read(struct service_cluster *cluster, struct service_list *service
 /* Adds one service for each share group and topic. */
 int shares_read(struct service_cluster *cluster, struct service_list *services);
 /* Moves this cluster's share groups back to where logs have been truncated. end_of returns -1 for any other
- * log. After a failure it goes on with the other groups. */
+ * log. After a failure it continues with the other groups. */
 int shares_limit(struct service_cluster *cluster, service_end_of *end_of, void *context);
 
 /* Gives a service that does not run its position in this cluster. An offset beyond a log's end is moved back

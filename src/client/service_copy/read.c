@@ -96,8 +96,8 @@ static void add_noted_topics(struct reading *reading, const struct state_table *
     }
 }
 
-/* The note comes a moment after the first records, and a user can delete it. If the settings do not tell
- * either, then the position may count records in any topic. */
+/* The note comes a moment after the first records, and a user can delete it. If the settings do not name the
+ * topics either, then the position may count records in any topic. */
 static void guess_topics_of_source(struct reading *reading, struct service_copy *source) {
     bool may_route = service_setting(source, "transforms");
     const char *topic = service_setting(source, "topic"), *prefix = service_setting(source, "topic.prefix");
@@ -148,7 +148,8 @@ static bool has_ended(struct service_list *services, const struct state_entry *s
                           clock_wall_ms(), &until_ms);
 }
 
-/* The other records of the topic say what this cluster's receivers were told (services/alerts/book.h). */
+/* The other records of the topic say what this cluster's receivers were notified of
+ * (services/alerts/book.h). */
 static void load_alerts(struct service_list *services, const struct state_table *table) {
     hashmap_each (const struct state_entry, entry, &table->entries) {
         bool is_silence = state_entry_name(entry, "silence/");

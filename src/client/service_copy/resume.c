@@ -136,7 +136,7 @@ static int resume_with_new_token(struct resuming *resuming, const struct service
             admin, "it needs a token of its owner, and brokers issue those only after a login: add --login");
     if (token.error_code)
         return admin_reject(admin, "a delegation token for its owner", token.error_code, KSTR_NULL);
-    /* A broker from before KIP-373 is not told of the owner, and the query would run as the caller. */
+    /* A broker from before KIP-373 does not receive the owner, and the query would run as the caller. */
     if (!kstr_is(token.principal_name, owner))
         return admin_fail(admin, "the cluster does not issue delegation tokens for other users");
 

@@ -18,7 +18,7 @@ enum resume_outcome {
 
 struct resume_options {
     bool dry_run;
-    const char *renewer;                /* of the queries' tokens; NULL: a broker is asked */
+    const char *renewer;                /* the renewer of the queries' tokens; NULL: a broker is asked */
     const char *const *trusted_queries; /* names, which end with NULL */
     /* Gets each service that waits. reason: why it is blocked, as a sentence; otherwise NULL. */
     void (*report)(void *context, const struct service_copy *service, enum resume_outcome outcome,

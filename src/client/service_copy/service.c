@@ -81,7 +81,7 @@ static int compare_services(const void *a, const void *b) {
     return x->kind != y->kind ? (int)x->kind - (int)y->kind : strcmp(x->name, y->name);
 }
 
-/* Of two with one name, either stays. */
+/* If two services have the same name, either one is kept. */
 void services_sort(struct service_list *services) {
     if (!services->n) return;
     qsort(services->at, (size_t)services->n, sizeof *services->at, compare_services);

@@ -12,7 +12,7 @@ enum service_kind {
     SERVICE_CONNECTOR,
     SERVICE_QUERY,
     SERVICE_ALERT,      /* named by its key in the alerts' topic: rule/RULE/SETTING or silence/ID */
-    SERVICE_DEFINITION, /* of SQL: schema/NAME, view/SCHEMA.NAME or table/TOPIC (catalog.h) */
+    SERVICE_DEFINITION, /* an SQL object: schema/NAME, view/SCHEMA.NAME or table/TOPIC (catalog.h) */
     SERVICE_SHARE,      /* a share group's positions in one topic, named TOPIC/GROUP */
     SERVICE_MISSING,    /* something that is not copied. Its name begins with one of the following */
     SERVICE_KINDS,
@@ -48,7 +48,7 @@ struct service_offset {
     const char *topic;
     int32_t partition;
     int64_t offset;
-    const char *metadata; /* of a commit; never NULL */
+    const char *metadata; /* a commit's metadata; never NULL */
 };
 
 /* These grow in the arena of their `struct service_list`, by services_append. */
@@ -65,8 +65,8 @@ struct service_names {
 struct service_copy {
     enum service_kind kind;
     const char *name;
-    /* Tells it from another one of that name: a query's id, or the id of the topic in which a connector was
-     * created. Never NULL. */
+    /* Distinguishes it from another one of that name: a query's id, or the id of the topic in which a
+     * connector was created. Never NULL. */
     const char *origin;
     enum service_state state;
     const char *text; /* a query's body, a record's value, or why something is missing; never NULL */
@@ -79,7 +79,8 @@ struct service_copy {
 
     /* Its position. */
     struct service_pairs source_offsets; /* key and value in the connectors' topic of offsets */
-    struct service_offsets commits;      /* of a sink's or query's group; a share group's start offsets */
+    /* committed by a sink's or query's group; or a share group's start offsets */
+    struct service_offsets commits;
     struct service_offsets ends; /* a source's or query's position is right only if the logs reach these */
     bool is_exact;               /* and it has written nothing below them after that position */
     bool has_lost_position;      /* because the copy does not reach them */

@@ -9,8 +9,8 @@
 #include "client/producer/append.h"
 #include "client/state/topics.h"
 
-/* Of STATE_GUARD_ONE_PRODUCER: "ottla" in its highest bytes. A controller counts its ids from 0, and those
- * of the other guards lie above this one. */
+/* The producer id for STATE_GUARD_ONE_PRODUCER, with "ottla" in its highest bytes. A controller counts its
+ * ids from 0, and those of the other guards lie above this one. */
 #define STATE_ONE_PRODUCER_ID INT64_C(0x6f74746c61000000)
 
 /* One attempt, whatever others have written. */

@@ -10,7 +10,7 @@
 
 struct state_record {
     const char *key, *value; /* value NULL: a tombstone */
-    int64_t timestamp;       /* of a record that was read */
+    int64_t timestamp;       /* set only in a record that was read */
 };
 
 /* What one read has brought, in the admin's arena. */
@@ -18,7 +18,7 @@ struct state_news {
     struct state_record *records;
     int n;
     bool has_topic;
-    bool starts_over; /* they begin at the topic's start, so what was read before is void */
+    bool starts_over; /* the records begin at the topic's start, so what was read before is void */
 };
 
 /* The owner sets the first three, and zeroes the rest. */
@@ -30,7 +30,7 @@ struct state_log {
 
     /* private */
     struct state_reader reader;
-    struct arena *arena; /* of the read that is under way */
+    struct arena *arena; /* holds the results of the read that is under way */
     struct state_news news;
     int capacity;
 };

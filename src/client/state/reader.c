@@ -104,7 +104,7 @@ struct reading {
     const struct leader *leader;
     struct state_progress *progress;
     int64_t high_watermark; /* when the reading began; -1: not known yet */
-    int16_t error;          /* of the records, not of a request */
+    int16_t error;          /* an error in handling the records, as opposed to a failed request */
     bool has_new_leader;
     struct replay replay;
 };
@@ -117,7 +117,7 @@ static int16_t check_leader(struct reading *reading) {
     return leaders_ask_offsets(&(struct leaders){reading->admin, &leader, 1}, &end, false);
 }
 
-/* Apache Kafka has no mirrors, and an older ottla does not tell. */
+/* Apache Kafka has no mirrors, and an older ottla does not report them. */
 static int16_t ask_whether_mirror(const struct reading *reading) {
     enum { ANSWER_BYTES = 1 << 20 };
     struct describe_causes_request request;

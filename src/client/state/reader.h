@@ -25,8 +25,8 @@ struct state_progress {
     int64_t next;                    /* the offset to read */
     struct reader_position position; /* it moves there when a fetch has been read */
     bool has_read;                   /* any batch */
-    int32_t checked_epoch;           /* of the leader that is known to have all that was read */
-    int32_t era;                     /* of the last batch (kafka/link/state.h) */
+    int32_t checked_epoch;           /* the epoch of the leader that is known to have all that was read */
+    int32_t era;                     /* the era of the last batch (kafka/link/state.h) */
     int64_t era_start;               /* the offset of the first batch of that era */
     bool has_reached_end;            /* since the reader started over */
 };
@@ -54,10 +54,10 @@ struct state_reader {
     bool is_mirror;                   /* or otherwise read-only; see state_as_mirror */
     bool has_open_transaction;        /* transaction_wait_ms was not enough */
     bool is_damaged;                  /* a batch has been left out since the reader started over */
-    int64_t damaged_offset;           /* of the first such batch */
+    int64_t damaged_offset;           /* where the first such batch is */
     int64_t deleted_below;            /* retention or a client has deleted records below this offset; or 0 */
-    struct state_chain chain;         /* of partition 0; callbacks see that of their batch */
-    VEC(struct leader) leaders;       /* by partition */
+    struct state_chain chain;   /* for partition 0 only; during a callback it is that of the current batch */
+    VEC(struct leader) leaders; /* by partition */
 
     /* private */
     VEC(struct state_progress) partitions;
@@ -67,7 +67,7 @@ struct state_reader {
 
 /* One attempt to read everything that is committed. It leaves the admin's arena to the callbacks, and does
  * not call its `fail`. Returns 0, also if the topic does not exist, or Kafka's error code with a message; the
- * next call then goes on from there. KERR_RECORD_LIST_TOO_LARGE: `each` has had no room. */
+ * next call then continues from there. KERR_RECORD_LIST_TOO_LARGE: `each` has had no room. */
 int16_t state_reader_catch_up(struct state_reader *reader, struct admin *admin,
                               struct state_message *message);
 /* Where partition 0 of a topic that exists has ended. */

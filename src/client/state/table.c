@@ -15,13 +15,14 @@
 #include "client/state/topic.h"
 #include "kafka/wire/kerr.h"
 
-/* A random number in the first record of a change, by which its writer tells it from an equal change. */
+/* A random number in the first record of a change, by which its writer distinguishes it from an equal
+ * change. */
 #define WRITER_HEADER "ottla.writer"
 
 enum {
     TABLE_BYTES_MAX = 256 << 20,
     FETCH_BYTES = 1 << 20,
-    OPEN_WAIT_MS = 300, /* of one read, for open transactions */
+    OPEN_WAIT_MS = 300, /* how long one read waits for open transactions */
     READ_PAUSE_MS = 50,
     CHANGE_PAUSE_MS = 20,
     WRITER_DIGITS = 16,

@@ -17,8 +17,8 @@
 #include "client/state/reader.h"
 
 #define STATE_NOTE_HEADER "ottla"
-/* A member of a note that is JSON: what the change is called, where the record cannot tell. For the audit
- * log. */
+/* A member of a note that is JSON: what the change is called, if the record itself does not show that. For
+ * the audit log. */
 #define STATE_NOTE_VERB "change"
 
 /* It points into the record, and is empty if that has no note. */
@@ -28,8 +28,8 @@ struct kstr state_record_note(const struct record *record);
 struct state_entry {
     struct kstr key, value, note; /* note: empty if there is none */
     int64_t offset;
-    int64_t first_offset; /* of the first record of this key that was read since its last tombstone */
-    int64_t timestamp;    /* of its record */
+    int64_t first_offset; /* where this key's first record since its last tombstone was read */
+    int64_t timestamp;    /* the record's timestamp */
     int64_t written_ms;   /* monotonic; an estimate */
 };
 
@@ -39,11 +39,12 @@ struct state_table {
     /* Is the broker known not to answer? Asking it would only use up the timeout. May be NULL. */
     bool (*is_silent)(void *ctx, int32_t broker);
     void *ctx;
-    char *only_prefix; /* of the keys that it keeps; NULL: all. From malloc, and freed with the table */
+    /* Only keys with this prefix are kept; NULL: all. From malloc, and freed with the table. */
+    char *only_prefix;
     _Atomic uint64_t removals; /* grows when an entry goes; may be read without the lock */
     atomic_bool is_mirror;     /* at the last read (state_as_mirror); likewise */
 
-    struct mutex lock; /* of the rest */
+    struct mutex lock; /* protects the fields below */
     bool exists;
     bool is_whole;    /* no open transaction has kept the last read from the end */
     uint64_t version; /* grows with each change */
@@ -75,7 +76,7 @@ const struct state_entry *state_table_get(const struct state_table *table, const
 int64_t state_table_end(const struct state_table *table);
 /* Needs the lock. Was the entry of partition 0 written in another cluster, before a link or a restore? */
 bool state_table_is_copied(const struct state_table *table, const struct state_entry *entry);
-/* Both need the lock, and the first a topic that exists. reader.h describes them. */
+/* Both need the lock, and the first also needs a topic that exists. reader.h describes them. */
 int32_t state_table_era(const struct state_table *table);
 bool state_table_has_own_batch(const struct state_table *table, int32_t era);
 /* What follows the prefix in an entry's key; NULL: it begins otherwise, or holds a NUL. */
@@ -86,7 +87,7 @@ const char *state_entry_name(const struct state_entry *entry, const char *prefix
 /* Records to be written, which it owns. Begins as zeros. One thread. */
 struct state_batch {
     struct producer_records list;
-    bool is_too_large; /* one of them could not be made */
+    bool is_too_large; /* one of them could not be encoded */
 };
 
 /* Takes over the key, which is from malloc, and the buffers. value NULL: a tombstone. note may be NULL. */

@@ -18,7 +18,7 @@
 enum {
     REPLICAS = 3,
     DYNAMIC_TOPIC_CONFIG = 1, /* ConfigEntry.ConfigSource */
-    ALTER_MS = 2000,          /* a change of the state does not wait long for a controller that is away */
+    ALTER_MS = 2000,          /* a change of the state does not wait long for a controller that is down */
 };
 
 static bool needs_two_in_sync(const struct state_topic *topic, int32_t replicas) {
@@ -119,8 +119,8 @@ static int16_t describe_partitions(const struct state_topic *topic, struct admin
         if (one->isr_nodes_n < facts->in_sync) facts->in_sync = one->isr_nodes_n;
     }
 
-    /* A request that is sure to be denied is not sent, because the brokers would log it.
-     * INT32_MIN: the broker is too old to tell. */
+    /* A request that is sure to be denied is not sent, because the brokers would log it. INT32_MIN: the
+     * broker is too old to report rights. */
     int32_t rights = response.topics->topic_authorized_operations;
     *may_describe = rights == INT32_MIN || rights & 1 << ACL_DESCRIBE_CONFIGS;
     facts->may_alter = rights != INT32_MIN && rights & 1 << ACL_ALTER_CONFIGS;

@@ -65,7 +65,7 @@ const struct state_topic state_topics[STATE_TOPICS] = {
             .name = LATEST_BACKUP_TOPIC,
             .as_mirror = STATE_MIRROR_EMPTY, /* a backup of the source is none of this cluster */
             .segment_bytes = MIB_1,
-            .survives_retention = true, /* the backup has been made, and a note that expires beats none */
+            .survives_retention = true, /* the backup exists anyway, and a note that expires beats none */
             .survives_damage = true,    /* the next backup writes its note again */
         },
     [STATE_REPLAYS] =

@@ -12,7 +12,7 @@
 #define SQL_CATALOG_TOPIC "__ottla_catalog"
 #define SQL_QUERIES_TOPIC "__ottla_queries"
 
-/* How the leader tells that a writer has missed a change. append.c has the details. */
+/* How the leader detects that a writer has missed a change. append.c has the details. */
 enum state_guard {
     STATE_GUARD_CHAIN,        /* a writer continues the producer of the last batch */
     STATE_GUARD_ONE_PRODUCER, /* the same, but there is only ever one producer id */
@@ -30,7 +30,7 @@ enum state_partitions {
 enum state_as_mirror {
     STATE_MIRROR_MARKED, /* it is read, and the reader says so: the owner may show it, but not act on it */
     STATE_MIRROR_EMPTY,  /* it reads as empty */
-    STATE_MIRROR_ALIKE,  /* it is read as ever */
+    STATE_MIRROR_ALIKE,  /* it is read like any other topic */
 };
 
 struct state_topic {
@@ -44,7 +44,7 @@ struct state_topic {
 
     /* One replica in sync is enough for a write, and a reader believes a leader that no follower confirms. */
     bool prefers_availability;
-    bool is_never_flushed;   /* otherwise it is if it has fewer than three replicas */
+    bool is_never_flushed;   /* otherwise writes are flushed if the topic has fewer than three replicas */
     bool survives_retention; /* cleanup.policy=delete is a warning, and no error */
     bool survives_damage;    /* a damaged batch is logged and left out, and is no error */
 };
@@ -63,7 +63,8 @@ enum state_topic_id {
     STATE_TOPICS
 };
 
-/* Connect's have their default names here. A worker copies them, and sets the names that it was given. */
+/* Connect's topics have their default names here. A worker copies them, and sets the names that it was
+ * given. */
 extern const struct state_topic state_topics[STATE_TOPICS];
 
 /* NULL: no topic of the list has this name. */

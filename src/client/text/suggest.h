@@ -10,7 +10,7 @@ struct suggestion {
     const char *word;  /* as typed, without dashes */
     const char *best;  /* the most similar candidate; NULL: none is similar */
     const char *value; /* the value that the word implies for the option `best`; NULL: none */
-    int distance;      /* of best */
+    int distance;      /* how far `best` is from the word */
 
     bool is_name;
     bool is_known;   /* the name is one of the candidates; then `best` is NULL */

@@ -1,6 +1,6 @@
 /* What replication needs to know of the other brokers while it holds a log's lock. There is one entry for
- * each broker id. It is made when the broker is first seen and lives as long as the table, so a pointer
- * to it stays valid; its changing fields are atomic. The control thread writes, any thread reads. */
+ * each broker id. It is created when the broker is first seen and lives as long as the table, so a pointer to
+ * it stays valid; its changing fields are atomic. The control thread writes, any thread reads. */
 #ifndef OTTLA_NODE_REPLICA_BROKERS_H
 #define OTTLA_NODE_REPLICA_BROKERS_H
 
@@ -19,13 +19,13 @@ struct known_broker {
     /* The number of partitions that this node has begun to lead and the broker has not asked for yet. Until
      * it has, its other fetches wait only briefly, because the next one may name these partitions. */
     _Atomic int32_t missing;
-    _Atomic int32_t awaited; /* those of them that are new, and have been written */
+    _Atomic int32_t awaited; /* how many of those are new and have been written to */
     _Atomic int64_t expected_ms;
     /* The number of partitions that this node leads, and whose ISR lacks the broker's replica. */
     _Atomic int32_t out_of_sync;
     _Atomic int64_t advanced_ms; /* when one of those last advanced, or first had the chance to; monotonic */
     /* For the control thread only: */
-    bool tell;         /* that has just begun */
+    bool tell;         /* a partition has just been counted in `missing`, so the `expect` callback is due */
     struct uuid *dirs; /* its working log directories; none: it does not report them */
     int32_t dirs_n;
 };

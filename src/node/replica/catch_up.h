@@ -6,9 +6,9 @@
 
 struct replicas;
 
-/* For how long the broker has copied nothing of the partitions that this node leads, and in which it is not
- * in sync. They count together, because under a throttle one may wait long for the others. -1: there are
- * none, or the broker is fenced. */
+/* How many ms have passed since the broker last copied anything of the partitions that this node leads and in
+ * which it is out of sync. These partitions count together, because under a throttle one may wait long for
+ * the others. -1: there are none, or the broker is fenced. */
 int64_t catch_up_stalled_ms(const struct replicas *rs, int32_t broker);
 
 #endif

@@ -3,7 +3,7 @@
  * Two logs that have diverged stay different, so it is enough to compare their last batches. One batch could
  * be the same by chance, when a producer has sent it again, so a comparison covers about WINDOW_BYTES.
  *
- * A follower begins that far below its high watermark and goes on to its end. It cuts only what the leader
+ * A follower begins that far below its high watermark and continues to its end. It cuts only what the leader
  * contradicts or does not have, so it never gives up a committed record. After a cut it compares again, from
  * twice as far back, until a whole round agrees.
  *
@@ -60,7 +60,7 @@ int64_t compare_begin(const struct log *log, int64_t offset, int round) {
 
 /* ---- batches ---- */
 
-/* A caller that is told to try again asks its peer first, and that may take longer than verified bytes are
+/* A caller that has to try again asks its peer first, and that may take longer than verified bytes are
  * trusted. So they are verified on the spot, and only a cold page cache or damage needs the repairer. */
 int compare_read_verified(struct log *log, int64_t offset, struct log_slice *slice) {
     int err = log_verify_and_read(log, offset, 1, log_end_offset(log), true, NULL, slice);
@@ -250,8 +250,8 @@ void comparison_begin_cut(struct comparison *c, const struct log *log, int64_t o
     c->offset = c->agreed = offset > start ? offset : start;
 }
 
-/* Has the log a record from offset `next` on that these batches lack? They are whole, and follow that offset
- * in the leader's log. In doubt it has. */
+/* Does the log have a record from offset `next` on that these batches lack? The batches are complete, and
+ * follow that offset in the leader's log. In doubt, the answer is yes. */
 static bool has_more_records(struct log *log, int64_t next, const uint8_t *bytes, size_t len) {
     int64_t size;
 

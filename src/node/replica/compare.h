@@ -1,12 +1,12 @@
 /* Finds where a log differs from another copy of its partition: by epochs (R-220), and by batches.
  *
- * Epochs suffice where each has had one writer that never took a record back. A mirror's epochs are its
- * source's, and a source that loses its tail may go on in the same epoch. Then two replicas of the mirror can
- * hold other records at the same offsets and in the same epoch, and only the batches show it (R-404). The
- * same is true of any partition whose leader has lost some of its epochs, so a follower compares before it
- * joins the ISR (R-227).
+ * Comparing epochs is enough if each epoch has had one writer that never took a record back. A mirror's
+ * epochs are its source's, and a source that loses its tail may continue in the same epoch. Then two replicas
+ * of the mirror can hold different records at the same offsets and in the same epoch, and only the batches
+ * show it (R-404). The same is true of any partition whose leader has lost some of its epochs, so a follower
+ * compares before it joins the ISR (R-227).
  *
- * With the log's lock held, and the log open. */
+ * Call everything with the log's lock held, and the log open. */
 #ifndef OTTLA_NODE_REPLICA_COMPARE_H
 #define OTTLA_NODE_REPLICA_COMPARE_H
 
@@ -30,7 +30,8 @@ int64_t compare_epochs(const struct log *log, int32_t epoch, int64_t end);
 
 /* The epoch of the last record; -1: the log is empty. */
 int32_t compare_last_epoch(const struct log *log);
-/* Where a comparison begins that covers some batches below `offset`; twice as many in each further round. */
+/* The offset at which to begin a comparison so that it covers some batches below `offset`. Each further round
+ * covers twice as many. */
 int64_t compare_begin(const struct log *log, int64_t offset, int round);
 /* As log_read_verified, for the first batch that ends above the offset. OE_UNVERIFIED: the repairer is about
  * to verify it, so try again. */
@@ -45,8 +46,9 @@ int64_t compare_cut_offset(struct log *log, int64_t offset);
 /* What another replica's batches show next to a damaged range. */
 enum history { HISTORY_UNKNOWN, HISTORY_SAME, HISTORY_OTHER };
 
-/* Has that replica the same records as this log, up to the first batch that both have? Only batches that this
- * log has verified count (log_verify_slice), and only if compaction has left enough of them to tell. */
+/* Does that replica have the same records as this log, up to the first batch that both have? Only batches
+ * that this log has verified count (log_verify_slice), and only if compaction has left enough of them to
+ * tell. */
 enum history compare_history(struct log *log, const uint8_t *bytes, size_t len);
 
 /* ---- a follower's comparison with its leader ---- */
@@ -59,7 +61,7 @@ enum comparison_kind {
 };
 
 struct comparison {
-    int32_t epoch; /* of the leader; in another one it starts over */
+    int32_t epoch; /* the leader's epoch; the comparison starts over when it changes */
     enum comparison_kind kind;
     bool running, done;
     bool leader_lacks;   /* COMPARES_ALL: the leader has removed a record that this log has */
@@ -67,14 +69,15 @@ struct comparison {
     int round;           /* how often it has cut the log */
     int64_t offset;      /* where the next fetch begins */
     int64_t agreed;      /* below this, the leader has confirmed what was compared */
-    int64_t cut_to;      /* COMPARES_CUT: where the epochs have the log cut */
+    int64_t cut_to;      /* COMPARES_CUT: where the log must be cut according to the epochs */
 };
 
-/* Begins a round if the follower has not compared its log in this epoch, and must. Returns c->running. The
- * log need not be open if the comparison is done. leader_proves_epochs: it has checksums of them. */
+/* Begins a round if the follower must compare its log in this epoch and has not done so yet. Returns
+ * c->running. The log need not be open if the comparison is done. leader_proves_epochs: the leader has
+ * checksums of its epochs. */
 bool comparison_update(struct comparison *c, const struct replica *p, int32_t epoch,
                        bool leader_proves_epochs);
-/* The epoch that its next fetch names as the last one; -1: the leader is to check none. */
+/* The last epoch to name in the comparison's next fetch; -1: the leader should not check any. */
 int32_t comparison_last_epoch(const struct comparison *c, const struct log *log);
 /* Begins a comparison of the kind COMPARES_ALL. The log is not empty. */
 void comparison_begin_all(struct comparison *c, const struct log *log);
@@ -84,7 +87,7 @@ void comparison_begin_cut(struct comparison *c, const struct log *log, int64_t o
  * must be cut, or to -1. Errors as compare_batches. */
 int comparison_take(struct comparison *c, const struct replica *p, const uint8_t *bytes, size_t len,
                     int64_t leader_start, int64_t *cut);
-/* May the log end with records that it has got as a mirror? The leader is in this epoch. */
+/* Could the log end with records that it received as a mirror? `epoch` is the leader's. */
 bool compare_has_mirrored_tail(const struct replica *p, int32_t epoch);
 /* The log has been cut: what is left is compared again, further back. */
 void comparison_restart(struct comparison *c);

@@ -94,7 +94,7 @@ void deletions_add(struct replicas *rs, struct replica *p, bool moved) {
     topic_unref(p->later);
     p->later = NULL;
     log_give_up(p->log);
-    if (log_lock_within(p->log, 0)) { /* mostly so: then whatever waits is told at once */
+    if (log_lock_within(p->log, 0)) { /* the usual case: then waiters are notified at once */
         end(p);
         log_unlock(p->log);
     }

@@ -15,7 +15,7 @@ enum fetch_style {
 };
 
 struct fetching_client {
-    uint32_t key;  /* of progress_client_key; 0: no consumer */
+    uint32_t key;  /* from progress_client_key; 0: not a consumer */
     uint16_t port; /* tells apart the connections with one key */
     uint8_t style; /* enum fetch_style */
 };
@@ -32,8 +32,9 @@ struct fetch_positions;
 void fetch_positions_note(struct fetch_positions **all, struct fetching_client client, int64_t offset,
                           bool got_records, int64_t now_ms);
 
-/* Takes the worst of each value among the connections with that key, since a fetch does not name its group.
- * Leaves out those that last fetched before `offset` or since_ms. false: none is left. */
+/* Sets each field of *worst to the worst value among the connections with that key, since a fetch does not
+ * name its group. Leaves out connections that last fetched before `offset` or since_ms. false: none is
+ * left. */
 bool fetch_positions_find(const struct fetch_positions *all, uint32_t key, int64_t offset, int64_t since_ms,
                           struct fetch_position *worst);
 

@@ -22,7 +22,7 @@ struct fetcher_settings {
     int dirs;                         /* log directories of the node; 0: one */
     int per_leader;                   /* num.replica.fetchers; 0: orders are not carried out (for tests) */
     int32_t wait_ms, min_bytes;       /* replica.fetch.wait.max.ms, .min.bytes */
-    int32_t max_bytes;                /* of a response: replica.fetch.response.max.bytes */
+    int32_t max_bytes;                /* the size limit of a response: replica.fetch.response.max.bytes */
     int32_t partition_bytes;          /* replica.fetch.max.bytes */
     int32_t backoff_ms;               /* the longest pause after an error: replica.fetch.backoff.ms */
     int32_t timeout_ms;               /* replica.socket.timeout.ms */
@@ -31,7 +31,7 @@ struct fetcher_settings {
     struct client_security *security; /* client/channel.h */
 };
 
-/* What a replica is to its partition when it begins to follow. */
+/* A replica's status in its partition when it begins to follow. */
 enum follower_standing {
     STANDING_COUNTED_ON,
     /* It is neither in the ISR nor eligible to lead, and has not fetched in this epoch, so nobody counts on
@@ -46,12 +46,13 @@ struct fetchers *fetchers_create(struct replicas *all, const struct fetcher_sett
  * after this call. */
 void fetchers_spread(struct fetchers *fs, int per_leader);
 int fetchers_per_leader(const struct fetchers *fs);
-/* The replica fetches from that leader in that epoch from now on; starts again if it did so already. */
+/* From now on the replica fetches from that leader in that epoch. If it already did, it starts again. */
 void fetchers_follow(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch,
                      enum follower_standing standing);
 /* Stops following: this node leads the partition, the replica is gone, or there is no leader. */
 void fetchers_forget(struct fetchers *fs, struct replica *p);
-/* The log has moved to another directory: if the replica follows, it does so on a thread of that one. */
+/* The log has moved to another directory: if the replica follows, it continues on a thread of the new
+ * directory. */
 void fetchers_moved(struct fetchers *fs, struct replica *p);
 /* Brokers have registered again: takes over their addresses. */
 void fetchers_brokers(struct fetchers *fs, const struct image *image);

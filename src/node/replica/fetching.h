@@ -51,10 +51,10 @@ struct follow {
     int32_t epoch;                /* the leader's */
     int64_t offset, log_start;    /* where the next fetch begins */
     int32_t last_epoch;           /* epoch of the record before offset; -1: there is none */
-    uint64_t last_tag;            /* of that epoch */
+    uint64_t last_tag;            /* that epoch's tag */
     struct comparison comparison; /* while it runs, the fetches are for that */
     struct purge_evidence evidence;
-    bool knows_rebuild_end; /* this leader has told its end to a log that lacks files */
+    bool knows_rebuild_end; /* this leader has reported its end to a log that lacks files */
     int32_t backoff_ms;
     struct timer timer;
     int64_t leader_start, leader_end; /* FOLLOW_RESETS; -1: not known */
@@ -99,7 +99,7 @@ struct leader_connection {
     struct channel_call wake_call;
     struct wake_fetch_request wake;
     struct timer timer;
-    struct arena arena; /* of the request */
+    struct arena arena; /* holds the request */
     struct channel_call call, ask_end, ask_start;
     struct fetch_request fetch;
     struct list_offsets_request end, start;
@@ -119,7 +119,7 @@ struct fetcher {
     struct hashmap follows; /* follow_key */
     struct leader_connection *connections;
     struct hashmap connections_by_leader;
-    struct address *addresses; /* of its leaders, in order of ids */
+    struct address *addresses; /* where its leaders listen, in order of ids */
     int32_t addresses_n;
     struct orders *gathered; /* control thread: not sent yet; NULL: none */
 };
@@ -130,7 +130,7 @@ struct fetchers {
     /* The rest belongs to the control thread. */
     struct routes routes;
     VEC(struct fetcher *) fetchers; /* by route.thread */
-    struct address *addresses;      /* of the other brokers, in order of ids */
+    struct address *addresses;      /* where the other brokers listen, in order of ids */
     int32_t addresses_n;
     int64_t unfenced_epoch; /* this broker's epoch in the metadata; -1: it is fenced */
     uint64_t last_order;

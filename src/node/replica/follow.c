@@ -329,7 +329,7 @@ static bool cuts_committed(const struct follow *f, int64_t to) {
     return to < compare_cut_offset(log, high_watermark) && !compare_has_mirrored_tail(f->replica, f->epoch);
 }
 
-/* With the log's lock held. A producer with acks=1 was told that the records from this offset on are safe, so
+/* With the log's lock held. A producer with acks=1 has had the records from this offset on acknowledged, so
  * they are saved. R-228: committed ones are not cut unless that succeeds. OE_INVALID: try again later. */
 static int save_tail(struct follow *f, int64_t from, bool committed, const char *why) {
     struct log *log = f->replica->log;
@@ -340,8 +340,8 @@ static int save_tail(struct follow *f, int64_t from, bool committed, const char 
     return 0;
 }
 
-/* With the log's lock held. R-405. It may have been away while its leader started over. After a crash its
- * checkpoints may not show that, so a replica that cannot be elected anyway takes no chance. */
+/* With the log's lock held. R-405. The replica may have been down while its leader started over. After a
+ * crash its checkpoints may not show that, so a replica that cannot be elected anyway takes no chance. */
 static bool cut_may_lose_keys(const struct follow *f, int64_t to) {
     const struct log *log = f->replica->log;
     return (f->out_of_sync && log_config(log)->cleanup_compact) || log_cut_may_lose_keys(log, to);
@@ -584,7 +584,7 @@ static int apply_to_log(struct follow *f, const struct fetch_response_partition_
         if (err) return err;
     }
 
-    /* A session tells each log start once, unless the partition is named again. */
+    /* A session reports each log start once, unless the partition is named again. */
     if (adopt_leader_offsets(f, r->high_watermark, r->log_start_offset)) return OE_INVALID;
     if (era_of(f->epoch)) enter_era(f, r->high_watermark);
 
@@ -623,7 +623,7 @@ static int compare_with_leader(struct follow *f, const struct fetch_response_par
     if (cut >= 0) return truncate_log(f, cut, r->log_start_offset, "the leader has other records there");
 
     /* Apache Kafka takes a comparison for an ordinary fetch. It sends nothing at its log end, so what lies
-     * above its high watermark is left to the epochs. And it tells each high watermark only once. */
+     * above its high watermark is left to the epochs. And it reports each high watermark only once. */
     if (r->high_watermark >= 0) {
         if (c->offset >= r->high_watermark) comparison_end(c);
         if (!c->running) adopt_leader_offsets(f, r->high_watermark, r->log_start_offset);
@@ -742,7 +742,8 @@ void follow_take(struct follow *f, const struct fetch_response_partition_data *r
 /* ---- an offset out of range (R-223) ---- */
 
 /* With the log's lock held. No checksum covers a batch's leader epoch, and after a power cut nothing else
- * tells the last batch's. Returns where that batch begins, if no leader can have written it; otherwise -1. */
+ * records the last batch's epoch. Returns where that batch begins, if no leader can have written it;
+ * otherwise -1. */
 static int64_t find_impossible_batch(const struct follow *f, int64_t now_ms) {
     struct log *log = f->replica->log;
     struct log_slice last;

@@ -30,7 +30,7 @@ struct replicas {
     struct isr *isr;        /* changes of ISRs that leaders want */
     struct fetchers *fetchers;
     struct remote_reader *remote; /* NULL: tiered storage is off */
-    struct pace sent, fetched;    /* of throttled replicas */
+    struct pace sent, fetched;    /* rate limits for throttled replicas */
     struct {
         _Atomic int64_t isr_shrinks, isr_expands, isr_failed, bytes_fetched;
         _Atomic int32_t followers_failed;
@@ -40,7 +40,7 @@ struct replicas {
     _Atomic bool can_leave_isr;    /* the metadata version lets a follower do so by itself */
     _Atomic int64_t news_until_ms; /* replicas_news_until_ms */
     struct laggards {
-        struct mutex lock; /* of the list */
+        struct mutex lock; /* protects the list */
         /* partitions led here with a follower that may be behind; each with a reference */
         struct replica_list watched;
         bool posted;        /* the timer runs, or the mail that sets it is in flight */
@@ -82,7 +82,7 @@ bool role_update(struct replica *p, const struct mirror_config *mirror);
 /* R-405. Takes the topic's last rewind from the metadata, after the leader epoch. counted_on: the same
  * metadata has this replica in sync or eligible, so it has taken part. */
 void role_learn_rewind(struct replica *p, const struct mirror_config *mirror, bool counted_on);
-/* Is it compacted, and may it have been away while its leader started over? Then it may lack keys. */
+/* Is it compacted, and may it have been down while its leader started over? Then it may lack keys. */
 bool role_missed_rewind(const struct replica *p);
 /* Is it a compacted mirror whose leader may lack keys since a rewind? With the log's lock held. */
 bool role_may_copy_truncated_log(const struct replica *p);
@@ -98,9 +98,9 @@ void replica_check(const struct replica *p); /* asserts its invariants */
 void replica_open_soon(struct replica *p);
 /* It no longer leads; waiters get err. */
 void replica_resign(struct replica *p, int err);
-/* On the leader: moves the high watermark as far as it may, and tells whatever waits for it. */
+/* On the leader: moves the high watermark as far as it may, and notifies its waiters. */
 void replica_move_mark(struct replica *p);
-/* Tells the waiters whose offset is reached, in order. */
+/* Notifies the waiters whose offset is reached, in order. */
 void waits_reached(struct commit_waits *l, int64_t offset, int err);
 void waits_fail(struct commit_waits *l, int err);
 void waits_add(struct commit_waits *l, struct commit_waiter *w);

@@ -43,7 +43,7 @@ struct isr {
     struct isr_change *waiting;
     struct isr_change **sent; /* in order of topic ids and partitions; NULL: nothing is in flight */
     int32_t sent_n;
-    struct arena arena; /* of the request */
+    struct arena arena; /* holds the request */
     struct alter_partition_request request;
     bool held; /* a log's lock was not free: its change waits for the next request */
     bool stopped;

@@ -113,7 +113,8 @@ static void set_in_isr(struct follower *f, bool in_isr, int64_t now_ms) {
     }
 }
 
-/* The follower of a new partition is in no hurry to ask for it, until it is told that it is needed. */
+/* R-254. The follower of a new partition is in no hurry to ask for it, until it is notified that it is
+ * needed. */
 static void call_missing_follower(const struct replica *p, struct follower *f) {
     if (!f->missing || f->awaited || p->leader_epoch != 0) return;
 
@@ -203,7 +204,8 @@ static struct leading *new_leading(struct replica *p, const struct partition *no
     return l;
 }
 
-/* Waits for the low watermark go on with the new followers. Without any, they are over. */
+/* Waiters for the low watermark continue to wait, for the new followers. If there are none, their wait
+ * ends. */
 static void move_low_waiters(struct replica *p, struct leading *from, struct leading *to) {
     for (struct commit_waiter *w; (w = from->low.first);) {
         replica_forget(p, w);
@@ -421,7 +423,7 @@ static void request_isr_change(struct replica *p) {
 static bool may_join(const struct replica *p, const struct follower *f) {
     if (f->in_isr || !f->heard || f->lags || f->end < log_high_watermark(p->log)) return false;
 
-    /* If it became the leader now, deleted records would be back. The next answer tells it the log start. */
+    /* If it became the leader now, deleted records would be back. The next answer gives it the log start. */
     if (f->log_start >= 0 && f->log_start < log_start_offset(p->log)) return false;
     return f->end >= p->leading->epoch_start && is_eligible(f);
 }
@@ -542,7 +544,7 @@ bool leading_answered(struct replica *p, uint32_t number, const struct isr_answe
 
     switch (a->error) {
     case KERR_NONE:
-        /* Of another epoch: newer metadata will come, and until then the request stands. */
+        /* If the answer is for another epoch, newer metadata will come, and until then the request stands. */
         if (a->leader_epoch == p->leader_epoch && a->partition_epoch >= p->partition_epoch) adopt_isr(p, a);
         return false;
     case KERR_INELIGIBLE_REPLICA:

@@ -31,7 +31,7 @@ struct follower {
     int64_t caught_up_ms;   /* when it last had everything that we had at that time */
     int64_t passed_ms;      /* when an append last left it behind */
     int64_t delay_ms;       /* how long it took to confirm its newest records */
-    int64_t broker_epoch;   /* that its last fetch named */
+    int64_t broker_epoch;   /* the broker epoch that its last fetch named */
     int64_t lost_epoch;     /* the broker epoch in which it lost the log's directory; or -1 */
     /* the broker epoch in which it was found to be in sync; after a later registration it may have fewer
      * records */
@@ -40,7 +40,7 @@ struct follower {
     bool heard;                         /* it has fetched in this epoch */
     bool start_is_current;              /* it has also named its log_start since ours last moved back */
     bool lags;                          /* it was found to lag, and has not fetched since */
-    bool missing, awaited, out_of_sync; /* counted among its broker's */
+    bool missing, awaited, out_of_sync; /* it is included in these counters of its known_broker */
     bool in_isr, joining, leaving;      /* in the committed ISR; in the requested one */
     bool in_elr;
     bool had_no_more; /* it has returned without records that the leader lacks (unclean.h) */
@@ -62,7 +62,7 @@ struct leading {
 void leading_update(struct replica *p, const struct partition *now, bool again);
 /* This node no longer leads: waiters for the low watermark end with err. */
 void leading_end(struct replica *p, int err);
-/* The log end at which the epoch began is known. */
+/* Call this once the log end at which the epoch began is known. */
 void leading_begin(struct replica *p);
 
 /* The log end has moved. Followers that were at the old log end count as caught up until the time when their
@@ -72,7 +72,8 @@ void leading_appended(struct replica *p);
 /* The mirror's log has been cut back to its present end. Nothing that the followers have said counts any
  * more, and each has to cut its log before its fetches count again (R-405). Does nothing without any. */
 void leading_cut(struct replica *p);
-/* Where that follower has to cut its log first, if it fetches at this offset; -1: nowhere. */
+/* The offset to which that follower must first cut its log if it fetches at `offset`; -1: no cut is
+ * needed. */
 int64_t leading_pending_cut(struct replica *p, int32_t id, int64_t offset);
 /* Has every follower in sync shown, since the last cut and in this epoch, that its log matches ours? */
 bool leading_all_match(const struct replica *p);
@@ -90,13 +91,13 @@ bool leading_is_settled(const struct replica *p);
 bool leading_is_enough(const struct replica *p, int32_t least);
 /* The lowest log start of this replica and the live followers. */
 int64_t leading_low_watermark(const struct replica *p);
-/* Tells w when the low watermark has passed w's offset, which it has not yet. */
+/* Notifies w when the low watermark passes w's offset. It must not have passed it yet. */
 void leading_await_low(struct replica *p, struct commit_waiter *w);
 
 /* A follower's fetch, once its offset was found to match the log. */
 struct follower_fetch {
     int32_t id;
-    int64_t broker_epoch; /* -1: not said */
+    int64_t broker_epoch; /* -1: the fetch does not name one */
     int64_t offset, log_start;
     int64_t now_ms;
 };
@@ -108,18 +109,19 @@ int leading_knows(const struct replica *p, const struct follower_fetch *f);
 void leading_heard(struct replica *p, const struct follower_fetch *f);
 /* Is the log end that we last heard of at least that of this fetch? */
 bool leading_remembers(const struct replica *p, const struct follower_fetch *f);
-/* The log start has moved back. An answer with the higher one may still be on its way to a follower. */
+/* The log start has moved back. An answer with the former, higher start may still be on its way to a
+ * follower. */
 void leading_start_moved_back(struct replica *p);
 /* Is it known that every follower's log starts where ours does? Followers that are down count too. */
 bool leading_start_is_replicated(const struct replica *p);
-/* Is it in the ISR? Throttles do not hold back replicas in sync. */
+/* Is that broker's replica in the ISR? Throttles do not hold back replicas in sync. */
 bool leading_has_in_sync(const struct replica *p, int32_t id);
-/* Is it in the ISR or the ELR? Then the high watermark has never passed it. */
+/* Is that broker's replica in the ISR or the ELR? Then the high watermark has never passed it. */
 bool leading_counts_on(const struct replica *p, int32_t id);
 
 /* The replica from which a consumer that fetches from this offset should read instead: among the followers in
- * sync that have the offset and are near, as the caller decides, the one that is furthest. -1: there is none,
- * or this node is near itself (R-243, RackAwareReplicaSelector). */
+ * sync that have the offset and are near, as the caller decides, the one with the highest log end. -1: there
+ * is none, or this node is near itself (R-243, RackAwareReplicaSelector). */
 int32_t leading_closest(const struct replica *p, int64_t offset, bool (*is_near)(void *arg, int32_t broker),
                         void *arg);
 

@@ -77,7 +77,7 @@ int mirror_position(struct replica *p, int64_t now_ms, struct mirror_position *p
 /* The bytes [skipped, usable) of a feed are to be appended. */
 struct plan {
     size_t skipped, usable;
-    int64_t start_over_at; /* -1: the log goes on */
+    int64_t start_over_at; /* -1: the log continues at its end */
     enum mirror_halt halt;
     int32_t wanted_epoch;
 };

@@ -29,16 +29,17 @@ struct replicas;
 
 struct mirror_position {
     int64_t start, high_watermark, end;
-    int32_t last_epoch;   /* of the last batch; -1: the log is empty */
-    int32_t leader_epoch; /* of the partition: batches of a higher one have to wait until it is raised */
+    int32_t last_epoch;   /* the epoch of the last batch; -1: the log is empty */
+    int32_t leader_epoch; /* the partition's epoch; batches with a higher one wait until it is raised */
     uint32_t turn;
-    /* Of the producers that the log has known since it was opened, except the schema registry's; -1: none. */
+    /* The highest id among the producers that the log has known since it was opened, except the schema
+     * registry's; -1: none. */
     int64_t largest_producer_id;
-    /* No follower in sync can have a record that mirror_cut has removed. Until then a new leader may bring
-     * them back. Followers get there without any further append. */
+    /* True once no follower in sync can still have a record that mirror_cut has removed. Until then a new
+     * leader may bring such records back. Followers reach this state without any further append. */
     bool cut_is_replicated;
-    /* It is tiered and rewinds, and tiering has yet to bring the store in line with it (R-410). That may cut
-     * it further, so do not compare it before. */
+    /* The mirror is tiered and is rewinding, and tiering has yet to bring the store in line with it (R-410).
+     * That may cut the log further, so do not compare the log until then. */
     bool awaits_store;
 };
 
@@ -55,7 +56,7 @@ struct mirror_feed {
     struct kbytes history; /* the source's, from which epochs that begin get their tags; may be empty */
 };
 
-/* Why a feed was not taken to its end. The batches before that one are in the log. */
+/* Why a feed was not appended completely. The batches before the one that caused the halt are in the log. */
 enum mirror_halt {
     MIRROR_HALT_NONE,
     MIRROR_HALT_EPOCH,      /* raise the partition's epoch to `wanted_epoch` or more, then feed the rest */
@@ -72,8 +73,8 @@ struct mirror_fed {
     size_t used;           /* bytes of the feed that were appended or skipped */
     size_t bytes;          /* appended */
     int64_t records;       /* appended */
-    int64_t max_timestamp; /* of those; -1: none */
-    int64_t end;           /* of the log */
+    int64_t max_timestamp; /* the highest among the appended records; -1: none */
+    int64_t end;           /* the log end afterwards */
 };
 
 /* Appends batches as they are, moves the log start to the source's, and lets followers and consumers know.
@@ -89,16 +90,16 @@ const char *mirror_halt_text(enum mirror_halt halt);
 
 /* Epochs do not show everything: a source that lost its tail may write other records at the same offsets in
  * the same epoch. So before a feeder appends behind records that it has not copied itself over an unbroken
- * connection, it fetches from this offset and compares. It lies some batches below the end; at the end, if
- * the log is empty. The log is open. */
+ * connection, it fetches from this offset and compares. The offset lies some batches below the end; at the
+ * end, if the log is empty. The log is open. */
 int64_t mirror_compare_from(const struct replica *p);
 
 struct mirror_match {
     int64_t agreed;  /* the end of the last batch that both have, before any difference; -1: none */
     int64_t differs; /* the base of the first batch here that the source contradicts; -1: none */
     int64_t lost;    /* the same for records that the source has given up (kafka/record/hole.h) */
-    int64_t next;    /* where to go on comparing: after the last whole batch that was given; -1: none was */
-    bool damaged;    /* a batch had a wrong CRC, and was passed over */
+    int64_t next; /* where to continue comparing: after the last whole batch that was given; -1: none was */
+    bool damaged; /* a batch had a wrong CRC, and was passed over */
 };
 
 /* Compares the source's batches with those of the log at the same offsets. What compaction can explain, on
@@ -130,13 +131,13 @@ bool mirror_take_refill_news(struct replicas *replicas);
 
 /* ---- for tiering, while a mirror rewinds (R-410) ---- */
 
-/* Where the log is to end: at its end, or below if mirror_cut has asked for that. -1: there is nothing to
- * do. The log is open. */
+/* The offset at which the log should end: its present end, or a lower one if mirror_cut has asked for that.
+ * -1: there is nothing to do. The log is open. */
 int64_t mirror_wanted_end(const struct replica *p);
 /* A cut that replaces all local records: as log_start_over. Begins a new turn. */
 int mirror_start_over(struct replica *p, uint32_t turn, const struct lineage *lineage,
                       const uint8_t *snapshot, size_t len, int64_t now_ms);
-/* The store has no record beyond the log end. Does nothing if the turn is over. */
+/* Notes that the store has no record beyond the log end. Does nothing if the turn is over. */
 void mirror_note_store_is_cut(struct replica *p, uint32_t turn);
 
 #endif

@@ -30,7 +30,7 @@ void next_record_find(struct replica *p, int64_t offset, struct next_record *nex
     next->stable_records = stable < end ? stable - offset : INT64_MAX;
 }
 
-/* Only if no transaction is open. Also false if the rest is long, or goes on in another segment. */
+/* Only if no transaction is open. Also false if the rest is long, or continues in another segment. */
 static bool is_rest_aborted(const struct next_record *next) {
     int64_t position = next->position;
     bool has_records = false;
@@ -90,7 +90,7 @@ static bool is_batch_consumed(const struct next_record *next, const uint8_t *hea
 }
 
 /* Dead letters leave a gap at the end of a batch, or batches that are only a header. Also false if the rest
- * is very long, or goes on in another segment. */
+ * is very long, or continues in another segment. */
 static bool is_rest_empty(const struct next_record *next, const uint8_t *head) {
     uint8_t batches[BATCHES_READ * BATCH_HEADER];
     int64_t position = next->position + batch_size(head);

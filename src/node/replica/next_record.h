@@ -13,7 +13,7 @@ struct next_record {
     int64_t timestamp;    /* wall clock, ms; -1: not known */
     bool is_marker;       /* the end of a transaction */
     bool in_transaction;  /* read_committed cannot get it yet */
-    bool is_rest_aborted; /* nothing to read: only markers and aborted records, or only a gap */
+    bool is_rest_aborted; /* nothing is left to read: only markers and aborted records, or only a gap */
     /* private */
     struct file *file;
     int64_t offset, position, stable_records, end;

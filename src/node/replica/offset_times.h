@@ -1,9 +1,9 @@
-/* When a growing offset, such as a high watermark, has passed each of its values. It tells how long a record
- * has waited by this node's own clock, whatever timestamp its producer gave it.
+/* Remembers when a growing offset, such as a high watermark, passed each of its values. This shows how long a
+ * record has waited by this node's own clock, whatever timestamp its producer gave it.
  *
- * The past is kept as a few spans, which get wider with their age; within a span, times are interpolated. It
- * is only in memory, so older offsets count as passed when it began. Times are those of offset_times_now. The
- * owner's lock protects it. */
+ * The past is kept as a few spans, which get wider with their age; within a span, times are interpolated. The
+ * spans are only in memory, so older offsets count as passed when the recording began. Times are those of
+ * offset_times_now. The owner's lock protects it. */
 #ifndef OTTLA_NODE_REPLICA_OFFSET_TIMES_H
 #define OTTLA_NODE_REPLICA_OFFSET_TIMES_H
 
@@ -11,7 +11,7 @@
 
 #include "base/vec.h"
 
-/* It ends where the next one begins. */
+/* A span ends where the next one begins. */
 struct offset_span {
     int64_t first_offset;
     int64_t first_ms, last_ms; /* when its first and its last offset were passed */
@@ -34,10 +34,11 @@ void offset_times_advance(struct offset_times *t, int64_t end, int64_t now_ms);
 /* The offsets from `end` on will be passed again, as after a log's truncation. */
 void offset_times_truncate(struct offset_times *t, int64_t end);
 
-/* When the offset was passed: an estimate, and a time that is certainly not too early. */
+/* When the offset was passed. The first function returns an estimate, the second a time that is certainly not
+ * too early. */
 int64_t offset_times_when(const struct offset_times *t, int64_t offset);
 int64_t offset_times_latest(const struct offset_times *t, int64_t offset);
-/* An estimate of `end` at that time. It is the present one only if nothing has been passed since. */
+/* Estimates what `end` was at that time. Returns the present `end` only if nothing has been passed since. */
 int64_t offset_times_end_at(const struct offset_times *t, int64_t ms);
 
 #endif

@@ -48,7 +48,7 @@ void purges_tell(const struct purges *purges, struct fetch_response_aborted_tran
     to->first_offset = purges->end;
 }
 
-/* False: the leader does not tell. */
+/* False: the leader does not report its purges. */
 static bool read_purges(const struct fetch_response_partition_data *answer, struct purges *purges) {
     const struct fetch_response_aborted_transaction *told = answer->aborted_transactions;
     if (answer->aborted_transactions_n != 1 || told->producer_id > FIRST_TOLD_ID) return false;
@@ -103,7 +103,7 @@ void purges_begin_fetching(struct purge_evidence *e, struct replica *p, uint32_t
                                  .connection_losses = connection_losses};
 }
 
-/* The verdict on a gap, if the leader does not tell its purges. */
+/* The verdict on a gap, if the leader does not report its purges. */
 static enum gap_verdict judge_by_time(const struct purge_evidence *e, const struct replica *p,
                                       uint32_t connection_losses) {
     if (!e->first_copy) return GAPS_HARMFUL;
@@ -126,7 +126,7 @@ enum gap_verdict purges_judge(struct purge_evidence *e, struct replica *p,
     bool told = read_purges(answer, &leaders);
 
     /* Cleaners stay below the high watermark, and tiered topics are not compacted. A leader whose high
-     * watermark a crash has set back tells its purges above it, too. Other gaps up there are usual:
+     * watermark a crash has set back reports its purges above it, too. Other gaps up there are usual:
      * validation leaves them, and mirrors copy them. */
     bool is_past_cleaner = !told && end >= answer->high_watermark;
     if (is_past_cleaner && !p->gaps_in_doubt) e->first_copy = false;

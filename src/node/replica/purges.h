@@ -8,9 +8,9 @@
  *   leader           | the gap is harmless if
  *   -----------------+--------------------------------------------------------------------------------------
  *   any              | the follower's log is empty
- *   tells its purges | none was at or above the follower's end, or none has happened since the last answer
+ *   reports purges   | none was at or above the follower's end, or none has happened since the last answer
  *                    | that was harmless
- *   does not tell    | the follower has copied all of its log from this leader, and that took less than
+ *   does not report  | the follower has copied all of its log from this leader, and that took less than
  *   (Apache Kafka)   | delete.retention.ms, or a second reading shows that the leader still has all of it
  *
  * No evidence is on disk. A process assumes that its predecessor has purged everywhere in the log. Records'
@@ -51,9 +51,9 @@ struct purge_evidence {
     bool has_count;
     int64_t count; /* the leader's, at the last answer that was proven harmless */
 
-    /* Under a leader that does not tell. */
+    /* Under a leader that does not report its purges. */
     bool first_copy;            /* the log was empty, and has not caught up since */
-    int64_t began_ms;           /* when it was; monotonic */
+    int64_t began_ms;           /* when the log was empty; monotonic */
     uint32_t cleanup_changes;   /* the topic's, at that time */
     uint32_t connection_losses; /* likewise: a lost connection may hide changes of the topic */
 };

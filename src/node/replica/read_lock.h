@@ -5,7 +5,8 @@
 struct replica;
 
 /* log_lock_to_read (node/storage/log_lock.h) for a caller that also calls replica_open: it does not wait for
- * a roll, a first write or retention, unless the replica has yet to begin its role. Ends with log_unlock. */
+ * a roll, a first write or retention, unless the replica has yet to begin its role. Release the lock with
+ * log_unlock. */
 void replica_lock_to_read(struct replica *p);
 
 #endif

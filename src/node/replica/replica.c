@@ -354,7 +354,7 @@ bool replica_has_flushed(const struct replica *p, int64_t offset) {
 }
 
 void replica_await_disk(struct replica *p, struct commit_waiter *w) {
-    ASSERT(w->offset <= log_end_offset(p->log)); /* else nothing might ever tell it */
+    ASSERT(w->offset <= log_end_offset(p->log)); /* otherwise the waiter might never be notified */
     waits_add(&p->flushes, w);
     want_flush(p);
 }

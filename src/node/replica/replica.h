@@ -30,8 +30,8 @@ struct replica_topic;
 struct replicas;
 struct topic;
 
-/* Wants to know when more can be read. `wake` is called with the log's lock held, on the thread that wrote;
- * it must be quick and must not unlink itself. */
+/* A reader that wants to know when more can be read. `wake` is called with the log's lock held, on the thread
+ * that wrote; it must be quick and must not unlink itself. */
 struct waiter {
     struct waiter *next, *prev;
     void (*wake)(struct waiter *w);
@@ -60,9 +60,9 @@ struct store_duties {
     _Atomic bool wants_job; /* set without waiting for the next round of tiering */
 
     /* */
-    bool unchecked;         /* the store may have records beyond its log end, so it does not lead yet */
-    bool was_eligible;      /* by the last metadata: in the ISR, the ELR or the last known ELR */
-    bool elected_uncleanly; /* it was not, when it became the leader */
+    bool unchecked;    /* the store may have records beyond its log end, so it does not lead yet */
+    bool was_eligible; /* according to the last metadata it is in the ISR, the ELR or the last known ELR */
+    bool elected_uncleanly; /* it was not eligible when it became the leader */
     int64_t leader_start;   /* as a follower: the leader's log start in this epoch; -1: not known */
 
     /* see replica_note_stamp */
@@ -70,7 +70,8 @@ struct store_duties {
     int64_t stamped_start;
     struct commit_waits deletions;
 
-    /* R-410, of a mirror that rewinds. The last two hold only while `turn` is its mirror_turn. */
+    /* R-410, for a mirror that rewinds. The last two fields are valid only while `turn` equals its
+     * mirror_turn. */
     uint32_t turn;
     int64_t cut_to; /* it is to be truncated there, below its local start; 0: it is not */
     bool is_cut;    /* the store has nothing beyond its log end */
@@ -97,11 +98,11 @@ struct replica {
     bool in_isr, eligible; /* this replica is in the ISR, or in the ELR */
     bool leads;
     bool deleted;                         /* the topic is gone, or the replica has moved to other nodes */
-    bool moved_away;                      /* deleted: the second */
-    bool keeps_log;                       /* deleted: its log is only put aside */
-    bool opened;                          /* by replica_open, since the node started */
-    bool begun;                           /* the same since it has its role */
-    bool has_led;                         /* the same, as a leader, since the node started */
+    bool moved_away;                      /* with `deleted`: the replica has moved to other nodes */
+    bool keeps_log;                       /* with `deleted`: its log is only put aside */
+    bool opened;                          /* replica_open has opened it since the node started */
+    bool begun;                           /* replica_open has done so since it got its current role */
+    bool has_led;                         /* it has been opened as the leader since the node started */
     bool flushing;                        /* it waits for the journal, or for a flush job */
     bool verifying;                       /* a job verifies old records for a reader */
     bool repair_failed;                   /* the last attempt has left damage, or a check undecided */
@@ -110,27 +111,28 @@ struct replica {
     struct counter bytes_in, messages_in; /* bytes written while the node measures */
     _Atomic int64_t led_by;               /* leader_epoch and leader in one, for replica_led_by */
     _Atomic int64_t bytes_out;            /* bytes sent in answers to fetches */
-    /* in how many requests of clients it was while the node measures, and how many of them failed for it */
+    /* How many client requests named it while the node measures, and how many of them failed for it. */
     struct counter produced;
     _Atomic int64_t fetched;
     _Atomic uint32_t produce_failed, fetch_failed;
     _Atomic int64_t lag;       /* as a follower: committed records that it lacks; -1: not known */
     _Atomic bool recovering;   /* a job opens the log */
-    _Atomic uint8_t throttled; /* of THROTTLED_…: its topic says so */
-    _Atomic bool moving;       /* to another directory; the mover tells the controller where the replica is */
-    uint64_t follow_order;     /* number of the only order under which a fetcher may write to the log */
+    _Atomic uint8_t throttled; /* THROTTLED_… bits, from its topic's configuration */
+    _Atomic bool moving;   /* to another directory; the mover reports the replica's place to the controller */
+    uint64_t follow_order; /* number of the only order under which a fetcher may write to the log */
     struct fetch_positions *fetch_positions; /* owned; may be NULL */
     struct offset_times watermark_times;
-    int64_t watermark_held_ms; /* on their clock: since when it stays behind the log end; 0: it does not */
+    /* since when the high watermark has been behind the log end, by offset_times_now; 0: it is not behind */
+    int64_t watermark_held_ms;
     struct waiter *waiters, *end_waiters;
     /* ordered by offset: one for the high watermark, one for this node's disk */
     struct commit_waits commits, flushes;
     struct job flush_job, recover_job;
     struct journal_waiter journal_waiter;
     struct topic *later;      /* control thread: the role to take once the log is recovered */
-    int route;                /* control thread: over which one it follows (routes.h), or -1 */
+    int route;                /* control thread: the route over which it follows (routes.h), or -1 */
     bool removed;             /* control thread: it is in no table any more, and will be deleted */
-    bool told_to_rebuild;     /* control thread: its fetcher has been told that its log lacks files */
+    bool told_to_rebuild;     /* control thread: its fetcher has been notified that its log lacks files */
     bool steps_aside;         /* control thread: it is damaged, and the controller must not let it lead */
     int64_t stepped_aside_ms; /* control thread: when it last did so; monotonic, 0: never */
     struct missed_reads *missed_reads; /* missed_reads.h; NULL: there were none */
@@ -143,8 +145,8 @@ void replica_unref(struct replica *p);
 /* Any thread, without the log's lock: must the log be recovered first, which takes too long for a network
  * loop? Then a worker does it. The caller tries again later, and must not take the log's lock until then. */
 bool replica_recovers(struct replica *p);
-/* Control thread, without the log's lock: does another thread keep it for long, because of a disk that hangs?
- * Then a worker waits for it, and replicas_recovered is called after that. */
+/* Control thread, without the log's lock: is another thread holding that lock for a long time, because of a
+ * disk that hangs? Then a worker waits for it, and replicas_recovered is called after that. */
 bool replica_is_held(struct replica *p);
 
 /* Any thread, with or without any log's lock: which node leads the partition (-1: none), and in which epoch.
@@ -163,8 +165,8 @@ static inline bool replica_leads(const struct replica *p) { return p->leads && !
  * does, or the topic is gone. */
 int16_t replica_refusal(const struct replica *p);
 /* Compares the leader epoch of a request (-1: it names none) with ours (R-211): 0, FENCED_ or
- * UNKNOWN_LEADER_EPOCH. The second also checks that this node leads the partition: 0, or the error code for
- * the answer. */
+ * UNKNOWN_LEADER_EPOCH. replica_check_leader also checks that this node leads the partition: 0, or the error
+ * code for the answer. */
 int16_t replica_check_epoch(const struct replica *p, int32_t epoch);
 int16_t replica_check_leader(const struct replica *p, int32_t epoch);
 /* Opens the log if it is not open, and begins the replica's role in it: a leader's epoch starts at the log
@@ -180,8 +182,7 @@ int replica_open_for_end(struct replica *p, int64_t now_ms);
  * disk or be repaired are not there yet: the slice is empty, and waiters are woken when that is done. */
 int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
                  struct arena *aborted_to, struct log_slice *s);
-/* Records that are not committed are about to be given up: whatever waits for a commit is told
- * OE_NOT_LEADER. */
+/* Records that are not committed are about to be given up: every waiter for a commit gets OE_NOT_LEADER. */
 void replica_fail_commits(struct replica *p);
 /* Some of its log has been repaired: it takes up its role, if it can now, and readers look again. */
 void replica_repaired(struct replica *p, int64_t now_ms);
@@ -192,9 +193,9 @@ void replica_unwait(struct replica *p, struct waiter *w);
  * or the replica is gone: wakes all readers. */
 void replica_wake(struct replica *p);
 
-/* On the leader, after log_write_queue: moves the high watermark as far as it may, and tells whatever waits
- * for it or for records. If flush.messages asks for the disk, the log is flushed first, once for all appends
- * that arrive in the meantime. */
+/* On the leader, after log_write_queue: moves the high watermark as far as it may, and notifies whatever
+ * waits for it or for records. If flush.messages asks for the disk, the log is flushed first, once for all
+ * appends that arrive in the meantime. */
 void replica_advance(struct replica *p);
 /* Are enough replicas in sync for acks=all? Never requires more than the partition has
  * (Partition.effectiveMinIsr; R-240). */
@@ -202,13 +203,13 @@ bool replica_enough_in_sync(const struct replica *p);
 /* Is the log committed up to that offset, and on this node's disk if flush.messages asks for it? If not,
  * replica_await would wait. */
 bool replica_has_committed(const struct replica *p, int64_t offset);
-/* On the leader, after replica_advance, if the offset is not committed yet: tells w when the high watermark
- * has passed it. */
+/* On the leader, after replica_advance, if the offset is not committed yet: notifies w when the high
+ * watermark has passed it. */
 void replica_await(struct replica *p, struct commit_waiter *w);
 /* The same for this node's disk alone, if flush.messages asks for it (acks=1; a follower). */
 bool replica_has_flushed(const struct replica *p, int64_t offset);
 void replica_await_disk(struct replica *p, struct commit_waiter *w);
-/* Cancels the wait. true: w is not told any more; false: it was told already, or is not waiting. */
+/* Cancels the wait. true: w will not be notified; false: it was notified already, or is not waiting. */
 bool replica_forget(struct replica *p, struct commit_waiter *w);
 
 #endif

@@ -31,7 +31,7 @@ enum { NEWS_MS = 20 }; /* in which all but very busy nodes hear of a new leader 
 /* What a change has removed; kept until every loop has ended its burst. */
 struct removed {
     struct replica **replicas;
-    struct replica **old_array; /* of a topic that grew */
+    struct replica **old_array; /* the former array of a topic that grew */
     int32_t count;
     struct replica_topic *topic;
     struct log_config *old_config;
@@ -127,7 +127,7 @@ static void set_leader(struct replica *p, int32_t leader, int32_t epoch) {
                           memory_order_relaxed);
 }
 
-/* first_role: the replica has just been made. */
+/* first_role: the replica has just been created. */
 static enum follower_standing find_standing(const struct replica *p, const struct partition *now,
                                             bool first_role) {
     if (p->in_isr && first_role && now->leader_epoch == 0 && !replica_is_mirror(p)) return STANDING_NEW;

@@ -83,8 +83,8 @@ struct replicas_ops {
                             const struct partition *of);
     /* The configuration of a topic's logs; the table of replicas owns it and frees it with free(). */
     struct log_config *(*config_of)(void *arg, const char *topic, const struct image *image);
-    /* Sets which of the topic's n partitions are throttled (THROTTLED_AS_LEADER, …); `of` is zeroed before.
-     */
+    /* Sets which of the topic's n partitions are throttled (THROTTLED_AS_LEADER, …); `of` is all zeros at the
+     * call. */
     void (*throttled_of)(void *arg, const char *topic, const struct image *image, int32_t n, uint8_t *of);
     /* On a worker: logs were deleted, and their files will go when they are due. */
     void (*logs_deleted)(void *arg);
@@ -102,7 +102,7 @@ struct replicas_ops {
     /* Any thread: the epoch of this broker's registration. */
     int64_t (*broker_epoch)(void *arg);
     /* Control thread: asks the active controller, however long it takes to find one. done is called once, on
-     * the control thread and not from within; the request belongs to the caller until then. */
+     * the control thread and never from within this call; the request belongs to the caller until then. */
     void (*alter_partition)(void *arg, const struct alter_partition_request *request,
                             void (*done)(void *done_arg, int err, const struct alter_partition_response *r),
                             void *done_arg);
@@ -121,7 +121,7 @@ void replicas_destroy(struct replicas *rs); /* only when no loop runs any more *
 void replicas_load(struct replicas *rs, const struct image *image);
 void replicas_apply(struct replicas *rs, const struct image_delta *delta);
 /* After that, once every thread sees the new image: removes the replicas that other nodes have now. If they
- * went earlier, a request would be told by the old image that they should be here. */
+ * were removed earlier, a request could find them missing while the old image says that they are here. */
 void replicas_leave(struct replicas *rs, const struct image_delta *delta);
 
 /* Control thread: the configuration of all topics or of one (NULL: all) may have changed. raises: handle only
@@ -134,7 +134,8 @@ void replicas_spread(struct replicas *rs, int fetchers);
 
 /* Control thread: the replica's log has moved to another directory. */
 void replicas_moved(struct replicas *rs, struct replica *p);
-/* If p follows, its fetcher looks at its log again, which has changed by itself. On the control thread. */
+/* Control thread: p's log was changed by something other than its fetcher. If p follows, the fetcher checks
+ * the log again. */
 void replicas_follow_again(struct replicas *rs, struct replica *p);
 
 /* Any thread: counts since the start. */
@@ -152,8 +153,9 @@ int64_t replicas_news_until_ms(const struct replicas *rs);
 /* Any thread: bytes a second of throttled replicas; INT64_MAX: no limit. */
 void replicas_throttle(struct replicas *rs, int64_t as_leader, int64_t as_follower);
 
-/* The reason why there is no replica: the topic is not known, it has no such partition, or other nodes have
- * it; or its log directory is missing, which only the metadata can tell from the former. */
+/* Why there is no replica: the topic is not known, it has no such partition, or there is no log here. The
+ * last means that other nodes have the partition or that its log directory is missing; only the metadata
+ * shows which. */
 enum replica_missing { REPLICA_THERE, NO_SUCH_TOPIC, NO_SUCH_PARTITION, NO_LOG_HERE };
 /* Network loops: valid until the end of the burst. NULL: *why has the reason. */
 struct replica *replicas_find(struct replicas *rs, const char *name, size_t len, int32_t index,
@@ -162,8 +164,8 @@ struct replica *replicas_find_by_id(struct replicas *rs, const struct uuid *id, 
                                     enum replica_missing *why);
 /* Any thread: that broker has just asked for partitions that it follows; monotonic ms. */
 void replicas_broker_fetches(struct replicas *rs, int32_t broker, int64_t now_ms);
-/* Any thread: does that broker follow partitions here that it has not asked for yet? If it `wakes` its
- * fetches, only those count for which it would not do so (R-254). */
+/* Any thread: does that broker follow partitions here that it has not asked for yet? If the broker `wakes`
+ * its own fetches, count only the partitions for which it would not wake them (R-254). */
 enum expectation { EXPECTED_NOTHING, EXPECTED_SOON, EXPECTED_OVERDUE };
 enum expectation replicas_expect(const struct replicas *rs, int32_t broker, bool wakes, int64_t now_ms);
 /* Any thread: returns a reference. */

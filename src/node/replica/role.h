@@ -15,7 +15,8 @@ static inline bool replica_is_read_only(const struct replica *p) {
     return mirror_state_refuses_writes(atomic_load_explicit(&p->mirror, memory_order_relaxed));
 }
 
-/* Then no consumer may read it, because a restore creates the ACLs that guard the records only after them. */
+/* While it is being restored, no consumer may read it, because a restore creates the ACLs that guard the
+ * records only after them. */
 static inline bool replica_is_being_restored(const struct replica *p) {
     return atomic_load_explicit(&p->mirror, memory_order_relaxed) == MIRROR_RESTORING;
 }
@@ -27,13 +28,14 @@ void replica_epoch_end(const struct replica *p, int32_t epoch, int32_t *found_ep
 /* Where a fetcher's records end, as its request says. */
 struct fetched_end {
     int64_t offset;
-    int32_t epoch; /* of its last record; -1: not said */
-    uint64_t tag;  /* of that epoch */
+    int32_t epoch; /* the epoch of its last record; -1: not given */
+    uint64_t tag;  /* that epoch's tag */
 };
 
-/* Are the fetcher's records a prefix of the log (KIP-320, KIP-595)? If not, *epoch and *end say where the
- * next lower epoch, or its own, ends here. Otherwise they stay as they are. An epoch with another tag counts
- * as one that the log lacks. OE_RANGE: the log can say nothing about that end. The log is open. */
+/* Are the fetcher's records a prefix of the log (KIP-320, KIP-595)? If not, *epoch is the fetcher's epoch or
+ * the next lower one, and *end is where that ends in this log. Otherwise they stay as they are. An epoch with
+ * another tag counts as one that the log lacks. OE_RANGE: the log can say nothing about that end. The log is
+ * open. */
 int replica_find_divergence(const struct replica *p, const struct fetched_end *fetched, int32_t *epoch,
                             int64_t *end);
 

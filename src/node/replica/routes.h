@@ -27,7 +27,7 @@ struct route {
 /* The owner sets the first four fields. A change affects only partitions that are placed afterwards. */
 struct routes {
     int cores, dirs;
-    int brokers;    /* of the cluster, without this one */
+    int brokers;    /* how many other brokers the cluster has */
     int per_leader; /* num.replica.fetchers */
     int threads;    /* in use so far */
     VEC(struct route) all;

@@ -88,7 +88,7 @@ static int16_t order_cut(const struct replica *p, int64_t offset, struct serve_a
 /* R-404. The follower has records at this offset, and wants to see ours. It gets those that are on this disk,
  * and it always gets an answer. */
 static int16_t serve_comparison(struct replica *p, const struct serve_request *q, struct serve_answer *a) {
-    /* A follower adopts no high watermark while it compares, and a session tells each value once. */
+    /* A follower adopts no high watermark while it compares, and a session reports each value once. */
     a->high_watermark = a->last_stable = -1;
     if (!check_divergence(p, q, a) && a->diverging_epoch >= 0) return KERR_NONE;
 

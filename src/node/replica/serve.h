@@ -8,12 +8,12 @@
 
 struct serve_request {
     struct follower_fetch from;
-    int32_t leader_epoch, last_epoch; /* -1: not said */
+    int32_t leader_epoch, last_epoch; /* -1: not given */
     uint64_t last_tag;
     struct arena *arena; /* for the history in the answer; NULL: the request's version has no room for one */
     uint32_t max_bytes;
     bool min_one; /* one batch even if it is larger */
-    bool heard;   /* the leader has recorded `from` already: this is another look at the same request */
+    bool heard;   /* the leader has recorded `from` already: the same request is evaluated again */
     int64_t wall_ms;
 };
 
@@ -25,7 +25,7 @@ struct serve_answer {
     bool more;              /* there are records at the offset */
     struct log_slice slice; /* the records to send */
     struct kbytes history;  /* for those records, if the follower lacks some of it */
-    bool tells_purges;      /* the follower lacks records that a cleaner may have been at */
+    bool tells_purges;      /* the follower lacks records that a cleaner may have purged */
     struct purges purges;   /* as they were when the slice was read */
 };
 

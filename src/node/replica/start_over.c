@@ -9,10 +9,10 @@
  *   FOLLOW_LOADS       a thread of the remote reader gets the leader epochs and the producers from the
  *                      segment with that record, and replaces the log
  *
- * The segment may go on beyond that offset, because each leader rolls its own. Usually those records are the
- * leader's too, and need not be copied. After an unclean election they may not be: then the next fetch finds
- * the divergence, the log is cut, and the follower is sent to the same segment again. This time it starts
- * over before that segment, and takes the records up to the offset from the store.
+ * The segment may continue beyond that offset, because each leader rolls its own. Usually those records are
+ * the leader's too, and need not be copied. After an unclean election they may not be: then the next fetch
+ * finds the divergence, the log is cut, and the follower is sent to the same segment again. This time it
+ * starts over before that segment, and takes the records up to the offset from the store.
  *
  * After any failure the follower fetches again, and so repeats these steps. Until it succeeds the leader does
  * not count its fetches, so it cannot join the ISR with a gap. Reference: TierStateMachine. */
@@ -38,8 +38,8 @@ struct start_over {
     struct follow *follow;
     int32_t leader;
     int64_t log_start;
-    int64_t offset;              /* the leader has the records from here on */
-    int32_t epoch;               /* of the record before; -1: the leader does not know it */
+    int64_t offset; /* the leader has the records from here on */
+    int32_t epoch;  /* the epoch of the record before `offset`; -1: the leader does not know it */
     struct remote_found segment; /* has that record */
     bool stops_at_offset;        /* the segment's later records are not the leader's */
 };

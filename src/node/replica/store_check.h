@@ -18,10 +18,10 @@ struct replica;
 /* For a leader. Brings store.unchecked up to date, and returns it. */
 bool replica_awaits_store(struct replica *p);
 
-/* It leads with the log that it has. */
+/* Ends the check: the replica leads with the log that it has. */
 void replica_end_store_check(struct replica *p, int64_t now_ms);
-/* It leads with a log that starts over after the store's records: as log_start_over. A hole keeps the offsets
- * from there to the former end, if that is higher. 0 or an error of the log. */
+/* Ends the check: the replica leads with a log that starts over after the store's records: as log_start_over.
+ * A hole keeps the offsets from there to the former end, if that is higher. 0 or an error of the log. */
 int replica_go_on_after_store(struct replica *p, const struct lineage *lineage, const uint8_t *snapshot,
                               size_t len, int64_t now_ms);
 
@@ -32,7 +32,8 @@ int replica_go_on_after_store(struct replica *p, const struct lineage *lineage, 
 void replica_note_stamp(struct replica *p, int64_t on_ms, int64_t start);
 /* Might a leader bring records below this offset back? on_ms: the metadata's DECIDED_ON, or 0. */
 bool replica_may_restore_below(const struct replica *p, int64_t on_ms, int64_t offset);
-/* For a leader. Tells the waiter when the records below its offset stay deleted, or the leadership ends. */
+/* For a leader. Notifies the waiter once the records below its offset are certain to stay deleted, or when
+ * the leadership ends. */
 void replica_await_stamp(struct replica *p, struct commit_waiter *w);
 /* The highest offset that such a waiter has, or 0. */
 int64_t replica_awaited_start(const struct replica *p);

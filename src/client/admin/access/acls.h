@@ -10,7 +10,7 @@
 /* "DESCRIBE_CONFIGS" → "describe-configs". Returns text. */
 enum { ACL_WORD = 32 };
 const char *acl_word(const char *name, char text[ACL_WORD]);
-/* "alice" → "User:alice"; a text with a type stays. */
+/* "alice" → "User:alice"; a text that already has a type is unchanged. */
 const char *acl_principal(struct admin *a, const char *user);
 
 /* A rule as the words of `ottla acl`: "alice read topic orders-*". Returns text. */
@@ -19,9 +19,10 @@ const char *acl_text(const struct acl_rule *r, char text[ACL_TEXT]);
 /* The first of those words. */
 const char *acl_user_word(const char *principal, char text[ACL_TEXT]);
 
-/* With its texts in the arena. Those for which it has no room are empty. */
+/* Copies the rule, with its texts in the arena. A text for which the arena has no room is left empty. */
 struct acl_rule acl_rule_copy(struct arena *arena, const struct acl_rule *rule);
-/* May the rule's user do that with that resource? It borrows the texts. The principal must have a colon. */
+/* Builds the question whether the rule's user may do its operation on its resource. The result borrows the
+ * rule's texts. The principal must have a colon. */
 struct acl_question acl_question_of(const struct acl_rule *rule);
 
 #define ACL_EVERY_RULE                                                                                       \

@@ -9,7 +9,7 @@
 
 struct audit_node {
     int32_t id;
-    const char *missing; /* why its entries are, such as "it does not answer"; NULL: they are not */
+    const char *missing; /* why its entries are missing, such as "it does not answer"; NULL: they are here */
     struct describe_audit_response answer;
 };
 

@@ -28,7 +28,7 @@ static inline bool enforcement_is_complete(const struct enforcement *e) {
 /* "broker 3 runs Apache Kafka" */
 const char *enforcement_name_broker(struct admin *a, const struct enforcement *e, int32_t broker);
 
-/* How the most lenient of the brokers decides that are not current. */
+/* The verdict of the most lenient broker among those that are not a current ottla. */
 struct verdict enforcement_decide_elsewhere(const struct enforcement *e, const struct acl_rule *rules,
                                             int32_t n, const char *super_users, bool allow_if_no_rule,
                                             const struct acl_question *q, struct arena *arena);
@@ -37,11 +37,11 @@ struct verdict enforcement_decide_elsewhere(const struct enforcement *e, const s
 enum ownership enforcement_ask_owner(struct admin *a, enum acl_resource type, struct kstr name,
                                      bool *survives_claim);
 
-/* ---- each of these returns a sentence, or NULL if all is well or the cluster does not tell ---- */
+/* ---- each of these returns a sentence, or NULL if all is well or the cluster does not say ---- */
 
 /* Why a rule with this host would not hold. */
 const char *enforcement_check_host(struct admin *a, struct kstr host);
-/* Who can get at this topic of a service by a wildcard, and what helps. */
+/* Who can access this topic of a service through a wildcard rule, and how to prevent it. */
 const char *enforcement_check_topic(struct admin *a, const char *topic);
 /* Which broker lets every writer of SQL's catalog change all of it, despite an authorizer. */
 const char *enforcement_check_catalog(struct admin *a);

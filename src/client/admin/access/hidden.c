@@ -1,5 +1,5 @@
-/* DescribeCauses tells a user's rights on one name, and logs no denial. To save requests when there are many
- * topics, those that Metadata lists are not asked about. */
+/* DescribeCauses reports a user's rights on one name, and logs no denial. To save requests when there are
+ * many topics, those that Metadata lists are not asked about. */
 #include "client/admin/access/hidden.h"
 
 #include "api/describe_causes.h"
@@ -13,7 +13,7 @@ struct check {
     struct admin *admin;
     struct arena arena;
     struct hashmap listed; /* names of topics that the user may describe */
-    bool is_pointless;     /* the cluster has no ACLs, or does not tell */
+    bool is_pointless;     /* the cluster has no ACLs, or does not report rights */
 };
 
 static int send_request(struct check *check, int16_t key, const void *request, void *response) {
@@ -55,7 +55,7 @@ int32_t hidden_move_last(struct admin *admin, enum acl_resource type, struct kst
 
     int32_t kept = 0;
     for (int32_t i = 0; i < n; i++) {
-        /* The first answer has shown whether the cluster tells at all. */
+        /* The first answer has shown whether the cluster reports rights at all. */
         if (i == 1 && type == ACL_TOPIC && n >= MANY_TOPICS && !check.is_pointless) list_topics(&check);
 
         struct kstr name = names[i];

@@ -1,4 +1,4 @@
-/* Finds the resources that the user may not describe, without being denied them. A service that names topics
+/* Finds the resources that the user may not describe, without provoking a denial. A service that names topics
  * or groups of its own accord asks here first, or the brokers would log the user as denied on names that the
  * user never gave. */
 #ifndef OTTLA_CLIENT_ADMIN_ACCESS_HIDDEN_H
@@ -7,9 +7,9 @@
 #include "client/admin/admin.h"
 #include "kafka/wire/acl.h"
 
-/* Moves the hidden names to the end, and returns the number of the others, which keep their order. Those are
- * not known to be allowed: Apache Kafka and a broker that does not answer name none as hidden.
- * On the admin's thread; blocks. It uses neither the admin's arena nor its `fail`. */
+/* Moves the hidden names to the end, and returns the number of the others, which keep their order. The others
+ * are not certain to be allowed: with Apache Kafka, or a broker that does not answer, no name counts as
+ * hidden. On the admin's thread; blocks. It uses neither the admin's arena nor its `fail`. */
 int32_t hidden_move_last(struct admin *admin, enum acl_resource type, struct kstr *names, int32_t n);
 /* Is the user known to lack this right on the cluster? Ask before a request that the work can do without.
  * Thread and memory as above. */

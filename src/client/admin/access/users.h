@@ -18,10 +18,10 @@ int user_mechanism_parse(const char *name);
 
 /* The mechanisms that a broker's listeners offer. -1: no broker shows its configuration to this client. */
 int user_mechanisms_offered(struct admin *a);
-/* The mechanisms for which the user has a credential. Empty also if the broker does not tell. */
+/* The mechanisms for which the user has a credential. Empty also if the broker does not report them. */
 int user_mechanisms_held(struct admin *a, struct kstr user);
-/* Those to set when nobody names any: the offered ones, so that the password works, and the held ones, so
- * that the old password stops working. Empty: nothing is known. */
+/* The mechanisms to set if the caller names none: the offered ones, so that the password works, and the held
+ * ones, so that the old password stops working. Empty: nothing is known. */
 int user_mechanisms_to_set(struct admin *a, struct kstr user);
 
 /* Adds or replaces the user's credential for each of the mechanisms. 0 or ADMIN_FAILED; those before the one

@@ -74,8 +74,8 @@ static bool probe_run(struct probe *p, struct admin *a, const topic_metadata *of
     for (int32_t i = 0; i < p->partitions; i++)
         if (offsets->partitions[i].leader_id < 0) return false;
 
-    /* A broker logs each name that it denies. ottla tells the rights beforehand. For any other broker, one
-     * name goes first. */
+    /* A broker logs each name that it denies. ottla reports the rights beforehand. With any other broker, one
+     * name is tried first. */
     if (!p->partitions || !hidden_move_last(a, ACL_GROUP, p->names, 1)) return true;
     if (!probe_broker(p, offsets->partitions->leader_id, 1)) return true;
 

@@ -100,7 +100,7 @@ static int keep_assignment(struct admin *a, struct group_view *g, int32_t member
     int16_t version = read_i16(&r), last = consumer_protocol_assignment_message.last;
     if (version < 0 ||
         consumer_protocol_assignment_decode(&v, &r, version < last ? version : last, &a->arena))
-        return 0; /* of another protocol than the consumers' */
+        return 0; /* the group does not use the consumer protocol */
     for (int32_t t = 0; t < v.assigned_partitions_n; t++) {
         const struct consumer_protocol_assignment_topic_partition *p = &v.assigned_partitions[t];
         int err = assign(a, g, member, p->topic, p->partitions, p->partitions_n);

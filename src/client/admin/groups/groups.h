@@ -7,7 +7,7 @@
 struct group_member {
     struct kstr id, instance, client, host; /* instance may be null */
     int32_t partitions;                     /* how many are assigned */
-    int32_t epoch;                          /* of the member; -1: none (classic protocol) */
+    int32_t epoch;                          /* the member epoch; -1: none (classic protocol) */
 };
 
 /* A partition that has a committed offset, or is assigned to a member. */
@@ -17,7 +17,7 @@ struct group_partition {
     int64_t committed;    /* -1: none */
     int64_t start, end;   /* -1: unknown */
     int32_t member;       /* index in `members`; -1: assigned to none */
-    int32_t leader_epoch; /* of the committed offset; -1: none */
+    int32_t leader_epoch; /* the leader epoch that was committed with the offset; -1: none */
     struct kstr metadata;
     int64_t unacknowledged; /* records, in a share group; -1: not known */
 };
@@ -74,7 +74,7 @@ struct group_partition *group_find_partition(const struct group_view *g, struct 
 /* Copies to the partitions of `chosen` what `all` knows of them, such as their committed offsets. Sorts
  * `all`. */
 void group_copy_known(struct group_view *chosen, struct group_view *all);
-/* The records that wait; those that retention has deleted do not. -1: not known. */
+/* How many records wait to be read, not counting those that retention has deleted. -1: not known. */
 int64_t group_partition_lag(const struct group_partition *p);
 
 /* The groups of all nodes, sorted by name. */

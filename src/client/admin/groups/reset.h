@@ -28,7 +28,7 @@ struct group_reset {
 int reset_plan(struct admin *a, const struct group_view *g, struct group_reset *p);
 /* Changes the plan for partition i of the view, for callers that have an offset for each partition. */
 void reset_place(const struct group_view *g, struct group_reset *p, int32_t i, int64_t wanted);
-/* Commits them; the group must have no members. 0 or ADMIN_FAILED. */
+/* Commits the planned offsets; the group must have no members. 0 or ADMIN_FAILED. */
 int reset_execute(struct admin *a, const struct group_view *g, const struct group_reset *p);
 /* Commits to[i] for each partition i of the view. *code: Kafka's error for the first one that was refused. 0
  * or ADMIN_FAILED. */

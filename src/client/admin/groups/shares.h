@@ -15,8 +15,8 @@ int share_forget_offsets(struct admin *a, const char *group, const struct kstr *
 int share_alter_offsets(struct admin *a, const struct group_view *g, const int64_t *to,
                         struct alter_share_group_offsets_response *r);
 
-/* Adds to the view of a share group where its partitions start, as `committed`, and how many records are not
- * acknowledged. 0 or ADMIN_FAILED. */
+/* Completes the view of a share group with each partition's start offset, as `committed`, and its number of
+ * unacknowledged records. 0 or ADMIN_FAILED. */
 int share_ask_starts(struct admin *a, struct group_view *g);
 /* Lets the group start at these offsets; it must have no members. `to` as above. 0 or ADMIN_FAILED. */
 int share_set_starts(struct admin *a, const struct group_view *g, const int64_t *to);

@@ -1,5 +1,5 @@
-/* Moves replicas between brokers: plans moves, starts them, limits their rate, and tells their progress. All
- * memory is from the admin's arena. */
+/* Moves replicas between brokers: plans moves, starts them, limits their rate, and reports their progress.
+ * All memory is from the admin's arena. */
 #ifndef OTTLA_CLIENT_ADMIN_MOVES_MOVES_H
 #define OTTLA_CLIENT_ADMIN_MOVES_MOVES_H
 
@@ -64,12 +64,12 @@ typedef struct list_partition_reassignments_response_ongoing_partition_reassignm
 struct move_progress {
     struct move_to at; /* replicas: the new ones */
     const move_going *going;
-    double size, have; /* bytes: of the largest old log; of all new ones */
+    double size, have; /* bytes in the largest old log, and in all new logs together */
     bool stuck;        /* it has no leader, or the broker of a new replica is down */
 };
 
-/* The moves of r that are among the n of v, which must be in move_order; v NULL: all. The result is in that
- * order, too, and borrows from r. NULL: no memory. */
+/* Returns the moves in r that are among the n entries of v, which must be in move_order; v NULL: all. The
+ * result is in that order, too, and borrows from r. NULL: no memory. */
 struct move_progress *moves_going(struct admin *a, const struct list_partition_reassignments_response *r,
                                   const struct move_to *v, int n, int32_t *found);
 /* Sets `size` and `have`. A broker that does not answer counts as empty. */

@@ -19,7 +19,7 @@ static int limit_moves(struct admin *a, const struct move_to *planned, int n, in
 
 /* ---- beginning ---- */
 
-/* Tells a line for each refused partition. *begun: how many were not refused. */
+/* Reports one line for each refused partition. *begun: how many were not refused. */
 static int refuse_all(struct admin *a, const struct alter_partition_reassignments_response *r, int *begun) {
     int status = r->error_code ? admin_reject(a, "reassign", r->error_code, r->error_message) : 0;
     for (int32_t t = 0; t < r->responses_n; t++)

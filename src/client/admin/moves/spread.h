@@ -13,7 +13,7 @@ struct spread_broker {
     struct kstr rack;         /* null or empty: a rack of its own */
     bool keeps;               /* replicas that it has may stay */
     bool takes;               /* it may get more */
-    int32_t replicas, leads;  /* of all partitions; leads: as preferred leader */
+    int32_t replicas, leads;  /* counts over all partitions; leads: as preferred leader */
     int32_t here, leads_here; /* the same for the current topic */
 };
 

@@ -211,7 +211,7 @@ int copy_note_high_watermark(struct backup_worker *worker, struct copy *copy) {
     int64_t offset = copy->log.end;
     if (ask_offset(worker, copy, OFFSET_LATEST, &offset)) return BACKUP_FAILED;
 
-    /* Offsets are asked by name, so this may be a new topic's. The next survey will tell. */
+    /* Offsets are asked by name, so this may be a new topic's. The next survey will show that. */
     if (offset < copy->log.end) {
         copy->was_overtaken = true;
         offset = copy->log.end;

@@ -8,7 +8,7 @@
  *                   watermark, so the copy is exact from the high watermark that follows its last gap.
  *   a revived key   The record was a tombstone or an abort marker, and the copy has what it cancelled. These
  *                   stay for delete.retention.ms, so what this run has read longer ago is compared with the
- *                   source again. The base point's objects are always given up, because nothing tells what
+ *                   source again. The base point's objects are always given up, because nothing shows what
  *                   the setting was between two runs. That costs about what the cleaner has written. */
 #ifndef OTTLA_CLIENT_BACKUP_CREATE_COPY_H
 #define OTTLA_CLIENT_BACKUP_CREATE_COPY_H
@@ -36,10 +36,11 @@ struct copy {
     /* ---- what is saved ---- */
     /* Its objects are changed under the backup's lock, since workers add the checksums later. */
     struct point_partition log;
-    VEC(struct epoch_start) epochs; /* of its batches, but for those that an older ottla has saved */
+    /* The leader epochs of the saved batches, except for batches that an older ottla has saved. */
+    VEC(struct epoch_start) epochs;
     uint64_t first_tag;
     int64_t next;          /* the offset to fetch */
-    int32_t fetched_epoch; /* of the batch before it, if this run has fetched that; or -1 */
+    int32_t fetched_epoch; /* leader epoch of the batch before `next`, if this run has fetched it; or -1 */
     int64_t needed_end;    /* the log must reach it */
     bool has_begun;
     bool is_resumed;    /* after another survey, so the leader may be another one */
@@ -47,7 +48,7 @@ struct copy {
     bool has_gap;       /* since exact_from was set */
     bool was_overtaken; /* since the latest survey, the log has lost records that it had then */
 
-    /* ---- only if it is whole ---- */
+    /* ---- only if is_whole is set ---- */
     int64_t first_read_ms; /* monotonic */
     int64_t records;
     struct {
@@ -56,7 +57,7 @@ struct copy {
     int restarts; /* because of doubts */
 
     /* ---- only in the last round ---- */
-    int moves; /* of its end */
+    int moves; /* how often the log's end has been moved */
     bool has_moved_past_transaction;
 };
 
@@ -65,7 +66,7 @@ struct fetched {
     struct arena arena;
     const uint8_t *bytes;
     int64_t len; /* 0: the offset is out of range, the log has forked, or the topic is deleted */
-    struct position_check check; /* of what was saved before */
+    struct position_check check; /* whether the source still has what was saved before */
     struct log_history history;  /* the source's; all zeros: it has sent none */
     uint8_t placeholder[BATCH_HEADER];
 };

@@ -18,12 +18,12 @@ struct creation {
     struct arena offline_names;
 
     /* what there was before */
-    int64_t last_ms;    /* of the last point; 0: there is none */
+    int64_t last_ms;    /* the time of the last point; 0: there is none */
     bool is_remembered; /* the cluster knows of a backup at this URL */
     struct point base;
     struct coverage coverage;
 
-    /* of the latest survey */
+    /* results of the latest survey */
     struct point point;
     struct leader_list leaders;
     struct saved_services services;

@@ -32,9 +32,10 @@ enum {
     ROUNDS = 5,
     FIRST_PAUSE_MS = 2, /* also keeps the markers of one millisecond from spanning three rounds */
     LONGEST_PAUSE_MS = 100,
-    UNTOLD_MS = 500,       /* the time for markers, if no coordinator tells which commits are under way */
-    COMMITTING_MS = 10000, /* and for those of a commit that one has told of */
-    COMMIT_RECORDS_MAX = 200000, /* of one log; a hanging transaction would make them more and more */
+    UNTOLD_MS = 500,       /* the wait for markers, if no coordinator reports which commits are under way */
+    COMMITTING_MS = 10000, /* the wait for the markers of a commit that a coordinator has reported */
+    /* records read per log; with a hanging transaction they would grow without limit */
+    COMMIT_RECORDS_MAX = 200000,
     FETCH_SIZE = 1 << 20,
 };
 

@@ -12,7 +12,7 @@
 #include "client/backup/create/copy.h"
 
 enum {
-    MOVES_MAX = 100,        /* of one log's end, in the last round */
+    MOVES_MAX = 100,        /* how often one log's end may be moved in the last round */
     DIRECT_MIN = 512 << 10, /* bytes of an object that is worth writing past the page cache */
 };
 
@@ -41,7 +41,7 @@ struct save {
     bool is_last_round;
     struct copies stage; /* those that are being saved */
     /* under the lock */
-    struct copies queue; /* a stack: a partition that has more goes on at once */
+    struct copies queue; /* a stack, so a partition that has more to save continues at once */
     int unfinished;
     int64_t objects;
 };

@@ -45,7 +45,7 @@ static int refuse_part(struct backup_worker *worker, const char *part, int16_t c
 /* ---- topics ---- */
 
 /* A list of topics silently lacks those that the user may not describe. Only a user who may describe any
- * topic is told that one with a random name does not exist. */
+ * topic gets the answer that a topic with a random name does not exist. */
 static int check_sees_all_topics(struct backup *backup, const struct backup_selection *selection) {
     char name[48], *names[] = {name};
     struct metadata_response response;

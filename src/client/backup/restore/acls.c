@@ -153,7 +153,7 @@ static int give_to_topics(struct choice *choice, const struct acl_rule *rule, bo
     return lacking;
 }
 
-/* Somebody may have removed it on purpose since the point was made. */
+/* Somebody may have removed it on purpose since the point was created. */
 static void name_deny(struct choice *choice, const struct acl_rule *deny) {
     char text[ACL_TEXT];
     backup_warn(choice->backup,
@@ -299,8 +299,8 @@ int restore_acls_create(struct backup *backup, const struct plan *plan, bool on_
     struct create_acls_request request = {0};
     BACKUP_ALLOC(&backup->main, request.creations, ACLS_PER_REQUEST);
 
-    /* No rule that allows is made before all that deny have been accepted. Those on the cluster go together,
-     * because the first of them may lock this user out. */
+    /* No ALLOW rule is created before all DENY rules have been accepted. Those on the cluster resource are
+     * sent together, because the first of them may lock this user out. */
     for (int permission = ACL_DENY; permission <= ACL_ALLOW; permission++) {
         point_each (rule, &plan->acls) {
             if ((rule->type == ACL_CLUSTER) != on_cluster || rule->permission != permission) continue;

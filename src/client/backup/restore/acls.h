@@ -1,8 +1,8 @@
 /* Restores a point's ACLs. Which of them depends on what the target has:
  *
  *     the restore                                    ACLs
- *     is whole, and the target has no topics         all, as they are: the target replaces the old cluster
- *     is whole, and the target has its own topics    narrowed to what is restored (kafka/security/acl_copy.h)
+ *     is complete; the target has no topics          all, as they are: the target replaces the old cluster
+ *     is complete; the target has its own topics     narrowed to what is restored (kafka/security/acl_copy.h)
  *     chooses or renames topics                      only what denies something on those topics
  *
  * The last may go into the cluster that the point came from, where it must not bring back revoked rights. The

@@ -96,7 +96,7 @@ struct log_check {
     struct backup *backup;
     const struct plan_log *log;
     int piece;    /* that the next batch belongs to */
-    uint32_t crc; /* of its batches so far */
+    uint32_t crc; /* the running CRC of that piece's batches */
     int64_t abort_markers, lost_offsets;
 };
 

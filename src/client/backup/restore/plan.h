@@ -22,8 +22,8 @@ struct plan_piece {
     int64_t from, to; /* a batch is used if its last offset is at least `from`, and below `to` */
     bool may_cut;     /* it is of the point after --until */
     bool is_known;    /* its SHA-256 has been checked, and the following are set */
-    /* Of the headers of the batches that are used. They have the CRCs of the rest, which the leader
-     * checks, so the second pass needs no SHA-256. */
+    /* The CRC of the headers of the batches that are used. Each header contains the CRC of its records, which
+     * the leader checks, so the second pass needs no SHA-256. */
     uint32_t crc;
     int64_t at, len;       /* bytes of the object */
     int64_t end;           /* the offset after its last batch, if it has one */
@@ -31,7 +31,7 @@ struct plan_piece {
     int64_t producer_id;   /* the largest; -1: none */
     int64_t first_ms;      /* the timestamp of its first batch; -1: none */
     struct time_cut *cut;  /* only while until.c reads the pieces */
-    struct kbytes history; /* of the point that has the object */
+    struct kbytes history; /* the log's history, from the point that has the object */
 };
 
 struct plan_log {
@@ -40,9 +40,9 @@ struct plan_log {
     /* The partition in the point that is restored whole, and in the one after --until if that continues it.
      * One of them may be NULL. */
     const struct point_partition *before, *next;
-    struct time_cut cut; /* of the batches that only `next` has */
+    struct time_cut cut; /* the cut by time among the batches that only `next` has */
     int64_t start, end;
-    int32_t last_epoch, leader_epoch; /* of its last batch; the highest that a client may know */
+    int32_t last_epoch, leader_epoch; /* the epoch of the last batch; the highest that a client may know */
     VEC(struct plan_piece) pieces;
     VEC(struct txn_marker) markers; /* commit markers, which are appended from `end` on (torn.h) */
     /* The worker that feeds the next piece owns the following. */
@@ -54,7 +54,7 @@ struct plan_log {
 struct plan_topic {
     const struct point_topic *saved;
     const char *name; /* in the target */
-    struct uuid id;   /* in the target; zero until it is made */
+    struct uuid id;   /* in the target; zero until the topic is created */
     int16_t replicas; /* -1: the target's default */
     VEC(struct point_config) configs;
     struct plan_log *logs; /* its partitions, among the plan's */
@@ -64,7 +64,7 @@ struct plan_topic {
 struct plan {
     const struct restore_options *options;
     struct uuid id;                /* random */
-    struct point point, next;      /* next: empty, unless --until goes on into it */
+    struct point point, next;      /* next: empty, unless --until reaches into it */
     const struct point *later;     /* the one of these two that is after --until; NULL: neither is */
     VEC(struct plan_topic) topics; /* in the order of their saved names */
     struct plan_log *logs;

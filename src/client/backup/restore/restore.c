@@ -158,7 +158,8 @@ static int change_all(struct backup *backup, const struct plan *plan, struct cha
 
 /* ---- the target ---- */
 
-/* Of the plan's topics, in its order; NULL for one that the broker does not list. */
+/* The broker's metadata for a topic of the plan. Arrays of these are in the plan's order, with NULL for a
+ * topic that the broker does not list. */
 typedef const struct metadata_response_metadata_response_topic *listed_topic;
 
 static int compare_with_listed(const void *name, const void *listed) {

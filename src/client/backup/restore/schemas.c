@@ -9,7 +9,8 @@
 #include "client/admin/sort.h"
 #include "kafka/record/record.h"
 
-enum { ID_MAGIC = 0, ID_PREFIX = 5, GUID_MAGIC = 1 }; /* of the registry's wire format */
+/* The schema registry's wire format: magic bytes, and the length of the prefix that holds an id. */
+enum { ID_MAGIC = 0, ID_PREFIX = 5, GUID_MAGIC = 1 };
 
 struct registration {
     int32_t id;

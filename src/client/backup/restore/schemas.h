@@ -4,7 +4,8 @@
 
 #include "client/backup/restore/plan.h"
 
-/* Warns if the source has schemas, or may have, and the restore leaves them out without being told to. */
+/* Warns if the source has schemas, or may have, and the restore leaves them out although the user has not
+ * asked for that. */
 void restore_schemas_warn_if_left_out(struct backup *backup, const struct plan *plan);
 
 /* For --until: moves the cut of _schemas behind the last schema that a kept record uses, and warns if it

@@ -1,4 +1,4 @@
-/* A point that says that it is atomic needs only its markers (ends.c). Two cases need a look at the batches
+/* A point that says that it is atomic needs only its markers (ends.c). Two cases need a check of the batches
  * around the ends (kafka/link/txn_cut.h):
  *
  *     --until          What follows the ends is known, so a transaction that is committed in one log is
@@ -24,7 +24,7 @@ struct repair {
     struct backup *backup;
     struct plan *plan;
     struct txn_parts parts; /* under the backup's lock */
-    int64_t *ends;          /* of the plan's logs */
+    int64_t *ends;          /* the end offset of each of the plan's logs */
 };
 
 /* The point that has the log's last piece. */
@@ -194,7 +194,7 @@ static bool has_transactions_between(const struct repair *repair, bool commits_a
     return false;
 }
 
-/* A point has the groups' commits of its own time only, and does not tell which were made in transactions.
+/* A point has the groups' commits of its own time only, and does not record which were made in transactions.
  * Earlier ones make a group repeat work. Later ones make it skip work, which the user must accept. */
 static int check_commits(const struct repair *repair) {
     const struct plan *plan = repair->plan;

@@ -2,7 +2,7 @@
  * are restored, whatever their timestamps. The point after the time gives the records since then, and
  * time_cut.h says how many of them were there. With no point before the time, the first one gives everything.
  *
- * What two points cannot tell is of two kinds:
+ * What two points cannot show is of two kinds:
  *
  *   - Records of that time are in neither point, or may not be. The topic is *inexact*, and the restore is
  *     refused unless the user accepts that.
@@ -170,7 +170,8 @@ static bool may_revive_keys(const struct plan_log *log) {
 
 static enum flaw flaw_of_log(const struct plan *plan, const struct plan_log *log,
                              const struct point_topic *later) {
-    if (log->partition >= later->partitions.n) return FLAW_RECREATED; /* of a cluster without topic ids */
+    /* happens in a cluster without topic ids */
+    if (log->partition >= later->partitions.n) return FLAW_RECREATED;
     int64_t start = later->partitions.at[log->partition].start;
 
     /* Most logs have lost their oldest records by the time of the first backup. */

@@ -5,7 +5,7 @@
 
 #include "client/backup/leader.h"
 
-/* Of one request; begins as zero. Times are monotonic. */
+/* The state of one request's wait. Begins as zeros. Times are monotonic. */
 struct upload_wait {
     int64_t began_ms, asked_ms;
     int64_t problem_since_ms; /* 0: the leader reports none */

@@ -29,7 +29,7 @@ struct inventory {
     struct arena arena;
 };
 
-/* Of the objects whose names begin with the prefix. Call inventory_free in any case. */
+/* Lists the objects whose names begin with the prefix. Call inventory_free in any case. */
 int inventory_list(struct backup *backup, const char *prefix, struct inventory *inventory);
 void inventory_free(struct inventory *inventory);
 

@@ -176,7 +176,7 @@ void coverage_add(struct coverage *coverage, const struct point *point) {
     }
 }
 
-/* ---- telling ---- */
+/* ---- reporting ---- */
 
 struct covered_topics coverage_absent_topics(const struct coverage *coverage, unsigned absences,
                                              const struct backup_selection *selection) {

@@ -57,7 +57,8 @@ struct coverage_loss {
     struct covered_topics topics; /* gone, or replaced by much smaller ones; the caller frees the array */
     int of_topics;
     int64_t bytes, of_bytes;
-    bool is_most;   /* of the bytes, and of the topics */
+    /* More than half of the bytes are lost. So are more than half of the topics, or no topic has survived. */
+    bool is_most;
     bool is_severe; /* and it cannot be just one topic that was deleted */
 };
 

@@ -1,5 +1,5 @@
 /* Objects and commits are arrays, not JSON objects: a large cluster has a million of them. An object's name
- * is never stored. It is made from checked parts, so a point cannot name a path of its own choice. */
+ * is never stored. It is built from checked parts, so a point cannot name a path of its own choice. */
 #include "client/backup/store/point.h"
 
 #include <math.h>

@@ -54,12 +54,12 @@ struct point_partition {
     struct point_batch last;
     struct log_history history;       /* in the point's texts; all zeros: its records have no tags */
     VEC(struct point_object) objects; /* in order; the last one ends at `end` */
-    VEC(struct txn_marker) markers;   /* of transactions that are committed, but still open at `end` */
+    VEC(struct txn_marker) markers; /* markers for transactions that are committed, but still open at `end` */
 };
 
 struct point_config {
     const char *name, *value;
-    bool is_default; /* the topic does not set it itself. Points of earlier versions do not tell */
+    bool is_default; /* the topic does not set it itself. Points of earlier versions do not record this */
 };
 
 struct point_topic {

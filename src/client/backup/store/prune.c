@@ -22,7 +22,7 @@
 /* A run that has written nothing for so long is taken for dead. */
 enum { SILENCE_MS = 60 * 60 * 1000, UPLOAD_AGE_MS = 24 * 60 * 60 * 1000 };
 
-/* Of one partition. */
+/* The folder that holds the objects of one partition. */
 struct stored_folder {
     bool is_in_a_point, is_in_a_kept_point;
 };
@@ -282,7 +282,8 @@ static void count_objects(const struct prune *prune, struct backup_pruned *prune
 
 /* ---- deleting ---- */
 
-/* Lets a later prune finish this one's work. It goes on without the list, since a full disk must be freed. */
+/* Lets a later prune finish this one's work. It continues even if the list cannot be written, since a full
+ * disk must be freed. */
 static void write_list(struct prune *prune) {
     struct backup *backup = prune->backup;
     struct strbuf text;

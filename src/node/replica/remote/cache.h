@@ -37,10 +37,11 @@ struct item_key {
 struct item_order {
     enum item_kind kind;
     bool scanned;
-    struct chunk_start start; /* of a chunk. An index has only the position, in the object of the indexes. */
+    /* Where a chunk begins. For an index only the position is set, within the object of the indexes. */
+    struct chunk_start start;
     uint32_t len;
     uint32_t overlap; /* bytes of the next chunk that are loaded after those */
-    int64_t checksum; /* of an index; -1: the manifest has none */
+    int64_t checksum; /* only for an index; -1: the manifest has none */
 };
 
 struct layout {
@@ -59,16 +60,17 @@ struct item {
     struct file *file; /* has the bytes of a chunk or a time index */
     struct chunk chunk;
     bool times_are_wrong;
-    struct log_aborts aborts; /* of a chunk: those that overlap the offsets below, in that leader epoch */
+    /* For a chunk: the aborted transactions that overlap the offsets below, in that leader epoch. */
+    struct log_aborts aborts;
     int32_t aborts_epoch;
     int64_t aborts_from, aborts_to;
-    int64_t aborts_next; /* the search for their markers goes on here; INT64_MAX: it is done */
+    int64_t aborts_next; /* the search for their markers continues here; INT64_MAX: it is done */
 
     /* The rest is cache.c's, with its lock. */
     enum { ITEM_QUEUED, ITEM_LOADING, ITEM_READY, ITEM_FAILED } state;
     struct item *next, *prev;
     struct item_list *list;
-    char *name;              /* of the segment's objects, without the suffix */
+    char *name;              /* the name of the segment's objects, without the suffix */
     struct replica *replica; /* a reference, until it is loaded */
     struct item *previous;   /* while a chunk loads: one whose overlap has its first bytes, or NULL */
     int64_t bytes;           /* that it counts for */
@@ -112,7 +114,7 @@ struct remote_reader {
     _Atomic int64_t fetch_wait_ms, search_wait_ms;
     _Atomic bool starts_after_last_copied; /* follower.fetch.last.tiered.offset.enable */
 
-    struct mutex lock; /* of the rest; taken after a log's */
+    struct mutex lock; /* protects the fields below; taken after a log's lock */
     struct cond work, load_ended;
     struct hashmap items;
     struct pool indexes, chunks;
@@ -155,7 +157,7 @@ struct item_order order_of_index(const struct item *layout, enum item_kind kind)
 /* After load_item, whatever it returned. */
 void item_free_contents(struct item *item);
 int load_item(struct object_store *store, struct item *item, struct strbuf *error);
-/* What a follower needs to go on after the segment. Both are files in memory, or NULL; the caller has them
+/* What a follower needs to continue after the segment. Both are files in memory, or NULL; the caller has them
  * even after an error. */
 int load_follower_state(struct object_store *store, const struct remote_found *segment, struct file **epochs,
                         struct file **producers, struct strbuf *error);

@@ -69,7 +69,8 @@ bool chunk_scan_add(struct chunk_scan *scan, const struct segment_bounds *segmen
         bool sound =
             size && scan->position + size <= segment->size && offsets_fit(segment, batch, scan->next);
 
-        /* A gap may be records that a damaged header hides. Within a chunk, the CRC of that batch tells. */
+        /* A gap may be records that a damaged header hides. Within a chunk, the CRC of that batch reveals
+         * it. */
         int64_t least = sound && batch_base_offset(batch) > scan->next ? CHUNK_BYTES_MAX / 2 : CHUNK_BYTES;
         bool due = !scan->starts.n || scan->position - scan->starts.at[scan->starts.n - 1].position >= least;
         if (due || !sound)

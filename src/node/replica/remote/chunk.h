@@ -53,7 +53,7 @@ bool chunks_from_index(const struct segment_bounds *segment, const uint8_t *inde
 /* Finds the chunks without an index, from the headers of the batches. Zero it, and set `next` to the
  * segment's first offset. */
 struct chunk_scan {
-    int64_t position; /* of the next header; it is done at the segment's size */
+    int64_t position; /* where the next header is; the scan is done at the segment's size */
     int64_t next;     /* the offset after the batch before */
     struct chunk_starts starts;
 };

@@ -13,7 +13,7 @@
 #include "node/replica/remote/cache.h"
 
 enum {
-    AHEAD_FROM_BYTES = 64 << 10, /* a fetch for less is taken for a look at single records */
+    AHEAD_FROM_BYTES = 64 << 10, /* a smaller fetch is assumed to want single records */
     AHEAD_CHUNKS = 8,            /* for a reader that has shown that it reads on; others get one */
     DAMAGED_MS = 5000,           /* then it is loaded again */
     DAMAGED_SCAN_MS = 600000,    /* the same for a layout that takes a scan of the whole segment */
@@ -73,7 +73,7 @@ static int find_in_layout(struct replica *p, const struct stored *segment, struc
         if (err) return err;
 
         /* The index has the last offset of the next chunk's first batch. Now its first offset is known, so a
-         * reader that goes on there does not need this chunk again. */
+         * reader that continues there does not need this chunk again. */
         struct chunk_start *next = number + 1 < chunks->n ? &chunks->at[number + 1] : NULL;
         if (next && chunk->chunk.whole && next->named >= 0 && chunk->chunk.end < next->from)
             next->from = chunk->chunk.end;
@@ -131,7 +131,7 @@ int find_index(struct replica *p, const struct stored *segment, enum item_kind k
     return err;
 }
 
-/* As find_batch, but it goes on through the segments: compaction may have left nothing at a segment's end
+/* As find_batch, but it continues through the segments: compaction may have left nothing at a segment's end
  * (KAFKA-15388). OE_RANGE: it has reached the local start. */
 static int find_next_batch(struct replica *p, int64_t offset, enum urgency urgency, struct stored *segment,
                            struct item **chunk, uint32_t *position) {
@@ -210,7 +210,7 @@ static void take_aborts(struct item *chunk, const struct stored *segment, struct
 
 /* Completes the chunk's aborted transactions. Each is in the index of the segment with its marker, which may
  * be any later one, remote or local (KAFKA-17801). Segments without an index cost no request (KAFKA-16780).
- * It goes on where the last call had to wait, because the cache may be too small for all the indexes. */
+ * It continues where the last call had to wait, because the cache may be too small for all the indexes. */
 static int collect_aborts(struct replica *p, struct item *chunk) {
     while (chunk->aborts_next != INT64_MAX) {
         struct stored segment;

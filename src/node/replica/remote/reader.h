@@ -3,8 +3,8 @@
  *
  * No caller ever waits for the store. A call looks into a cache. If something is missing there, the reader's
  * own threads load it, and the call returns REMOTE_PENDING. When the load has ended, the replica's waiters
- * are woken (replica_wake), and call again. A load goes on when its caller has given up, so a consumer that
- * waits less than the store takes gets its records with a later fetch.
+ * are woken (replica_wake), and call again. A load continues even if its caller has given up, so a consumer
+ * that waits less than the store takes gets its records with a later fetch.
  *
  * OE_IO stands for everything that keeps records from being read: the store fails, an object is missing or
  * damaged, the metadata is not loaded or has a gap. The cause is logged, and a later call tries again. No
@@ -52,7 +52,7 @@ void remote_reader_destroy(struct remote_reader *reader);
 int64_t remote_fetch_wait_ms(const struct remote_reader *reader);
 int64_t remote_search_wait_ms(const struct remote_reader *reader);
 /* These bytes of a slice's file from remote_read are sent to a consumer: counts them, charges the fetch
- * quota, and tells the cache how far the consumer is. */
+ * quota, and notes the consumer's position in the cache. */
 void remote_count_sent(struct replica *p, const struct file *file, uint32_t position, uint32_t bytes);
 
 /* ---- with the log's lock held, and the log open ---- */

@@ -133,8 +133,8 @@ int remote_max_timestamp(struct replica *p, struct remote_search *search, struct
         err = find_latest_segment(p, found->timestamp, most, &latest);
         if (err || latest.max_timestamp < 0) return err;
 
-        /* It goes on where the last call had to wait: the segment may be larger than the cache. As in a local
-         * log, the record may lie below the log start. */
+        /* It continues where the last call had to wait: the segment may be larger than the cache. As in a
+         * local log, the record may lie below the log start. */
         if (!search->has_candidate || search->candidate != latest.max_timestamp)
             *search = (struct remote_search){.has_candidate = true, .candidate = latest.max_timestamp};
         if (search->next < latest.bounds.start) search->next = latest.bounds.start;
