@@ -8,7 +8,7 @@
 /* An entry of a transaction index. */
 struct log_abort {
     int64_t producer_id, first_offset;
-    int64_t last_offset; /* of its marker */
+    int64_t last_offset; /* the offset of the abort marker */
     int64_t last_stable; /* after the marker */
 };
 struct log_aborts {

@@ -745,8 +745,8 @@ static int check_replicated_batch(const struct log_append_args *args, const uint
 }
 
 /* An epoch that has begun without a tag gets none: nothing proves that its earlier records are the other
- * log's. One with another tag can go on only if the other log no longer has those records, which are then due
- * here, too. */
+ * log's. One with another tag can continue only if the other log no longer has those records, which are then
+ * due here, too. */
 static void adopt_tag(struct epochs *epochs, const struct log_history *history, bool begins) {
     const struct epoch_start *latest = &epochs->at[epochs->n - 1];
     uint64_t tag = log_history_tag_of(history, latest->epoch);
@@ -765,7 +765,7 @@ static int adopt_batch_epoch(struct log *l, const uint8_t *batch, const struct l
     return !err && o->epochs.taken ? log_flush_index(l, NULL) : err;
 }
 
-/* The base of a new segment, if the batch needs one. An older format does not tell its first offset: then it
+/* The base of a new segment, if the batch needs one. An older format does not state its first offset: then it
  * is the lowest base from which an index can still reach the last one. */
 static int64_t segment_base_for(const struct log_open *o, const uint8_t *batch) {
     int64_t first = batch_magic(batch) >= 2 ? batch_base_offset(batch) : 0;

@@ -214,7 +214,7 @@ static int64_t next_retention(struct log *l, int64_t now_ms) {
     return err || due < now_ms ? 0 : due;
 }
 
-/* May there be something to do in a closed log? After a start, what the run before has noted tells it for
+/* May there be something to do in a closed log? After a start, what the run before has noted answers that for
  * most of them, so that not all must be opened. */
 static bool is_due(struct log *l, int64_t now_ms) {
     const struct log_config *c = l->config;
@@ -432,7 +432,7 @@ static int truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
     ASSERT(s->size <= before && offset <= l->end);
     l->size -= before - s->size;
     l->end = o->next_offset = offset;
-    o->dir_unsynced = true; /* of what follows from the cut */
+    o->dir_unsynced = true; /* the cut changes the directory too */
     o->bound_offset = -1;
     if (l->recovery_point > offset) l->recovery_point = offset;
     if (l->start > offset) l->start = offset;

@@ -55,9 +55,9 @@ int epochs_settle(struct epochs *e, struct fs *fs, const char *dir);
 char *epochs_begin(struct epochs *e);
 int epochs_sync(struct fs *fs, const char *dir, char *text); /* frees it */
 void epochs_end(struct epochs *e, struct fs *fs, const char *dir, int err);
-/* Of many logs at once: when all notes are on the disk, each takes the place of its checkpoint. */
+/* For saving many logs at once: when all notes are on the disk, each replaces its checkpoint. */
 int epochs_file_note(struct fs *fs, const char *dir);
-/* Copies the entries that tell the epochs of the offsets [from, to). The copy is only for look-ups. */
+/* Copies the entries that give the epochs of the offsets [from, to). The copy is only for look-ups. */
 void epochs_copy(struct epochs *copy, const struct epochs *e, int64_t from, int64_t to);
 void epochs_free(struct epochs *e);
 /* Would the next process find the epochs of all records below `end` in the files? */

@@ -4,7 +4,7 @@
  *   the batches                each is verified, whoever wrote it. The copy can read only those very bytes
  *   offset index, time index   are rebuilt from the batches: their files have no checksums
  *   transaction index          is compared with the batches, as the scrubber does
- *   producers' snapshot        has a checksum. If it is missing or damaged, it is made from an earlier one
+ *   producers' snapshot        has a checksum. If it is missing or damaged, it is rebuilt from an earlier one
  *
  * The log's lock is held only to begin and to end. */
 #include "base/bytes.h"
@@ -30,10 +30,10 @@ struct exporting {
     struct strbuf parts[REMOTE_INDEX_KINDS];
 
     uint32_t interval, since_entry; /* bytes between index entries */
-    int64_t newest_offset;          /* of the largest timestamp */
+    int64_t newest_offset;          /* the offset with the largest timestamp */
     int64_t indexed_timestamp;
 
-    bool is_first;             /* of the local segments */
+    bool is_first;             /* this is the first local segment */
     bool replays;              /* there is no snapshot at its end */
     bool lacks_first_snapshot; /* nor one at its base, and it is the first */
     struct producers producers;
@@ -125,7 +125,7 @@ static int conclude(struct exporting *e, struct log *l, int err, const struct st
 
 /* ---- without it ---- */
 
-/* OE_SHORT: the snapshot at the segment's base must be made first. */
+/* OE_SHORT: the snapshot at the segment's base must be created first. */
 static int read_snapshot(struct exporting *e) {
     uint8_t *bytes = NULL;
     size_t len = 0;

@@ -4,8 +4,8 @@
  *
  * Kafka syncs partition.metadata before the first records (PartitionMetadataFile.maybeFlush); here it is
  * synced with the log's first flush, because 10,000 new partitions would wait for as many syncs. The checksum
- * file is made before the first segment, and file systems keep the order in which names were made: where the
- * segment is, its topic's id is, too. */
+ * file is created before the first segment, and file systems keep the order in which names were created:
+ * where the segment is, its topic's id is, too. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

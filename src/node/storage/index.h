@@ -36,7 +36,7 @@ struct index {
     uint8_t *tail;
     struct index_window *window; /* NULL: none */
     uint32_t on_disk, count;     /* entries */
-    uint16_t cap;                /* of tail */
+    uint16_t cap;                /* the capacity of `tail` */
     uint8_t entry;               /* bytes of one */
     bool last_known;
     struct index_entry last; /* in the file, if it is known */
@@ -62,7 +62,8 @@ void index_add(struct index *x, const struct index_entry *e);
 static inline bool index_tail_full(const struct index *x) { return x->count - x->on_disk >= INDEX_TAIL_MAX; }
 /* Writes the tail to the index's file, which is open. */
 int index_flush(struct index *x);
-/* The same in two steps. The first reads only what look-ups leave unchanged, so they may go on meanwhile. */
+/* The same in two steps. The first reads only what look-ups leave unchanged, so they may continue
+ * meanwhile. */
 int index_write_tail(const struct index *x, struct file *file);
 void index_note_tail_written(struct index *x);
 /* Keeps the first n entries. The file is cut as well. */

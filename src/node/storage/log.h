@@ -37,9 +37,9 @@ void log_let_others(struct log *l);
 bool log_lock_within(struct log *l, int ms);
 bool log_is_locked(const struct log *l); /* for assertions, see mutex_is_held */
 
-/* ---- what it is; any thread ---- */
+/* ---- identity and state; any thread ---- */
 const char *log_name(const struct log *l);               /* "topic-7", lives as long as the log */
-const char *log_topic(const struct log *l, size_t *len); /* "topic" of it, not NUL-ended */
+const char *log_topic(const struct log *l, size_t *len); /* "topic", not NUL-terminated */
 int32_t log_partition(const struct log *l);
 struct uuid log_topic_id(const struct log *l); /* zero when not known */
 /* The same, read from partition.metadata where the log has not been opened yet. [free] */
@@ -47,17 +47,17 @@ struct uuid log_find_topic_id(struct log *l);
 struct logdir *log_dir(const struct log *l);
 bool log_is_offline(const struct log *l);
 bool log_is_future(const struct log *l); /* being moved between directories */
-/* A power cut left it: opening it reads everything after its recovery point, and holds its lock until then.
+/* True after a power cut: opening the log then reads everything after its recovery point, with its lock held.
  * Becomes false for good once the log has been opened. */
 bool log_must_be_read(const struct log *l);
-/* Its folder is gone, or its files differ from its checksums (repair/loss.h). The second shows only when the
- * log is opened. */
+/* Its folder is gone, or its files differ from its checksums (repair/loss.h). A difference is found only when
+ * the log is opened. */
 bool log_lacks_files(const struct log *l);
-/* The configuration is borrowed and must outlive the log or the next call. False: a recovery must read the
- * log first, perhaps does so now, with the former configuration, which must then live until that is over.
- * This does not wait for it. [free] */
+/* The configuration is borrowed and must outlive the log or the next call. Returns false if a recovery still
+ * has to read the log, or is reading it. That recovery uses the former configuration, which must stay valid
+ * until it ends. This call does not wait for it. [free] */
 bool log_set_config(struct log *l, const struct log_config *c);
-/* May its files belong to this topic? Only an intact other id says no. [free] */
+/* May its files belong to this topic? False only if they have an intact id of another topic. [free] */
 bool log_is_of_topic(struct log *l, const struct uuid *id);
 /* Sets the topic id from the metadata, before the log is opened. If its files belong to another topic,
  * they are put aside, and the log starts over. */
@@ -76,16 +76,16 @@ int log_open(struct log *l, int64_t now_ms);
 /* Closes files and drops memory if nothing is queued; snapshot and index are written. [locked] */
 int log_close_idle(struct log *l, int64_t now_ms);
 bool log_is_open(const struct log *l);
-/* Its end offset is right, although it may never have been opened. The first call reads its topic id.
- * [locked] */
+/* Is its end offset known? That can be so although the log has never been opened. The first call reads its
+ * topic id. [locked] */
 bool log_knows_end(struct log *l);
 /* The largest now_ms so far: all callers pass the same monotonic clock. [locked] */
 int64_t log_last_used(const struct log *l);
 
 /* ---- offsets; [locked], and the log is open ---- */
 int64_t log_start_offset(const struct log *l);
-/* The same, unless the oldest records are only in remote storage (remote_part.h): then the first of the
- * others. */
+/* The first offset on this disk. It is above the log start if the oldest records are only in remote storage
+ * (remote_part.h). */
 int64_t log_local_start_offset(const struct log *l);
 int64_t log_end_offset(const struct log *l);
 int64_t log_high_watermark(const struct log *l);
@@ -104,30 +104,30 @@ struct log_append_args {
     int32_t leader_epoch;
     enum append_origin origin;
     int64_t now_ms;
-    int16_t transaction_version; /* of a marker: 0, 1, 2 */
-    bool ignore_size;            /* max.message.bytes does not hold */
+    int16_t transaction_version; /* for a transaction marker: 0, 1 or 2 */
+    bool ignore_size;            /* max.message.bytes does not apply */
     bool verify; /* the first batch of a transaction needs a guard (transaction.partition.verification.enable)
                   */
-    uint64_t guard;               /* of log_verification_begin; 0: none */
-    struct kstr transactional_id; /* of a client's request */
+    uint64_t guard;               /* from log_verification_begin; 0: none */
+    struct kstr transactional_id; /* from the client's request */
     struct arena *arena;          /* lives until log_write_queue returns */
     struct codec *codec;
     const struct validation *checked; /* by record_check, if the caller has taken that step; or NULL */
-    struct log_history history;       /* for log_append_follower: of the log that the batches come from */
+    struct log_history history;       /* for log_append_follower: the source log's history */
 };
 
 struct log_append_result {
     enum append_fault fault;
-    const char *message; /* with a fault; the arena's or constant */
+    const char *message; /* set with a fault; in the arena, or constant */
     const struct record_error *errors;
     int error_count;
     int64_t first_offset, last_offset;
-    int64_t append_time; /* with message.timestamp.type=LogAppendTime, or of a duplicate; else -1 */
+    int64_t append_time; /* with message.timestamp.type=LogAppendTime, or for a duplicate; else -1 */
     int64_t max_timestamp;
     int64_t log_start;
     size_t bytes;     /* queued */
     int32_t count;    /* records */
-    bool bad_offsets; /* with FAULT_INVALID_RECORD: of struct validation */
+    bool bad_offsets; /* with FAULT_INVALID_RECORD: see struct validation */
     int no_key;       /* likewise */
     /* Nothing was queued, because the batch was there already: the offsets are those that it got then.
      * first_offset −1: they are not known any more, and are at most last_offset. */
@@ -143,8 +143,8 @@ int log_append(struct log *l, const struct log_append_args *a, struct log_append
 void log_check_batch(struct log *l, const struct log_append_args *a, struct validation *v);
 /* What log_append requires of a client's records, for record_check. Any thread. */
 struct record_rules log_rules(const struct log_config *c);
-/* A client's batch, whose header is checked, must wait before it is appended. Says what log_append would say
- * of its producer now (the verification of a transaction aside): a fault, or that it is a duplicate. If it
+/* For a client's batch that has a checked header and must wait before it is appended. Runs the producer
+ * checks of log_append, except the verification of a transaction, and reports a fault or a duplicate. If this
  * is its producer's first batch, no later one can overtake it from now on. [locked], and the log is open. */
 void log_foresee(struct log *l, const uint8_t *batch, size_t len, int64_t now_ms,
                  struct log_append_result *r);
@@ -154,15 +154,15 @@ int log_append_follower(struct log *l, const struct log_append_args *a, struct l
 /* Writes what is queued, then moves the log end. 0 or an error, after which nothing queued counts. [locked]
  */
 int log_write_queue(struct log *l, int64_t now_ms);
-/* After log_write_queue: must acknowledgements wait for the disk (flush.messages)? Then for the journal
- * (journal.h) or for log_flush. [locked] */
+/* After log_write_queue: must acknowledgements wait for the disk (flush.messages)? If so, they wait for the
+ * journal (journal.h) or for log_flush. [locked] */
 bool log_flush_needed(const struct log *l);
-/* When the log is to be flushed, or its bytes handed to the disk; INT64_MAX: not. [locked] */
+/* When the log is to be flushed, or its bytes handed to the disk; INT64_MAX: nothing is due. [locked] */
 int64_t log_flush_due(const struct log *l);
 /* Makes everything durable that is below the log end when the call begins. Callers that come meanwhile share
  * the next flush. Blocks: call it on a worker. [free] 0 or an error. */
 int log_flush(struct log *l, int64_t now_ms);
-/* Everything below is on disk for good, in the segments or in the journal. [locked] */
+/* Everything below this offset is durable, in the segments or in the journal. [locked] */
 int64_t log_flushed_offset(const struct log *l);
 
 /* ---- read ---- */
@@ -174,12 +174,12 @@ struct log_slice {
     int64_t position;
     uint32_t len;
     uint32_t first_batch_len; /* 0 when nothing; without a file: it is larger than max_bytes */
-    int64_t offset;           /* of the first batch */
-    bool old;                 /* it may have to come from the disk */
+    int64_t offset;           /* the offset of the first batch */
+    bool old;                 /* the bytes may not be in the page cache */
     /* The bound lies in a later segment: a reader that asked for more bytes than this is answered all the
      * same, as the reference does (DelayedFetch, case H). */
     bool segment_ends;
-    struct aborted_txn *aborted; /* the arena's; only with `aborted_to` */
+    struct aborted_txn *aborted; /* allocated in `aborted_to`, if that is given */
     int aborted_count;
 };
 /* Reads from one segment: from the batch that holds `offset`, at most max_bytes (at least one batch when
@@ -202,7 +202,8 @@ struct log_position {
  * timestamp; offset −1 when there is none. If all such records of that segment are below the log start,
  * nothing is found until retention deletes the segment, as in the reference
  * (UnifiedLog.searchOffsetInLocalLog). codec may be NULL.
- * 1: the files of some segments have been read for this; call it again, after log_let_others. */
+ * Returns 1 if it has read the files of some segments and is not done: call log_let_others, then call it
+ * again. */
 int log_offset_for_timestamp(struct log *l, int64_t ts, struct codec *codec, struct log_position *p);
 int log_earliest(struct log *l, struct log_position *p);
 /* The record with the largest timestamp. 1: as above. */
@@ -222,16 +223,16 @@ int log_get_history(const struct log *l, int32_t from_epoch, struct arena *arena
  * this first, and then reads: no other flush begins before the lock is released. */
 void log_await_flush(struct log *l);
 /* DeleteRecords: moves the log start (≤ high watermark: OE_RANGE beyond). The new start survives a kill, and
- * with flush.messages=1 a power cut. Segments go with log_retention. */
+ * with flush.messages=1 a power cut. log_retention deletes the segments later. */
 int log_delete_records(struct log *l, int64_t new_start);
 int log_truncate_to(struct log *l, int64_t offset, int64_t now_ms);
 int log_truncate_fully(struct log *l, int64_t new_start, int64_t now_ms);
-/* Deletes what retention allows, some segments at most; files are renamed now and deleted after
+/* Deletes what retention allows, a few segments per call; files are renamed now and deleted after
  * file.delete.delay.ms. Returns how many, or an error; call it again, and let others have
  * the lock in between, until it returns 0. */
 int log_retention(struct log *l, int64_t now_ms);
-/* Does all that, on a worker. A closed log is opened only when something may be due, and closed again.
- * [free] */
+/* Calls log_retention until it is done. On a worker. A closed log is opened only when something may be due,
+ * and closed again. [free] */
 int log_retain(struct log *l, int64_t now_ms);
 int log_roll(struct log *l, int64_t now_ms);
 /* Assigns an epoch when a replica becomes leader: the epoch starts at the log end. */
@@ -247,7 +248,7 @@ struct log_producer {
     int16_t epoch;
 };
 int log_producers(struct log *l, struct arena *a, struct log_producer **p, int *n);
-/* How many; 0 while it is not open. */
+/* The number of producers; 0 while the log is not open. */
 int64_t log_producer_count(const struct log *l);
 /* Before the first batch of a transaction is appended, the transaction coordinator is asked whether the
  * partition belongs to the transaction. Its answer counts only if nothing of the producer was written

@@ -1,4 +1,4 @@
-/* Private to storage/: what a log is made of. See log.h for the contract and the files for their parts:
+/* Private to storage/: the parts of a log. See log.h for the contract and the files for their parts:
  *   log.c        open, close, offsets            append.c     validate, queue, write, roll
  *   flush.c      group commit                    read.c       slices
  *   lookup.c     times                           change.c     truncate, retain
@@ -58,7 +58,7 @@ struct segment {
     int64_t base;
     struct segment_files *files;  /* NULL: nothing is open */
     int64_t max_timestamp;        /* NOT_KNOWN; −1: no records */
-    int64_t first_timestamp;      /* of its first batch; NOT_KNOWN; −1: none */
+    int64_t first_timestamp;      /* the timestamp of its first batch; NOT_KNOWN; −1: none */
     uint32_t size;                /* bytes */
     int32_t max_timestamp_offset; /* relative to base; −1: no records */
     struct segment_sums sums;
@@ -71,7 +71,7 @@ struct segment {
 
 /* A place in a log's files. */
 struct log_place {
-    int64_t base; /* of a segment */
+    int64_t base; /* a segment's base offset */
     uint32_t position;
 };
 
@@ -102,7 +102,7 @@ struct log_open {
     int64_t bound_base;
     uint32_t bound_position;
     struct batch_place
-        recent[RECENT_BATCHES]; /* of the active segment, the last written: consumers read at the end */
+        recent[RECENT_BATCHES]; /* the active segment's newest batches: consumers read at the end */
     unsigned recent_next;
     /* A copy of the last write, if that was small and a reader keeps up with the log
      * (base/io/fs/memory_file.h). It is valid only for a batch in `recent`. */
@@ -124,7 +124,7 @@ struct log_open {
     bool syncing_dir;      /* the flush that runs has cleared dir_unsynced */
     bool bypasses_journal; /* journal_log.c */
     uint8_t retained_for;  /* change.c: why */
-    int retained;          /* segments that retention has deleted, and has not told yet */
+    int retained;          /* segments that retention has deleted, and has not logged yet */
 };
 
 /* What the thread that has a log's mutex may do (log_lock.h). */
@@ -152,7 +152,7 @@ struct log {
     int64_t reached;      /* while it lacks files: the end that it had, or has to reach (loss.h) */
     int64_t decided;      /* a killed process had no transaction open that began below it; or 0 */
     int64_t closed_unsynced;       /* logdir_next_sync when a file with unsynced bytes was closed; 0: none */
-    int64_t cut_offset;            /* of the .ottla-cut file; −1: there is none */
+    int64_t cut_offset;            /* the offset in the .ottla-cut file; −1: there is no file */
     _Atomic int64_t flushed_since; /* log_flushed_since */
     _Atomic int64_t clean_point;   /* below it the log is compacted; −1: nothing is known */
     struct heap_node flush_at;     /* logdir_work.c; with the directory's lock */
@@ -167,9 +167,9 @@ struct log {
     uint32_t truncations;      /* how often its end was cut; what a future log has copied may be of before */
     uint32_t edits;            /* how often bytes in its segments were cut or overwritten */
     _Atomic uint32_t untiered; /* how often it got a configuration without remote storage */
-    uint32_t followed;         /* of a future log: the truncations that the first log had then */
-    bool resumed;              /* of a future log: an earlier run began it, and nothing was compared yet */
-    bool is_side;              /* of a future log: it is in the first one's directory (move.h) */
+    uint32_t followed;         /* for a future log: the first log's truncations as of the last copy */
+    bool resumed;              /* for a future log: an earlier run began it, and nothing was compared yet */
+    bool is_side;              /* for a future log: it is in the first log's directory (move.h) */
     int copied;                /* moves that copy it: it is not cleaned meanwhile */
     uint16_t topic_len;
     uint8_t trust;             /* enum log_trust, of what is on disk, until it has been opened */
@@ -202,7 +202,7 @@ struct log {
     _Atomic bool unverified;   /* a crash left it, and it has not been opened since */
     _Atomic bool must_be_read; /* the crash was a power cut */
     _Atomic bool given_up;     /* its content is not needed any more: log_give_up */
-    _Atomic int pins;          /* of walks over a directory's logs, and logdir_hold */
+    _Atomic int pins;          /* references held by walks over a directory's logs, and by logdir_hold */
     char name[];
 };
 
@@ -376,7 +376,7 @@ void log_note_synced(struct log *l, const struct log_extent *then, int64_t now_m
 /* recover_files.c: lists the segments. The caller frees what was found, also after an error. */
 struct found_files {
     struct checksum_file checksums;
-    struct segment_bases deleted; /* of the .log.deleted files */
+    struct segment_bases deleted; /* the bases of the .log.deleted files */
     bool incomplete;              /* the log was left so (damage.h) */
     bool was_missing;             /* only the directory says that it lacks files, not its own folder */
 };
@@ -432,7 +432,7 @@ int logdir_create_future(struct logdir *to, const struct log *l, struct log **fu
 /* Both closed, with both locks: f's directory takes l's name, l's gets another and is deleted later; l is the
  * log of f's directory then. f is as deleted, unlocked and let go. On an error l is as it was. */
 int logdir_replace(struct log *l, struct log *f, int64_t now_ms);
-/* Of logs whose topic is not known; lives as long as the directory. */
+/* The configuration for logs whose topic is not known. It lives as long as the directory. */
 const struct log_config *logdir_config(const struct logdir *d);
 /* A log has got its folder, or its start has moved. Until the manifest knows, only the folder itself does. */
 void logdir_update_manifest_soon(struct logdir *d);
@@ -458,7 +458,7 @@ bool logdir_verifies(const struct logdir *d);
  * blocks. */
 int64_t logdir_next_sync(const struct logdir *d);
 int logdir_sync(struct logdir *d, int64_t sync);
-/* A log needs a repair: tells the owner. With that log's lock. The second counts a new damaged range. */
+/* A log needs a repair: notifies the owner. With that log's lock. The second counts a new damaged range. */
 void logdir_tell_damage(struct logdir *d);
 void logdir_count_damage(struct logdir *d);
 /* For file.close_failed. */
@@ -467,8 +467,8 @@ void logdir_close_failed(void *d, int err);
 int logdir_begin_changes(struct logdir *d);
 /* Deletes <stem>.<ext>.deleted for all extensions at due_ms, after a sync of their log's checksums. */
 void logdir_delete_later(struct logdir *d, const char *stem, int64_t due_ms);
-/* Before the log's directory is made, with its lock: waits until the deletion of an earlier log of that name
- * is durable, and then counts it as stored. OE_OFFLINE: the log was given up itself, or the disk has
+/* Before the log's directory is created, with its lock: waits until the deletion of an earlier log of that
+ * name is durable, and then counts it as stored. OE_OFFLINE: the log was given up itself, or the disk has
  * failed. */
 int logdir_await_name(struct log *l);
 /* Is the deletion of an earlier log of that name not durable yet? */
@@ -483,7 +483,7 @@ void logdir_set_clean_point(struct log *l, int64_t offset);
 /* Without any: cleaner-offset-checkpoint. 0 or an error, which takes the directory offline. */
 int logdir_write_clean_points(struct logdir *d);
 
-/* Of a file's name: there must be something before the suffix. */
+/* Does a file's name end in this suffix? There must be something before the suffix. */
 static inline bool name_has_suffix(const char *name, const char *suffix) {
     size_t n = strlen(name), k = strlen(suffix);
     return n > k && !strcmp(name + n - k, suffix);

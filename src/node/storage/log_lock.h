@@ -35,8 +35,8 @@ bool log_lock_to_read_within(struct log *l, int ms);
 bool log_is_lent(const struct log *l);
 /* Waits until the caller has the lock as from log_lock. The log may change meanwhile. [locked] */
 void log_await_lender(struct log *l);
-/* For storage/, before it does for a reader what invariant 3 forbids. True: the lock is lent, and the caller
- * must fail with OE_AGAIN. [locked] */
+/* Storage calls this before any work that invariant 3 forbids to a reader. True: the lock is lent, and the
+ * caller must fail with OE_AGAIN. [locked] */
 bool log_turns_reader_away(struct log *l);
 
 /* ---- holders; [locked] ---- */
@@ -47,7 +47,8 @@ void log_admit_readers(struct log *l);
 
 /* Why a thread may wait for the disk with a log's lock. */
 enum keep_reason {
-    /* Readers need an open log, so they would wait for its recovery anyway. A closed one was idle. */
+    /* Readers need an open log, so they would wait for its recovery anyway. A log that is being closed was
+     * idle. */
     KEEP_TO_OPEN_OR_CLOSE,
     /* Truncating, starting over, a mirror's new era: a reader must see one history or the other. */
     KEEP_TO_CHANGE_HISTORY,

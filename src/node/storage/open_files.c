@@ -11,7 +11,7 @@
 enum {
     MOST = 1 << 17, /* segments: the kernel keeps some KiB for each file that is open */
     AT_ONCE = 8,    /* closed under one lock */
-    FILES = 3       /* of a segment */
+    FILES = 3       /* per segment */
 };
 
 /* ---- closing ---- */

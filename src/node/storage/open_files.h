@@ -25,8 +25,8 @@
 struct fs;
 struct open_files;
 
-/* Of logs on the file system, which asks it to close files when there is no descriptor. most: segments; 0:
- * what suits the process. */
+/* Tracks the open files of the logs on `fs`, which asks it to close some when it runs out of descriptors.
+ * `most` is the limit in segments; 0 chooses one that suits the process. */
 struct open_files *open_files_create(struct fs *fs, size_t most);
 void open_files_free(struct open_files *c); /* all logs are closed; NULL is allowed */
 

@@ -6,7 +6,7 @@
  * 2. A crash may leave the log start too low, never too high. A start that is too high would delete remote
  *    records; the leader corrects one that is too low (node/server/tiering/gaps.c).
  * 3. Before the local start moves, .ottla-remote says which records are left to the store. So they are missed
- *    even if all else that tells of them is lost. It holds the first offset and the end, with 8 bytes each,
+ *    even if all else that records them is lost. It holds the first offset and the end, with 8 bytes each,
  *    and their CRC-32C. A log without records has it too, with an empty range.
  * 4. .ottla-unchecked has the same layout, with the offsets that a leader may have used a second time.
  * 5. .ottla-use-store is the operator's decision about this log, so it goes when the log starts over. */
@@ -226,7 +226,7 @@ bool log_lacks_first_snapshot(const struct log *l) {
     return log_has_remote(l) && !producers_has_snapshot(&l->open->producers, l->start);
 }
 
-/* The note tells a remote part from a log start that a crash has set back. */
+/* The note distinguishes a remote part from a log start that a crash has set back. */
 bool log_misses_remote_producers(const struct log *l) {
     const struct log_open *o = l->open;
     if (!l->config->remote_storage || !o->count) return false;
@@ -285,7 +285,7 @@ static int secure_next_snapshot(struct log *l, int64_t *offset, const _Atomic bo
 
 /* ---- starting over ---- */
 
-/* The log is empty, and ends at its start. Until its new segment is made, a crash leaves it so: recovery
+/* The log is empty, and ends at its start. Until its new segment is created, a crash leaves it so: recovery
  * drops epochs and snapshots that lie beyond the end. */
 static int skip_to_local_start(struct log *l, const struct lineage *lineage, const uint8_t *snapshot,
                                size_t len, int64_t now_ms) {

@@ -5,7 +5,7 @@
  *
  * Storage knows nothing of the store. It keeps the log start, and the leader epochs from there on; reading
  * below the local start is OE_RANGE. The topic's retention is not applied here: node/server/tiering does
- * that, because it knows what is copied. Marks are those of log.h. */
+ * that, because it knows what is copied. [locked] and [free] mean what they do in log.h. */
 #ifndef OTTLA_NODE_STORAGE_REMOTE_PART_H
 #define OTTLA_NODE_STORAGE_REMOTE_PART_H
 
@@ -40,17 +40,18 @@ int log_lower_start(struct log *l, int64_t start, int64_t now_ms);
 
 /* Has a loss left it nothing but its offsets (log_accept_loss)? */
 bool log_lost_local_part(const struct log *l);
-/* Is it empty at offset 0, with nothing to show that it always was? So is a log on a new disk. */
+/* Is it empty at offset 0, with nothing to show that it always was? A log on a new disk is blank. */
 bool log_is_blank(const struct log *l);
-/* The partition has never had a record, so the log is not blank from now on. Waits for the disk. */
+/* Records that the partition has never had a record, so the log is not blank from now on. Waits for the
+ * disk. */
 int log_note_no_records(struct log *l, int64_t now_ms);
 
-/* It is about to take writes, although it could not be compared with the store. Notes its end, unless a lower
- * one is noted. Waits for the disk. */
+/* Call it before the log takes writes without having been compared with the store. Notes the log end, unless
+ * a lower one is noted. Waits for the disk. */
 int log_note_unchecked(struct log *l, int64_t now_ms);
-/* That end; INT64_MAX: none is noted; 0 also if the note is damaged. */
+/* The end that log_note_unchecked has noted. INT64_MAX: none is noted; 0 also if the note is damaged. */
 int64_t log_unchecked_from(const struct log *l);
-/* The store has turned out to agree with the log. */
+/* Removes that note, once the store has turned out to agree with the log. */
 void log_forget_unchecked(struct log *l);
 
 /* Has the operator chosen the store's records over this log's, by creating a file? *path gets its name. */
@@ -68,20 +69,20 @@ struct segment_export {
     VEC(struct remote_epoch) epochs; /* its own */
     struct kbytes history;           /* the log's, up to its end */
 };
-/* Reads the closed segment with this offset, verifies every batch, and makes its indexes from them. It gives
+/* Reads the closed segment with this offset, verifies every batch, and builds its indexes from them. It gives
  * up soon after *cancelled is set. Call segment_export_free in any case. Blocks. [free]
  *   OE_NOTFOUND  the segment is active, or reaches above the last stable offset
- *   OE_CORRUPT   x->base is damaged, and the repairer has been told. That may be an earlier segment, from
+ *   OE_CORRUPT   x->base is damaged, and the repairer has been notified. That may be an earlier segment, from
  *                which the producers have to be replayed
  *   OE_AGAIN     it has changed meanwhile, or the call was cancelled */
 int log_export_segment(struct log *l, int64_t offset, const _Atomic bool *cancelled,
                        struct segment_export *x);
 void segment_export_free(struct segment_export *x);
 
-/* Remote storage has the local records below this offset. [locked] */
+/* Records that remote storage has the local records below this offset. [locked] */
 void log_set_copied_to(struct log *l, int64_t offset);
-/* Is a damaged record there, or may it be? Then it must not be given up: its segment is about to be dropped
- * instead. [locked] */
+/* May remote storage have the damaged record at this offset? Then it must not be given up: its segment is
+ * about to be dropped instead. [locked] */
 bool log_may_be_copied(const struct log *l, int64_t offset);
 
 /* ---- retention ---- */
@@ -103,7 +104,7 @@ int64_t log_segment_written_ms(const struct log *l, int64_t base);
 /* Deletes the segments that end at or below `to`, and leaves the log start where it is. The caller has seen
  * their records in remote storage, by this lineage. Returns how many; 0 also if the log has been truncated
  * since, or tiering was turned off. Blocks, and gives up soon after *cancelled is set. [free]
- *   OE_CORRUPT   a snapshot of the producers is lost, and cannot be made again: see log_restore_snapshot */
+ *   OE_CORRUPT   a snapshot of the producers is lost, and cannot be rebuilt: see log_restore_snapshot */
 int log_drop_local(struct log *l, const struct lineage *lineage, int64_t to, const _Atomic bool *cancelled,
                    int64_t now_ms);
 

@@ -1,7 +1,8 @@
 /* The last rewind of a compacted mirror that a log has taken part in (R-405), by a number that is not 0.
  *
- * A replica that has missed one may lack keys, although all its batches are the leader's. So only this note
- * tells. If it is lost, the log is copied once more, and nothing worse. With the log's lock held. */
+ * A replica that has missed one may lack keys, although all its batches are the leader's. Only this note
+ * reveals that. Losing the note is harmless: the log is copied once more. Call these with the log's lock
+ * held. */
 #ifndef OTTLA_NODE_STORAGE_REWINDS_H
 #define OTTLA_NODE_STORAGE_REWINDS_H
 

@@ -152,7 +152,7 @@ static int create_file(struct log *l, struct segment *s) {
     if (!err && l->config->preallocate) err = log_preallocate(l, f->data, l->config->segment_bytes);
     if (!err) return 0;
 
-    /* The file may have been made. It would hide records that the old segment takes instead. */
+    /* The file may have been created. It would hide records that the old segment takes instead. */
     log_file_path(l, s->base, ".log", path);
     fs_unlink(log_fs(l), path);
     return err;

@@ -21,8 +21,8 @@
 enum { ABORT_ENTRY = 34, ABORTS_LIMIT = 256 << 20, BLOCK_BYTES = 128 * ABORT_ENTRY };
 
 struct abort_block {
-    int64_t last_offset; /* of its last entry */
-    uint32_t crc;        /* of the file up to its end */
+    int64_t last_offset; /* the last offset of the block's last entry */
+    uint32_t crc;        /* the file's CRC up to the end of the block */
 };
 
 /* The first full blocks of an index. Appends leave them valid, and any other change drops them. */

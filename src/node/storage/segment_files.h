@@ -16,11 +16,11 @@ struct open_files {
     struct fs *fs;
     struct mutex lock;
     struct heap by_age;     /* the segments with open files */
-    size_t most;            /* of them */
-    _Atomic int64_t opened; /* files, so far; ages are told by it */
+    size_t most;            /* the limit on such segments */
+    _Atomic int64_t opened; /* files opened so far; the clock by which ages are measured */
 };
 
-/* Of one segment, while something of it is open or not written yet. With the log's lock, but for `age`. */
+/* One segment's files, while any is open or not written yet. The log's lock protects all but `age`. */
 struct segment_files {
     struct heap_node age; /* first; key: when it was used last, as far as the heap knows */
     _Atomic int64_t used;

@@ -4,8 +4,9 @@
  *   a journaled log   soon, so that a trim of the journal has little to wait for
  *   any other log     only while the machine has many dirty pages, and the oldest bytes first
  *
- * So a burst stays in the page cache, where it is quickest. A writer that goes on keeps the disk busy before
- * Linux has to throttle it, and a roll, a stop or a start after a kill has a limited amount to wait for. */
+ * So a burst stays in the page cache, where it is quickest. A writer that continues keeps the disk busy
+ * before Linux has to throttle it, and a roll, a stop or a start after a kill has a limited amount to wait
+ * for. */
 #include "base/io/clock.h"
 #include "base/io/fs/file_copy.h"
 #include "base/io/process/machine.h"

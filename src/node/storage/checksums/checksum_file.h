@@ -61,7 +61,7 @@ struct segment_record {
 struct successor_record {
     struct segment_record segment;
     int64_t to;   /* 0: there is none */
-    uint32_t crc; /* tells its file from an old one of the same size */
+    uint32_t crc; /* distinguishes its file from an old one of the same size */
 };
 
 struct offsets_record {

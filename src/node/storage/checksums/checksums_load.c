@@ -9,7 +9,7 @@
  *   files that no mere loss explains, or a  | the log lacks files (loss.h), and no byte of it is touched:
  *   loss in a compacted log of unknown size | it may be the record that is wrong
  *
- * If a cleaned segment was being swapped in, the file at its base tells which records apply. */
+ * If a cleaned segment was being swapped in, the file at its base shows which records apply. */
 #include <stdlib.h>
 
 #include "base/crc32c.h"
@@ -164,7 +164,7 @@ static bool has_expired(const struct log *l, const struct segment_bases *deleted
     return place < deleted->n && deleted->at[place] == base;
 }
 
-/* Segments after the last one that was found are not asked for: the log's known end tells of those. */
+/* Segments after the last one that was found are not asked for: the log's known end reveals those. */
 static bool is_missed(const struct log *l, const struct checksum_file *file,
                       const struct segment_record *record, const struct segment_bases *deleted) {
     if (!l->open->count || record->base > log_active(l)->base || !record->size) return false;
@@ -232,7 +232,7 @@ static int replace_missing(struct log *l, const struct checksum_file *file,
 /* ---- segments that are there ---- */
 
 /* In a compacted log, a file that is larger than recorded may be one from before a cleaning. And where the
- * sums do not cover a shorter one, nothing tells the loss from a gap. */
+ * sums do not cover a shorter one, nothing distinguishes the loss from a gap. */
 static bool is_unexplained(const struct log *l, const struct segment *s,
                            const struct segment_record *record) {
     if (record->state != SEGMENT_CLOSED || s == log_active(l) || s[1].base <= l->start) return false;

@@ -7,7 +7,7 @@
  *   0                                                         size
  *
  * A range has two sums of its base offsets, one of them weighted by position. If one offset is damaged, the
- * first sum tells by how much, and the second tells which.
+ * first sum shows by how much, and the second shows which.
  *
  * The sums only grow at their end. So reading a segment again can extend them, but never replaces them. */
 #ifndef OTTLA_NODE_STORAGE_OFFSET_SUMS_H

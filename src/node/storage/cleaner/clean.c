@@ -79,7 +79,7 @@ static int64_t size_of(struct log *l, int64_t base, const char *suffix) {
     struct fs_stat st;
     char path[LOG_PATH];
     log_file_path(l, base, suffix, path);
-    return fs_stat(log_fs(l), path, &st) ? 0 : st.size; /* an index that is missing is made when it is used */
+    return fs_stat(log_fs(l), path, &st) ? 0 : st.size; /* a missing index is rebuilt on first use */
 }
 
 static int find_sources(struct cleaning *c) {

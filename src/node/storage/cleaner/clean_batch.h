@@ -28,7 +28,7 @@ struct clean_filter {
     int64_t now_ms, delete_retention_ms;
     int64_t keep_from;  /* tombstones and markers stay from this offset on, whatever their horizon */
     int64_t purged_end; /* out: the offset after the last one that was removed for its horizon; 0: none was */
-    bool keep_old_tombstones; /* of magic 0 and 1, which have no horizon */
+    bool keep_old_tombstones; /* those with magic 0 and 1, which have no horizon */
     struct codec *codec;
     struct clean_stats *stats;
     /* the aborted transactions whose markers are kept */

@@ -35,7 +35,7 @@ struct cleaning {
     const struct clean_options *options;
     struct clean_stats *stats;
     struct log_config config; /* a copy: the log's may be replaced */
-    uint32_t cuts;            /* of the log, when it was picked */
+    uint32_t cuts;            /* the log's count of cuts when it was picked */
     int64_t first_dirty, first_uncleanable;
     int64_t decided; /* every marker that the last stable offset results from lies below it */
     struct clean_source *sources;
@@ -45,7 +45,7 @@ struct cleaning {
     struct codec *codec;
     int64_t old_horizon_ms; /* for messages that cannot have one */
     int64_t moved;          /* bytes since the last check */
-    uint32_t written_crc;   /* of the new segment's file, so far */
+    uint32_t written_crc;   /* CRC of the bytes written to the new segment so far */
 };
 
 /* Bytes were read or written: keeps the pace. OE_AGAIN: the cleaning must end. */

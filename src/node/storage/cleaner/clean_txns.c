@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "kafka/record/control.h"
 
-/* Of one producer. It is in the map while one of the two is true. */
+/* One producer's transaction. It is in the map while either flag is true. */
 struct open_txn {
     int64_t producer_id;
     struct abort_entry abort;

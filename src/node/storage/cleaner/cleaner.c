@@ -1,7 +1,7 @@
 /* Chooses the log to clean next: among the cleanable ones, the one with the largest dirty part
  * (LogCleanerManager.grabFilthiestCompactedLog).
  *
- * A closed log is opened for this only if its end has moved since the last look, or if the answer may have
+ * A closed log is opened for this only if its end has moved since the last check, or if the answer may have
  * changed with time (clean_again_ms). So idle logs cost nothing. */
 #include "node/storage/cleaner/cleaner.h"
 

@@ -20,8 +20,8 @@ struct logdir;
 struct clean_pick {
     struct log *log;
     int64_t first_dirty, first_uncleanable;
-    uint32_t cuts;        /* of the log, when these were found */
-    double ratio;         /* of the bytes that are not clean */
+    uint32_t cuts;        /* the log's count of cuts when these offsets were found */
+    double ratio;         /* the share of the bytes that are not clean */
     int64_t max_delay_ms; /* the longest time by which a log has exceeded max.compaction.lag.ms */
     int cleanable;        /* logs that could be cleaned now */
 };

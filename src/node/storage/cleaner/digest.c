@@ -48,12 +48,12 @@ struct digesting {
     int64_t next; /* the offset that the pass reads next */
 
     bool begun;
-    uint32_t truncations; /* of the log, at the first step */
+    uint32_t truncations; /* the log's count of truncations at the first step */
     bool compacted;       /* its policy; the cleaner then removes records without a key */
 
     struct hashmap open;            /* producer id → struct open_transaction */
     VEC(struct abort_entry) aborts; /* after pass 1: ascending by first offset */
-    struct clean_txns txns;         /* of passes 2 and 3 */
+    struct clean_txns txns;         /* used by passes 2 and 3 */
     struct offset_map newest;
     uint32_t share, shares;
     struct codec *codec;
@@ -281,7 +281,7 @@ static int find_slice(struct digesting *d, struct log_slice *slice) {
     return err;
 }
 
-/* 1: the pass goes on, or has begun again. 0: it has reached its end. Or an error. */
+/* 1: the pass continues, or has begun again. 0: it has reached its end. Or an error. */
 static int take_batches(struct digesting *d, const uint8_t *bytes, size_t len) {
     int64_t size, began_at = d->next;
 

@@ -1,6 +1,6 @@
-/* Puts a cleaned segment in the place of the ones from which it was made (LocalLog.replaceSegments). With the
- * log's lock held, and in this order, so that after a crash at any point recover.c (and Kafka) finishes or
- * drops it:
+/* Puts a cleaned segment in the place of the ones from which it was built (LocalLog.replaceSegments). With
+ * the log's lock held, and in this order, so that after a crash at any point recover.c (and Kafka) finishes
+ * or drops it:
  *
  *   0. the checksums durably get the new segment; they forget the old ones when its name is durable
  *   1. .cleaned → .swap     its files. Until the last one, there is a .cleaned left: all of it is dropped

@@ -16,7 +16,7 @@
  * So a crash leaves the marker only if nothing was changed since it was written. The marker is not written
  * while a log is unverified after a crash, because the next start must not rely on it. A stop verifies what
  * is left, but not for long: then, as in the reference, the directory stays as the crash left it, and the
- * next run goes on. */
+ * next run continues. */
 #include "node/storage/directory/logdir.h"
 
 #include <stdio.h>
@@ -100,11 +100,12 @@ int logdir_sync(struct logdir *d, int64_t sync) {
     int err = logdir_is_offline(d) ? OE_OFFLINE : 0;
     if (!err && d->syncs_done < sync) {
         int64_t number = atomic_fetch_add(&d->syncs_begun, 1) + 1;
-        /* The lock file has been open since the start, so it also hears of errors that others were told. */
+        /* The lock file has been open since the start, so it also sees errors that were reported to
+         * others. */
         err = fs_sync_all(d->fs, d->path);
         if (!err) err = file_sync_fs(d->lock_file);
         if (err)
-            logdir_fail(d, err); /* before the next caller, who would not be told again */
+            logdir_fail(d, err); /* before the next caller, who would not get the error again */
         else
             d->syncs_done = number;
     }
@@ -339,7 +340,7 @@ static void free_all(struct logdir *d, bool stopped) {
 
 void logdir_abandon(struct logdir *d) { free_all(d, false); }
 
-enum { VERIFY_MS = 3000 /* of a stop */, HELD_MS = 1000 };
+enum { VERIFY_MS = 3000 /* the time that a stop may spend on verifying */, HELD_MS = 1000 };
 
 /* Everything of the log is in its files. OE_AGAIN: it is still to be verified, or a thread that the stop does
  * not wait for keeps its lock. */

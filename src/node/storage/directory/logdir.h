@@ -2,7 +2,7 @@
  * (LogManager, LogDirFailureChannel).
  *
  * Thread: logdir_* may be called from any thread unless said otherwise; a logdir has its own mutex, taken
- * before any log's. A directory that fails goes offline as a whole and stays so; the others go on. */
+ * before any log's. A directory that fails goes offline as a whole and stays so; the others keep working. */
 #ifndef OTTLA_NODE_STORAGE_LOGDIR_H
 #define OTTLA_NODE_STORAGE_LOGDIR_H
 
@@ -27,21 +27,21 @@ int meta_properties_read(struct fs *fs, const char *dir,
 int meta_properties_write(struct fs *fs, const char *dir, const struct meta_properties *m);
 /* A checksum of the cluster id and the node id. */
 uint32_t meta_properties_owner(const struct meta_properties *m);
-/* What the directory's file has said, if its manifest shows that it belongs to the same node as `sibling`. 0,
- * or OE_NOTFOUND. */
+/* Reconstructs the directory's meta.properties from its manifest, if that shows that it belongs to the same
+ * node as `sibling`. 0, or OE_NOTFOUND. */
 int meta_properties_recall(struct fs *fs, const char *dir, const struct meta_properties *sibling,
                            struct meta_properties *m);
 
 struct logdir_options {
     struct fs *fs;
     const char *path;                       /* copied */
-    const struct log_config *config;        /* of logs until log_set_config; borrowed */
+    const struct log_config *config;        /* the logs' default until log_set_config; borrowed */
     const struct meta_properties *identity; /* for the manifest; may be NULL */
     int64_t now_ms;
     int64_t journal_bytes;    /* the most that its journal takes (journal.h); 0: it has none */
     struct open_files *files; /* shared by the directories of a node (open_files.h); NULL: its own */
     /* Shared by the directories of a node while they are opened, one after the other; may be NULL. They may
-     * be on one file system, which tells only the first of them that writes have failed. */
+     * be on one file system, which reports failed writes only to the first of them. */
     bool *writes_failed;
     void (*on_offline)(void *owner, struct logdir *d,
                        int err); /* once, on the thread that met the error; no locks of ours may
@@ -52,19 +52,20 @@ struct logdir_options {
     void *owner;
 };
 
-/* Takes the lock, reads checkpoints and the names of the partitions, nothing of the logs. Makes the directory
- * if it is missing. OE_AGAIN: another process holds it. */
+/* Takes the lock, reads checkpoints and the names of the partitions, nothing of the logs. Creates the
+ * directory if it is missing. OE_AGAIN: another process holds it. */
 int logdir_open(const struct logdir_options *o, struct logdir **d);
-/* A directory that cannot be read now: offline, for err, with nothing in it. */
+/* Stands in for a directory that cannot be read now: it is empty, and offline because of `err`. */
 struct logdir *logdir_open_offline(const struct logdir_options *o, int err);
 /* A clean stop: closes all logs (flushed), writes checkpoints and the marker. Where a crash has left very
- * many logs that are still unverified, there is no marker, and the next run goes on. Frees everything.
- * Owner's thread, no one else in it. */
+ * many logs that are still unverified, there is no marker, and the next run continues to verify them. Frees
+ * everything. Call it on the owner's thread, when no other thread uses the directory. */
 int logdir_close(struct logdir *d, int64_t now_ms);
 /* A clean stop while threads that hang may still use the directory: it is offline for all but the caller, and
  * nothing is freed, so the process must end afterwards. False: it stays as after a kill. */
 bool logdir_leave(struct logdir *d, int64_t now_ms);
-/* Frees without writing anything: what a kill would leave. For tests and for a directory that is offline. */
+/* Frees it without writing anything, which leaves the files as a kill would. For tests and for a directory
+ * that is offline. */
 void logdir_abandon(struct logdir *d);
 
 const char *logdir_path(const struct logdir *d);
@@ -73,7 +74,7 @@ bool logdir_is_offline(const struct logdir *d);
 bool logdir_is_full(const struct logdir *d);
 /* Takes it offline by hand (a failed meta.properties, a test). */
 void logdir_fail(struct logdir *d, int err);
-/* Since it was opened: ranges that were found damaged, and bytes that were replaced by whole ones. */
+/* Since it was opened: ranges that were found damaged, and bytes that were replaced by intact ones. */
 int64_t logdir_damage_found(const struct logdir *d);
 int64_t logdir_bytes_repaired(const struct logdir *d);
 bool logdir_was_clean(const struct logdir *d);
@@ -92,7 +93,7 @@ void logdir_set_asking(struct logdir *d, const struct uuid *incarnation);
 /* A log by its directory name ("topic-0"); NULL when there is none. The pointer is good until
  * logdir_begin_delete. */
 struct log *logdir_find(struct logdir *d, const char *name);
-/* Calls each for all logs, those to be deleted and strays left out; the set must not change in it. */
+/* Calls `each` for all logs except strays and those to be deleted. It must not add or remove logs. */
 void logdir_each(struct logdir *d, void (*each)(void *to, struct log *l), void *to);
 size_t logdir_count(struct logdir *d);
 /* A new log, in memory: its directory and files come with its first append. OE_EXISTS, OE_INVALID (an invalid
@@ -112,15 +113,15 @@ void logdir_release(struct log *l);
 /* As logdir_begin_delete, but with -stray, and never deleted: a partition that the metadata does not place
  * here. */
 int logdir_stray_log(struct log *l);
-/* The log of that name and topic that an earlier run has put aside is restored; NULL: there is none.
- * No log of the name may be here. Call logdir_end_deletes afterwards. On the thread that starts the node, or
- * later on the control thread. */
+/* Restores the log of that name and topic that an earlier run has put aside. NULL: there is none.
+ * The directory must not have a log of that name. Call logdir_end_deletes afterwards. On the thread that
+ * starts the node, or later on the control thread. */
 struct log *logdir_take_back(struct logdir *d, const char *name, const struct uuid *topic);
 
 /* If this directory had a log of that name and topic with records, and its folder is gone: an empty log that
  * lacks files (node/storage/repair/loss.h). Otherwise NULL. Call it only if no directory has the log. */
 struct log *logdir_revive_log(struct logdir *d, const char *name, const struct uuid *topic);
-/* All replicas have their logs: the other folders that are gone are not missed. */
+/* Call it once all replicas have their logs: other folders that are gone no longer count as lost. */
 void logdir_forget_missing(struct logdir *d);
 
 /* Closes logs not used since `idle_before` (0: none); writes checkpoints if there were none, or they named
@@ -142,7 +143,8 @@ int logdir_checkpoint(struct logdir *d);
  * harmless (R-238), and what a killed process has written is there. Also writes the manifest, if it lacks a
  * new log or log start. On a worker. */
 int logdir_checkpoint_marks(struct logdir *d);
-/* Only the latter, which needs no new blocks. An error takes the directory offline. On a worker. */
+/* Writes only the manifest, in the same case. That needs no new blocks. An error takes the directory offline.
+ * On a worker. */
 void logdir_update_manifest(struct logdir *d);
 bool logdir_marks_moved(const struct logdir *d);
 /* Takes the directory offline if its files were deleted, or another disk was mounted over them: writes then
@@ -150,8 +152,8 @@ bool logdir_marks_moved(const struct logdir *d);
  * are written to; this checks the directory itself, the metadata log, and the room on its disk. On a worker,
  * every few seconds. */
 int logdir_look(struct logdir *d);
-/* Recovers logs that a crash left to be verified, one at least, until then (monotonic). True while there are
- * more. On a worker. */
+/* Recovers logs that a crash left unverified: at least one, and more until `until_ms` (monotonic). True while
+ * there are more. On a worker. */
 bool logdir_recover_some(struct logdir *d, int64_t now_ms, int64_t until_ms);
 
 #endif

@@ -47,7 +47,7 @@ void logdir_add_gone(struct logdir *d, const char *name) {
 
 void logdir_free_gone(struct hashmap *gone) { hashmap_free_with_values(gone); }
 
-/* What is gone from now on may be in the lines that are about to be made. */
+/* What is gone from now on may be in the lines that are about to be written. */
 static void begin_gone(struct logdir *d) {
     mutex_lock(&d->lock);
     logdir_free_gone(&d->gone_before);

@@ -30,7 +30,7 @@
 #define METADATA_LOG "__cluster_metadata-0"
 
 struct doomed {
-    char *path; /* of a directory, or the stem of a segment's files */
+    char *path; /* a directory, or the stem of a segment's files */
     int64_t due_ms;
     bool directory;
 };
@@ -73,7 +73,7 @@ struct logdir {
     VEC(struct aside_file) aside;
     struct hashmap logs; /* by directory name */
     struct stored_logs stored;
-    struct heap flushes; /* of logs that want one, by time */
+    struct heap flushes; /* the logs that need a flush, by due time */
     int64_t idle_seen;   /* when all logs were looked at for idle ones, wall clock */
     size_t recover_at;   /* where in `logs` the next one to be verified is looked for */
     bool recovered_some; /* since that was at the beginning */
@@ -106,12 +106,12 @@ struct logdir {
     struct mutex first_change;         /* logdir_begin_changes, which may wait for the disk */
     struct mutex clean_points;         /* one writer of the file at a time */
     struct mutex syncing;              /* logdir_sync_since: one at a time */
-    _Atomic int64_t syncs_begun;       /* of the whole file system, in this run */
+    _Atomic int64_t syncs_begun;       /* syncs of the whole file system begun in this run */
     int64_t syncs_done;                /* with `syncing` */
     /* logdir_delete.c */
     struct hashmap taken; /* names of logs that were given up, until the disk has forgotten them */
     struct cond name_freed;
-    VEC(char *) renamed;   /* of those the names that the next logdir_end_deletes frees */
+    VEC(char *) renamed;   /* the taken names that the next logdir_end_deletes frees */
     _Atomic bool deleting; /* something was renamed since the last one */
 };
 
@@ -151,7 +151,7 @@ int logdir_checkpoint_at_stop(struct logdir *d);
 struct stop_marker {
     bool exists;
     int64_t broker_epoch; /* -1: none */
-    int64_t generation;   /* of the manifest; 0: another program has written it */
+    int64_t generation;   /* the manifest's generation; 0: another program wrote the marker */
     struct uuid asking;
 };
 /* Returns the marker if the last stop was clean, and says whether the manifest describes the directory. */

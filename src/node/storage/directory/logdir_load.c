@@ -21,7 +21,7 @@ struct opening {
     struct manifest manifest;
     bool manifest_counts;
     int less;         /* logs of which something is missing */
-    const char *name; /* of the first of them */
+    const char *name; /* the name of the first such log */
 };
 
 /* How far its files may be believed: see write_marks.h. */

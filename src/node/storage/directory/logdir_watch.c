@@ -109,7 +109,7 @@ int logdir_look(struct logdir *d) {
         keep_room(d);
 
         /* The metadata log's directory may have no checkpoints. On a full disk a write that waits for room
-         * may hold the log's lock, and the next look must not wait for that. */
+         * may hold the log's lock, and the next check must not wait for that. */
         struct log *metadata = logdir_is_full(d) ? NULL : logdir_find(d, METADATA_LOG);
         if (!metadata) return 0;
         allocate_ahead(d, metadata);

@@ -13,7 +13,7 @@ void logdir_probe(struct logdir *d);
 int64_t logdir_writes_completed(const struct logdir *d);
 
 /* While a directory hangs, threads that also serve other directories must not lock its logs. Unlike a
- * failure, that passes. */
+ * failure, a hang can end. */
 bool logdir_hangs(const struct logdir *d);
 void logdir_set_hangs(struct logdir *d, bool hangs);
 

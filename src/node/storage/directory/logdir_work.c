@@ -114,8 +114,8 @@ void logdir_tidy(struct logdir *d, int64_t now_ms, int64_t idle_before) {
     }
 }
 
-/* The next log that a crash has left, held. One may change its place while the walk goes on, so another walk
- * follows until one has found nothing to do. */
+/* The next log that a crash has left, held. One may change its place while the walk continues, so another
+ * walk follows until one has found nothing to do. */
 static struct log *next_unverified(struct logdir *d) {
     struct hashmap_entry *e;
     struct log *l = NULL;

@@ -3,10 +3,10 @@
  *   1. Both end at the same offset, and nothing is queued, flushed or cleaned.
  *   2. What is durable in the first is durable in the second, names included.
  *   3. The first was not truncated since the copy began; otherwise the copy starts again. For what an earlier
- *      run has copied, the leader epochs tell: an offset and its epoch identify one record (KIP-101).
+ *      run has copied, the leader epochs decide: an offset and its epoch identify one record (KIP-101).
  *   4. The first was not cleaned since then. Otherwise a copied record could miss the tombstone, or the end
  *      of its transaction, that follows it (LogManager.abortAndPauseCleaning). An earlier run may have
- *      cleaned the log while the copy's disk was away, or rebuilt it from a leader that has (R-226). Nothing
+ *      cleaned the log while the copy's disk was down, or rebuilt it from a leader that has (R-226). Nothing
  *      shows that, so the copy of a compacted log starts again in each run.
  *
  * Then the directories are renamed, the new one first: at every moment one of the two is complete on the disk

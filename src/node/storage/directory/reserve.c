@@ -14,7 +14,8 @@
  *   less                   | more than half   | state and metadata
  *   none                   | half or less     | metadata, which waits at the end
  *
- * A directory refuses more at once, and accepts more only at a look, when half as much again is free. */
+ * A directory refuses more at once, and accepts more only at a periodic check, when half as much again is
+ * free. */
 #include "node/storage/directory/reserve.h"
 
 #include <stdio.h>
@@ -57,7 +58,7 @@ struct reserve {
     _Atomic bool is_nearly_full;
     _Atomic bool lacks_inodes; /* for the files of another log */
 
-    struct mutex files_lock; /* of the next four; held while the disk works */
+    struct mutex files_lock; /* protects the next four fields; held during disk I/O */
     int64_t bytes, wanted_bytes;
     int spares, wanted_spares;
 
@@ -129,7 +130,7 @@ static void accept_from(struct reserve *r, enum write_kind least) {
 
 /* ---- the margin ---- */
 
-/* A disk that cannot be measured counts as empty: its writes will tell. */
+/* A disk that cannot be measured counts as empty: its writes will fail if it is full. */
 static struct disk_usage measure(const struct reserve *r) {
     struct disk_usage usage;
     if (disk_usage(r->dir->path, &usage) || !usage.total)

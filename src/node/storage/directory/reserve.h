@@ -14,11 +14,11 @@ struct logdir;
 
 /* What is appended to a log, in the order in which a disk that fills up refuses it. */
 enum write_kind {
-    WRITE_RECORDS, /* of clients */
-    /* A follower's. It gets more room than a leader, so that on equal disks it can copy all that the leader
-     * has accepted. */
+    WRITE_RECORDS, /* clients' records */
+    /* Records that a follower copies. It gets more room than a leader, so that on equal disks it can copy all
+     * that the leader has accepted. */
     WRITE_COPIES,
-    WRITE_STATE,    /* of coordinators, tiered storage and alerts; transaction markers */
+    WRITE_STATE,    /* the state of coordinators, tiered storage and alerts; transaction markers */
     WRITE_METADATA, /* never refused */
 };
 
@@ -33,7 +33,7 @@ bool logdir_accepts(const struct logdir *d, enum write_kind kind);
 bool logdir_is_nearly_full(const struct logdir *d);
 /* Counts bytes that are about to be appended, and says whether they may be. With the log's lock. */
 bool log_take_room(struct log *l, enum write_kind kind, int64_t bytes);
-/* An append that was accepted has failed for lack of space. With the log's lock. */
+/* Reports that an accepted append has failed for lack of space. With the log's lock. */
 void log_note_no_room(struct log *l, enum write_kind kind);
 /* Has the log refused an append since its disk became full? */
 bool log_lacks_room(const struct log *l);

@@ -1,4 +1,4 @@
-/* Kafka's marker of a clean stop, and what it tells of who has used the directory last.
+/* Kafka's marker of a clean stop, and what it says about who has used the directory last.
  *
  * The marker is a line of JSON (CleanShutdownFileHandler.Content), in which Kafka ignores our two members.
  * One names the generation of the manifest that the stop has written. Before the first change of a run, we
@@ -35,8 +35,8 @@ static const char *marker_path(const struct logdir *d, const char *name, char pa
     return path;
 }
 
-/* A broker that stops while it waits for its registration may be registered all the same: the next run goes
- * on as the same incarnation. */
+/* A broker that stops while it waits for its registration may be registered all the same: the next run
+ * continues as the same incarnation. */
 int stop_marker_write(struct logdir *d) {
     char id[UUID_TEXT], path[LOG_PATH];
     struct json j;

@@ -17,8 +17,8 @@
  * killed process has done its stores up to some moment, in their order. */
 #define MAGIC "ottla 1" /* an earlier version on this machine would delete memory with another one */
 #define BOUND_BY ".ottla-boot"
-#define EPOCH_NAME ".ottla-epoch"                     /* of the program that this one replaces */
-enum { HEADER = 4096, PAGE = 4096, LIMIT = 1 << 26 }; /* LIMIT: of the memory, for a million logs */
+#define EPOCH_NAME ".ottla-epoch"                     /* a file of an earlier version, which we remove */
+enum { HEADER = 4096, PAGE = 4096, LIMIT = 1 << 26 }; /* LIMIT: bytes, for a million logs */
 enum { DECIDED_REACH = 1 << 30 };
 
 struct checkpoint_id {
@@ -29,7 +29,7 @@ struct header {
     char magic[8];
     uint32_t earlier_holds; /* stays 0: an earlier version would not find our newest epochs */
     uint32_t entries;
-    uint64_t inode; /* of the directory */
+    uint64_t inode; /* the directory's inode */
     _Atomic int64_t epoch;
     struct uuid asking;
     struct checkpoint_id checkpoints[2];
@@ -50,9 +50,9 @@ enum state {
     KNOWN   /* its files are at least as large as this says */
 };
 struct write_mark {
-    uint64_t inode;              /* of the log's directory; 0: a link, which may lead to another disk */
-    _Atomic int64_t active;      /* base offset of the segment that is written to */
-    _Atomic int64_t below_bytes; /* of the segments below it */
+    uint64_t inode;         /* the inode of the log's directory; 0: a link, which may lead to another disk */
+    _Atomic int64_t active; /* base offset of the segment that is written to */
+    _Atomic int64_t below_bytes; /* total size of the segments below it */
     _Atomic uint32_t active_bytes, below;
     _Atomic uint32_t state;
     _Atomic uint32_t lacks_files; /* log_lacks_files */
@@ -202,7 +202,7 @@ void write_marks_create(struct logdir *d) {
     struct write_marks *w = &d->write_marks;
     char mount[FS_MOUNT_ID];
     if (files_are_ephemeral) {
-        w->bound = false; /* after a crash there is nobody to tell */
+        w->bound = false; /* after a crash there is nobody to notify */
         return;
     }
     shmem_each(d->fs, drop_leftover, d->fs);
@@ -254,7 +254,7 @@ static uint32_t hash_partition(const char *topic, size_t len, int32_t partition)
 static uint32_t hash_name(const struct log *l) { return hash_partition(l->name, l->topic_len, l->partition); }
 
 /* The offset below which no open transaction begins. There is room for its low 31 bits and a mark, and the
- * log's end tells the rest. 0: not known. */
+ * log's end shows the rest. 0: not known. */
 static uint32_t pack_decided(const struct log *l) {
     const struct producers *p = &l->open->producers;
     int64_t offset = p->ongoing.n ? p->ongoing.at[0].first_offset : l->end;

@@ -6,11 +6,11 @@
  *   - the memory is there: the machine has not been restarted;
  *   - the file system is mounted as it was (fs_mount_id): a disk that dropped out has lost what was not
  *     synced, and a disk that was put back may hold an older state;
- *   - the directory is the one that the memory was made for, and names it (.ottla-boot), and its recovery
+ *   - the directory is the one that the memory was created for, and names it (.ottla-boot), and its recovery
  *     points are those that this process wrote. This excludes a copy, and a directory that another broker has
  *     used in between;
  *   - nothing failed: a failure voids the memory, as the disk may not take a mark any more. A sync of the
- *     file system at the start tells of writes that have failed in the background;
+ *     file system at the start reports writes that have failed in the background;
  *   - and, for each log: its directory is the same one, and its files are at least as large as noted.
  *
  * Otherwise the log is recovered from its recovery point, and the broker counts as one that has lost data, as
@@ -34,7 +34,7 @@
 
 struct log;
 struct logdir;
-struct write_mark; /* of a log */
+struct write_mark; /* one log's mark */
 
 struct missing_mark {
     uint32_t name; /* a hash */
@@ -57,7 +57,7 @@ struct write_marks_past {
     bool failed;        /* writes have failed: it says only where the logs ended */
     bool unmarked;      /* it had left no marker of a clean stop */
     bool older;         /* the last run used an older format of marks */
-    int64_t epoch;      /* of the broker; -1: none */
+    int64_t epoch;      /* the broker epoch; -1: none */
     uint64_t lineage;   /* manifest.h; 0: an earlier version has left them */
     struct uuid asking; /* the incarnation that had asked for another one; zero: none */
     uint8_t *bytes;
@@ -104,7 +104,7 @@ void write_marks_set_epoch(struct logdir *d, int64_t epoch, const struct uuid *a
  * with a backup that was put back. */
 void write_marks_set_unmarked(struct logdir *d, bool unmarked);
 
-/* Call when a log's directory was made or taken back, and before it is removed. With the log's lock. */
+/* Call when a log's directory was created or taken back, and before it is removed. With the log's lock. */
 int write_marks_add(struct log *l);
 void write_marks_remove(struct log *l);
 /* With the lock of the log, which is open: notes how large its files are now. */

@@ -27,8 +27,8 @@ struct journal_waiter {
     struct journal_waiter *next;
     void (*synced)(struct journal_waiter *w, int err);
 };
-/* Has the workers sync the journal of the log's directory, and trim it if that is due. Tells w when all that
- * the journal holds now is durable. The log is journaled. [locked] */
+/* Has the workers sync the journal of the log's directory, and trim it if that is due. Notifies w when all
+ * that the journal holds now is durable. The log must be journaled. [locked] */
 void log_await_journal(struct log *l, struct journal_waiter *w, struct workers *workers);
 
 /* Syncs the journal on this thread, if the log is journaled, the journal is idle and holds little, and its
@@ -39,8 +39,8 @@ void log_sync_if_quick(struct log *l);
 /* Makes all that the journal holds now durable. Callers share a sync. Blocks; any thread. 0, OE_DESCRIPTORS,
  * or an error that takes the directory offline. */
 int logdir_sync_journal(struct logdir *d);
-/* Flushes the logs that the journal holds writes of, and drops those. Does nothing while another thread
- * trims. On a worker, without any log's lock. 0 or an error. */
+/* Flushes the logs that have writes in the journal, and drops those writes from it. Does nothing while
+ * another thread trims. On a worker, without any log's lock. 0 or an error. */
 int logdir_trim_journal(struct logdir *d, int64_t now_ms);
 
 #endif

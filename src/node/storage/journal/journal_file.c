@@ -183,7 +183,7 @@ int journal_files_remove(struct fs *fs, const char *dir, int older) {
 
 /* ---- reading ---- */
 
-/* Reads the group or header at a block, if it is whole and of the reader's generation, where that is known.
+/* Reads the group or header at a block, if it is intact and of the reader's generation, where that is known.
  * 1 and its bytes, which the caller frees; 0; or an error. */
 static int read_group(const struct journal_reader *r, int64_t at, uint8_t **group) {
     uint8_t header[HEADER];

@@ -22,12 +22,12 @@ enum journal_kind {
 
 struct journal_entry {
     enum journal_kind kind;
-    const char *name; /* of the log; not NUL-ended */
+    const char *name; /* the log's name; not NUL-terminated */
     uint8_t name_len;
-    int64_t base;           /* of a write: the segment, */
+    int64_t base;           /* for a write: the segment, */
     uint32_t position, len; /* and the bytes in it */
-    int64_t from, to;       /* of JOURNAL_FORGET */
-    struct uuid topic;      /* of JOURNAL_CREATE */
+    int64_t from, to;       /* for JOURNAL_FORGET */
+    struct uuid topic;      /* for JOURNAL_CREATE */
 };
 
 /* Entries that are written together. {0} is an empty one. */

@@ -35,8 +35,8 @@ struct journal {
     struct journal_group filling;
     int64_t group, generation;
     int64_t used;               /* bytes of the generation's file, without `filling` */
-    struct journal_names names; /* of the logs that have entries in the generation */
-    bool wants_end;             /* of the generation, however small it is */
+    struct journal_names names; /* the logs that have entries in this generation */
+    bool wants_end;             /* the generation should end, however small it is */
     _Atomic bool was_full;      /* a write was refused */
 
     /* One thread at a time writes. It owns these while `writing` is set. */

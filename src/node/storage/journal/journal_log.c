@@ -24,9 +24,10 @@ struct promise {
 
 struct log_journal {
     int64_t from, to;
-    struct journal_place last; /* of its latest entry */
+    struct journal_place last; /* where the log's latest entry is */
     int64_t created;           /* the generation of its JOURNAL_CREATE; 0: there was none */
-    /* Of the last three groups with its entries in order, newest first. At most two groups are not synced. */
+    /* One for each of the last three groups with its entries in order, newest first. At most two groups are
+     * not synced. */
     struct promise promises[3];
 };
 
@@ -67,8 +68,9 @@ static void add_create(struct log *l) {
 }
 
 /* Would the write's bytes be enough after a power cut? Not if a name is needed to find them. Nor for an
- * abort: should its marker be damaged, only the transaction index tells it from a commit (lost_markers.h).
- * Nor in a new leader epoch, which a recovery believes only with the checksums (recover.c, row 22). */
+ * abort: should its marker be damaged, only the transaction index distinguishes it from a commit
+ * (lost_markers.h). Nor in a new leader epoch, which a recovery believes only with the checksums (recover.c,
+ * row 22). */
 static bool bytes_are_enough(const struct log *l) {
     const struct log_open *o = l->open;
     bool names_are_durable = !o->dir_unsynced && !o->syncing_dir;

@@ -40,7 +40,7 @@ struct journaled_log {
     VEC(struct journaled_batch) batches;
     int in_order; /* how many of them count: see journal_log.c */
     bool is_new;
-    struct uuid topic; /* of a new one */
+    struct uuid topic; /* the topic id, if the log is new */
     char name[];
 };
 
@@ -275,7 +275,7 @@ int journal_replay(struct logdir *d, bool whole, bool *writes_failed, struct jou
     int older = files[1].generation < files[0].generation;
 
     if (!err && exists && !whole) {
-        write_marks_void_past(d); /* the next start would not be told of failed writes again */
+        write_marks_void_past(d); /* the next start would not learn of failed writes again */
 
         /* Writes that have failed until now must not be taken for those of the replay. */
         if (file_sync_fs(d->lock_file) && writes_failed) *writes_failed = true;

@@ -23,13 +23,13 @@ enum {
     WORDS = PAGE / 8 - 1,
     PAGE_BITS = WORDS * 64,
     BITS_PER_KEY = 32,
-    PER_MILLE = 18,  /* of the bytes that a piece covers */
+    PER_MILLE = 18,  /* the filter's share of the bytes that a piece covers */
     PROBES_MOST = 3, /* in a word; more would cost time, and gain little */
     MARKED = BATCH_AT_ATTRIBUTES,
     PIECES_MOST = INT32_MAX / KEY_PIECE_LEAST + 1,
     PLAIN_MOST = 64 << 20, /* bytes of a batch after decompression */
-    /* Of a draft, so that a step of the indexer stays short. The draft ends there; if it is still too small
-     * for a piece, its further batches are opaque. */
+    /* A draft's limit, so that a step of the indexer stays short. The draft ends there; if it is still too
+     * small for a piece, its further batches are opaque. */
     DRAFT_PLAIN = 256 << 20,
 };
 #define OPAQUE 0x80000000u

@@ -34,7 +34,7 @@ struct file;
 
 enum {
     KEY_BLOCK_BYTES = 128 << 10,
-    KEY_BLOCKS = 128, /* of a piece, at most */
+    KEY_BLOCKS = 128, /* the most blocks in a piece */
     KEY_PIECE_BYTES = KEY_BLOCKS * KEY_BLOCK_BYTES,
     KEY_PIECE_KEYS = 1 << 20,    /* a piece ends early with so many */
     KEY_PIECE_LEAST = 256 << 10, /* fewer bytes are quicker to read than to index */
@@ -57,7 +57,7 @@ struct key_span {
 /* A piece that is not written yet. */
 struct key_draft {
     struct key_draft *next; /* its owner's */
-    int64_t base;           /* of the segment */
+    int64_t base;           /* the segment's base offset */
     int64_t first_offset;   /* its owner's */
     struct key_span span;
     uint32_t keys_end[KEY_BLOCKS]; /* where each block's hashes end */
@@ -76,7 +76,7 @@ struct key_piece {
 
 /* Where a file's chain ends. */
 struct key_chain {
-    int64_t bytes;    /* of the file */
+    int64_t bytes;    /* position in the key file */
     uint32_t covered; /* position in the segment */
     uint32_t crc;
     int pieces;

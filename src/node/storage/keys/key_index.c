@@ -32,7 +32,7 @@ enum {
     PASSED_MOST = 1024, /* segments, while the lock is held */
 };
 
-/* ---- what the log tells ---- */
+/* ---- notifications from the log ---- */
 
 /* base −1: KEYS_FILE itself. */
 void key_index_path(const struct log *l, int64_t base, char path[LOG_PATH]) {
@@ -299,7 +299,7 @@ static int run(struct log *l, struct task *t, struct codec *codec) {
     k->chain = t->chain;
     k->chain_known = !err;
     if (err != OE_CORRUPT || !l->open || (s = log_floor(l, t->base)) == log_active(l)) return err;
-    if (s) move_on(k, s); /* searches will read the rest, and tell of the damage */
+    if (s) move_on(k, s); /* searches will read the rest, and report the damage */
     return 0;
 }
 

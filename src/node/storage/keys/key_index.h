@@ -30,7 +30,7 @@ struct key_memory {
 
 struct key_range {
     int64_t from, to; /* offsets; `to` is not in it */
-    int32_t bytes;    /* of its batches, roughly */
+    int32_t bytes;    /* the approximate size of its batches */
     bool indexed;     /* false: nothing is known of it */
 };
 

@@ -16,7 +16,7 @@ struct key_index {
     bool swept;                  /* files without a segment have been removed */
     /* The work goes from old segments to new ones. */
     int64_t cursor;         /* the segments below this offset are done */
-    struct key_chain chain; /* of the segment at the cursor */
+    struct key_chain chain; /* the chain of the segment at the cursor */
     bool chain_known;
     uint32_t changes; /* how often those were reset; a step that began earlier does not count */
     int64_t suspect;  /* a search found a damaged page in the segment with this base; -1: none */
@@ -27,7 +27,7 @@ struct key_index {
     /* The keys of appended batches, in the order of the log. There may be gaps between drafts. */
     struct key_memory *memory; /* NULL: none are noted */
     struct key_draft *first, *last;
-    uint32_t *hashes; /* of the batch that is being validated */
+    uint32_t *hashes; /* key hashes of the batch that is being validated */
     int32_t hashes_cap;
 };
 

@@ -131,7 +131,7 @@ static void search_segment(struct log *l, const struct segment *s, struct visit 
     log_lock(l);
 }
 
-/* What the search missed is made next. */
+/* What the search missed is indexed next. */
 static void ask_for_more(struct key_index *k, const struct visit *v) {
     if (v->damaged) k->suspect = v->base;
     if (!v->damaged && v->unknown < KEY_PIECE_LEAST) return;

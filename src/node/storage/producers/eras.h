@@ -5,8 +5,8 @@
  * fence it. So at the first offset of an era every replica forgets them. One with an open transaction stays
  * until its marker, which the leader writes before anything else.
  *
- * No record says so. The leader epochs of the batches do, and so the same happens on the leader, on its
- * followers, and in every replay. Marks are those of log.h. */
+ * No record marks the start of an era. The leader epochs of the batches do, so the same happens on the
+ * leader, on its followers, and in every replay. [locked] means what it does in log.h. */
 #ifndef OTTLA_NODE_STORAGE_ERAS_H
 #define OTTLA_NODE_STORAGE_ERAS_H
 
@@ -15,9 +15,9 @@
 
 struct log;
 
-/* The partition is in this leader epoch, and is no mirror. If the log has no record of that era yet, it
- * forgets the producers now, also in its snapshot, which Apache Kafka may read next. log_assign_epoch calls
- * this. An error leaves only the snapshot as it was. [locked], and the log is open. */
+/* Call it when the partition is in this leader epoch, and is not a mirror. If the log has no record of that
+ * era yet, it forgets the producers now, also in its snapshot, which Apache Kafka may read next.
+ * log_assign_epoch calls this. An error leaves only the snapshot as it was. [locked], and the log is open. */
 int log_enter_era(struct log *l, int32_t epoch);
 
 /* For the leader, after log_assign_epoch: writes an abort marker in that epoch for each transaction that an

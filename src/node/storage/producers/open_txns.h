@@ -12,7 +12,7 @@ struct open_txn {
     /* The log has all of its records with these sequence numbers. After a restart it may have earlier
      * ones. */
     int32_t first_sequence, next_sequence;
-    int32_t coordinator_epoch; /* of the producer's last marker; -1: there is none */
+    int32_t coordinator_epoch; /* from the producer's last marker; -1: there is none */
     int16_t epoch;
 };
 

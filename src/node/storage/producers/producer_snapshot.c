@@ -383,7 +383,7 @@ int producers_snapshot_some(struct producers *p, struct fs *fs, const char *dir)
 
 int producers_snapshot_begin(struct producers *p, struct fs *fs, const char *dir, bool extra) {
     /* A segment begins where an extra one was taken, so that one stays. Once the earlier segments are only in
-     * remote storage, nothing else tells a recovery which transactions are open there. */
+     * remote storage, nothing else shows a recovery which transactions are open there. */
     if (!extra && p->extra == p->end_offset) p->extra = -1;
     if (!extra && p->writer && p->writer->offset == p->end_offset) p->writer->extra = false;
 

@@ -32,7 +32,7 @@ struct producer {
     int64_t id, last_timestamp, txn_first_offset; /* −1: no transaction */
     int32_t coordinator_epoch;
     int16_t epoch;
-    uint8_t count, first; /* of the ring */
+    uint8_t count, first; /* how many batches the ring holds, and the index of the first */
     /* All sequence numbers from `since` to the last one are in the log, and in the open transaction; the last
      * one's leader has written those from `led_since` on. */
     int32_t since, led_since, leader_epoch;
@@ -50,7 +50,7 @@ struct txns {
 struct verification {
     int64_t id, timestamp;
     uint64_t guard;
-    int32_t lowest_sequence; /* of what waits: nothing higher may come before it */
+    int32_t lowest_sequence; /* the lowest sequence number that waits: nothing higher may come before it */
     int16_t epoch;
     bool bumps;
 };
@@ -58,8 +58,8 @@ struct epochs;
 struct snapshot_writer;
 struct producers {
     struct hashmap map, verifications;
-    /* A list of all producers, the newest first. Expiry and snapshots walk through it in slices, and go on at
-     * to_expire and to_save. */
+    /* A list of all producers, the newest first. Expiry and snapshots walk through it in slices, and continue
+     * at to_expire and to_save. */
     struct producer *first, *to_expire, *to_save;
     struct snapshot_writer *writer; /* NULL: no snapshot is being written */
     uint32_t savings;               /* number of the newest snapshot */
@@ -80,12 +80,12 @@ struct producers {
 /* What a batch would do; from producers_check to producers_apply. */
 struct producer_change {
     struct producer *entry;     /* NULL: a new one */
-    struct producer_batch seen; /* of a duplicate */
+    struct producer_batch seen; /* for a duplicate: the original batch */
     bool duplicate, marker, commit;
     bool forgotten; /* a duplicate that lies somewhere up to seen.last_offset */
-    bool bumped;    /* of a marker: of transaction version 2, whose epoch is that of the next transaction */
+    bool bumped;    /* a marker of transaction version 2, whose epoch is that of the next transaction */
     int32_t coordinator_epoch;
-    int64_t timestamp; /* of a marker */
+    int64_t timestamp; /* set for a marker */
 };
 /* A transaction that a marker has completed. */
 struct txn_end {
@@ -104,7 +104,7 @@ void producers_clear(struct producers *p, int64_t end_offset);
 /* The origin of an append, and what to check. */
 struct producer_check {
     enum append_origin origin;
-    int16_t transaction_version; /* of a marker */
+    int16_t transaction_version; /* set for a marker */
     bool verify;                 /* the first batch of a transaction needs a guard */
     uint64_t guard;
 };

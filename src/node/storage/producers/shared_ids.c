@@ -131,7 +131,7 @@ enum append_fault log_confirm_repeat(struct log *l, const uint8_t *batch, size_t
     enum likeness likeness = err ? LIKENESS_UNKNOWN : compare_batch(stored, stored_len, batch, len);
     free(stored);
 
-    /* Of records that are deleted or compacted away, only the largest timestamp is remembered. */
+    /* Only the largest timestamp is remembered of records that were deleted or compacted away. */
     bool same_time = change->seen.timestamp >= 0 && change->seen.timestamp == batch_max_timestamp_v2(batch);
     if (likeness == LIKENESS_SAME || (likeness == LIKENESS_UNKNOWN && same_time)) return FAULT_NONE;
 

@@ -28,7 +28,7 @@
  *   6  | 3, beyond the recovery point a      | it and all later ones are cut off, because something is
  *      | segment begins after a gap          | missing; not where gaps are usual (compacted, now or below
  *      |                                     | the clean point), unless the checksums rule that gap out.
- *      |                                     | If nothing tells, the log lacks files (loss.h)
+ *      |                                     | Without evidence, the log lacks files (loss.h)
  *   7  | no segment                          | an empty log at the log start, unless row 16 holds
  *   8  | end below the log start             | 3: all segments are deleted, an empty log at the log
  *      |                                     | start. Otherwise the log starts with its first segment,
@@ -41,13 +41,13 @@
  *  14  | .ottla-cut: a truncation may be     | as row 3, from the offset that it names on, however the
  *      | half done                           | stop was
  *      | an empty one, or no file at all     | what the checkpoints say of its name is of another log
- *      | after a crash: the log was made     |
+ *      | after a crash: the log was created  |
  *      | since the checkpoints were written  |
  *  15  | the checksums are lost              | 2: as row 3, because they alone had the newest epochs.
  *      |                                     | Unless a full disk has cost them, the log is incomplete
  *      |                                     | until a worker has read all of it; a compacted one is
  *      |                                     | then compared with another replica (damage.h)
- *  16  | damage in what is read, or the log  | the range is noted, and reading goes on after it. The log
+ *  16  | damage in what is read, or the log  | the range is noted, and reading resumes after it. The log
  *      | ends too early                      | keeps its end, and is incomplete (damage.h)
  *  17  | .ottla-incomplete                   | as row 3, from the offset that it names on. If that finds
  *      |                                     | no damage, the log is complete again

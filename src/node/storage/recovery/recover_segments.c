@@ -345,7 +345,7 @@ int recovery_find_short_segments(const struct recovery *c) {
         bool is_closed = s && s != log_active(l);
         if (!is_closed || s[1].base <= l->start || s->sums.reach <= s->base) continue;
 
-        /* An earlier recovery may have recorded the short size, but the sums still tell what is due. */
+        /* An earlier recovery may have recorded the short size, but the sums still show what is due. */
         bool is_covered = s->size >= s->sums.offsets.size && s->base + s->sums.offsets.end >= s->sums.reach;
         if (s->size >= record->size && is_covered && record->state != SEGMENT_REPAIRED) continue;
 

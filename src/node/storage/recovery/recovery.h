@@ -9,7 +9,7 @@ struct recovery {
     struct log *log;
     int64_t now_ms;
     int64_t written;    /* the log had reached this offset */
-    bool in_order;      /* of struct verify_limits */
+    bool in_order;      /* see struct verify_limits */
     int64_t epochs_end; /* the epochs that were read are right below this offset */
     bool rebuild_epochs;
     bool epochs_disagree; /* several batches in a row contradict them */
@@ -21,7 +21,7 @@ struct recovery {
 /* ---- recover_segments.c ---- */
 
 /* The log is about to be deleted, so that its content is not needed; or the node stops, and its next start
- * goes on. */
+ * resumes the recovery. */
 bool recovery_is_cancelled(const struct log *l);
 /* Like verifier_next; OE_OFFLINE if the recovery is cancelled. */
 int recovery_next_stretch(const struct log *l, struct verifier *v, struct stretch *found);

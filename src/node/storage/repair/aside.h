@@ -7,8 +7,8 @@
  *   .ottla-tail-…                                                       lost before they were tiered
  *
  * <time> is in milliseconds since 1970; <from> and <to> are the first and the last offset. All are deleted
- * after two weeks. Cut bytes also go, the oldest first, when a directory has more than 1 GiB or 10,000 files
- * of them, and take at most a quarter of the free space.
+ * after two weeks. Files of cut bytes are also deleted, oldest first, when a directory has more than 1 GiB or
+ * 10,000 of them, and they take at most a quarter of the free space.
  *
  * A file of lost or dropped bytes is also the record of the loss: it is reported while the file exists. */
 #ifndef OTTLA_NODE_STORAGE_ASIDE_H
@@ -31,7 +31,7 @@ void log_put_aside(struct log *l, int64_t offset, int64_t now_ms, const char *wh
  * [locked], and the log is open. */
 int log_put_committed_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why);
 
-/* Reports the records from this offset on as lost, because the log goes on after what remote storage has.
+/* Reports the records from this offset on as lost, because the log continues after what remote storage has.
  * It had reached `to`, or nobody knows how far: then `to` is from + 1. The file gets all local records from
  * `keep_from` on, and is empty if there are none. After an error, such as OE_NOSPC, the log must stay as it
  * is. [locked], and the log is open. */

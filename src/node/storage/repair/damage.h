@@ -14,7 +14,8 @@
  * without some. So an incomplete log is recovered again after the repair. A file in its directory says so
  * until then.
  *
- * Marks are those of log.h. The directory's owner hears of damage by logdir_options.on_damage. */
+ * [locked] and [free] mean what they do in log.h. The directory's owner is notified of damage through
+ * logdir_options.on_damage. */
 #ifndef OTTLA_NODE_STORAGE_DAMAGE_H
 #define OTTLA_NODE_STORAGE_DAMAGE_H
 
@@ -24,7 +25,7 @@
 #include "node/storage/log.h"
 
 struct damaged_range {
-    int64_t from, to;        /* offsets; `to` is the first one after it. Equal: only bytes are in the way */
+    int64_t from, to;        /* offsets; `to` is the first one after it. Equal: junk bytes, no records */
     int64_t segment;         /* its base offset */
     uint32_t position, size; /* bytes in that segment; size 0: they are missing */
 };
@@ -37,14 +38,14 @@ bool log_needs_repair(const struct log *l);
 bool log_needs_check(const struct log *l);
 /* The comparison must cover the offsets below this one. [locked] */
 int64_t log_check_end(const struct log *l);
-/* It has been compared. [locked] */
+/* Records that the comparison is done. [locked] */
 void log_end_check(struct log *l);
 /* [locked] */
 bool log_is_incomplete(const struct log *l);
-/* Ascending; valid while the lock is held. [locked] */
+/* The ranges in ascending order; valid while the lock is held. [locked] */
 const struct damaged_range *log_damaged_ranges(const struct log *l, int *count);
-/* Somebody could not use the records from this offset on. They are verified soon, whoever wrote them.
- * [locked] */
+/* Reports that a reader could not use the records from this offset on. They are verified soon, whoever wrote
+ * them. [locked] */
 void log_suspect(struct log *l, int64_t offset);
 
 /* As log_read, for records that leave the node. Two more errors:
@@ -54,8 +55,9 @@ void log_suspect(struct log *l, int64_t offset);
  * [locked] */
 int log_read_verified(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
                       struct arena *aborted_to, struct log_slice *s);
-/* The same for a reader whose next attempt may come after verified bytes have lost their trust. It verifies
- * them itself, so OE_UNVERIFIED means that they are not in the page cache, or seem damaged. [locked] */
+/* The same for a reader whose next attempt may come so late that a verification would have expired. It
+ * verifies them itself, so OE_UNVERIFIED means that they are not in the page cache, or seem damaged.
+ * [locked] */
 int log_verify_and_read(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
                         struct arena *aborted_to, struct log_slice *s);
 /* Verifies what such a read would return, and notes any damage. Blocks, but does not hold the lock while it
@@ -63,7 +65,7 @@ int log_verify_and_read(struct log *l, int64_t offset, uint32_t max_bytes, int64
 int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes);
 /* As log_verify_slice, for everything from this offset on. [free] */
 int log_verify_from(struct log *l, int64_t offset);
-/* The same for what log_suspect was told. [free] */
+/* The same for the offsets that were passed to log_suspect. [free] */
 int log_verify_suspect(struct log *l);
 
 #endif

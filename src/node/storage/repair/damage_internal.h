@@ -49,7 +49,7 @@ int damage_load(struct log *l, struct saved_damage *saved);
 /* Does a range remain in the part of an incomplete log that must be recovered again, or does that part still
  * lack its snapshot (log_awaits_snapshot)? */
 bool damage_blocks_recovery(const struct log *l);
-/* The log has been recovered again, and is whole, or has no records any more. Waits for the disk. */
+/* The log has been recovered again, and is intact, or has no records any more. Waits for the disk. */
 int damage_make_complete(struct log *l);
 
 /* If the log's last records are damaged, begins a new segment: its name says where the log ends, and the

@@ -299,7 +299,7 @@ int log_accept_loss(struct log *l, int64_t now_ms) {
     LOG_WARN("storage", "%s: the loss is accepted: the log keeps what is left, and continues at offset %lld",
              l->name, (long long)reached);
     if (!l->size && l->config->remote_storage) {
-        /* A start at that offset would give up the remote records too. Its leader goes on from them
+        /* A start at that offset would give up the remote records too. Its leader continues from them
          * (R-260). */
         err = log_start_over(l, &(struct lineage){.start = log_start_offset(l), .local_start = reached}, NULL,
                              0, now_ms);

@@ -7,7 +7,7 @@
  *   lacks files        | its folder is gone, or its files differ from    | it has fetched everything again,
  *                      | the checksums in a way that has no exact range  | or the loss is accepted
  *
- * Marks are those of log.h. */
+ * [locked] and [free] mean what they do in log.h. */
 #ifndef OTTLA_NODE_STORAGE_LOSS_H
 #define OTTLA_NODE_STORAGE_LOSS_H
 
@@ -24,37 +24,37 @@ bool log_must_rebuild(const struct log *l);
  * and it is open. */
 int64_t log_reached_offset(const struct log *l);
 
-/* A power cut takes unflushed records without a trace. Can it have taken none that this log had confirmed,
- * and that were committed? [locked], and it is open. */
+/* A power cut takes unflushed records without a trace. Is it certain that this log has lost no committed
+ * record that it had confirmed? [locked], and it is open. */
 bool log_has_flushed_all(const struct log *l);
 /* The offset since which every write was flushed before it was confirmed; -1: there is none. A configuration
  * without flush.messages=1 ends that. The log's owner keeps the offset from one run to the next. [free] */
 int64_t log_flushed_since(const struct log *l);
 void log_set_flushed_since(struct log *l, int64_t offset);
-/* The log has all committed records. If it flushes and is intact, that offset is at most its end from now on.
- * [locked] */
+/* Records that the log has all committed records. If it flushes every write and is intact, log_flushed_since
+ * is at most its present end from now on. [locked] */
 void log_note_in_sync(struct log *l);
 
-/* The log lacks files from now on, also for the next process. `why` is for the node's log. [locked] */
+/* Marks the log as lacking files. The mark survives a restart. `why` is for the node's log. [locked] */
 void loss_note(struct log *l, const char *why);
 
 /* These wait for the disk, and return 0 or an error of the log. */
 
 /* The log lacks files, and a leader's log ends at `leader_end`. The first call puts the records aside and
- * starts over at 0. The log is whole again when it has come that far. [locked] */
+ * starts over at 0. The log is complete again when it has reached that offset. [locked] */
 int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms);
 /* Ends the rebuilding, if the log has come far enough. [free] */
 int log_end_rebuild(struct log *l, int64_t now_ms);
-/* From now on, or no longer: if the log is opened again, it lacks files. For a copy that this process has
- * yet to confirm (node/replica/purges.h). [locked] */
+/* Sets or clears a mark that makes the log count as lacking files when it is next opened. For a copy that
+ * this process has yet to confirm (node/replica/purges.h). [locked] */
 int log_set_unconfirmed(struct log *l, bool unconfirmed);
-/* The log has all records again, and they are flushed. [locked] */
+/* Records that the log has all records again, and they are flushed. [locked] */
 int log_note_caught_up(struct log *l);
-/* What is left is the whole log from now on. New records continue at log_reached_offset, so that no offset is
+/* Accepts what is left as the complete log. New records continue at log_reached_offset, so that no offset is
  * used twice. An incomplete log gives up what no running replica has. OE_EXISTS: its folder has been put back
  * since the start. [locked] */
 int log_accept_loss(struct log *l, int64_t now_ms);
-/* Has that been called since the log became incomplete? [locked] */
+/* Has log_accept_loss been called since the log became incomplete? [locked] */
 bool log_loss_is_accepted(const struct log *l);
 
 #endif

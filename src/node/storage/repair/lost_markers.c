@@ -1,5 +1,5 @@
 /* See lost_markers.h. The segment is replayed into a state of producers of its own, from the snapshot at its
- * base. That tells which transactions were open where the damage begins. */
+ * base. That shows which transactions were open where the damage begins. */
 #include "node/storage/repair/lost_markers.h"
 
 #include <stdlib.h>
@@ -146,7 +146,7 @@ static bool may_ask_coordinator(const struct log *l) {
     return log_has_flushed_all(l) || (logdir_is_whole(l->dir) && !l->damage->is_inherited);
 }
 
-/* Of the transactions that were open before the hole and are not known to be aborted, `commits` gets those
+/* Sorts the transactions that were open before the hole and are not known to be aborted: `commits` gets those
  * that have ended, and `doubtful` those that recovery may have left open only because it found no marker. */
 static int list_commits(struct log *l, const struct lost_part *part, const struct replay *before,
                         struct lost_markers *commits, struct lost_markers *doubtful) {

@@ -1,6 +1,6 @@
 /* Private to storage/: the transaction markers among records that are given up (repair.h).
  *
- * A marker decides about records that may be whole. Without it their transaction would stay open, and end as
+ * A marker decides about records that may be intact. Without it their transaction would stay open, and end as
  * the producer's next one does. So a repair writes the marker again wherever the log knows what it said:
  *
  *   abort    the transaction index names its offset
@@ -23,7 +23,7 @@
 struct lost_marker {
     int64_t producer_id;
     int64_t last_record; /* the offset of the producer's last whole record before it */
-    int64_t offset;      /* of an abort marker; -1: it commits, and nobody knows where it was */
+    int64_t offset;      /* the offset of an abort marker; -1: it commits, and its offset is unknown */
     int64_t timestamp;
     int16_t epoch;
 };

@@ -10,7 +10,7 @@
  *   it is the epoch that follows the     | the other replica knows the batch to be committed: one leader has
  *   range                                | then written both
  *
- * The list is then corrected. A mirror's epochs do not tell that much, so there the caller must know whom it
+ * The list is then corrected. A mirror's epochs do not say that much, so there the caller must know whom it
  * may ask (R-408).
  *
  * How the batches get into the segment:
@@ -62,15 +62,15 @@ struct repair {
     struct damaged_range range;
     int64_t segment; /* the base of the one that gets the piece */
     struct segment_view view;
-    int64_t start, high_watermark; /* of the log */
+    int64_t start, high_watermark; /* the log's offsets */
     bool compacted;
-    int32_t epoch_before, epoch_after;  /* of the offsets next to the range; -1: the list has none */
-    VEC(struct epoch_span) corrections; /* of the log's list of epochs; the view's has them already */
+    int32_t epoch_before, epoch_after;  /* the epochs on either side of the range; -1: the list has none */
+    VEC(struct epoch_span) corrections; /* changes to the log's list of epochs; the view's has them already */
     uint8_t *own; /* the range's bytes as they are read now; NULL: there are none, or too many */
 
     struct strbuf batches;
     int64_t first, next;   /* offsets: of the first of them; after what is dealt with */
-    int64_t max_timestamp; /* of them */
+    int64_t max_timestamp; /* the largest timestamp in `batches` */
     bool has_records;      /* not only empty batches */
     bool has_copy;         /* something is from another replica, if only a gap */
     VEC(struct lost_range) lost;
@@ -262,7 +262,7 @@ static bool correct_one_byte(uint8_t *b, size_t size) {
     return false;
 }
 
-/* A transaction marker decides about records that are whole, so it is restored if its checksum allows
+/* A transaction marker decides about records that are intact, so it is restored if its checksum allows
  * that. */
 static bool salvage_marker(struct repair *r) {
     uint8_t b[MARKER_ROOM];

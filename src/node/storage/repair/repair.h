@@ -1,4 +1,4 @@
-/* Replaces one damaged range of a log (damage.h). The caller gathers whole batches for its offsets, from the
+/* Replaces one damaged range of a log (damage.h). The caller gathers intact batches for its offsets, from the
  * first one on, and then has them written:
  *
  *     repair_begin → repair_offer, repair_give_up, … until repair_is_full, or nothing more is to be had
@@ -17,16 +17,16 @@
 
 struct repair;
 
-/* Of the log's n-th range; NULL: it has no more, or cannot be opened. The range's own bytes are tried at
- * once: the page cache may have them whole although the disk does not. */
+/* Begins the repair of the log's n-th range. NULL: it has no more, or cannot be opened. The range's own bytes
+ * are tried at once: the page cache may have them intact although the disk does not. */
 struct repair *repair_begin(struct log *l, int n);
 void repair_end(struct repair *r);
 
-/* The first offset of the range; the first one that is still needed; the one after the last. */
+/* In this order: the range's first offset, the first one that is still needed, and the one after its last. */
 int64_t repair_from(const struct repair *r);
 int64_t repair_next(const struct repair *r);
 int64_t repair_to(const struct repair *r);
-/* Has it everything, or as much as it writes at once? */
+/* Has it gathered everything, or as much as it writes at once? */
 bool repair_is_full(const struct repair *r);
 
 /* What another replica has answered to a fetch. */
@@ -40,13 +40,14 @@ struct repair_copy {
 };
 enum repair_verdict {
     REPAIR_USEFUL,
-    REPAIR_USELESS,      /* it has no whole copy of these records */
+    REPAIR_USELESS,      /* it has no intact copy of these records */
     REPAIR_OTHER_HISTORY /* it has records of another leader there: this log's may not be committed */
 };
 /* Takes the batches that continue what the repair has. The copy was fetched from repair_next. */
 enum repair_verdict repair_offer(struct repair *r, const struct repair_copy *copy);
-/* How many bytes at the start of the copy are batches that the damaged bytes still show: by their checksum,
- * or by all that it covers. Those are this log's own, whatever else the other replica has. Takes nothing. */
+/* How many bytes at the start of the copy are batches that match the damaged bytes, either in their checksum
+ * or in everything that the checksum covers. Those are this log's own, whatever else the other replica has.
+ * Takes nothing. */
 size_t repair_recognize(const struct repair *r, const struct repair_copy *copy);
 /* The first offset of the copy's first batch, if that is one of this range's; otherwise -1. Takes nothing. */
 int64_t repair_first_offered(const struct repair *r, const struct repair_copy *copy);
@@ -61,7 +62,7 @@ struct txn_inquiry {
     enum txn_report (*ask)(void *ctx, int64_t producer_id, int16_t epoch); /* may block; no lock is held */
     void *ctx;
 };
-/* No replica has a whole copy of the records from repair_next to `to`. Empty batches take their place, as
+/* No replica has an intact copy of the records from repair_next to `to`. Empty batches take their place, as
  * after compaction. deleted: that is no loss, because retention has deleted them elsewhere. The coordinator
  * is asked only where the log cannot tell whether a marker was among them (lost_markers.h). */
 void repair_give_up(struct repair *r, int64_t to, bool deleted, const struct txn_inquiry *coordinator);

@@ -32,11 +32,11 @@ struct scrub {
     int64_t saved_ms;
     bool damage_remains; /* then the saved place stays before it, so that the next process finds it soon */
 
-    struct scrub_log *logs; /* of the pass, ascending by name */
+    struct scrub_log *logs; /* the logs of this pass, ascending by name */
     size_t count, at;
-    int64_t bytes_before; /* of the logs before `at` */
-    int64_t next_base;    /* of that log: the segments below it are done */
-    int64_t end;          /* of that log, when its turn came; -1: it has not */
+    int64_t bytes_before; /* total size of the logs before `at` */
+    int64_t next_base;    /* the current log's segments below this offset are done */
+    int64_t end;          /* the current log's end when its turn came; -1: it has not come yet */
 
     struct log *log; /* held while a segment is being read; NULL: none is */
     struct segment_view view;

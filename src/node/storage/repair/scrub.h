@@ -7,10 +7,10 @@
  *   an offset or time index           | both are rebuilt
  *   a transaction index               | the log is incomplete, and so recovered again from that segment on
  *   a producer snapshot               | it is deleted: recovery can do without
- *   a snapshot of the metadata        | the caller is told
+ *   a snapshot of the metadata        | the caller is notified
  *
- * .ottla-scrub has when the last passes began and ended, and where the present one is; a restart goes on with
- * that segment. The caller sets the pace. One owner; every function may wait for the disk. */
+ * .ottla-scrub has when the last passes began and ended, and where the present one is; a restart continues
+ * with that segment. The caller sets the pace. One owner; every function may wait for the disk. */
 #ifndef OTTLA_NODE_STORAGE_SCRUB_H
 #define OTTLA_NODE_STORAGE_SCRUB_H
 
@@ -21,12 +21,12 @@ struct logdir;
 struct scrub;
 
 struct scrub_status {
-    int64_t began_ms, ended_ms; /* of the last pass that began, and that ended; wall clock, 0: none */
+    int64_t began_ms, ended_ms; /* when a pass last began, and last ended; wall clock, 0: never */
     bool running;
-    int64_t bytes_done, bytes_total; /* of the pass; opening a log counts as some bytes */
+    int64_t bytes_done, bytes_total; /* progress of the pass; opening a log counts as some bytes */
     int64_t bytes_read;              /* since scrub_open */
     int64_t files_repaired;          /* indexes and snapshots, likewise */
-    int64_t damaged_snapshots;       /* of the metadata, likewise */
+    int64_t damaged_snapshots;       /* metadata snapshots, likewise */
 };
 
 /* When the last pass ended, perhaps in an earlier process; 0: none has. Reads one small file. */

@@ -13,10 +13,10 @@
 
 enum { INDEX_LIMIT = 1 << 30 };
 
-/* Of one producer, within the segment. */
+/* One producer's transactions within the segment. */
 struct transaction {
     int64_t producer_id;
-    int64_t first_offset;    /* of the open one; -1: none */
+    int64_t first_offset;    /* where the open transaction began; -1: none is open */
     int64_t previous_marker; /* -1: none */
 };
 

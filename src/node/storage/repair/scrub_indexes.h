@@ -15,13 +15,13 @@ struct index_copy {
 
 struct index_check {
     int64_t base;
-    uint32_t size; /* of the segment, when the indexes were read */
+    uint32_t size; /* the segment's size when the indexes were read */
     struct index_copy offsets, times;
     int64_t due_offset; /* an entry has named it: a batch must end there; -1: none */
     struct abort_entry *aborts;
     int abort_count, abort_at;
     struct hashmap producers; /* with transactions, by id */
-    int64_t max_timestamp;    /* of the batches so far */
+    int64_t max_timestamp;    /* the largest timestamp of the batches so far */
     int64_t recorded_max;     /* what the log takes it to be; NOT_KNOWN */
     bool is_closed;
     bool indexes_wrong, aborts_wrong;

@@ -1,4 +1,4 @@
-/* Which bytes of a log may be sent without a look at them, and the verification of the others (damage.h).
+/* Which bytes of a log may be sent without being checked, and the verification of the others (damage.h).
  *
  * The page cache proves nothing: a page may leave it, rot on the disk, and be read back by anybody. So bytes
  * are trusted only for a moment, TRUST_MS at most, after this process has written or verified them.

@@ -18,7 +18,7 @@ enum {
     DISK_WINDOW = 1 << 20, /* each request to a disk costs an interrupt and a wake-up */
     BLOCK = 4096,          /* what a disk reads, or fails to */
     SECTOR = 512,          /* what it writes whole, or not at all */
-    ROT_MOST = 32 << 20,   /* bytes of damage that are told from a torn write */
+    ROT_MOST = 32 << 20,   /* bytes of damage that are distinguished from a torn write */
     LEGACY_AT_CRC = 12,
     LEGACY_AT_MAGIC = 16
 };
@@ -294,7 +294,7 @@ static int fits_after_gap(struct verifier *v, const struct candidate *c, uint32_
 
     int found = read_successor(v, c, &successor);
     if (!found) {
-        /* Beyond the recovery point, nothing tells where the last batch must end. */
+        /* Beyond the recovery point, nothing shows where the last batch must end. */
         bool is_unbounded =
             v->limits.after_power_cut && v->limits.end == INT64_MAX && v->next >= v->limits.written;
         return !is_unbounded || !v->limits.contiguous;
@@ -387,7 +387,8 @@ static int is_whole(struct verifier *v, const struct candidate *c, uint32_t *res
 
 static int64_t offsets_of(const struct candidate *c) { return c->last - c->first + 1; }
 
-/* How many offsets the bad bytes before c had, if they are one batch that still tells; otherwise 0. */
+/* How many offsets the bad bytes before c had, if they are one batch that still has its count; otherwise
+ * 0. */
 static int64_t offsets_before(const struct candidate *bad, const struct candidate *c) {
     if (!bad || bad->legacy || bad->position + bad->size != c->position) return 0;
     return batch_count(bad->head) == offsets_of(bad) ? offsets_of(bad) : 0;
@@ -413,7 +414,7 @@ static bool overshoots(const struct verifier *v, const struct candidate *c) {
     return limits->written_is_end || (c->first < limits->written && !limits->written_in_gap);
 }
 
-/* No whole batch before c tells where it must begin, and its checksum does not cover that. A wrong offset
+/* No whole batch before c shows where it must begin, and its checksum does not cover that. A wrong offset
  * would put its records in the place of others. */
 static int has_credible_offset(struct verifier *v, const struct candidate *bad, const struct candidate *c) {
     const struct verify_limits *limits = &v->limits;
@@ -450,7 +451,7 @@ static int has_credible_offset(struct verifier *v, const struct candidate *bad, 
     return left_out >= before && leaves_room;
 }
 
-/* Is this a batch at which the segment goes on? Its offset is at most `highest`. */
+/* Is this a batch at which the segment continues? Its offset is at most `highest`. */
 static int continues_at(struct verifier *v, const struct candidate *bad, uint32_t position, int64_t highest,
                         struct candidate *c) {
     int found = read_header(v, position, c);

@@ -1,9 +1,9 @@
-/* Private to storage/: reads the batches of one segment in order, and tells whole ones from damaged bytes.
- * Recovery, the first read of old records, and the scrubber all judge by it.
+/* Private to storage/: reads the batches of one segment in order, and distinguishes intact ones from damaged
+ * bytes. Recovery, the first read of old records, and the scrubber all judge by it.
  *
- * A batch is whole if its CRC is right, and the three fields outside the CRC fit: its length ends within the
+ * A batch is intact if its CRC is right, and the three fields outside the CRC fit: its length ends within the
  * file, its offsets lie between those of its neighbours, and its leader epoch is the one that the log has for
- * them. After bytes that are no whole batch, the verifier searches for the next one and goes on there. The
+ * them. After bytes that are no intact batch, the verifier searches for the next one and continues there. The
  * offset of that one may be damaged, too, so it must fit what is left of its neighbours.
  *
  * Where the segment's sums cover a batch (offset_sums.h), they decide about its offset. The neighbours are
@@ -35,18 +35,18 @@ struct verify_limits {
     bool written_is_end; /* nothing beyond it was acknowledged */
     /* No crash can have torn a write and kept a later one: whole batches count beyond `written`, too. */
     bool in_order;
-    bool after_power_cut;           /* `written` may lie far behind: damage beyond it is told by its looks */
-    bool gaps;                      /* the segment may end before `end` and `written`, as after compaction */
-    bool contiguous;                /* it is known that no offset is left out between two batches */
-    bool is_closed;                 /* its file has exactly this size */
-    int64_t reach;                  /* its batches reach this offset, in spite of `gaps` */
+    bool after_power_cut; /* `written` may lie far behind: damage beyond it is recognized by its pattern */
+    bool gaps;            /* the segment may end before `end` and `written`, as after compaction */
+    bool contiguous;      /* it is known that no offset is left out between two batches */
+    bool is_closed;       /* its file has exactly this size */
+    int64_t reach;        /* its batches reach this offset, in spite of `gaps` */
     const struct offset_sums *sums; /* borrowed; NULL: there are none */
     bool has_plain_tail;            /* no offset is left out from this position on: */
     uint32_t plain_tail;
     const struct epochs *epochs; /* borrowed; NULL: they are not checked */
     int64_t epochs_end;          /* they are right below this offset */
     bool has_next_epoch;
-    int32_t next_epoch; /* of the next segment's first batch */
+    int32_t next_epoch; /* the epoch of the next segment's first batch */
 };
 
 enum verify_step { VERIFY_END, VERIFY_BATCH, VERIFY_DAMAGE, VERIFY_TORN };
@@ -56,7 +56,7 @@ enum verify_step { VERIFY_END, VERIFY_BATCH, VERIFY_DAMAGE, VERIFY_TORN };
 struct stretch {
     uint32_t position, size;
     int64_t from, to;    /* offsets; `to` is the first one after it */
-    const uint8_t *head; /* of a batch: its first head_size bytes, until the next step */
+    const uint8_t *head; /* a batch's first head_size bytes; valid until the next step */
     uint32_t head_size;
 };
 
@@ -71,7 +71,7 @@ struct range_verdict {
 struct verifier {
     struct verify_limits limits;
     struct file *file; /* a reference of its own */
-    uint32_t position; /* of the next step */
+    uint32_t position; /* where the next step begins */
     int64_t next;      /* the offset after what it has passed */
     bool tolerant;     /* blocks that cannot be read count as damaged, instead of being an error */
     bool epoch_agreed; /* the batch before had the epoch that was expected */
