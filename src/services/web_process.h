@@ -29,7 +29,7 @@ const char *web_process_address(const struct web_process *web, int i);
 const char *web_process_sql_address(const struct web_process *web, int i);
 /* As service_host_address_space. */
 int64_t web_process_address_space(const struct web_process *web);
-/* Ends the answers that go on. */
+/* Ends the answers that are still streaming. */
 void web_process_close(struct web_process *web);
 
 #endif

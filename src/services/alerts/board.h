@@ -17,7 +17,7 @@ struct board_receiver {
     const char *kind, *name;
     bool sends; /* this process does, not another */
     int waiting;
-    const char *failure;      /* of this process's last attempt; NULL: none */
+    const char *failure;      /* why this process's last attempt failed; NULL: it did not */
     int64_t dropped;          /* by this process, because the receiver has refused them */
     const char *last_dropped; /* which, and why; NULL: none */
 };

@@ -8,7 +8,7 @@
 enum {
     RENEW_MS = 900,
     GRACE_MS = 2000,
-    MESSAGE_BYTES = 128 << 10, /* of texts; JSON may make them six times as long */
+    MESSAGE_BYTES = 128 << 10, /* limits the texts in one message; JSON may make them six times as long */
 };
 
 void ledger_init(struct ledger *o, const char *receiver, const char *process, uint64_t seed) {
@@ -34,7 +34,7 @@ void ledger_free(struct ledger *o) {
 
 static bool is_saved(const struct note *n) { return n->changes == n->saved; }
 
-/* Fills the alert's note, which is made if it is not there. NULL: there are too many. */
+/* Fills the alert's note, which is created if it is not there. NULL: there are too many. */
 static struct note *put(struct ledger *o, const struct alert *a, const char *cluster, int64_t mono_ms) {
     struct note *n = hashmap_get(&o->notes, a->id, ALERT_ID);
     if (!n && o->notes.count >= NOTES_MAX) return NULL;
@@ -261,7 +261,7 @@ static bool is_due(const struct note *n, enum wanted wanted, const struct ledger
     return (f->alone || is_saved(n)) && is_wanted(n, wanted, f);
 }
 
-/* Of news, it takes only the notes with this `retry_turn`. */
+/* Collects due notes into a message. Unless `wanted` is OLD, it takes only notes with this `retry_turn`. */
 static bool gather(const struct ledger *o, const struct ledger_facts *f, enum wanted wanted,
                    uint64_t retry_turn, size_t *at, struct message_alerts *m) {
     const struct hashmap_entry *e;

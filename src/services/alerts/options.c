@@ -95,7 +95,8 @@ static int read_receivers(struct alerts_options *o, enum receiver_kind kind, str
     return 0;
 }
 
-/* Of the receivers; the system's authorities take memory, so they are loaded only when needed. */
+/* Creates the HTTP client for the receivers. The system's certificate authorities take memory, so they are
+ * loaded only when needed. */
 static int open_http(struct alerts_options *o, struct strbuf *error) {
     o->sending.http = http_client_create(NULL);
 

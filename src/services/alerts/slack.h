@@ -6,7 +6,7 @@
 
 enum {
     SLACK_ALERTS = 10,   /* in one message, which may have 50 blocks */
-    SLACK_BYTES = 12000, /* of its body; users report msg_blocks_too_long from about 13,000 on */
+    SLACK_BYTES = 12000, /* limits a message's body; users report msg_blocks_too_long from about 13,000 on */
 };
 
 /* m has 1 to SLACK_ALERTS alerts. */

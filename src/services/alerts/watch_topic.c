@@ -11,8 +11,8 @@ enum {
     BUSY_MS = 500,          /* while a lease is wanted, */
     FAILING_MS = 100,       /* and for the first seconds in which the topic fails. */
 
-    /* A web process goes on alone when the topic has failed for topic.timeout.ms. It does so sooner if there
-     * is no controller that could give it a new leader. */
+    /* A web process continues alone when the topic has failed for topic.timeout.ms. It does so sooner if
+     * there is no controller that could give it a new leader. */
     HEADLESS_MS = 4000,
 
     RESTING_FAILURES = 3,
@@ -25,7 +25,7 @@ struct topic_thread {
     struct watch_client client;
     struct state_log log;
     bool is_checked;       /* the topic's configuration */
-    int16_t write_error;   /* of the last write, until anybody's record is read */
+    int16_t write_error;   /* Kafka's error code of the last write, until anybody's record is read */
     bool has_missed;       /* the last read has failed */
     bool is_denied;        /* by the ACLs; asking often would fill the brokers' logs */
     bool is_busy;          /* a lease is wanted */
@@ -223,7 +223,7 @@ static void run_round(struct topic_thread *t) {
     if (is_lost) why = is_reached ? state_log_why(&t->client.admin, code) : "no broker answers";
     replace_text(&w->trouble, why);
 
-    /* Then the senders go on without leases. */
+    /* Then the senders continue without leases. */
     facts.alone = is_lost && watch_has_receivers(w);
     if (facts.alone && !w->alone)
         LOG_WARN("alerts",

@@ -5,7 +5,7 @@
  * Whenever it is not known what has been committed, at the start and after any failure, the agent fences its
  * earlier self and asks the cluster for the tag:
  *
- *   at the start                     the inputs go on from the state with that tag
+ *   at the start                     the inputs resume from the state with that tag
  *   the tag that was written last    the commit has succeeded, and only its answer was lost
  *   the tag before it, or none       the same batch is sent again
  *   any other                        a second agent runs on a copy of the folder: this one ends
@@ -61,7 +61,7 @@ struct agent {
     struct agent_status status;
     struct exporter *exporter;
     int64_t status_due_ms; /* monotonic */
-    uint64_t status_hash;  /* of the file */
+    uint64_t status_hash;  /* hash of the status file's text, to skip writes that change nothing */
 };
 
 /* ---- the status ---- */

@@ -16,7 +16,7 @@ struct batch_span {
 struct batch_label {
     struct batch_span key, path;
     int32_t log_len;    /* the end of the key */
-    int32_t wire_bytes; /* of a record, beside its value */
+    int32_t wire_bytes; /* bytes that each record takes on the wire, besides its value */
     const char *stream;
 };
 

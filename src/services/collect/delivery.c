@@ -23,11 +23,12 @@ enum {
     PACE_GROWTH = 8,  /* times the bytes of a write, at most: a short burst says little of a line */
     PACE_DECLINE = 4, /* after a write that has run out of time */
     RETRY_MS = 3000,  /* within one write; then the whole transaction is tried again */
-    RECORD_MAX_DEFAULT = 1000012, /* of max.message.bytes before Kafka 2.5, and below today's */
+    /* The default of max.message.bytes before Kafka 2.5, which is below today's. */
+    RECORD_MAX_DEFAULT = 1000012,
     RECORD_MAX_LEAST = 512,
     RECORD_MAX_MOST = 32 << 20,
     RECORD_OVERHEAD = 320,  /* bytes of a batch with one record, beside value, key, host and path */
-    PART_HEADER_BYTES = 64, /* of that, for `part` and `parts` */
+    PART_HEADER_BYTES = 64, /* the share of RECORD_OVERHEAD for the headers `part` and `parts` */
     SLICE_RECORDS = 8192,   /* in one write */
     HEADERS_MAX = 5,
     ARENA_MAX = 256 << 20,
@@ -238,7 +239,8 @@ int delivery_connect(struct delivery *d, const struct agent_batch *batch, struct
     read_topic_config(d);
 
     int16_t code = begin_with_new_producer(d, batch);
-    if (!code) code = producer_abort(d->producer); /* of nothing: the begin has fenced */
+    /* The transaction is empty: beginning it has done the fencing. */
+    if (!code) code = producer_abort(d->producer);
     if (!code) code = ask_tag(d, committed);
     if (!code) return 0;
 
@@ -253,8 +255,8 @@ struct slicer {
     struct delivery *delivery;
     struct agent_batch *batch;
     VEC(struct producer_record) records;
-    int64_t wire_bytes;           /* of those */
-    int32_t label;                /* of `blank`; -1: none */
+    int64_t wire_bytes;           /* size of `records` on the wire */
+    int32_t label;                /* index of the label that `blank` was built from; -1: none */
     struct producer_record blank; /* with key and headers */
     int32_t room;                 /* for a value beside them */
 };

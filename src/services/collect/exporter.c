@@ -16,7 +16,7 @@ struct exporter {
     struct http_listener listeners[HTTP_LISTENERS];
     int listeners_n;
     struct lobby lobbies[HTTP_LISTENERS]; /* one for each listener */
-    struct mutex lock;                    /* of the text */
+    struct mutex lock;                    /* protects the text */
     struct strbuf text;
 };
 

@@ -18,13 +18,13 @@ struct collect_record {
     struct kstr path;   /* for the header; null: none */
     int64_t timestamp;  /* ms since 1970; -1: now */
     const char *stream; /* for a header: "stdout" or "stderr", a static text; NULL: none */
-    int32_t part;       /* 0: the value is whole; otherwise it is this part of a longer one, from 1 */
+    int32_t part;       /* 0: the value is complete; otherwise it is this part of a longer one, from 1 */
     bool is_last_part;
 };
 
 struct collect_batch {
     void (*add)(struct collect_batch *batch, const struct collect_record *record);
-    bool is_full; /* the input stops soon, and goes on at the next read */
+    bool is_full; /* the input stops soon, and continues at the next read */
     /* Bytes of a value with its log and path; an input that cannot hold a longer value gives it in parts.
      * 0: 1,000,000. */
     int32_t value_max;
@@ -40,7 +40,7 @@ struct collect_progress {
 };
 
 struct collect_input {
-    const char *name; /* of its state */
+    const char *name; /* the name under which its state is stored */
     int wake_fd;      /* readable when there may be news; -1: none */
     int64_t due_ms;   /* monotonic: it is read again by then, also without that */
     bool is_busy;     /* after a read that left room: records are held back for a moment, so --once waits */
@@ -53,7 +53,7 @@ struct collect_input {
     void (*committed)(struct collect_input *input);
     /* Looks at what there is to read, and reads nothing: while the cluster is unreachable. May be NULL. */
     void (*refresh)(struct collect_input *input);
-    /* The agent is about to end. It goes on to read and to commit until this returns true, because the input
+    /* The agent is about to end. It keeps reading and committing until this returns true, because the input
      * holds records that it cannot get again. May be NULL. */
     bool (*finish)(struct collect_input *input);
     void (*report)(struct collect_input *input, void (*each)(void *context, const struct collect_progress *),

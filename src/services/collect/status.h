@@ -20,7 +20,7 @@ struct agent_status {
     /* by status_gather */
     VEC(struct status_row) rows; /* by input and name */
     int64_t behind_bytes;
-    int problems; /* of the rows */
+    int problems; /* how many rows have a problem */
     struct arena arena;
 };
 

@@ -119,7 +119,7 @@ static void seal_text(char *text, size_t len, const struct state_tag *tag) {
     memcpy(text, crc, CRC_DIGITS);
 }
 
-/* The file may go on after the state, with the rest of a longer one. */
+/* The file may have more bytes after the state, left over from a longer one. */
 static void verify_slot(struct slot *slot) {
     char crc[CRC_DIGITS + 1];
     int64_t len = 0;

@@ -32,7 +32,7 @@ int agent_store_open(const char *folder, const char *topic, const char *host, st
                      struct strbuf *error);
 void agent_store_close(struct agent_store *s); /* NULL is allowed */
 
-/* The agent's transactional id and group. It is made with the first state. */
+/* The agent's transactional id and group. It is created with the first state. */
 const char *agent_store_id(const struct agent_store *s);
 /* Has it no state yet? Then the first one that is written counts without a commit. */
 bool agent_store_is_new(const struct agent_store *s);

@@ -292,7 +292,7 @@ static int look_once(struct inspection *in, const char **failure) {
     if (wait_ms < TIMEOUT_MS) wait_ms = TIMEOUT_MS;
     client_set_fail_fast(a->client, wait_ms);
 
-    /* The caller's client would wait long for a broker that is away, or believe one that is cut off. */
+    /* The caller's client would wait long for a broker that is down, or believe one that is cut off. */
     struct client *brisk = NULL;
     if (in->probe.reached && !(all_brokers_answer(&in->probe) && knows_brokers(a->client))) {
         struct client_options options = *client_options_of(a->client);

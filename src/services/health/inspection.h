@@ -16,7 +16,7 @@ struct watch;
 /* Kept between the inspections of one wait for a restart; begins as {0}. A voter that stopped a moment ago
  * still looks well, except that it has not fetched since the wait began. */
 struct restart_wait {
-    int32_t epoch;    /* of the quorum's leader */
+    int32_t epoch;    /* epoch of the quorum's leader */
     int64_t since_ms; /* its time when that epoch was first seen */
 };
 
@@ -25,7 +25,7 @@ struct restart_wait {
 struct inspection {
     struct admin *admin;
     struct watch
-        *watch; /* of this process, which knows rules, silences and alerts; NULL: the topic is read */
+        *watch; /* this process's watch, which knows rules, silences and alerts; NULL: the topic is read */
     struct restart_wait *wait;
     struct subject focus; /* its alerts are found, however many others their rules have */
     bool may_be_down;     /* a cluster that does not answer is a finding, and no failure */

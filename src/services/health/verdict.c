@@ -99,7 +99,7 @@ struct entry {
     const struct board_alert *found;
     enum health_severity severity;
     struct entry *root;         /* itself, if it is no effect */
-    enum health_severity worst; /* of a root and its effects */
+    enum health_severity worst; /* the highest severity among a root and its effects */
 };
 
 int32_t alert_node(const struct alert *alert) {

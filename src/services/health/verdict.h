@@ -8,7 +8,8 @@
 
 struct verdict {
     struct finding *findings;
-    const struct alert **alerts; /* of each finding; NULL: it says what could not be checked */
+    /* The alert of each finding; NULL: the finding says what could not be checked. */
+    const struct alert **alerts;
     int32_t n;
     bool allows_restart; /* nodes, quorum and replicas are well, so another node may be stopped */
 };

@@ -1,6 +1,6 @@
 /* A request may keep its tree while it waits, for a quota or a leader. So the requests of one user have at
  * most half of the budget together, unless there is only one. An eighth is a reserve for users who have
- * little, and for small requests, so that logins and commits go on while large ones are refused. */
+ * little, and for small requests, so that logins and commits continue while large ones are refused. */
 #include "services/host/budget.h"
 
 #include <stdatomic.h>
@@ -11,7 +11,7 @@
 #include "kafka/config/rest.h"
 
 enum {
-    SMALL_PART = 256, /* of the budget: a request that may use the reserve, where nobody logs in */
+    SMALL_PART = 256, /* where nobody logs in, a request of at most 1/256 of the budget may use the reserve */
     TINY = 64 << 10,  /* a request that may do so in any case */
     LARGE = 128 << 20,
     /* Bytes that are more than enough for the tree and the parser's stack. A name counts as a string. */

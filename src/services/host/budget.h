@@ -8,7 +8,7 @@
 #include "base/kstr.h"
 #include "services/host/tenants.h"
 
-/* Of all requests. */
+/* The memory budget of all requests. */
 struct web_budget {
     size_t limit;
     _Atomic size_t taken;

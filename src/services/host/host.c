@@ -8,10 +8,10 @@
 #define MIB (INT64_C(1) << 20)
 
 enum {
-    MEMORY_MIB_LEAST = 256, /* of the default */
+    MEMORY_MIB_LEAST = 256, /* lower bound of the default */
     MEMORY_MIB_MOST = 2048,
     BASE_MIB = 1024, /* beside requests: the registry, alerts, and the stacks of other threads */
-    WORKER_MIB = 32, /* of the memory, for each worker that a lane may have */
+    WORKER_MIB = 32, /* a lane may have one worker for each such amount of memory */
     WORKERS_LEAST = 8,
     WORKERS_MOST = 32,
     LANES = 32, /* that may have all of their workers at once */

@@ -6,12 +6,12 @@
 
 enum { WINDOW_MS = 60 * 1000, FOR_NAME = 10, FOR_ADDRESS = 100, ENTRIES_MAX = 50000 };
 
-/* Of a name or an address, since the first of them. */
+/* The failed logins of a name or an address, counted from the first of them. */
 struct failures {
     uint64_t key;
     int64_t first_ms;
     int count;
-    uint64_t passwords[FOR_NAME]; /* of a name */
+    uint64_t passwords[FOR_NAME]; /* the wrong passwords; only for a name */
 };
 
 void lockout_init(struct lockout *l, uint64_t seed) {

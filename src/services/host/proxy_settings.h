@@ -14,7 +14,8 @@ struct proxy_settings {
     /* Those of ottla.rest.public.urls, then that of single sign-on. */
     struct web_url urls[PROXY_URLS_MAX + 1];
     int urls_n;
-    char first_url[WEB_URL_TEXT + 1]; /* of ottla.rest.public.urls, with a slash at the end; "": none */
+    /* The first of ottla.rest.public.urls, with a slash at the end; "": none. */
+    char first_url[WEB_URL_TEXT + 1];
 
     struct acl_network trusted[PROXY_NETWORKS_MAX];
     int trusted_n;

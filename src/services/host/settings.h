@@ -7,7 +7,7 @@
 #include "services/host/oidc/settings.h"
 #include "services/host/proxy_settings.h"
 
-enum { WEB_PEERS_MAX = 64, WEB_PEER_URL = 300 }; /* of the peers */
+enum { WEB_PEERS_MAX = 64, WEB_PEER_URL = 300 }; /* the most peers, and the size of a peer's URL */
 
 struct web_settings {
     int64_t idle_ms;        /* how long a client may keep the web process waiting */
@@ -18,7 +18,7 @@ struct web_settings {
     bool is_read_only;      /* no request may change anything */
     bool is_open_to_all;    /* other machines are served although nobody logs in */
     const char *host_names; /* more names of this server, with commas; or NULL. Borrowed */
-    /* of consumer instances */
+    /* limits on consumer instances */
     int64_t instance_ms; /* how long one lives without a request */
     int64_t instances_max;
     int64_t session_ms;

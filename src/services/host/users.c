@@ -43,11 +43,11 @@ enum {
 #define BARRED "too many wrong passwords from this address; try again in a minute"
 
 struct web_user {
-    uint64_t key[2];          /* of name and password */
+    uint64_t key[2];          /* hash of name and password */
     char *name, *password;    /* with a bearer token: "", and the token */
     bool has_keys;            /* the password is a text of sasl_scram_keys */
     char *subject;            /* the name that the cluster gives the bearer of a token; NULL: not known */
-    struct oidc_grant *grant; /* of single sign-on, or NULL. Its newer tokens are in security->bearer */
+    struct oidc_grant *grant; /* from single sign-on, or NULL. Its newer tokens are in security->bearer */
     const struct web_cluster *cluster;
     struct client_security *security; /* NULL: in the clear */
     struct client_pool pools[SERVICES];
@@ -65,17 +65,18 @@ struct session {
 };
 
 struct web_users {
-    struct mutex lock; /* of all that follows, and of the users' members that change */
+    struct mutex lock; /* protects the fields below, and the users' members that change */
     struct web_cluster cluster;
     const struct web_settings *settings;
     bool log_in;
     struct siphash_key secret;
-    struct revocation *points; /* of the brokers' certificates; otherwise each login would fetch the lists */
+    /* Revocation lists for the brokers' certificates; shared, or each login would fetch them. */
+    struct revocation *points;
     struct known_brokers brokers;
     struct web_user *everybody; /* without a login of their own */
     struct hashmap by_login, sessions;
     struct lockout lockout;
-    int repetitions; /* of logins that have failed, which the cluster is being asked about */
+    int repetitions; /* repeats of failed logins that the cluster is being asked about now */
     int64_t look_ms; /* when to look for idle clients again */
 };
 
@@ -278,7 +279,7 @@ void web_user_return(struct web_users *u, struct web_user *user, enum service se
 
 /* ---- checking a login again ---- */
 
-/* With the lock. While one request checks, the others go on, so that a busy program has no pause. */
+/* With the lock. While one request checks, the others continue, so that a busy program has no pause. */
 static bool is_check_due(const struct web_users *u, const struct web_user *user, enum web_proof proof) {
     if (!user->name || user->is_revoked) return false;
     if (proof == WEB_PROOF_FRESH) return true;

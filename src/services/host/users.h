@@ -93,7 +93,7 @@ const char *web_user_owner(const struct web_users *u, const struct web_user *use
 /* The name that the cluster gives the bearer of a token, or "token" without one that fits. It is no key,
  * since two issuers may use the same name. Returns text. */
 const char *web_user_subject(const struct web_user *user, char text[WEB_NAME_MAX]);
-/* Of two logins of the same owner. */
+/* Compares two logins of the same owner. */
 bool web_user_same_password(const struct web_user *a, const struct web_user *b);
 /* For connections of its own; lives as long as the user is held. NULL: in the clear. */
 struct client_security *web_user_security(const struct web_user *user);

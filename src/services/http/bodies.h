@@ -12,14 +12,14 @@
 
 /* In bytes. */
 struct bodies {
-    int64_t limit; /* of users' bodies */
+    int64_t limit; /* for the bodies of all users together */
     _Atomic int64_t of_users, of_strangers;
 };
 
 /* Where one body counts. */
 struct body_account {
     _Atomic int64_t *sum, *share; /* share may be NULL */
-    int64_t limit;                /* of the sum; a share has half of it */
+    int64_t limit;                /* for the sum; a share has half of it */
     size_t held;
 };
 

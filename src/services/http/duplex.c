@@ -30,7 +30,7 @@ enum {
 
 struct duplexes {
     struct duplexes_options o;
-    struct mutex lock; /* of `closing` and `loop`, and of the members of each duplex that are shared */
+    struct mutex lock; /* protects `closing`, `loop`, and the shared members of each duplex */
     struct loop *loop;
     struct thread thread;
     struct mail last;
@@ -61,7 +61,7 @@ struct duplex {
     struct timer timeout;
     struct holder holder;
     struct strbuf out;
-    size_t sent; /* of `out` */
+    size_t sent; /* bytes of `out` that have been sent */
     size_t held; /* what o.holders was told */
     int64_t since_ms;
     int status;
@@ -315,7 +315,7 @@ static void tell(struct duplex *d) {
     d->has_mail = true;
 }
 
-/* The HTTP server goes on calling with the chunks that it has read already. */
+/* The HTTP server keeps calling with the chunks that it has read already. */
 static void suspend(struct duplex *d) {
     if (!d->is_suspended) d->all->o.suspend(d->q);
     d->is_suspended = true;

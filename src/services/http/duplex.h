@@ -22,7 +22,7 @@ struct duplexes_options {
     int64_t idle_ms;
     /* On a worker: lets the route check the request (first), or take from q->body. false: the answer ends. */
     bool (*turn)(struct web_request *q, bool first);
-    /* Of the connection. suspend: within the calls below; resume: on any thread. */
+    /* These pause and resume the connection. Call suspend within the calls below, resume on any thread. */
     void (*suspend)(struct web_request *q);
     void (*resume)(struct web_request *q);
     /* After duplex_end, on any thread: the request is no longer used. */

@@ -19,9 +19,9 @@
 enum {
     BODY_MAX = 1 << 20,
     LARGE_BODY_MAX = 64 << 20,
-    DROPPED_MAX = 2 * LARGE_BODY_MAX, /* of a body that was refused */
+    DROPPED_MAX = 2 * LARGE_BODY_MAX, /* the most bytes of a refused body that are read and discarded */
     ANSWER_MAX = 256 << 20,
-    MEMORY_MAX = 1 << 30, /* of a request's arena: what the cluster has answered */
+    MEMORY_MAX = 1 << 30, /* limits a request's arena, which holds the cluster's answers */
     SEND_BUFFER = 32 << 10,
     SHORT_ANSWER = 16 << 10,
     SLOWEST_BODY = 1 << 10, /* bytes a second */
@@ -437,7 +437,7 @@ static void end_turn(struct web_request *q, const struct arena *of_request) {
     return_client(q);
 }
 
-/* Goes on after web_pause. */
+/* Resumes after web_pause. */
 static void call_route_again(struct web_request *q) {
     if (socket_peer_ended(q->fd)) {
         web_refuse(q, 400, 0, "the client has closed the connection");

@@ -39,7 +39,7 @@ struct exchanges {
     struct bodies bodies;
     size_t large_body_max;
 
-    /* Of what follows, and the figures' times; held while a request is given to the workers. */
+    /* Protects the fields below and the figures' times; held while a request is given to the workers. */
     struct mutex lock;
     bool draining;
     struct refusals refusals;
@@ -59,7 +59,7 @@ void exchanges_drain(struct exchanges *all);
 void exchanges_free(struct exchanges *all);
 
 /* The callbacks of libmicrohttpd, on a listener's thread: the request line has come; the header has come, or
- * a part of the body, or a suspended connection goes on; the request is over, answered or not. */
+ * a part of the body, or a suspended connection resumes; the request is over, answered or not. */
 void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c);
 enum MHD_Result exchange_step(void *arg, struct MHD_Connection *c, const char *url, const char *method,
                               const char *version, const char *body, size_t *body_n, void **state);

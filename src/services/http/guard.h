@@ -16,7 +16,7 @@ enum { GUARD_NAMES = 64 };
 
 /* It borrows all that it points to. */
 struct guard {
-    const char *names[GUARD_NAMES]; /* of this machine and the listeners, without a port */
+    const char *names[GUARD_NAMES]; /* names of this machine and the listeners, without a port */
     int n;
     const struct proxy_settings *proxy;  /* the names in its URLs count, too */
     struct web_certificate *certificate; /* and so do those in this; NULL: there is none */

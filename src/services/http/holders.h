@@ -17,7 +17,7 @@ struct holder {
 };
 
 struct holders {
-    struct mutex lock; /* of the rest, and of the holders in the list */
+    struct mutex lock; /* protects the fields below, and the holders in the list */
     struct holder *oldest, *newest;
     size_t bytes, limit;
 };

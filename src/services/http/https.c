@@ -31,8 +31,8 @@ struct pipe {
 struct tunnel {
     struct https *https;
     struct tunnel *next, *before;
-    struct loop_fd outer, inner; /* inner.fd -1: the handshake goes on */
-    struct stream stream;        /* of the outer side */
+    struct loop_fd outer, inner; /* inner.fd -1: the handshake is in progress */
+    struct stream stream;        /* the stream on the outer side */
     struct timer timeout;
     struct socket_peer peer;
     int listener;

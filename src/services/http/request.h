@@ -27,8 +27,8 @@ struct web_request {
     struct target target;
     struct kstr args[WEB_ARGS]; /* what stands for the names in the route's path, in their order */
     struct kstr body;           /* in UTF-8; "" without one; has a NUL after it */
-    /* Of a stream: the body is what `more` has not taken yet. It sets `taken`, in bytes. What it allocates
-     * from the arena lives only until it returns. */
+    /* In a streamed request, the body is what `more` has not taken yet. It sets `taken`, in bytes. What it
+     * allocates from the arena lives only until it returns. */
     bool body_goes_on;
     size_t taken;
     /* Values of another type are converted (services/http/lenient.h), as programs expect of Confluent's APIs.
@@ -41,7 +41,7 @@ struct web_request {
     const char *origin, *page_path; /* the headers Origin and Ottla-Path, or NULL */
     const char *cookie, *authorization, *accept; /* or NULL */
     const char *forwarded_by; /* a peer has passed it on (services/rest/v2/forward.h), or NULL */
-    int fd;                   /* of its connection */
+    int fd;                   /* the socket of its connection */
     bool by_script;           /* it has X-Requested-With, as the requests of the console have */
 
     struct service_host *service_host;
@@ -52,8 +52,8 @@ struct web_request {
     struct web_users *users;
     struct web_user *user;
     const struct services *services; /* services/host/services.h */
-    const char *context;             /* of the registry, if the path begins with /contexts/NAME/; or NULL */
-    const char *content_type;        /* of the body, or NULL */
+    const char *context;      /* the registry's context, if the path begins with /contexts/NAME/; or NULL */
+    const char *content_type; /* media type of the body, or NULL */
     /* Asks the cluster as that user. Its arena lives as long as the request; a failure becomes the answer. */
     struct admin admin;
     struct arena body_arena;        /* for the body as a tree, after web_afford and until web_forget_body */
@@ -62,7 +62,7 @@ struct web_request {
     struct body_account account;
 
     int status;       /* 200 */
-    const char *type; /* of the answer: "application/json" */
+    const char *type; /* media type of the answer: "application/json" */
     struct web_header {
         const char *name, *value;
     } headers[WEB_HEADERS]; /* more of them; the values live as long as the request */
@@ -72,7 +72,7 @@ struct web_request {
      * done: at the end, in any case; set it before the body is parsed. Both may be NULL. */
     bool (*more)(struct web_request *q);
     void (*done)(struct web_request *q);
-    void *state;      /* of these two */
+    void *state;      /* for `more` and `done` */
     size_t holds;     /* bytes that `state` keeps between two pieces, if they can be many */
     bool pauses;      /* set by `more` when there is nothing to tell now: it is not called again at once */
     struct wait wait; /* that pause, if not the usual one */
@@ -88,8 +88,8 @@ void web_refuse(struct web_request *q, int status, int code, const char *format,
 void web_refuse_kafka(struct web_request *q, const char *what, int16_t code, struct kstr message);
 /* false: the server is read-only, and an error answer is set. */
 bool web_may_change(struct web_request *q);
-/* The answer is not ready. After the wait, which takes no worker, `again` goes on with it, unless the client
- * has gone. What it allocates from the arena lives only until it returns. */
+/* The answer is not ready. After the wait, which takes no worker, `again` continues the request, unless the
+ * client has gone. What it allocates from the arena lives only until it returns. */
 void web_pause(struct web_request *q, void (*again)(struct web_request *q), const struct wait *wait);
 /* The `fail` of q->admin. */
 void web_fail(struct admin *a, const char *line);

@@ -30,7 +30,7 @@ struct route {
     const char *path; /* "/v3/clusters/{cluster}/topics": {…} stands for any text */
     void (*answer)(struct web_request *q);
     unsigned flags;
-    const char *name;    /* of the function */
+    const char *name;    /* name of the function */
     const char *summary; /* for people */
     const char *right;   /* the ACLs that a user needs, for people: nothing is checked by it. "": none */
     enum service service;

@@ -18,7 +18,7 @@
 #include "services/http/https.h"
 
 enum {
-    CONNECTIONS = 4096,     /* of one listener */
+    CONNECTIONS = 4096,     /* the limit for one listener */
     GRACE_SECONDS = 2,      /* a stream that is idle is told so before libmicrohttpd closes it */
     HEADERS_MAX = 32 << 10, /* libmicrohttpd clears this much for each request */
     NAME_MS = 1000,
@@ -29,7 +29,7 @@ enum {
 
 struct web_server {
     struct exchanges all;
-    int listeners_n; /* of the next two */
+    int listeners_n; /* entries used in the next two arrays */
     struct http_listener listeners[HTTP_LISTENERS];
     struct exchange_listener contexts[HTTP_LISTENERS];
     int addresses_n;

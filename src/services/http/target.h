@@ -11,7 +11,7 @@
 enum { TARGET_PARTS = 16, TARGET_VALUES = 32 };
 
 struct target {
-    struct kstr parts[TARGET_PARTS]; /* of the path; "/" has none */
+    struct kstr parts[TARGET_PARTS]; /* the segments of the path; "/" has none */
     int parts_n;
     struct target_value {
         struct kstr name, value; /* "?a" has the value "" */

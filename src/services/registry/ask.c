@@ -14,7 +14,7 @@
 
 enum {
     BUSY_MS = 5000,           /* for which rights are remembered by those who cannot wait, */
-    AWAY_MS = 60 * 60 * 1000, /* and while the cluster is away */
+    AWAY_MS = 60 * 60 * 1000, /* and while the cluster is unreachable */
 };
 
 static void init(struct ask *k, struct web_request *q) {

@@ -11,8 +11,9 @@ struct ask {
     struct web_request *q;
     struct registry *snapshot;
     struct registry_answer answer;
-    struct registry_answer failure; /* has a code if the cluster is away, and the snapshot an old one */
-    int remembers_ms;               /* for how long rights that were granted are not asked again */
+    /* Has a code if the cluster is unreachable, and the snapshot an old one. */
+    struct registry_answer failure;
+    int remembers_ms; /* for how long rights that were granted are not asked again */
 };
 
 /* Reads the registry. Call ask_end in any case. */

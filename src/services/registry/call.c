@@ -11,7 +11,7 @@
 enum {
     BODY_MAX = 3 * SCHEMA_TEXT_MAX, /* quotes and line breaks are escaped in it */
     VALUES_MAX = 100000,            /* in the body, outside its schema */
-    TEXT_MAX = 64 << 20,            /* of a schema in another format */
+    TEXT_MAX = 64 << 20,            /* the most bytes of a schema in another format */
 };
 
 /* ---- content types ---- */

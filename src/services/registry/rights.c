@@ -28,7 +28,7 @@ enum {
 };
 
 struct grant {
-    uint64_t key[2];    /* of user and topic */
+    uint64_t key[2];    /* hash of user and topic */
     int32_t operations; /* a bit for each */
     int64_t asked_ms;
 };
@@ -137,7 +137,7 @@ static int by_name(const void *a, const void *b) {
     return kstr_compare(x->name, y->name);
 }
 
-/* Of at most TOPICS subjects. What is remembered is used if it includes `wanted`.
+/* Finds the user's rights on at most TOPICS subjects. Cached rights are used if they include `wanted`.
  * is_listing: the user has not named these subjects, so the brokers are not to log a denial. */
 static bool ask_topics(struct ask *k, const char *const *subjects, size_t n, enum acl_operation wanted,
                        bool is_listing, int32_t *operations) {
@@ -218,7 +218,7 @@ struct search {
     const struct registry_version *found;
 };
 
-/* Like a visit, returns whether to go on. */
+/* Like a visit, returns whether to continue. */
 static bool flush(struct search *s) {
     const char *subjects[TOPICS];
     int32_t operations[TOPICS];

@@ -16,13 +16,14 @@
 struct web_registry {
     const struct web_cluster *cluster;
     const char *login;    /* the prefix of the settings of its own login; NULL: it has none */
-    int timeout_ms;       /* of the store */
-    struct mutex opening; /* of this paragraph */
+    int timeout_ms;       /* for the store's requests */
+    struct mutex opening; /* protects the fields down to the next blank line */
     struct client_security *security;
     int64_t reload_ms;                  /* when to look at the files of its certificate again */
     struct schema_store *_Atomic store; /* may be read without the lock */
 
-    struct mutex lock; /* of this paragraph, which is services/registry/rights.c's */
+    /* Protects the fields down to the next blank line, which belong to services/registry/rights.c. */
+    struct mutex lock;
     struct hashmap grants;
     enum { AUTHORIZER_UNKNOWN, AUTHORIZER_NONE, AUTHORIZER_MAYBE } authorizer;
     int64_t authorizer_ms; /* when that was found */

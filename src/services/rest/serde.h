@@ -5,7 +5,7 @@
 
 #include "services/rest/decoding.h"
 
-enum { WEB_DATA_MAX = 64 << 20 }; /* of a key or value, as bytes and as JSON */
+enum { WEB_DATA_MAX = 64 << 20 }; /* the most bytes of a key or value, as bytes and as JSON */
 
 /* Those with a schema come first, in the order of enum schema_type. */
 enum web_format {
@@ -42,7 +42,7 @@ struct schema_selector {
     enum subject_strategy strategy;
     struct kstr text;    /* null: none. It is registered if it is new */
     int32_t id, version; /* 0: none */
-    bool is_optional;    /* of the latest one: it is no error if the registry has none to give */
+    bool is_optional;    /* when the latest is selected: it is no error if the registry has none to give */
     const char *message; /* the full name of one in a Protobuf file; NULL: the first */
 };
 

@@ -58,7 +58,7 @@ struct decompressor {
     uint8_t *in, *out;
     size_t in_left, out_left;
     int64_t stored_left; /* bytes of a zip's entry that is not compressed; otherwise -1 */
-    uint32_t zip_crc;    /* of the entry's bytes so far */
+    uint32_t zip_crc;    /* CRC of the entry's bytes so far */
     struct library_calls calls;
     union {
         struct inflate_state inflate;

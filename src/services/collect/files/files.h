@@ -20,7 +20,7 @@ struct files_options {
     const char *multiline; /* RE2's syntax: occurs in the first line of each record; NULL: one line each */
     const char *ignored_folder; /* no file in it is followed; may be NULL */
     bool is_once;               /* the caller stops at the end of the files */
-    int descriptors_max;        /* of files that are kept open; 0: half of the process's limit */
+    int descriptors_max;        /* the most files that are kept open; 0: half of the process's limit */
 
     /* Without a state, the files that match at the first read begin at this byte. One that is shorter begins
      * at 0. */

@@ -138,7 +138,8 @@ int fingerprint_is_noise(const struct fingerprint *f, struct content *content) {
         controls += byte < ' ' && !strchr("\t\n\r\033", byte);
     }
 
-    /* Of random bytes, half are beyond ASCII, and a tenth are control characters that no text has. */
+    /* In random data, half of the bytes are beyond ASCII, and a tenth are control characters that no text
+     * has. */
     if (n < NOISE_BYTES_MIN || high < n / 4 || controls <= n / 64) return 0;
     return values >= NOISE_VALUES || values >= n / 2;
 }

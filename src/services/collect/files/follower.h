@@ -28,7 +28,7 @@
 
 enum {
     POLL_MS = 500,                  /* between two looks at what has no events */
-    STEP_MS = 100,                  /* of decompressing, before the other logs get a look */
+    STEP_MS = 100,                  /* time spent decompressing before the other logs get a turn */
     EQUAL_BEGINNING_MAX = 64 << 10, /* bytes in which a log is expected to begin as it did before */
     HOLD_MS = 10 * 60 * 1000        /* a file is kept open for so long after it was written */
 };
@@ -53,7 +53,7 @@ struct generation {
     unsigned flags;
     struct fingerprint print;
     struct stream_mark marks[STREAMS];
-    struct foreign_stat stat; /* of its file, as last seen */
+    struct foreign_stat stat; /* status of its file, as last seen */
     int64_t end;              /* bytes that the content is known to have had */
     int64_t missing_since;    /* ms since 1970; 0: it has a file */
     char *path;               /* absolute; NULL: it has none, or that is not known yet */
@@ -98,13 +98,14 @@ struct family {
 
     /* not saved */
     VEC(struct match) matches;
-    uint64_t walk, matches_hash, previous_matches_hash; /* of the last walk that has matched it */
-    bool is_new;                                        /* its files have never been matched to generations */
-    int64_t first_position;                             /* for its base, then */
-    bool is_upgraded;  /* a release that read only gzip has matched them last */
-    bool is_dirty;     /* they must be matched again before anything is read */
-    bool is_unsettled; /* and at each scan: one of them is unreadable, or another family's */
-    uint64_t signature, listed_signature; /* of its names and inodes: when they were matched, and now */
+    /* The last walk that has matched this family, and hashes of its current and previous matches. */
+    uint64_t walk, matches_hash, previous_matches_hash;
+    bool is_new;            /* its files have never been matched to generations */
+    int64_t first_position; /* for its base, then */
+    bool is_upgraded;       /* a release that read only gzip has matched them last */
+    bool is_dirty;          /* they must be matched again before anything is read */
+    bool is_unsettled;      /* and at each scan: one of them is unreadable, or another family's */
+    uint64_t signature, listed_signature; /* hash of its names and inodes: when they were matched, and now */
     struct plan *plan;                    /* while its folder is being listed */
     int postponed_plans;                  /* in a row, while it has no generation (folders.c) */
     char *problem;
@@ -159,7 +160,7 @@ struct follower {
     bool is_out_of_time;        /* that reader has ended this read */
     VEC(struct probe *) probes; /* probe.h */
 
-    int64_t now_ms, wall_ms; /* of this read: monotonic, and since 1970 */
+    int64_t now_ms, wall_ms; /* time of this read: monotonic, and since 1970 */
     int64_t since_ms;        /* since 1970: the first start with these patterns */
     int64_t upgrade_ms;      /* since 1970: the last write that a release saw which read only gzip; or 0 */
     int postponed_listings;  /* in a row (folders.c) */
@@ -169,7 +170,7 @@ struct follower {
     int64_t walked_names;                               /* in the last walk */
     int64_t scan_due_ms, walk_due_ms, poll_due_ms;      /* monotonic: none begins earlier */
     int64_t families_due_ms;                            /* the earliest of the families' */
-    bool needs_walk, needs_listing, has_polled_folders; /* of any folder */
+    bool needs_walk, needs_listing, has_polled_folders; /* set if true for any folder */
     bool has_told_of_watches;
     bool has_changed; /* its state, since it was saved */
 

@@ -1,7 +1,7 @@
 /* A layout is learned by a trial:
  *
  *   1. Files that would belong to a family in another layout are gathered as guesses.
- *   2. A plan is made as if they did belong to it. It is never applied.
+ *   2. A plan is computed as if they did belong to it. It is never applied.
  *   3. If that plan finds the live generation in one of them, the family takes on that file's layout.
  *
  * Other folders are searched only when a live generation has left: the one that its descriptor names, those
@@ -387,7 +387,7 @@ static bool has_name_of_copy(const struct member *member) {
     return member->parsed.suffix == NAME_DATED || member->name[member->parsed.base_len] == '.';
 }
 
-/* A copy is made after the log was seen empty, in one go, and before the cut. */
+/* A copy is written after the log was seen empty, in one go, and before the cut. */
 static bool has_times_of_copy(struct plan *trial, const struct generation *g, const struct member *member) {
     const struct member *base = &trial->members.at[trial->members.n - 1];
     int64_t birth_ns = member->stat.identity.birth_ns, written_ns = member->stat.mtime_ns;

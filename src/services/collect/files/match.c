@@ -422,7 +422,7 @@ static bool is_history_for(const struct plan *plan, const struct fate *fate, con
 static struct member *choose_member(struct plan *plan, struct fate *fate, member_test *test) {
     int candidates = (int)(end_of_candidates(plan, fate) - plan->members.at);
 
-    /* Of several copies, the newest has the most. A misjudged order must not hide one. */
+    /* Among several copies, the newest has the most data. A misjudged order must not hide one. */
     for (int i = plan->members.n - 1; i >= 0; i--) {
         struct member *member = &plan->members.at[i];
         if (i >= candidates && name_is_base(&member->parsed)) continue;

@@ -52,8 +52,8 @@ struct member {
     bool was_compared_empty;  /* it had no content yet when it was compared with a possible original */
     struct fate *fate;        /* MEMBER_KNOWN */
     struct fingerprint print; /* the last three roles */
-    int64_t end;              /* of a compressed file's content; 0: unknown */
-    int64_t serial, original; /* of its generation, in the last three roles */
+    int64_t end;              /* length of a compressed file's content; 0: unknown */
+    int64_t serial, original; /* copied from its generation, in the last three roles */
 };
 
 /* What has become of a generation. */

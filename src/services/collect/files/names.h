@@ -27,7 +27,8 @@ enum name_compression {
 enum { NAME_STAMP_MAX = 40, NAME_BYTES = 256 };
 
 struct rotated_name {
-    size_t base_len; /* of an inner stamp: the bytes before its separator */
+    /* Length of the base name; with an inner stamp, the bytes before the stamp's separator. */
+    size_t base_len;
     enum name_suffix suffix;
     enum name_compression compression;
     bool is_temporary, has_nanoseconds;
@@ -45,7 +46,7 @@ size_t name_plain_length(const char *name);
 bool name_has_base(const char *name, const char *base);
 /* Does it end like the empty file with which a writer locks its log? java.util.logging has app.log.0.lck. */
 bool name_is_lock(const char *name);
-/* Of two names with one base; negative: a is older, if they are counted as usual (order.h). */
+/* Compares two names with the same base. Negative: a is older, if they are counted as usual (order.h). */
 int name_compare_age(const struct rotated_name *a, const struct rotated_name *b);
 /* Are they two of one series: numbers, or numbers after the same day? */
 bool name_differs_in_count(const struct rotated_name *a, const struct rotated_name *b);

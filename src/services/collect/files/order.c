@@ -54,7 +54,8 @@ static int is_just_rotated(const struct member *member) {
     return member->fate && member->fate->generation->flags & IS_LIVE;
 }
 
-/* A writer that has not been told goes on in a renamed file, so that counts with the time it had before. */
+/* A writer that has not been notified keeps writing to a renamed file, so that file counts with the time it
+ * had before. */
 static int64_t written_ns_of(const struct member *member) {
     const struct fate *fate = member->fate;
     return fate && !fate->has_moved ? fate->generation->stat.mtime_ns : member->stat.mtime_ns;

@@ -25,7 +25,7 @@ enum {
 
 enum outcome {
     AT_END,  /* an unfinished record may be left */
-    MORE,    /* the next turn goes on */
+    MORE,    /* the next turn continues */
     CHANGED, /* the file is not what it was */
     FAILED,
 };

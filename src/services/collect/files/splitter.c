@@ -13,7 +13,7 @@
 enum { JOINED_MAX = 1 << 30, JSON_MEMORY = 64 << 20, JSON_INLINE = 2048 };
 
 struct piece {
-    int64_t start, end; /* of its line in the file */
+    int64_t start, end; /* byte range of its line in the file */
     struct kstr text, time;
     int stream;
     bool is_wrapped; /* by a container's runtime */
@@ -26,7 +26,7 @@ struct pending {
     bool exists;
     bool is_mid_line;
     bool is_wrapped;
-    int64_t start, end; /* of its lines in the file */
+    int64_t start, end; /* byte range of its lines in the file */
     int64_t timestamp;
 };
 

@@ -31,7 +31,7 @@ struct carry *carry_create(const struct strbuf *text, int64_t timestamp, bool is
 /* How far one stream of a file has been sent. Plain files have only the first. */
 struct stream_mark {
     int64_t lead;        /* bytes beyond the file's position in which its lines are sent already */
-    int64_t parts;       /* of the record that is being sent in parts */
+    int64_t parts;       /* parts sent so far, if a record is being sent in parts */
     struct carry *carry; /* owned; may be NULL */
     /* not saved: where the record that is held back ended, and since when (monotonic) */
     int64_t held_end, held_ms;
@@ -50,7 +50,7 @@ struct split {
     const char *bytes;
     size_t n;
     enum charset charset;
-    int64_t position;      /* of the first byte */
+    int64_t position;      /* file offset of the first byte */
     bool follows_fragment; /* the character before it is no LF */
     bool is_at_end;        /* the file has no more bytes now */
     /* These five count only at the end of the file. */

@@ -176,7 +176,7 @@ bool template_has_varying_folder(const char *template) { return strchr(find_plac
 
 struct listing {
     const char *folder;
-    const char *rest; /* of the template, after the folder and its slash */
+    const char *rest; /* the part of the template, after the folder and its slash */
     template_visit *visit;
     void *context;
     VEC(char *) subfolders;

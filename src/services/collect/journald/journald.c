@@ -1,4 +1,4 @@
-/* Seeking a cursor always succeeds, and says nothing about where it has led. So the place to go on from is
+/* Seeking a cursor always succeeds, and says nothing about where it has led. So the place to resume from is
  * found by looking at the entries there:
  *
  *   the last entry that was sent is there                     after it
@@ -35,7 +35,7 @@ struct journald_input {
     struct journald_entry entry;
     char *name;
 
-    char *cursor;      /* of the last entry that was sent; NULL: none */
+    char *cursor;      /* journal cursor of the last entry that was sent; NULL: none */
     bool is_saved;     /* that cursor */
     bool is_placed;    /* the journal's next entry is the next to send */
     bool may_have_gap; /* files may have been deleted since that entry */

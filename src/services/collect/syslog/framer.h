@@ -8,13 +8,13 @@ enum { SYSLOG_FRAME_MAX = 65536 };
 
 struct syslog_frame {
     struct kstr text; /* not empty, and at most SYSLOG_FRAME_MAX bytes */
-    int64_t part;     /* of a longer message, from 1; 0: it is whole */
+    int64_t part;     /* which part of a longer message it is, from 1; 0: it is a complete message */
 };
 
 /* One for each connection; zeroed at first. */
 struct syslog_framer {
     int32_t counted_left; /* bytes of the current message, if it has a count */
-    int64_t parts;        /* of the current message, so far */
+    int64_t parts;        /* parts of the current message, so far */
     bool was_counted;     /* the last message */
 };
 

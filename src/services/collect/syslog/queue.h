@@ -20,7 +20,7 @@ struct syslog_arrival {
 };
 
 struct syslog_queue {
-    struct mutex lock; /* of the next three */
+    struct mutex lock; /* protects the next three fields */
     struct strbuf filling;
     bool has_ended;    /* the receiver adds no more */
     bool is_abandoned; /* the agent takes no more */

@@ -22,8 +22,8 @@ enum {
     ACCEPT_PAUSE_MS = 200,
     READ_BYTES = 64 << 10,
     UDP_BUFFER_BYTES = 8 << 20,
-    /* At the end, these are enough to empty a socket's buffer, and a sender that goes on cannot prolong
-     * it. */
+    /* At the end, these are enough to empty a socket's buffer, and a sender that keeps sending cannot delay
+     * the end. */
     LAST_TCP_READS = 256,
     LAST_UDP_READS = 2048,
 };

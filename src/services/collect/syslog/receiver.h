@@ -1,5 +1,5 @@
-/* A thread that listens at one address, and puts the messages into a queue. It goes on while the agent's
- * thread waits for a commit. All calls are made on the agent's thread. */
+/* A thread that listens at one address, and puts the messages into a queue. It keeps running while the
+ * agent's thread waits for a commit. All calls run on the agent's thread. */
 #ifndef OTTLA_SERVICES_COLLECT_SYSLOG_RECEIVER_H
 #define OTTLA_SERVICES_COLLECT_SYSLOG_RECEIVER_H
 

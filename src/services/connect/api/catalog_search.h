@@ -24,7 +24,7 @@ struct catalog_table {
     const struct catalog_sink *sink;
     const char *name, *topic;
     const struct iceberg_metadata *metadata;
-    const struct strbuf *text; /* of the metadata file */
+    const struct strbuf *text; /* contents of the metadata file */
 };
 
 /* The caller sets the first paragraph. */

@@ -23,7 +23,7 @@ enum connect_key_flag {
     CONNECT_UNSUPPORTED = 8,
     CONNECT_PREFIX = 16, /* it stands for all keys that begin with its name */
     CONNECT_TARGET = 32, /* it says where secrets are sent: if it changes, they must be given again */
-    CONNECT_HOST = 64,   /* a host's name is made from it: it is a part of one, or a URL */
+    CONNECT_HOST = 64,   /* a host's name is derived from it: it is a part of one, or a URL */
     /* The value ends up in records. It is not trimmed, and cannot have a provider's variable. */
     CONNECT_VERBATIM = 128,
 };
@@ -35,7 +35,7 @@ struct connect_key {
     const char *default_value; /* NULL: none */
     const char *documentation; /* a sentence or two */
     const char *choices;       /* "a,b,c": the value, or each item of a list, is one of them, in any case */
-    int64_t least, most;       /* of a number; both 0: any */
+    int64_t least, most;       /* the range that a number may have; both 0: any */
     const char *new_name;      /* this row is an older spelling, and its value goes to the key of that name */
 };
 

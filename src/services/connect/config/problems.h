@@ -21,7 +21,8 @@ struct connect_problem_list {
 
 struct connect_problems {
     struct arena *arena; /* for names and texts; it has no limit */
-    const char *prefix;  /* of the plug-in that is being checked, such as "transforms.a."; NULL: none */
+    /* Key prefix of the plug-in that is being checked, such as "transforms.a."; NULL: none. */
+    const char *prefix;
     struct connect_problem_list all; /* any of these refuses the configuration */
     struct connect_problem_list warnings;
 };

@@ -39,7 +39,7 @@ static bool is_map_entry(const struct mapping *mapping, const struct avro_type *
            kstr_is(jvalue_kstr(jvalue_get(&properties, "connect.internal.type")), "MapEntry");
 }
 
-/* Of a record's fields, or of a union's branches. */
+/* Describes a record's fields, or a union's branches, in `draft`. */
 static bool describe_members(const struct mapping *mapping, const struct avro_type *type, int depth,
                              struct connect_schema *draft) {
     struct connect_field *fields = arena_calloc(mapping->arena, type->count, sizeof *fields);

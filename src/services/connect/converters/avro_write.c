@@ -176,7 +176,7 @@ static const char *name_record(struct schema_writer *writer, const struct connec
     return number == 1 ? stem : arena_printf(writer->mapping->arena, "%s%d", stem, number);
 }
 
-/* Of a struct, or of a map's entries. */
+/* Writes the Avro record type for a struct, or for a map's entries. */
 static void write_record(struct schema_writer *writer, const struct connect_schema *schema) {
     struct json *json = &writer->json;
     const char *name = find_record(writer, schema);

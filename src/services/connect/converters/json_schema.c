@@ -6,7 +6,7 @@
 #include "services/connect/data/json.h"
 #include "services/connect/data/typed_json.h"
 
-enum { NO_INDEX = -1, PROPERTIES_MAX = 10000 /* of one struct */ };
+enum { NO_INDEX = -1, PROPERTIES_MAX = 10000 /* in one struct */ };
 
 static const struct keywords {
     char type[8], connect_type[8];

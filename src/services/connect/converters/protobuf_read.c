@@ -11,7 +11,7 @@
 
 enum {
     FIELD_META = 1088,
-    META_PARAMS = 2 /* of confluent/meta.proto */,
+    META_PARAMS = 2 /* a field number in confluent/meta.proto */,
     MS_NANOS = 1000000,
     YEAR_MAX = 5000000
 };

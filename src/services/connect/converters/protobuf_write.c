@@ -58,7 +58,7 @@ static bool is_marked_optional(const struct mapping *mapping, const struct conne
 
 struct file_writer {
     const struct mapping *mapping;
-    struct strbuf text; /* of the messages */
+    struct strbuf text; /* the definitions of the messages */
     bool is_imported[IMPORTS], has_options;
     int unnamed;
 };
@@ -171,7 +171,7 @@ static int write_field(struct file_writer *writer, struct nested_types *types,
     return 0;
 }
 
-/* Of a struct, or of a map's entries. */
+/* Writes the message type for a struct, or for a map's entries. */
 static int write_message(struct file_writer *writer, const struct connect_schema *schema, const char *name) {
     const struct connect_field entry[] = {{"key", schema->keys}, {"value", schema->items}};
     const struct connect_field *fields = schema->type == CONNECT_MAP ? entry : schema->fields;

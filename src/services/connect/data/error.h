@@ -1,9 +1,9 @@
-/* Why a connector, a converter or a transformation cannot go on. Pure.
+/* Why a connector, a converter or a transformation cannot continue. Pure.
  *
  * Every function that takes a `struct connect_error` returns 0, or one of these after it has filled that in:
  *
  *   OE_MALFORMED  This record is bad. errors.tolerance decides what becomes of it.
- *   OE_AGAIN      Something that it depends on is away. The same call may succeed later.
+ *   OE_AGAIN      Something that it depends on is unreachable. The same call may succeed later.
  *   OE_INVALID    The task fails, and stays failed until somebody restarts it.
  *   OE_CLOSED     The task has been told to stop. The message is not used.
  *

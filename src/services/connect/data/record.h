@@ -15,7 +15,7 @@ struct connect_value {
         bool boolean;
         int64_t integer;
         double real;
-        struct kstr text; /* of a string, bytes, a number or JSON. A string may be invalid UTF-8 */
+        struct kstr text; /* holds a string, bytes, a number or JSON. A string may be invalid UTF-8 */
         /* There are n items. A struct has one for each field of its schema, which it never lacks. A map has
          * two for each entry: its key, then its value. JSON's objects without a schema are maps, in their
          * order. */
@@ -49,8 +49,8 @@ struct connect_record {
         const char *topic;
         int32_t partition;
         int64_t offset;
-        int32_t leader_epoch; /* of its batch; -1: not known */
-        uint64_t tag;         /* of that epoch (kafka/record/log_history.h) */
+        int32_t leader_epoch; /* leader epoch of its batch; -1: not known */
+        uint64_t tag;         /* tag of that epoch (kafka/record/log_history.h) */
     } origin;
 };
 

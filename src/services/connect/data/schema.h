@@ -11,7 +11,7 @@ struct connect_schema;
 struct connect_value;
 
 enum connect_type {
-    CONNECT_NULL, /* of values only */
+    CONNECT_NULL, /* only values have this type, schemas never */
     CONNECT_INT8,
     CONNECT_INT16,
     CONNECT_INT32,
@@ -53,7 +53,8 @@ enum connect_logical {
     CONNECT_AS_AVRO_DURATION,      /* 12 bytes: months, days and ms */
 };
 
-enum { CONNECT_DEPTH_MAX = 100 }; /* of schemas and of values; a converter refuses what is deeper */
+/* Limits the nesting of schemas and values; a converter refuses what is deeper. */
+enum { CONNECT_DEPTH_MAX = 100 };
 
 struct connect_field {
     const char *name;
@@ -74,10 +75,10 @@ struct connect_schema {
     const struct connect_parameter *parameters; /* in their order */
     int parameters_n;
 
-    const struct connect_field *fields; /* of a struct */
+    const struct connect_field *fields; /* a struct's fields */
     int fields_n;
-    const struct connect_schema *keys;  /* of a map */
-    const struct connect_schema *items; /* of an array, or a map's values */
+    const struct connect_schema *keys;  /* the schema of a map's keys */
+    const struct connect_schema *items; /* the schema of an array's items, or of a map's values */
 
     /* Set by the pool, which ignores them in a draft. */
     enum connect_logical logical;

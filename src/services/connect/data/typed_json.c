@@ -27,7 +27,7 @@ static struct kstr text_of(const struct jvalue *json) {
 static bool read_integer(const struct typed_json_reader *reader, const struct jvalue *json, int64_t *out) {
     if (jvalue_integer(json, INT64_MIN, INT64_MAX, out)) return true;
 
-    /* 1.0 and 1e3 are whole numbers, too. */
+    /* 1.0 and 1e3 are integers, too. */
     struct kstr bytes;
     if (json->kind != J_NUMBER || fabs(connect_json_read_real(text_of(json))) > 1e19 ||
         connect_decimal_parse_scaled(text_of(json), 0, reader->arena, &bytes) || bytes.len > 8)

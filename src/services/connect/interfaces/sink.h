@@ -10,7 +10,7 @@
 struct sink_position {
     const char *topic;
     int32_t partition;
-    int64_t offset;       /* of the next record; -1: none is committed */
+    int64_t offset;       /* offset of the next record; -1: none is committed */
     struct kstr metadata; /* committed with it */
 
     struct uuid topic_id; /* only in the `assign` of a sink that owns topics */
@@ -23,14 +23,14 @@ struct sink_report {
     int status;                 /* 0: no response has come */
     const char *response;       /* its body, or "" */
     const char *failure;        /* the cause; NULL: the records are delivered */
-    bool is_skipped, is_logged; /* after a failure: the task goes on without them; the log names them */
+    bool is_skipped, is_logged; /* after a failure: the task continues without them; the log names them */
 };
 
 struct sink_task {
     struct connect_task task;
     /* The target does not take this record of the current put, and never will. 0: errors.tolerance lets the
-     * task go on without it, and its dead letter is stored. Otherwise return the result from put. *error has
-     * the cause when it is called. */
+     * task continue without it, and its dead letter is stored. Otherwise return the result from put. *error
+     * has the cause when it is called. */
     int (*refuse)(struct sink_task *task, const struct connect_record *record, struct connect_error *error);
     /* Stores the outcome in the reporter's topics (config/reporter.h), and counts skipped records. If it
      * fails, return the result from put. */
@@ -92,7 +92,7 @@ struct connect_sink {
      * the target, and seeks to them in `assign`. Such a sink also
      *   - gets a put with n = 0 after each poll;
      *   - gets the records that are left out, with a NULL topic and only their origin;
-     *   - decides in `follow_cut` where to go on in a log that was cut;
+     *   - decides in `follow_cut` where to continue in a log that was cut;
      *   - may keep or write what it holds in `assign`, and write it for two seconds in `stop`. */
     bool owns_topics;
 

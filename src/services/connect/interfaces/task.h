@@ -33,8 +33,8 @@ struct connect_pipeline {
 struct connect_task {
     const char *connector; /* its name */
     int number;            /* from 0 */
-    /* Of a source, from its start on. Each owner of this task has the same, and no other task of any cluster.
-     * The former owners are fenced by then. */
+    /* Identifies a source's task, from its start on. It is the same for each owner of this task, and differs
+     * from that of any other task in any cluster. The former owners are fenced by then. */
     uint64_t identity;
     struct connect_pipeline pipeline;
     const struct connect_guards *guards;
@@ -48,8 +48,8 @@ struct connect_task {
      * one. What a sink keeps from one put to the next should stay below buffer_bytes, unless that is 0. */
     _Atomic int64_t batch_bytes, buffer_bytes;
 
-    /* Something is away. Shows the cause in the task's status, and pauses: longer with each call, and for at
-     * least least_ms. false: the task is to stop, or has lost its partitions, so return OE_CLOSED. */
+    /* Something is unreachable. Shows the cause in the task's status, and pauses: longer with each call, and
+     * for at least least_ms. false: the task is to stop, or has lost its partitions, so return OE_CLOSED. */
     bool (*wait)(struct connect_task *task, const struct connect_error *cause, int least_ms);
     /* It is back. This is cheap, and may be called after each success. */
     void (*resume)(struct connect_task *task);

@@ -22,7 +22,7 @@ enum {
      * keep passwords out of their messages anyway. */
     SHORTEST_VARIABLE = 4,
     SHORTEST_PASSWORD = 12,
-    SHORTEST_PART = 32, /* of a secret whose end a message has cut off */
+    SHORTEST_PART = 32, /* the shortest prefix that is recognized when a message cuts a secret off */
 };
 
 /* ---- secrets in messages ---- */

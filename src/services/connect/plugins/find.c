@@ -8,7 +8,7 @@ const struct connect_plugin *const connect_plugins[] = {CONNECT_PLUGINS(PLUGIN_E
 
 static const struct {
     const char *name;
-    const char *suffix; /* of classes, which an alias may leave out (PluginUtils.prunedName) */
+    const char *suffix; /* the ending of class names, which an alias may leave out (PluginUtils.prunedName) */
 } kinds_table[] = {
     [CONNECT_SOURCE] = {"source", "Connector"},
     [CONNECT_SINK] = {"sink", "Connector"},

@@ -53,7 +53,7 @@ struct connect_owner {
     const struct connect_key *key;
 };
 
-/* Goes on to the next one; begin with zeros. false: there is no further one. */
+/* Advances to the next one; begin with zeros. false: there is no further one. */
 bool connect_layout_next_owner(const struct connect_layout *layout, const char *name,
                                struct connect_owner *owner);
 

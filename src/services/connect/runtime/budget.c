@@ -15,8 +15,8 @@ enum {
 
     TASKS_OF_CORE = 256, /* while they are idle, they and the node's work for them take a twentieth of it */
     CORES_LEAST = 2,     /* that are assumed for that */
-    START_US = 50000,    /* of one core: several times what a task's logins and joins take */
-    IDLE_PER_BUSY = 16,  /* idle tasks that count as one busy one, since some of them may wake up */
+    START_US = 50000, /* CPU time allowed for one start: several times what a task's logins and joins take */
+    IDLE_PER_BUSY = 16, /* idle tasks that count as one busy one, since some of them may wake up */
 
     BATCH_COPIES = 6, /* a batch is fetched, polled, converted and written, and buffers grow by doubling */
     BATCH_BYTES_LEAST = 256 << 10,
@@ -35,7 +35,7 @@ static int count_tasks_of_cores(const struct connect_budget *budget) {
 enum connect_shortage connect_budget_check(const struct connect_budget *budget,
                                            const struct connect_load *load, const struct connect_load *more) {
     int64_t processes = load->processes + more->processes, tasks = load->tasks + more->tasks;
-    /* Of each limit, further tasks leave a third to connectors that have none yet. */
+    /* Additional tasks must leave a third of each limit to connectors that have no task yet. */
     int eighths = more->processes ? 6 : 4;
 
     if (connect_idle_bytes((int)processes, (int)tasks) > budget->bytes / 8 * eighths)

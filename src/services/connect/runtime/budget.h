@@ -21,7 +21,7 @@ struct connect_budget {
 struct connect_load {
     int processes, tasks;
     int64_t bytes;  /* as measured, but at least what each process was admitted with */
-    int idle_tasks; /* of the tasks: those that have had no records for a while */
+    int idle_tasks; /* how many of the tasks have had no records for a while */
 };
 
 enum connect_shortage {

@@ -30,8 +30,8 @@ struct connect_input {
     const char *topic;
     int32_t partition;
     struct record record;
-    int32_t leader_epoch; /* of its batch; -1: not known */
-    uint64_t tag;         /* of that epoch */
+    int32_t leader_epoch; /* leader epoch of its batch; -1: not known */
+    uint64_t tag;         /* tag of that epoch */
 };
 
 static inline struct connect_origin connect_input_origin(const struct connect_input *input) {

@@ -18,9 +18,9 @@ struct search {
     bool (*replaces)(void *context, const struct connect_record *later);
     void *context;
 
-    struct arena memory; /* of one record */
+    struct arena memory; /* holds one record at a time */
     struct fetcher_poll poll;
-    int result; /* OE_NOTFOUND while it goes on */
+    int result; /* OE_NOTFOUND while the search continues */
     struct connect_error *error;
 };
 

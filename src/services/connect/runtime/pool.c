@@ -31,7 +31,7 @@ enum {
     GROWTH_BYTES = 1 << 20, /* that one core can fill in a millisecond */
     TIGHT_MS = 60000,
     RESERVED_MS = 10000, /* for which a process that returns counts with what it needed before */
-    BURST_US = 200000,   /* of starts that need not wait for their turn */
+    BURST_US = 200000,   /* this much start-up time may be used at once, without waiting for a turn */
     BUSY_MS = 30000,     /* for which a run counts as busy after it has moved records */
     REAP_MS = 2,
     SETUP_MAX = 16 << 20,
@@ -48,13 +48,13 @@ struct connect_pool {
     struct timer timer;
     struct mail mail;
 
-    struct mutex lock; /* of the rest, and of the processes and their handles */
+    struct mutex lock; /* protects the fields below, the processes and their handles */
     bool has_mail, is_closing;
     VEC(struct connect_process *) processes; /* the oldest first */
     int64_t measure_at_ms, tight_until_ms;
-    int64_t free_bytes;         /* of the budget, as last measured */
+    int64_t free_bytes;         /* the unused part of the budget, as last measured */
     int64_t started_until_us;   /* monotonic: the time up to which starts have had their turn */
-    struct connect_pulse pulse; /* of the last step */
+    struct connect_pulse pulse; /* as of the last step */
 };
 
 /* ---- memory ---- */
@@ -87,7 +87,7 @@ static struct connect_load sum_load(struct connect_pool *pool, const char *excep
     return load;
 }
 
-/* A connector with several tasks counts twice. It can go on with fewer, while one with a single task would
+/* A connector with several tasks counts twice. It can continue with fewer, while one with a single task would
  * only take as much again, and may have to repeat a snapshot. NULL: there is none. */
 static struct connect_process *find_largest(struct connect_pool *pool, bool is_ending) {
     struct connect_process *largest = NULL;

@@ -16,7 +16,7 @@ enum {
     WELL_MS = 60000, /* a process that has run for so long has a clean record */
     CRASHES_MAX = 5,
     SETTLED_MS = 3600000, /* likewise, of evictions */
-    DOUBLINGS_MAX = 6,    /* of the time until an evicted process is trusted with more */
+    DOUBLINGS_MAX = 6,    /* how often the wait may double before an evicted process is trusted with more */
     OVERRUNS_MAX = 3,
     STUCK_MS = 5000, /* after it was killed */
     REPORTS_AT_ONCE = 1024,

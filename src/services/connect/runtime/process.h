@@ -35,7 +35,7 @@ struct connect_process {
     struct connect_worker *worker;
     char *connector;
     VEC(struct connect_handle *) handles;
-    int running; /* of them: those in the process */
+    int running; /* how many of the handles have a run in the process */
 
     int pid; /* 0: there is no process */
     struct loop *loop;
@@ -51,7 +51,7 @@ struct connect_process {
     bool is_evicted;
 
     char *setback;                 /* why its runs wait, after a crash or an eviction; or NULL */
-    int64_t start_at_ms, pause_ms; /* of the next start after that */
+    int64_t start_at_ms, pause_ms; /* time of the next start after a setback, and the pause before it */
     int crashes;                   /* in a row */
     /* After an eviction: what must be free before it starts again, and how many runs it may have then (0:
      * all; a gauge does not count). Both are relaxed from relax_at_ms on. */
@@ -83,7 +83,7 @@ void connect_process_follow(struct connect_process *process, int64_t free_bytes)
 /* Sends what is queued, and takes in the reports. Returns whether a run or the process has ended. */
 bool connect_process_exchange(struct connect_process *process);
 
-/* Of its runs in the process, those that are no gauge. */
+/* Counts the connector's runs in the process, apart from gauges. */
 int connect_process_count_tasks(const struct connect_process *process);
 /* Tells all runs to stop, because the connectors together use more than budget_bytes. */
 void connect_process_evict(struct connect_process *process, int64_t budget_bytes);

@@ -7,7 +7,8 @@
 #include "base/json/json.h"
 
 enum {
-    TEXT_MAX = 64 << 10, /* of a response or a payload, so that a report fits into a usual topic */
+    /* The most bytes of a response or a payload, so that a report fits into a usual topic. */
+    TEXT_MAX = 64 << 10,
     PENDING_BYTES_ENOUGH = 1 << 20,
     RESULT_HEADERS = 4,
     ERROR_HEADERS = 8,

@@ -20,7 +20,7 @@ enum {
 
 /* A topic that the task has used. */
 struct used_topic {
-    uint64_t removals; /* of the statuses, when it was last passed to the supervisor */
+    uint64_t removals; /* the run's status_removals when the topic was last passed to the supervisor */
     char name[];
 };
 

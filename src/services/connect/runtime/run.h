@@ -1,7 +1,7 @@
 /* One run of a task: a thread in its connector's process, from its start until it is told to stop or fails.
- * It makes attempts, each with new instances of the plug-ins, and waits between them for whatever is away.
- * source_task.h and sink_task.h say what an attempt does. A task that is paused has no run, but see slot.h
- * for gauges. */
+ * It makes attempts, each with new instances of the plug-ins, and waits between them for whatever is
+ * unreachable. source_task.h and sink_task.h say what an attempt does. A task that is paused has no run, but
+ * see slot.h for gauges. */
 #ifndef OTTLA_SERVICES_CONNECT_RUNTIME_RUN_H
 #define OTTLA_SERVICES_CONNECT_RUNTIME_RUN_H
 
@@ -26,7 +26,7 @@ struct connect_run {
     struct connect_connector *connector;
     struct admin admin;
     struct connect_chain chain;
-    void *context; /* of the source's or the sink's task */
+    void *context; /* the state of the source's or the sink's task */
     /* Called after each pause; may be NULL. false: the work in hand is no longer this task's. */
     bool (*after_pause)(struct connect_run *run);
     struct uuid memo; /* a direct source's */
@@ -38,14 +38,15 @@ struct connect_run {
     /* Any thread reads these. */
     _Atomic int64_t records, skipped, truncated, lag;
     _Atomic int64_t skipped_at_ms; /* as in struct connect_progress; 0: never */
-    _Atomic int64_t skipped_ahead; /* of `skipped`, those beside the records that a sink is putting now */
-    _Atomic int64_t commits;       /* by a plug-in itself, which shows that it advances */
-    _Atomic int64_t alive_ms;      /* monotonic: when the thread last began to poll or to pause */
-    atomic_bool is_stopping;       /* the plug-ins may be told later */
+    /* The part of `skipped` that belongs to the batch that a sink is putting now. */
+    _Atomic int64_t skipped_ahead;
+    _Atomic int64_t commits;  /* by a plug-in itself, which shows that it advances */
+    _Atomic int64_t alive_ms; /* monotonic: when the thread last began to poll or to pause */
+    atomic_bool is_stopping;  /* the plug-ins may be told later */
     atomic_bool is_putting, has_ended;
     _Atomic uint64_t status_removals; /* as in the last pulse (channel.h) */
 
-    struct mutex lock; /* of the rest */
+    struct mutex lock; /* protects the fields below */
     struct cond woken;
     int64_t interrupt_ms;     /* when the plug-ins are told to stop at the latest */
     enum connect_state state; /* UNASSIGNED until it has started or has a cause to show; RUNNING; FAILED */
@@ -90,10 +91,10 @@ void connect_run_use_topic(struct connect_run *run, const char *topic);
 int connect_run_fail_cluster(const struct connect_run *run, int16_t code, const char *verb, const char *name,
                              struct connect_error *error);
 
-/* It goes on without n records. */
+/* It continues without n records. */
 void connect_run_count_skipped(struct connect_run *run, int64_t n, bool has_dead_letters);
 /* Decides about a bad record, by errors.tolerance, and takes the secrets out of the fault. `where` names the
- * record. 0: it is counted and logged, and the task goes on without it. Otherwise OE_INVALID. */
+ * record. 0: it is counted and logged, and the task continues without it. Otherwise OE_INVALID. */
 int connect_run_tolerate(struct connect_run *run, struct connect_fault *fault, const char *where,
                          bool has_dead_letter, struct connect_error *error);
 

@@ -9,9 +9,9 @@
 
 struct connect_runner_setup {
     struct connect_channel channel;
-    struct arena memory; /* of the rest */
+    struct arena memory; /* holds what the fields below point to */
     const char *bootstrap, *worker_id;
-    struct config_layer settings; /* of the web process */
+    struct config_layer settings; /* the web process's settings */
 };
 
 /* First of all. 0, or OE_CLOSED: no web process has started this one. Free the setup in either case. */

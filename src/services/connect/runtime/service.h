@@ -38,7 +38,7 @@ struct connect_service_options {
     struct web_cluster visitors;         /* as the web process is told to reach it */
     struct web_cluster registry;         /* the same, with the login that the registry has */
     bool registry_has_login;             /* false: visitors log in, and the process has no login of its own */
-    const struct config_layer *settings; /* of the web process */
+    const struct config_layer *settings; /* the web process's settings */
     const char *worker_id;               /* "host:port" of its REST API */
     bool is_supervised;                  /* a node has started this process */
 };
@@ -106,7 +106,7 @@ struct connect_change {
     const struct connect_setting *settings; /* valid, and with `name` */
     int settings_n;
     int64_t revision; /* that it replaces; CONNECT_REVISION_NONE: the connector is new */
-    /* Of a new one. Without it none is stored, and it starts. */
+    /* The target state of a new connector. Without one, none is stored, and the connector starts. */
     bool has_target;
     enum connect_target target;
 

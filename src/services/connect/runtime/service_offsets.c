@@ -22,7 +22,7 @@ struct offsets_call {
     struct arena *arena; /* the client's */
     struct connect_definition definition;
     bool is_sink;
-    const char *group; /* of a sink */
+    const char *group; /* a sink's consumer group */
     int64_t until_ms;
 };
 

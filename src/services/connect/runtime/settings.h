@@ -20,7 +20,7 @@ struct connect_worker_settings {
     const char *group, *configs_topic, *offsets_topic, *statuses_topic;
     const char *host; /* to which connectors of local files are pinned; NULL: the machine's name */
     int session_ms;
-    int64_t memory_bytes; /* of all its connectors; 0: not set */
+    int64_t memory_bytes; /* the limit for all its connectors together; 0: not set */
     enum connect_share share;
     bool has_login; /* there are keys ottla.connect.client.… */
 };

@@ -489,7 +489,7 @@ int connect_sink_reader_follow_cut(struct connect_sink_reader *reader, struct co
     return 0;
 }
 
-/* The commits stay as they are, apart from their times. A failure is made up for by the next call. */
+/* The commits stay as they are, apart from their times. The next call makes up for a failure. */
 void connect_sink_reader_renew_commits(struct connect_sink_reader *reader) {
     const struct positions *all = &reader->consumer.positions;
     struct admin *admin = &reader->run->admin;

@@ -37,7 +37,7 @@ struct sink_state {
     int slice_records, slice_records_max;
     int64_t well_ms; /* when it last read and committed without trouble */
 
-    /* Of the attempt. */
+    /* These belong to the current attempt. */
     void *instance;
     uint64_t assigned_serial; /* what a sink that commits by itself has been told */
     int64_t tick_ms;

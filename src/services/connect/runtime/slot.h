@@ -23,7 +23,7 @@ struct connect_slot {
     char *trace;
     struct connect_progress progress;
     int64_t measured_ms;
-    int64_t beat, commits;       /* of its run, as last measured */
+    int64_t beat, commits;       /* its run's counters, as last measured */
     int64_t advanced_ms;         /* when the run last moved records, or was seen to have none */
     int64_t skipped_at_delivery; /* the run's count when a record last got through */
     uint64_t status_memo;        /* for connect_statuses_add */

@@ -4,7 +4,7 @@
  *   2. reads the committed offsets to their end, and starts the source there,
  *   3. stores each batch and its offsets in one transaction.
  *
- * So whichever attempt has fenced last goes on from all that has been committed, and no other commits any
+ * So whichever attempt has fenced last continues from all that has been committed, and no other commits any
  * more. Errors are those of data/error.h. */
 #ifndef OTTLA_SERVICES_CONNECT_RUNTIME_SOURCE_TASK_H
 #define OTTLA_SERVICES_CONNECT_RUNTIME_SOURCE_TASK_H

@@ -4,9 +4,9 @@
  * Each record may also bring new schemas. So between two slices, converters and transformations start again
  * with an empty pool if theirs is crowded. The source does not notice.
  *
- * If a converter or the cluster is away, or a topic rejects a record, the transaction is aborted, and the
- * same batch is written again. That spares the source a restart, which for a snapshot would be a second one.
- * Only a producer that has been fenced ends the attempt. */
+ * If a converter or the cluster is unreachable, or a topic rejects a record, the transaction is aborted, and
+ * the same batch is written again. That spares the source a restart, which for a snapshot would be a second
+ * one. Only a producer that has been fenced ends the attempt. */
 #include "services/connect/runtime/source_writer.h"
 
 #include <stdio.h>
@@ -21,7 +21,7 @@ enum {
     SLICE_BYTES = 4 << 20,
     SLICE_BYTES_MAX = 512 << 20,
     TOPICS_MAX = 10000,
-    RETRY_MS = 10000, /* of one write; the transaction does not last much longer */
+    RETRY_MS = 10000, /* how long one write is retried; the transaction does not last much longer */
     WHERE_MAX = 320,
 };
 
@@ -31,8 +31,8 @@ enum { WRITE_AGAIN_NOW = 1 };
 struct target {
     char *topic;
     bool exists;
-    VEC(struct producer_record) records; /* of the slice */
-    VEC(int) indexes;                    /* of each in the batch */
+    VEC(struct producer_record) records; /* this topic's records in the current slice */
+    VEC(int) indexes;                    /* the index of each record in the batch */
 };
 
 struct connect_source_writer {

@@ -11,8 +11,8 @@ struct connect_source_writer *connect_source_writer_create(struct connect_run *r
                                                            struct producer *producer);
 void connect_source_writer_destroy(struct connect_source_writer *writer);
 
-/* Creates the topics that are missing, and waits for whatever is away. 0: the batch is committed. After an
- * error (data/error.h) it may be, and the writer is of no more use. */
+/* Creates the topics that are missing, and waits for whatever is unreachable. 0: the batch is committed.
+ * After an error (data/error.h) it may be, and the writer is of no more use. */
 int connect_source_writer_commit(struct connect_source_writer *writer, const struct source_batch *batch,
                                  struct connect_error *error);
 

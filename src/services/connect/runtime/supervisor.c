@@ -4,8 +4,8 @@
  *
  * 1. It is in the group only while there is a connector that ottla can run. Without the topics, a round is
  *    one Metadata request.
- * 2. Tasks go on through a rebalance, and while the definitions cannot be read. They stop when the group has
- *    put this worker out.
+ * 2. Tasks keep running through a rebalance, and while the definitions cannot be read. They stop when the
+ *    group has put this worker out.
  * 3. Tasks start, and statuses are written, only while both the definitions and the roster are current. If a
  *    worker that was frozen writes a status nevertheless, the task's owner corrects it in its next round.
  * 4. While the topic of the definitions is a mirror, they are another cluster's, and it acts as if there were
@@ -30,8 +30,8 @@ enum {
     ROUND_MS = 500,
     SHORT_ROUND_MS = 100, /* while it joins, or ends */
     IDLE_ROUND_MS = 1000,
-    IDLE_ROUND_MS_MOST = 8000, /* while the cluster is away, or refuses this process */
-    SLOTS_PER_MS = 4,          /* of the rest between two rounds */
+    IDLE_ROUND_MS_MOST = 8000, /* while the cluster is unreachable, or refuses this process */
+    SLOTS_PER_MS = 4,          /* the pause between two rounds takes 1 ms for this many slots */
     LEASE_MS = 2000,
     RELOAD_MS = 5000,
     ANNOUNCE_AGAIN_MS = 60000,
@@ -51,7 +51,7 @@ struct connect_supervisor {
 
     struct arena definitions_memory;
     struct connect_definition *definitions; /* by name */
-    const struct connect_plugin **plugins;  /* of each; NULL: it is foreign */
+    const struct connect_plugin **plugins;  /* one for each definition; NULL: it is foreign */
     int definitions_n, runnable_n, sinks_n;
     uint64_t definitions_version;
     bool is_standby;                     /* rule 4 */
@@ -109,7 +109,7 @@ static int copy_definitions(struct connect_supervisor *supervisor, const struct 
     return 0;
 }
 
-/* Connectors that have run here since the copy must go on. Their workers have left statuses. */
+/* Connectors that have run here since the copy must keep running. Their workers have left statuses. */
 static int ask_whether_any_ran(struct connect_supervisor *supervisor, int32_t era, bool *has_run,
                                struct connect_error *error) {
     struct state_table *statuses = &supervisor->worker->store.statuses;

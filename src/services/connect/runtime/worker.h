@@ -29,16 +29,17 @@ struct connect_worker {
     _Atomic int64_t member_until_ms;
     _Atomic int16_t group_error; /* Kafka's code, if the group refuses this worker */
 
-    struct mutex login_lock; /* of this paragraph */
+    struct mutex login_lock; /* protects the fields down to the next blank line */
     bool is_logged_in;
     struct schema_store *schemas; /* or NULL */
     int schemas_holders;
     int64_t schemas_used_ms; /* monotonic */
 
-    struct mutex lock; /* of this paragraph, by which the supervisor or the runner sleeps */
+    /* Protects the fields down to the next blank line, which the supervisor or the runner uses to sleep. */
+    struct mutex lock;
     struct cond woken;
     bool is_woken;
-    struct hashmap failures; /* of its own tasks */
+    struct hashmap failures; /* why this worker's own tasks have failed */
 };
 
 /* 0, or OE_INVALID with one line in *error. Under a node a wrong setting becomes `problem` instead, so that

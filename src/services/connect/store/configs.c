@@ -221,7 +221,7 @@ struct deciding {
     connect_decision *decide;
     void *context;
     struct connect_error *error;
-    int err; /* of the last decision */
+    int err; /* result of the last decision */
 };
 
 static bool call_decision(void *context, const struct state_table *table, struct state_batch *records) {

@@ -22,7 +22,8 @@ struct connect_definition {
     int64_t revision; /* the offset of its record */
     enum connect_target target;
     const char *pinned_host; /* or NULL */
-    const char *origin; /* of one that another cluster has created (client/service_copy/service.h), or NULL */
+    /* Set if another cluster has created the connector (client/service_copy/service.h); otherwise NULL. */
+    const char *origin;
     const char
         *resumed_on; /* the ids of its topics at `ottla cluster resume`, with spaces between; or NULL */
     /* For each task, where the topic ended when it was last told to restart. */

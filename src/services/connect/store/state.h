@@ -32,8 +32,8 @@ struct connect_progress {
     /* When it last skipped a record that is no dead letter, by its worker's wall clock. */
     int64_t skipped_at_ms;
     int64_t records_per_s;
-    int64_t lag;                                 /* of a sink, in records */
-    int64_t behind_bytes, behind_ms, slot_bytes; /* of a source (interfaces/task.h) */
+    int64_t lag;                                 /* only for a sink, in records */
+    int64_t behind_bytes, behind_ms, slot_bytes; /* only for a source (interfaces/task.h) */
     /* Both are known only while they are worth telling. */
     int64_t stalled_ms;     /* for how long it has hung, or has left waiting records untouched */
     int64_t skipped_in_row; /* since the last record that got through; dead letters count */
@@ -47,10 +47,10 @@ struct connect_progress {
 struct connect_status {
     enum connect_state state;
     const char *worker_id; /* never NULL */
-    const char *version;   /* of the plug-in; NULL: not known */
+    const char *version;   /* version of the plug-in; NULL: not known */
     /* Why it has failed; or else what it is waiting for, if it is. NULL: neither. */
     const char *trace;
-    struct connect_progress progress; /* of a task; a stopped connector may have slot_bytes */
+    struct connect_progress progress; /* for a task; a stopped connector may have slot_bytes */
 };
 
 #endif

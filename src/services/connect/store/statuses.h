@@ -23,7 +23,7 @@ struct connect_report {
      * starts. */
     int32_t generation;
     const char *member_id; /* "": not known */
-    bool is_stale;         /* of one that was read: it says RUNNING, and is too old to be believed */
+    bool is_stale;         /* set when a report is read: it says RUNNING, and is too old to be believed */
 };
 
 /* Whose status it is. */

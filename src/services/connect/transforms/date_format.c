@@ -91,7 +91,7 @@ struct moment {
     int64_t days;
     struct date date;
     int weekday; /* from Sunday, which begins a week */
-    int ms;      /* of the day */
+    int ms;      /* milliseconds since midnight */
 };
 
 static int64_t new_year(int year) { return calendar_days_of((struct date){year, 1, 1}); }

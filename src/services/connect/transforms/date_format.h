@@ -15,7 +15,7 @@ struct date_format {
     const struct date_part *parts;
     int parts_n;
     bool can_parse;        /* it has none of Y, w, W and F, which count weeks */
-    int64_t earliest_year; /* of the hundred that a year of two digits can stand for */
+    int64_t earliest_year; /* the first of the hundred years that a two-digit year can stand for */
 };
 
 /* *out is in the arena. Returns NULL, or a sentence that says what is wrong. */

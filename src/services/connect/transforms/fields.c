@@ -79,7 +79,7 @@ static int replace_entries(struct replace_field *replace, struct connect_value *
         items[map->n++] = old.items[i + 1];
     }
 
-    /* Of two fields with one name, Java keeps either. */
+    /* If two fields get the same name, Java keeps either one. */
     return replace->old_names.n ? transform_check_keys(&replace->base, map) : 0;
 }
 

@@ -36,7 +36,7 @@ struct new_record_state {
     bool keeps_tombstones, has_warned_of_delete;
     const char *route_field; /* "": none */
     struct additions fields, headers;
-    const struct connect_schema *envelope; /* of the current record */
+    const struct connect_schema *envelope; /* the envelope schema of the current record */
 };
 
 #define MODE_KEY "delete.tombstone.handling.mode"

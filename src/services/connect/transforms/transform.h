@@ -168,7 +168,7 @@ struct plan_draft {
 typedef int plan_maker(struct transform *transform, const struct connect_schema *old,
                        struct plan_draft *draft);
 
-/* schema NULL: the pool was full, and the plan will fail. The name must live until the plan is made. */
+/* schema NULL: the pool was full, and the plan will fail. The name must live until the plan is built. */
 void plan_add_field(struct plan_draft *draft, const char *name, const struct connect_schema *schema,
                     int32_t source);
 void plan_add_old_fields(struct plan_draft *draft, const struct connect_schema *old);

@@ -34,7 +34,7 @@ static const char *ask_metadata_version(struct admin *a) {
     return NULL;
 }
 
-/* It has an answer while the cluster is away, because that is when its name matters most. */
+/* It has an answer while the cluster is unreachable, because that is when its name matters most. */
 void api_cluster(struct web_request *q) {
     struct metadata_request no_topics = {0};
     struct metadata_response metadata;

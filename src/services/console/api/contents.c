@@ -18,7 +18,8 @@ static int by_topic(const void *x, const void *y) {
     return kstr_compare(a->resource_name, b->resource_name);
 }
 
-/* Of the topics whose settings the user may see, sorted by name. false: an error answer is set. */
+/* Fetches the configurations of the topics whose settings the user may see, sorted by name. false: an error
+ * answer is set. */
 static bool ask_configs(struct web_request *q, const struct metadata_response *metadata,
                         struct describe_configs_response *answer) {
     struct kstr keys[] = {KSTR("cleanup.policy"),
@@ -74,7 +75,7 @@ static const char *count_records(struct web_request *q, const struct offset_at *
     return arena_printf(&q->admin.arena, "%llu", (unsigned long long)sum);
 }
 
-/* Of all topics, or of the one in ?topic=. */
+/* Reports the contents of all topics, or of the one in ?topic=. */
 void api_contents(struct web_request *q) {
     struct metadata_request_metadata_request_topic one = {.name = target_value(&q->target, "topic")};
     struct metadata_request request = {

@@ -11,7 +11,7 @@ enum { PREFIXES_MAX = 5, TOPIC_LEN_MAX = 249 };
 static const struct dead_letter_format {
     const char *topic, *partition, *reason;
     const char *timestamp;              /* may be NULL */
-    const char *prefixes[PREFIXES_MAX]; /* of all that a failure adds */
+    const char *prefixes[PREFIXES_MAX]; /* the prefixes of all headers that a failure adds */
     bool has_binary_numbers;            /* big-endian; otherwise they are decimal text */
     bool may_lack_content;              /* then key and value are null */
 } formats[] = {

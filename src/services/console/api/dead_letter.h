@@ -21,7 +21,7 @@ struct dead_letter {
     bool lacks_content; /* it is no copy of its record, so a replay would write a tombstone */
 };
 
-/* Of a record that has failed several times, the last failure counts. false: it names no legal topic. */
+/* If a record has failed several times, the last failure counts. false: it names no legal topic. */
 bool dead_letter_read(const struct record *r, struct dead_letter *out);
 
 /* Was this header added by the failure, or by an earlier replay? */

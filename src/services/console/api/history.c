@@ -49,7 +49,7 @@ struct history {
     int32_t n;
     const struct describe_history_response *grid; /* the finest answer that has series; NULL: none has */
     bool partial, denied;
-    int64_t whole_from_ms; /* earlier sums lack the part of a broker that is away */
+    int64_t whole_from_ms; /* earlier sums lack the part of a broker that is down */
 };
 
 /* ---- asking ---- */
@@ -210,7 +210,7 @@ static bool is_late(const struct history *h, const struct answer *a, const serie
     return false;
 }
 
-/* of: the series in each answer. */
+/* Combines the nodes' values at one point by `rule`. `of` has the series in each answer. */
 static double together(struct history *h, const series *const *of, enum rule rule, int32_t point) {
     double all = NONE;
     bool left_out = false;
@@ -381,7 +381,7 @@ static void answer(struct web_request *q, const struct describe_history_request 
     if (!read_query(&h) || !ask_brokers(&h, node) || !is_allowed(&h, what)) return;
     if (in->top) ask_controllers(&h);
 
-    /* The figures of a node or a group come from one node at a time, so they are whole or missing. */
+    /* The figures of a node or a group come from one node at a time, so they are complete or missing. */
     if (node < 0 && in->group.len < 0) find_missing_past(&h);
 
     json_open(j, '{');

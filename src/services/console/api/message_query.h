@@ -2,7 +2,7 @@
  *
  *   from=end           the newest first (the default), =start, =OFFSET (with partition=), or =TIME
  *   since=, until=     not before this time, and not after that one
- *   live=true          goes on with what is written
+ *   live=true          continues with new records as they are written
  *   partition=N        only of this one
  *   key=, key_base64=  records with this key
  *   value=, find=      with this text in the value; in key, value or a header
@@ -27,9 +27,9 @@ struct message_query {
     const struct metadata_response_metadata_response_topic *topic; /* in the request's arena */
     struct search_options options; /* without `format`; its `ctx` is this query */
     struct message_decoders decoders;
-    struct strbuf key; /* of key_base64 */
+    struct strbuf key; /* the decoded key_base64 */
     int64_t now_ms;
-    int32_t leader_epoch; /* of the record that is being formatted */
+    int32_t leader_epoch; /* leader epoch of the record that is being formatted */
     bool is_crowded;      /* a record was left out, because the budget had no room for `where` to parse it */
 };
 

@@ -22,7 +22,7 @@
 #include "services/console/routes.h"
 
 enum {
-    TEXT_MAX = 1 << 20, /* of a key or value that is shown; larger ones are cut */
+    TEXT_MAX = 1 << 20, /* the most bytes of a key or value that are shown; larger ones are cut */
     REASON_MAX = 1000,
     SIGN_OF_LIFE_MS = 5000,
 };

@@ -1,5 +1,6 @@
 /* Moves of replicas. A plan changes nothing: the console shows it, and sends it back to start it. The web
- * process keeps no state, so the moves go on without it, and any page or `ottla reassign` can follow them. */
+ * process keeps no state, so the moves continue without it, and any page or `ottla reassign` can follow
+ * them. */
 #include <stdlib.h>
 
 #include "client/admin/brokers.h"

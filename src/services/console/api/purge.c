@@ -124,7 +124,8 @@ void api_purge(struct web_request *q) {
     v3_sort_partitions(metadata.topics);
     if (!read_purge(q, &metadata, &purge)) return;
 
-    int16_t failure = KERR_LEADER_NOT_AVAILABLE; /* of a partition whose leader is not among the brokers */
+    /* The error for a partition whose leader is not among the brokers. */
+    int16_t failure = KERR_LEADER_NOT_AVAILABLE;
     for (int32_t i = 0; i < metadata.brokers_n; i++) {
         int16_t code = purge_at_leader(&q->admin, metadata.brokers[i].node_id, &purge);
         if (code) failure = code;

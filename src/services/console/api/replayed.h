@@ -18,14 +18,14 @@
 
 struct replayed_range {
     int32_t partition;
-    int32_t leader_epoch; /* of the letters' batches, or -1 */
+    int32_t leader_epoch; /* leader epoch of the letters' batches, or -1 */
     int64_t first, last;  /* offsets, both included */
     int64_t newest_ms;    /* no letter in it has a later timestamp */
     int64_t reach;        /* the highest `last` of the partition up to here, because ranges may overlap */
-    const char *key;      /* of its record, if it is that record's last range; otherwise NULL */
+    const char *key;      /* key of its record, if it is that record's last range; otherwise NULL */
 };
 
-/* Of one topic of dead letters. */
+/* What has been replayed from one topic of dead letters. */
 struct replayed {
     struct admin *admin;
     char topic_id[UUID_TEXT];

@@ -34,7 +34,7 @@ static const char *take_text(struct kstr *rest) {
     return text ? text : "";
 }
 
-/* Of an ErrorResponse or a NoticeResponse. "": it has none with this letter. */
+/* Returns a field of an ErrorResponse or a NoticeResponse. "": it has none with this letter. */
 static const char *find_field(struct kstr body, char letter) {
     for (const char *field; *(field = take_text(&body));)
         if (*field == letter) return field + 1;

@@ -289,7 +289,7 @@ class CopyDialog {
 
   /**
    * @param {Run} run
-   * @param {boolean} isUnknown to go on could write records twice
+   * @param {boolean} isUnknown continuing could write records twice
    */
   #offerNextStep(run, isUnknown) {
     const goOn = () => this.#write(run);

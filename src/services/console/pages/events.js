@@ -16,7 +16,7 @@ function ofBrokers(e) {
     ? { kind: "rebalance", text: `Group ${e.group} rebalanced`, href: `#/groups/${url(e.group)}`, labels: { group: e.group } }
     : { kind: e.cause === "up" ? "up" : "down", text: capital(e.text), href: `#/nodes/${e.broker}/why`, labels: { node: String(e.broker) } };
 
-  // Of an event that repeats, a broker keeps only the first time and the last.
+  // When an event repeats, a broker keeps only the first time and the last.
   return [{ ...event, ms: e.first_ms, count: 1 }, { ...event, ms: e.last_ms, count: e.count - 1 }].filter((one) => one.count > 0);
 }
 

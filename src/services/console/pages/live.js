@@ -5,7 +5,7 @@ const PAUSE = 5000, PAUSE_MOST = 30000; // ms between two looks
 const SETTLE = [300, 1000]; // a broker hears of a change later than the controller's answer, so the first looks after one come sooner
 
 const looks = new Set();
-const troubles = new Map(); // of the looks whose last try has failed
+const troubles = new Map(); // the error of each poll whose last attempt has failed
 
 /** Everything that is live asks again now. */
 export const refresh = () => looks.forEach((look) => look.now());

@@ -27,7 +27,7 @@ async function beginSingleSignOn(home) {
   location.assign(url);
 }
 
-/** Goes on with a single sign-on, if the address says that one is under way. Throws if it has failed. */
+/** Continues a single sign-on, if the address says that one is under way. Throws if it has failed. */
 async function resumeSingleSignOn() {
   const query = new URLSearchParams(location.search);
   if (query.has("sso")) {

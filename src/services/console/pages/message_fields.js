@@ -9,7 +9,7 @@ import { members, values } from "./typed.js";
  *   dead_letter?: {topic: string, reason: ?string, returned: boolean, replayed?: boolean, no_content?: boolean, leader_epoch: number, added_headers: number[]}}} KafkaRecord
  */
 
-const FIELDS_MAX = 200, DEPTH_MAX = 6, SAMPLE = 200; // of the fields that are offered; any other can be typed
+const FIELDS_MAX = 200, DEPTH_MAX = 6, SAMPLE = 200; // these limit the fields that are offered; any other can be typed
 const STEP = /\.([\p{L}\d_]+)|\."((?:[^"]|"")*)"|\[(\d+)\]/gu;
 const FIELD = new RegExp(`(key|value|header)(?:${STEP.source})+`, "gu");
 

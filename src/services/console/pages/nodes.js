@@ -13,7 +13,7 @@ const usage = (d) => (d.failed ? h("span", { class: "tag bad" }, "failed") : d.t
 /** Does the broker take no new replicas, as during its decommissioning? */
 export const isCordoned = (b) => b.directories?.length > 0 && b.directories.every((d) => d.cordoned);
 
-const TONES = { running: "good", decommissioned: "quiet" }; // of a broker's state; any other is bad
+const TONES = { running: "good", decommissioned: "quiet" }; // by a broker's state; any other state is bad
 
 /** update(the answer of /api/overview) fills it. Without a controller, leaders and ISRs are not known. */
 export function brokerTable() {

@@ -12,7 +12,7 @@ import { Refused, ask, h, note, url } from "./ui.js";
 
 const FRESH_MS = 10000;
 const TYPING_MS = 300; // the pause after which a typed name is checked
-const NAMES_MAX = 20; // of a longer selection, the rest is left to the cluster
+const NAMES_MAX = 20; // names checked in a selection; the rest is left to the cluster
 
 /** @type {Map<string, {askedAt: number, denied: string[], resource?: string}>} by the path of the question */
 const answers = new Map();

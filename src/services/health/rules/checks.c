@@ -1,4 +1,4 @@
-/* The rules about what goes on in topics, on brokers and on their disks. See checks.h. */
+/* The rules about what happens in topics, on brokers and on their disks. See checks.h. */
 #include "services/health/rules/checks.h"
 
 #include "client/text/words.h"
@@ -81,7 +81,7 @@ void check_silent(struct evaluation *e) {
         if (t->written < 0) evaluation_mark_unknown(e, LABEL_TOPIC, t->name);
         if (t->written <= 0 || (t->internal && !e->values->all)) continue;
         struct activity {
-            struct mark first, last; /* of the busy time */
+            struct mark first, last; /* start and end of the busy time */
             int64_t still_ms;        /* the last look that found no new records */
         } *p = evaluation_state(e, OF_TOPIC(t), sizeof *p, true);
         if (t->written != p->last.value) {

@@ -42,7 +42,7 @@ struct rule {
      * only the labels are known, and names each label of the rule. `fix` is the usual command. */
     const char *brief, *fix;
     unsigned flags;
-    int64_t most; /* of the threshold; 0: it has none */
+    int64_t most; /* the highest threshold allowed; 0: the rule has none */
 };
 
 extern const struct rule alert_rules[RULES];

@@ -59,7 +59,7 @@ struct broker {
     enum { UNASKED, TELLS, SHOWS_ONE } certificates; /* it tells those of all its listeners, or not */
     bool is_listed;                                  /* in the newest list of brokers */
     int64_t listed_ms;                               /* when it last was */
-    int age;                                         /* of what is known of its certificates, in probes */
+    int age;                                         /* probes since its certificates were last checked */
     bool hangs;                                      /* it has used up its time in this probe */
     int64_t missing_ms; /* since when it does not answer, by the active controller's clock; 0: it does */
 };
@@ -71,18 +71,18 @@ struct prober {
     struct client *bootstrap_client; /* NULL while a known broker answers */
     VEC(struct broker *) brokers;    /* in the order of their ids */
     unsigned to_open, to_ask;        /* whose turn it is */
-    int32_t epoch, leader;           /* of the newest controller that has answered, */
+    int32_t epoch, leader;           /* as reported by the newest controller that has answered, */
     int64_t epoch_ms;                /* and when it last did */
     int64_t hidden_until_ms;
     char cluster[64], why[CLIENT_WHY_MAX];
     struct strbuf addresses;
-    struct arena arena; /* of one probe */
+    struct arena arena; /* memory for one probe */
     struct probe_result probe;
     struct describe_causes_response_layout layout; /* in that arena */
 
     bool is_single; /* made by prober_create_for */
     unsigned probes;
-    struct arena address_arena; /* of the last check of the bootstrap list */
+    struct arena address_arena; /* memory for the last check of the bootstrap list */
     struct seen_address *wrong_addresses;
     int wrong_addresses_n;
 };

@@ -1,6 +1,6 @@
 /* Probes a cluster: which nodes answer, and whether there is an active controller. It keeps a
- * connection to each broker, so it goes on when the bootstrap servers are down. Blocks for a few timeouts at
- * most, however many nodes hang. One owner, one thread. */
+ * connection to each broker, so it keeps working when the bootstrap servers are down. Blocks for a few
+ * timeouts at most, however many nodes hang. One owner, one thread. */
 #ifndef OTTLA_SERVICES_HEALTH_SURVEY_PROBER_H
 #define OTTLA_SERVICES_HEALTH_SURVEY_PROBER_H
 

@@ -24,7 +24,8 @@ struct seen_route;
 /* It begins zeroed. */
 struct route_check {
     VEC(struct tried_route) routes;
-    int64_t quickest_ms; /* of the brokers' answers; it shows how far away this machine is */
+    /* Time of the quickest answer from a broker; it shows how far away this machine is. */
+    int64_t quickest_ms;
 };
 
 /* Adds the listeners of a broker's answer, which are borrowed. host: where the broker was reached. */

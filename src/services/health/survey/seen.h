@@ -23,12 +23,13 @@ struct seen_node {
     int32_t id;
     bool is_broker, is_voter;
     bool fenced;
-    enum node_reply reply;       /* of a broker that is not fenced */
-    const char *why;             /* of REPLY_MISSING */
-    bool late;                   /* a voter that has stopped fetching from the active controller */
-    bool strays;                 /* a broker that is answered by a controller which has been replaced, */
-    int32_t old_controller;      /* namely this one */
-    const char *certificate_end; /* of the one that expires first: "2027-01-25"; NULL: it has shown none */
+    enum node_reply reply;  /* only for a broker that is not fenced */
+    const char *why;        /* the reason for REPLY_MISSING */
+    bool late;              /* a voter that has stopped fetching from the active controller */
+    bool strays;            /* a broker that is answered by a controller which has been replaced, */
+    int32_t old_controller; /* namely this one */
+    /* The earliest expiry date of its certificates: "2027-01-25"; NULL: it has shown none. */
+    const char *certificate_end;
     int certificate_days;
     const char *certificate_listener; /* NULL: not known */
 
@@ -37,7 +38,7 @@ struct seen_node {
     bool runs;            /* it has fetched from the active controller since it has ceased to answer */
     bool may_run;         /* a later probe will tell */
     bool decommissioned;  /* fenced, cordoned and empty */
-    int64_t caught_up_ms; /* of a voter: when it last was, by the active controller's clock */
+    int64_t caught_up_ms; /* when a voter was last caught up, by the active controller's clock */
 
     const struct launch *launch; /* as a broker last told it; NULL: it has not */
 };
@@ -53,7 +54,7 @@ struct seen_address {
     const char *text;
     const char *failure; /* NULL: it answers */
     bool is_foreign;
-    const char *cluster; /* of a foreign one */
+    const char *cluster; /* the cluster that a foreign address leads to */
 };
 
 enum quorum_reply { QUORUM_SILENT, QUORUM_ANSWERS, QUORUM_HIDDEN /* by the ACLs, or there is none */ };
@@ -102,10 +103,10 @@ struct seen_web {
     bool is_known, is_down;
     bool watches;           /* it applies these rules, and so follows trends */
     int32_t exits;          /* lately, in a row */
-    int32_t signal, status; /* of the last one; signal 0: it has exited with that status */
+    int32_t signal, status; /* how the last one ended; signal 0: it has exited with that status */
     const char *failure;    /* its own reason, if it cannot start; or NULL */
     struct error_burst bursts[SERVICES];
-    int32_t failing_receivers; /* of alerts */
+    int32_t failing_receivers; /* alert receivers that are failing */
 };
 
 /* The counts are partitions. */
@@ -115,8 +116,8 @@ struct seen_broker {
     bool has_told_directories, has_told_damage;
     bool hides_events; /* it is up, but has not told them */
     int32_t behind;    /* it is not in their ISR, and is not being added to them */
-    int32_t slow;      /* of `behind`, those in whose ISR it still is (client/diagnosis/stalled.h) */
-    int32_t dropped;   /* it has left their ISR since the last survey, although it is up */
+    int32_t slow;    /* the partitions among `behind` in whose ISR it still is (client/diagnosis/stalled.h) */
+    int32_t dropped; /* it has left their ISR since the last survey, although it is up */
     int32_t preferred; /* it is their first replica, */
     int32_t displaced; /* and is in sync, but another one leads */
 
@@ -146,7 +147,7 @@ struct seen_directory {
     const char *failure; /* NULL: it works */
     int64_t total, free; /* bytes; total <= 0: unknown */
 
-    /* Of one that DescribeLogDirs does not tell, such as that of the metadata log: */
+    /* For a directory that DescribeLogDirs does not report, such as that of the metadata log: */
     bool is_full;
     bool on_controller; /* the node is no broker */
 };
@@ -167,9 +168,9 @@ struct seen_topic {
     const char *name;
     bool internal;
     int32_t partitions;
-    int32_t fewest_replicas, most_replicas; /* of its partitions */
+    int32_t fewest_replicas, most_replicas; /* among its partitions */
     int32_t min_isr;                        /* 0: unknown */
-    struct node_set absent;                 /* the brokers whose replicas are away or not in sync */
+    struct node_set absent;                 /* the brokers whose replicas are offline or not in sync */
 
     int32_t offline;                             /* partitions */
     struct seen_outage outage;                   /* the first of them */
@@ -284,7 +285,7 @@ struct seen_damage {
     int64_t first, last;   /* offsets; last < first: the log is being checked or recovered */
     bool lost;             /* else they wait for a repair */
     bool is_dropped;       /* lost by an election, not by damage */
-    bool is_tail;          /* lost with the log, which goes on after what tiered storage has */
+    bool is_tail;          /* lost with the log, which continues after what tiered storage has */
     bool is_withheld;      /* the whole replica is not served until then */
     bool on_controller;    /* the node is no broker */
     const char *next_step; /* may be NULL */
@@ -298,24 +299,24 @@ struct seen_mirror {
 struct seen_link {
     const char *name;
     bool runs, is_paused;
-    int64_t lag_ms;      /* of its records, topics or commits, whichever is oldest; -1: unknown */
+    int64_t lag_ms;      /* lag of its records, topics or commits, whichever is oldest; -1: unknown */
     const char *slowest; /* the mirror that is furthest behind, or whose lag is unknown; may be NULL */
     int64_t lacks;       /* records of `slowest`; -1: unknown */
-    const char *failure; /* of its last attempt to read the source; NULL: none */
+    const char *failure; /* why its last attempt to read the source failed; NULL: it did not */
     int64_t throttle;    /* bytes a second; 0: none */
     struct seen_mirror *stopped;
     int stopped_n;
-    const char *
-        *taken_names; /* of the source's topics that are not copied, because this cluster has them too */
+    const char **taken_names; /* the source's topics that are not copied, because this cluster has them too */
     int taken_names_n;
 };
 
 /* A tiered topic, by the leaders of its partitions. */
 struct seen_tier {
     const char *topic;
-    int64_t lag_ms, lag_bytes; /* of the closed segments that are not in the store; ms: of the oldest */
-    int32_t unknown;           /* partitions whose leader has not read what the store has */
-    int32_t failing;           /* partitions whose last copy or deletion has failed */
+    /* The closed segments that are not in the store: the age of the oldest, and their total size. */
+    int64_t lag_ms, lag_bytes;
+    int32_t unknown; /* partitions whose leader has not read what the store has */
+    int32_t failing; /* partitions whose last copy or deletion has failed */
 };
 
 /* Where the cluster and its tiered storage disagree; one for all partitions of a topic. */
@@ -355,7 +356,7 @@ struct seen_copies {
 struct seen_missing_topic {
     const char *name, *why;
 };
-enum { MISSING_TOPICS_MAX = 3 }; /* of groups, of transactions and of share groups */
+enum { MISSING_TOPICS_MAX = 3 }; /* the internal topics for groups, transactions and share groups */
 
 /* A topic with the services' state that has lost records. */
 struct seen_lost_state {
@@ -443,7 +444,7 @@ struct seen_connector {
 
     bool has_slot;        /* it reads a replication slot of PostgreSQL */
     int64_t slot_bytes;   /* that the database keeps for it; -1: unknown */
-    int64_t behind_bytes; /* of those, what it has not read */
+    int64_t behind_bytes; /* the part of slot_bytes that it has not read */
 
     int64_t stalled_ms, skipped_in_row; /* the most of any task, as in struct connect_progress */
 

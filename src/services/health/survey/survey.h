@@ -31,7 +31,7 @@ struct topic_past {
 struct surveyor {
     struct hashmap topics; /* name → struct topic_past */
     uint32_t surveys;
-    unsigned turns[3];      /* of the groups that are examined one by one, by their urgency */
+    unsigned turns[3]; /* for each urgency, whose turn it is among the groups that are examined one by one */
     const atomic_bool *end; /* once it is set, the survey gives up; may be NULL */
     /* Has a later probe found this broker silent? Each step would otherwise wait for it. May be NULL. */
     bool (*is_silent)(void *ctx, int32_t id);

@@ -304,7 +304,7 @@ void survey_groups(struct surveyor *s, struct admin *a, const struct group_choic
     struct leader_query query = {s};
 
     out->has_all_groups = true;
-    for (int i = 0; i < out->topics_n; i++) /* a coordinator that is away lists no groups */
+    for (int i = 0; i < out->topics_n; i++) /* a coordinator that is down lists no groups */
         if (!strcmp(out->topics[i].name, "__consumer_offsets") && out->topics[i].written < 0)
             out->has_all_groups = false;
 

@@ -12,8 +12,9 @@ struct group_survey {
     struct admin *a;
     struct survey *out;
     const struct group_choice *choice;
-    int cap;                                 /* of out->readers */
-    struct describe_causes_response *events; /* of each broker; NULL: no group has needed them yet */
+    int cap; /* capacity of out->readers */
+    /* One response for each broker; NULL: no group has needed them yet. */
+    struct describe_causes_response *events;
 };
 
 void group_survey_add(struct group_survey *g, struct seen_reader r);

@@ -107,7 +107,7 @@ static enum urgency urgency_of(const struct group_survey *g, const struct seen_r
     return r->empty && !g->choice->all ? ABANDONED : WITH_MEMBERS;
 }
 
-/* Of the `n` readers from `turn` on. */
+/* Counts the suspect groups with this urgency among the `n` readers from `turn` on. */
 static int count_suspect_groups(const struct group_survey *g, enum urgency urgency, unsigned turn, int n) {
     const char *last = NULL;
     int groups = 0;

@@ -128,7 +128,7 @@ static void see_outage(struct step *w, struct seen_topic *t, const partition *p)
 }
 
 static void see_partition(struct step *w, struct seen_topic *t, const partition *p) {
-    /* Without a controller, the metadata goes on naming a leader that has died. */
+    /* Without a controller, the metadata keeps naming a leader that has died. */
     bool is_offline = p->leader_id < 0 || (w->out->is_headless && !is_served(w->out, p, p->leader_id)) ||
                       leader_refuses(w->out, t->name, p);
     bool has_shrunk = !is_offline && p->isr_nodes_n < p->replica_nodes_n;

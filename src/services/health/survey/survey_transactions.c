@@ -131,7 +131,7 @@ static bool ask_broker(const struct surveyor *s, struct admin *a, int32_t node, 
 void survey_transactions(const struct surveyor *s, struct admin *a, struct survey *out) {
     transaction_list all = {0};
     out->has_all_transactions = true;
-    for (int i = 0; i < out->topics_n; i++) /* a coordinator that is away lists none */
+    for (int i = 0; i < out->topics_n; i++) /* a coordinator that is down lists none */
         if (!strcmp(out->topics[i].name, "__transaction_state") && out->topics[i].written < 0)
             out->has_all_transactions = false;
 

@@ -14,7 +14,7 @@
 #include "base/secret.h"
 
 enum {
-    DIGEST_CHARS = 43,              /* of SHA-256 in base64url */
+    DIGEST_CHARS = 43,              /* length of SHA-256 in base64url */
     DIGEST_TEXT = DIGEST_CHARS + 2, /* with room for the padding and a NUL */
     STAMP_CHARS = 2 * (16 + 1),     /* "TIME.RANDOM." */
     STATE_CHARS = STAMP_CHARS + DIGEST_CHARS,

@@ -17,7 +17,7 @@ enum { OIDC_LOGIN_SECONDS = 30 * 60 }; /* from step 1 to step 3 */
 
 struct oidc_flow {
     struct oidc_provider *provider; /* borrowed */
-    uint64_t key[4];                /* of the MACs */
+    uint64_t key[4];                /* the secret key for the MACs */
 };
 
 void oidc_flow_init(struct oidc_flow *flow, struct oidc_provider *provider);

@@ -14,7 +14,7 @@
 
 enum {
     RETRY_MS = 2000,             /* after the provider has not answered */
-    UNKNOWN_LIFE_S = 5 * 60,     /* of a token for which the provider states none */
+    UNKNOWN_LIFE_S = 5 * 60,     /* assumed lifetime of a token for which the provider states none */
     LIFE_MAX_S = 30 * 24 * 3600, /* as the longest session */
     WHY_MAX = 2000,
 };
@@ -31,7 +31,8 @@ struct oidc_grant {
     char *refresh_token; /* NULL: there is none, or it was refused */
     bool omits_scope;    /* the provider accepts a refresh only without the scopes */
     int64_t retry_ms;
-    _Atomic int64_t due_ms, expires_ms; /* of the cluster's token; monotonic. Read without the lock */
+    /* When the cluster's token is due for refresh, and when it expires; monotonic. Read without the lock. */
+    _Atomic int64_t due_ms, expires_ms;
 };
 
 static const char *text_of(const struct jvalue *object, const char *name) {
@@ -265,7 +266,7 @@ static bool try_refresh(struct oidc_grant *grant, struct bearer *bearer) {
 int oidc_grant_refresh(struct oidc_grant *grant, struct bearer *bearer, bool *is_replaced) {
     *is_replaced = false;
 
-    /* While one request refreshes, the others go on with the old token if they can. */
+    /* While one request refreshes, the others continue with the old token if they can. */
     if (has_expired(grant))
         mutex_lock(&grant->lock);
     else if (!mutex_trylock(&grant->lock))

@@ -130,7 +130,7 @@ static void copy_answer(struct forward *f, struct web_request *q) {
     strbuf_free(&response->body);
 }
 
-/* err: of the call, which is over. FORWARD_NOWHERE: go on. */
+/* err: the result of the call, which has ended. FORWARD_NOWHERE: continue. */
 static enum forward_result on_call_over(struct forward *f, struct web_request *q, int err) {
     int status = err ? 0 : f->response.status;
     bool is_miss = status == FORWARD_MISS || status == 401 || status >= 600;

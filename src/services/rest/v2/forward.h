@@ -13,15 +13,16 @@ struct forward;
 
 enum forward_purpose {
     FORWARD_REQUEST,
-    FORWARD_FIND,    /* only asks whether the instance is there */
-    FORWARD_CLAIM,   /* the same, because this process is about to create it */
-    FORWARD_FOREIGN, /* of forward_sender: by this process itself, or by one that lets other people in */
+    FORWARD_FIND,  /* only asks whether the instance is there */
+    FORWARD_CLAIM, /* the same, because this process is about to create it */
+    /* Only from forward_sender: sent by this process itself, or by one that lets other people in. */
+    FORWARD_FOREIGN,
 };
 
 enum forward_result {
     FORWARD_WAITS,    /* the request pauses; call again */
     FORWARD_ANSWERED, /* the request has its answer */
-    FORWARD_FOUND,    /* of a claim: a peer has the name */
+    FORWARD_FOUND,    /* only for a claim: a peer has the name */
     FORWARD_NOWHERE,
     FORWARD_UNSURE, /* a peer that may have it does not answer */
 };

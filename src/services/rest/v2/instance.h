@@ -33,7 +33,7 @@ struct instance {
     const char *group, *name; /* within `key` */
     struct tenant *tenant;    /* its user; where nobody logs in, all instances have the same */
 
-    /* of the one who has taken it */
+    /* these belong to whoever has taken the instance */
     struct login login;
     enum reading reads;
     uint64_t digest;          /* a digest of its subscription */

@@ -32,7 +32,7 @@ struct web_peers {
     struct web_peers_options o;
     uint64_t id, kind;
     char machine[MACHINE_NAME];
-    struct mutex lock; /* of all that follows */
+    struct mutex lock; /* protects the fields below */
     bool has_tried_login, has_tried_tls;
     struct login login; /* user NULL: it has none of its own */
     struct member *member;

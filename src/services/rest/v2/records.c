@@ -27,10 +27,10 @@ struct poll {
     struct web_request *q;
     struct instance *in;
     int64_t until_ms, first_ms; /* the latter: when it got its first record */
-    int64_t max_bytes, bytes;   /* of keys and values */
+    int64_t max_bytes, bytes;   /* these count the bytes of keys and values */
     int32_t records;
     bool is_reading;
-    int code; /* why it cannot go on: an enum serde_code */
+    int code; /* why it cannot continue: an enum serde_code */
     struct schema_problem why;
     struct fetcher_poll fetch; /* its error is the other reason */
     struct decoding decoding;

@@ -12,7 +12,7 @@ struct visit {
     bool is_taken;
     int64_t began_ms;
     void (*act)(struct web_request *q, struct instance *in);
-    void *state; /* of the route; ended by `done`, before the instance is put back */
+    void *state; /* the route's own state; ended by `done`, before the instance is put back */
     void (*done)(struct web_request *q, struct visit *v);
 };
 

@@ -10,11 +10,11 @@ enum { CHANGES_MAX = 1000, ONE_MAX = 64 << 20 };
 
 /* Whose configuration it is. */
 struct owner {
-    struct kstr cluster, name; /* of all brokers: "" */
+    struct kstr cluster, name; /* the name is "" for the configuration of all brokers */
     int8_t type;
     int32_t node;         /* that has to be asked; -1: any */
     const char *kind;     /* "KafkaTopicConfig" */
-    const char *path;     /* of the list */
+    const char *path;     /* URL path of the list */
     const char *resource; /* "topic=orders/config"; a value's is that and "=name" */
     int arg;              /* the route's argument that names a value */
 };

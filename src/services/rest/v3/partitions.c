@@ -1,4 +1,4 @@
-/* Partitions, their replicas and offsets, and moves that go on. */
+/* Partitions, their replicas and offsets, and moves in progress. */
 
 #include "api/list_partition_reassignments.h"
 #include "client/admin/offsets.h"

@@ -20,8 +20,8 @@ struct part {
 /* A record of the body. */
 struct entry {
     const char *wrong; /* why it is invalid; NULL: it is valid */
-    int code;          /* of that */
-    struct kstr id;    /* of a batch's entry */
+    int code;          /* the error code for `wrong` */
+    struct kstr id;    /* the id of an entry in a batch */
     struct part key, value;
 };
 
@@ -432,7 +432,7 @@ static void add_last_line(struct web_request *q, const char *why) {
     strbuf_adds(&q->json.out, "\r\n");
 }
 
-/* In the middle of a stream the request's refusal is the line of each record, and the stream goes on. */
+/* In the middle of a stream the request's refusal is the line of each record, and the stream continues. */
 static void repeat_refusal(struct web_request *q, int n) {
     const char *line = arena_printf(&q->admin.arena, "%s\r\n", strbuf_str(&q->json.out));
     strbuf_reset(&q->json.out);

@@ -22,7 +22,7 @@ struct sql_activity {
     enum sql_activity_state state;
     int64_t session_ms, transaction_ms, statement_ms, state_ms; /* when they began, since 1970; 0: none has */
     char user[SQL_SHOWN_USER], database[SQL_SHOWN_NAME], application[SQL_SHOWN_NAME];
-    char address[SQL_SHOWN_NAME]; /* of its client; may be empty */
+    char address[SQL_SHOWN_NAME]; /* the client's address; may be empty */
     int32_t port;                 /* 0: it is not known */
     char text[SQL_SHOWN_TEXT];    /* the beginning of its last statement that has needed a place */
 };

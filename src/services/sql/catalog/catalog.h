@@ -16,7 +16,7 @@ struct sql_catalog *sql_catalog_open(struct sql_tables *tables, struct sql_conte
 /* Before a statement is compiled. Without them, pg_stat_activity has only the own session. Borrowed. */
 void sql_catalog_show_sessions(struct sql_catalog *catalog, struct sql_sessions *sessions);
 struct sql_snapshot *sql_catalog_snapshot(const struct sql_catalog *catalog);
-/* Without this, a view's name is an error, as it must be in a query that goes on. */
+/* Without this, a view's name is an error, as it must be in a streaming query. */
 void sql_catalog_allow_views(struct sql_catalog *catalog);
 
 /* Like the environment's find_relation. 42P09: a topic and a view have the name, and prefers_view is

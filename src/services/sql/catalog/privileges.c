@@ -93,7 +93,7 @@ static const char *const of_tables[] = {"SELECT",   "INSERT",  "UPDATE", "REFERE
                                         "TRUNCATE", "TRIGGER", "RULE",   NULL};
 static const char *const of_columns[] = {"SELECT", "INSERT", "UPDATE", "REFERENCES", NULL};
 
-/* Of either list. table may be NULL. */
+/* Returns the privileges held on a table, as bits for either list above. table may be NULL. */
 static unsigned held_on(const struct catalog_table *table) {
     if (!table) return 0;
     return (table->lacks_read ? 0 : FIRST) | (catalog_may_insert(table) ? SECOND : 0);

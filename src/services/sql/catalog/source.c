@@ -1,6 +1,6 @@
 /* The catalog's own relations as sources: from a definition to columns, and from a fill function to rows.
  *
- * Rows about tables are made a few tables at a time, so a LIMIT spares the topics after it. Only the wanted
+ * Rows about tables are built a few tables at a time, so a LIMIT spares the topics after it. Only the wanted
  * columns are kept. */
 #include <stdlib.h>
 

@@ -12,7 +12,7 @@ struct aggregate {
     const struct jvalue *over;
     struct exprs direct;    /* the function's arguments */
     struct exprs compared;  /* the same for DISTINCT, which sees rows and not their JSON */
-    struct exprs arguments; /* of each node: first the function's, then those of `suffix` */
+    struct exprs arguments; /* the arguments of each node: first the function's, then those of `suffix` */
     bool is_distinct;       /* by the engine's own DISTINCT */
     const char *order, *suffix;
 };

@@ -1,4 +1,4 @@
-/* Comparisons, and the forms that are made of them: IN, BETWEEN, ANY, ALL, IS DISTINCT FROM and NULLIF.
+/* Comparisons, and the forms that are built from them: IN, BETWEEN, ANY, ALL, IS DISTINCT FROM and NULLIF.
  *
  * The engine reads less if it sees a plain column against a constant. So integers are compared as they
  * are, and a comparison with an array of constants becomes a list. */

@@ -31,7 +31,7 @@ struct sql_environment {
     const struct sql_function_list *functions; /* beside the built-in ones */
 };
 
-/* The plan is one step of a query that goes on. If it has windows, it gives those that begin in this range of
+/* The plan is one step of a streaming query. If it has windows, it gives those that begin in this range of
  * µs since 1970. */
 struct sql_streaming {
     int64_t from_us, to_us;

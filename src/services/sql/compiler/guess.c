@@ -42,7 +42,7 @@ struct expr *guess_time_for(struct compiler *c, struct expr *e, uint32_t other) 
 }
 
 /* A literal decides by itself, so that the answer does not depend on the sample. Otherwise each row would
- * pay for the attempt, which is made only where times are likely. */
+ * pay for the attempt, so it is tried only where times are likely. */
 static bool may_both_be_times(struct compiler *c, bool is_equality, const struct expr *field,
                               const struct expr *other) {
     if (other->type.oid != SQL_UNKNOWN && other->type.oid != SQL_TEXT && other->type.oid != SQL_VARCHAR)

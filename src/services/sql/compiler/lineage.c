@@ -2,7 +2,7 @@
  * expression that it was made of, so no walk leaves its own expression. */
 #include "services/sql/compiler/guess.h"
 
-enum { ANCESTORS_MAX = 32 }; /* of one value; further ones are ignored */
+enum { ANCESTORS_MAX = 32 }; /* the most ancestors of one value; further ones are ignored */
 
 static void add_ancestor(struct compiler *c, struct lineage *lineage, struct ancestor ancestor) {
     for (int i = 0; i < lineage->n; i++) {

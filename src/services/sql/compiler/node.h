@@ -44,7 +44,7 @@ static inline const struct jvalue *node_items(const struct jvalue *node) {
     return jvalue_get(jvalue_get(node, "List"), "items");
 }
 
-/* Of a list of String nodes. "": that item is none. */
+/* Returns the text of item i in a list of String nodes. "": that item is no String. */
 static inline const char *node_name_at(const struct jvalue *list, int i) {
     const char *name = node_text(jvalue_get(node_at(list, i), "String"), "sval");
     return name ? name : "";

@@ -1,4 +1,4 @@
-/* What a query that goes on computes from a record alone. A column's *origin* is its value as an expression
+/* What a streaming query computes from a record alone. A column's *origin* is its value as an expression
  * over the stream's own columns. It has none if it depends on another table, on other rows, or on the clock.
  *
  * Origins allow two further scans of the stream, which leave out its joins and subqueries: one for the times
@@ -122,7 +122,7 @@ struct expr *origin_is_tombstone(struct compiler *c) {
                     origin_use_column(c, "_key"));
 }
 
-/* Lists the columns that a tombstone has too. Returns whether its key is made from the record's. */
+/* Lists the columns that a tombstone has too. Returns whether its key is derived from the record's. */
 static bool print_tombstone_columns(struct compiler *c, const struct query *query, struct text *list) {
     bool has_key = false;
     for (int i = 0; i < query->columns.n && i < c->compilation->targets_n; i++) {

@@ -16,7 +16,7 @@ enum {
     TEXT_MAX = 4 << 20,  /* bytes */
     CHAIN_MAX = 10000,   /* tokens that may each add a level to the tree */
     BRACKETS_MAX = 200,  /* within each other */
-    TREE_DEPTH_MAX = 800 /* of the JSON; an operator takes two levels */
+    TREE_DEPTH_MAX = 800 /* nesting of the JSON; an operator takes two levels */
 };
 
 /* ---- as in pg_query.h ---- */
@@ -111,8 +111,8 @@ bool sql_token_is_word(struct kstr token, const char *keyword) {
 
 /* What lies between two brackets. A comma ends a chain, except one of set operations. */
 struct bracket {
-    int chain, inner; /* of the present item: its tokens, and the deepest of its brackets */
-    int deepest;      /* of the earlier items */
+    int chain, inner; /* for the current item: its tokens, and the deepest of its brackets */
+    int deepest;      /* the greatest depth among the earlier items */
     int set_operations;
 };
 

@@ -17,7 +17,7 @@ struct sql_plan_scan {
     struct sql_top top;
     int top_parameters[2];                    /* the numbers of those that add to its rows; 0: none */
     int range_parameters[SQL_TOP_RANGES_MAX]; /* likewise, by range: it adds to each end that is not open */
-    const bool *is_used;                      /* by column; only for a query that goes on */
+    const bool *is_used;                      /* by column; only for a streaming query */
 };
 
 /* A name in FROM that stands for a table or a view. */
@@ -36,17 +36,17 @@ struct sql_result_column {
     const char *name;
     struct sql_type type;
     uint32_t relation; /* where it comes from unchanged; 0: it is computed */
-    int16_t number;    /* of the column there, from 1 */
+    int16_t number;    /* the column's number in that relation, from 1 */
 };
 
-/* The call of date_trunc, date_bin or hop by which a query that goes on groups its records. */
+/* The call of date_trunc, date_bin or hop by which a streaming query groups its records. */
 struct sql_window {
     const struct sql_function *function; /* NULL: it has no windows */
     struct sql_value arguments[3];       /* constants, except for the record's time */
     int arguments_n, time_at;
 
     /* Both are NULL if the time is _timestamp. */
-    const char *field; /* the first column that the time is made from */
+    const char *field; /* the first column that the time is derived from */
     const char
         *times_text; /* another text for the plan: the partition, offset and time of each record, in order */
 };
@@ -75,7 +75,7 @@ struct sql_plan {
     const struct sql_guess *guesses;
     int guesses_n;
 
-    /* Only for a query that goes on. Its other scans are of tables in `latest`. */
+    /* Only for a streaming query. Its other scans are of tables in `latest`. */
     int stream_scan;
     struct sql_window window;
     bool reads_tombstones; /* it makes rows of them on purpose, by asking whether _value is null */

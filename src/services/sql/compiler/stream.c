@@ -1,4 +1,4 @@
-/* Queries that go on (continuous/stream.h). Such a query is run on one piece of its topic after another, so
+/* Streaming queries (continuous/stream.h). Such a query is run on one piece of its topic after another, so
  * the pieces' results together must be the result over the whole. That holds if
  *
  * 1. one topic is read, once, and all other tables are in `latest`;

@@ -37,7 +37,7 @@ enum expr_kind {
     EXPR_COLUMN,
     EXPR_TEMPLATE, /* `text`, in which $1, $2 and so on are the arguments */
     EXPR_FUNCTION, /* a template whose arguments may all be evaluated first */
-    EXPR_CALL,     /* of `function`, which has code */
+    EXPR_CALL,     /* a call of `function`, which has code */
     EXPR_SUBQUERY, /* `text`; the arguments are the outer columns that it reads */
     EXPR_ROW,      /* the arguments are its fields; the engine never sees one */
     EXPR_LET,      /* the second argument, in which EXPR_SUBJECT is the first */
@@ -64,15 +64,16 @@ enum {
 /* A column of the engine's, named "x" and its id. */
 struct variable {
     int id;
-    int level;                /* of the scope whose FROM has it */
+    int level;                /* nesting level of the scope whose FROM has it */
     bool is_order;            /* it only carries the order of a query */
     bool is_used;             /* a scan gives only those */
     const char *table, *name; /* for messages */
     uint32_t relation;        /* as in struct sql_result_column */
     int16_t number;
-    struct expr *aggregate; /* of its level, which a subquery calls and reads as this column; mostly NULL */
+    /* An aggregate of this level, which a subquery calls and reads as this column; mostly NULL. */
+    struct expr *aggregate;
 
-    /* In a query that goes on; both may be NULL. */
+    /* In a streaming query; both may be NULL. */
     struct expr *origin;                /* see origin.c */
     const struct stream_window *window; /* it is the start of such a window */
 };
@@ -81,11 +82,11 @@ struct names LIST_OF(const char *);
 struct exprs LIST_OF(struct expr *);
 struct lineage LIST_OF(struct ancestor);
 
-/* It does not change once it is made, and may be part of several others. */
+/* It does not change once it is created, and may be part of several others. */
 struct expr {
     enum expr_kind kind;
     struct sql_type type;
-    int32_t location; /* of its leftmost token; -1: none */
+    int32_t location; /* position of its leftmost token; -1: none */
     unsigned flags;
     int size;   /* in nodes, with each use of a shared one counted */
     int height; /* in nodes */
@@ -97,13 +98,13 @@ struct expr {
     bool is_cast;
     bool is_lazy; /* it evaluates its later arguments only if it needs them */
     struct sql_value value;
-    int number; /* of a parameter; of a call: its `column` */
+    int number; /* a parameter's number, or a call's `column` */
     struct variable *variable;
     const struct sql_function *function;
-    const struct jvalue *source; /* of a subquery */
-    struct names names;          /* of a row's fields; of a set: its name in FROM, if it has one */
-    struct expr *presence;       /* of a row from FROM: true, or null where an outer join has made it null */
-    struct expr *row;            /* of a row's JSON: the row, by which DISTINCT compares */
+    const struct jvalue *source; /* the parse tree of a subquery */
+    struct names names;          /* the names of a row's fields; for a set, its name in FROM, if it has one */
+    struct expr *presence;       /* for a row from FROM: true, or null where an outer join has made it null */
+    struct expr *row;            /* for a row's JSON: the row, by which DISTINCT compares */
     struct lineage lineage;      /* only columns, subqueries and subjects have one (guess.h) */
 };
 
@@ -130,7 +131,7 @@ struct query {
     bool is_unsorted;       /* the text does not keep to `order` by itself */
     bool is_verbatim;       /* the text begins with its columns, which are a table's own */
     bool is_union_all;      /* the text is a chain of UNION ALL that may be continued */
-    bool has_stream;        /* it reads the topic that a query which goes on follows */
+    bool has_stream;        /* it reads the topic that a streaming query follows */
 };
 
 /* An item of FROM: a table, or a join. */
@@ -148,7 +149,7 @@ struct range {
     int scan;
     const struct range *left, *right; /* instead of a text, with `join` and `condition` */
     const char *join;
-    struct expr *condition; /* of a join, or of a scan's sample; may be NULL */
+    struct expr *condition; /* the condition of a join, or of a scan's sample; may be NULL */
 };
 
 /* How a range may be named in some place. */
@@ -237,7 +238,7 @@ struct compiler {
     struct text_table *text_tables; /* see mixed.h; they outlast a restart */
     bool must_restart;
 
-    /* Of a query that goes on. */
+    /* Only for a streaming query. */
     struct LIST_OF(const struct range *) scanned;
     const struct range *stream; /* the one that it follows */
     const struct stream_window *window;
@@ -307,7 +308,7 @@ bool expr_equal(struct compiler *c, const struct expr *a, const struct expr *b);
 int expr_index(struct compiler *c, struct exprs list, const struct expr *e); /* -1: it is not there */
 /* The highest level of its columns; -1: it has none. */
 int expr_level(const struct expr *e);
-/* Of the first aggregate, window or set in it. flag: one HAS_ flag that it has. */
+/* Returns the location of the first aggregate, window or set in `e`. flag: one HAS_ flag that it has. */
 int32_t expr_locate(const struct expr *e, unsigned flag);
 
 /* Is it unknown until the query runs, even with the parameters? */

@@ -8,7 +8,7 @@ const struct sql_source sql_view_source = {0};
 struct open_view {
     const struct sql_object *stored;
     const struct open_view *outer;
-    int32_t location; /* of the outermost view's name */
+    int32_t location; /* position of the outermost view's name */
     bool needs_whole_stars;
 };
 

@@ -6,7 +6,7 @@
 
 /* The times of the records that a step has read in one partition. */
 struct sql_arrivals {
-    int64_t earliest_us; /* of those that are in time; INT64_MAX: there are none */
+    int64_t earliest_us; /* the earliest among the records that are not late; INT64_MAX: there are none */
     int64_t slowest_us;  /* the earliest of those that windows should wait for; likewise */
     int64_t newest_us;   /* not counting those from the future; INT64_MIN: there are none */
 };

@@ -106,7 +106,7 @@ struct deciding {
     sql_decision *decide;
     void *context;
     struct sql_error *error;
-    int err; /* of the last decision */
+    int err; /* result of the last decision */
 };
 
 static bool call_decision(void *context, const struct state_table *table, struct state_batch *batch) {

@@ -15,7 +15,7 @@ struct sql_definitions {
 
     /* private */
     struct state_table *table; /* NULL until it is needed */
-    uint64_t version;          /* of the table, in `all` */
+    uint64_t version;          /* the version of the table that `all` was loaded from */
 };
 
 void sql_definitions_free(struct sql_definitions *definitions);

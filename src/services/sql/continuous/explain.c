@@ -1,4 +1,4 @@
-/* What EXPLAIN says of a query that goes on. */
+/* What EXPLAIN says of a streaming query. */
 #include "services/sql/continuous/stream.h"
 
 static void explain_duration(const struct sql_stream *stream, const char *label, int64_t us,

@@ -18,7 +18,7 @@ enum {
  * their texts. Each partition's is kept, because a later record with an earlier time can make another
  * partition's the newest. */
 struct entry {
-    struct entry *next; /* of the same key */
+    struct entry *next; /* the next entry with the same key */
     int64_t offset, timestamp;
     int32_t partition;
     bool is_tombstone; /* it has no values, and keeps out older records of other partitions */
@@ -194,7 +194,7 @@ struct update {
     const struct sql_table *table;
     struct sql_decoder *decoder;
     struct sql_rows row;
-    struct sql_value *values; /* of that row */
+    struct sql_value *values; /* the values of that row */
     int64_t bytes_max;
 };
 

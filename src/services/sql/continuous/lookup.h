@@ -1,4 +1,4 @@
-/* A table of the schema `latest` in memory, for a query that goes on. It has only the columns that the query
+/* A table of the schema `latest` in memory, for a streaming query. It has only the columns that the query
  * uses, decoded. Its rules are those of tables/latest.h. One thread; the engine's threads read it between two
  * updates. */
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_LOOKUP_H

@@ -99,7 +99,7 @@ static int allow_for_lag(struct sql_stream *stream, const struct sql_table *tabl
     return 0;
 }
 
-/* The first windows of _timestamp are whole: it goes back to where they begin. A field has no index for
+/* The first windows of _timestamp are complete: it goes back to where they begin. A field has no index for
  * that. */
 static int seek_in_step(struct sql_stream *stream, struct sql_step *step, const char *start,
                         struct sql_error *error) {

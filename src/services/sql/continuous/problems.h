@@ -1,4 +1,4 @@
-/* Records that a query which goes on could not use in full. They do not stop it, so it counts them, and tells
+/* Records that a streaming query could not use in full. They do not stop it, so it counts them, and shows
  * the user where to find the first. No I/O. */
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_PROBLEMS_H
 #define OTTLA_SERVICES_SQL_CONTINUOUS_PROBLEMS_H
@@ -26,8 +26,8 @@ extern const struct sql_problem_words sql_problem_words[SQL_PROBLEMS];
 /* The records with one problem. {0}: there are none. */
 struct sql_tally {
     int64_t records;
-    int64_t partition, offset; /* of the first; offset -1: it is not known */
-    int64_t oddities;          /* of misfits: a bit for each enum sql_oddity among them */
+    int64_t partition, offset; /* where the first record is; offset -1: it is not known */
+    int64_t oddities;          /* for misfits: a bit for each enum sql_oddity among them */
 };
 
 /* Adds records that come after those of the tally. */

@@ -11,7 +11,7 @@
  * 5. ottla's controller removes a user's tokens with the user, so the query ends even if no web process runs.
  *    For other clusters, and for queries without a token, a web process asks whether the owner still exists.
  *
- * Each signature is made by the owner, or after a check of the one before. So a writer to the definitions'
+ * Each signature is created by the owner, or after a check of the one before. So a writer to the definitions'
  * topic can stop a query, but cannot make one run as somebody else.
  * One thread; blocks. */
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_RIGHTS_H

@@ -19,7 +19,7 @@ struct sql_sink {
     const struct sql_engine_limits *limits; /* set by an owner who takes steps; borrowed */
     struct sql_engine *engine;              /* NULL until a step needs it */
 
-    /* Of the present step. */
+    /* These belong to the current step. */
     const struct sql_relation *relation;
     int *places, *indexes; /* for each value that is written: its column in the plan, and in the relation */
     struct sql_value *values;
@@ -32,7 +32,7 @@ struct sql_sink {
         SQL_STAR_CHECKED
     } star; /* checked: against the target's columns */
     const struct sql_table *star_table;
-    int star_place;       /* of its _value in the plan */
+    int star_place;       /* position of its _value in the plan */
     struct hashmap named; /* the fields that are written from columns */
     struct strbuf text;   /* for one row */
 };

@@ -22,7 +22,7 @@ bool sql_star_read(struct kstr value, bool has_envelopes, struct arena *arena, s
 struct merge {
     const struct hashmap *names;
     struct strbuf *out;
-    const char *rest; /* of the record's text, which has been neither copied nor left out */
+    const char *rest; /* the part of the record's text that has been neither copied nor left out */
 };
 
 /* Goes back from a member's value to the quote that opens its name. A quote within a name has a backslash. */

@@ -1,4 +1,4 @@
-/* One step of a query that goes on: a snapshot of the cluster, and the plan for it. Tables change their
+/* One step of a streaming query: a snapshot of the cluster, and the plan for it. Tables change their
  * columns, so each step compiles the query again. One thread; blocks. */
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_STEP_H
 #define OTTLA_SERVICES_SQL_CONTINUOUS_STEP_H

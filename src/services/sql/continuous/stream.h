@@ -1,5 +1,6 @@
-/* A query that goes on, step by step. It knows how far it has come, and gives each step's rows to an output.
- * Whoever owns it decides what becomes of both. README.md has the rules. One thread; blocks. */
+/* A streaming query (a continuous query or a subscription), run step by step. It knows how far it has come,
+ * and gives each step's rows to an output. Whoever owns it decides what becomes of both. README.md has the
+ * rules. One thread; blocks. */
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_STREAM_H
 #define OTTLA_SERVICES_SQL_CONTINUOUS_STREAM_H
 
@@ -81,8 +82,8 @@ struct sql_stream {
     int pause_ms;                          /* how long to wait before the next step */
 
     /* private */
-    int64_t share;              /* of each partition in one step: offsets, or panes that close */
-    int64_t watermark_us;       /* all records before this time count as arrived */
+    int64_t share;        /* how much one step takes from each partition: offsets, or panes that close */
+    int64_t watermark_us; /* all records before this time count as arrived */
     struct sql_streaming stale; /* covers the closed windows that are to be computed again */
     int64_t spare_retention_ms; /* by how much the topic keeps records longer than a window needs them */
     bool has_doubted_leader;    /* in the last step; producers may be unable to write */
@@ -91,8 +92,8 @@ struct sql_stream {
     VEC(struct sql_lookup *) lookups; /* by scan */
 };
 
-/* Compiles the query, and checks that it can go on. It owns no partition yet. Call sql_stream_close also
- * after an error. */
+/* Compiles the query, and checks that it can run as a stream. It owns no partition yet. Call sql_stream_close
+ * also after an error. */
 int sql_stream_open(struct sql_stream *stream, const struct sql_stream_query *query, struct sql_error *error);
 void sql_stream_close(struct sql_stream *stream);
 /* Gives up all partitions, and forgets how far it has come. */

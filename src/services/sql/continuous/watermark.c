@@ -3,7 +3,7 @@
 #include "services/sql/values/time/calendar.h"
 
 enum {
-    PANES_MAX = 100000, /* of all partitions together */
+    PANES_MAX = 100000, /* the limit for all partitions together */
     LOAD_SECONDS = 5,   /* history that is being loaded reaches all partitions within this time */
     IDLE_US = 30000000, /* a partition without records for so long holds no window of a field back */
 };

@@ -10,7 +10,7 @@
 struct sql_windows {
     struct sql_window window;
     struct sql_call call;
-    int64_t size_us;  /* of date_trunc: that of the window before the present one */
+    int64_t size_us;  /* for date_trunc, the size of the window before the current one */
     int64_t slide_us; /* 0: they tumble */
 };
 

@@ -147,7 +147,7 @@ static void add_bound(struct finder *finder, struct sql_bound bound) {
     if (finder->bounds_n < BOUNDS_MAX) finder->bounds[finder->bounds_n++] = bound;
 }
 
-/* Of the node's first child, by its child `end`. */
+/* Adds a bound on the column that is the node's first child. The child `end` has the bound's value. */
 static void add_end(struct finder *finder, struct duck_expression *node, uint64_t end,
                     enum sql_comparison comparison, bool is_excluded) {
     int column = column_of(finder, child_of(node, 0));

@@ -1,8 +1,8 @@
 /* What the engine's files share.
  *
  * Three kinds of threads run here. The engine's thread, which is its caller's, plans each query, and so runs
- * all callbacks that bind. DuckDB's workers execute it together with that thread, and go on between two calls
- * until the result's buffer is full. The watcher interrupts a query that has been cancelled. */
+ * all callbacks that bind. DuckDB's workers execute it together with that thread, and continue between two
+ * calls until the result's buffer is full. The watcher interrupts a query that has been cancelled. */
 #ifndef OTTLA_SERVICES_SQL_ENGINE_INTERNAL_H
 #define OTTLA_SERVICES_SQL_ENGINE_INTERNAL_H
 
@@ -37,7 +37,7 @@ struct sql_engine {
  * filters, so a scan of our plan can have several of these. They lie in the query's arena. */
 struct scan_site {
     struct sql_query *query;
-    int number; /* of the plan's scan */
+    int number; /* which of the plan's scans it belongs to */
     const struct sql_bound *bounds;
     int bounds_n;
     struct scan_site *next;

@@ -10,7 +10,7 @@
 
 enum { DECIMAL_DIGITS = 38, TEXT_MAX = 64 * 1024 * 1024 };
 
-/* Of an array, that of its items. */
+/* Returns the type of an array's items, or else the type itself. */
 static uint32_t item_type(uint32_t type) {
     const struct sql_type_info *info = sql_type_by_oid(type);
     return info->storage == SQL_STORE_ARRAY ? info->element : type;

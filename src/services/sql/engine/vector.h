@@ -44,7 +44,7 @@ bool vector_read(const struct vector_reader *reader, uint64_t row, struct arena 
 struct vector_writer {
     struct duck_vector *vector;
     enum sql_storage storage;
-    uint32_t item_type; /* of an array */
+    uint32_t item_type; /* only for an array */
     void *data;
     uint64_t *validity;       /* NULL until a row is null */
     struct duck_arena *texts; /* NULL until a text needs it */
@@ -62,7 +62,7 @@ int vector_write(struct vector_writer *writer, uint64_t row, const struct sql_va
 /* The caller destroys *out. */
 int vector_make_value(const struct vector_types *types, uint32_t type, const struct sql_value *value,
                       struct duck_value **out, struct sql_error *error);
-/* Of a type that is no array. A text is copied to the arena. */
+/* Converts a value whose type is not an array. A text is copied to the arena. */
 int vector_take_value(const struct vector_types *types, uint32_t type, struct duck_value *value,
                       struct arena *arena, struct sql_value *out, struct sql_error *error);
 

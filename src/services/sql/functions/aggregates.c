@@ -5,7 +5,7 @@
 
 #include "services/sql/functions/numbers.h"
 
-/* Of a sum and a count. */
+/* The arguments are a sum and a count. */
 static int finish_exact_average(struct sql_call *call, const struct sql_value *arguments,
                                 struct sql_value *result) {
     struct kstr count;
@@ -13,7 +13,7 @@ static int finish_exact_average(struct sql_call *call, const struct sql_value *a
     return sql_numeric_divide(arguments[0].text, count, call->arena, &result->text, call->error);
 }
 
-/* Of a sum, and whether all its terms were finite. */
+/* The arguments are a sum, and whether all its terms were finite. */
 static int finish_real_sum(struct sql_call *call, const struct sql_value *arguments,
                            struct sql_value *result) {
     if (!arguments[1].boolean)
@@ -22,7 +22,7 @@ static int finish_real_sum(struct sql_call *call, const struct sql_value *argume
     return sql_give_real(call, arguments[0].real, SQL_MAY_BE_ZERO, result);
 }
 
-/* Of the same, and a count. */
+/* The arguments are those of finish_real_sum, and a count. */
 static int finish_real_average(struct sql_call *call, const struct sql_value *arguments,
                                struct sql_value *result) {
     if (finish_real_sum(call, arguments, result)) return OE_INVALID;

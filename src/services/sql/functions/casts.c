@@ -229,7 +229,7 @@ static int to_cut_string(struct sql_call *call, const struct sql_value *argument
     return sql_text_fit(call->result, true, call->arena, &result->text, call->error);
 }
 
-/* ---- casts that are made of others ---- */
+/* ---- casts that are composed of others ---- */
 
 static const struct sql_function *find_code(struct sql_type from, struct sql_type to, bool is_explicit);
 

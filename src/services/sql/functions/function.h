@@ -26,7 +26,7 @@ enum sql_function_flag {
 /* One use of a function in a statement. */
 struct sql_call {
     const struct sql_function *function;
-    const uint32_t *types; /* of the arguments, without ANY and its siblings */
+    const uint32_t *types; /* the types of the arguments, without ANY and its siblings */
     int arguments_n;
     struct sql_type result;
     int column; /* which of the function's `columns` is wanted */
@@ -67,7 +67,7 @@ struct sql_function {
      * adds DISTINCT, ORDER BY, FILTER and OVER to each. */
     const char *engine;
     unsigned flags;
-    /* Of an aggregate: its `engine` gives one value for each of these types, separated by ";", and `code`
+    /* For an aggregate, `engine` gives one value for each of these types, separated by ";", and `code`
      * makes the result of them. 0 after the last; none: `engine` gives the result. SQL_ANY in place i is a
      * list of the values of argument i, which may be arrays: its type is theirs with SQL_SET_OF. */
     uint32_t finish[3];
@@ -98,7 +98,7 @@ enum sql_cast_kind sql_cast_kind(uint32_t from, uint32_t to);
  * text that is too long is cut. NULL: the engine's value stays as it is. */
 const struct sql_function *sql_cast_function(struct sql_type from, struct sql_type to, bool is_explicit);
 
-/* Of any type that needs one (sql_type_needs_sort_key), to bytea. */
+/* Converts any type that needs a sort key (sql_type_needs_sort_key) to bytea. */
 extern const struct sql_function sql_sort_key_function;
 
 #endif

@@ -12,7 +12,8 @@
 static bool is_of_sample(const struct sql_call *call) { return !strstr(call->function->name, "_pop"); }
 static bool is_deviation(const struct sql_call *call) { return strstr(call->function->name, "stddev"); }
 
-/* Of the count n, the sum and the sum of the squares: (n × squares - sum²) ÷ (n × (n - 1)), or ÷ n². */
+/* The arguments are the count n, the sum and the sum of the squares. The variance is (n × squares - sum²) ÷
+ * (n × (n - 1)), or ÷ n². */
 static int finish_exact_variance(struct sql_call *call, const struct sql_value *arguments,
                                  struct sql_value *result) {
     int64_t n = arguments[0].integer, freedom = n - is_of_sample(call);
@@ -51,7 +52,7 @@ static int add_with_square(struct sql_call *call, struct kstr number, struct sql
     return err;
 }
 
-/* Of all the values, since the engine cannot square a numeric. */
+/* The argument is the list of all values, since the engine cannot square a numeric. */
 static int finish_numeric_variance(struct sql_call *call, const struct sql_value *arguments,
                                    struct sql_value *result) {
     struct sql_numeric_sum sums[2] = {{0}};
@@ -71,7 +72,7 @@ static int finish_numeric_variance(struct sql_call *call, const struct sql_value
     return err ? err : finish_exact_variance(call, totals, result);
 }
 
-/* Of the engine's variance, and whether all values were finite. */
+/* The arguments are the engine's variance, and whether all values were finite. */
 static int finish_real_variance(struct sql_call *call, const struct sql_value *arguments,
                                 struct sql_value *result) {
     double variance = arguments[1].boolean ? arguments[0].real : NAN;
@@ -108,7 +109,7 @@ static int call_interval_operator(struct sql_call *call, const char *name, struc
     return sql_fail(call->error, "XX000", "intervals have no operator %s", name);
 }
 
-/* Of the values below and above a place, and that place, counted from 0. */
+/* The arguments are the values below and above a position, and that position, counted from 0. */
 static int finish_percentile(struct sql_call *call, const struct sql_value *arguments,
                              struct sql_value *result) {
     struct sql_value below = arguments[0], above = arguments[1];
@@ -126,7 +127,7 @@ static int finish_percentile(struct sql_call *call, const struct sql_value *argu
     return call_interval_operator(call, "+", *result, SQL_INTERVAL, below, result);
 }
 
-/* Of the sorted values, and an array of fractions. */
+/* The arguments are the sorted values, and an array of fractions. */
 static int finish_percentiles(struct sql_call *call, const struct sql_value *arguments,
                               struct sql_value *result) {
     bool is_continuous = strstr(call->function->name, "_cont");
@@ -156,7 +157,7 @@ static int finish_percentiles(struct sql_call *call, const struct sql_value *arg
     return 0;
 }
 
-/* Of the sorted values: the first of their longest run. */
+/* The argument is the sorted values. The result is the first value of their longest run. */
 static int finish_mode(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
     const struct sql_value *items = arguments[0].array.items, *first = NULL;
     int32_t length = 0, longest = 0;

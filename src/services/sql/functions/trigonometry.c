@@ -15,9 +15,9 @@ static double at_run_time(double x) {
 
 static double radians_of(double degrees) { return at_run_time(degrees) * (M_PI / 180); }
 
-/* Of 0 to 30 degrees. */
+/* x is from 0 to 30 degrees. */
 static double small_sine(double x) { return sin(radians_of(x)) / sin(radians_of(30)) / 2; }
-/* Of 0 to 60 degrees. */
+/* x is from 0 to 60 degrees. */
 static double small_cosine(double x) { return 1 - (1 - cos(radians_of(x))) / (1 - cos(radians_of(60))) / 2; }
 
 /* An angle in the first quadrant, with the signs that the whole angle gives its sine and cosine. */
@@ -60,9 +60,9 @@ static double cotangent_of_degrees(double x) {
     return cosine_of_degrees(x) / sine_of_degrees(x) / (cosine_of_degrees(45) / sine_of_degrees(45)) + 0.0;
 }
 
-/* Of 0 to 0.5. */
+/* x is from 0 to 0.5. */
 static double small_arcsine(double x) { return asin(x) / asin(at_run_time(0.5)) * 30; }
-/* Of 0.5 to 1. */
+/* x is from 0.5 to 1. */
 static double large_arccosine(double x) { return acos(x) / acos(at_run_time(0.5)) * 60; }
 
 static double arcsine_in_degrees(double x) {

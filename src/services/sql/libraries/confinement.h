@@ -6,7 +6,7 @@
 #include "base/io/process/confine.h"
 #include "services/sql/values/error.h"
 
-/* As confine_process; the libraries stay readable. 58000: the process must not go on. */
+/* As confine_process; the libraries stay readable. 58000: the process must not continue. */
 int sql_confine(const struct confinement *confinement, struct granted_files *granted,
                 struct sql_error *error);
 /* Logs what the kernel lacks. Call it when a feature that starts such processes is set up. Any thread. */

@@ -27,14 +27,14 @@ struct held_row {
 struct copy_reader {
     struct sql_copy *copy;
     struct sql_error *error;
-    struct kstr rest; /* of the client's last message */
+    struct kstr rest; /* the unread part of the client's last message */
     bool is_at_end, has_failed;
 
     enum line_end line_end; /* that of the first line; all must have it */
     int64_t line_number;
     int column; /* that an error is about; -1: none */
     struct strbuf line;
-    struct arena arena;  /* of one row */
+    struct arena arena;  /* memory for one row */
     struct kstr *fields; /* each may be null */
     struct sql_value *values;
 

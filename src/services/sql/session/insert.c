@@ -9,7 +9,7 @@
 
 struct insert {
     struct sql_target target;
-    const struct jvalue *lists; /* of a VALUES that has DEFAULT; otherwise NULL */
+    const struct jvalue *lists; /* the rows of a VALUES that has DEFAULT; otherwise NULL */
 };
 
 /* ---- DEFAULT ---- */

@@ -5,7 +5,7 @@
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
 
-/* Of those with a name. */
+/* Limits on the prepared statements that have a name. */
 enum { PREPARED_MAX = 10000, PREPARED_BYTES_MAX = 256 << 20 };
 
 static void free_prepared(struct sql_prepared *prepared) {

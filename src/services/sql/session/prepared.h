@@ -12,7 +12,8 @@ struct sql_prepared {
     struct arena arena;
     size_t bytes;
     struct sql_parameters parameters; /* without values */
-    const uint32_t *guessed_types;    /* of all parameters, as PostgreSQL would infer them; NULL: the same */
+    /* The types of all parameters, as PostgreSQL would infer them; NULL: the same. */
+    const uint32_t *guessed_types;
     struct sql_description rows;
     bool keeps_rows; /* the client may rely on these columns */
 };
@@ -28,7 +29,7 @@ void sql_prepared_drop_all(struct sql_session *session);
 /* An analyzed portal. The caller releases *out, also after an error. */
 int sql_prepared_open(struct sql_session *session, const struct sql_prepared *prepared,
                       struct sql_portal **out, struct sql_error *error);
-/* Of an EXECUTE: computes its arguments, and gives them to its inner portal. */
+/* Computes the arguments of an EXECUTE, and passes them to its inner portal. */
 int sql_prepared_pass_arguments(struct sql_portal *portal, struct sql_error *error);
 
 /* A parameter without a type is numeric if it is inserted into a guessed int8 or float8 column, so that no

@@ -13,7 +13,7 @@ struct sql_setting_change {
 
 struct sql_select {
     struct sql_portal *portal;
-    struct sql_setting_values *settings; /* of its start; the context borrows from them */
+    struct sql_setting_values *settings; /* as they were at its start; the context borrows from them */
     struct sql_context context;
     struct sql_environment environment;
     struct sql_function_list functions;

@@ -57,12 +57,12 @@ struct sql_session_options {
     struct client_options cluster; /* with the user's login */
     const char *user, *database;
     int32_t process_id;
-    const struct sql_setting *settings; /* of the client's start-up message */
+    const struct sql_setting *settings; /* from the client's start-up message */
     int settings_n;
     struct sql_engine_limits limits;
     int64_t timeout_max_ms; /* statement_timeout is never longer; 0: no bound */
     struct sql_receiver *receiver;
-    struct sql_sessions *sessions; /* of its server (catalog/activity.h); NULL: it has none */
+    struct sql_sessions *sessions; /* all sessions of its server (catalog/activity.h); NULL: it has none */
     const char *continuous_user;   /* the Kafka user that keeps continuous queries running; may be NULL */
     bool runs_queries;             /* the session belongs to a web process that runs continuous queries */
     bool is_read_only;             /* nothing can be written, whatever the client sets */
@@ -74,7 +74,7 @@ int sql_session_open(const struct sql_session_options *options, struct sql_sessi
 void sql_session_close(struct sql_session *session); /* rolls back; NULL is allowed */
 /* Ends the statement that runs, if there is one. Any thread, also in a signal's handler. */
 void sql_session_cancel(struct sql_session *session);
-/* Of the query that was read last, from 0 to 1; -1: it has ended. Any thread. */
+/* Returns the progress of the query that was read last, from 0 to 1; -1: it has ended. Any thread. */
 double sql_session_progress(struct sql_session *session);
 /* 'I': idle; 'T': in a transaction; 'E': in one that has failed. */
 char sql_session_status(const struct sql_session *session);

@@ -37,7 +37,7 @@ const struct sql_setting_rule *sql_setting_rule_find(const char *name);
 /* Appends what SHOW would print after `user` has set it. A name with a dot is the user's own setting. */
 int sql_setting_read(const char *name, const char *text, const char *user, struct strbuf *out,
                      struct sql_error *error);
-/* Of a duration that sql_setting_read has given. */
+/* Converts a duration that sql_setting_read has returned to milliseconds. */
 int64_t sql_setting_ms(const char *value);
 /* Takes the first name off a list such as `a, "B"`. 1: `name` has it; 0: the list is empty; -1: malformed. */
 int sql_setting_next_name(const char **list, char name[SQL_NAME_SIZE]);

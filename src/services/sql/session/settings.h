@@ -10,7 +10,7 @@ struct sql_setting_values {
     int references;
     struct sql_setting *rows; /* one for each rule, then the user's own */
     int n;
-    size_t bytes; /* of names and values */
+    size_t bytes; /* total size of names and values */
 
     /* What the values mean. */
     const struct sql_zone *zone;

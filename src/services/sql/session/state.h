@@ -32,7 +32,7 @@ struct sql_session {
     bool has_described_numerics;      /* in the place of guessed types (prepared.h) */
     VEC(struct sql_portal *) portals; /* those that a name leads to */
     int64_t portals_made;
-    size_t stored_bytes; /* of the rows that portals keep */
+    size_t stored_bytes; /* total size of the rows that portals keep */
 
     /* The statement that runs. */
     const char *text;

@@ -18,9 +18,9 @@ struct sql_statement_kind {
     bool ends_failure; /* it may run in a transaction that has failed */
     bool can_repeat;   /* until its first row it tells the client nothing, and changes nothing but rows */
     bool is_endless;   /* its rows come as records arrive */
-    /* Of such a kind: is the next row there already? */
+    /* For an endless kind: is the next row available already? */
     bool (*has_row)(const struct sql_portal *portal);
-    /* Of a query that goes on: appends the lines of EXPLAIN. */
+    /* For a streaming query: appends the lines of EXPLAIN. */
     int (*explain)(struct sql_portal *portal, struct strbuf *out, struct sql_error *error);
     void (*release)(struct sql_portal *portal); /* frees what `own` holds */
 };
@@ -40,7 +40,7 @@ extern const struct sql_statement_kind sql_create_table_kind, sql_alter_table_ki
 extern const struct sql_statement_kind sql_subscribe_kind, sql_create_query_kind, sql_alter_query_kind,
     sql_drop_query_kind;
 
-/* Opens the portal's select, and gives all but the `select` of a query that goes on. */
+/* Opens the portal's select, and gives all but the `select` of a streaming query. */
 struct sql_stream_query;
 int sql_portal_begin_stream(struct sql_portal *portal, struct sql_stream_query *query,
                             struct sql_error *error);

@@ -17,7 +17,7 @@ struct subscription {
     struct sql_output output; /* first */
     struct sql_portal *portal;
     struct sql_stream stream;
-    int *places; /* of the portal's columns in the step's */
+    int *places; /* for each of the portal's columns, its position among the step's */
     struct arena rows;
     struct kept_row *first, **last;
     int64_t told[SQL_PROBLEMS]; /* records that the client has been told of */

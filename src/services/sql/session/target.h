@@ -7,7 +7,7 @@
 /* In the portal's arena. */
 struct sql_target {
     const struct sql_relation *relation;
-    int *indexes; /* of the relation's columns */
+    int *indexes; /* for each target column, its index in the relation */
     struct sql_column *columns;
     int n;
     int known_n; /* the relation's columns; an index from here on is that of a new field */

@@ -22,7 +22,7 @@
 
 enum {
     SQL_OBJECTS_MAX = 10000,
-    SQL_OBJECT_BYTES = 512 << 10, /* of a record's value */
+    SQL_OBJECT_BYTES = 512 << 10, /* the largest size of a record's value */
     SQL_OBJECT_KEY_SIZE = 600,
     SQL_OBJECT_COLUMNS_MAX = 1600,
     SQL_DECLARED_COLUMNS_MAX = 1000,
@@ -54,7 +54,7 @@ struct sql_object {
     const char *const *topics; /* all that it reads, also through other views */
     int topics_n;
 
-    const char *key, *value; /* of its record; only for an object in a list */
+    const char *key, *value; /* its record's key and value; only for an object in a list */
 };
 
 /* Sorted by key. Owns its objects. */

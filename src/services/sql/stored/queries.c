@@ -10,7 +10,7 @@
 #define TOKEN_KEY "token/"
 
 enum {
-    MEMORY_MAX = 16 << 20, /* of one definition */
+    MEMORY_MAX = 16 << 20, /* the limit for one definition */
     FAILURE_LASTS_MS = 2 * 60 * 1000,
 };
 

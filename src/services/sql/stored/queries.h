@@ -17,7 +17,8 @@
 #include "client/state/table.h"
 #include "services/sql/values/error.h"
 
-#define SQL_TRANSACTIONAL_PREFIX "ottla-sql-" /* of all transactional ids of SQL, and of queries' groups */
+/* Begins all transactional ids of SQL, and the names of queries' groups. */
+#define SQL_TRANSACTIONAL_PREFIX "ottla-sql-"
 
 enum {
     SQL_QUERIES_MAX = 1000,
@@ -40,7 +41,7 @@ struct sql_body {
     const char *source, *target;
     struct uuid source_id;
     const char *windows;         /* as sql_windows_describe says; "": it has none */
-    int64_t partitions_n;        /* of the source */
+    int64_t partitions_n;        /* in the source topic */
     const struct jvalue *fields; /* {topic: {field: OID}}, for topics of plain JSON */
 
     bool has_password;             /* its creator has logged in by SCRAM, so the cluster knows that user */
@@ -56,7 +57,7 @@ bool sql_body_read(struct kstr text, struct arena *arena, struct sql_body *out);
 void sql_body_group(const struct sql_body *body, char group[SQL_GROUP_SIZE]);
 
 struct sql_failure {
-    int64_t time_ms; /* of its record; 0: there is none */
+    int64_t time_ms; /* timestamp of its record; 0: there is none */
     bool is_final;   /* otherwise the query is started again */
     struct sql_error error;
     char node[SQL_NODE_SIZE];
@@ -82,7 +83,7 @@ struct sql_definition {
     struct sql_grant first_grant, grant;
 
     /* private */
-    int64_t offset; /* of its record */
+    int64_t offset; /* offset of its record */
     struct arena arena;
 };
 

@@ -40,7 +40,7 @@ struct sql_topic {
     struct uuid id;
     bool may_read;
     struct sql_partition *partitions; /* by number */
-    struct leader *leaders;           /* of these */
+    struct leader *leaders;           /* the leader of each partition */
     int partitions_n;
     const char *warning; /* why its newest records may be missing; NULL: they are not */
 };

@@ -30,7 +30,7 @@ struct commit {
     struct topic_write *writes;
     int writes_n;
     struct arena arena;
-    const struct client *writer; /* of the producer in use */
+    const struct client *writer; /* the client of the producer in use */
     struct sql_error *error;
     bool has_error; /* a callback of the transaction has filled it in */
 };

@@ -19,7 +19,7 @@ struct sql_progress {
     int offsets_n;
 };
 
-/* Zeroed, with the cluster set, it is ready. The rest is made when it is first needed. */
+/* Zeroed, with the cluster set, it is ready. The rest is created when it is first needed. */
 struct sql_committer {
     struct sql_cluster *cluster;
     struct client *client;

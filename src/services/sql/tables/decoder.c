@@ -16,7 +16,7 @@ enum {
     RESOLUTIONS_MAX = 64, /* then all are forgotten */
     SCHEMAS_MAX = 1000,
     WRITTEN_FIELDS_MAX = 4 * SQL_FIELDS_MAX,
-    SHOWN_BYTES = 60, /* of a value in a message */
+    SHOWN_BYTES = 60, /* how much of a value a message shows */
 };
 
 struct resolution {
@@ -356,7 +356,7 @@ bool sql_decoder_show_key(struct sql_decoder *decoder, const struct record *reco
     return ok;
 }
 
-/* Of two headers with one name, jsonb keeps the last, as Kafka's lastHeader does. */
+/* If two headers have the same name, jsonb keeps the last, as Kafka's lastHeader does. */
 static int show_headers(struct sql_decoder *decoder, const struct record *record, struct arena *arena,
                         struct sql_value *out, struct sql_error *error) {
     out->text = KSTR("{}");

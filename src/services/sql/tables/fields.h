@@ -12,7 +12,7 @@
 #include "base/vec.h"
 #include "services/sql/tables/members.h"
 
-enum { SQL_FIELDS_MAX = 1000 }; /* of a table; later ones are no columns */
+enum { SQL_FIELDS_MAX = 1000 }; /* the most fields of a table; later ones do not become columns */
 
 /* JSON's types. In a tie the earlier one wins, except that numbers and booleans together are text. */
 enum sql_field_kind {
@@ -26,7 +26,7 @@ enum sql_field_kind {
 
 struct sql_field {
     uint32_t type;             /* follows from the rest; 0: it has none */
-    int64_t counts[SQL_KINDS]; /* of its values */
+    int64_t counts[SQL_KINDS]; /* how many of its values are of each kind */
     enum sql_field_kind fixed; /* overrules the counts */
 
     /* These include numbers in quotes. */

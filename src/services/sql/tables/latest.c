@@ -37,7 +37,7 @@ struct keys {
 };
 
 struct partition {
-    struct arena arena; /* of its keys */
+    struct arena arena; /* holds its keys */
     int64_t *offsets;   /* the result */
     int64_t offsets_n;
     int64_t rows; /* counted before their offsets are added */
@@ -52,11 +52,11 @@ struct sql_latest {
     int64_t memory_max;
     _Atomic int64_t memory;       /* bytes of keys, their tables, and offsets */
     struct partition *partitions; /* and one more for the transaction's rows */
-    struct keys pending;          /* of those rows */
+    struct keys pending;          /* the keys of the transaction's rows */
 
-    struct mutex lock; /* of the rest */
+    struct mutex lock; /* protects the fields below */
     struct cond changed;
-    int first_slice, slices; /* of the present pass; they change only between two passes */
+    int first_slice, slices; /* the slices of the current pass; they change only between two passes */
     int begun, ended;        /* partitions in that pass */
     int64_t done_before;     /* that pass */
     struct keys keys;
@@ -110,7 +110,7 @@ struct search {
     struct sql_latest *latest;
     int32_t partition;
     struct keys keys;
-    struct sql_decoder *decoder; /* of the keys; NULL if they have no schema */
+    struct sql_decoder *decoder; /* decodes the keys; NULL if they have no schema */
 };
 
 static struct newest *note_lack_of_memory(struct sql_latest *latest) {

@@ -10,7 +10,7 @@
 
 #define HOT static inline __attribute__((always_inline))
 
-enum { REPLACEMENT = 0xFFFD, ESCAPE_BYTES = 6 /* of \u0000 */ };
+enum { REPLACEMENT = 0xFFFD, ESCAPE_BYTES = 6 /* the length of \u0000 */ };
 
 typedef int8_t block __attribute__((vector_size(16), aligned(1), may_alias));
 typedef uint64_t halves __attribute__((vector_size(16)));

@@ -22,7 +22,7 @@ struct change {
 struct sql_object_store {
     struct sql_cluster *cluster;
 
-    struct mutex lock; /* of the rest, so the table may be read without its own lock */
+    struct mutex lock; /* protects the fields below, so the table may be read without its own lock */
     struct state_table table;
     bool may_read;
     bool has_topic;        /* as far as the cluster tells */
@@ -198,7 +198,7 @@ struct commit {
     struct sql_object_store *store;
     struct sql_objects *before, *after; /* during a decision */
     bool may_be_stored;                 /* a batch has been handed over */
-    int err;                            /* of the last decision */
+    int err;                            /* result of the last decision */
     struct sql_error *error;
 };
 

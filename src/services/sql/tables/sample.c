@@ -10,7 +10,7 @@ enum {
     SMALL_TOPIC = 10000, /* offsets */
     PARTITION_RECORDS_LEAST = 50,
     PARTITION_BYTES_LEAST = 32 << 10,
-    UNREAD_RANGES_MAX = 256, /* of a partition */
+    UNREAD_RANGES_MAX = 256, /* the limit for one partition */
 };
 
 /* What may be read of a topic. Its partitions share that, but each gets some. */
@@ -153,7 +153,8 @@ static int learn_end(const struct sampling *sampling, int32_t partition, struct 
     if (sampled->to < 0) return 0;
     if (sampled->to < extent->start) sampled->to = extent->start;
 
-    /* If large records use up the bytes, it goes on nearer to the end, so that the newest are always seen. */
+    /* If large records use up the bytes, it continues nearer to the end, so that the newest are always
+     * seen. */
     for (int64_t span = budget.records; sampled->to < extent->end; span = span / 8 + 1) {
         if (sampled->to < extent->end - span) {
             pass_over(sampled, (struct sql_range){sampled->to, extent->end - span});

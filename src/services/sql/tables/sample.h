@@ -13,7 +13,7 @@
 #include "services/sql/tables/ranges.h"
 
 struct sql_sampled_partition {
-    int64_t to;               /* the offset where sampling goes on; -1: it has not begun */
+    int64_t to;               /* the offset where sampling continues; -1: it has not begun */
     struct sql_ranges unread; /* below that */
 };
 
@@ -23,7 +23,7 @@ enum { SQL_SAMPLED_KEY_IDS = 8 };
 struct sql_sample {
     struct uuid topic_id;
     struct sql_fields fields;
-    struct sql_fields uncommitted; /* of the rows in the session's transaction */
+    struct sql_fields uncommitted; /* the fields of the rows in the session's transaction */
     /* How the first value that has a schema's id begins; framed_len 0: none has been seen. */
     uint8_t framed[64];
     size_t framed_len;

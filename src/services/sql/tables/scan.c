@@ -21,7 +21,7 @@ enum {
     TOP_ROWS_MAX = 1 << 20,
     SPARE_OFFSETS = 2, /* in the first window, for the markers of transactions */
     PIECE_OFFSETS = 1 << 18,
-    PIECES = 32,                 /* at most so many parts are made by cutting partitions */
+    PIECES = 32,                 /* cutting partitions gives at most this many parts */
     ROWS_BYTES_ENOUGH = 8 << 20, /* in the arena of one read */
     EXPLAINED_PARTITIONS = 16,
 };
@@ -34,15 +34,15 @@ struct part {
     struct sql_ranges ranges; /* those before next_range have been read */
     int next_range;
     struct sql_reader reader;
-    int taken; /* of the reader's records, or of the transaction's rows */
+    int taken; /* how many of the reader's records, or of the transaction's rows, have been taken */
     struct sql_decoder *decoder;
     bool has_begun, has_ended;
     int64_t matches; /* records that it has kept */
 
     /* for an order */
-    int64_t span; /* of the next window from the end; 0: it reads forwards */
+    int64_t span; /* offsets in the next window from the end; 0: it reads forwards */
     int64_t earliest_us, latest_us;
-    int64_t *times; /* of the first matches */
+    int64_t *times; /* timestamps of the first matches */
 
     /* for `latest` */
     const int64_t *newest;

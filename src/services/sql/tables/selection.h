@@ -27,7 +27,7 @@ struct sql_selection {
     struct arena arena;
 };
 
-/* Of a table of `latest` only the bounds on the key count, because a record that fails the others may still
+/* For a table of `latest`, only the bounds on the key apply, because a record that fails the others may still
  * replace one that passes them. Blocks. Call sql_selection_free also after an error. */
 int sql_selection_init(struct sql_selection *selection, const struct sql_table *table,
                        const struct sql_scan_request *request, struct sql_error *error);

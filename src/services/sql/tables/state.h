@@ -18,13 +18,14 @@ struct sql_tables {
     struct sql_object_store *objects;
     const struct sql_relation *offered; /* may be NULL */
 
-    struct mutex lock;      /* of this paragraph, of the samples, and of what snapshots have found */
+    /* Protects the fields down to the next blank line, the samples, and what snapshots have found. */
+    struct mutex lock;
     struct hashmap samples; /* by topic; they live as long as the tables */
     struct sql_ends *ends;  /* that snapshots share; NULL: none has needed them yet */
     int64_t transactions;   /* how many have ended */
     struct schema_store *store;
     struct registry *registry;       /* as it was last read; NULL: not yet, or it cannot be read */
-    struct sql_error registry_error; /* why that is missing or incomplete; without a state: it is whole */
+    struct sql_error registry_error; /* why that is missing or incomplete; without a state: it is complete */
 
     struct sql_row_memory *row_memory; /* NULL: the transaction has never had a row */
     const struct sql_pending_row *newest;

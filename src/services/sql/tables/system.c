@@ -25,7 +25,7 @@ struct system_scan {
     struct pooled_client *pooled; /* while it asks */
     bool has_asked, lacks_memory;
     struct row *first, **last;
-    struct arena arena; /* of the rows */
+    struct arena arena; /* holds the rows */
 };
 
 /* ---- making rows ---- */

@@ -204,7 +204,7 @@ static int keep_names(struct sql_snapshot *snapshot, const struct metadata_respo
                                              lacking & 1 << ACL_WRITE};
     }
 
-    /* Of two names with one hash, the later gets the next OID. */
+    /* If two names have the same hash, the later one gets the next OID. */
     qsort(names, (size_t)n, sizeof *names, compare_oids);
     for (int i = 1; i < n; i++)
         if (names[i].oid <= names[i - 1].oid) names[i].oid = names[i - 1].oid + 2;

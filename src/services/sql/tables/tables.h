@@ -81,7 +81,7 @@ int sql_tables_commit(struct sql_tables *tables, struct sql_error *error);
 /* After a commit that has succeeded: why the next snapshot may yet lack its rows; NULL: it will have them. */
 const char *sql_tables_commit_warning(const struct sql_tables *tables);
 
-/* ---- for queries that go on ---- */
+/* ---- for streaming queries ---- */
 
 /* For requests of the caller's own (cluster.h). */
 struct sql_cluster *sql_tables_cluster(struct sql_tables *tables);

@@ -10,7 +10,7 @@ enum {
     ROWS_MEMORY_MAX = 256 << 20,
     SCRATCH_INLINE = 4096,
     SCRATCH_MAX = 512 << 20,
-    STICKY_BYTES = 1 << 20, /* of rows without a key that go to one partition */
+    STICKY_BYTES = 1 << 20, /* rows without a key go to one partition for this many bytes */
 };
 
 void sql_row_memory_release(struct sql_row_memory *memory) {

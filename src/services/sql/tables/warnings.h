@@ -11,9 +11,9 @@ struct sql_warning {
     struct sql_error report; /* its message includes the figures below */
     int64_t records;         /* 0: it is about the statement, not about records */
     int32_t partition;       /* the lowest that has such a record */
-    int64_t offset;          /* of the first one there; -1: a row of the session's transaction */
-    int oddity;              /* of those records; an enum sql_oddity */
-    char column[72];         /* as in struct sql_odd_record */
+    int64_t offset;  /* offset of the first such record there; -1: a row of the session's transaction */
+    int oddity;      /* what is odd about those records; an enum sql_oddity */
+    char column[72]; /* as in struct sql_odd_record */
 };
 
 struct sql_warnings {

@@ -170,7 +170,7 @@ static struct big rescale(struct calculation *c, struct big a, int scale) {
     return make(limbs, n, scale, a.is_negative);
 }
 
-/* Of the integers, without sign and scale. */
+/* Compares the integers, ignoring sign and scale. */
 static int compare_limbs(struct big a, struct big b) {
     if (a.n != b.n) return a.n < b.n ? -1 : 1;
 

@@ -1,8 +1,8 @@
 /* Exact decimal numbers of any size, with which numeric calculates.
  *
  * Numbers never change, and lie in the memory of their calculation. A calculation that runs out of memory or
- * of steps goes on with zeros, and reports that at its end: so formulas need no checks, but their loops must
- * end on zeros. Pure; a calculation belongs to one thread. */
+ * of steps continues with zeros, and reports that at its end: so formulas need no checks, but their loops
+ * must end on zeros. Pure; a calculation belongs to one thread. */
 #ifndef OTTLA_SERVICES_SQL_VALUES_BIG_H
 #define OTTLA_SERVICES_SQL_VALUES_BIG_H
 
@@ -67,8 +67,8 @@ static inline struct big big_abs(struct big a) {
 
 /* ---- shared by the files of numeric ---- */
 
-/* Of a result that is not exact, PostgreSQL keeps 16 digits from 10^exponent down, and at least as many after
- * the point as an argument has, but never more than 1000 there. */
+/* For a result that is not exact, PostgreSQL keeps 16 digits from 10^exponent down, and at least as many
+ * after the point as an argument has, but never more than 1000 there. */
 enum { INEXACT_DIGITS = 16, INEXACT_SCALE_MAX = 1000 };
 
 static inline int inexact_scale(int exponent, int scale_a, int scale_b) {

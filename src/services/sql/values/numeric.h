@@ -76,7 +76,7 @@ sql_numeric_binary sql_numeric_gcd, sql_numeric_lcm;
 sql_numeric_unary sql_numeric_sqrt, sql_numeric_exp, sql_numeric_ln;
 /* a is the base. */
 sql_numeric_binary sql_numeric_log, sql_numeric_power;
-/* Of a finite number that is not negative, to the scale that it has itself. */
+/* The square root of a finite number that is not negative, with the same scale as that number. */
 sql_numeric_unary sql_numeric_sqrt_same_scale;
 
 /* ---- sums (numeric_sum.c) ---- */

@@ -1,5 +1,5 @@
 /* Rounding, and the four operations, of numerics. Each function settles NaN and the infinities first. Sums
- * and products of up to 18 digits are made in machine words, and all else by big.h. */
+ * and products of up to 18 digits are computed in machine words, and all else by big.h. */
 #include "services/sql/values/big.h"
 #include "services/sql/values/type.h"
 

@@ -88,9 +88,9 @@ static struct big exponential(struct calculation *c, struct big x, int digits) {
     return sum;
 }
 
-/* Of a positive x, with an error below 10^-scale. A float gives the first digits, y. The rest is the
- * logarithm of r = x ÷ e^y, which is so near 1 that 2 × (z + z³/3 + …) with z = (r - 1) ÷ (r + 1) is
- * short. */
+/* The natural logarithm of a positive x, with an error below 10^-scale. A float gives the first digits, y.
+ * The rest is the logarithm of r = x ÷ e^y, which is so near 1 that 2 × (z + z³/3 + …) with z = (r - 1) ÷ (r
+ * + 1) is short. */
 static struct big logarithm(struct calculation *c, struct big x, int scale) {
     if (!x.n) return x;
     scale = (scale > 0 ? scale : 0) + 5;

@@ -9,7 +9,7 @@
 
 /* ---- reading ---- */
 
-/* Of regclass and its siblings: a name, an OID, or "-" for 0. */
+/* Reads regclass and its siblings: a name, an OID, or "-" for 0. */
 static int read_object_name(uint32_t type, struct kstr text, const struct sql_context *context, int64_t *out,
                             struct sql_error *error) {
     if (kstr_is(text, "-")) return 0;
@@ -26,7 +26,7 @@ static int read_object_name(uint32_t type, struct kstr text, const struct sql_co
     return err;
 }
 
-/* Of the types whose value is a text, other than JSON. */
+/* Reads the types whose value is a text, other than JSON. */
 static int read_string(struct sql_type type, enum sql_format format, struct kstr bytes, struct arena *arena,
                        struct kstr *out, struct sql_error *error) {
     bool is_binary = format == SQL_FORMAT_BINARY;
@@ -56,7 +56,7 @@ static int read_string(struct sql_type type, enum sql_format format, struct kstr
     return sql_text_fit(type, false, arena, out, error);
 }
 
-/* Of the types with a fixed size, and bytea. */
+/* Reads the text form of the types with a fixed size, and bytea. */
 static int read_text(const struct sql_type_info *info, struct kstr text, const struct sql_context *context,
                      struct arena *arena, struct sql_value *out, struct sql_error *error) {
     if (sql_type_names_object(info->oid))

@@ -17,7 +17,7 @@ struct sql_account {
     char *owner; /* as in struct sql_user */
     bool is_administrator;
     int connections, statements;
-    int64_t bytes; /* of memory, when it was measured last */
+    int64_t bytes; /* memory in use, as last measured */
 };
 
 struct sql_places {

@@ -20,7 +20,7 @@ enum {
 struct backend {
     struct sql_channel channel;
     struct sql_results results;
-    struct arena memory; /* of the setup and the start-up message */
+    struct arena memory; /* holds the setup and the start-up message */
     struct sql_process process;
     struct sql_session_options options;
     struct sql_session *session;
@@ -159,7 +159,7 @@ static void answer_message(struct backend *backend, char kind, struct kstr body)
         sql_channel_flush(&backend->channel);
 }
 
-/* A client may go on with a COPY that has failed, until it reads the error. */
+/* A client may continue with a COPY that has failed, until it reads the error. */
 static bool is_rest_of_copy(char kind) {
     return kind == SQL_MESSAGE_COPY_DATA || kind == SQL_MESSAGE_COPY_DONE || kind == SQL_MESSAGE_COPY_FAIL;
 }

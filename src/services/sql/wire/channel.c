@@ -8,7 +8,7 @@
 enum {
     PIECE = 64 << 10,     /* read at once. Memory grows with what arrives, not with what a header claims */
     KEPT = 1 << 20,       /* a larger buffer is freed when it is empty */
-    LENGTH_MAX = 1 << 30, /* of any message, as in PostgreSQL */
+    LENGTH_MAX = 1 << 30, /* the largest length of any message, as in PostgreSQL */
     LENGTH_BYTES = 4,
     WAIT_MS = 60 * 60 * 1000, /* at a time */
 };

@@ -8,7 +8,7 @@
 
 struct sql_channel {
     struct stream stream;
-    int64_t deadline_ms; /* of all that waits; monotonic. 0: none */
+    int64_t deadline_ms; /* for every call that waits; monotonic. 0: none */
     struct strbuf in;    /* its bytes from in_at on are not taken yet */
     size_t in_at;
     struct strbuf out; /* append messages here */

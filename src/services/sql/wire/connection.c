@@ -2,7 +2,7 @@
  * any of these rules may become due:
  *
  *   1. A statement that has waited too long for its turn is refused.
- *   2. A backend is killed if it goes on for `kill_ms` after its time limit, a cancel, or the order to end.
+ *   2. A backend is killed if it continues for `kill_ms` after its time limit, a cancel, or the order to end.
  *   3. A client that does not read for `send_ms` counts as gone.
  *   4. The backend of a client that has gone is told to end, after a moment for what that has sent last.
  *   5. If all backends together have more memory than `total_bytes`, the user who has the most loses the
@@ -28,11 +28,12 @@
 
 enum {
     TICK_MS = 50,
-    LINGER_MS = 500,    /* of rule 4 */
+    LINGER_MS = 500,    /* the delay in rule 4 */
     SHUTDOWN_MS = 1000, /* a node gives its web process three seconds to end */
     COMMIT_SHUTDOWN_MS = 2500,
     COMMIT_MS = 90000,
-    MEASURE_MS = 50, /* of rule 5; and one more for every few connections, so that it stays cheap */
+    /* The interval for rule 5; it grows by 1 ms for every few connections, so that it stays cheap. */
+    MEASURE_MS = 50,
     MEASURED_PER_MS = 4,
     SWEEPER_STACK = 256 << 10,
     NOTES_AT_ONCE = 16,
@@ -47,12 +48,12 @@ struct sql_connection {
     struct sql_tunnel tunnel;
     struct timer tick;
 
-    int pid;              /* of the backend */
+    int pid;              /* the backend's process id */
     struct loop_fd notes; /* their end is that of the backend; then fd is -1 */
 
     struct sql_ticket ticket;
     struct sql_activity activity; /* its state is never SQL_ACTIVITY_QUEUED: the ticket knows that */
-    int64_t bytes;                /* of memory, when it was measured last */
+    int64_t bytes;                /* memory in use, as last measured */
     int64_t queue_end_ms;
     int64_t timeout_at_ms, cancelled_at_ms;
     int64_t gone_at_ms;

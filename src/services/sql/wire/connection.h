@@ -25,7 +25,7 @@ struct sql_connections {
     void (*on_closed)(struct sql_connections *all); /* one of them has ended */
 
     VEC(struct sql_connection *) open;
-    struct timer measuring; /* of their memory */
+    struct timer measuring; /* fires when their memory is to be measured */
     int64_t bytes;          /* as measured last, and counted in the figures */
 };
 
@@ -51,7 +51,8 @@ int sql_connections_list(struct sql_connections *all, const struct sql_user *use
 bool sql_connections_cancel_statement(struct sql_connections *all, const struct sql_user *user,
                                       uint32_t process_id);
 
-/* Of the connection at this index of `open`; it is held until that closes. NULL: nobody logs in. */
+/* Returns the login of the connection at this index of `open`. It is held until that connection closes. NULL:
+ * nobody logs in. */
 struct web_user *sql_connections_login_at(const struct sql_connections *all, int index);
 /* The cluster refuses this login. None of its connections closes during the call. */
 void sql_connections_end_login(struct sql_connections *all, const struct web_user *login);

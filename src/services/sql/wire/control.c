@@ -28,10 +28,10 @@ struct sql_control {
 
     /* The main thread's. */
     bool is_admitted;    /* also during a pause */
-    int64_t deadline_ms; /* of that statement; 0: none */
+    int64_t deadline_ms; /* for the admitted statement; 0: none */
     char told_status;    /* by the last SQL_NOTE_IDLE; 0: a statement has begun since */
 
-    struct mutex lock; /* of all that follows, and of sending */
+    struct mutex lock; /* protects the fields below, and serializes sending */
     struct cond answered;
     enum activity activity;
     bool owes_stopped;

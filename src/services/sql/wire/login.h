@@ -40,8 +40,8 @@ int sql_log_in(const struct sql_authority *authority, const struct sql_applicant
                struct sql_login *out, struct web_user **user, struct sql_error *error);
 
 /* Kafka does not end a connection when its user is deleted or gets another password. recheck.h does, but at
- * most once a second, and while statements go on. With login.check.ms=0, no statement or commit may begin
- * unchecked. So a backend also logs in again before those, on a new connection. One thread. */
+ * most once a second, and while statements keep running. With login.check.ms=0, no statement or commit may
+ * begin unchecked. So a backend also logs in again before those, on a new connection. One thread. */
 struct sql_login_check {
     const struct client_options *cluster; /* NULL: nobody has logged in */
     int64_t every_ms;

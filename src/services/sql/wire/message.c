@@ -218,7 +218,7 @@ static void read_bind(struct cursor *c, struct sql_binding *out) {
     out->result_formats = read_formats(c, &out->result_formats_n);
 }
 
-/* Of Describe and Close. */
+/* Reads what a Describe or a Close message refers to. */
 static void read_target(struct cursor *c, const char *what, struct sql_message *out) {
     const char *type = take_bytes(c, 1);
     if (type && *type != 'S' && *type != 'P')

@@ -30,7 +30,7 @@ struct sql_startup {
     const char *user, *database;
     struct sql_setting *settings; /* the other parameters, for the session */
     int settings_n;
-    const char **extensions; /* of the protocol, _pq_.…; we know none */
+    const char **extensions; /* protocol extensions, _pq_.…; we support none */
     int extensions_n;
 };
 
@@ -69,7 +69,7 @@ struct sql_message {
     int32_t rows_max;           /* Execute; 0: all */
 };
 
-/* After an error the connection can go on: 08P01, 22021 for a text that is not UTF-8, 22023, 53200. */
+/* After an error the connection can continue: 08P01, 22021 for a text that is not UTF-8, 22023, 53200. */
 int sql_message_parse(char kind, struct kstr body, struct arena *arena, struct sql_message *out,
                       struct sql_error *error);
 

@@ -125,7 +125,7 @@ static int confine(struct sql_process *process, const struct sql_setup *setup, s
     vec_push(&readable, NULL);
     confinement.readable = (const char *const *)readable.at;
 
-    /* Otherwise OpenSSL would look for its configuration at the first login, and go on without it. */
+    /* Otherwise OpenSSL would look for its configuration at the first login, and continue without it. */
     if (security) OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CONFIG, NULL);
 
     int err = sql_confine(&confinement, &process->granted, error);

@@ -14,8 +14,8 @@ struct sql_results {
     struct sql_channel *channel;
     struct sql_control *control;  /* the owner sets it before the session opens */
     const char *text;             /* what the locations of errors are about now; NULL: nothing */
-    bool has_lost_client;         /* or its login; the connection cannot go on */
-    bool owes_outcome;            /* of a commit */
+    bool has_lost_client;         /* or its login; the connection cannot continue */
+    bool owes_outcome;            /* the client has yet to learn the outcome of a commit */
     struct sql_login_check login; /* the owner sets it if a user has logged in */
 };
 

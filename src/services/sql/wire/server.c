@@ -75,7 +75,7 @@ struct sql_server {
     struct mail stop;
 
     /* Without a listener, the first sql_server_connect starts the loop. */
-    struct mutex lock; /* of that start, and of each call's `is_done` */
+    struct mutex lock; /* protects that start, and each call's `is_done` */
     struct cond answered;
 
     /* The loop's. */

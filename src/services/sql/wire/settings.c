@@ -8,7 +8,7 @@
 #define GIB (INT64_C(1) << 30)
 
 enum {
-    BASE_BYTES = 512 << 20,  /* of the process, besides what the engine counts */
+    BASE_BYTES = 512 << 20,  /* what the process needs besides what the engine counts */
     THREAD_BYTES = 32 << 20, /* likewise: a stack, and the records of a scan */
 };
 

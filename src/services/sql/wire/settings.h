@@ -6,14 +6,14 @@
 #include "kafka/config/config.h"
 
 struct sql_settings {
-    /* of all connections */
+    /* limits for all connections together */
     int64_t connections_max, statements_max;
-    int64_t share_percent; /* of these and of continuous queries, for one user (services/host/share.h) */
+    int64_t share_percent; /* one user's share of these and of continuous queries (services/host/share.h) */
     int64_t queue_ms;      /* how long a statement waits for its turn */
-    int64_t total_bytes;   /* of memory */
+    int64_t total_bytes;   /* the memory limit */
     int64_t reserve_bytes; /* as spill_reserve_bytes of struct sql_engine_limits */
 
-    /* of each connection */
+    /* limits for each connection */
     int64_t memory_bytes, spill_bytes, threads;
     const char *spill_dir;      /* borrowed; NULL: $TMPDIR, or else /var/tmp */
     const char *readable_paths; /* borrowed; separated by commas, or NULL */
@@ -23,9 +23,9 @@ struct sql_settings {
     int64_t send_ms;            /* how long a client may leave a result unread */
     int64_t kill_ms;            /* how long a statement may take to stop, before its process is killed */
 
-    /* of continuous queries */
+    /* limits for continuous queries */
     int64_t continuous_max;                            /* in this web process */
-    int64_t continuous_bytes;                          /* of memory, for all of them */
+    int64_t continuous_bytes;                          /* the memory limit for all of them together */
     int64_t session_ms;                                /* until the share of a silent process moves on */
     const char *continuous_user, *continuous_password; /* borrowed; may be NULL */
 };

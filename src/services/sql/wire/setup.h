@@ -39,7 +39,7 @@ const char *sql_setup_get(const void *setup, const char *name);
 enum sql_note_kind {
     /* from the backend */
     SQL_NOTE_ADMIT,       /* may a statement run? */
-    SQL_NOTE_RESUME,      /* may it go on? It waits as long as it takes */
+    SQL_NOTE_RESUME,      /* may it continue? It waits as long as it takes */
     SQL_NOTE_LEAVE,       /* it has stopped running */
     SQL_NOTE_STOPPED,     /* the answer to SQL_NOTE_CANCEL */
     SQL_NOTE_COMMIT,      /* may it store a transaction's rows? */
@@ -65,10 +65,10 @@ enum sql_note_kind {
 /* Sent as it is in memory: both ends are the same program. */
 struct sql_note {
     int64_t kind;   /* enum sql_note_kind */
-    int64_t number; /* of ADMIT and RESUME: the ms that the statement has left; 0: no limit */
+    int64_t number; /* for ADMIT and RESUME: the ms that the statement has left; 0: no limit */
     union {
-        struct sql_activity session; /* of a FINDING */
-        char text[SQL_SHOWN_TEXT];   /* of ADMIT: the statement's beginning */
+        struct sql_activity session; /* for a FINDING */
+        char text[SQL_SHOWN_TEXT];   /* for ADMIT: the statement's beginning */
     };
 };
 

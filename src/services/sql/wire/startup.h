@@ -14,9 +14,9 @@ struct sql_newcomer {
     struct socket_peer peer;
     struct tls_cell *tls; /* NULL: its listener is PLAINTEXT */
     struct sql_authority authority;
-    struct arena memory; /* of the results */
+    struct arena memory; /* holds the start-up message and the other results below */
 
-    struct sql_startup startup; /* of the kind SQL_STARTUP_SESSION or SQL_STARTUP_CANCEL */
+    struct sql_startup startup; /* its kind is SQL_STARTUP_SESSION or SQL_STARTUP_CANCEL */
     struct kstr startup_body;
     struct sql_login login;
     struct web_user *held; /* the owner releases it; may be NULL */

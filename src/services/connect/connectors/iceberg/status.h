@@ -11,7 +11,7 @@
 struct iceberg_status {
     const char *table; /* NAMESPACE.TABLE */
     int64_t rows, files, bytes;
-    int64_t commit_ms;          /* of the current snapshot, since 1970; -1: there is none */
+    int64_t commit_ms;          /* time of the current snapshot, since 1970; -1: there is none */
     int64_t misfits, misfit_ms; /* as in position.h */
     struct uuid topic_id;       /* in the cluster where it was committed, even if a link has copied it */
 };

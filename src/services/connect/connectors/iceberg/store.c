@@ -9,7 +9,7 @@ enum { SENTENCE_MAX = 8192, DOWNLOAD_STEP = 8 << 20 };
 /* A folder or prefix that has passed the guards. */
 struct root {
     char *url;
-    char *top_url; /* of the target's directory or bucket, to which its objects' names are relative */
+    char *top_url; /* URL of the target's directory or bucket, to which its objects' names are relative */
     struct object_target target;
 };
 

@@ -25,7 +25,7 @@ struct line_writer {
     struct connect_task *task;
     struct object_sink_settings settings;
 
-    struct strbuf line; /* of the staged record */
+    struct strbuf line; /* the staged record, as a line */
     struct parquet_shape checked;
     struct codec *codec;
     bool has_warned_of_time;

@@ -25,7 +25,7 @@ struct object_layout {
 
 /* The offset in the name of one object of S3SinkConnector. */
 struct object_start {
-    uint32_t name_hash; /* of the rest of the name */
+    uint32_t name_hash; /* hash of the rest of the name */
     int64_t offset;
 };
 
@@ -47,8 +47,8 @@ struct range_object {
 struct range_intent {
     int64_t first, last; /* offsets */
     int64_t records;
-    int32_t leader_epoch; /* of the last record; -1: not known */
-    uint64_t tag;         /* of that epoch */
+    int32_t leader_epoch; /* leader epoch of the last record; -1: not known */
+    uint64_t tag;         /* tag of that epoch */
     struct object_layout layout;
 
     /* Only for OBJECT_CONFLUENT. */

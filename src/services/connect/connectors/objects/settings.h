@@ -51,7 +51,7 @@
 struct object_sink_settings {
     const char *directory; /* NULL: objects go to S3 */
     struct s3_settings s3;
-    struct kstr prefix; /* of every name, without a slash at its end */
+    struct kstr prefix; /* the start of every name, without a slash at its end */
     bool requires_tags; /* false: an object whose tags are refused is stored without them */
 
     struct object_layout layout;
@@ -61,7 +61,7 @@ struct object_sink_settings {
     /* A range is closed at any of these. */
     int64_t records_max, age_ms;
     size_t bytes_max;
-    size_t buffer_bytes; /* of all ranges of a task together */
+    size_t buffer_bytes; /* limits the buffers of all of a task's ranges together */
 };
 
 extern const struct connect_key object_sink_keys[];

@@ -80,7 +80,7 @@ void outbound_validate(const struct connect_config *config, const struct connect
     struct http_proxy proxy = {0};
     int port;
 
-    /* A name that cannot be resolved now is a target that is away: the task waits for it. */
+    /* A name that cannot be resolved now counts as an unreachable target: the task waits for it. */
     char *host = url_host(url, &port);
     if (connect_guard_host(guards, host ?: "", port, &addresses, &error) == OE_INVALID)
         connect_problem_add(problems, url_key, "%s", error.message);

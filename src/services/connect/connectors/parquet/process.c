@@ -24,9 +24,9 @@
 enum {
     TEXT_MAX = 256 << 20, /* bytes of a statement or a result */
     STOP_CHECK_MS = 250,
-    ENGINE_BASE_BYTES = 256 << 20, /* of DuckDB's own limit, which also grows with the rows */
+    ENGINE_BASE_BYTES = 256 << 20, /* the fixed part of DuckDB's own limit, which also grows with the rows */
     HEADROOM_BYTES = 768 << 20,
-    PROCESS_BASE_BYTES = 512 << 20, /* of address space, besides what DuckDB counts */
+    PROCESS_BASE_BYTES = 512 << 20, /* address space, besides what DuckDB counts */
 };
 
 struct request {

@@ -9,7 +9,7 @@ struct sql_token;
 
 enum {
     PARQUET_DECIMAL_DIGITS = 38,
-    PARQUET_FIELDS_MAX = 2000, /* of a schema, with those inside it */
+    PARQUET_FIELDS_MAX = 2000, /* the most fields in a schema, including nested ones */
     PARQUET_DEPTH_MAX = 32,
     PARQUET_NAME_MAX = 1000,     /* bytes */
     PARQUET_FIRST_DAY = -719162, /* 0001-01-01 */

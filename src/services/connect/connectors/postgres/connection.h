@@ -4,7 +4,7 @@
  *    login: not the PG* variables, ~/.pgpass, ~/.postgresql, service files or Kerberos tickets.
  * 2. Nothing blocks inside libpq. Whatever waits returns OE_CLOSED soon after the task is told to stop.
  * 3. Errors are sorted as data/error.h asks:
- *      OE_AGAIN      the server is away, starting, overloaded or read-only, or it chose us as a deadlock's
+ *      OE_AGAIN      the server is down, starting, overloaded or read-only, or it chose us as a deadlock's
  *                    victim. Close the connection.
  *      OE_MALFORMED  it refuses a row's data (SQLSTATE classes 22 and 23, a trigger's exception, a row or an
  *                    index entry that is too large). The connection is usable after ROLLBACK.
@@ -44,8 +44,9 @@ struct postgres {
     struct libpq pq;
     struct pg_conn *conn;
     const atomic_bool *is_stopping; /* or NULL */
-    /* A server that neither answers nor reads for so long is away. 0, as after postgres_connect: it may take
-     * any time, such as for a lock. TCP's keep-alives notice within a minute that its host is gone. */
+    /* A server that neither answers nor reads for so long counts as unreachable. 0, as after
+     * postgres_connect: it may take any time, such as for a lock. TCP's keep-alives notice within a minute
+     * that its host is gone. */
     int timeout_ms;
     char state[6]; /* the SQLSTATE of the last error; "" if it had none */
 };
@@ -70,7 +71,7 @@ static inline int postgres_run(struct postgres *db, const char *sql, struct conn
     return postgres_query(db, sql, NULL, 0, NULL, error);
 }
 
-/* Of a result. The text of null is "". */
+/* Returns the text of one cell of a result; "" for null. */
 static inline const char *postgres_text(const struct postgres *db, const struct pg_result *result, int row,
                                         int column) {
     const char *text = db->pq.getvalue(result, row, column);

@@ -24,7 +24,7 @@ static uint32_t sum_number(double number) {
     return crc32c('0', &number, sizeof number);
 }
 
-/* Of bytes or a finite float, as JSON would have it. */
+/* Returns the checksum of bytes or of a finite float, printed as in JSON. */
 static uint32_t sum_printed(const struct connect_value *value, const int32_t *scale) {
     struct strbuf buffer;
     strbuf_init(&buffer, CONNECT_TEXT_MAX);

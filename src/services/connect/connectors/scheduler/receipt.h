@@ -18,7 +18,7 @@ struct scheduler_receipt {
     struct uuid state_id, topic_id;
     enum scheduler_topic topic;
     int32_t partition;
-    int64_t offset;  /* of the round's first record in the partition */
+    int64_t offset;  /* offset of the round's first record in the partition */
     int64_t time_ms; /* the round's */
     struct kbytes sources;
 };

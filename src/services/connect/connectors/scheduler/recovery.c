@@ -395,7 +395,7 @@ int scheduler_recovery_run(struct scheduler *scheduler) {
     return err;
 }
 
-/* ---- before a copy is made ---- */
+/* ---- before a copy is written ---- */
 
 int scheduler_recovery_settle_replaced(struct scheduler *scheduler) {
     struct scheduler_round round;

@@ -1,6 +1,6 @@
-/* Of several requests for one id, only the last is written. The records are then sorted by time and by input
- * offset. So those that are due together can be fetched together, and among records of one time the order of
- * the state topic is that of the input. */
+/* If there are several requests for one id, only the last is written. The records are then sorted by time and
+ * by input offset. So those that are due together can be fetched together, and among records of one time the
+ * order of the state topic is that of the input. */
 #include "services/connect/connectors/scheduler/round.h"
 
 #include <inttypes.h>

@@ -30,11 +30,11 @@ struct scheduler_round {
     struct arena arena;                 /* has no limit; the owner ends the round when it has grown enough */
     struct scheduler_position position; /* after the round; the owner moves it in the input */
     int taken_n;                        /* records of the input */
-    /* For the target, for the letters' topic and for the state topic. The last is whole after
+    /* For the target, for the letters' topic and for the state topic. The last is complete after
      * scheduler_round_finish. */
     struct scheduler_records deliveries, letters, changes;
     VEC(int64_t) sources; /* for each record that is delivered, its offset in the state topic */
-    int refused_n;        /* of the deliveries */
+    int refused_n;        /* how many of the deliveries were refused */
 
     /* private */
     int64_t waiting_n;

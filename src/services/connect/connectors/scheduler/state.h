@@ -26,11 +26,11 @@
 #include "services/connect/connectors/scheduler/timetable.h"
 
 struct scheduler_position {
-    struct uuid topic_id;        /* of the input; zero: there is no position yet */
+    struct uuid topic_id;        /* id of the input topic; zero: there is no position yet */
     struct reader_position read; /* in it */
     int64_t counter;             /* for the key of the next record without an id */
     int64_t letters;             /* made so far, including those that wait */
-    int64_t era;                 /* of the input's leader (kafka/link/state.h) */
+    int64_t era;                 /* era of the input's leader (kafka/link/state.h) */
     /* Tells this state's records from those of another scheduler with the same target. 0: it has yet to be
      * taken from `topic_id`. */
     uint32_t origin;
@@ -40,9 +40,10 @@ struct scheduler_position {
 struct scheduler_state {
     struct timetable waiting, letters, done;
     struct scheduler_position position;
-    char *owner, *target;                 /* NULL: none */
-    struct kbytes ends[SCHEDULER_TOPICS]; /* of the target and the letters' topic; owned; empty: none */
-    int64_t ends_ms;                      /* when those were written, since 1970 */
+    char *owner, *target; /* NULL: none */
+    /* Log ends of the target and the letters' topic; owned; empty: none. */
+    struct kbytes ends[SCHEDULER_TOPICS];
+    int64_t ends_ms; /* when those were written, since 1970 */
 
     int64_t foreign_records; /* that no scheduler has written */
     bool has_foreign_position;

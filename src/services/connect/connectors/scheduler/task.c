@@ -3,7 +3,7 @@
  *   ask where the logs end -> read what is new in the state topic -> take input in, deliver, or send letters
  *
  * While there is work of each kind, they take turns (turns.h). After an error the task keeps its state,
- * checks its topics, and goes on. It begins a new attempt only if `must_restart` says so. */
+ * checks its topics, and continues. It begins a new attempt only if `must_restart` says so. */
 #include <inttypes.h>
 
 #include "base/io/clock.h"
@@ -28,8 +28,8 @@ struct task {
     struct scheduler scheduler;
     struct scheduler_turns turns;
     const char *owner;      /* what the state topic calls this task */
-    int64_t check_at_ms;    /* monotonic time of the next look at the topics */
-    bool must_check_ids;    /* of the topics that it has sent to, as a part of that look */
+    int64_t check_at_ms;    /* monotonic time of the next check of the topics */
+    bool must_check_ids;    /* that check also verifies the ids of the topics that the task has sent to */
     bool is_failing;        /* the status shows an error that may still apply */
     int64_t input_end;      /* as last seen, even if no fetch succeeds; -1: not known */
     int64_t refused_offset; /* in the state topic, of a record whose letter has failed; -1: none */

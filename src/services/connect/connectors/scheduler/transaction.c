@@ -14,7 +14,7 @@
 #include "services/connect/connectors/scheduler/scheduler.h"
 #include "services/connect/store/cluster.h"
 
-enum { RETRY_MS = 10000 }; /* of one write; the transaction does not last much longer */
+enum { RETRY_MS = 10000 }; /* how long one write is retried; the transaction does not last much longer */
 
 static int write_to_topic(struct scheduler *scheduler, enum scheduler_topic topic,
                           const struct scheduler_records *records, struct producer_write write) {

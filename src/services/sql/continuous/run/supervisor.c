@@ -12,7 +12,8 @@
  *    seems to be missing is not, because one broker may be behind or have wrong settings. If the token was
  *    removed, it never comes back.
  *
- * While the definitions cannot be read, the workers go on. While their topic is a mirror, none runs. */
+ * While the definitions cannot be read, the workers keep running. While their topic is a mirror, none
+ * runs. */
 #include "services/sql/continuous/run/supervisor.h"
 
 #include <stdio.h>
@@ -44,7 +45,7 @@ enum {
     PAUSE_MS_MOST = 30000,
     CHECK_MS_LEAST = 5000, /* each check takes three requests for each query */
     CHECK_MS_MOST = 60000,
-    CHECKS_IN_LIFETIME = 12, /* of a token, at least */
+    CHECKS_IN_LIFETIME = 12, /* the least number of checks within a token's lifetime */
     SPREAD_MS = 10000,       /* until all brokers know a new token, at most */
     DOUBT_MS = 2000,         /* before a broker is believed that a user is gone: it may be behind */
     SILENCE_MS = 5000,       /* between the reports of a worker that is well, at most */
@@ -67,7 +68,7 @@ struct run {
     /* Its worker. */
     int pid, control;                         /* pid 0: there is none */
     int64_t started_ms, heard_ms, kill_at_ms; /* kill_at_ms: it has been told to stop */
-    int64_t bytes;                            /* of memory, when it was measured last */
+    int64_t bytes;                            /* memory in use, as last measured */
     bool is_healthy, has_failed;
 };
 
@@ -77,7 +78,7 @@ struct sql_supervisor {
     bool users_log_in;
     char node[SQL_NODE_SIZE];
     struct sql_login login;
-    struct arena memory; /* of the login */
+    struct arena memory; /* holds the login */
     struct client_security *security;
 
     struct thread thread;
@@ -89,7 +90,7 @@ struct sql_supervisor {
     struct sql_cluster cluster;
     struct sql_definitions definitions;
     VEC(struct run) runs;
-    int64_t bytes; /* of all workers, as counted in the figures */
+    int64_t bytes; /* memory of all workers, as counted in the figures */
 };
 
 /* ---- failures ---- */
@@ -376,7 +377,7 @@ static int renew_token(struct sql_supervisor *supervisor, struct run *run, const
     return err && !strcmp(error->state, "55000") ? err : 0;
 }
 
-/* The query goes on with its present token if this fails. */
+/* The query continues with its present token if this fails. */
 static void replace_token(struct sql_supervisor *supervisor, const struct run *run,
                           const struct sql_definition *definition) {
     struct sql_error error;
@@ -491,7 +492,7 @@ static void follow_definition(struct sql_supervisor *supervisor, const struct sq
     bool is_wanted = !definition->is_paused && !definition->failure.is_final && !run->failure.is_final;
     if (!is_wanted) stop_worker(run, supervisor->settings.kill_ms);
 
-    /* A worker that runs goes on through a check that the cluster does not answer. */
+    /* A running worker continues through a check that the cluster does not answer. */
     struct sql_error error;
     bool starts = is_wanted && !run->pid && clock_mono_ms() >= run->start_at_ms;
     if ((starts || clock_mono_ms() >= run->check_at_ms) &&

@@ -29,7 +29,7 @@ enum {
 };
 
 struct worker {
-    struct arena memory; /* of the setup and the query's tree */
+    struct arena memory; /* holds the setup and the query's tree */
     struct sql_body body;
     const char *node;
     struct sql_process process;

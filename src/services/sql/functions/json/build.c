@@ -37,7 +37,7 @@ static void add_timestamp(struct strbuf *out, struct kstr text) {
                 rest.len - era, rest.s + era);
 }
 
-/* Of a value that is neither null nor an array, nor JSON already. */
+/* Appends a value that is neither null nor an array, nor JSON already. */
 static void add_scalar(const struct sql_call *call, struct strbuf *out, uint32_t type,
                        const struct sql_value *value, bool is_name) {
     if (type == SQL_TEXT) {
@@ -170,7 +170,8 @@ static int build_object(struct sql_call *call, const struct sql_value *arguments
     return build_members(call, arguments, ", ", " : ", result);
 }
 
-/* Of an array of names and one of values, or of one array that has them in turn. */
+/* Builds an object from an array of names and an array of values, or from one array in which they
+ * alternate. */
 static int object_of_texts(struct sql_call *call, const struct sql_value *arguments,
                            struct sql_value *result) {
     bool is_one = call->arguments_n == 1;

@@ -62,7 +62,8 @@ static bool contains(struct comparison *comparison, struct kstr whole, struct ks
     if (sql_json_is_scalar(whole)) return kstr_equal(whole, part);
     if (depth >= SQL_JSON_DEPTH_MAX) comparison->err = sql_json_fail_depth(comparison->call->error);
 
-    /* Both objects have their names in one order, so the search goes on from the last one that was found. */
+    /* Both objects have their names in one order, so the search continues from the last one that was
+     * found. */
     struct sql_json_walk members = sql_json_walk(whole);
     for (struct sql_json_walk wanted = sql_json_walk(part); sql_json_next(&wanted);) {
         if (!comparison->err) comparison->err = sql_call_check_cancel(comparison->call);

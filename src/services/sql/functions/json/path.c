@@ -51,13 +51,13 @@ static int pass_on_integer(struct scope scope, const struct sql_path_node *node,
     return err ? err : pass_on(scope, node, number);
 }
 
-/* Of a value, so that it is one in a lax path too. */
+/* Reports an error about a value, which is an error in a lax path too. */
 static int misfit(struct scope scope, const char *state, const char *message) {
     sql_fail(scope.call->error, state, "%s", message);
     return MISMATCH;
 }
 
-/* Of the structure. */
+/* Reports an error about the structure, unless the scope skips what is missing. */
 static int mismatch(struct scope scope, const char *state, const char *message) {
     return scope.skips_missing ? 0 : misfit(scope, state, message);
 }
@@ -343,7 +343,7 @@ static enum truth truth_of_order(const struct sql_path_node *comparison, int ord
     return truth_of(comparison->orders & (order < 0 ? PATH_LESS : PATH_GREATER));
 }
 
-/* Of two values that are not both strings. */
+/* Compares two values that are not both strings. */
 static enum truth compare_others(const struct sql_path_node *comparison, struct kstr a, struct kstr b) {
     enum jkind first = sql_json_kind(a), second = sql_json_kind(b);
     bool are_booleans = (first == J_TRUE || first == J_FALSE) && (second == J_TRUE || second == J_FALSE);

@@ -116,7 +116,7 @@ static int trim_array(struct sql_call *call, const struct sql_value *arguments, 
     return 0;
 }
 
-/* Of an item, the length of each dimension, and perhaps the first index of each. */
+/* The arguments are an item, the length of each dimension, and optionally the first index of each. */
 static int array_fill(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
     for (int i = 1; i < call->arguments_n; i++) {
         if (arguments[i].is_null)

@@ -204,7 +204,7 @@ struct formatter {
 };
 
 struct specifier {
-    int64_t position; /* of the argument; 0: the next */
+    int64_t position; /* which argument it takes; 0: the next */
     int64_t width;    /* negative: the value is at the left */
     char type;
 };

@@ -10,7 +10,7 @@ struct search {
     struct sql_regex *regex;
     struct kstr text;
     bool is_global; /* the flag "g" */
-    int32_t from;   /* the byte at which it goes on; beyond the text at the end */
+    int32_t from;   /* the byte at which the search continues; beyond the text at the end */
     struct sql_span match;
     int err;
 };

@@ -1,7 +1,7 @@
 /* Sums and differences of dates, times and timestamps; age, OVERLAPS, and series of timestamps. */
 #include "services/sql/functions/time/shared.h"
 
-/* A series is made at once, and takes 24 bytes a row. */
+/* A series is generated all at once, and takes 24 bytes a row. */
 enum { SERIES_MAX = 2 * 1000 * 1000 };
 
 /* Sums are defined in both orders. Gives the index of the operand of that type. */
@@ -134,7 +134,7 @@ struct span {
     struct sql_value begin, end; /* if only one is null, it is the end */
 };
 
-/* Of the two arguments from `first` on: two ends in any order, or one and a length. */
+/* Builds a span from the two arguments from `first` on: two ends in any order, or one and a length. */
 static int make_span(struct sql_call *call, const struct sql_value *arguments, int first, struct span *span) {
     const uint32_t *types = call->function->arguments + first;
     struct sql_value a = arguments[first], b = arguments[first + 1];

@@ -178,7 +178,7 @@ static bool is_float(const struct sql_call *call) {
     return call->function->arguments[0] == SQL_FLOAT4 || call->function->arguments[0] == SQL_FLOAT8;
 }
 
-/* Of a numeric or an integer. */
+/* Converts the argument, a numeric or an integer, to a numeric. */
 static int numeric_of(struct sql_call *call, const struct sql_value *value, struct kstr *number) {
     if (call->function->arguments[0] != SQL_NUMERIC)
         return sql_numeric_from_int128(value->integer, 0, call->arena, number, call->error);

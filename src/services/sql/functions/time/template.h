@@ -71,7 +71,7 @@ enum sql_letter_case { SQL_CASE_UPPER, SQL_CASE_LOWER, SQL_CASE_CAPITAL };
 struct sql_template_item {
     enum sql_pattern pattern;
     struct kstr text; /* as the template has it, without prefix and suffix */
-    int width;        /* of a number, its digits; of a name, its letters */
+    int width;        /* the digits of a number, or the letters of a name */
     enum sql_letter_case letter_case;
     bool is_unpadded;   /* FM */
     bool is_translated; /* TM */

@@ -6,7 +6,7 @@
 
 enum { ITEM_MAX = 32 }; /* bytes that an item can give */
 
-/* Of an interval, the date holds its years, months and days. */
+/* For an interval, the date holds its years, months and days. */
 struct fields {
     bool is_interval;
     int64_t days;

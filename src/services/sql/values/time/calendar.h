@@ -20,7 +20,7 @@ enum {
 
     SQL_FIRST_DAY = -SQL_JULIAN_1970, /* 4714-11-24 BC */
     SQL_LAST_DAY = 2145042905,        /* 5874897-12-31 */
-    /* 294246-12-31. PostgreSQL's timestamps go on for 30 years more, since it counts from 2000. */
+    /* 294246-12-31. PostgreSQL's timestamps continue for 30 years more, since it counts from 2000. */
     SQL_LAST_TIMESTAMP_DAY = 106751981,
 };
 

@@ -22,7 +22,7 @@ enum field {
 
 struct reading {
     const struct sql_context *context;
-    bool is_time; /* of the type time: a date may come first, but bare numbers are no part of it */
+    bool is_time; /* the type is time: a date may come first, but bare numbers are no part of it */
     unsigned given;
     enum sql_word_kind announced; /* SQL_WORD_T or SQL_WORD_JULIAN, until its number has come */
 

@@ -85,7 +85,7 @@ static bool negate(struct sum *sum) {
 /* Tokens are read from the last to the first, so that a unit is known when its number comes. */
 struct reading {
     struct sum sum;
-    enum sql_unit unit; /* of the next number */
+    enum sql_unit unit; /* the unit of the next number */
     unsigned given;     /* a bit for each unit; none may come twice */
 };
 
@@ -186,7 +186,7 @@ static enum sql_input_fault parse_tokens(struct kstr text, int fields, struct su
 /* The text before the T, or after it. */
 struct half {
     const char *designators;
-    enum sql_unit units[4]; /* of the designators; the first three are also those of the other forms */
+    enum sql_unit units[4]; /* one for each designator; the first three are also those of the other forms */
     char separator;
     int packed_digits;
 };

@@ -1,7 +1,7 @@
 /* Finds zones by their names, keeps them, and converts times with them (zone.h and local.h).
  *
  * A user's text never becomes a path: each part of a name is looked up in a listing of its folder, and the
- * path is made of the entries that matched. That also finds names in any case.
+ * path is built from the entries that matched. That also finds names in any case.
  *
  * Zones are kept in a hash table from which nothing is removed, so that it needs no lock. */
 #include "services/sql/values/time/local.h"

@@ -7,7 +7,7 @@
 #define SERVER "The server of oauth2.token.url"
 
 enum { LOGIN_IN_HEADER, LOGIN_IN_FORM };
-enum { RESPONSE_MAX = 64 << 10, USED_MS_PER_SECOND = 900 /* of a token's life */ };
+enum { RESPONSE_MAX = 64 << 10, USED_MS_PER_SECOND = 900 /* a token is used for 90% of its lifetime */ };
 
 static void add_parameter(struct strbuf *form, const char *name, const char *value) {
     if (!*value) return;

@@ -26,7 +26,7 @@ struct confluent_sink {
     struct outbound outbound;
     struct http_oauth oauth;
     struct http_progress progress;
-    bool has_warned; /* of values that are not sent as JSON */
+    bool has_warned; /* about values that are not sent as JSON */
     bool has_warned_of_time;
 
     /* The batch that is being gathered. It is empty between two puts. */
@@ -34,7 +34,7 @@ struct confluent_sink {
     struct http_message first; /* has the URL and the headers of them all */
     struct strbuf body;
 
-    struct http_message next; /* of the record that is about to join it */
+    struct http_message next; /* the message for the record that is about to join the request */
 };
 
 /* ---- a request ---- */

@@ -13,7 +13,7 @@
 
 #define VERSION_SUFFIX ".metadata.json"
 
-enum { DELETES_MAX = 10 }; /* of old versions, after one commit */
+enum { DELETES_MAX = 10 }; /* the most old versions that are deleted after one commit */
 
 struct built_in_catalog {
     struct iceberg_catalog base;

@@ -15,7 +15,11 @@
 #define KEY(name) "iceberg.catalog." name
 #define TOKEN_SERVER "The catalog's OAuth server"
 
-enum { CONNECT_MS = 10000, TIMEOUT_MS = 60000, USED_MS_PER_SECOND = 900 /* of a token's life */ };
+enum {
+    CONNECT_MS = 10000,
+    TIMEOUT_MS = 60000,
+    USED_MS_PER_SECOND = 900 /* a token is used for 90% of its lifetime */
+};
 enum { KEY_NAME_MAX = 64, TOKEN_RESPONSE_MAX = 64 << 10, REFUSAL_MEMORY = 1 << 20 };
 
 struct iceberg_client {
@@ -23,7 +27,7 @@ struct iceberg_client {
     const struct iceberg_settings *settings;
     char *uri; /* without a slash at its end */
     struct outbound catalog;
-    struct outbound issuer; /* of tokens, or of a role's keys */
+    struct outbound issuer; /* the endpoint that issues tokens, or a role's keys */
 
     struct sink_headers login; /* at most the bearer token */
     char *token_url;           /* NULL: there is no credential */

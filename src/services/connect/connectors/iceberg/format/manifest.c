@@ -8,7 +8,7 @@
 #include "data/formats/format.h"
 #include "services/connect/connectors/iceberg/rows/data_file.h"
 
-/* Of rows or bytes in one file or manifest. Sums of these cannot overflow. */
+/* The most rows or bytes in one file or manifest. Sums of these cannot overflow. */
 #define COUNT_MAX (INT64_C(1) << 42)
 enum { ENTRIES_MAX = 1 << 20 };
 

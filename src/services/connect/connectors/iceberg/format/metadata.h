@@ -26,12 +26,12 @@ struct iceberg_spec {
     const struct jvalue *fields;
     bool is_supported; /* it has no field, or only the day or hour of one column */
     enum object_period period;
-    int32_t source_id, field_id; /* of that field */
+    int32_t source_id, field_id; /* ids of that column and of the partition field */
 };
 
 struct iceberg_metadata {
     const struct jvalue *json;
-    const char *url; /* of its file; "" if the catalog does not say */
+    const char *url; /* location of the metadata file; "" if the catalog does not say */
     const char *uuid;
     const char *location; /* without a slash at its end */
     int64_t last_sequence, updated_ms;

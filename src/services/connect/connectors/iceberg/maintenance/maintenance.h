@@ -1,5 +1,5 @@
 /* Keeps a table fast and small. A round merges files, expires snapshots, and now and then deletes orphans.
- * It is made of bounded steps, between which the task reads records. Threads and errors are as in
+ * It consists of bounded steps, between which the task reads records. Threads and errors are as in
  * table/table.h. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_MAINTENANCE_MAINTENANCE_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_MAINTENANCE_MAINTENANCE_H

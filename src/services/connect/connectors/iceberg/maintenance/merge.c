@@ -15,12 +15,13 @@
 
 enum {
     FILES_LEAST = 10,
-    FILES_MAX = 200, /* of each kind, in one step */
+    FILES_MAX = 200, /* the most files of each kind in one step */
     TIERS = 3,
     DELETED_SHARE = 3,
     TARGET_BYTES = 128 << 20,
     TARGET_BYTES_MAX = 512 << 20,
-    BYTES_PER_DELETE = 128, /* of the target size: by default, a million deletes make a large file */
+    /* What one delete counts towards the target size: by default, a million deletes make a large file. */
+    BYTES_PER_DELETE = 128,
     COMMIT_ATTEMPTS = 5,
 };
 
@@ -44,7 +45,7 @@ struct merge {
     int32_t spec_id;
 
     struct partition partition;
-    int64_t *deleted_rows; /* of each of its data files */
+    int64_t *deleted_rows; /* a count for each of the partition's data files */
     VEC(int) inputs;       /* indexes of its data files */
     VEC(const char *) input_paths;
 

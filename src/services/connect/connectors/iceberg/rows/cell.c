@@ -97,7 +97,7 @@ static bool write_by_digits(struct iceberg_field *field, const struct connect_da
 
 static bool write_number(struct iceberg_field *field, const struct connect_data *data, struct strbuf *text,
                          struct strbuf *out) {
-    /* Of the times, only those in nanoseconds are stored as numbers. */
+    /* Among the time types, only those in nanoseconds are stored as numbers. */
     if (logical_of(data) && connect_type_is_integer(data->value.type))
         return iceberg_type_of(data->schema) == ICEBERG_LONG && field->type == ICEBERG_LONG &&
                write_integer(field, data->value.integer, out);

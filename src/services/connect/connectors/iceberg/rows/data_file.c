@@ -11,8 +11,8 @@
 
 enum {
     TEXT_MAX = 256 << 20,
-    READ_BYTES = 1 << 20,   /* of lines at a time, besides the longest */
-    GROUP_BYTES = 32 << 20, /* of a row group in memory */
+    READ_BYTES = 1 << 20,   /* bytes of lines read at a time, in addition to the longest line */
+    GROUP_BYTES = 32 << 20, /* size of a row group in memory */
     CHUNK_ROWS = 2048,      /* that DuckDB reads at once, if a row group has so many */
     CHUNK_BYTES_MAX = 128 << 20,
 };
@@ -250,7 +250,7 @@ static bool matches_node(struct comparison *comparison, const struct iceberg_fie
         const struct jvalue *inner = take_node(comparison);
         const struct iceberg_field *child = find_by_id(field, number_at(inner, NODE_ID));
         if (!child && !field->parent && number_at(inner, NODE_ID) >= 0) {
-            skip_children(comparison, inner); /* of a column that has been dropped */
+            skip_children(comparison, inner); /* the column has been dropped */
             continue;
         }
 

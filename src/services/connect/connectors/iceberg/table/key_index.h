@@ -1,6 +1,6 @@
 /* For upserts: in which file and row each key of a table is. It is a cache in the workspace, which is valid
- * for one snapshot. It catches up with later ones, and is otherwise built again from the table. Calls are
- * made within a job that has been prepared. Threads and errors are as in table.h. */
+ * for one snapshot. It catches up with later ones, and is otherwise built again from the table. Call its
+ * functions within a job that has been prepared. Threads and errors are as in table.h. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_TABLE_KEY_INDEX_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_ICEBERG_TABLE_KEY_INDEX_H
 
@@ -12,7 +12,7 @@ struct iceberg_key_index {
     int64_t snapshot_id;
     char *base_path, *recent_path;
     int64_t recent_rows; /* at most */
-    VEC(char *) urls;    /* of the data files, by their numbers; NULL: the number is free */
+    VEC(char *) urls;    /* URLs of the data files, by their numbers; NULL: the number is free */
     int pending_file;    /* 1 + the number of a batch's file whose keys are not in the index yet; or 0 */
     int64_t built_ms;    /* since 1970 */
     /* Some tombstones may be newer than unread records, of which the oldest may have this time, since

@@ -8,14 +8,14 @@
 
 enum {
     HOUR_MS = 3600000,
-    SAVE_BYTES = 256 << 10, /* of lines at a time, so that the same memory serves again */
+    SAVE_BYTES = 256 << 10, /* bytes of lines saved at a time, so that the same memory is reused */
     FILE_BYTES = 4096,      /* what a file costs besides its lines, mostly for its entry in a manifest */
     KEY_MAX = 8 << 20,      /* bytes, for upserts: DuckDB limits a tombstone's line */
 };
 
 struct pending_file {
     int64_t partition;
-    char *path; /* of its earlier lines; NULL: it has none */
+    char *path; /* the file that holds its earlier lines; NULL: it has none */
     int64_t saved_bytes;
     struct strbuf lines;
     size_t longest_line;

@@ -179,7 +179,7 @@ static int write_and_commit(struct iceberg_writer *writer, struct commit *commit
     return err;
 }
 
-/* Whether or not the batch has been committed, the writer goes on where the table ends. */
+/* Whether or not the batch has been committed, the writer continues where the table ends. */
 static int follow_table(struct iceberg_writer *writer, const struct commit *commit,
                         struct connect_error *error) {
     struct iceberg_table *table = &writer->table;

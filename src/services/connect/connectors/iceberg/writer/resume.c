@@ -2,9 +2,9 @@
  *
  *   the table                       the writer
  *   is missing, or has no position  begins where auto.offset.reset says
- *   has this topic's id             goes on at the table's offsets, unless a log has been cut (align.c)
+ *   has this topic's id             resumes at the table's offsets, unless a log has been cut (align.c)
  *   has another id                  does what iceberg.on-new-topic says. After `ottla cluster resume`, it
- *                                   goes on if the topic is a copy
+ *                                   continues if the topic is a copy
  */
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/status.h"

@@ -55,7 +55,7 @@ struct iceberg_writer *iceberg_writer_create(struct sink_task *task, const struc
                                              const char *topic);
 void iceberg_writer_close(struct iceberg_writer *writer);
 
-/* OE_MALFORMED: the record is bad, and the writer is as it was. If the task may go on, pass the record. */
+/* OE_MALFORMED: the record is bad, and the writer is as it was. If the task may continue, pass the record. */
 int iceberg_writer_add(struct iceberg_writer *writer, const struct connect_record *record,
                        struct connect_error *error);
 /* Moves the position past the record. */

@@ -14,12 +14,12 @@ struct confluent_s3_settings {
     const char *delimiter; /* between topic, partition and offset */
     int offset_digits;
     const char *tombstone_folder;
-    uint32_t naming_hash;   /* of all settings that decide an object's name */
+    uint32_t naming_hash;   /* hash of all settings that decide an object's name */
     const char *extra_tags; /* encoded, each after a "&". NULL: objects get no tags at all */
 
     int64_t interval_ms, schedule_ms; /* 0 or less: off */
     bool rotates_on_new_folder;
-    int objects_max; /* of a range */
+    int objects_max; /* the most objects in one range */
 };
 
 extern const struct connect_key confluent_s3_keys[];

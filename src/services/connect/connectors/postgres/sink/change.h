@@ -48,7 +48,7 @@ bool pgsink_change_replaces(const struct pgsink_change *later, const struct pgsi
 /* The field whose exact value the header has (hints.h), or null. It borrows from the header. */
 struct kstr pgsink_field_of_header(const struct connect_header *header);
 
-/* Of a write. false: at its source the row is new, or has a new key. */
+/* For a record that writes a row. false: at its source the row is new, or has a new key. */
 bool pgsink_record_may_be_update(const struct connect_record *record);
 
 static inline struct kstr pgsink_name_text(const struct pgsink_name *name) {

@@ -25,7 +25,7 @@ struct pgsink_encoding {
     enum pgsink_decimals { PGSINK_DECIMALS_UNKNOWN, PGSINK_DECIMALS_BASE64, PGSINK_DECIMALS_TEXT } decimals;
     bool has_hex_bytes;
     bool has_times_in_ms;
-    const struct sql_zone *zone; /* of the columns of the type timestamp; NULL: UTC */
+    const struct sql_zone *zone; /* time zone of the columns of the type timestamp; NULL: UTC */
     struct postgres_placeholder placeholder;
 };
 
@@ -52,7 +52,7 @@ struct pgsink_settings {
     const char *const *origin_columns; /* three names, for PGSINK_KEY_KAFKA */
     bool applies_deletes, applies_truncates, creates_tables, evolves_tables;
     bool allows_rounding;
-    bool follows_hints; /* of hints.h; set by the task */
+    bool follows_hints; /* see hints.h; set by the task */
 
     bool keeps_case;
     bool keeps_dots;   /* in ${topic}; otherwise they become underscores */

@@ -1,7 +1,7 @@
 /* The records of a put usually go in one transaction. On their way they become a change (change.c), a row of
  * texts (batch.c, text.c), and a part of a statement (statement.c). If the transaction fails:
  *
- *   the database is away         wait, connect again, and repeat it
+ *   the database is down         wait, connect again, and repeat it
  *   we lost in a deadlock        the same, with half the records
  *   it refuses data              try the first half, and so on, until one record fails by itself
  *   one record fails, or the     read the tables again and try once more, because they may have been altered.
@@ -34,7 +34,7 @@ struct sink {
     struct postgres db;
     struct pgsink_tables tables;
     struct pgsink_change change;
-    struct pgsink_change later; /* of a record that may replace that one */
+    struct pgsink_change later; /* the change from a later record, which may replace `change` */
     struct pgsink_batch batch;
     struct hashmap spellings;      /* by the names of tables */
     struct hashmap inexact_fields; /* hashes of the topics and fields that have had their warning */
@@ -358,7 +358,8 @@ static int sink_start(struct sink_task *task, const struct connect_config *confi
     return rc;
 }
 
-/* It logs in, to tell of a wrong password at once. A database that is away is no error: tasks wait for it. */
+/* It logs in, to report a wrong password at once. An unreachable database is not an error: tasks wait for
+ * it. */
 static void sink_validate(const struct connect_config *config, const struct connect_guards *guards,
                           struct connect_problems *problems) {
     struct pgsink_settings settings;

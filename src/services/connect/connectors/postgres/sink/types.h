@@ -1,4 +1,4 @@
-/* The types of Kafka Connect and Debezium, and the column that is made for each. Pure. */
+/* The types of Kafka Connect and Debezium, and the column that is created for each. Pure. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SINK_TYPES_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SINK_TYPES_H
 
@@ -29,7 +29,7 @@ enum pgsink_kind {
 
 /* A column's type. A domain counts as its base. */
 struct pgsink_type {
-    enum pgsink_kind kind; /* of an array, that of its items */
+    enum pgsink_kind kind; /* for an array, the kind of its items */
     int32_t modifier;      /* as in pg_attribute.atttypmod; -1: none */
     bool is_array;
     char delimiter; /* between an array's items */
@@ -46,7 +46,7 @@ struct pgsink_logical {
     enum connect_type type;
     enum pgsink_kind kind;
     const char *column_type; /* without a modifier */
-    int decimals;            /* of the seconds that a time counts: 3 for milliseconds */
+    int decimals;            /* decimal places of a second in a time's unit: 3 for milliseconds */
 };
 
 /* name: as in pg_type. */

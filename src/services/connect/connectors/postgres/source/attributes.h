@@ -16,7 +16,7 @@
 
 struct cdc_attribute {
     char *name;      /* today; NULL: it is dropped */
-    int root_number; /* of the same column in the root of its partitions, or 0 */
+    int root_number; /* number of the same column in the root of its partitions, or 0 */
     int64_t version; /* the transaction that has altered it last */
     bool is_settled;
     bool is_optional;   /* it is dropped or generated, or a publication's list of columns lacks it */
@@ -28,7 +28,7 @@ struct cdc_attribute {
 /* The attribute with the number N is at N - 1. */
 struct cdc_attributes {
     VEC_OF(struct cdc_attribute);
-    uint32_t root; /* of the table's tree of partitions, or 0 */
+    uint32_t root; /* OID of the root of the table's tree of partitions, or 0 */
     int64_t lsn;   /* the end of the WAL when they were read */
     bool is_partitioned;
     bool is_table_settled;  /* the table had today's name in all changes that the slot can still send */

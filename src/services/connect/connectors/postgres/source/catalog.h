@@ -6,7 +6,7 @@
 #include "services/connect/connectors/postgres/source/pgoutput.h"
 #include "services/connect/connectors/postgres/source/table.h"
 
-/* Runs a statement that is made as by printf. `result` is as for postgres_query. */
+/* Runs a statement that is formatted as by printf. `result` is as for postgres_query. */
 int cdc_query(struct postgres *db, struct pg_result **result, struct connect_error *error, const char *format,
               ...) __attribute__((format(printf, 4, 5)));
 /* Runs the statement in the buffer, and frees that. */
@@ -32,7 +32,7 @@ enum { CDC_VERSION_WITH_GENERATED = 180000 };
 /* A table of the database. Its texts are the list's. */
 struct cdc_listed {
     uint32_t id;
-    uint32_t root; /* of its tree of partitions; 0: it is in none */
+    uint32_t root; /* OID of the root of its tree of partitions; 0: it is in none */
     const char *schema, *name;
     char identity;
     bool is_partitioned;
@@ -45,7 +45,8 @@ struct cdc_listed {
     bool has_unsent_identity;
     bool has_generated;   /* columns */
     bool sends_generated; /* the publication sends stored generated columns, or will once it is created */
-    const char *columns, *row_filter; /* of the publication, as an array's text and as SQL; "": all */
+    /* The publication's column list and row filter, as an array's text and as SQL; "": all. */
+    const char *columns, *row_filter;
 };
 
 struct cdc_list {

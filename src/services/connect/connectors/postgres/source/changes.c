@@ -277,7 +277,7 @@ static int add_table_change(struct cdc_changes *changes, uint32_t id, const stru
 
 static int add_change(struct cdc_changes *changes, const struct pgoutput_message *message, int64_t lsn,
                       struct source_batch *batch, struct connect_error *error) {
-    /* For the counts of a transaction's records, those that were sent are made again, and then dropped. */
+    /* For the counts of a transaction's records, those that were sent are built again, and then dropped. */
     bool was_sent = count_change(changes, message->kind, lsn);
     if (was_sent && !changes->events->settings->sends_transactions) return 0;
 

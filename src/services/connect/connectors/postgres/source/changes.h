@@ -25,7 +25,7 @@ struct cdc_changes {
     struct cdc_position resumed; /* as stored; zeroed once the stream has passed it */
     struct hashmap relations;
     VEC(struct cdc_table *) replaced; /* records of the current batch may point into them */
-    char *origin;                     /* of the transaction, or NULL */
+    char *origin;                     /* replication origin of the transaction, or NULL */
     int64_t origin_lsn;
     bool is_commit_visible;
 };

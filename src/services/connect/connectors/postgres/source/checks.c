@@ -125,7 +125,7 @@ static int check_operations(const struct cdc_check *check, struct cdc_list *list
     return refuse_or_warn(check, false, check_identities(list, PUBLISHED_TABLES, error), error);
 }
 
-/* Of a wanted table that is not published. */
+/* The ways in which a wanted table can be missing from the publication. */
 enum absence { ABSENT, SENT_UNDER_OTHER_NAME, DROPPED_UNDER_OTHER_NAME };
 
 static enum absence judge_absence(struct cdc_list *list, const struct cdc_listed *table) {

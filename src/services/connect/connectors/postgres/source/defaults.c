@@ -10,7 +10,7 @@
 
 enum { PARAMETERS_MAX = 8 };
 
-/* The text within 'it''s'::type. Null: the expression goes on after that, or the arena is full. */
+/* The text within 'it''s'::type. Null: the expression continues after that, or the arena is full. */
 static struct kstr read_quoted(const char *expression, struct arena *arena) {
     char *text = arena_alloc(arena, strlen(expression));
     if (!text) return KSTR_NULL;

@@ -229,7 +229,7 @@ static int read_rows(struct work *w) {
     return 0;
 }
 
-/* Of an update with an old row. */
+/* Does column i differ between the old row and the new one? Only for an update with an old row. */
 static bool has_changed(const struct cdc_change *change, int i) {
     return !kstr_equal(change->old_row.values[i], new_text(change, i));
 }

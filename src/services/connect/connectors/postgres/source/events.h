@@ -41,7 +41,7 @@ struct cdc_events {
     struct cdc_hidden_columns hidden;
     VEC(struct source_schema_note) notes; /* at most one for each topic */
 
-    /* Of the current transaction, with provide.transaction.metadata. */
+    /* Event counts of the current transaction, with provide.transaction.metadata. */
     int64_t events;
     VEC(struct cdc_count) counts;
 

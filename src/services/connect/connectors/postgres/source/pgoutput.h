@@ -11,7 +11,8 @@
 
 struct pgoutput_frame {
     bool is_keepalive;
-    /* Of a keep-alive: each transaction that committed before it has been sent. Otherwise the message's. */
+    /* In a keep-alive, each transaction that committed before this LSN has been sent. Otherwise it is the
+     * message's own LSN. */
     int64_t lsn;
     bool wants_reply;
     struct kstr message;
@@ -64,7 +65,7 @@ struct pgoutput_message {
 
     /* Begin and commit. The LSNs are those of the commit's record, and begin has only its start. */
     int64_t commit_lsn, end_lsn;
-    int64_t time_us; /* of the commit, since 1970 */
+    int64_t time_us; /* time of the commit, since 1970 */
     uint32_t xid;    /* only of begin */
 
     const char *origin;

@@ -92,7 +92,7 @@ const char *cdc_position_write(const struct cdc_position *position, struct arena
                             ",\"snapshot\":\"INITIAL\",\"snapshot_completed\":false,\"" OWN_COMMIT "\":0}",
                             position->done_lsn, position->time_us);
 
-    /* Debezium goes on after the message at lsn_proc. Between transactions that is the last commit. */
+    /* Debezium resumes after the message at lsn_proc. Between transactions that is the last commit. */
     const char *operation = "COMMIT";
     int64_t lsn = position->done_lsn, at_lsn = 0;
     for (int i = 0; i < OPERATIONS; i++) {

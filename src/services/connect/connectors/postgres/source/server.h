@@ -20,12 +20,12 @@ void cdc_server_close(struct cdc_server *server);
 struct cdc_slot {
     bool exists;
     bool is_lost;      /* the server has removed WAL that it needs */
-    int user_pid;      /* of the server's process that has it; 0: it is free */
+    int user_pid;      /* the server process that uses the slot; 0: it is free */
     bool is_user_idle; /* that process waits for WAL or for its client */
     int64_t confirmed_lsn;
-    int64_t held_bytes; /* of WAL that the server keeps for it */
+    int64_t held_bytes; /* bytes of WAL that the server keeps for the slot */
 
-    /* Of the server. */
+    /* These describe the server, not the slot. */
     int64_t wal_end_lsn;
     bool is_standby;
     bool has_free_slot;
@@ -39,7 +39,7 @@ int cdc_server_end_predecessor(struct cdc_server *server, bool *is_ending, struc
 /* Logs in only to ask for the slot's held_bytes, which are 0 if it is gone or has lost its WAL. */
 int cdc_slot_measure(const struct cdc_settings *settings, const struct connect_guards *guards,
                      const atomic_bool *is_stopping, int64_t *held_bytes, struct connect_error *error);
-/* Of a slot that does not exist yet: OE_INVALID if the server has no room for it. */
+/* For a slot that does not exist yet. Returns OE_INVALID if the server has no room for it. */
 int cdc_slot_check_room(const struct cdc_slot *slot, struct connect_error *error);
 
 /* Receives on the connection for replication, while it copies. 0 and an empty *data: nothing has come yet.

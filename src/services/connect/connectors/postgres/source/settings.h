@@ -70,7 +70,7 @@ struct cdc_settings {
 
     struct cdc_filter schemas, tables, columns;
     struct cdc_patterns snapshot_tables;
-    struct cdc_patterns key_columns; /* of SCHEMA.TABLE.COLUMN, in the order that keys get */
+    struct cdc_patterns key_columns; /* patterns for SCHEMA.TABLE.COLUMN, in the order of the key's fields */
 
     VEC(struct cdc_mask) masks;
     VEC(struct cdc_hidden_name) hidden_names;

@@ -13,7 +13,7 @@ enum {
 
 struct step {
     const struct cdc_listed *listed;
-    int rank;                /* of its pattern in table.include.list */
+    int rank;                /* position of its pattern in table.include.list */
     struct cdc_table *table; /* from the start of its COPY until no batch has its rows */
 };
 

@@ -263,7 +263,7 @@ static const struct connect_schema *make_source_schema(struct connect_schemas *p
     return keep_struct(pool, "io.debezium.connector.postgresql.Source", 1, false, fields, COUNT(fields));
 }
 
-/* Of the records for a transaction's begin and end. */
+/* Builds the schema of the records for a transaction's begin and end. */
 static const struct connect_schema *make_boundary_schema(struct connect_schemas *pool) {
     const struct connect_field counted[] = {{"data_collection", required(CONNECT_STRING)},
                                             {"event_count", required(CONNECT_INT64)}};

@@ -48,8 +48,9 @@ struct cdc_table {
     VEC(struct cdc_parent) parents;
 
     /* These are cleared when its first row is sent. */
-    int last_initial;     /* PostgreSQL's number of the last column with an initial value, or 0 */
-    const char *old_name; /* of a column that has been renamed or dropped since the change, or NULL */
+    int last_initial; /* PostgreSQL's number of the last column with an initial value, or 0 */
+    /* Former name of a column that has been renamed or dropped since the change, or NULL. */
+    const char *old_name;
 
     /* Generated columns that changes lack. Only cdc_describe_listed sets these. */
     const char *unsent_column;                        /* one that the connector's lists include, or NULL */

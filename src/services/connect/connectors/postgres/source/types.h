@@ -43,10 +43,10 @@ enum cdc_kind {
 /* A domain is its base type. Zeroed, it is plain text. */
 struct cdc_type {
     enum cdc_kind kind;
-    bool is_array;      /* of one dimension; the rest is about its items */
+    bool is_array;      /* a one-dimensional array; the other fields describe its items */
     int32_t modifier;   /* pg_attribute.atttypmod; -1: none */
-    const char *name;   /* of a text's schema, or NULL */
-    const char *labels; /* of an enum, with commas between them */
+    const char *name;   /* the schema name for a value that is sent as text, or NULL */
+    const char *labels; /* an enum's labels, separated by commas */
     bool is_varying;    /* a bit string has no fixed length */
 };
 
@@ -58,12 +58,12 @@ bool cdc_type_find_extension(const char *name, struct cdc_type *type);
 const struct connect_schema *cdc_type_schema(const struct cdc_type *type, const struct cdc_modes *modes,
                                              bool is_optional, struct connect_schemas *pool);
 
-/* Of a numeric with a modifier. */
+/* Returns the scale of a numeric with a modifier. */
 static inline int32_t cdc_numeric_scale(int32_t modifier) {
     return (int32_t)((((uint32_t)modifier - 4) & 0x7ff) ^ 0x400) - 0x400;
 }
 
-/* Of a time or a timestamp: are its values milliseconds, and not microseconds? */
+/* Are the values of this time or timestamp type in milliseconds, and not microseconds? */
 static inline bool cdc_type_counts_ms(const struct cdc_type *type, const struct cdc_modes *modes) {
     if (modes->time == CDC_TIME_CONNECT) return true;
     if (modes->time == CDC_TIME_MICROSECONDS && type->kind == CDC_TIME) return false;

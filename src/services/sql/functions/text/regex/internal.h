@@ -84,7 +84,7 @@ struct rx_node {
 
     /* States. A node that is repeated is built several times, and has those of the last. */
     int begin, end;
-    /* Of an RX_REPEAT that captures. With a minimum: where its last round begins. Otherwise, with a maximum:
+    /* For an RX_REPEAT that captures. With a minimum: where its last round begins. Otherwise, with a maximum:
      * where its first round ends; the next states are where the next ones do. */
     int middle;
 };
