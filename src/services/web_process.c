@@ -99,7 +99,7 @@ static int serve_http(struct web_process *web, struct strbuf *error) {
     return web_server_start(web->http, &site, error);
 }
 
-/* The listeners are bound before the services open, because alerts and peers are told their addresses. */
+/* The listeners are bound before the services open, because alerts and peers are given their addresses. */
 static int open_http(struct web_process *web, const struct web_process_options *o, struct strbuf *error) {
     int err = web_server_open(&o->http, &web->host, &web->http, error);
     if (!err) err = open_services(web, o, error);

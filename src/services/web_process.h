@@ -1,6 +1,6 @@
 /* The web process, `ottla web`: it puts the services (registry, alerts, REST, console) on their host, and
  * serves them by HTTP. It also takes the connections of SQL. It sees only what any Kafka client sees, and
- * stored keys if a node tells them. One thread opens and closes it. */
+ * stored keys if a node sends them. One thread opens and closes it. */
 #ifndef OTTLA_SERVICES_WEB_PROCESS_H
 #define OTTLA_SERVICES_WEB_PROCESS_H
 

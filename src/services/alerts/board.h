@@ -7,7 +7,8 @@
 
 struct board_alert {
     struct alert alert;
-    const char *state; /* "firing", "pending"; "found": by one look, which cannot tell since when */
+    /* "firing", "pending"; "found": by a single inspection, which cannot tell since when. */
+    const char *state;
     bool silenced;
     int64_t ends_ms; /* alert_history.h: when it was resolved, since 1970; otherwise 0 */
     bool accepted;   /* see book_accepts */

@@ -1,11 +1,11 @@
-/* What one receiver has been told, what it has yet to hear, and which web process tells it. All web processes
+/* What one receiver has been sent, what is still due, and which web process notifies it. All web processes
  * that know the receiver keep a copy, through the records of the cluster's topic (book.h). Pure. One owner.
  *
  * Each alert has a note:
  *
  *   fires --> not told -- delivered --> told -- is over --> ends -- delivered --> (gone)
  *
- * An alert that is over before it was told is still delivered, first as firing and then as resolved. So a
+ * An alert that is over before it was sent is still delivered, first as firing and then as resolved. So a
  * receiver that was down misses nothing, and there is never more than one note for an alert.
  *
  * 1. Only the holder of the lease changes notes and delivers. A lease record names the next term; the first
@@ -109,7 +109,7 @@ bool ledger_may_deliver(const struct ledger *o, const struct ledger_facts *f);
 bool ledger_next(const struct ledger *o, const struct ledger_facts *f, struct message_alerts *m);
 /* The same with alerts that have failed, those that have waited longest. */
 bool ledger_retry(const struct ledger *o, const struct ledger_facts *f, struct message_alerts *m);
-/* Alerts that have been told and still fire, for a receiver that wants to hear of them again and again. *at
+/* Alerts that have been sent and still fire, for a receiver that wants to hear of them again and again. *at
  * begins as 0. false: there are no more. */
 bool ledger_repeat(const struct ledger *o, const struct ledger_facts *f, size_t *at,
                    struct message_alerts *m);

@@ -1,4 +1,4 @@
-/* Starts and ends the threads of watch_state.h, and tells the routes what they have found. */
+/* Starts and ends the threads of watch_state.h, and gives the routes what those threads have found. */
 #include "services/alerts/watch.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* The alerts of a web process: it watches the cluster as a client with a login of its own, judges what it
- * sees, writes to the log, and tells the receivers. Every web process judges for itself; ledger.h says how
+ * sees, writes to the log, and notifies the receivers. Every web process judges for itself; ledger.h says how
  * several of them agree on who delivers. Any thread. */
 #ifndef OTTLA_SERVICES_ALERTS_WATCH_H
 #define OTTLA_SERVICES_ALERTS_WATCH_H
@@ -31,7 +31,7 @@ typedef bool connector_lister(void *ctx, struct arena *arena, struct seen_connec
 /* From now on it is called as often as the cluster is surveyed, on a thread of its own. ctx outlives
  * the watch. */
 void watch_follow_connectors(struct watch *w, connector_lister *list, void *ctx);
-/* A static text; NULL: its last look at the connectors has not failed. */
+/* A static text; NULL: its last survey of the connectors has not failed. */
 const char *watch_why_blind_to_connectors(struct watch *w);
 
 /* Fills the board with everything; board_finish comes next. false: the arena is full. */

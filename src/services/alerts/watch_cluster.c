@@ -55,7 +55,7 @@ static void end_delay_on_failure(struct watch *w, started_brokers *started, cons
     }
 }
 
-/* Tells the other threads what they need of a probe. */
+/* Passes to the other threads what they need from a probe. */
 static void publish_probe(struct watch *w, const struct prober *prober, const struct probe_result *seen,
                           int64_t began_ms) {
     if (nodes_have_changed(w, seen)) {

@@ -1,4 +1,4 @@
-/* The thread that tells one receiver what its ledger says is due (watch_state.h).
+/* The thread that sends one receiver what its ledger says is due (watch_state.h).
  *
  * 1. A message that the receiver refuses is not sent again. If it has several alerts, its halves are tried.
  *    An alert that is refused alone is dropped.

@@ -1,4 +1,4 @@
-/* What separate web processes report about their own failures. A node tells of the web process that it has
+/* What separate web processes report about their own failures. A node reports on the web process that it has
  * started, but no node knows a separate `ottla web`. So that one writes to the alerts' topic while it fails:
  *
  *   web/SERVICE    {"count", "lasted", "at"}: a burst of server errors

@@ -31,7 +31,8 @@ enum {
     KEEP_ALIVE_MS = 3600 * 1000,
     PAUSE_FIRST_MS = 50,
     PAUSE_LAST_MS = 1000,
-    GRACE_MS = 1000, /* a failure is told only if it lasts so long: a new topic has no leader at first */
+    /* A failure is reported only if it lasts this long: a new topic has no leader at first. */
+    GRACE_MS = 1000,
     RETELL_MS = 60000,
     STATUS_MS = 500,
     STATUS_MS_PER_ROW = 2,
@@ -55,7 +56,7 @@ struct agent {
 
     /* while something fails */
     struct strbuf why;
-    int64_t failing_since_ms, told_ms; /* monotonic; 0: it does not, or has not been told */
+    int64_t failing_since_ms, told_ms; /* monotonic; 0: nothing fails, or it has not been reported */
     int pause_ms;
 
     struct agent_status status;

@@ -30,7 +30,7 @@ struct agent_options {
     bool is_once;   /* it ends when the inputs have nothing more */
     int give_up_ms; /* then it also ends after so long without a commit */
 
-    /* Is told about once a second, while something happens. May be NULL. */
+    /* Called about once a second, while something happens. May be NULL. */
     void (*on_status)(void *context, const struct agent_status *status);
     void *context;
 };

@@ -13,8 +13,8 @@
 
 enum { STATE_NONCE_DIGITS = 16 };
 
-/* Names one state. The number rises by one with each commit. The nonce tells it from the state with the same
- * number that a copy of the folder has written. */
+/* Names one state. The number rises by one with each commit. The nonce distinguishes it from the state with
+ * the same number that a copy of the folder has written. */
 struct state_tag {
     int64_t number; /* -1: there is none */
     char nonce[STATE_NONCE_DIGITS + 1];

@@ -48,7 +48,7 @@ int inspection_probe(struct inspection *in) {
     surveyor_init(&in->surveyor);
     in->surveyor.is_single = true;
     in->surveyor.awaits_moves = in->wait != NULL;
-    in->surveyor.skips_routes = in->wait && in->skips_groups; /* such a look is not printed */
+    in->surveyor.skips_routes = in->wait && in->skips_groups; /* such an inspection is not printed */
 
     int err = prober_create_for(a->client, max_wait_of(a), &in->prober);
     bool is_down = err == OE_CLOSED || err == OE_TIMEOUT || err == OE_NOTFOUND;
@@ -120,7 +120,7 @@ static void recall_from_topic(struct inspection *in, struct memory *m) {
     for (int i = 0; i < m->saved.n; i++) book_apply(&m->book, &m->saved.records[i], clock_wall_ms());
 }
 
-/* An alert outlasts its cause by two surveys. Where this look can judge, it has the last word. */
+/* An alert outlasts its cause by two surveys. Where this inspection can judge, it has the last word. */
 static void add_known_alert(struct inspection *in, const struct judge *judge, const struct book *book,
                             const struct alert *alert, const char *state) {
     struct board *b = &in->board;
@@ -211,8 +211,8 @@ static void look_at_connectors(struct inspection *in, struct judge *judge, struc
 
 /* ---- judging ---- */
 
-/* A look does not wait as an alert does. Unless the operator has chosen a time, it has the stall threshold of
- * `ottla why group`. */
+/* An inspection does not wait as an alert does. Unless the operator has chosen a time, it has the stall
+ * threshold of `ottla why group`. */
 static void shorten_default_times(struct judge *judge) {
     static const char *const by_threshold[] = {"TransactionOpen", "LinkBehind"};
 

@@ -1,7 +1,7 @@
-/* One look at a cluster through the rules of the alerts, with the user's own login. Every command and route
- * that judges a cluster begins here. One look cannot judge the rules that need a history, so it adds the
- * alerts that web processes have for those. Blocks for a few seconds for each node that hangs. One owner, one
- * thread. */
+/* One inspection of a cluster through the rules of the alerts, with the user's own login. Every command and
+ * route that judges a cluster begins here. A single inspection cannot judge the rules that need a history, so
+ * it adds the alerts that web processes have for those. Blocks for a few seconds for each node that hangs.
+ * One owner, one thread. */
 #ifndef OTTLA_SERVICES_HEALTH_INSPECTION_H
 #define OTTLA_SERVICES_HEALTH_INSPECTION_H
 

@@ -1,5 +1,5 @@
 /* One failed request blinds many rules, so rules with the same subjects and reason share a finding. A subject
- * whose own failure is reported is left out: that the disks of a dead node are unknown tells nothing new. */
+ * whose own failure is reported is left out: that the disks of a dead node are unknown says nothing new. */
 #include "services/health/unknown.h"
 
 #include <stdlib.h>

@@ -62,7 +62,7 @@ struct duplex {
     struct holder holder;
     struct strbuf out;
     size_t sent; /* bytes of `out` that have been sent */
-    size_t held; /* what o.holders was told */
+    size_t held; /* as last reported to o.holders */
     int64_t since_ms;
     int status;
     bool is_checked, is_working, is_watched;

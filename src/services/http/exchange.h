@@ -33,8 +33,7 @@ struct exchanges {
     struct microhttpd library;
     struct duplexes *duplexes;
     struct guard guard;
-    atomic_bool has_warned_of_proxy, has_warned_of_name,
-        has_warned_of_rebinding; /* the log tells each once */
+    atomic_bool has_warned_of_proxy, has_warned_of_name, has_warned_of_rebinding; /* each is logged once */
     struct holders holders;
     struct bodies bodies;
     size_t large_body_max;

@@ -95,7 +95,8 @@ static enum page judge_page(const struct guard *g, const struct guard_request *r
     if (r->fetch_site) return PAGE_OWN;
 
     /* Over plain HTTP to another machine, a browser says nothing about a GET but Referer, which a page can
-     * suppress but not forge. If a proxy has put an address into Host, nothing else tells the page's name. */
+     * suppress but not forge. If a proxy has put an address into Host, nothing else reveals the page's
+     * name. */
     bool is_name_hidden = may_be_rebound && r->is_http_1_0 && is_address(r->host->name);
     if (!consumes && !is_name_hidden) return PAGE_OWN;
     if (r->referer) return judge_address(g, r, r->referer);

@@ -24,7 +24,7 @@ struct guard {
     const char *unknown_name; /* why another name is refused, and what to do */
 };
 
-/* The headers by which a browser tells whose page has made a request. Each text may be NULL. */
+/* The headers by which a browser says whose page has made a request. Each text may be NULL. */
 struct guard_request {
     const struct web_url *host; /* the header Host */
     const struct web_url *base; /* the address that the sender has used, as far as that is known */

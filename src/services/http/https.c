@@ -104,8 +104,8 @@ static bool move(struct tunnel *t, struct pipe *p, bool inwards) {
     }
 }
 
-/* The client may close its side and still wait for the answer; the HTTP server is told. When that has ended,
- * and what it said has left, the connection is over. */
+/* The client may close its side and still wait for the answer; the HTTP server is notified. When that has
+ * ended, and what it said has left, the connection is over. */
 static void run_tunnel(struct tunnel *t) {
     struct loop *l = t->https->loop;
     bool is_well = move(t, &t->in, true) && move(t, &t->out, false);

@@ -21,7 +21,7 @@ struct https_options {
 };
 
 struct https *https_create(const struct https_options *o);
-/* Takes over the socket; `listener` is what `take` is told. Before https_start. */
+/* Takes over the socket; `listener` is passed to `take`. Before https_start. */
 void https_add(struct https *h, int listener, int fd);
 /* 0 or OE_LIMIT. */
 int https_start(struct https *h);

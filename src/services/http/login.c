@@ -47,8 +47,8 @@ static void set_cookie(struct web_request *q, const char *kind, const char *toke
     char name[COOKIE_NAME], age[32] = "";
     if (seconds != UNTIL_BROWSER_CLOSES) snprintf(age, sizeof age, "; Max-Age=%d", seconds);
 
-    /* Whatever a proxy has changed, the browser tells its scheme, and the console's page tells its path. A
-     * sender who lies about them only harms their own cookie. */
+    /* Whatever a proxy has changed, the browser reports its scheme, and the console's page reports its path.
+     * A sender who lies about them only harms their own cookie. */
     struct web_url page = {.is_https = q->base->is_https};
     if (q->origin) web_url_parse_origin(q->origin, &page, NULL);
     if (q->page_path) web_url_parse_path(kstr_of(q->page_path), &page);

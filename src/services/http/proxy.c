@@ -113,7 +113,7 @@ static const struct web_url *find_configured(const struct proxy_settings *settin
     for (const struct web_url *url = settings->urls; url < settings->urls + settings->urls_n; url++) {
         if (strcasecmp(url->name, asked->name) != 0) continue;
 
-        /* A proxy may have dropped the port, and may not have told the scheme. */
+        /* A proxy may have dropped the port, and may not have reported the scheme. */
         int score = 2 * (web_url_port(url) == asked->port) + (url->is_https == asked->is_https);
         if (score > best_score) {
             best = url;

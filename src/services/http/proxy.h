@@ -18,7 +18,7 @@
 /* With the value "no", this header of an answer makes nginx pass on each piece at once. */
 #define PROXY_BUFFERING "X-Accel-Buffering"
 
-/* Begins as zeros, but for the settings. The texts borrow from the headers; empty: not told. */
+/* Begins as zeros, but for the settings. The texts borrow from the headers; empty: not reported. */
 struct proxy_headers {
     const struct proxy_settings *settings;
     struct kstr scheme, host, port, prefix; /* as the proxy nearest to the visitor has seen them */

@@ -1,4 +1,4 @@
-/* The cluster is asked as the user: Metadata tells the operations that are allowed on a topic, whether it
+/* The cluster is asked as the user: Metadata reports the operations that are allowed on a topic, whether it
  * exists or not (KIP-430). So the cluster's authorizer decides, whichever it is. A cluster that has none is
  * not asked.
  *

@@ -287,7 +287,7 @@ static const char *doubt_about_empty_log(struct plan *plan, const struct fate *e
     if (plan_has_new_rotated_file(plan))
         return had_rotated && !keeps_rotated ? "rotation has deleted all files that were known" : NULL;
 
-    if (!same) return NULL; /* it is told of as any file that has gone */
+    if (!same) return NULL; /* it is reported like any file that has gone */
     if (same->stat.size == 0) return "it is empty again, without a new rotated file";
     return keeps_rotated ? NULL : "it is not known where its rotated files go";
 }

@@ -1,4 +1,4 @@
-/* Finds out what has changed. There are three kinds of look, from cheap to costly:
+/* Finds out what has changed. There are three kinds of check, from cheap to costly:
  *
  *   a listing of one folder   matches the files of its dirty families to their generations
  *   a walk of the patterns    finds new families

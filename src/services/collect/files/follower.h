@@ -27,7 +27,7 @@
 #include "services/collect/files/splitter.h"
 
 enum {
-    POLL_MS = 500,                  /* between two looks at what has no events */
+    POLL_MS = 500,                  /* between two polls of what has no events */
     STEP_MS = 100,                  /* time spent decompressing before the other logs get a turn */
     EQUAL_BEGINNING_MAX = 64 << 10, /* bytes in which a log is expected to begin as it did before */
     HOLD_MS = 10 * 60 * 1000        /* a file is kept open for so long after it was written */
@@ -149,7 +149,7 @@ struct follower {
     struct hashmap folders; /* by path */
     struct hashmap watched; /* folders by watch */
     struct hashmap owners;  /* generations by the identity of their file */
-    struct hashmap surveys; /* by path; only for one look (layout.c) */
+    struct hashmap surveys; /* by path; only for one check (layout.c) */
     struct family *first_ready, *last_ready;
     VEC(struct family *) templated; /* those with a template */
     VEC(struct generation *) held;  /* those with a descriptor */

@@ -23,7 +23,7 @@ int layout_list_olddirs(struct follower *f, struct folder *folder, struct listed
 /* For a generation whose file has changed since its `stat`. May that have been copied to a place without
  * events, truncated, and written again with the same beginning? Then only a plan can tell. */
 bool layout_may_hide_copy(struct follower *f, const struct generation *g);
-/* Call it before each look, and at the end. */
+/* Call it before each check, and at the end. */
 void layout_forget_surveys(struct follower *f);
 
 /* Call it between making the folder's plans and applying them. true: they must not be applied, because a

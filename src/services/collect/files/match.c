@@ -633,7 +633,7 @@ static void classify_rotated(struct plan *plan, struct member *member) {
     } else if (is_compressed(member)) {
         member->role = MEMBER_SKIPPED;
     } else if (take_print(plan, member, INT64_MAX, &member->print)) {
-        member->role = MEMBER_NEW; /* at its end: its writer may not have been told yet */
+        member->role = MEMBER_NEW; /* at its end: its writer may not have been notified yet */
     }
     if (member->reason) member->role = MEMBER_UNDECIDED;
 }

@@ -69,7 +69,7 @@ static bool awaits_compression(const struct plan *plan, const struct member *mem
     return member->parsed.compression == NAME_UNCOMPRESSED && other->parsed.compression != NAME_UNCOMPRESSED;
 }
 
-/* -1: a is older; 1: b is; 0: nothing tells. */
+/* -1: a is older; 1: b is; 0: unknown. */
 static int compare_by_evidence(const struct plan *plan, const struct member *a, const struct member *b) {
     if (a->fate && b->fate) return is_just_rotated(a) - is_just_rotated(b);
     if (awaits_compression(plan, a, b)) return 1;

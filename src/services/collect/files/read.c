@@ -55,7 +55,7 @@ int64_t generation_unread(const struct generation *g) {
 
     int64_t unread = (g->is_compressed ? g->end : g->stat.size) - g->print.position;
     if (is_padded(g)) unread = g->padding_at - g->print.position;
-    if (g->is_compressed && unread <= 0) return 1; /* only reading tells where it ends */
+    if (g->is_compressed && unread <= 0) return 1; /* only reading shows where it ends */
     return unread > 0 ? unread : 0;
 }
 
@@ -179,7 +179,8 @@ static int64_t view_text(struct reading *r, int64_t from, size_t asked, const ch
     if (!nul) nul = end - (size_t)(end - unseen) % encoding_unit(g->charset);
     g->padding_at = from + (nul - *bytes);
 
-    /* Text after the NUL was written during the read, or the NUL is part of a line. The next turn tells. */
+    /* Text after the NUL was written during the read, or the NUL is part of a line. The next turn shows
+     * which. */
     if (nul + encoding_count_nuls(nul, (size_t)(end - nul)) < end) g->padded_size = 0;
     return nul - *bytes;
 }
@@ -406,7 +407,7 @@ static int find_newest(const struct family *family) {
 
 bool family_read(struct follower *f, struct family *family, struct collect_batch *batch) {
     /* After a plan it must get to read, even if each new byte calls for another plan. But the files may have
-     * been rotated since a plan of an earlier look. */
+     * been rotated since a plan of an earlier check. */
     bool was_measured = family->measured_ms == f->now_ms;
     family->has_missed_turn |= family->measured_ms && !was_measured;
     family->measured_ms = 0;

@@ -1,4 +1,4 @@
-/* What a cursor says about its entry. libsystemd only tells whether a cursor is that of the current entry,
+/* What a cursor says about its entry. libsystemd only says whether a cursor is that of the current entry,
  * which is not enough once that entry has been deleted or copied. Pure.
  *
  *   s=SERIES;i=NUMBER;b=BOOT;m=TIME SINCE THE BOOT;t=TIME;x=HASH

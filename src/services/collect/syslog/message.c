@@ -117,7 +117,7 @@ static void read_tag(struct kstr *text, struct collect_event *event) {
     *text = rest;
 }
 
-/* In Cisco's "TIME WORD: %SYS-5-CONFIG_I: …" the word is a zone or a host, and nothing tells which. */
+/* In Cisco's "TIME WORD: %SYS-5-CONFIG_I: …" the word is a zone or a host, and nothing shows which. */
 static bool is_at_word_of_cisco(struct kstr text) {
     struct kstr word = scan_while(&text, is_in_tag);
     return word.len > 0 && scan_literal(&text, KSTR(": %"));

@@ -59,7 +59,7 @@ int connect_guard_host(const struct connect_guards *guards, const char *host, in
     bool has_brackets = len > 2 && host[0] == '[' && host[len - 1] == ']';
     snprintf(name, sizeof name, "%.*s", (int)len - 2 * has_brackets, host + has_brackets);
 
-    /* A look-up tells the name to name servers, whatever is decided afterwards. */
+    /* A look-up reveals the name to name servers, whatever is decided afterwards. */
     out->n = 0;
     if (guards->is_host_secret && !allowed_hosts_may_look_up(&guards->hosts, name, port))
         return connect_fail(error, OE_INVALID,

@@ -84,7 +84,7 @@ struct connect_schema {
     enum connect_logical logical;
     int32_t scale;                     /* digits after the point, of a decimal or of a time's seconds */
     bool has_times;                    /* it is a time or a timestamp, or has one at any depth */
-    const struct connect_schema *self; /* tells it from a copy */
+    const struct connect_schema *self; /* distinguishes it from a copy */
 };
 
 struct connect_schemas;

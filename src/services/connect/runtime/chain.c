@@ -95,7 +95,7 @@ static int write_part(const struct connect_chain *chain, enum converter_part par
     int err = converter->write(chain->converters[part], topic, data, arena, out, &fault->error);
     if (err) return blame_converter(chain, part, err, fault);
 
-    /* The producer tells null from empty by the pointer. */
+    /* The producer distinguishes null from empty by the pointer. */
     if (out->len < 0) out->p = NULL;
     if (out->len == 0) out->p = (const uint8_t *)"";
     return 0;

@@ -1,4 +1,4 @@
-/* A member tells who it is by its client id: "always WORKER_ID HOST", or "fallback WORKER_ID HOST". */
+/* A member identifies itself by its client id: "always WORKER_ID HOST", or "fallback WORKER_ID HOST". */
 #include "services/connect/runtime/roster.h"
 
 #include "api/describe_groups.h"

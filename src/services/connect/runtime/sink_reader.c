@@ -533,7 +533,8 @@ static int16_t commit_ends(struct connect_sink_reader *reader, struct position *
     return 0;
 }
 
-/* Every position gets the id that the sink is told. So a poll notices a topic that is created again later. */
+/* Every position gets the id that the sink is given. So a poll notices a topic that is created again
+ * later. */
 static int identify_topics(struct connect_sink_reader *reader, struct sink_position *positions,
                            struct connect_error *error) {
     struct positions *all = &reader->consumer.positions;

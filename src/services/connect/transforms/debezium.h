@@ -4,7 +4,7 @@
 
 #include "services/connect/transforms/transform.h"
 
-/* Is it a change of a row? Debezium tells by the schema's name alone, and lets all other records pass. */
+/* Is it a change of a row? Debezium decides by the schema's name alone, and lets all other records pass. */
 static inline bool debezium_is_envelope(const struct connect_data *data) {
     static const char suffix[] = ".Envelope";
     if (data->value.type != CONNECT_STRUCT || !data->schema->name) return false;

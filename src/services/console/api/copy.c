@@ -282,7 +282,7 @@ static const char *find_problem(const struct copy *copy, const struct destinatio
         return "the topic does not exist; create it first";
     if (topic->error_code == KERR_INVALID_TOPIC_EXCEPTION) return "that is not a valid name for a topic";
 
-    /* Before Kafka 2.3 the operations are not told, and are negative. */
+    /* Before Kafka 2.3 the operations are not reported, and are negative. */
     int32_t operations = topic->topic_authorized_operations;
     bool lacks_write = !topic->error_code && operations >= 0 && !(operations & 1 << ACL_WRITE);
     if (lacks_write || topic->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)

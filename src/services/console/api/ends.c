@@ -1,4 +1,4 @@
-/* What follows from the end offsets of partitions, which any Kafka cluster tells: how many records were
+/* What follows from the end offsets of partitions, which any Kafka cluster reports: how many records were
  * written to each topic, and how far the groups are behind. */
 #include <stdlib.h>
 

@@ -133,7 +133,7 @@ static bool ask_brokers(struct history *h, int32_t only) {
     return true;
 }
 
-/* False: no broker has told anything, and one has refused; that is then the answer. */
+/* False: no broker has reported anything, and one has refused; that is then the answer. */
 static bool is_allowed(struct history *h, const char *what) {
     for (const struct answer *a = h->answers; !h->grid && a < h->answers + h->n; a++) {
         if (a->state != REFUSES) continue;

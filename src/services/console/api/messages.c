@@ -31,7 +31,7 @@ struct messages {
     struct search *search;
     struct message_query query;
     const char *held_back; /* a sentence on the records behind open transactions; NULL: there are none */
-    int64_t said_ms;       /* when the reader was told something last */
+    int64_t said_ms;       /* when the reader was last sent something */
 };
 
 /* ---- a line ---- */
@@ -153,7 +153,7 @@ static void add_index(struct json *j, const struct messages *m, const struct sea
         json_text(j, "index", r->not_offered ? "none" : r->scanned ? "incomplete" : "used");
 }
 
-/* The first damaged batch. A live search has no end, so its progress tells, too. */
+/* The first damaged batch. A live search has no end, so its progress reports it too. */
 static void add_damage(struct json *j, const struct search_report *r) {
     if (!r->unreadable) return;
     json_open_member(j, "damaged_at", '{');

@@ -1,6 +1,6 @@
 /* What the user may not do with a resource. The pages disable actions by it, so an operation is called denied
  * only if the cluster has said so. ottla's brokers answer any such question (DescribeCauses). Apache Kafka
- * tells the authorized operations (KIP-430) of a cluster, topic or group that the user may describe. */
+ * reports the authorized operations (KIP-430) of a cluster, topic or group that the user may describe. */
 #include "services/console/api/rights.h"
 
 #include "api/create_topics.h"
@@ -14,7 +14,7 @@
 
 enum {
     NOT_TOLD = -1, /* has the bits of all operations */
-    /* The cluster tells nothing to a user without Describe. Each of the others would have implied it. */
+    /* The cluster reports nothing to a user without Describe. Each of the others would have implied it. */
     WITHOUT_DESCRIBE =
         ~(1 << ACL_DESCRIBE | 1 << ACL_READ | 1 << ACL_WRITE | 1 << ACL_DELETE | 1 << ACL_ALTER),
 };
@@ -98,7 +98,7 @@ int32_t allowed_operations(struct admin *a, enum acl_resource type, struct kstr 
     return NOT_TOLD;
 }
 
-/* Apache Kafka tells only by a request that it validates and does not carry out. */
+/* Apache Kafka reveals this only through a request that it validates and does not carry out. */
 static bool may_create(struct admin *a, struct kstr name) {
     int32_t allowed = ask_ottla(a, ACL_TOPIC, name);
     if (allowed != NOT_TOLD) return allowed & 1 << ACL_CREATE;

@@ -44,7 +44,7 @@ struct run {
     size_t unsent;           /* so many of their last bytes */
     struct strbuf in;        /* the beginning of a message */
     struct sql_lines lines;
-    int64_t said_ms; /* when the reader was told something last */
+    int64_t said_ms; /* when the reader was last sent something */
 };
 
 /* ---- the user ---- */
@@ -128,7 +128,7 @@ static void write_statement(struct strbuf *out, const char *text, int64_t rows_m
     sql_reply_empty(out, SQL_MESSAGE_SYNC);
 }
 
-/* A backend that takes nothing more has ended, and reading tells why. */
+/* A backend that takes nothing more has ended, and reading shows why. */
 static void send_statement(struct run *run) {
     const char *end = run->statement.s + run->statement.len;
     ssize_t sent = run->unsent ? socket_send(run->fd, end - run->unsent, run->unsent, false) : OE_AGAIN;
@@ -215,7 +215,7 @@ void api_sql(struct web_request *q) {
         return;
     }
 
-    /* One more row tells whether the limit has left any out. */
+    /* One more row shows whether the limit has left any out. */
     struct sql_error error;
     write_statement(&run->statement, text.s, run->lines.limit + 1);
     run->fd = strbuf_ok(&run->statement) ? connect_backend(q, zone.s, &error) : sql_fail_memory(&error);

@@ -13,7 +13,7 @@ enum { TIMEOUT_MS = 3000 };
 
 typedef struct metadata_response_metadata_response_partition partition;
 
-/* Offsets are texts, because JavaScript's numbers end at 2^53; null: nobody tells it. */
+/* Offsets are texts, because JavaScript's numbers end at 2^53; null: no broker reports it. */
 static void add_offset(struct web_request *q, const char *name, const struct offset_at *v) {
     char text[24];
     snprintf(text, sizeof text, "%lld", (long long)v->offset);
@@ -29,7 +29,7 @@ static struct offset_at *ask_offsets(struct web_request *q, const struct metadat
     return v && !offsets_try(&q->admin, v, n) ? v : NULL;
 }
 
-/* Adds the sizes that a node tells of the replicas that lead. */
+/* Adds the sizes that a node reports for the leader replicas. */
 static void add_sizes(struct web_request *q, int32_t node, const struct metadata_response *m,
                       int64_t *sizes) {
     struct describe_log_dirs_response r;

@@ -48,7 +48,7 @@ static struct topic_size size_of_topic(const topic *t, int64_t bytes, const int3
     return (struct topic_size){known ? bytes : -1, known < replicas};
 }
 
-/* Only a tiered topic gets the member. -1: the leader of a partition has not told its part. */
+/* Only a tiered topic gets the member. -1: the leader of a partition has not reported its part. */
 static void add_remote_size(struct json *j, const topic *t, const struct cluster_tiers *tiers) {
     int64_t size = 0;
     bool is_tiered = false, is_known = true;

@@ -63,7 +63,8 @@ void api_transactions(struct web_request *q) {
 
 /* ---- abort ---- */
 
-/* The start tells the transaction that the user has seen from a later one of the same producer. */
+/* The start time distinguishes the transaction that the user has seen from a later one of the same
+ * producer. */
 static void abort_open(struct web_request *q, const char *id, int64_t start_ms) {
     transaction *now;
     if (txn_ask(&q->admin, id, &now)) return;
@@ -102,7 +103,7 @@ static const struct txn_part *find_hanging(struct web_request *q, struct kstr to
     return NULL;
 }
 
-/* It looks twice: a broker may have learned only during the first look that it has become a coordinator. */
+/* It looks twice: a broker may have learned only during the first pass that it has become a coordinator. */
 static void abort_hanging(struct web_request *q, struct kstr topic, int64_t partition, int64_t start_offset) {
     const struct txn_part *part = find_hanging(q, topic, partition, start_offset);
     if (part) part = find_hanging(q, topic, partition, start_offset);

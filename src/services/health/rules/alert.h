@@ -41,7 +41,7 @@ struct alert {
     struct node_set blamed;            /* the nodes whose absence causes it; empty: it has another cause */
 };
 
-/* A time by both clocks: durations are measured by the first, and people are told the second. */
+/* A time by both clocks: durations are measured by the first, and people are shown the second. */
 struct moment {
     int64_t mono_ms, wall_ms;
 };

@@ -82,7 +82,7 @@ void check_silent(struct evaluation *e) {
         if (t->written <= 0 || (t->internal && !e->values->all)) continue;
         struct activity {
             struct mark first, last; /* start and end of the busy time */
-            int64_t still_ms;        /* the last look that found no new records */
+            int64_t still_ms;        /* the last survey that found no new records */
         } *p = evaluation_state(e, OF_TOPIC(t), sizeof *p, true);
         if (t->written != p->last.value) {
             bool begins =

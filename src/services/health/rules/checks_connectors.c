@@ -52,7 +52,7 @@ static void judge_rejections(struct evaluation *e, const struct seen_connector *
         NULL);
 }
 
-/* The time is remembered, because a task that moves or is stopped no longer tells it. */
+/* The time is remembered, because a task that moves or is stopped no longer reports it. */
 static void judge_skipping(struct evaluation *e, const struct seen_connector *c, const struct subject *s) {
     int64_t *last_ms = evaluation_state(e, s, sizeof *last_ms, c->skipped_at_ms > 0);
     if (!last_ms) return;
@@ -118,7 +118,7 @@ static void judge_slot_size(struct evaluation *e, const struct seen_connector *c
                     cause, NULL);
 }
 
-/* This needs no figure, so it also tells of a slot whose database cannot be asked. */
+/* This needs no figure, so it also reports a slot whose database cannot be asked. */
 static void judge_slot_use(struct evaluation *e, const struct seen_connector *c, const struct subject *s) {
     if (!c->has_slot) return;
 

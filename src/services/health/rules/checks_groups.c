@@ -53,7 +53,7 @@ static const char *name_reader(struct evaluation *e, const char *group) {
 
 /* ---- lag ---- */
 
-/* guess: the cause, if the group's coordinator has not told it. */
+/* guess: the cause, if the group's coordinator has not reported it. */
 static void found_reader(struct evaluation *e, const struct seen_reader *r, const struct subject *s,
                          const char *what, const char *guess) {
     evaluation_fire(e, s, make_text(e, "%s %s", name_reader(e, r->group), what),
@@ -196,7 +196,7 @@ void check_crashing(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_rest
 static void judge_absence(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
     struct presence {
         bool has_members;
-        int64_t first_ms, last_ms; /* the looks that have found members, without a gap */
+        int64_t first_ms, last_ms; /* the surveys that have found members, without a gap */
     } *seen = evaluation_state(e, s, sizeof *seen, true);
     if (!r->empty && !seen->has_members) seen->first_ms = e->now.mono_ms;
     if (!r->empty) seen->last_ms = e->now.mono_ms;

@@ -258,7 +258,7 @@ void check_node_down(struct evaluation *e) {
         bool has_new_disk = !n->is_broker && find_candidate(e->probe, n->id);
         if (n->decommissioned || has_new_disk) continue;
 
-        /* WrongAddress tells of it, but does not hold up a restart. */
+        /* WrongAddress reports it, but does not hold up a restart. */
         if (n->is_misrouted && !e->judge->precedes_restart) continue;
 
         if (node_is_away(n))

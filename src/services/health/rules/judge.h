@@ -21,7 +21,7 @@ enum { ALERTS_OF_A_RULE = 100 };
 struct judged {
     struct alert alert;
     bool firing;
-    int64_t since_ms, found_ms, doubted_ms; /* monotonic: the first look, the last one; judge_doubt */
+    int64_t since_ms, found_ms, doubted_ms; /* monotonic: the first evaluation, the last one; judge_doubt */
     uint32_t evaluation;                    /* the last one that found or missed it */
     int misses;
 };
@@ -29,11 +29,11 @@ struct judged {
 struct rule_state {
     struct hashmap alerts; /* id → struct judged */
     struct hashmap pasts;  /* what the rule remembers of each subject */
-    struct hashmap blind;  /* the labels to which the last look was blind */
-    bool is_blind;         /* the last look was, to everything */
+    struct hashmap blind;  /* the labels to which the last evaluation was blind */
+    bool is_blind;         /* the last evaluation was blind to everything */
     char *why_blind;       /* NULL: it has not said */
     uint32_t evaluations;
-    int64_t first_ms;    /* when the first look began */
+    int64_t first_ms;    /* when the first evaluation began */
     int64_t whole_ms[2]; /* when the last two that were not blind to everything began, the newer first */
 };
 
@@ -60,14 +60,14 @@ struct judge {
 /* With the rules' defaults. seed: of its hash maps. */
 void judge_init(struct judge *j, uint64_t seed);
 void judge_free(struct judge *j);
-/* Runs the rules of that source. now: when the look began. Borrows nothing. */
+/* Runs the rules of that source. now: when the evaluation began. Borrows nothing. */
 void judge_probe(struct judge *j, const struct probe_result *p, struct moment now);
 void judge_survey(struct judge *j, const struct survey *s, struct moment now);
 void judge_connectors(struct judge *j, const struct seen_connectors *c, struct moment now);
 /* The source could not be seen, so all its rules are blind. */
 void judge_miss(struct judge *j, enum rule_source source, const char *why);
-/* The earliest time (monotonic) at which another look of that source may change an alert that is on its way
- * to firing or to clearing; INT64_MAX: there is none. */
+/* The earliest time (monotonic) at which another evaluation of that source may change an alert that is on its
+ * way to firing or to clearing; INT64_MAX: there is none. */
 int64_t judge_due(const struct judge *j, enum rule_source source);
 
 /* Iterates over all alerts, pending ones too; the cursor begins as {0}. NULL at the end. */
@@ -77,16 +77,17 @@ struct judge_cursor {
 };
 struct judged *judge_next(const struct judge *j, struct judge_cursor *c);
 
-/* Iterates over the subjects that the rule's last look could not judge; *at begins as 0. false at the end. */
+/* Iterates over the subjects that the rule's last evaluation could not judge; *at begins as 0. false at the
+ * end. */
 struct blind_spot {
     enum label label;
-    const char *value; /* valid until the next look */
+    const char *value; /* valid until the next evaluation */
 };
 bool judge_next_blind_spot(const struct judge *j, int rule, size_t *at, struct blind_spot *out);
 
 /* A peer has fired this alert. If it is pending here, it fires without waiting any longer. */
 void judge_adopt(struct judge *j, const struct alert *a);
-/* A peer has resolved this alert. Only a look that begins after mono_ms can tell that it is back. */
+/* A peer has resolved this alert. Only an evaluation that begins after mono_ms can show that it is back. */
 void judge_doubt(struct judge *j, const struct alert *a, int64_t mono_ms);
 /* Is it certain that this alert, which fired at since_ms (monotonic), is over? It may be a peer's. */
 bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_ms);

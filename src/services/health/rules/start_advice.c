@@ -1,4 +1,4 @@
-/* How to start a node that is down (advise_start in checks.h). Each broker tells how it was launched. One
+/* How to start a node that is down (advise_start in checks.h). Each broker reports how it was launched. One
  * that has not answered since the prober began is assumed to be installed like the others, and the advice
  * says so. */
 #include <ctype.h>
@@ -8,7 +8,7 @@
 #include "services/health/rules/checks.h"
 #include "services/health/rules/judge.h"
 
-/* The node's own, or else another's. NULL: no broker has told. */
+/* The node's own, or else another's. NULL: no broker has reported one. */
 static const struct node_launch *find_model(const struct judge *judge, int32_t id) {
     for (int i = 0; i < judge->launches_n; i++)
         if (judge->launches[i].node == id) return &judge->launches[i];

@@ -56,7 +56,7 @@ struct broker {
     struct launch launch;
     char misroute[CLIENT_WHY_MAX]; /* who else answers at its address */
     char certificate_end[AUTHORITY_DATE], certificate_listener[LISTENER_TEXT];
-    enum { UNASKED, TELLS, SHOWS_ONE } certificates; /* it tells those of all its listeners, or not */
+    enum { UNASKED, TELLS, SHOWS_ONE } certificates; /* it reports those of all its listeners, or not */
     bool is_listed;                                  /* in the newest list of brokers */
     int64_t listed_ms;                               /* when it last was */
     int age;                                         /* probes since its certificates were last checked */
@@ -307,7 +307,7 @@ static int list_by_broker(struct prober *p, struct broker *b, struct describe_cl
     return 0;
 }
 
-/* NULL: it is the right one, for all that can be told. Apache Kafka tells only its cluster. */
+/* NULL: it is the right one, as far as can be seen. Apache Kafka reports only its cluster. */
 static const char *name_other_broker(struct prober *p, struct broker *b) {
     struct describe_cluster_response list;
     if (list_by_broker(p, b, &list) < 0) return NULL;
@@ -391,7 +391,7 @@ static void note_launch(struct broker *b, const struct describe_causes_response_
     snprintf(b->launch.name, sizeof b->launch.name, "%.*s", layout->launch_name.len, layout->launch_name.s);
 }
 
-/* A broker of ottla also tells those of the listeners that this client does not connect to. */
+/* A broker of ottla also reports those of the listeners that this client does not connect to. */
 static void ask_certificates(struct prober *p, struct broker *b) {
     struct describe_causes_request q;
     struct describe_causes_response r;
@@ -426,7 +426,7 @@ static void ask_all_certificates(struct prober *p) {
     }
 }
 
-/* The broker tells this without logging a denial. One that has told its certificates has checked the
+/* The broker reports this without logging a denial. One that has reported its certificates has checked the
  * right. */
 static bool lacks_describe(struct prober *p, struct broker *b) {
     struct describe_causes_request q;

@@ -40,7 +40,7 @@ struct seen_node {
     bool decommissioned;  /* fenced, cordoned and empty */
     int64_t caught_up_ms; /* when a voter was last caught up, by the active controller's clock */
 
-    const struct launch *launch; /* as a broker last told it; NULL: it has not */
+    const struct launch *launch; /* as a broker last reported it; NULL: it has not */
 };
 
 /* A running controller that has no vote, or whose vote belongs to its former disk. */
@@ -98,7 +98,7 @@ static inline bool node_is_away(const struct seen_node *n) {
 
 /* ---- the survey ---- */
 
-/* The web process that a broker has started. A broker without one tells of nothing amiss. */
+/* The web process that a broker has started. A broker without one reports no problem. */
 struct seen_web {
     bool is_known, is_down;
     bool watches;           /* it applies these rules, and so follows trends */
@@ -114,7 +114,7 @@ struct seen_broker {
     int32_t id;
     bool up;
     bool has_told_directories, has_told_damage;
-    bool hides_events; /* it is up, but has not told them */
+    bool hides_events; /* it is up, but has not reported them */
     int32_t behind;    /* it is not in their ISR, and is not being added to them */
     int32_t slow;    /* the partitions among `behind` in whose ISR it still is (client/diagnosis/stalled.h) */
     int32_t dropped; /* it has left their ISR since the last survey, although it is up */
@@ -339,7 +339,7 @@ struct seen_read_only {
     bool is_restored; /* else a link is being reversed */
 };
 
-/* Each `has_…` is false if the cluster has not told all of it. */
+/* Each `has_…` is false if the cluster has not reported all of it. */
 struct seen_copies {
     struct seen_link *links;
     struct seen_tier *tiers;
@@ -408,7 +408,7 @@ struct survey {
     int damage_n;
     struct seen_copies copies;
     struct seen_symptoms symptoms;
-    struct node_set unchecked_controllers; /* that have not told of damage */
+    struct node_set unchecked_controllers; /* that have not reported on damage */
     bool is_headless;       /* no controller answers, so leaders and ISRs are the last known ones */
     bool hides_fenced;      /* as in the probe */
     bool has_idle_throttle; /* replication is throttled, although nothing moves */

@@ -53,7 +53,7 @@ struct seen_symptoms {
     int n;
     struct seen_symptom *explained; /* all that a change explains, even if they do not last */
     int explained_n;
-    bool is_incomplete; /* a running broker has not told its symptoms */
+    bool is_incomplete; /* a running broker has not reported its symptoms */
     /* Only the user who has asked will read them. An alert is shown to whoever may describe its topic, so
      * its texts leave out users, ACLs, transactional ids and the values of settings. */
     bool is_private;

@@ -1,4 +1,4 @@
-/* An ottla broker tells that it has won an unclean election, but cannot count what it has cost. So the
+/* An ottla broker reports that it has won an unclean election, but cannot count what it has cost. So the
  * survey also looks for the effect, which works on Apache Kafka too: a broker that was not in sync leads now,
  * and its epoch begins below a high watermark that was seen before. */
 #include "services/health/survey/survey.h"

@@ -39,7 +39,7 @@ struct surveyor {
     bool is_single; /* one survey for one user, who sees all of it; it also waits for followers that stall */
     bool awaits_moves; /* a replica that a reassignment is adding counts as behind */
     bool skips_routes; /* it tries no advertised address (route_check.h) */
-    /* As it was last told: */
+    /* As it was last reported: */
     bool hides_throttle;               /* the ACLs do not let it read the brokers' configuration */
     bool is_denied;                    /* the ACLs do not let it describe the cluster */
     struct state_message state_notice; /* about a state topic that may lose records; may be empty */

@@ -1,4 +1,4 @@
-/* The survey's step for links, tiered storage and backups. Apache Kafka tells of backups only. */
+/* The survey's step for links, tiered storage and backups. Apache Kafka reports on backups only. */
 #include "api/describe_links.h"
 #include "api/describe_tiers.h"
 #include "base/io/clock.h"

@@ -1,5 +1,5 @@
 /* The survey's step for log directories, damaged records, the state of the metadata log, and the nodes' web
- * processes. Apache Kafka tells of directories only. */
+ * processes. Apache Kafka reports on directories only. */
 #include "api/describe_log_dirs.h"
 #include "base/io/clock.h"
 #include "client/admin/access/hidden.h"
@@ -48,8 +48,8 @@ static bool has_directory(const struct survey *out, int32_t node, struct kstr pa
     return false;
 }
 
-/* Adds what DescribeLogDirs has not told: it leaves out a directory that holds only the metadata log, and is
- * sent only to brokers that are up. */
+/* Adds what DescribeLogDirs has not reported: it leaves out a directory that holds only the metadata log, and
+ * is sent only to brokers that are up. */
 static void see_metadata_log(struct admin *a, int32_t node, const struct scrub_logs_response *r,
                              struct survey *out) {
     if (r->abstains) node_set_add(&out->abstaining, node);

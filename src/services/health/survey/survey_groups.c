@@ -160,7 +160,7 @@ static void add_unknown(struct group_survey *g, const char *group) {
 
 /* ---- a batch ---- */
 
-/* A leader that has not told a partition's end in this survey is not waited for again. */
+/* A leader that has not reported a partition's end in this survey is not waited for again. */
 static void set_leaders(const struct group_survey *g, struct group_view *view) {
     const struct topic_past *topic = NULL;
 
@@ -238,7 +238,7 @@ static bool ask_share_offsets(struct admin *batch, struct leader_query *query, i
     return !lag_ask_leaders(batch, lag, 1, ask_leader, query);
 }
 
-/* false: the coordinator has not told their progress. */
+/* false: the coordinator has not reported their progress. */
 static bool judge_batch(struct group_survey *g, struct admin *batch, struct leader_query *query, int32_t node,
                         const listed *groups, int32_t n) {
     struct kstr names[GROUPS_A_BATCH];

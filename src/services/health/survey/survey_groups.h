@@ -25,7 +25,7 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
 bool group_survey_ask_events(struct group_survey *g, int32_t node,
                              const struct list_groups_response_listed_group *groups, int32_t n);
 
-/* For a coordinator that tells no progress of many groups at once. Reorders `groups`. */
+/* For a coordinator that cannot report the progress of many groups at once. Reorders `groups`. */
 void group_survey_ask_offsets(struct group_survey *g, int32_t node,
                               struct list_groups_response_listed_group *groups, int32_t n);
 /* After that, once for all such coordinators. */

@@ -98,7 +98,7 @@ static void ask_logs(struct step *w, const char *name, struct seen_outage *outag
     }
 }
 
-/* A broker whose log lacks files can be the leader for a moment, until it has told the controller. */
+/* A broker whose log lacks files can be the leader for a moment, until it has notified the controller. */
 static bool leader_refuses(const struct survey *out, const char *name, const partition *p) {
     for (const struct seen_damage *d = out->damage; d < out->damage + out->damage_n; d++)
         if (d->is_withheld && d->last < d->first && d->node == p->leader_id &&

@@ -85,7 +85,7 @@ static void find_hanging(const struct surveyor *s, struct admin *a, struct txn_f
     }
 }
 
-/* False: the broker has not told them. */
+/* False: the broker has not reported them. */
 static bool ask_broker(const struct surveyor *s, struct admin *a, int32_t node, transaction_list *all,
                        struct txn_finding *suspects) {
     struct kstr ongoing = KSTR("Ongoing");

@@ -1,4 +1,4 @@
-/* GET /v3/clusters and what tells about brokers. */
+/* GET /v3/clusters and the routes that describe brokers. */
 #include "kafka/wire/kerr.h"
 #include "services/rest/routes.h"
 #include "services/rest/v3/v3.h"

@@ -33,7 +33,7 @@ struct sql_tally {
 /* Adds records that come after those of the tally. */
 void sql_tally_add(struct sql_tally *tally, struct sql_tally more);
 
-/* Fills in a warning. news: how many of the records the user has not been told of; 0 leaves that out. */
+/* Fills in a warning. news: how many of the records the user has not been warned of; 0 leaves that out. */
 void sql_tally_describe(const struct sql_tally *tally, enum sql_problem problem, int64_t news,
                         struct sql_error *warning);
 

@@ -232,7 +232,7 @@ static int split_line(struct copy_reader *reader) {
         else if (!split_csv_field(copy, &splitter))
             return fail_format(reader, "unterminated CSV quoted field");
 
-        /* A null is told by how it is written, before quotes and escapes are taken away. */
+        /* A null is recognized by how it is written, before quotes and escapes are taken away. */
         struct kstr written = {before.at, (int32_t)(splitter.at - before.at)};
         struct kstr field = {before.out, (int32_t)(splitter.out - before.out)};
         bool is_null = kstr_equal(written, copy->null)

@@ -127,7 +127,7 @@ static int move_cursor(struct sql_portal *portal, struct sql_error *error) {
     const struct sql_portal *cursor = portal->inner;
     const struct jvalue *node = portal->statement.node;
 
-    /* MOVE 0 tells whether the cursor is on a row, also if it could not give that row again. */
+    /* MOVE 0 reports whether the cursor is on a row, also if it could not give that row again. */
     if (!tree_integer(node, "howMany") && !tree_text_is(node, "direction", "FETCH_ABSOLUTE"))
         return sql_portal_set_count(portal, "MOVE", cursor->position && cursor->position <= cursor->produced,
                                     error);

@@ -1,4 +1,4 @@
-/* EXPLAIN tells what a statement would read. With ANALYZE it also runs it. */
+/* EXPLAIN shows what a statement would read. With ANALYZE it also runs it. */
 #include <inttypes.h>
 
 #include "base/io/clock.h"

@@ -11,7 +11,7 @@ enum {
 };
 
 enum sql_setting_flag {
-    SQL_SETTING_REPORTED = 1,     /* clients are told its changes */
+    SQL_SETTING_REPORTED = 1,     /* clients are notified of its changes */
     SQL_SETTING_FIXED = 2,        /* we can honour no value but the initial one */
     SQL_SETTING_LIST = 4,         /* SET takes several values */
     SQL_SETTING_NAMES = 8,        /* and quotes each as a name */

@@ -43,7 +43,7 @@ struct sql_session {
     struct sql_alarm alarm;
 
     struct mutex lock;         /* for what other threads use: this, and the changes of set_config */
-    struct sql_query *watched; /* whose progress is told */
+    struct sql_query *watched; /* whose progress is reported */
 };
 
 /* What values need of the session now. It has no catalog, and borrows from the current settings. */

@@ -20,7 +20,7 @@ struct subscription {
     int *places; /* for each of the portal's columns, its position among the step's */
     struct arena rows;
     struct kept_row *first, **last;
-    int64_t told[SQL_PROBLEMS]; /* records that the client has been told of */
+    int64_t told[SQL_PROBLEMS]; /* records that the client has been warned of */
 };
 
 int sql_portal_begin_stream(struct sql_portal *portal, struct sql_stream_query *query,
@@ -35,7 +35,7 @@ int sql_portal_begin_stream(struct sql_portal *portal, struct sql_stream_query *
 
 /* ---- as the stream's output ---- */
 
-/* The client has been told the columns. `*` may have more by now, and those are left out. */
+/* The client has been sent the columns. `*` may have more by now, and those are left out. */
 static int find_columns(struct subscription *subscription, const struct sql_plan *plan,
                         struct sql_error *error) {
     const struct sql_description *rows = &subscription->portal->rows;

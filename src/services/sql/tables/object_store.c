@@ -25,7 +25,7 @@ struct sql_object_store {
     struct mutex lock; /* protects the fields below, so the table may be read without its own lock */
     struct state_table table;
     bool may_read;
-    bool has_topic;        /* as far as the cluster tells */
+    bool has_topic;        /* as far as the cluster reports */
     int64_t lease_ends_ms; /* monotonic */
     VEC(struct change) changes;
     struct sql_objects *current; /* the table with the changes; NULL: it has to be built */

@@ -71,7 +71,7 @@ int64_t sql_sample_count_unread(const struct sql_sample *sample, const struct sq
     return unread;
 }
 
-/* One look at a topic. */
+/* One sampling pass over a topic. */
 struct sampling {
     struct sql_sample *sample;
     struct sql_cluster *cluster;

@@ -1,4 +1,4 @@
-/* The forms of a numeric, and what its text tells without a calculation.
+/* The forms of a numeric, and what its text shows without a calculation.
  *
  * The binary form has 16-bit numbers: the count of digits, the weight, the sign, the scale, and the digits.
  * These are of base 10,000; the first is worth 10,000^weight, and neither it nor the last is 0. */

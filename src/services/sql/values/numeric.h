@@ -94,7 +94,7 @@ int sql_numeric_sum_add(struct sql_numeric_sum *sum, struct kstr number, struct 
 /* `other` stays as it is. */
 int sql_numeric_sum_combine(struct sql_numeric_sum *sum, const struct sql_numeric_sum *other,
                             struct sql_error *error);
-/* The sum of nothing is "0" here: SQL's is NULL, which `has_values` tells. */
+/* The sum of nothing is "0" here: SQL's is NULL, which `has_values` indicates. */
 int sql_numeric_sum_result(const struct sql_numeric_sum *sum, struct arena *arena, struct kstr *out,
                            struct sql_error *error);
 void sql_numeric_sum_free(struct sql_numeric_sum *sum);

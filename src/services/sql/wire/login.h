@@ -2,7 +2,7 @@
  *
  * SCRAM-SHA-256 cannot be passed on to a broker, because libpq leaves the name out of what it signs. But who
  * has the user's stored key can check the proof, and learns from it the key that a client logs in with. Only
- * a node has stored keys, and it tells them to its own web process (services/host/stored_keys.h).
+ * a node has stored keys, and it sends them to its own web process (services/host/stored_keys.h).
  *
  * Otherwise the client is asked for its password, which the cluster checks. That needs TLS or loopback.
  *

@@ -30,7 +30,7 @@ struct sql_server_options {
     const char *(*certificate)(const void *from, const char *name);
     const void *from;
     bool is_supervised; /* by a node, so messages name its settings instead of options */
-    int keys_fd;        /* where a node tells stored keys (services/host/stored_keys.h); -1: none does */
+    int keys_fd;        /* where a node sends stored keys (services/host/stored_keys.h); -1: none does */
 };
 
 /* Listens and serves. A port that cannot be had, and missing libraries, cost only a line in the log. 0, or an

@@ -18,7 +18,7 @@ struct sql_login {
     const char *mechanism; /* NULL: the cluster asks for no login */
     char *secret;          /* the password, or the keys of sasl_scram_keys */
     bool has_keys;
-    bool is_bearer; /* the secret is a bearer token, and `user` only tells its bearer from others */
+    bool is_bearer; /* the secret is a bearer token, and `user` only distinguishes its bearer from others */
     bool is_token;  /* user and secret are a delegation token's id and HMAC, in base64 */
 };
 

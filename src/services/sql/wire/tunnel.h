@@ -26,7 +26,7 @@ struct sql_tunnel {
     /* After each event. The owner may close and free the tunnel in it. */
     void (*on_change)(struct sql_tunnel *tunnel);
     struct sql_tunnel_side client, backend;
-    struct timer next_turn; /* for bytes that TLS has read ahead, of which no event tells */
+    struct timer next_turn; /* for bytes that TLS has read ahead, which no event announces */
 
     /* Where the backend's output stands within a message. */
     uint8_t header[SQL_HEADER_BYTES];

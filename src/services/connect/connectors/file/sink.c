@@ -15,7 +15,7 @@ enum {
     LINES_MAX = 1 << 30, /* bytes */
     LINES_KEPT = 32 << 10,
     LOCK_PAUSE_MS = 2,
-    LOCK_GRACE_MS = 2000, /* after that, the status tells of the lock */
+    LOCK_GRACE_MS = 2000, /* after that, the status reports the lock */
 };
 
 struct file_sink {

@@ -201,7 +201,7 @@ static void add_to_summary(void *context, const struct collect_progress *progres
     connect_fail(&summary->problem, OE_AGAIN, "%s", progress->problem);
 }
 
-/* Tells the status how far behind the task is, and why it gets nothing. */
+/* Reports in the status how far behind the task is, and why it gets nothing. */
 static int show_progress(struct file_source *source, bool is_idle) {
     struct connect_task *task = source->task;
     struct summary summary = {0};

@@ -4,7 +4,7 @@
 
 #include "base/json/value.h"
 
-/* The timestamp tells a record from that of an earlier topic with the same name. */
+/* The timestamp distinguishes a record from that of an earlier topic with the same name. */
 void bulk_write_action(const struct connect_record *record, struct strbuf *out) {
     strbuf_addf(out, "{\"create\":{\"_id\":\"%s+%d+%" PRId64 "+%" PRId64 "\"}}\n", record->origin.topic,
                 record->origin.partition, record->origin.offset, record->timestamp);

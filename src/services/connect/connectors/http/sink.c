@@ -38,7 +38,7 @@ struct http_sink {
     VEC(struct item) items;
     struct strbuf url, texts;
 
-    struct strbuf record_url, record_text; /* URL and text of the record that is about to join the request */
+    struct strbuf record_url, record_text; /* URL and text of the record that is about to join the batch */
     struct strbuf body;
 };
 

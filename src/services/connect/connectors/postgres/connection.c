@@ -8,7 +8,7 @@
 #include "base/io/net/connect.h"
 
 enum {
-    WAIT_SLICE_MS = 250, /* between two looks at is_stopping */
+    WAIT_SLICE_MS = 250, /* between two checks of is_stopping */
     /* A server that cannot write to us stops reading, and only the next flush reads what it wrote. */
     WRITE_SLICE_MS = 10,
 };

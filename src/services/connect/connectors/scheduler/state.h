@@ -31,8 +31,8 @@ struct scheduler_position {
     int64_t counter;             /* for the key of the next record without an id */
     int64_t letters;             /* made so far, including those that wait */
     int64_t era;                 /* era of the input's leader (kafka/link/state.h) */
-    /* Tells this state's records from those of another scheduler with the same target. 0: it has yet to be
-     * taken from `topic_id`. */
+    /* Distinguishes this state's records from those of another scheduler with the same target. 0: it has yet
+     * to be taken from `topic_id`. */
     uint32_t origin;
 };
 

@@ -16,7 +16,7 @@ enum {
     POLL_MS = 500,
     /* From one small transaction to the next. Under load they then carry many records each. */
     PACE_MS = 15,
-    CHECK_MS = 30000,          /* between two looks at the topics' settings */
+    CHECK_MS = 30000,          /* between two checks of the topics' settings */
     BLOCKED_MS = 20000,        /* that a transaction may hold the input back before the status says so */
     LETTERS_PAUSE_MS = 2000,   /* after they have failed */
     LETTERS_PAUSE_FACTOR = 10, /* times as long as that took is added, since deliveries wait meanwhile */

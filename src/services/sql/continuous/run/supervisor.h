@@ -8,9 +8,9 @@
 
 struct sql_supervisor;
 
-/* Borrows what the options and the cluster point to. address: of a SQL listener, whose port tells this
- * process from others on the machine; may be NULL. *out may be NULL: this process has no login to run queries
- * with. 0, or an error with one line in *error. */
+/* Borrows what the options and the cluster point to. address: of a SQL listener, whose port distinguishes
+ * this process from others on the machine; may be NULL. *out may be NULL: this process has no login to run
+ * queries with. 0, or an error with one line in *error. */
 int sql_supervisor_open(const struct sql_server_options *options, const struct web_cluster *cluster,
                         bool users_log_in, const char *address, struct sql_supervisor **out,
                         struct strbuf *error);

@@ -34,7 +34,7 @@ struct confluent_sink {
     struct http_message first; /* has the URL and the headers of them all */
     struct strbuf body;
 
-    struct http_message next; /* the message for the record that is about to join the request */
+    struct http_message next; /* the message for the record that is about to join the batch */
 };
 
 /* ---- a request ---- */

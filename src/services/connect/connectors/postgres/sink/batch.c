@@ -429,7 +429,7 @@ int pgsink_batch_commit(struct pgsink_batch *batch, bool *is_stale, struct conne
     int rc = send_pending(batch, error);
 
     /* Values that were cast for a column's old type may have lost something without an error. The writes hold
-     * locks now, so no table can be altered between this look and the commit. */
+     * locks now, so no table can be altered between this check and the commit. */
     bool is_current = true;
     for (int i = 0; !rc && is_current && i < batch->tables.n; i++)
         rc = pgsink_table_is_current(batch->tables.at[i], batch->db, &is_current, error);

@@ -7,7 +7,8 @@
  *
  * ON CONFLICT checks the new row's constraints before it looks for an old one. A row that lacks a NOT NULL
  * column could be refused although the old one has a value. So such rows update first, and only those that do
- * not exist are inserted. Rows with a placeholder only update, and the statement tells if one is missing. */
+ * not exist are inserted. Rows with a placeholder only update, and the statement reports if one is
+ * missing. */
 #include "services/connect/connectors/postgres/sink/statement.h"
 
 #include "base/bytes.h"

@@ -255,8 +255,8 @@ static int print_bytea_string(const struct pgsink_printer *printer, struct kstr 
     return rc;
 }
 
-/* The lowest byte comes first, and zeros at the top are left out. So a varying length cannot be told: such a
- * string begins with its highest 1. */
+/* The lowest byte comes first, and zeros at the top are left out. So a varying length cannot be recovered:
+ * such a string begins with its highest 1. */
 static void add_bits(const struct pgsink_printer *printer, struct kstr bytes) {
     int64_t size = (int64_t)bytes.len * 8, width = size;
     while (width > 0 && !((uint8_t)bytes.s[(width - 1) / 8] >> (width - 1) % 8 & 1)) width--;

@@ -634,7 +634,7 @@ static int remember_table(struct review *review, struct connect_error *error) {
     int rc = read_attributes(review, table->id, &review->attributes, error);
     if (rc) return rc;
 
-    /* A table may have been created and dropped between two looks at the catalog. */
+    /* A table may have been created and dropped between two reads of the catalog. */
     review->is_first_sight = table->id > hidden->newest_table || (!review->attributes.n && !review->own.n);
     bool may_have_left_tree = review->is_first_sight && hidden->newest_table && !table->parents.n &&
                               !review->attributes.has_untouched;
@@ -669,7 +669,7 @@ int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, st
     struct review review = {hidden, db, table, settings, .is_change = table->change_lsn != 0};
     int rc = 0;
 
-    /* A change in a new tree may come before the next look at the catalog. */
+    /* A change in a new tree may come before the next read of the catalog. */
     vec_each (parent, &table->parents)
         if (!rc && review.is_change && parent->id > hidden->newest_table)
             rc = cdc_hidden_remember_parent(hidden, db, parent->id, parent->schema, parent->name, settings,

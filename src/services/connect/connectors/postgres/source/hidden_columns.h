@@ -33,7 +33,7 @@ struct cdc_hidden_column {
     bool is_unstored;
 };
 
-/* Values of newest_table before the first look at the catalog. */
+/* Values of newest_table before the first read of the catalog. */
 #define CDC_NEW_CONNECTOR 0
 #define CDC_INHERITED_CONNECTOR INT64_MAX
 

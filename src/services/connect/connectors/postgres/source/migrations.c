@@ -1,5 +1,5 @@
 /* A fingerprint belongs to a table's name, as its topic does. One more, without a name, has the highest OID
- * that was seen. That tells a new table from an old one that was added to the connector's lists. */
+ * that was seen. That distinguishes a new table from an old one that was added to the connector's lists. */
 #include "services/connect/connectors/postgres/source/migrations.h"
 
 #include <inttypes.h>

@@ -59,7 +59,7 @@ int cdc_server_open(struct cdc_server *server, const struct cdc_settings *settin
     if (!rc) rc = check_wal_level(&server->catalog, error);
     if (rc) return rc;
 
-    /* Hosted services grant this right in ways of their own, so only an attempt tells. */
+    /* Hosted services grant this right in ways of their own, so only an attempt shows whether we have it. */
     rc = open_connection(server, &server->replication, guards, is_stopping, error);
     problem->key = blame_login(&server->replication);
     if (rc != OE_INVALID || strcmp(server->replication.state, "42501")) return rc;

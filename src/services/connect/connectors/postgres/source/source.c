@@ -37,7 +37,7 @@
 #include "services/connect/connectors/postgres/source/stream.h"
 
 enum {
-    WATCH_MS = 2000,     /* between two looks at the slot */
+    WATCH_MS = 2000,     /* between two checks of the slot */
     SLOT_WAIT_MS = 3000, /* before the status says why the slot is not made yet */
     SLOT_RELEASE_PAUSE_MS = 20,
     VALIDATION_MS = 10000, /* for each statement */

@@ -106,7 +106,7 @@ struct rx_node *rx_fail(struct rx_parser *parser, const char *why);
 /* Takes these bytes if they are next. */
 bool rx_take(struct rx_parser *parser, const char *text);
 
-/* sets.c: each takes one atom, after its first character if that tells which it is. */
+/* sets.c: each takes one atom, after its first character if that shows which it is. */
 struct rx_node *rx_parse_char(struct rx_parser *parser);
 struct rx_node *rx_parse_dot(struct rx_parser *parser);
 struct rx_node *rx_parse_escape(struct rx_parser *parser);
