@@ -13,8 +13,8 @@
 
 enum { STATE_NONCE_DIGITS = 16 };
 
-/* Names one state. The number rises by one with each commit. The nonce tells it from the state with the same
- * number that a copy of the folder has written. */
+/* Names one state. The number rises by one with each commit. The nonce distinguishes it from the state with
+ * the same number that a copy of the folder has written. */
 struct state_tag {
     int64_t number; /* -1: there is none */
     char nonce[STATE_NONCE_DIGITS + 1];
@@ -32,7 +32,7 @@ int agent_store_open(const char *folder, const char *topic, const char *host, st
                      struct strbuf *error);
 void agent_store_close(struct agent_store *s); /* NULL is allowed */
 
-/* The agent's transactional id and group. It is made with the first state. */
+/* The agent's transactional id and group. It is created with the first state. */
 const char *agent_store_id(const struct agent_store *s);
 /* Has it no state yet? Then the first one that is written counts without a commit. */
 bool agent_store_is_new(const struct agent_store *s);

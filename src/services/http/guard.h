@@ -16,7 +16,7 @@ enum { GUARD_NAMES = 64 };
 
 /* It borrows all that it points to. */
 struct guard {
-    const char *names[GUARD_NAMES]; /* of this machine and the listeners, without a port */
+    const char *names[GUARD_NAMES]; /* names of this machine and the listeners, without a port */
     int n;
     const struct proxy_settings *proxy;  /* the names in its URLs count, too */
     struct web_certificate *certificate; /* and so do those in this; NULL: there is none */
@@ -24,7 +24,7 @@ struct guard {
     const char *unknown_name; /* why another name is refused, and what to do */
 };
 
-/* The headers by which a browser tells whose page has made a request. Each text may be NULL. */
+/* The headers by which a browser says whose page has made a request. Each text may be NULL. */
 struct guard_request {
     const struct web_url *host; /* the header Host */
     const struct web_url *base; /* the address that the sender has used, as far as that is known */

@@ -31,7 +31,7 @@ struct topic_past {
 struct surveyor {
     struct hashmap topics; /* name → struct topic_past */
     uint32_t surveys;
-    unsigned turns[3];      /* of the groups that are examined one by one, by their urgency */
+    unsigned turns[3]; /* for each urgency, whose turn it is among the groups that are examined one by one */
     const atomic_bool *end; /* once it is set, the survey gives up; may be NULL */
     /* Has a later probe found this broker silent? Each step would otherwise wait for it. May be NULL. */
     bool (*is_silent)(void *ctx, int32_t id);
@@ -39,7 +39,7 @@ struct surveyor {
     bool is_single; /* one survey for one user, who sees all of it; it also waits for followers that stall */
     bool awaits_moves; /* a replica that a reassignment is adding counts as behind */
     bool skips_routes; /* it tries no advertised address (route_check.h) */
-    /* As it was last told: */
+    /* As it was last reported: */
     bool hides_throttle;               /* the ACLs do not let it read the brokers' configuration */
     bool is_denied;                    /* the ACLs do not let it describe the cluster */
     struct state_message state_notice; /* about a state topic that may lose records; may be empty */

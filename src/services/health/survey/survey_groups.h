@@ -12,8 +12,9 @@ struct group_survey {
     struct admin *a;
     struct survey *out;
     const struct group_choice *choice;
-    int cap;                                 /* of out->readers */
-    struct describe_causes_response *events; /* of each broker; NULL: no group has needed them yet */
+    int cap; /* capacity of out->readers */
+    /* One response for each broker; NULL: no group has needed them yet. */
+    struct describe_causes_response *events;
 };
 
 void group_survey_add(struct group_survey *g, struct seen_reader r);
@@ -24,7 +25,7 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
 bool group_survey_ask_events(struct group_survey *g, int32_t node,
                              const struct list_groups_response_listed_group *groups, int32_t n);
 
-/* For a coordinator that tells no progress of many groups at once. Reorders `groups`. */
+/* For a coordinator that cannot report the progress of many groups at once. Reorders `groups`. */
 void group_survey_ask_offsets(struct group_survey *g, int32_t node,
                               struct list_groups_response_listed_group *groups, int32_t n);
 /* After that, once for all such coordinators. */
