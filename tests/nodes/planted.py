@@ -8,6 +8,8 @@ import shlex
 import subprocess
 import sys
 
+import planted_seeds
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SEEDS, SECONDS = 310, 30
 
@@ -247,23 +249,34 @@ def options_of(name):
     return ["--nodes", "3", *(option for option, bugs in worlds.items() if name in bugs)]
 
 
-def simulate(program, options):
-    """Yields the lines about broken promises. It runs one seed at a time, so that none runs after the one that finds the bug."""
-    for seed in range(1, SEEDS + 1):
+def simulate(program, options, first_seed):
+    """Yields (seed, line) for each broken promise. It runs one seed at a time, so that none runs after the one that finds the bug."""
+    for seed in planted_seeds.in_order(first_seed, SEEDS):
         out = subprocess.run([program, "sim", "--seed", str(seed), "--seconds", str(SECONDS), *options, "--quiet"],
                              capture_output=True, text=True, check=False).stdout
-        yield from (line for line in out.splitlines() if "BROKEN" in line)
+        yield from ((seed, line) for line in out.splitlines() if "BROKEN" in line)
 
 
 def unplug(program):
-    yield from subprocess.run([program, "unplug"], capture_output=True, text=True, check=False).stderr.splitlines()
+    """Yields (None, line), since the crash test chooses its own seeds."""
+    printed = subprocess.run([program, "unplug"], capture_output=True, text=True, check=False).stderr
+    yield from ((None, line) for line in printed.splitlines())
+
+
+def search(program, name, first_seed):
+    """Returns the seed that finds the bug and the line that tells of it, or (None, None)."""
+    said = unplug(program) if name in STORAGE else simulate(program, options_of(name), first_seed)
+    return next(((seed, line) for seed, line in said if re.search(EVERY[name][3], line)), (None, None))
 
 
 def find(build, name):
-    """Plants the bug and looks for it. Returns the line that tells of it, or None."""
+    """Plants the bug and looks for it, with its recorded seed first. Returns the line that tells of it, or None."""
     program = plant(build, name, list(EVERY).index(name))
     try:
-        said = unplug(program) if name in STORAGE else simulate(program, options_of(name))
-        return next((line for line in said if re.search(EVERY[name][3], line)), None)
+        seed, line = search(program, name, planted_seeds.recorded().get(name, 1))
     finally:
         os.unlink(program)
+
+    if seed and os.environ.get("RECORD"):
+        planted_seeds.record(name, seed, EVERY)
+    return line

@@ -1,10 +1,20 @@
 """A case for each bug of planted.py."""
 
 import os
+import pathlib
 import re
+from unittest import mock
 
 import planted
-from lib.case import ROOT, case, check, main
+import planted_seeds
+from lib.case import ROOT, case, case_folder, check, equal, main
+
+# It stands in for `ottla sim --seed N`, and notes the seeds that it is given. Seed 3 breaks the promise in question.
+SIMULATOR = """#!/bin/sh
+echo $3 >> "$0.seeds"
+[ $3 != 3 ] || echo BROKEN H17
+[ $3 != 2 ] || echo BROKEN H1
+"""
 
 
 @case(needs=())
@@ -13,6 +23,23 @@ def texts():
     for name in planted.EVERY:
         for path, changes in planted.changes_of(name).items():
             planted.changed_text(name, path, changes)
+
+
+@case(needs=())
+def seeds():
+    """The search begins at the recorded seed, and misses no other one."""
+    simulator, tried, path = (pathlib.Path(case_folder(), name) for name in ("sim", "sim.seeds", "seeds.json"))
+    simulator.write_text(SIMULATOR, encoding="ascii")
+    simulator.chmod(0o755)
+    with mock.patch.multiple(planted, SEEDS=5, EVERY={"bug": ("", "", "", "H17")}):
+        for first, wanted in ((1, "1 2 3"), (3, "3"), (4, "4 5 1 2 3"), (9, "1 2 3")):
+            equal(planted.search(simulator, "bug", first), (3, "BROKEN H17"), f"what a search from {first} finds")
+            equal(tried.read_text(encoding="ascii").split(), wanted.split(), f"what a search from {first} tries")
+            tried.unlink()
+
+    path.write_text('{"changed": 200, "kept": 2, "removed": 3}', encoding="ascii")
+    planted_seeds.record("changed", 7, {"changed", "kept"}, path)
+    equal(planted_seeds.recorded(path), {"changed": 7, "kept": 2}, "the recorded seeds")
 
 
 for bug in planted.EVERY:
