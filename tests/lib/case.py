@@ -1,6 +1,7 @@
 """A test is a function with @case in a program that ends with main(). tests/run lists the program's cases
 with `--list` (a JSON object a line) and runs each in a process of its own with `NAME`: exit
-status 0 passed, 1 failed, 77 skipped (the last line says why).
+status 0 passed, 1 failed, 77 skipped (the last line says why). That process is a fork of one that has imported all of
+tests/lib: runner/warm.py says what a module there must not do when it is imported.
 
 needs: what tests/run must have ready, see FIXTURES there. `broker` gives BOOTSTRAP, the address of a broker
 that other cases use at the same time: topic and group names come from unique().

@@ -22,11 +22,12 @@ SLOWER = float(os.environ.get("SLOWER", 1))  # times the limits of Meson's tests
 
 
 class Test:
-    """name: group/program/case. command runs it. needs: names of fixtures."""
+    """name: group/program/case. command runs it. needs: names of fixtures.
+    is_case: the command is `python PROGRAM CASE`, so a fork of a warm process can run it."""
 
-    def __init__(self, name, command, seconds, needs=(), alone=False, env=None, cwd=ROOT):
+    def __init__(self, name, command, seconds, needs=(), alone=False, env=None, cwd=ROOT, is_case=False):
         self.name, self.command, self.seconds, self.needs = name, command, seconds, needs
-        self.alone, self.env, self.cwd = alone, env or {}, cwd
+        self.alone, self.env, self.cwd, self.is_case = alone, env or {}, cwd, is_case
 
     def is_among(self, patterns):
         """A pattern is a group, a program or a whole name."""
@@ -80,13 +81,14 @@ def cases_of(wanted):
             yield Test(program, [sys.executable, path, "--list"], 60, env=PROGRAM_ENV)  # fails, and shows why
             continue
         for c in map(json.loads, listings[path].splitlines()):
-            yield Test(f"{program}/{c['name']}", [sys.executable, path, c["name"]], c["seconds"], c["needs"], c["alone"], PROGRAM_ENV)
+            command = [sys.executable, path, c["name"]]
+            yield Test(f"{program}/{c['name']}", command, c["seconds"], c["needs"], c["alone"], PROGRAM_ENV, is_case=True)
 
 
 def with_postgres_18(tests):
     """The tests of tests/lists/postgres18 once more, as a group of their own."""
     names = lists.read_names("postgres18")
-    return [Test(f"postgres18/{t.name}", t.command, t.seconds, t.needs, t.alone, t.env | {"POSTGRES": "18"}, t.cwd)
+    return [Test(f"postgres18/{t.name}", t.command, t.seconds, t.needs, t.alone, t.env | {"POSTGRES": "18"}, t.cwd, t.is_case)
             for t in tests if t.is_among(names)]
 
 

@@ -3,12 +3,15 @@
 import argparse
 import contextlib
 import io
+import pathlib
 import subprocess
 import sys
 import tempfile
+from unittest import mock
 
 from lib.case import ROOT, case, check, equal, main
-from runner.catalog import Test
+from runner import tiers, times
+from runner.catalog import PROGRAM_ENV, Test
 from runner.run import Run
 
 # A test with a thread that never ends, and a node.
@@ -31,10 +34,10 @@ main()
 """
 
 
-def play(tests, **options):
+def play(tests, checkout=None, **options):
     """Returns the run and what it has printed."""
-    args = argparse.Namespace(**{"minutes": 10, "share": None, "strict_skips": False, "jobs": 2, "keep": False} | options)
-    run = Run(tests, args, None)
+    args = argparse.Namespace(**{"minutes": 10, "share": None, "strict_skips": False, "jobs": 2, "waiting": 0, "keep": False} | options)
+    run = Run(tests, args, None, checkout)
     with contextlib.redirect_stdout(io.StringIO()) as printed:
         run.run_all()
     return run, printed.getvalue()
@@ -52,8 +55,9 @@ def shows(printed, *texts):
 @case(seconds=300, needs=())
 def a_hung_test_shows_stacks_and_logs():
     with tempfile.TemporaryDirectory() as folder:  # a killed test leaves its files behind
-        test = script("hangs", WITH_A_NODE.format(then="threading.Event().wait()"), "it", seconds=20)
-        test.env = {"TMPDIR": folder}
+        program = pathlib.Path(folder, "hangs.py")
+        program.write_text(WITH_A_NODE.format(then="threading.Event().wait()"), encoding="utf-8")
+        test = Test("hangs", [sys.executable, str(program), "it"], 20, env=PROGRAM_ENV | {"TMPDIR": folder}, is_case=True)
         run, printed = play([test])
     equal(run.failed, ["hangs"], "what has failed")
     shows(printed, "no end after 20 s", "in holds_the_lock", "--- stacks of process", "--- log of process", " INFO ")
@@ -102,6 +106,36 @@ def ci_allows_only_listed_skips():
 def a_share_leaves_out_what_would_not_end_in_time():
     run, _ = play([script("long", "", seconds=4000), script("short", "", seconds=60)], share=5)
     equal((run.left_out, run.passed, run.failed), (["long"], 1, []), "left out, passed and failed")
+
+
+@case(needs=())
+def a_new_file_in_the_checkout_fails_the_run():
+    with tempfile.TemporaryDirectory() as folder:
+
+        def leave(name):
+            return play([Test("leaves", ["touch", name], 60, cwd=folder)], folder)
+
+        equal(leave("old")[0].failed, [], "what fails outside a git checkout")
+
+        subprocess.run(["git", "init", "-q", folder], check=True)
+        pathlib.Path(folder, ".gitignore").write_text("ignored\n", encoding="ascii")
+        equal(leave("old")[0].failed + leave("ignored")[0].failed, [], "what fails for an old or an ignored file")
+
+        run, printed = leave("a-stray-file")
+        equal(run.failed, ["runner/files-left"], "what fails for a new file")
+        shows(printed, "a-stray-file")
+
+
+@case(needs=())
+def tests_that_mostly_wait_have_a_limit_of_their_own():
+    run, _ = play([], jobs=2, waiting=3)
+    busy, waits, waits_for_a_jvm = Test("busy", [], 60), Test("waits", [], 60), Test("waits", [], 60, needs=["java"])
+    with mock.patch.dict(tiers.TIMES, busy=times.Time(10, 5), waits=times.Time(10, 0.5)):
+        for tests in ([busy] * 2 + [waits] * 3, [waits] * 5):
+            check(run.has_room(tests), "there is no room for five")
+            check(not run.has_room([*tests, waits]), "there is room for six")
+        for third in (busy, waits_for_a_jvm, Test("new", [], 60)):
+            check(not run.has_room([busy, busy, third]), "there is room for three that do not mostly wait")
 
 
 main()

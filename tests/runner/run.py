@@ -2,6 +2,8 @@
 
 import collections
 import resource
+import shutil
+import subprocess
 import sys
 import tempfile
 import threading
@@ -28,14 +30,23 @@ def failure_first(lines):
     return f"{report}--- output before the failure\n{tail}" if report and tail else report + tail
 
 
+def untracked_files(folder):
+    """The files that git neither tracks nor ignores. There are none outside a git checkout."""
+    if not folder or not shutil.which("git"):
+        return set()
+    command = ["git", "-C", folder, "ls-files", "--others", "--exclude-standard"]
+    return set(subprocess.run(command, capture_output=True, text=True, errors="replace", check=False).stdout.splitlines())
+
+
 class Run:
     """Runs the tests in their order: those that must run alone come last.
 
     progress: records each result, or is None. With args.share, a test that does not end in time is left out. Otherwise a test
-    that has not ended within args.minutes fails."""
+    that has not ended within args.minutes fails. checkout: the folder in which the tests must leave no file, or None."""
 
-    def __init__(self, tests, args, progress):
+    def __init__(self, tests, args, progress, checkout=None):
         self.tests, self.args, self.progress, self.processes = tests, args, progress, Processes()
+        self.checkout = checkout
         self.fixtures, self.reports = Fixtures(args, self.processes), SanitizerReports()
         self.print_lock = threading.Lock()
         self.passed, self.failed, self.skipped, self.left_out = 0, [], {}, []
@@ -80,9 +91,9 @@ class Run:
     def run_test(self, test):
         start = time.monotonic()
         try:
-            env = dict(test.env)
+            variables = {}
             for name in test.needs:
-                env.update(self.fixtures.get(name))
+                variables.update(self.fixtures.get(name))
         except Unavailable as e:
             self.record("skip", test, 0, str(e))
             return
@@ -92,9 +103,11 @@ class Run:
 
         start, marks = time.monotonic(), self.fixtures.marks()
         limit = min(test.seconds, max(1, self.end - start))
-        command = [env.get("TEST_PYTHON", test.command[0]), *test.command[1:]]
         with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as output:
-            ended = self.processes.run(command, limit, output, env, test.cwd)
+            if test.is_case:
+                ended = self.processes.run_in_fork(test, limit, output, variables)
+            else:
+                ended = self.processes.run(test.command, limit, output, test.env | variables, test.cwd)
             seconds = time.monotonic() - start
             output.seek(0)
             lines = output.readlines()
@@ -113,9 +126,14 @@ class Run:
             parts = [why, failure_first(lines), ended.stacks_and_logs, *self.fixtures.logs(test.needs, marks)]
             self.record("FAIL", test, seconds, "\n".join(filter(None, parts)))
 
+    def has_room(self, tests):
+        """May these run together? Up to args.waiting tests that mostly wait do not count against args.jobs."""
+        uncounted = min(sum(map(tiers.mostly_waits, tests)), self.args.waiting)
+        return len(tests) - uncounted <= self.args.jobs
+
     def side_by_side(self, tests):
         """One test runs for each processor. Many tests mostly wait, so more are added while processors are idle."""
-        processors, waiting = Processors(), collections.deque(tests)
+        processors, queue = Processors(), collections.deque(tests)
         running, ended = set(), threading.Condition()
 
         def run_on_thread(test):
@@ -123,7 +141,8 @@ class Run:
                 self.run_test(test)
             except Exception as e:  # or the test would vanish from the count
                 self.record("FAIL", test, 0, f"the runner has failed: {e!r}")
-                raise
+                if not self.is_interrupted:  # an interruption also kills the warm processes
+                    raise
             finally:
                 with ended:
                     running.remove(test)
@@ -131,14 +150,14 @@ class Run:
 
         with ended:
             judged = time.monotonic()
-            while waiting or running:
+            while queue or running:
                 wanted = processors.count
                 if time.monotonic() - judged >= PAUSE:
                     judged = time.monotonic()
                     wanted = max(wanted, len(running) + (processors.idle() > 0.4))
 
-                while waiting and len(running) < min(wanted, self.args.jobs):
-                    if self.admit(test := waiting.popleft()):
+                while queue and len(running) < wanted and self.has_room([*running, queue[0]]):
+                    if self.admit(test := queue.popleft()):
                         running.add(test)
                         threading.Thread(target=run_on_thread, args=(test,), daemon=True).start()
                 ended.wait(PAUSE)
@@ -157,13 +176,21 @@ class Run:
             if not self.args.keep:
                 broker.close()
 
+    def check_checkout(self, untracked_before):
+        """Tests keep their files in temporary folders, or in the build folder."""
+        if left := sorted(untracked_files(self.checkout) - untracked_before):
+            why = "these files have appeared in the checkout during the run, and git does not ignore them:"
+            self.record("FAIL", Test("runner/files-left", [], 0), 0, "\n".join([why, *left[:TAIL]]))
+
     def run_all(self):
+        untracked = untracked_files(self.checkout)
         try:
             self.side_by_side(test for test in self.tests if not test.alone)
             for test in self.tests:
                 if test.alone and self.admit(test):
                     self.run_test(test)
             self.stop_brokers()
+            self.check_checkout(untracked)
             if self.reports.used:
                 texts = self.reports.texts()
                 self.record("FAIL" if texts else "ok", Test("sanitizers/reports", [], 0), 0, "\n".join(texts))

@@ -10,8 +10,11 @@ from runner import times
 QUICK_BUDGET = 780  # seconds of processor time, by tests/times; two cores have 1,200 in ten minutes
 QUICK_CPU, QUICK_WALL = 3.7, 40  # seconds; a test that takes more is slow
 QUICK_FIXTURES = {"broker", "python", "librdkafka"}  # the others start a JVM, or build a client in another language
+JVM_FIXTURES = {"reference", "java"}  # their processor time is not in tests/times
+WAITING_WALL, WAITING_RATIO = 2, 6  # a test mostly waits if it takes this many seconds, and this many times its processor time
+JOBS_PER_PROCESSOR, WAITING_PER_PROCESSOR = 4, 8  # the most tests at a time, and how many more that mostly wait
 
-ALWAYS_QUICK = ("sim/nodes", "sim/nodes-clusters", "nodes/planted/texts", "cluster/checker")
+ALWAYS_QUICK = ("sim/nodes", "sim/nodes-clusters", "nodes/planted/texts", "nodes/planted/seeds", "cluster/checker")
 ALWAYS_QUICK += tuple(f"crash/crash-{fault}" for fault in ("clean-cut", "clean-kill", "eio", "nospc", "short", "unplug"))
 ALWAYS_SLOW = ("apps", "cluster", "collect/slow", "connect/faults", "nodes", "packages", "postgres18", "sanitizers", "sweeps")
 ALWAYS_SLOW += ("copies/people/a-preview-asks-the-source", "copies/people/routes-need-rights-and-keep-secrets")
@@ -43,6 +46,11 @@ def expected_seconds(test):
     return took.wall if took else test.seconds / 4  # a guess from its limit
 
 
+def mostly_waits(test):
+    took = TIMES.get(test.name)
+    return bool(took) and took.wall >= max(WAITING_WALL, WAITING_RATIO * took.cpu) and JVM_FIXTURES.isdisjoint(test.needs)
+
+
 def cost(test, cores=2):
     """The seconds of processor time that it takes from a run."""
     if test.alone:
@@ -50,8 +58,9 @@ def cost(test, cores=2):
     took = TIMES.get(test.name)
     if not took:
         return test.seconds / 6  # a guess from its limit
-    shares_a_jvm = {"reference", "java"}.intersection(test.needs)
-    return max(took.cpu, took.wall / (2 if shares_a_jvm else 4), 0.1)
+    if JVM_FIXTURES.intersection(test.needs):
+        return max(took.cpu, took.wall / 2, 0.1)
+    return max(took.cpu, took.wall / (WAITING_PER_PROCESSOR if mostly_waits(test) else JOBS_PER_PROCESSOR), 0.1)
 
 
 def check_budget(quick):
