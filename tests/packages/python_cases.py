@@ -1,6 +1,7 @@
 """`pip install git+URL` of this repository into an environment of its own, and there pytest with a real client: the main job, the log of a
 server under a failed test, time that moves, a server for each worker, and what is left after kill -9. Its types are checked, too."""
 
+import json
 import os
 import re
 import shutil
@@ -182,6 +183,13 @@ def copy_repository(folder: str) -> str:
     return copy
 
 
+def same_flags_as_the_build() -> list[str]:
+    """Options of pip. ccache has the objects of the build folder only for the same flags, and -Werror is the one that may differ."""
+    options = json.loads(run(["meson", "introspect", "--buildoptions", os.environ["BUILD"]]))
+    has_werror = any(option["name"] == "werror" and option["value"] for option in options)
+    return ["--config-settings=setup-args=-Dwerror=true"] if has_werror else []
+
+
 def leaves_nothing(e: Environment) -> None:
     """kill -9 of the process that has started a server."""
     with subprocess.Popen([e.python, e.write("killed.py", KILLED)], cwd=e.folder, env=e.env, stdout=subprocess.PIPE, text=True) as parent:
@@ -197,7 +205,7 @@ def leaves_nothing(e: Environment) -> None:
 def installs_and_tests() -> None:
     with tempfile.TemporaryDirectory(prefix="ottla-python-") as folder:
         e = Environment(folder)
-        e.install(f"git+file://{copy_repository(folder)}", "pytest", "pytest-xdist", "mypy", client())
+        e.install(*same_flags_as_the_build(), f"git+file://{copy_repository(folder)}", "pytest", "pytest-xdist", "mypy", client())
         e.do("-m", "mypy", "--strict", "-p", "ottla")
         program = os.path.join(folder, "venv", "bin", "ottla")
         check("ottla" in run([program, "--version"], env=e.env), "the command")
