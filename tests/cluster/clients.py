@@ -9,7 +9,7 @@ test is, as a digit; the client ends when it has nothing more to do:
     2  drain    readers and groups read to the end of everything
     3  leave    groups have nobody any more; all partitions are read once more then, from their first record
 
-librdkafka's calls may hang when coordinators move (docs/reference/reliability.md), and some of confluent_kafka's keep the whole interpreter from
+librdkafka's calls may hang when coordinators move (docs/reference/client-faults.md), and some of confluent_kafka's keep the whole interpreter from
 running meanwhile. A client that is in one call for HANGS seconds says where, and is ended by SIGALRM; LIFE counts how often that was,
 and another process goes on."""
 
