@@ -80,6 +80,8 @@ CC_SETUP := CC="$(CC)"
 endif
 # Otherwise ccache preprocesses each file that it has not seen, before the compiler does so again.
 export CCACHE_DEPEND := 1
+# So that the tests which build in a folder of their own find these objects.
+export CCACHE_NOHASHDIR := 1
 ifneq ($(SAN),)
 export SLOWER := 10
 export ASAN_OPTIONS := abort_on_error=1:detect_leaks=1
