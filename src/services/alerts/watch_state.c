@@ -61,7 +61,7 @@ void watch_update_figures(struct watch *w) {
 
         bool is_out_of_sight = alert_rules[i].source != FROM_PROBE && (!w->addresses || w->survey_failure);
         if (alert_rules[i].source == FROM_CONNECTORS) is_out_of_sight |= w->misses_connectors;
-        if (!w->judge.values[i].disabled && (is_out_of_sight || rule->is_blind || !rule->looks))
+        if (!w->judge.values[i].disabled && (is_out_of_sight || rule->is_blind || !rule->evaluations))
             counts[i][FOUND_UNKNOWN] = 1;
 
         rule_figures_set(&w->figures->rules[i], alert_rules[i].name,

@@ -31,7 +31,7 @@ struct scrub_status {
 
 /* When the last pass ended, perhaps in an earlier process; 0: none has. Reads one small file. */
 int64_t scrub_last_ended_ms(struct logdir *d);
-/* Goes on with a pass that an earlier process has not finished. */
+/* Continues a pass that an earlier process has not finished. */
 struct scrub *scrub_open(struct logdir *d);
 void scrub_close(struct scrub *s); /* NULL is allowed; before the directory is closed */
 /* Begins a pass; one that is running starts over. */
