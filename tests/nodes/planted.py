@@ -111,7 +111,7 @@ TIERING = {
         "src/node/server/tiering/clean.c", "int64_t copied_to = tier_copied_to(t, &view->log), to", "int64_t copied_to = view->log.end, to", "T1",
         "src/node/server/tiering/clean.c", "offset < to; offset = segment.valid_to", "0;"),
     "retention takes a segment too many": (
-        "src/node/server/tiering/expire.c", "(e->excess <= 0 || e->excess < bytes)", "e->excess <= 0", "T2"),
+        "src/node/server/tiering/expire.c", "e->excess > 0 && e->excess >= bytes", "e->excess > 0", "T2"),
     "a store that fails is out of range": (
         "src/node/server/partitions/fetch/fetch_read.c", "return unknown ? KERR_KAFKA_STORAGE_ERROR :",
         "return unknown ? KERR_OFFSET_OUT_OF_RANGE :", "T3"),
