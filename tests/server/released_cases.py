@@ -122,7 +122,8 @@ def record(program):
                 f.write("\n")
 
 
-if sys.argv[1:2] == ["--record"]:
-    record(sys.argv[2])
-else:
-    main()
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["--record"]:
+        record(sys.argv[2])
+    else:
+        main()

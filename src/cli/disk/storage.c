@@ -14,6 +14,7 @@
 #include "base/uuid.h"
 #include "cli/input.h"
 #include "cli/output.h"
+#include "cli/upgrade/upgrade.h"
 #include "client/admin/sort.h"
 #include "kafka/config/config.h"
 #include "node/cluster/log/directories.h"
@@ -225,7 +226,9 @@ static void add_problems(const struct directory *d, const struct directory *firs
         strbuf_adds(problems, "Mismatched node IDs between storage directories.\n");
 }
 
-static void print_json(const struct directories *d, const struct strbuf *problems) {
+/* upgraded: the settings to check for an upgrade, or NULL. */
+static void print_json(const struct directories *d, const struct strbuf *problems,
+                       const struct config *upgraded) {
     struct json j;
     char id[UUID_TEXT];
     json_init(&j);
@@ -255,6 +258,7 @@ static void print_json(const struct directories *d, const struct strbuf *problem
     }
     json_close(&j, ']');
 
+    if (upgraded) upgrade_report_node(upgraded, &j);
     json_close(&j, '}');
     puts(strbuf_ok(&j.out) ? strbuf_str(&j.out) : "");
     strbuf_free(&j.out);
@@ -292,10 +296,15 @@ static int run_info(struct cli *c) {
         if (!found.all[i].err && !first) first = &found.all[i];
     }
     if (why && problems.len == before) strbuf_addf(&problems, "%s\n", why);
-    if (c->json)
-        print_json(&found, &problems);
-    else
+
+    const struct config *upgraded = cli_has(c, "upgrade") ? config : NULL;
+    if (c->json) {
+        print_json(&found, &problems, upgraded);
+    } else {
         print_text(&found, first, &problems);
+        if (upgraded) upgrade_report_node(upgraded, NULL);
+    }
+
     int status = problems.len ? CLI_FAILED : CLI_DONE;
     strbuf_free(&problems);
     free(why);
@@ -343,7 +352,11 @@ static const struct cli_option format_options[] = {
      NULL, HINT_NONE},
     {'g', "ignore-formatted", NULL, "skip directories that are already formatted", NULL, HINT_NONE},
     {0}};
-static const struct cli_option info_options[] = {CONFIG_OPTIONS, {0}};
+static const struct cli_option info_options[] = {
+    CONFIG_OPTIONS,
+    {0, "upgrade", NULL, "also name the settings whose effect differs from earlier versions", NULL,
+     HINT_NONE},
+    {0}};
 
 static const struct cli_example format_examples[] = {
     {"ottla storage format -t $(ottla storage random-uuid) --standalone -c server.properties",
@@ -357,6 +370,8 @@ static const struct cli_example format_examples[] = {
 static const struct cli_example info_examples[] = {
     {"ottla storage info -c server.properties",
      "show the directories, and check that ottla can start with this file"},
+    {"ottla storage info --upgrade -c server.properties",
+     "run it with the new version, before you restart the node"},
     {0}};
 
 static const struct cli_example uuid_examples[] = {

@@ -3,7 +3,7 @@
 #define OTTLA_CLI_MANAGE_FINDINGS_H
 
 #include "cli/command.h"
-#include "services/health/verdict.h"
+#include "services/health/inspection.h"
 
 /* An inspection of the whole cluster, with its connectors, that has not run yet. It borrows both. */
 struct inspection inspection_of_command(struct cli *c, struct admin *a);

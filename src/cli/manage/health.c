@@ -6,6 +6,7 @@
 #include "cli/manage/cluster.h"
 #include "cli/manage/findings.h"
 #include "cli/output.h"
+#include "services/health/verdict.h"
 
 enum { PAUSE_MS = 500, LOOKS_FOR_UNKNOWNS = 4 };
 

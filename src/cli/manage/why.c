@@ -5,10 +5,12 @@
 #include "api/list_groups.h"
 #include "base/time/date.h"
 #include "cli/admin.h"
+#include "cli/connector/connect_api.h"
 #include "cli/manage/findings.h"
 #include "cli/migration/migration.h"
 #include "cli/output.h"
 #include "cli/text.h"
+#include "cli/upgrade/upgrade.h"
 #include "services/health/why.h"
 #include "cli/names.h"
 #include "cli/manage/bundle.h"
@@ -291,6 +293,10 @@ static int doctor(struct cli *c) {
     const char *bundle = cli_get(c, "bundle");
     if (bundle && cli_has(c, "migration"))
         return cli_wrong_usage("--migration cannot be combined with --bundle");
+    if (cli_has(c, "upgrade") && (bundle || cli_has(c, "migration")))
+        return cli_wrong_usage("--upgrade cannot be combined with --bundle or --migration");
+    if (cli_has(c, "upgrade")) return upgrade_report_cluster(c);
+    if (cli_has(c, "web")) return cli_wrong_usage("--web needs --upgrade");
     if (cli_has(c, "migration")) return migration_run(c);
     if (bundle && bundle_check_path(bundle)) return CLI_FAILED;
 
@@ -372,11 +378,17 @@ static const struct cli_option doctor_options[] = {
     {0, "bundle", "FILE", "also write a new file for a bug report, without secrets or records", NULL,
      HINT_FILE},
     {0, "migration", NULL, "instead, check how a running Apache Kafka cluster can move to ottla"},
+    {0, "upgrade", NULL,
+     "instead, name the ACLs, links and connectors that an upgrade to this version affects"},
+    {0, "web", "URL",
+     "with --upgrade: the web process to ask for connectors (default: one that a broker has started)"},
     {0}};
 static const struct cli_example doctor_examples[] = {
     {"ottla doctor -b kafka1:9092", "run it where a client fails, with that client's bootstrap.servers"},
     {"ottla doctor --bundle report.json", "collect versions, settings, findings, logs and metrics"},
     {"ottla doctor --migration -b kafka1:9092", "find versions, plug-ins and settings that prevent a move"},
+    {"ottla doctor --upgrade -b kafka1:9092",
+     "run it with the new version, before you upgrade the first node"},
     {0},
 };
 const struct cli_command cli_doctor_command = {
@@ -393,5 +405,8 @@ const struct cli_command cli_doctor_command = {
         "topics.\n"
         "The exit status is 0 if the nodes can be replaced one at a time. It is 1 if something prevents "
         "that,\n"
-        "or could not be read.",
+        "or could not be read.\n\n"
+        "With --upgrade it only reads, and needs Describe and DescribeConfigs on the cluster. Its findings "
+        "are\n"
+        "warnings and advice, so they affect the exit status only with --strict.",
     .flags = CLI_CLIENT | CLI_JSON};
