@@ -74,6 +74,7 @@ def restarts_and_upgrades():
         nodes = start_cluster(reader)
         checks, _, waits = block("guides/operate/upgrades.md", "systemctl restart").splitlines()
         reader.shell(f"install -Dt /etc/ottla server.properties; {checks}", host="h2")
+        reader.shell(block("guides/operate/upgrades.md", "doctor --upgrade"), host="h2")
         stop(nodes[2])
         reader.serve(SERVER, "h2")
         reader.shell(waits)
