@@ -24,6 +24,7 @@ struct warning_sink {
     struct migration_survey *survey; /* NULL: they are dropped */
 };
 
+/* Loading a configuration yields only an error text and log lines, so their words must tell. */
 static bool is_about_plugin(const char *text) {
     return strstr(text, "Java class") || strstr(text, "plug-in");
 }

@@ -181,7 +181,7 @@ static void hide(struct board *b) {
     /* The advice to start a node names its file, which is only for those who may describe the cluster. */
     for (int i = 0; i < alerts && !r.cluster; i++) {
         struct alert *a = &b->alerts[i].alert;
-        if (a->fix && strstr(a->fix, "ottla server ") == a->fix)
+        if (a->fix && key_after(a->fix, "ottla server "))
             a->fix = advice_command(&b->admin->arena, a->rule, &a->subject);
     }
 

@@ -35,8 +35,9 @@ int listen_open(listen_binder *bind_one, const char *host, int *port, int queue_
                 struct listen_sockets *out, const char **why) {
     *out = (struct listen_sockets){0};
     if (!host || strcasecmp(host, "localhost") != 0 || simulated()) {
+        errno = 0; /* a name that cannot be resolved may not set it */
         int fd = bind_one(host, port, queue_size, why);
-        if (fd < 0) return OE_IO;
+        if (fd < 0) return errno == EADDRINUSE ? OE_EXISTS : OE_IO;
         out->fd[out->n++] = fd;
         return 0;
     }
@@ -48,5 +49,6 @@ int listen_open(listen_binder *bind_one, const char *host, int *port, int queue_
         cause = bind_loopbacks(bind_one, &bound, queue_size, out, why);
         if (!cause) *port = bound;
     }
-    return cause ? OE_IO : 0;
+    if (!cause) return 0;
+    return cause == EADDRINUSE ? OE_EXISTS : OE_IO;
 }

@@ -18,7 +18,8 @@ typedef int listen_binder(const char *host, int *port, int queue_size, const cha
  * does without an address that this machine lacks. But it fails if another program has the port on either
  * address, because some of the clients would then talk to that program.
  *
- * Returns 0, or OE_IO with nothing bound and the reason in `why` (a static text). Any thread. */
+ * Returns 0, OE_EXISTS if the port is taken, or OE_IO. After an error nothing is bound, and `why` has the
+ * reason (a static text). Any thread. */
 int listen_open(listen_binder *bind_one, const char *host, int *port, int queue_size,
                 struct listen_sockets *out, const char **why);
 

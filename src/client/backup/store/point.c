@@ -574,7 +574,8 @@ static const char *read_services(struct parser *parser, const struct jvalue *val
 static void read_point(struct parser *parser, const struct jvalue *root) {
     struct point *point = parser->point;
     int64_t format = read_number(parser, jvalue_get(root, "format"), FORMAT, INT64_MAX);
-    require(parser, format <= FORMAT_WITH_OFFLINE, POINT_IS_LATER);
+    point->is_too_new = format > FORMAT_WITH_OFFLINE;
+    require(parser, !point->is_too_new, "it was written by a later version of ottla");
     point->time_ms = read_number(parser, jvalue_get(root, "time_ms"), 0, INT64_MAX);
     point->cluster_id = read_text(parser, jvalue_get(root, "cluster_id"));
     point->is_atomic = jvalue_is(jvalue_get(root, "atomic"), J_TRUE);

@@ -110,6 +110,7 @@ struct point {
     struct point_names marked;      /* selected, but left out as connectors' (service_copy/renamed.h) */
     bool is_atomic;                 /* with its markers, it has each transaction wholly or not at all */
     bool is_accepted_smaller;       /* it has much less than the points before it, and the user has agreed */
+    bool is_too_new;                /* point_parse has failed, because a later version has written it */
     VEC(struct point_topic) topics; /* sorted by name */
     VEC(struct point_group) groups;
     VEC(struct acl_rule) acls;
@@ -132,7 +133,6 @@ void point_remove_topic(struct point *point, int index);
 
 /* Overwrites *text. Check the buffer for errors. */
 void point_print(const struct point *point, struct strbuf *text);
-#define POINT_IS_LATER "it was written by a later version of ottla"
 /* Into a point that is fresh from point_init, and has to be freed in any case. It trusts nothing: after
  * success, names are legal, sizes are bounded and offsets ascend. NULL, or a constant text that says what is
  * wrong. */

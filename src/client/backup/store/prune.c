@@ -181,9 +181,9 @@ static int mark_point(struct prune *prune, const struct point *point, bool is_ke
 
 /* A damaged point restores nothing, so it may go when its time has come. One that only a later version can
  * read is sound, and may be the only backup of something. */
-static int handle_unread_point(struct backup *backup, int err, bool is_kept) {
+static int handle_unread_point(struct backup *backup, const struct point *point, int err, bool is_kept) {
     const char *why = strbuf_str(&backup->main.error);
-    if (is_kept || strstr(why, POINT_IS_LATER) || (err != OE_CORRUPT && err != OE_NOTFOUND))
+    if (is_kept || point->is_too_new || (err != OE_CORRUPT && err != OE_NOTFOUND))
         return backup_fail(backup, "%s; nothing is pruned, because the objects that it needs are unknown",
                            why);
 
@@ -204,7 +204,8 @@ static int read_point(struct prune *prune, int64_t time_ms, bool is_kept, struct
     struct point point;
     point_init(&point);
     int err = catalog_read_point(&prune->backup->main, time_ms, &point);
-    int status = err ? handle_unread_point(prune->backup, err, is_kept) : mark_point(prune, &point, is_kept);
+    int status =
+        err ? handle_unread_point(prune->backup, &point, err, is_kept) : mark_point(prune, &point, is_kept);
 
     if (!err && coverage) coverage_add(coverage, &point);
     if (!err && time_ms > prune->all_keys_ms && has_all_keys(&point)) prune->all_keys_ms = time_ms;

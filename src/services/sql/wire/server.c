@@ -1,6 +1,5 @@
 #include "services/sql/wire/server.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <strings.h>
 
@@ -322,7 +321,7 @@ static int listen_when_free(const struct sql_server *server, const char *host, i
 
     for (int attempt = 1;; attempt++) {
         int err = listen_open(socket_listen, host, port, BACKLOG, sockets, why);
-        if (!err || attempt == attempts || !strstr(*why, strerror(EADDRINUSE))) return err;
+        if (err != OE_EXISTS || attempt == attempts) return err;
 
         if (attempt == 1) LOG_INFO("sql", "waiting for %s:%d to become free", host, *port);
         clock_sleep_ms(BIND_PAUSE_MS);

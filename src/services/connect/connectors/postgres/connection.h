@@ -48,7 +48,8 @@ struct postgres {
      * postgres_connect: it may take any time, such as for a lock. TCP's keep-alives notice within a minute
      * that its host is gone. */
     int timeout_ms;
-    char state[6]; /* the SQLSTATE of the last error; "" if it had none */
+    bool lacks_password; /* the last login failed because the server wants a password, and none is set */
+    char state[6];       /* the SQLSTATE of the last error; "" if it had none */
 };
 
 /* Tries each allowed address, for up to ten seconds. is_stopping may be NULL, and outlives the connection.

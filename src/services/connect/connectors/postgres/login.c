@@ -141,7 +141,7 @@ static bool is_lasting_failure(const struct postgres *db, const char *message) {
                                         "GSSAPI",      "invalid ",    "authentication method"};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (strstr(message, words[i])) return true;
-    return db->pq.connectionNeedsPassword(db->conn);
+    return db->lacks_password;
 }
 
 static int fail_login(struct postgres *db, const struct postgres_target *target,
@@ -150,6 +150,7 @@ static int fail_login(struct postgres *db, const struct postgres_target *target,
     const char *state = find_state(message);
     int code;
 
+    db->lacks_password = db->pq.connectionNeedsPassword(db->conn);
     if (state) {
         snprintf(db->state, sizeof db->state, "%.*s", STATE_LENGTH, state);
         code = postgres_sort_state(db->state) == OE_AGAIN ? OE_AGAIN : OE_INVALID;

@@ -370,9 +370,7 @@ static void sink_validate(const struct connect_config *config, const struct conn
     if (!rc) {
         struct postgres db = {0};
         rc = postgres_connect(&db, &settings.target, guards, NULL, &error);
-        /* libpq itself finds that there is no password, so that has no SQLSTATE. */
-        bool lacks_password = rc == OE_INVALID && strstr(error.message, "no password supplied");
-        key = lacks_password || !strcmp(db.state, "28P01") ? "connection.password" : "connection.url";
+        key = db.lacks_password || !strcmp(db.state, "28P01") ? "connection.password" : "connection.url";
         postgres_close(&db);
     }
     if (rc == OE_INVALID) connect_problem_add(problems, key, "%s", error.message);
