@@ -1,8 +1,8 @@
 # Each generator reads spec/ and writes C into the build folder; its output is never edited and never committed.
 errors_gen = custom_target('errors',
   input: ['errors.py', '../spec/errors'],
-  output: ['kerr_list.h'],
-  command: [python, '@INPUT0@', '@INPUT1@', '@OUTPUT0@'])
+  output: ['kerr_list.h', 'kerr_classes.h'],
+  command: [python, '@INPUT0@', '@INPUT1@', '@OUTPUT@'])
 generated += errors_gen
 config_sources = files('../spec/configs/broker', '../spec/configs/topic', '../spec/configs/group',
   '../spec/configs/client-metrics')

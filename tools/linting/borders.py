@@ -82,7 +82,7 @@ SYSTEM_CALLERS = ("src/base/io/", "src/cli/", "src/main.c")
 NO_KERR = {"kafka/record", "node/storage"}
 
 # Headers that the build makes, and the folder that they belong to.
-GENERATED = [(r"(api|records)/\w+\.h|kerr_list\.h", "kafka/wire"), (r"config_\w+\.h", "kafka/config"),
+GENERATED = [(r"(api|records)/\w+\.h|kerr_\w+\.h", "kafka/wire"), (r"config_\w+\.h", "kafka/config"),
              (r"metric_\w+\.h", "base/metrics"), (r"console_files\.h", "services/console")]
 
 

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "client/text/words.h"
-#include "kafka/diagnosis/refusal_texts.h"
 #include "kafka/diagnosis/symptom.h"
 #include "kafka/wire/acl.h"
 
@@ -74,29 +73,6 @@ int events_ask(struct admin *a, int32_t chapters, const char *name, struct event
             n++;
     }
     return merge(a, all, n, e);
-}
-
-/* ---- whose doing a refusal is ---- */
-
-bool event_follows_eviction(struct kstr cause) {
-    static const char *const errors[] = {"UNKNOWN_MEMBER_ID",   "ILLEGAL_GENERATION", "REBALANCE_IN_PROGRESS",
-                                         "FENCED_MEMBER_EPOCH", "STALE_MEMBER_EPOCH", "INVALID_RECORD_STATE"};
-    for (size_t i = 0; i < sizeof errors / sizeof *errors; i++)
-        if (kstr_is(cause, errors[i])) return true;
-    return false;
-}
-
-bool event_is_instance_conflict(struct kstr cause) {
-    return kstr_is(cause, "FENCED_INSTANCE_ID") || kstr_is(cause, "UNRELEASED_INSTANCE_ID");
-}
-
-bool event_is_due_to_cluster(const struct describe_causes_response_event *e) {
-    static const char *const parts[] = {"not-authorized", "AUTHORIZATION", "STORAGE", "CORRUPT",
-                                        "COORDINATOR",    "LEADER",        "REPLICA", "TIMED_OUT",
-                                        "SERVER_ERROR",   "_REACHED"};
-    for (size_t i = 0; e->cause.len > 0 && i < sizeof parts / sizeof *parts; i++)
-        if (memmem(e->cause.s, (size_t)e->cause.len, parts[i], strlen(parts[i]))) return true;
-    return e->chapter == EVENTS_THROTTLE;
 }
 
 /* ---- words ---- */
@@ -175,34 +151,30 @@ static const struct {
      "another producer has the same transactional.id, or its transaction timed out"},
 };
 
-const char *event_advice(struct kstr cause) {
+const char *event_advice(struct kstr cause, enum refusal refusal) {
+    switch (refusal) {
+    case REFUSAL_OTHER: break;
+    case REFUSAL_OUTSIDER:
+        return "if that client uses assign(), a subscriber has taken its group.id: give the subscriber "
+               "another one, and keep the group's offsets";
+    case REFUSAL_REMOTE_STORE:
+        return "check the remote store, and the broker's credentials for it; the broker's log has the "
+               "store's error";
+    case REFUSAL_MECHANISM:
+        return "that mechanism is not enabled on the listener: add it to sasl.enabled.mechanisms, or change "
+               "the client's sasl.mechanism";
+    case REFUSAL_CLIENT_EXPIRED: return "renew the client's certificate, or that of its issuer";
+    case REFUSAL_BROKER_EXPIRED: return "renew the broker's certificate, or correct the client's clock";
+    }
+
     for (size_t i = 0; i < sizeof advices / sizeof *advices; i++)
         if (kstr_is(cause, advices[i].cause)) return advices[i].advice;
     return "";
 }
 
-const char *event_advice_for_text(struct kstr cause, const char *text) {
-    if (kstr_is(cause, "KAFKA_STORAGE_ERROR") && strstr(text, "remote store"))
-        return "check the remote store, and the broker's credentials for it; the broker's log has the "
-               "store's error";
-
-    if (!strcmp(text, REFUSAL_OF_OUTSIDER))
-        return "if that client uses assign(), a subscriber has taken its group.id: give the subscriber "
-               "another one, and keep the group's offsets";
-    if (kstr_is(cause, "login-failed") && strstr(text, "Unsupported SASL mechanism"))
-        return "that mechanism is not enabled on the listener: add it to sasl.enabled.mechanisms, or change "
-               "the client's sasl.mechanism";
-
-    /* The first is the broker's verdict on the client, and the second the client's alert. */
-    if (kstr_is(cause, "tls-failed") && strstr(text, "certificate has expired"))
-        return "renew the client's certificate, or that of its issuer";
-    if (kstr_is(cause, "tls-failed") && strstr(text, "alert certificate expired"))
-        return "renew the broker's certificate, or correct the client's clock";
-    return event_advice(cause);
-}
-
 const char *event_fix(struct admin *a, const struct node_event *e) {
-    if (e->is.chapter != EVENTS_ADDRESS) return event_advice_for_text(e->is.cause, admin_cstr(a, e->is.text));
+    if (e->is.chapter != EVENTS_ADDRESS)
+        return event_advice(e->is.cause, refusal_of(e->is.cause, admin_cstr(a, e->is.text)));
     const char *text = arena_printf(
         &a->arena,
         "give broker %d an address that this client can reach, such as `%s`, and restart it; behind a "
@@ -225,13 +197,9 @@ static const char *on_resource(struct admin *a, const struct describe_causes_res
 }
 
 const char *refusal_in_words(struct admin *a, struct kstr message, int64_t at_ms) {
-    static const char before[] = "timestamp ", after[] = " is not within [";
-    const char *text = admin_cstr(a, message), *start = strstr(text, before);
+    int64_t timestamp, ahead_ms;
+    const char *text = admin_cstr(a, message), *start = refusal_find_timestamp(text, &timestamp);
     if (!start) return text;
-
-    char *end;
-    int64_t ahead_ms, timestamp = strtoll(start + strlen(before), &end, 10);
-    if (strncmp(end, after, strlen(after)) != 0) return text;
     if (__builtin_sub_overflow(timestamp, at_ms, &ahead_ms) || ahead_ms == INT64_MIN) return text;
 
     /* The record has taken a moment to arrive, which must not turn 3 h into 2.9 h. */

@@ -4,6 +4,7 @@
 
 #include "api/describe_causes.h"
 #include "client/admin/admin.h"
+#include "kafka/diagnosis/classify.h"
 #include "kafka/diagnosis/event.h"
 
 struct node_event {
@@ -28,22 +29,17 @@ struct events {
  * its advertised address is wrong. 0 or ADMIN_FAILED. */
 int events_ask(struct admin *a, int32_t chapters, const char *name, struct events *e);
 
-/* Does this error only tell a consumer that it has lost its place in the group, or its hold on records?
- * It is then an effect of whatever made the consumer late. */
-bool event_follows_eviction(struct kstr cause);
-/* Does it tell a consumer that another one has its group.instance.id? */
-bool event_is_instance_conflict(struct kstr cause);
-/* Is it due to the cluster's state or rules, and not to what the client has sent? In doubt, it is not. */
-bool event_is_due_to_cluster(const struct describe_causes_response_event *e);
+/* ERROR_OTHER if its cause is none of Kafka's errors. */
+static inline enum error_class event_class(const struct describe_causes_response_event *e) {
+    return error_class_of(error_of_cause(e->cause));
+}
 
 /* The event as a sentence, and what to do about it ("": nothing). They hold names that clients chose. */
 const char *event_sentence(struct admin *a, const struct node_event *e);
 const char *event_fix(struct admin *a, const struct node_event *e);
 /* The message of a refusal at that time of the broker's clock, with a raw timestamp put into words. */
 const char *refusal_in_words(struct admin *a, struct kstr message, int64_t at_ms);
-/* What to do about a cause, whatever the event; "": nothing. */
-const char *event_advice(struct kstr cause);
-/* The same, but more exact where one cause covers several problems, which the broker's text tells apart. */
-const char *event_advice_for_text(struct kstr cause, const char *text);
+/* What to do about a cause, or about the refusal that narrows it down; "": nothing. */
+const char *event_advice(struct kstr cause, enum refusal refusal);
 
 #endif

@@ -136,7 +136,7 @@ static void tell_alike(struct admin *a, struct explanation *x, const struct meta
                  format_duration(time, now > r->left_ms ? now - r->left_ms : 0));
 
     /* The verdict knows what helps a broker that is down. */
-    const char *fix = up && !was_away ? event_advice(r->cause) : "";
+    const char *fix = up && !was_away ? event_advice(r->cause, REFUSAL_OTHER) : "";
     struct finding *f =
         explain_find(a, x, HEALTH_ADVICE, fix, "broker %d is out of the ISR of %s (%s): %s%s%s", r->broker,
                      format_count(count, n, "partition"), names, reason_of(r->cause), ago,

@@ -68,7 +68,7 @@ const char *lag_rebalance_sentence(struct admin *a, const struct group_lag *lag)
 /* The name of the continuous query that reads in this group, which it borrows from; null if there is none. */
 struct kstr lag_query_of_group(const char *group);
 
-/* lag_sentence has these words if the group waits behind an open transaction. */
-#define LAG_IN_TRANSACTION "a transaction is still open there"
+/* Is it slow or stuck behind an open transaction? Then lag_sentence says so. */
+bool lag_waits_for_transaction(const struct group_lag *lag);
 
 #endif

@@ -7,8 +7,8 @@
 #include "base/io/net/socket.h"
 #include "client/diagnosis/events.h"
 #include "client/diagnosis/lag.h"
+#include "kafka/diagnosis/classify.h"
 #include "kafka/diagnosis/progress.h"
-#include "kafka/diagnosis/refusal_texts.h"
 #include "kafka/wire/acl.h"
 
 enum {
@@ -125,7 +125,7 @@ static bool keeps_reader_out(const struct group_lag *l, const event *e, int64_t 
 
 /* A consumer that uses assign() may still read the topic, but cannot commit while the group has members. */
 static bool keeps_commits_out(const struct group_lag *l, const event *e, int64_t ago_ms) {
-    return kstr_is(e->text, REFUSAL_OF_OUTSIDER) && e->resource_type == ACL_GROUP &&
+    return kstr_is(e->text, TEXT_OUTSIDER) && e->resource_type == ACL_GROUP &&
            kstr_equal(e->resource, l->view.name) &&
            ago_ms / COMMIT_THRESHOLDS < l->facts.stall_threshold_ms && !has_advanced_since(l, ago_ms);
 }
@@ -141,7 +141,7 @@ static bool is_obstacle(const struct group_lag *l, const event *e, int64_t ago_m
     bool is_unsubscribed = l->verdict.cause == CAUSE_UNSUBSCRIBED;
     if (e->chapter == EVENTS_THROTTLE)
         return l->view.members_n && !is_unsubscribed && throttles(l, e, ago_ms);
-    if (event_follows_eviction(e->cause)) return is_unsubscribed && keeps_commits_out(l, e, ago_ms);
+    if (event_class(e) == ERROR_EVICTED) return is_unsubscribed && keeps_commits_out(l, e, ago_ms);
     if (is_unsubscribed && keeps_reader_out(l, e, ago_ms)) return true;
     if (!concerns_group(l, e)) return false;
 

@@ -140,12 +140,19 @@ const char *lag_rebalance_sentence(struct admin *a, const struct group_lag *l) {
     return arena_printf(&a->arena, "it is rebalancing%s%s", awaited(a, l), time_in_rebalances(a, l));
 }
 
+bool lag_waits_for_transaction(const struct group_lag *l) {
+    enum lag_cause cause = l->verdict.cause;
+    return l->verdict.worst >= 0 && l->partitions[l->verdict.worst].in_transaction &&
+           (cause == CAUSE_BEHIND || cause == CAUSE_SLOW || cause == CAUSE_STUCK ||
+            cause == CAUSE_UNCOMMITTED);
+}
+
 /* "; a transaction is still open there: …", or nothing */
 static const char *transaction(struct admin *a, const struct group_lag *l) {
-    if (l->verdict.worst < 0 || !l->partitions[l->verdict.worst].in_transaction) return "";
-    if (!l->held_back) return "; " LAG_IN_TRANSACTION;
-    return or_nothing(
-        arena_printf(&a->arena, "; " LAG_IN_TRANSACTION ": %s", held_back_sentence(a, l->held_back)));
+    if (!lag_waits_for_transaction(l)) return "";
+    return or_nothing(arena_printf(&a->arena, "; a transaction is still open there%s%s",
+                                   l->held_back ? ": " : "",
+                                   l->held_back ? held_back_sentence(a, l->held_back) : ""));
 }
 
 /* "orders:3, orders:4": the first partitions that have the group's cause. */
@@ -281,12 +288,17 @@ static bool is_due_to_conflict(const struct group_lag *l) {
     return l->has_instance_conflict && (l->verdict.cause == CAUSE_REBALANCING || is_about_exits(l));
 }
 
+static bool is_due_to_cluster(const struct describe_causes_response_event *e) {
+    return e->chapter == EVENTS_THROTTLE || kstr_is(e->cause, "not-authorized") ||
+           error_is_due_to_cluster(error_of_cause(e->cause));
+}
+
 /* "; the cluster holds it up: …", another cause that is known, or nothing */
 static const char *obstacle(struct admin *a, const struct group_lag *l) {
     if (l->obstacle)
-        return or_nothing(arena_printf(
-            &a->arena, "; %s%s", event_is_due_to_cluster(&l->obstacle->is) ? "the cluster holds it up: " : "",
-            event_sentence(a, l->obstacle)));
+        return or_nothing(arena_printf(&a->arena, "; %s%s",
+                                       is_due_to_cluster(&l->obstacle->is) ? "the cluster holds it up: " : "",
+                                       event_sentence(a, l->obstacle)));
     if (is_due_to_conflict(l)) return "; two consumers have the same group.instance.id";
     if (is_held_by_coordinator(l)) return "; the cluster holds it up: its coordinator is slow to answer";
     if (!l->verdict.stalled) return "";

@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "client/diagnosis/lag.h"
-
 /* What ties an effect to a cause. */
 enum tie {
     TIE_ALWAYS,
@@ -139,8 +137,10 @@ static bool has_only(const struct survey *survey, const struct alert *alert,
     return has_any;
 }
 
-static bool misses_records(const struct seen_symptom *s) { return !strcmp(s->cause, "OFFSET_OUT_OF_RANGE"); }
-static bool misses_topic(const struct seen_symptom *s) { return strstr(s->cause, "UNKNOWN_TOPIC"); }
+static bool misses_records(const struct seen_symptom *s) {
+    return error_class_of(s->error) == ERROR_NO_OFFSET;
+}
+static bool misses_topic(const struct seen_symptom *s) { return error_class_of(s->error) == ERROR_NO_TOPIC; }
 
 /* A task's client id ends in its number. */
 static bool is_client_of_connector(const char *client, const char *connector) {
@@ -217,8 +217,8 @@ static bool is_tied(const struct survey *survey, const struct entry *cause, cons
     case TIE_LOSS: return have_same(from, to, LABEL_TOPIC) && has_only(survey, to, misses_records);
     case TIE_SINK:
         return is_group_of_sink(to->subject.labels[LABEL_GROUP], from->subject.labels[LABEL_CONNECTOR]);
-    case TIE_COORDINATOR: return strstr(to->cause, "COORDINATOR_NOT_AVAILABLE");
-    case TIE_TRANSACTION: return have_same(from, to, LABEL_TOPIC) && strstr(to->cause, LAG_IN_TRANSACTION);
+    case TIE_COORDINATOR: return to->wait == WAITS_FOR_COORDINATOR;
+    case TIE_TRANSACTION: return have_same(from, to, LABEL_TOPIC) && to->wait == WAITS_FOR_TRANSACTION;
     default: return true;
     }
 }

@@ -25,6 +25,10 @@ static unsigned labels_of_pattern(const char *pattern) {
     return labels;
 }
 
+bool advice_has_label(int rule, enum label label) {
+    return labels_of_pattern(alert_rules[rule].brief) & 1u << label;
+}
+
 static unsigned labels_of_subject(const struct subject *s) {
     unsigned labels = 0;
     for (int i = 0; i < LABELS; i++)

@@ -9,6 +9,8 @@
 /* Could the rule have found this subject? It has exactly the rule's labels, or none; nodes, partitions and
  * offsets are numbers, and a topic has a legal name. */
 bool advice_fits(int rule, const struct subject *s);
+/* Do the rule's subjects have this label? */
+bool advice_has_label(int rule, enum label label);
 /* The rule's brief summary for the subject. In the arena. */
 const char *advice_summary(struct arena *a, int rule, const struct subject *s);
 /* The rule's command for the subject, with each label as one word of a shell. In the arena, or constant. */

@@ -30,6 +30,9 @@ struct subject {
     const char *labels[LABELS];
 };
 
+/* What an alert's subject waits for, where another alert may be about that. It is not stored or sent. */
+enum alert_wait { WAITS_FOR_NOTHING, WAITS_FOR_COORDINATOR, WAITS_FOR_TRANSACTION };
+
 /* Owns its strings. The texts have no control characters; the labels are as the cluster has them. */
 struct alert {
     char id[ALERT_ID]; /* follows from rule and subject, so it is the same on every web process */
@@ -39,6 +42,7 @@ struct alert {
     const char *summary, *cause, *fix; /* fix: a line for a shell, which may be only a comment */
     int64_t starts_ms;                 /* since 1970 */
     struct node_set blamed;            /* the nodes whose absence causes it; empty: it has another cause */
+    enum alert_wait wait;
 };
 
 /* A time by both clocks: durations are measured by the first, and people are shown the second. */

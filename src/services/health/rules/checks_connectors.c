@@ -30,8 +30,9 @@ static void judge_failed_connector(struct evaluation *e, const struct seen_conne
 }
 
 static void judge_waiting(struct evaluation *e, const struct seen_connector *c, const struct subject *s) {
-    if (c->waits_for)
-        evaluation_fire(e, s, make_text(e, "connector %.200s is waiting", c->name), c->waits_for, NULL);
+    if (!c->waits_for) return;
+    if (trace_lacks_coordinator(c->waits_for)) e->wait = WAITS_FOR_COORDINATOR;
+    evaluation_fire(e, s, make_text(e, "connector %.200s is waiting", c->name), c->waits_for, NULL);
 }
 
 /* A task that says what it waits for is ConnectorWaiting. */
@@ -89,6 +90,8 @@ static void judge_lateness(struct evaluation *e, const struct seen_connector *c,
         cause = "its task has failed";
     else if (!c->is_started)
         cause = "it is paused";
+    else if (trace_lacks_coordinator(c->waits_for))
+        e->wait = WAITS_FOR_COORDINATOR;
     evaluation_fire(e, s,
                     make_text(e, "connector %.200s has not delivered a record that was due %s ago", c->name,
                               duration_text(e, c->late_ms)),

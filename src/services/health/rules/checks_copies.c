@@ -54,6 +54,7 @@ void check_link_behind(struct evaluation *e) {
             link->lag_ms < 0 || keeps_up
                 ? make_text(e, "link %s cannot determine how far it is behind its source", link->name)
                 : make_text(e, "link %s is %s behind its source", link->name, duration_text(e, link->lag_ms));
+        if (trace_lacks_coordinator(link->failure)) e->wait = WAITS_FOR_COORDINATOR;
         evaluation_fire(e, &s, summary, cause_of_lag(e, link), NULL);
     }
 }

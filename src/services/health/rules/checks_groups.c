@@ -56,6 +56,7 @@ static const char *name_reader(struct evaluation *e, const char *group) {
 /* guess: the cause, if the group's coordinator has not reported it. */
 static void found_reader(struct evaluation *e, const struct seen_reader *r, const struct subject *s,
                          const char *what, const char *guess) {
+    if (!r->empty && r->waits_for_transaction) e->wait = WAITS_FOR_TRANSACTION;
     evaluation_fire(e, s, make_text(e, "%s %s", name_reader(e, r->group), what),
                     r->empty   ? "no member reads the topic"
                     : r->cause ? r->cause
@@ -293,7 +294,7 @@ static void judge_loss(struct evaluation *e, const struct seen_reader *r, const 
 
     const char *why = make_text(e, "retention or a purge deleted them before it read them%s%s",
                                 r->lost_ahead ? "" : ", and it has skipped them",
-                                symptom_change_behind(e, r->topic, "OFFSET_OUT_OF_RANGE"));
+                                symptom_change_behind(e, r->topic, ERROR_NO_OFFSET));
     if (r->facts.is_share && r->verdict == CAUSE_LOST && !r->dropped) why = r->cause;
     evaluation_fire(e, s,
                     make_text(e, "group %.200s has lost %s of %s", r->group,

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "client/diagnosis/events.h"
-#include "kafka/diagnosis/refusal_texts.h"
 #include "services/health/rules/advice.h"
 #include "services/health/rules/symptom_words.h"
 
@@ -27,7 +26,8 @@ static bool began_with_change(const struct seen_symptom *s) {
 
 static bool is_new_tiny_quota(const struct seen_change *c) {
     if (!c || !c->explains || !c->after || c->ago_ms >= EVENT_RECENT_MS) return false;
-    return strtod(c->after, NULL) < (strstr(c->key, "byte_rate") ? TINY_BYTE_RATE : TINY_PERCENTAGE);
+    bool is_byte_rate = !strcmp(c->key, "producer_byte_rate") || !strcmp(c->key, "consumer_byte_rate");
+    return strtod(c->after, NULL) < (is_byte_rate ? TINY_BYTE_RATE : TINY_PERCENTAGE);
 }
 
 /* A client that is held to its quota is what quotas are for, and a large batch takes seconds. It is an error
@@ -103,15 +103,14 @@ static bool waits_for_follower(const struct seen_symptom *s) {
 /* The nodes whose absence, or whose disk, would explain the symptom. */
 static struct node_set suspect_nodes(const struct survey *survey, const struct seen_symptom *s) {
     struct node_set nodes = {0};
-    bool is_storage = !strcmp(s->cause, "KAFKA_STORAGE_ERROR") && !strstr(s->detail, "remote store");
-    bool is_outage = s->kind == SYMPTOM_SLOW || strstr(s->cause, "TIMED_OUT") || strstr(s->cause, "LEADER") ||
-                     strstr(s->cause, "REPLICA") || strstr(s->cause, "COORDINATOR");
+    bool is_storage = s->error == KERR_KAFKA_STORAGE_ERROR && s->refusal != REFUSAL_REMOTE_STORE;
+    bool is_outage = s->kind == SYMPTOM_SLOW || error_is_outage(s->error);
     if (!is_storage && !is_outage) return nodes;
 
     if (is_storage || (s->kind == SYMPTOM_SLOW && !waits_for_follower(s))) nodes = s->nodes;
     if (s->awaited_broker >= 0) node_set_add(&nodes, s->awaited_broker);
 
-    bool is_at_wrong_broker = strstr(s->cause, "NOT_LEADER") || strstr(s->cause, "NOT_COORDINATOR");
+    bool is_at_wrong_broker = error_class_of(s->error) == ERROR_WRONG_BROKER;
     for (int i = 0; is_at_wrong_broker && i < survey->brokers_n; i++)
         if (survey->brokers[i].misroute) node_set_add(&nodes, survey->brokers[i].id);
 
@@ -129,12 +128,12 @@ static bool is_within_window(const struct evaluation *e, const struct seen_sympt
 
 bool symptom_follows_eviction(const struct seen_symptom *s) {
     if (s->change && s->change->explains) return false;
-    return event_follows_eviction(kstr_of(s->cause)) || event_is_instance_conflict(kstr_of(s->cause));
+    return error_class_of(s->error) == ERROR_EVICTED || error_class_of(s->error) == ERROR_CONFLICT;
 }
 
 bool symptom_is_fencing(const struct seen_symptom *s) {
     return s->activity == ACTIVITY_TRANSACTION &&
-           (!strcmp(s->cause, "PRODUCER_FENCED") || !strcmp(s->cause, "INVALID_PRODUCER_EPOCH"));
+           (s->error == KERR_PRODUCER_FENCED || s->error == KERR_INVALID_PRODUCER_EPOCH);
 }
 
 /* A broker that waits for a follower, or refuses a producer, does its duty, and must not be blamed. */
@@ -148,13 +147,13 @@ static const char *summarize(struct evaluation *e, const struct seen_symptom *s,
     if (e->rule == rule_find("RequestsRefused") && !symptom_is_fencing(s))
         return s->activity == ACTIVITY_TRANSACTION ? "a producer's requests keep being refused"
                                                    : "a client's requests keep being refused";
-    if (s->group && !strcmp(s->detail, REFUSAL_OF_OUTSIDER))
+    if (s->group && s->refusal == REFUSAL_OUTSIDER)
         return make_text(
             e, "commits from outside group %.200s are refused, because a subscriber has the same group id",
             s->group);
     if (s->group && symptom_follows_eviction(s))
         return make_text(e, "consumers of group %.200s %s", s->group,
-                         event_is_instance_conflict(kstr_of(s->cause))
+                         error_class_of(s->error) == ERROR_CONFLICT
                              ? "shut each other out"
                              : "keep acting on assignments that they have lost");
     if (!symptom_is_fencing(s)) return advice_summary(&e->texts, e->rule, subject);
@@ -205,8 +204,10 @@ static void report_subject(struct evaluation *e, const struct seen_symptom *firs
     }
 
     const char *evidence = "";
-    for (int i = 0; i < n; i++)
+    for (int i = 0; i < n; i++) {
         evidence = make_text(e, "%s%s%s", evidence, i ? ". Also, " : "", symptom_evidence(e, &told[i]));
+        if (told[i].error == KERR_COORDINATOR_NOT_AVAILABLE) e->wait = WAITS_FOR_COORDINATOR;
+    }
     if (untold) evidence = make_text(e, "%s. And %d more like these", evidence, untold);
 
     struct node_set suspects = suspect_nodes(e->survey, first);

@@ -27,7 +27,7 @@ void check_queries(struct evaluation *e) {
                             : "a query in the state `retrying` continues by itself once the cause is gone";
     if (q->failing_n && q->failing->missing)
         cause = make_text(e, "%s needs topic %s, which was not found%s; %s", q->failing->name,
-                          q->failing->missing, symptom_change_behind(e, q->failing->missing, "UNKNOWN_TOPIC"),
+                          q->failing->missing, symptom_change_behind(e, q->failing->missing, ERROR_NO_TOPIC),
                           cause);
     evaluation_fire(e, &(struct subject){0}, summary, cause, NULL);
 }

@@ -210,8 +210,10 @@ void evaluation_fire(struct evaluation *e, const struct subject *s, const char *
     struct judged *a = find(e, s, id);
     struct node_set blamed = e->blamed;
     enum severity severity = e->is_advice ? SEVERITY_INFO : e->values->severity;
+    enum alert_wait wait = e->wait;
     e->blamed = (struct node_set){0};
     e->is_advice = false;
+    e->wait = WAITS_FOR_NOTHING;
 
     int last = LABELS - 1;
     while (last >= 0 && !s->labels[last]) last--;
@@ -236,6 +238,7 @@ void evaluation_fire(struct evaluation *e, const struct subject *s, const char *
 
     a->alert.blamed = blamed;
     a->alert.severity = severity;
+    a->alert.wait = wait;
     alert_set_texts(&a->alert, summary, cause, fix ? fix : advice_command(&e->texts, e->rule, s));
     a->evaluation = r->evaluations;
     a->misses = 0;

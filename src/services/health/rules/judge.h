@@ -105,6 +105,7 @@ struct evaluation {
     bool is_blind;         /* the function sets it if it cannot judge any subject that it has not found */
     const char *why_blind; /* it may set the reason for that, or for evaluation_mark_unknown */
     bool is_advice;        /* it sets this if what it finds next has only the severity `info` */
+    enum alert_wait wait;  /* it sets this if the subject that it finds next waits for something */
     /* the judge's own */
     struct judge *judge;
     int rule;

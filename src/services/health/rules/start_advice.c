@@ -26,7 +26,9 @@ static bool is_name_shared(const struct judge *judge, const struct node_launch *
 static const char *find_number(const char *text, const char *number) {
     const char *found = NULL;
 
-    for (const char *at = text; (at = strstr(at, number)); at++) {
+    for (const char *at = text; *at; at++) {
+        if (strncmp(at, number, strlen(number)) != 0) continue;
+
         const char *after = at + strlen(number);
         bool continues_number = at > text && (isdigit((unsigned char)at[-1]) || at[-1] == '.');
         if (!continues_number && !isdigit((unsigned char)after[*after == '.'])) found = at;

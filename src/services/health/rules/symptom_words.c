@@ -2,12 +2,11 @@
 
 #include "client/diagnosis/events.h"
 #include "client/text/words.h"
+#include "services/health/rules/advice.h"
 
 enum { CLIENTS_NAMED = 3 };
 
 static bool is_private(const struct evaluation *e) { return e->survey->symptoms.is_private; }
-
-static bool is_about_node(const struct evaluation *e) { return strstr(alert_rules[e->rule].brief, "{node}"); }
 
 /* Backticks mark a command to run, so what a client has sent must not have any. */
 static const char *without_backticks(struct evaluation *e, const char *text) {
@@ -50,11 +49,11 @@ static const char *describe_change(struct evaluation *e, const struct seen_chang
     }
 }
 
-const char *symptom_change_behind(struct evaluation *e, const char *topic, const char *error_part) {
+const char *symptom_change_behind(struct evaluation *e, const char *topic, enum error_class class) {
     const struct seen_symptoms *all = &e->survey->symptoms;
     for (int i = 0; i < all->explained_n; i++) {
         const struct seen_symptom *s = &all->explained[i];
-        if (s->topic && !strcmp(s->topic, topic) && strstr(s->cause, error_part))
+        if (s->topic && !strcmp(s->topic, topic) && error_class_of(s->error) == class)
             return without_backticks(e, make_text(e, "; %s ago, %s", duration_text(e, s->change->ago_ms),
                                                   describe_change(e, s->change)));
     }
@@ -65,7 +64,7 @@ const char *symptom_change_behind(struct evaluation *e, const char *topic, const
 
 static const char *name_clients(struct evaluation *e, const struct seen_symptom *s) {
     /* Describe on a topic or group shows its alerts, but other users' clients need it on the cluster. */
-    if (!is_private(e) && !is_about_node(e)) return "a client";
+    if (!is_private(e) && !advice_has_label(e->rule, LABEL_NODE)) return "a client";
 
     const char *names = s->clients_n ? "" : "a client";
     for (int i = 0; i < s->clients_n && i < CLIENTS_NAMED; i++)
@@ -169,17 +168,19 @@ static const char *undo_command(struct evaluation *e, const struct seen_change *
 
 static const char *advise_on_denial(struct evaluation *e, const struct seen_symptom *s) {
     const char *asked = NULL;
-    if (s->topic && strstr(s->cause, "TOPIC")) {
+    if (s->topic && s->error == KERR_TOPIC_AUTHORIZATION_FAILED) {
         const char *operation = s->activity == ACTIVITY_WRITE ? "write" : "describe";
-        if (strstr(s->request, "Fetch")) operation = "read";
+        struct kstr api = {s->request, (int32_t)strcspn(s->request, " ")}; /* "Fetch and other requests" */
+        if (kstr_is(api, "Fetch") || kstr_is(api, "ShareFetch")) operation = "read";
         asked = make_text(e, "%s topic %s", operation, shell_quote(e, s->topic));
-    } else if (s->group && strstr(s->cause, "GROUP")) {
+    } else if (s->group && s->error == KERR_GROUP_AUTHORIZATION_FAILED) {
         asked = make_text(e, "read group %s", shell_quote(e, s->group));
-    } else if (s->transactional_id && strstr(s->cause, "TRANSACTIONAL")) {
+    } else if (s->transactional_id && s->error == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED) {
         asked = make_text(e, "write transactional-id %s", shell_quote(e, s->transactional_id));
     }
 
-    if (!asked && is_private(e) && s->activity == ACTIVITY_TRANSACTION && strstr(s->cause, "TRANSACTIONAL"))
+    if (!asked && is_private(e) && s->activity == ACTIVITY_TRANSACTION &&
+        s->error == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         return "ottla why client  # shows which operation the ACLs deny; to see the transactional id, you "
                "need Describe on it";
     if (!asked || !is_private(e) || !s->clients_n)
@@ -218,14 +219,14 @@ const char *symptom_advice(struct evaluation *e, const struct seen_symptom *s) {
         return "# stop the client, or add its user again with `ottla user add`";
     if (s->kind == SYMPTOM_THROTTLED)
         return "ottla quota describe  # raise the quota, or slow the client down";
-    if (s->kind == SYMPTOM_SLOW || !strcmp(s->cause, "REQUEST_TIMED_OUT")) return advise_on_wait(e, s);
-    if (strstr(s->cause, "AUTHORIZATION_FAILED")) return advise_on_denial(e, s);
+    if (s->kind == SYMPTOM_SLOW || s->error == KERR_REQUEST_TIMED_OUT) return advise_on_wait(e, s);
+    if (error_class_of(s->error) == ERROR_DENIED) return advise_on_denial(e, s);
 
     /* Other requests get this error for a partition that is missing, too. */
-    if (s->topic && !strcmp(s->cause, "UNKNOWN_TOPIC_OR_PARTITION") && !strcmp(s->request, "Metadata"))
+    if (s->topic && s->error == KERR_UNKNOWN_TOPIC_OR_PARTITION && !strcmp(s->request, "Metadata"))
         return make_text(e, "ottla topic create %s  # or correct the name in the clients, or stop them",
                          shell_quote(e, s->topic));
 
-    const char *advice = event_advice_for_text(kstr_of(s->cause), s->detail);
+    const char *advice = event_advice(kstr_of(s->cause), s->refusal);
     return *advice ? make_text(e, "# %s", advice) : NULL;
 }

@@ -223,10 +223,11 @@ struct seen_reader {
     int32_t stalled_partitions;
     struct lag_trend growth; /* if it falls behind, and the survey is a single one; else 0 */
 
-    const char *stall_details; /* `cause` without the offset and the time; may be NULL */
-    bool still_fetches;        /* in the stalled partition, so it may only commit rarely */
-    bool has_obstacle;         /* the cluster has refused or throttled its consumers */
-    int64_t outside_ran_ms;    /* as in struct partition_facts */
+    const char *stall_details;  /* `cause` without the offset and the time; may be NULL */
+    bool still_fetches;         /* in the stalled partition, so it may only commit rarely */
+    bool has_obstacle;          /* the cluster has refused or throttled its consumers */
+    bool waits_for_transaction; /* `cause` says that one is still open */
+    int64_t outside_ran_ms;     /* as in struct partition_facts */
 
     /* For a share group: */
     int64_t dropped;             /* the part of `lost` that it has given up itself */

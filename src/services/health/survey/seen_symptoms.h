@@ -3,6 +3,7 @@
 #ifndef OTTLA_SERVICES_HEALTH_SURVEY_SEEN_SYMPTOMS_H
 #define OTTLA_SERVICES_HEALTH_SURVEY_SEEN_SYMPTOMS_H
 
+#include "kafka/diagnosis/classify.h"
 #include "kafka/diagnosis/symptom.h"
 #include "services/health/survey/node_set.h"
 
@@ -27,6 +28,8 @@ struct seen_client {
 struct seen_symptom {
     enum symptom_kind kind;
     enum client_activity activity;
+    int16_t error;                                /* the code that `cause` names, or KERR_NONE */
+    enum refusal refusal;                         /* what `detail` says */
     const char *cause, *request, *user, *detail;  /* may be empty */
     const char *topic, *group, *transactional_id; /* may be NULL */
     struct node_set nodes;                        /* that have seen it; never empty */

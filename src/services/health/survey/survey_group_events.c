@@ -50,7 +50,7 @@ static int64_t resumed_ms(const struct describe_causes_response *r, const event 
 static bool is_instance_conflict(const event *e) {
     if (e->resource_type != ACL_GROUP || e->resource.len <= 0) return false;
     if (kstr_is(e->request, "JoinGroup") || kstr_is(e->request, "SyncGroup")) return false;
-    return event_is_instance_conflict(e->cause);
+    return event_class(e) == ERROR_CONFLICT;
 }
 
 static bool add_conflicts(struct group_survey *g, const struct describe_causes_response *r) {

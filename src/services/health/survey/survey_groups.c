@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "client/diagnosis/events.h"
 #include "client/diagnosis/queue_words.h"
-#include "kafka/diagnosis/refusal_texts.h"
+#include "kafka/diagnosis/classify.h"
 #include "kafka/wire/kerr.h"
 
 enum { GROUPS_A_BATCH = 64 };
@@ -105,8 +105,9 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
 
     if (lag_may_have_obstacle(&lag) && (has_readers || lag.facts.left_ms >= 0)) find_obstacle(g, &lag);
     /* A consumer that uses assign() reads on, although its commits are refused. */
-    r->has_obstacle = lag.obstacle && !kstr_is(lag.obstacle->is.text, REFUSAL_OF_OUTSIDER);
+    r->has_obstacle = lag.obstacle && !kstr_is(lag.obstacle->is.text, TEXT_OUTSIDER);
     if (r->verdict != CAUSE_NONE && r->verdict != CAUSE_BEHIND) r->cause = lag_sentence(g->a, &lag);
+    r->waits_for_transaction = r->cause && lag_waits_for_transaction(&lag);
     if (lag.verdict.worst < 0) return;
 
     const struct group_partition *at = &lag.view.partitions[lag.verdict.worst];

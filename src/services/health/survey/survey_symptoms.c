@@ -132,12 +132,14 @@ static struct seen_symptom merge_parts(struct admin *a, const struct part *parts
     struct seen_symptom s = {
         .kind = first->kind == SYMPTOM_STALLED ? SYMPTOM_SLOW : (enum symptom_kind)first->kind,
         .activity = (enum client_activity)first->activity,
+        .error = error_of_cause(first->cause),
         .cause = admin_cstr(a, first->cause),
         .request = admin_cstr(a, first->request),
         .user = admin_cstr(a, first->user),
         .detail = admin_cstr(a, first->detail),
         .awaited_broker = first->awaited_broker,
     };
+    s.refusal = refusal_of(first->cause, s.detail);
     name_resource(&s, first->resource_type, admin_cstr(a, first->resource));
     if (first->transactional_id.len > 0) s.transactional_id = admin_cstr(a, first->transactional_id);
 
@@ -160,7 +162,7 @@ static struct seen_symptom merge_parts(struct admin *a, const struct part *parts
 static bool has_ended(const struct surveyor *surveyor, const struct survey *survey,
                       const struct seen_symptom *s) {
     if (!s->topic) return false;
-    if (!strcmp(s->request, "Metadata") && !strcmp(s->cause, "UNKNOWN_TOPIC_OR_PARTITION"))
+    if (!strcmp(s->request, "Metadata") && s->error == KERR_UNKNOWN_TOPIC_OR_PARTITION)
         return hashmap_get(&surveyor->topics, s->topic, strlen(s->topic));
 
     /* The follower that writes have waited for is out of the ISRs by now. */
@@ -181,9 +183,9 @@ static void blame_unreached_broker(struct admin *a, struct survey *survey, struc
 /* A coordinator whose write times out answers that it is not available. */
 static bool may_wait_for_follower(const struct seen_symptom *s) {
     bool is_of_coordinator = s->activity == ACTIVITY_GROUP || s->activity == ACTIVITY_TRANSACTION;
-    if (is_of_coordinator && (s->kind == SYMPTOM_SLOW || !strcmp(s->cause, "COORDINATOR_NOT_AVAILABLE")))
+    if (is_of_coordinator && (s->kind == SYMPTOM_SLOW || s->error == KERR_COORDINATOR_NOT_AVAILABLE))
         return true;
-    return !strcmp(s->cause, "REQUEST_TIMED_OUT");
+    return s->error == KERR_REQUEST_TIMED_OUT;
 }
 
 /* Only slow writes tell whom they wait for. That follower holds up the broker's other records as well. */

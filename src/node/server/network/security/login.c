@@ -14,6 +14,7 @@
 #include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "kafka/diagnosis/classify.h"
 #include "kafka/security/jwks_source.h"
 #include "kafka/security/jwt.h"
 #include "kafka/security/sasl.h"
@@ -433,8 +434,8 @@ bool login_handshake(struct request *r, const struct sasl_handshake_request *in)
     }
     out->error_code = KERR_UNSUPPORTED_SASL_MECHANISM;
     const char *why =
-        arena_printf(&r->arena, "Unsupported SASL mechanism %.*s", (int)in->mechanism.len, in->mechanism.s);
-    fail_login(l, r, out, why ? why : "Unsupported SASL mechanism");
+        arena_printf(&r->arena, TEXT_MECHANISM " %.*s", (int)in->mechanism.len, in->mechanism.s);
+    fail_login(l, r, out, why ? why : TEXT_MECHANISM);
     return true;
 }
 

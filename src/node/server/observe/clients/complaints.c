@@ -11,7 +11,7 @@
 #include "api/produce.h"
 #include "base/mem.h"
 #include "client/client.h"
-#include "kafka/diagnosis/refusal_texts.h"
+#include "kafka/diagnosis/classify.h"
 #include "kafka/security/own_names.h"
 #include "node/cluster/image/image.h"
 #include "node/server/network/connection.h"
@@ -58,7 +58,7 @@ static bool is_denied_probe(const struct request *r, enum acl_operation op, stru
 
 /* Only the address is known, which a client may share with a scanner or a health check. Those try old
  * protocols, or bring no certificate. A client that has worked before fails because one side rejects the
- * other's certificate. */
+ * other's certificate. tls_why has only OpenSSL's words for that. */
 static bool may_be_client(const char *cause, const char *text) {
     if (strcmp(cause, "tls-failed") != 0) return strcmp(cause, "wrong-protocol") != 0;
     return strstr(text, "unknown ca") || (strstr(text, "certificate") && !strstr(text, "did not return"));
@@ -272,9 +272,8 @@ static bool is_commit_of_outsider(const struct request *r) {
 
 /* Some of Kafka's error codes cover two problems, and their texts name only one. */
 static struct kstr describe_error(const struct request *r, int16_t code) {
-    if (code == KERR_UNKNOWN_MEMBER_ID && is_commit_of_outsider(r)) return KSTR(REFUSAL_OF_OUTSIDER);
-    if (code == KERR_KAFKA_STORAGE_ERROR && r->store_failed)
-        return KSTR("The records are in tiered storage, and cannot be read from the remote store.");
+    if (code == KERR_UNKNOWN_MEMBER_ID && is_commit_of_outsider(r)) return KSTR(TEXT_OUTSIDER);
+    if (code == KERR_KAFKA_STORAGE_ERROR && r->store_failed) return KSTR(TEXT_REMOTE_STORE);
     return kstr_of(kerr_message(code));
 }
 

@@ -141,7 +141,9 @@ static bool is_of_services(const struct event *e) {
 }
 
 static bool awaits_topic(const struct request *r, const struct event *e) {
-    if (r->handler->key != API_METADATA || !strstr(e->cause, "UNKNOWN_TOPIC")) return false;
+    if (r->handler->key != API_METADATA ||
+        error_class_of(error_of_cause(kstr_of(e->cause))) != ERROR_NO_TOPIC)
+        return false;
     if (!((const struct metadata_request *)r->in)->allow_auto_topic_creation) return true;
 
     /* A producer keeps asking for each topic that it has ever used, even if it has nothing to write. */

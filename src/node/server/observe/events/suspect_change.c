@@ -10,7 +10,7 @@ enum {
 
 enum relevance { UNRELATED, NEARBY, EXPLAINS };
 
-/* A part of a cause's name, and a part of the name of a setting that can bring it about. */
+/* A cause, and a part of the name of a setting that can bring it about. */
 static const struct {
     const char *cause, *setting;
 } effects[] = {
@@ -18,15 +18,16 @@ static const struct {
     {"MESSAGE_TOO_LARGE", "message.max.bytes"},
     {"MESSAGE_TOO_LARGE", "compression.type"},
     {"RECORD_LIST_TOO_LARGE", "segment.bytes"},
-    {"COMPRESSION", "compression.type"},
+    {"UNSUPPORTED_COMPRESSION_TYPE", "compression.type"},
     {"INVALID_TIMESTAMP", "message.timestamp"},
     {"INVALID_RECORD", "cleanup.policy"},
     {"INVALID_RECORD", "validation"},
     {"INVALID_RECORD", "subject"},
     {"NOT_ENOUGH_REPLICAS", "min.insync.replicas"},
+    {"NOT_ENOUGH_REPLICAS_AFTER_APPEND", "min.insync.replicas"},
     {"OFFSET_OUT_OF_RANGE", "retention"},
     {"UNKNOWN_MEMBER_ID", "session.timeout"},
-    {"GROUP_MAX_SIZE", "max.size"},
+    {"GROUP_MAX_SIZE_REACHED", "max.size"},
     {"LISTENER_NOT_FOUND", "listeners"},
     {"too-many-connections", "max.connections.per.ip"},
     {"listener-full", "max.connection"},
@@ -39,7 +40,7 @@ static const struct {
 
 static enum relevance rate_setting(const struct symptom *s, const struct recent_change *c) {
     for (size_t i = 0; i < sizeof effects / sizeof *effects; i++)
-        if (strstr(s->cause, effects[i].cause) && strstr(c->key, effects[i].setting)) return EXPLAINS;
+        if (!strcmp(s->cause, effects[i].cause) && strstr(c->key, effects[i].setting)) return EXPLAINS;
     return NEARBY;
 }
 
@@ -55,7 +56,7 @@ static bool is_its_quota(const struct symptom *s, const struct recent_change *c)
 }
 
 static enum relevance rate_acl(const struct symptom *s, const struct recent_change *c) {
-    if (!strstr(s->cause, "AUTHORIZATION_FAILED")) return UNRELATED;
+    if (error_class_of(s->error) != ERROR_DENIED) return UNRELATED;
 
     bool same_type = c->resource_type == s->resource_type;
     size_t compared = strlen(c->resource) + !c->is_prefix;
@@ -84,7 +85,7 @@ static enum relevance rate_change(const struct symptom *s, const struct recent_c
     case CHANGE_QUOTA: return is_its_quota(s, c) ? EXPLAINS : UNRELATED;
     case CHANGE_TOPIC_DELETED:
         if (!same_name || s->resource_type != ACL_TOPIC) return UNRELATED;
-        return strstr(s->cause, "UNKNOWN_TOPIC") ? EXPLAINS : NEARBY;
+        return error_class_of(s->error) == ERROR_NO_TOPIC ? EXPLAINS : NEARBY;
     case CHANGE_ACL_CREATED:
     case CHANGE_ACL_DELETED: return rate_acl(s, c);
     default: return !strcmp(s->cause, "login-failed") && !strcmp(c->resource, s->user) ? EXPLAINS : UNRELATED;

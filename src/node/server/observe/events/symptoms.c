@@ -152,6 +152,7 @@ static struct entry *add_entry(struct symptoms *all, struct table *table, uint64
     struct symptom *s = &entry->symptom;
     *s = (struct symptom){.activity = o->activity,
                           .cause = o->event.cause,
+                          .error = error_of_cause(kstr_of(o->event.cause)),
                           .resource_type = o->event.resource_type,
                           .streak.kind = o->kind};
     copy_whole_name(s->resource, o->event.resource);
@@ -186,12 +187,12 @@ static void count_throttled_time(struct symptom *s, int64_t now_ms) {
 /* What must stay the same for a retriable error to last. Leaders move one after the other, so the partition
  * must. And each client learns of a move by one error, whenever it next sends, so the client must too, unless
  * the error is about the cluster. */
-static uint64_t victim_of(const struct occurrence *o) {
+static uint64_t victim_of(const struct occurrence *o, enum error_class class) {
     const struct event *e = &o->event;
     if (o->kind != SYMPTOM_RETRIED) return 0;
 
     uint64_t partition = hash_bytes(&e->partition, sizeof e->partition, 0);
-    bool is_about_cluster = strstr(e->cause, "NOT_ENOUGH") || strstr(e->cause, "NOT_AVAILABLE");
+    bool is_about_cluster = class == ERROR_UNAVAILABLE || class == ERROR_NOT_READY;
     return is_about_cluster ? partition : hash_text(hash_text(partition, e->host), e->client);
 }
 
@@ -215,7 +216,7 @@ static void add_occurrence(struct entry *entry, const struct occurrence *o) {
     struct symptom *s = &entry->symptom;
     const struct event *e = &o->event;
 
-    uint64_t victim = victim_of(o);
+    uint64_t victim = victim_of(o, error_class_of(s->error));
     if (victim != entry->victim && !streak_is_over(&s->streak, o->now_ms)) return;
     entry->victim = victim;
 
@@ -272,14 +273,14 @@ static bool is_worth_reading(const struct entry *entry, const struct symptom *s,
            (s->outcome || symptom_may_stop_producer(s) || symptom_may_be_loss(s));
 }
 
-bool symptom_may_be_loss(const struct symptom *s) { return !strcmp(s->cause, "OFFSET_OUT_OF_RANGE"); }
+bool symptom_may_be_loss(const struct symptom *s) { return error_class_of(s->error) == ERROR_NO_OFFSET; }
 
 bool symptom_may_stop_producer(const struct symptom *s) {
     /* A producer may learn from Metadata that it has lost its rights, and then send nothing. */
-    if (s->activity == ACTIVITY_METADATA) return strstr(s->cause, "AUTHORIZATION_FAILED");
+    if (s->activity == ACTIVITY_METADATA) return error_class_of(s->error) == ERROR_DENIED;
     if (s->activity != ACTIVITY_WRITE || s->outcome == OUTCOME_TIMED_OUT || s->outcome == OUTCOME_EXPIRED)
         return false;
-    return s->streak.kind == SYMPTOM_REFUSED || !strcmp(s->cause, "OUT_OF_ORDER_SEQUENCE_NUMBER");
+    return s->streak.kind == SYMPTOM_REFUSED || s->error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
 
 /* ---- noting and reading ---- */

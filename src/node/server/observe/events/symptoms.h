@@ -8,6 +8,7 @@
 #ifndef OTTLA_NODE_SERVER_OBSERVE_EVENTS_SYMPTOMS_H
 #define OTTLA_NODE_SERVER_OBSERVE_EVENTS_SYMPTOMS_H
 
+#include "kafka/diagnosis/classify.h"
 #include "kafka/diagnosis/event.h"
 #include "kafka/diagnosis/symptom.h"
 
@@ -33,6 +34,7 @@ struct symptom {
     enum client_activity activity;
     const char *cause, *request; /* static; request may be NULL */
     bool has_other_requests;     /* `request` is only the latest of those that are counted */
+    int16_t error;               /* the code that `cause` names, or KERR_NONE */
     int8_t resource_type;
     char resource[SYMPTOM_NAME], user[SYMPTOM_NAME]; /* empty if too long, because rights depend on them */
     char detail[SYMPTOM_DETAIL];

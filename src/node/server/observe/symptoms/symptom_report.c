@@ -2,7 +2,7 @@
 
 #include "api/describe_causes.h"
 #include "base/io/clock.h"
-#include "kafka/diagnosis/refusal_texts.h"
+#include "kafka/diagnosis/classify.h"
 #include "node/cluster/image/image.h"
 #include "node/server/network/network.h"
 #include "node/server/network/security/access.h"
@@ -121,7 +121,7 @@ static void add_symptom(const struct report *report, const struct symptom *s) {
 
     /* The broker's message and the change may name the resource. */
     bool sees_message = sees_clients && (sees_resource || !s->resource_type);
-    if (sees_message || !strcmp(s->detail, REFUSAL_OF_OUTSIDER)) out->detail = kstr_of(s->detail);
+    if (sees_message || !strcmp(s->detail, TEXT_OUTSIDER)) out->detail = kstr_of(s->detail);
     if (sees_resource || !*s->resource) out->change = describe_change(report, s);
 }
 
