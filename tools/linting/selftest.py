@@ -50,6 +50,7 @@ BAD = [
     ("cycles", {"src/base/b.h": '#include "base/c.h"\n', "src/base/c.h": '#include "base/b.h"\n'}, "includes itself"),
     ("banned", {"src/base/b.c": "void f(char *a) { strcpy(a, 0); }\n"}, "strcpy"),
     ("banned", {"src/base/b.c": "int f(char *a) { return atoi (a); }\n"}, "atoi"),
+    ("banned", {"src/services/health/b.c": "char *f(char *a) { return strstr(a, a); }\n"}, "strstr"),
     ("lines", {"src/base/b.c": "int " + "x" * 110 + ";\n"}, "characters"),
     ("lines", {"src/base/b.c": "int x; \n"}, "space at the end"),
     ("lines", {"src/base/b.c": "\n" * 1501}, "the limit is 1500"),

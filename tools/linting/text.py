@@ -38,7 +38,10 @@ BANNED = {
     "tmpnam": "a race: mkstemp",
     "mktemp": "a race: mkstemp",
 }
-BANNED_CALL = re.compile(r"(?<![\w.>])(" + "|".join(BANNED) + r")\s*\(")
+# These folders give verdicts, and no verdict may depend on the words of a message.
+VERDICTS = ("src/services/health/", "src/client/diagnosis/")
+BANNED_IN_VERDICTS = dict.fromkeys(("strstr", "strcasestr", "memmem"), "matches by accident: an enum, as in kafka/diagnosis/classify.h")
+BANNED_CALL = re.compile(r"(?<![\w.>])(" + "|".join(BANNED | BANNED_IN_VERDICTS) + r")\s*\(")
 
 MARKS = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 # A path of somebody's machine, or the host of a registry: neither is the same elsewhere.
@@ -47,14 +50,15 @@ MACHINE = re.compile(r"(?<![\w.])/(?:work|root|home/\w+|Users/\w+)/\w|\b(?:repo1
 OWN = "tools/linting/"  # names what it looks for
 
 
-@check("banned", "no function that C should not have had")
+@check("banned", "no function that C should not have had, and no search for words where verdicts are given")
 def banned(tree):
     for path in tree.c_files("src/") + tree.c_files("bench/"):
+        reasons = BANNED | BANNED_IN_VERDICTS if path.startswith(VERDICTS) else BANNED
         for number, line in enumerate(tree.code(path).splitlines(), 1):
             for found in BANNED_CALL.finditer(line):
                 name = found.group(1)
-                if not tree.excepted("banned", f"{path}:{name}"):
-                    yield Problem(path, number, f"{name}: {BANNED[name]}")
+                if name in reasons and not tree.excepted("banned", f"{path}:{name}"):
+                    yield Problem(path, number, f"{name}: {reasons[name]}")
 
 
 def is_text(path):
