@@ -126,6 +126,46 @@ def prune_aborts_only_its_own_uploads():
         equal([upload.name for upload in mock.uploads.values()], others, "the uploads that go on")
 
 
+class BadListing(s3.S3Mock):
+    """Lists one entry on each page, in the order that `arrange` gives to the sorted names."""
+
+    arrange = None
+
+    def do_list(self, call):
+        if not self.arrange or "delimiter" in call.query:
+            return super().do_list(call)
+
+        names = self.arrange(sorted(name for name in self.objects if name.startswith(call.query.get("prefix", ""))))
+        at = int(call.query.get("continuation-token", 0))
+        entries = [s3.element("Contents", Key=name, LastModified=s3.time_text(0), Size=len(self.objects[name])) for name in names[at : at + 1]]
+        more = {"IsTruncated": "true", "NextContinuationToken": str(at + 1)} if at + 1 < len(names) else {}
+        return response(200, s3.element("ListBucketResult", *entries, **more).encode())
+
+
+@case(seconds=300, needs=())
+def prune_refuses_a_store_that_lists_names_twice_or_out_of_order():
+    with cluster() as source, BadListing() as mock:
+        backup = Backup(f"s3://{s3.BUCKET}/backups", mock.env)
+        fill(source, ["orders"])
+        backup.create(source)
+        source.produce("orders", b"later")
+        backup.create(source)
+        stored = set(mock.objects)
+
+        for arrange, saying in (
+            (lambda names: sorted(names + [name for name in names if name.endswith(".log")]), ".log twice"),
+            (lambda names: sorted(names + [name for name in names if "/points/" in name]), ".json out of order"),
+            (lambda names: names[::-1], ".json out of order"),
+        ):
+            mock.arrange = arrange
+            backup.fails(saying, "prune", "--keep", 1)
+            equal(set(mock.objects), stored, "the objects after a prune that was refused")
+
+        mock.arrange = list
+        backup.run("prune", "--keep", 1)
+        check(set(mock.objects) < stored, "nothing was pruned after a correct listing")
+
+
 # ---- points and stores that have much less ----
 
 

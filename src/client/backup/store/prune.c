@@ -18,6 +18,7 @@
 #include "client/backup/store/runs.h"
 
 #define LISTS "runs/prune-"
+#define CHECK_LISTING "check that it lists each name once, in alphabetical order"
 
 /* A run that has written nothing for so long is taken for dead. */
 enum { SILENCE_MS = 60 * 60 * 1000, UPLOAD_AGE_MS = 24 * 60 * 60 * 1000 };
@@ -44,6 +45,7 @@ struct prune {
     struct hashmap by_name, folders; /* their keys are the objects' names, or begin them */
     VEC(char *) lists;               /* their names */
     struct catalog catalog, old;     /* all points; those to delete */
+    int marked_points;               /* kept points whose objects have been marked as needed */
     struct coverage coverage;
     int64_t all_keys_ms; /* the last point that lacks no key of a compacted topic */
 };
@@ -82,15 +84,34 @@ static int list_store(struct prune *prune) {
     struct backup_worker *worker = &prune->backup->main;
     int err = object_store_list(prune->backup->store, "", OBJECT_LIST_ALL, add_entry, prune, &worker->error);
 
+    /* Only one entry of a name would be marked as needed, and the other would delete the object. */
+    const char *repeated = NULL;
     struct hashmap by_id;
     hashmap_init(&by_id, clock_entropy());
     vec_each (object, &prune->objects) {
-        hashmap_put(&prune->by_name, object->name, strlen(object->name), object);
+        if (hashmap_put(&prune->by_name, object->name, strlen(object->name), object)) repeated = object->name;
         struct stored_object *twin = hashmap_put(&by_id, &object->id, sizeof object->id, object);
         if (twin) twin->has_twin = object->has_twin = true;
     }
     hashmap_free(&by_id);
-    return backup_store_done(worker, err);
+
+    if (err || !repeated) return backup_store_done(worker, err);
+    return backup_fail(prune->backup, "the store lists %s twice, so nothing is pruned: " CHECK_LISTING,
+                       repeated);
+}
+
+/* A point's place in the catalog decides whether it is kept, and the store has chosen that place. */
+static int check_order_of_points(struct prune *prune) {
+    const struct catalog *catalog = &prune->catalog;
+    for (int i = 1; i < catalog->n; i++) {
+        if (catalog->at[i - 1] < catalog->at[i]) continue;
+
+        char name[CATALOG_NAME_MAX];
+        return backup_fail(prune->backup,
+                           "the store lists %s out of order, so nothing is pruned: " CHECK_LISTING,
+                           catalog_point_name(catalog->at[i], name));
+    }
+    return 0;
 }
 
 /* A list has one name on each line. */
@@ -176,6 +197,8 @@ static int mark_point(struct prune *prune, const struct point *point, bool is_ke
             }
             if (is_kept && mark_objects(prune, topic, i, is_last)) return BACKUP_FAILED;
         }
+
+    prune->marked_points += is_kept;
     return 0;
 }
 
@@ -329,12 +352,17 @@ static bool is_backup_object(const char *name) {
 static int delete_chosen(struct prune *prune, int64_t objects) {
     struct backup *backup = prune->backup;
     struct backup_worker *worker = &backup->main;
-    ASSERT(prune->old.n < prune->catalog.n);
+    int kept = prune->catalog.n - prune->old.n;
+    ASSERT(!prune->options->dry_run);
+    ASSERT(kept > 0 && (kept >= prune->options->keep || !prune->old.n));
+    ASSERT(prune->marked_points == kept); /* so no kept point needs an object that is not marked */
+
     write_list(prune);
 
     int status = 0;
     for (int i = 0; i < prune->old.n && !status; i++) {
         char name[CATALOG_NAME_MAX];
+        ASSERT(prune->old.at[i] < prune->catalog.at[prune->catalog.n - 1]); /* a newer point stays */
         status = delete_name(worker, catalog_point_name(prune->old.at[i], name));
     }
     if (!status)
@@ -377,6 +405,7 @@ int backup_prune(struct backup *backup, const struct prune_options *options, str
     if (options->keep_from_ms < keep_from_ms) keep_from_ms = options->keep_from_ms;
     if (!status) status = respect_runs(&prune, &keep_from_ms);
     if (!status) status = catalog_list_some(backup, &prune.catalog);
+    if (!status) status = check_order_of_points(&prune);
 
     if (!status) status = choose_old_points(&prune, keep_from_ms, pruned);
     if (!status) count_objects(&prune, pruned);
