@@ -139,7 +139,9 @@ LINKS = {
         '        copy_retry(c, "lost");', "L4"),
     "a mirror follows its source into the loss": (
         "src/node/server/links/copy/copy.c", "    if (!rewinds(c))\n        controller_request_stop",
-        "    if (!c)\n        controller_request_stop", "C"),
+        "    if (!c)\n        controller_request_stop", "C",
+        "src/node/server/links/copy/copy.c", "    ASSERT(rewinds(c));", "",
+        "src/node/replica/mirror.c", "if (err || p->mirror == MIRROR_REWINDING) return err;", "if (p) return err;"),
     "a paused link is not resumed": (
         "src/node/server/links/resume.c", "if (!stopped) return verb_set_state(v, LINK_RUNNING);", "if (!stopped) return true;", "L5"),
     "a transaction stays open after a failover": (

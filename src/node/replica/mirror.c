@@ -162,6 +162,7 @@ static struct plan plan_feed(const struct replica *p, const struct mirror_feed *
 
 static int start_over(struct replica *p, const struct mirror_feed *feed, int64_t at, int64_t now_ms) {
     int64_t end = log_end_offset(p->log);
+    ASSERT(feed->log_start >= end || log_start_offset(p->log) == end); /* no record is still wanted */
 
     /* A new mirror begins wherever its source does, and has lost nothing. */
     if (end > 0 && feed->log_start > end)
@@ -201,6 +202,8 @@ static int append_batches(struct replica *p, const struct mirror_feed *feed, con
 /* Records below the source's start need no copies, so the high watermark does not wait for any. Otherwise
  * consumers could see them, and a start that no record follows would have to be remembered. */
 static int follow_start(struct replica *p, int64_t start) {
+    ASSERT(replica_is_mirror(p)); /* no producer waits for these records to be replicated */
+
     if (start > log_high_watermark(p->log)) log_set_high_watermark(p->log, start);
     return log_delete_records(p->log, start);
 }
@@ -288,6 +291,17 @@ int64_t mirror_divergence(const struct replica *p, int32_t epoch, int64_t end_of
     return compare_epochs(p->log, epoch, end_offset);
 }
 
+/* R-405. The copier and tiering act on their own views of the metadata, and the end of a rewind begins no new
+ * turn. So only the replica's state shows whether records that the source lacks may still be removed. */
+static int prepare_rewind(struct replica *p, uint32_t turn, int64_t now_ms) {
+    int err = prepare_cut(p, turn, now_ms);
+    if (err || p->mirror == MIRROR_REWINDING) return err;
+
+    LOG_LIMITED(LOG_INFO, "replica", "%s: the mirror is not truncated, because its state is %s",
+                log_name(p->log), mirror_state_name(p->mirror));
+    return OE_NOT_LEADER;
+}
+
 /* Also after an error: some of the cut may have happened. */
 static void announce_cut(struct replica *p) {
     waits_fail(&p->commits, OE_NOT_LEADER);
@@ -315,7 +329,7 @@ bool mirror_take_refill_news(struct replicas *replicas) {
 int mirror_cut(struct replica *p, uint32_t turn, int64_t offset, const char *why, int64_t now_ms) {
     struct log *log = p->log;
     ASSERT(offset >= 0);
-    int err = prepare_cut(p, turn, now_ms);
+    int err = prepare_rewind(p, turn, now_ms);
     if (err) return err;
 
     /* The producers at that offset are known only to the store, which no thread waits for with the lock. */
@@ -329,8 +343,10 @@ int mirror_cut(struct replica *p, uint32_t turn, int64_t offset, const char *why
     p->mirror_turn++;
     if (offset >= end) return 0;
 
-    /* The records that go may have replaced older ones, which the source still has. */
     offset = compare_cut_offset(log, offset);
+    ASSERT(offset <= start || offset >= log_local_start_offset(log)); /* a cut in the store is tiering's */
+
+    /* The records that go may have replaced older ones, which the source still has. */
     if (offset > start && log_config(log)->cleanup_compact) err = mirror_request_refill(p);
     if (err) return err;
 
@@ -356,7 +372,7 @@ int64_t mirror_wanted_end(const struct replica *p) {
 int mirror_start_over(struct replica *p, uint32_t turn, const struct lineage *lineage,
                       const uint8_t *snapshot, size_t len, int64_t now_ms) {
     struct log *log = p->log;
-    int err = prepare_cut(p, turn, now_ms);
+    int err = prepare_rewind(p, turn, now_ms);
     if (err) return err;
     ASSERT(lineage->local_start <= log_local_start_offset(log));
 

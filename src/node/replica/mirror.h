@@ -120,7 +120,7 @@ int64_t mirror_divergence(const struct replica *p, int32_t epoch, int64_t end_of
  * `why` in the log line. A gap before that batch goes, too, so ask for the position afterwards. At or below
  * the log start, the log starts over at `offset`; otherwise a compacted one needs a refill. Begins a new
  * turn. OE_AGAIN: the offset is only in remote storage, so tiering makes the cut, and the position says
- * `awaits_store` until then. */
+ * `awaits_store` until then. OE_NOT_LEADER also if the mirror is not rewinding. */
 int mirror_cut(struct replica *p, uint32_t turn, int64_t offset, const char *why, int64_t now_ms);
 
 /* The log, leader's or follower's, may lack keys until it is copied again from the source. Notes that on the
@@ -134,7 +134,8 @@ bool mirror_take_refill_news(struct replicas *replicas);
 /* The offset at which the log should end: its present end, or a lower one if mirror_cut has asked for that.
  * -1: there is nothing to do. The log is open. */
 int64_t mirror_wanted_end(const struct replica *p);
-/* A cut that replaces all local records: as log_start_over. Begins a new turn. */
+/* A cut that replaces all local records: as log_start_over. Begins a new turn. OE_NOT_LEADER also if the
+ * mirror is not rewinding. */
 int mirror_start_over(struct replica *p, uint32_t turn, const struct lineage *lineage,
                       const uint8_t *snapshot, size_t len, int64_t now_ms);
 /* Notes that the store has no record beyond the log end. Does nothing if the turn is over. */

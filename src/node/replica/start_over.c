@@ -108,6 +108,11 @@ static int replace_log(const struct start_over *job, const struct beginning *b, 
     size_t len = b->producers ? (size_t)file_size(b->producers) : 0;
     int err = OE_NOT_LEADER;
 
+    /* The new log reaches the leader's records without a gap. If the segment's later records are not the
+     * leader's, the log counts none of them as its own. */
+    ASSERT(job->stops_at_offset || b->lineage.local_start >= job->offset);
+    ASSERT(!job->stops_at_offset || b->lineage.local_start <= job->offset);
+
     log_lock(p->log);
     log_await_flush(p->log); /* */
     if (follow_is_current(job->follow) && log_end_offset(p->log) < job->offset)

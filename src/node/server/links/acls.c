@@ -274,6 +274,10 @@ static bool send_rules(struct plan *plan, bool has_ended) {
     const struct acl_rules *rules = &plan->copy.rules;
     if (!plan->is_last && !acl_copy_changes_target(&plan->copy)) return true;
 
+    /* The controller deletes the link's ACLs that are not listed. A silent source has revoked none. */
+    acl_rules_each (rule, &plan->copy.held)
+        ASSERT(plan->has_source || acl_rules_have(&plan->copy.source, rule));
+
     struct alter_mirrors_request *q = change_begin(w, MIRRORS_SET_ACLS, -1);
     q->replace = has_ended;
     acls_put(w, q, rules);

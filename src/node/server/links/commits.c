@@ -307,6 +307,10 @@ static void plan_group(struct plan *plan, struct source_group *g) {
             vec_push(&d->entries, (struct mirror_commits_request_group){.group_id = id, .commits = next});
             entry_bytes = 0;
         }
+
+        /* Rule 3. A deletion names the offset that the link has written, so it removes no other commit. */
+        ASSERT(plan->mirror->mirror.state == MIRROR_FOLLOWING);
+        ASSERT(commit.offset >= 0 || commit.previous_offset >= 0);
         *next++ = commit;
         d->entries.at[d->entries.n - 1].commits_n++;
         vec_push(&d->origins, from);
@@ -409,7 +413,11 @@ bool commits_limit(struct work *w, const struct linked_topic *const *rewinding, 
     if (!offsets || !n) return true;
 
     VEC(copied_commit) limits = {0};
-    for (int32_t i = 0; i < n; i++)
+    for (int32_t i = 0; i < n; i++) {
+        /* Rule 3. Only a former source also loses the commits that the new one lacks. */
+        ASSERT(rewinding[i]->mirror.state == MIRROR_REWINDING);
+        ASSERT(!is_reversal || rewinding[i]->mirror.reason == MIRROR_REVERSED);
+
         for (int32_t p = 0; p < rewinding[i]->topic->partitions_n; p++) {
             const partition_report *report = progress_of(w, rewinding[i], p);
             bool was_deleted = mirror_reason_is_deletion(rewinding[i]->mirror.reason);
@@ -420,6 +428,7 @@ bool commits_limit(struct work *w, const struct linked_topic *const *rewinding, 
                                    .is_new_topic = was_deleted && report->settled};
             if (limit.offset >= 0) vec_push(&limits, limit);
         }
+    }
 
     struct deliveries all = {0};
     bool complete = carrier_limit_shares(w, rewinding, n);

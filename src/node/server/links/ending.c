@@ -164,6 +164,8 @@ static void finish_acls(struct verb *v) {
 }
 
 bool ending_end(struct verb *v) {
+    ASSERT(!v->in->validate_only); /* it moves commits back, and aborts open transactions */
+
     struct work *w = &v->work;
     bool ends_link = !v->named.count && w->link.state != LINK_ENDED;
     limit_commits(v);

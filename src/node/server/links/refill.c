@@ -261,6 +261,8 @@ static bool copy_from_source(struct refill *r) {
 /* ---- steps 2 and 3 ---- */
 
 static bool change_places(struct refill *r) {
+    ASSERT(r->next >= r->goal && !r->differs); /* the side log is complete, and of the same history */
+
     struct log *log = r->replica->log;
     struct codec *codec = codec_create();
     int64_t end = -1, grown_ms = 0;
@@ -284,7 +286,10 @@ static bool change_places(struct refill *r) {
             err = OE_AGAIN;
             continue;
         }
-        if (!err) err = log_move_finish(log, r->side, ++tries > EAGER_AFTER, clock_wall_ms());
+        if (!err) {
+            ASSERT(has_caught_up); /* the old log has the records that explain the side log's gaps */
+            err = log_move_finish(log, r->side, ++tries > EAGER_AFTER, clock_wall_ms());
+        }
         if (err == OE_AGAIN && !moved) task_sleep(r->work->task, PAUSE_MS);
     }
 

@@ -101,6 +101,9 @@ static bool rewind_mirrors(struct verb *v) {
         else if (remedy != REMEDY_NONE)
             change_add(rewinds, t)->source_topic_id = work_source_topic(w, linked_name(t))->topic_id;
     }
+
+    /* The user has agreed, and the response says what each of these mirrors loses. */
+    ASSERT(v->in->force && rewinds->topics_n + deletions->topics_n <= v->effects.n);
     return change_apply(w, rewinds) && change_apply(w, deletions) && work_refresh(w);
 }
 

@@ -462,6 +462,8 @@ static bool preview_acls(struct reversal *r, bool ended) {
 
 static bool hand_over(struct reversal *r, bool ended) {
     struct work *w = &r->verb->work;
+    ASSERT(!r->verb->in->validate_only); /* the other side truncates its topics, and may lose ACLs */
+
     if (!r->exists) {
         if (!plan_acls(r, ended)) return false;
 

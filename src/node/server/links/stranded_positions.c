@@ -13,6 +13,7 @@
 #include "client/admin/groups/shares.h"
 #include "client/admin/send.h"
 #include "client/service_copy/positions.h"
+#include "kafka/link/verbs.h"
 #include "node/server/links/carrier.h"
 #include "node/server/links/verb.h"
 
@@ -183,6 +184,9 @@ static struct service_cluster *drop_commits(struct verb *v, struct service_clust
 
 void stranded_positions_drop(struct verb *v, const struct alter_mirrors_request *topics,
                              bool was_interrupted) {
+    /* Only a reversal may delete positions at the source, and only those in the topics that it hands over. */
+    ASSERT(v->in->verb == LINK_VERB_REVERSE && !v->in->validate_only && topics->operation == MIRRORS_ADOPT);
+
     struct work *w = &v->work;
     struct side *there = side_open(w, true), *here = side_open(w, false);
     bool is_read = side_read(there, v) && there->shares.n && side_read(here, v);

@@ -177,6 +177,7 @@ static bool may_release(struct verb *v) {
 }
 
 static bool release_read_only(struct verb *v) {
+    ASSERT(v->in->force && !v->in->validate_only); /* the user accepts that both sides may take writes */
     return change_apply(&v->work, change_begin(&v->work, MIRRORS_MAKE_WRITABLE, -1));
 }
 

@@ -5,6 +5,7 @@
 #include "node/cluster/image/snapshot.h"
 #include "node/replica/mirror.h"
 #include "node/replica/role.h"
+#include "node/storage/remote_part.h"
 #include "node/storage/rewinds.h"
 
 enum { SOURCE_EPOCH = 5, MIRROR_EPOCH = 70, PRODUCER = 7, FEED_MAX = 1 << 20 };
@@ -143,12 +144,20 @@ static void copy_range(struct world *w, int64_t from, int64_t to, int each, cons
     assert_int_equal(feed(w, &source, -1).halt, MIRROR_HALT_NONE);
 }
 
+static int try_cut(struct replica *p, uint32_t turn, int64_t offset) {
+    log_lock(p->log);
+    int err = mirror_cut(p, turn, offset, "the source has lost records", WALL_MS);
+    log_unlock(p->log);
+    return err;
+}
+
+/* Only the leader rewinds, and only for this call. So followers learn of the cut from their fetches alone. */
 static void cut(struct world *w, int64_t offset) {
     struct replica *p = leader_of(w);
-    uint32_t turn = position_of(w).turn;
-    log_lock(p->log);
-    assert_int_equal(mirror_cut(p, turn, offset, "the source has lost records", WALL_MS), 0);
-    log_unlock(p->log);
+    ASSERT(p);
+    p->mirror = MIRROR_REWINDING;
+    assert_int_equal(try_cut(p, position_of(w).turn, offset), 0);
+    p->mirror = MIRROR_FOLLOWING;
 }
 
 /* ---- what the replicas hold ---- */
@@ -345,6 +354,28 @@ static void clients_keep_the_epochs_of_the_source(void **state) { /* R-403 */
 }
 
 /* ---- other records at the same offsets, in the same epoch ---- */
+
+static void a_cut_is_refused_once_the_rewind_is_over(void **state) { /* */
+    struct world *w = *state;
+    const enum mirror_state later_states[] = {MIRROR_FOLLOWING, MIRROR_STOPPED};
+    int32_t epoch = MIRROR_EPOCH;
+    begin(w);
+    copy_range(w, 0, 20, 2, "kept");
+
+    for (size_t i = 0; i < sizeof later_states / sizeof *later_states; i++) {
+        struct replica *p = leader_of(w);
+        set_state(w, MIRROR_REWINDING, ++epoch);
+        uint32_t turn = position_of(w).turn;
+        set_state(w, later_states[i], ++epoch);
+        assert_int_equal(position_of(w).turn, turn);
+
+        assert_int_equal(try_cut(p, turn, 10), OE_NOT_LEADER);
+        log_lock(p->log);
+        assert_int_equal(mirror_start_over(p, turn, &(struct lineage){0}, NULL, 0, WALL_MS), OE_NOT_LEADER);
+        log_unlock(p->log);
+        assert_int_equal(end_at(w, 1), 20);
+    }
+}
 
 static void followers_follow_a_cut(void **state) { /* */
     struct world *w = *state;
@@ -720,6 +751,7 @@ int main(void) {
         TEST(a_late_feeder_changes_nothing),
         TEST(the_start_follows_the_source),
         TEST(clients_keep_the_epochs_of_the_source),
+        TEST(a_cut_is_refused_once_the_rewind_is_over),
         TEST(followers_follow_a_cut),
         TEST(a_compacted_mirror_keeps_its_log_until_it_is_refilled),
         TEST(a_compacted_replica_starts_over_whatever_its_checkpoints_say),

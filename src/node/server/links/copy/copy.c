@@ -255,6 +255,8 @@ void copy_follow(struct copy *c) { fetch_from(c, c->end, COPY_FETCHES); }
 /* ---- a source that has lost records ---- */
 
 static void cut_back(struct copy *c, int64_t offset, const char *why) {
+    ASSERT(rewinds(c)); /* the user has agreed to lose records */
+
     int err = lock_log(c);
     if (!err) {
         struct log *log = c->replica->log;
@@ -327,6 +329,9 @@ static int32_t credible_bytes(const struct copy *c, const struct fetch_response_
 /* With the log's lock held. */
 static int feed(struct copy *c, int64_t source_start, const struct fetch_response_partition_data *answer,
                 struct mirror_fed *fed) {
+    /* A mirror that follows skips offsets only after the controller has counted the loss. */
+    ASSERT(source_start <= c->end || c->end == 0 || rewinds(c) || c->counted_to > c->end);
+
     struct mirror_feed feed = {.turn = c->turn, .from = c->end, .log_start = source_start};
     if (answer && answer->records.len > 0 && !rewinds(c)) {
         feed.bytes = answer->records.p;
