@@ -64,7 +64,7 @@ struct node_hooks {
 
     /* Network loop: the connection has ended. It is freed when this returns. */
     void (*connection_ended)(struct node *n, const struct connection *c);
-    /* Network loop: a client that was sent to other brokers keeps asking for them (network/arrivals.h). */
+    /* Network loop: a client that was sent to other brokers keeps asking for them (clients/arrivals.h). */
     void (*client_is_absent)(struct node *n, const struct absentee *a);
 
     /* Any thread: a log must be flushed at this time (wall clock, ms). */

@@ -5,10 +5,10 @@
  *   groupIds         the same for several groups, in place of groupId
  *   positions        what waits at these offsets (observe/progress/positions.h); needs DESCRIBE on their
  *                    topics and share groups, or CLUSTER_ACTION
- *   visitor          whether this host has arrived here (network/arrivals.h); needs CLUSTER_ACTION
+ *   visitor          whether this host has arrived here (observe/clients/arrivals.h); needs CLUSTER_ACTION
  *   wantsCertificates  when the certificate of each listener expires; needs DESCRIBE on the cluster
  *   wantsLayout      the controllers and the decommissioned brokers (control/layout.h); likewise
- *   wantsSymptoms    what keeps happening to clients; partitions/symptom_report.h has the rights
+ *   wantsSymptoms    what keeps happening to clients; observe/symptoms/symptom_report.h has the rights
  *   wantsServices    how this node sets up its web process: the connectors' topics of configurations, offsets
  *                    and statuses, the user who renews the queries' tokens, and the keys that set receivers
  *                    of alerts, without their values; likewise, or for the topics DESCRIBE on the first

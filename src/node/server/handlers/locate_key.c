@@ -7,7 +7,7 @@
  * does not cover them (yet): the first request for a partition is what makes it get one. Below cleanOffset
  * the log has been compacted.
  *
- * It needs Read on the topic (network/rights.c). The search runs on workers, in the lane of each partition's
+ * It needs Read on the topic (security/rights.c). The search runs on workers, in the lane of each partition's
  * disk. */
 #include "node/server/handlers/handlers.h"
 
