@@ -191,8 +191,9 @@ PREDICATE(is_scheduler) { return plugin_of(item) == &scheduler_source.plugin; }
 
 const struct upgrade_check upgrade_checks[] = {
     {"RegistryLogin", UPGRADE_SETTING, HEALTH_WARNING, is_registry_login,
-     "the schema registry logs in with this. Earlier versions ignored it here, and used the node's login",
-     "remove it, unless the registry is to use that login"},
+     "the schema registry logs in with this. Earlier versions ignored it in a node's file, and used the "
+     "node's login",
+     "remove it, unless the registry is to use that login. A separate `ottla web` needs no change"},
     {"OwnNamesByDefault", UPGRADE_SETTING, HEALTH_WARNING, allows_everyone,
      "this does not cover the topics, groups and transactional ids of ottla's services once the cluster "
      "resource has an ACL",

@@ -81,6 +81,10 @@ static int32_t read_connectors(struct upgrade_report *report, struct connect_api
     const struct jmember *one;
     for (size_t i = 0; (one = jvalue_member_at(all, i)); i++) {
         const struct jvalue *config = jvalue_get(jvalue_get(&one->value, "info"), "config");
+        if (!jvalue_is(config, J_OBJECT)) {
+            add_unchecked(report, "connectors", "the response lacks the settings of one", "try again");
+            return -1;
+        }
         vec_push(&report->items,
                  (struct upgrade_item){UPGRADE_CONNECTOR, one->name.text, .connector = config});
     }
