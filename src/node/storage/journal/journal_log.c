@@ -69,8 +69,8 @@ static void add_create(struct log *l) {
 
 /* Would the write's bytes be enough after a power cut? Not if a name is needed to find them. Nor for an
  * abort: should its marker be damaged, only the transaction index distinguishes it from a commit
- * (lost_markers.h). Nor in a new leader epoch, which a recovery believes only with the checksums (recover.c,
- * row 22). */
+ * (lost_markers.h). Nor in a new leader epoch, which a recovery believes only with the checksums
+ * (recovery_doubts_epoch). */
 static bool bytes_are_enough(const struct log *l) {
     const struct log_open *o = l->open;
     bool names_are_durable = !o->dir_unsynced && !o->syncing_dir;

@@ -10,64 +10,27 @@
  * they were saved. Without them the files are believed.
  *
  * Whatever the trust, recovery knows an offset that the log had reached: the recovery point, and after a kill
- * the end that the process noted. Bad or missing bytes below it are damage (row 16), and nothing is cut. So
- * are bad bytes beyond it that no power cut can have made (verify.c). Others are a torn tail, which is cut
- * and put aside (aside.h).
+ * the end that the process noted. Bad or missing bytes below it are damage, and so are bad bytes beyond it
+ * that no power cut can have made (verify.c). Damage is not cut: the log keeps its end, and is incomplete
+ * (damage.h). Other bad bytes are a torn tail, which is cut and put aside (aside.h).
  *
- *  row | found                               | done
- *  ----+-------------------------------------+---------------------------------------------------------
- *   1  | TRUST_ALL, indexes good             | batches from the last index entry on are checked, for the
- *      |                                     | end offset; nothing is written
- *   2  | TRUST_WRITES, indexes good          | the same, from the last entry that the checksums know, and
- *      |                                     | a torn tail is cut
- *   3  | TRUST_FLUSHED                       | from the segment with the record before the recovery point
- *      |                                     | on: a torn tail is cut, with all later segments;
- *      |                                     | indexes, aborts, epochs, producers are rebuilt
- *   4  | 1 or 2, index missing, wrong, zeros | as row 3 for the active segment; others when first used
- *   5  | 1, and the tail is a torn batch     | as row 2
- *   6  | 3, beyond the recovery point a      | it and all later ones are cut off, because something is
- *      | segment begins after a gap          | missing; not where gaps are usual (compacted, now or below
- *      |                                     | the clean point), unless the checksums rule that gap out.
- *      |                                     | Without evidence, the log lacks files (loss.h)
- *   7  | no segment                          | an empty log at the log start, unless row 16 holds
- *   8  | end below the log start             | 3: all segments are deleted, an empty log at the log
- *      |                                     | start. Otherwise the log starts with its first segment,
- *      |                                     | a tiered one at 0 (row 18)
- *   9  | epochs unreadable or contradicted   | taken from the checksums, or rebuilt from all headers
- *  10  | producer snapshot not usable        | the one before it, and the headers from there on
- *  11  | .deleted, .cleaned                  | deleted; so is a .swap at or above a .cleaned
- *  12  | .swap                               | what it replaces is deleted, then it gets its name
- *  13  | an index without its .log           | deleted
- *  14  | .ottla-cut: a truncation may be     | as row 3, from the offset that it names on, however the
- *      | half done                           | stop was
- *      | an empty one, or no file at all     | what the checkpoints say of its name is of another log
- *      | after a crash: the log was created  |
- *      | since the checkpoints were written  |
- *  15  | the checksums are lost              | 2: as row 3, because they alone had the newest epochs.
- *      |                                     | Unless a full disk has cost them, the log is incomplete
- *      |                                     | until a worker has read all of it; a compacted one is
- *      |                                     | then compared with another replica (damage.h)
- *  16  | damage in what is read, or the log  | the range is noted, and reading resumes after it. The log
- *      | ends too early                      | keeps its end, and is incomplete (damage.h)
- *  17  | .ottla-incomplete                   | as row 3, from the offset that it names on. If that finds
- *      |                                     | no damage, the log is complete again
- *  18  | the first segment begins above the  | the log starts with that segment. A tiered one keeps its
- *      | log start, which is 0 if no         | start, and its leader corrects one that is too low.
- *      | checkpoint names it                 | A new one lacks files if the journal has had its first
- *      |                                     | records, and no .deleted explains that
- *  19  | 10, there is none, and the earlier  | the log is incomplete until the snapshot has come from the
- *      | records are only in remote storage  | store (remote_part.h)
- *  20  | 1 or 2, the active segment's        | as row 3 for that segment
- *      | .txnindex differs from its sum      |
- *  21  | a segment is shorter than recorded  | the missing range is noted as damage
- *  22  | 3, and the last batch alone has an  | in a log with replicas, it counts as torn
- *      | epoch that the checksums lack       |
+ * Each step reads what the one before has left, so the facts are gathered anew for each table of decisions.c:
  *
- * Rows 2 and 4 rely on append.c's order of writes. After recovery the recovery point is where it was: what
- * was read from the page cache is not on disk yet; log_flush moves it.
+ *   step                                             | table             | applied in
+ *   -------------------------------------------------+-------------------+--------------------
+ *   1. list the segments, finish what was half done  |                   | recover_files.c
+ *   2. load the leader epochs                        |                   | recover_epochs.c
+ *   3. choose how much to read                       | reading_rows      | this file
+ *   4. stand in for segments that are all missing    | no_segment_rows   | this file
+ *   5. read the batches, note damage, cut torn tails | next_segment_rows | recover_segments.c
+ *   6. fit the log's end to its start                | log_end_rows      | this file
+ *   7. fit its start to its first segment            | log_start_rows    | this file
+ *   8. replay the producers, unless step 5 has       |                   | recover_producers.c
+ *   9. judge a log that has lost its checksums       | proof_rows        | this file
  *
- * This file has the order of the steps. recover_files.c lists the segments, recover_epochs.c judges the
- * epochs, recover_segments.c reads and cuts the batches, and recover_producers.c replays the producers. */
+ * An index, a list of epochs or a snapshot that turns out to be unusable needs no decision: the step that
+ * reads it rebuilds it from the batches. After recovery the recovery point is where it was: what was read
+ * from the page cache is not on disk yet; log_flush moves it. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -78,7 +41,53 @@
 #include "node/storage/directory/logdir_internal.h"
 #include "node/storage/recovery/recovery.h"
 
-/* Rows 7 and 8. */
+/* ---- deciding ---- */
+
+static uint32_t gather_facts(const struct recovery *c) {
+    const struct log *l = c->log;
+    const struct log_open *o = l->open;
+    uint32_t facts = 0;
+
+    if (l->trust != TRUST_ALL) facts |= CRASHED;
+    if (l->trust == TRUST_FLUSHED) facts |= POWER_CUT;
+    if (l->writes_are_whole) facts |= WRITES_KEPT;
+    if (c->in_order) facts |= IN_ORDER;
+    if (l->replicated) facts |= REPLICATED;
+    if (l->config->remote_storage) facts |= TIERED;
+    if (l->config->cleanup_compact) facts |= COMPACTED;
+
+    if (l->has_gaps) facts |= KEEPS_GAPS;
+    if (l->lacks_files) facts |= LACKS_FILES;
+    if (c->found.incomplete) facts |= WAS_INCOMPLETE;
+    if (log_is_incomplete(l)) facts |= IS_INCOMPLETE;
+    if (o->lost_checksums) facts |= SUMS_LOST;
+    if (o->damaged_checksums) facts |= SUMS_DAMAGED | EPOCHS_UNPROVEN;
+    if (l->epochs_unproven) facts |= EPOCHS_UNPROVEN;
+    if (c->rebuild_epochs || c->epochs_disagree) facts |= EPOCHS_WRONG;
+
+    if (o->count) facts |= HAS_SEGMENTS;
+    if (l->size && strcmp(l->name, METADATA_LOG) != 0) facts |= HAS_TOPIC_DATA;
+    if (c->found.deleted.n) facts |= HAS_DELETIONS;
+    if (c->written > l->start) facts |= HAD_RECORDS;
+    if (!l->start && !c->found.checksums.lineage && l->journal_is_current) facts |= NEW_IN_JOURNAL;
+    if (l->end < l->start) facts |= ENDS_BELOW_START;
+    if (o->count && o->segments[0].base > l->start) facts |= BEGINS_ABOVE_START;
+    return facts;
+}
+
+const struct recovery_row *recovery_decide(const struct recovery *c, const struct recovery_row *rows,
+                                           uint32_t segment_facts) {
+    const struct recovery_row *row = recovery_find_row(rows, gather_facts(c) | segment_facts);
+    if (row->loss) loss_note(c->log, row->loss);
+    return row;
+}
+
+static enum recovery_action decide(const struct recovery *c, const struct recovery_row *rows) {
+    return recovery_decide(c, rows, 0)->action;
+}
+
+/* ---- applying ---- */
+
 static int reset_to_empty(struct log *l, int64_t now_ms) {
     struct log_open *o = l->open;
     char dir[LOG_PATH];
@@ -97,22 +106,17 @@ static int reset_to_empty(struct log *l, int64_t now_ms) {
     return producers_load(&o->producers, log_fs(l), dir, l->start, l->start, now_ms, 0);
 }
 
-/* Row 8. Every write is there, so the checkpoint is wrong. Followers would delete their records, too. */
 static void reset_log_start(struct log *l) {
     LOG_ERROR("storage", "%s: log-start-offset-checkpoint is damaged: it names offset %lld, beyond the end",
               l->name, (long long)l->start);
 
-    /* Remote segments below the log start are deleted, so a tiered log is left to row 18. */
+    /* Remote segments below the log start are deleted, so a tiered log is left to log_start_rows. */
     l->start = l->config->remote_storage ? 0 : l->open->segments[0].base;
     l->start_inside = false;
     l->dir->stale = true;
 }
 
-/* All segments are gone, but there were records: an empty segment holds the place of the missing ones. */
-static int stand_in_for_segments(struct log *l) {
-    /* The log start may lie within a batch, or in remote storage. Only a follower's fetch copes with both. */
-    if (l->replicated) loss_note(l, "all its segments are gone");
-
+static int add_stand_in(struct log *l) {
     l->end = l->start;
     int err = logdir_begin_changes(l->dir);
     return err ? err : segment_create(l, l->start);
@@ -133,26 +137,21 @@ static void drop_stray_snapshots(struct log *l) {
 /* The offset from which whole segments must be read; INT64_MAX: only the tail. */
 static int64_t unreliable_from(const struct recovery *c) {
     const struct log *l = c->log;
-    int64_t from = l->trust == TRUST_FLUSHED ? l->recovery_point - 1 : INT64_MAX;
-    bool lacks_epochs = l->open->lost_checksums && l->trust == TRUST_WRITES; /* the newest were only there */
-    if (lacks_epochs) from = l->recovery_point - 1;
-    if (c->found.incomplete && l->damage->incomplete < from) from = l->damage->incomplete;
-    return from;
+    int64_t incomplete = c->found.incomplete ? l->damage->incomplete : INT64_MAX;
+    switch (decide(c, reading_rows)) {
+    case READ_UNFLUSHED: return incomplete < l->recovery_point ? incomplete : l->recovery_point - 1;
+    case READ_INCOMPLETE: return incomplete;
+    default: return INT64_MAX;
+    }
 }
 
-/* Row 20: 1 if so, 0 if not, or an error. */
-static int has_wrong_aborts(struct log *l) {
+/* If the active segment's transaction index differs from its sum, all of that segment must be read. */
+static int check_active_aborts(struct log *l, int64_t *from) {
     struct abort_entry *entries;
-    int count, wrong = segment_read_any_aborts(l, log_active(l), &entries, &count);
+    int count, result = segment_read_any_aborts(l, log_active(l), &entries, &count);
     free(entries);
-    return wrong;
-}
-
-/* Row 18. Before a log's first flush, only the journal knows where it began. */
-static bool lacks_first_segment(const struct recovery *c) {
-    const struct log *l = c->log;
-    bool is_new = !c->found.checksums.lineage && !l->open->lost_checksums && !l->start;
-    return is_new && l->journal_is_current && !l->config->remote_storage && !c->found.deleted.n;
+    if (result > 0) *from = log_active(l)->base;
+    return result < 0 ? result : 0;
 }
 
 /* Finds the log's end, and everything else that its segments say. */
@@ -160,19 +159,15 @@ static int recover_segments(struct recovery *c) {
     struct log *l = c->log;
     struct log_open *o = l->open;
     int64_t from = unreliable_from(c);
-    int err = from == INT64_MAX && o->count ? has_wrong_aborts(l) : 0;
-    if (err < 0) return err;
-    if (err) from = log_active(l)->base;
+    int err = from == INT64_MAX && o->count ? check_active_aborts(l, &from) : 0;
     bool only_tail = from == INT64_MAX;
-
-    err = 0;
-    if (!o->count && c->written > l->start) err = stand_in_for_segments(l);
+    if (!err && decide(c, no_segment_rows) == ADD_STAND_IN) err = add_stand_in(l);
     if (!err && o->count) err = only_tail ? recovery_read_active(c) : recovery_read_from(c, from);
     if (err) return err;
 
-    /* Rows 7 to 9. */
-    if (o->count && l->end < l->start && l->trust != TRUST_FLUSHED) reset_log_start(l);
-    if (!o->count || l->end < l->start) err = reset_to_empty(l, c->now_ms);
+    enum recovery_action at_end = decide(c, log_end_rows);
+    if (at_end == RESET_START) reset_log_start(l);
+    if (at_end == RESET_TO_EMPTY) err = reset_to_empty(l, c->now_ms);
     if (!err && c->rebuild_epochs) err = recovery_rebuild_epochs(l);
     if (err) return err;
 
@@ -181,14 +176,10 @@ static int recover_segments(struct recovery *c) {
     if (l->recovery_point > l->end) l->recovery_point = l->end;
     ASSERT(!o->count || l->end >= log_active(l)->base);
     epochs_truncate_end(&o->epochs, l->end);
-    if (o->count && l->start < o->segments[0].base) {
-        /* Row 18. */
-        if (l->config->remote_storage && l->remote_start < 0) l->remote_start = l->start;
-        if (!l->config->remote_storage && o->lost_checksums && l->replicated)
-            loss_note(l, "its checksums and its first segments are gone");
-        if (lacks_first_segment(c)) loss_note(l, "its first segment is gone");
-        l->start = o->segments[0].base;
-    }
+
+    enum recovery_action at_start = decide(c, log_start_rows);
+    if (at_start == RAISE_LOCAL_START && l->remote_start < 0) l->remote_start = l->start;
+    if (at_start != KEEP_AS_FOUND) l->start = o->segments[0].base;
     if (l->remote_start >= l->start) l->remote_start = -1;
     epochs_truncate_start(&o->epochs, log_start_offset(l));
     epochs_restore_tags(&o->epochs, &c->found.checksums.epochs);
@@ -206,11 +197,11 @@ static int recover_segments(struct recovery *c) {
     return log_persist(l, true);
 }
 
-/* Row 15. Nothing proves the indexes, so row 17 rebuilds them all; that takes too long for a loop. And only
- * another replica can tell the gaps of a compacted log from a loss. The metadata log needs neither. */
+/* Nothing proves the indexes, and rebuilding them all takes too long for a loop. And only another replica can
+ * tell the gaps of a compacted log from a loss. */
 static int distrust_files(const struct recovery *c) {
     struct log *l = c->log;
-    if (!l->open->damaged_checksums || !l->size || l->lacks_files || !strcmp(l->name, METADATA_LOG)) return 0;
+    if (l->lacks_files) return 0; /* it is fetched again anyway */
 
     l->epochs_unproven = true;
     bool has_gaps = l->config->cleanup_compact || l->has_gaps || l->clean_point > l->start;
@@ -219,19 +210,23 @@ static int distrust_files(const struct recovery *c) {
     return c->found.incomplete ? 0 : damage_make_incomplete(l, l->open->segments[0].base);
 }
 
-/* Rows 16 and 17, when everything has been read. */
+/* A log that was left incomplete is complete again if this recovery has found no damage. */
 static int conclude_damage(const struct recovery *c) {
     struct log *l = c->log;
     if (!l->damage) return 0;
-
-    /* It may be an older copy of the whole folder. The others may have dropped tombstones that it needs. */
-    bool is_unproven = l->open->lost_checksums && log_is_incomplete(l) && !c->found.incomplete;
-    if (is_unproven && l->config->cleanup_compact)
-        loss_note(l, "its checksums and its last records are gone");
     if (c->found.incomplete && !damage_blocks_recovery(l)) return damage_make_complete(l);
 
     int err = damage_save(l);
     return err ? err : log_seal_damaged_tail(l, c->now_ms);
+}
+
+/* Settles what the log lacks, when everything has been read. */
+static int conclude(const struct recovery *c) {
+    enum recovery_action action = decide(c, proof_rows);
+    if (c->found.incomplete && !damage_blocks_recovery(c->log)) c->log->epochs_unproven = false;
+
+    int err = conclude_damage(c);
+    return !err && action == DISTRUST_FILES ? distrust_files(c) : err;
 }
 
 /* An operator may have put the folder back. It counts if it proves that it has all that the log had. */
@@ -278,9 +273,7 @@ int recover_log(struct log *l, int64_t now_ms) {
     if (!err) err = recovery_read_epochs(&c);
     if (!err && c.found.incomplete) err = damage_load(l, &c.saved);
     if (!err) err = recover_segments(&c);
-    if (!err) recovery_conclude_epochs(&c);
-    if (!err) err = conclude_damage(&c);
-    if (!err) err = distrust_files(&c);
+    if (!err) err = conclude(&c);
     if (!err) err = save_findings(&c);
     conclude_missing(&c, err);
     vec_free(&c.saved);

@@ -1,6 +1,6 @@
 /* Judges a log's leader epochs in a recovery. No CRC covers the epoch of a batch, so three sources are held
  * against each other: Kafka's leader-epoch-checkpoint, the log's checksums, and the headers of the batches.
- * The rows are those of the table in recover.c. */
+ * A list that is unreadable or contradicted is taken from the checksums, or rebuilt from all headers. */
 #include "base/err.h"
 #include "base/log.h"
 #include "kafka/record/batch.h"
@@ -28,7 +28,7 @@ void recovery_find_next_epoch(struct log *l, struct segment *s, struct verify_li
     limits->has_next_epoch = limits->next_epoch >= 0 && batch_base_offset(b) >= s[1].base;
 }
 
-/* Row 22. Elections go by the last batch's epoch, and no successor vouches for it. A new epoch is not
+/* Elections go by the last batch's epoch, and no successor vouches for it. A new epoch is not
  * durable without the checksums. So this batch was never durable, or its epoch is damaged. */
 bool recovery_doubts_epoch(const struct recovery *c, const struct segment *s, const struct stretch *batch) {
     const struct log *l = c->log;
@@ -43,7 +43,6 @@ bool recovery_doubts_epoch(const struct recovery *c, const struct segment *s, co
 
 /* ---- the list of epochs ---- */
 
-/* Row 9. */
 int recovery_rebuild_epochs(struct log *l) {
     struct log_open *o = l->open;
     int64_t behind = o->count ? o->segments[0].base : 0;
@@ -117,13 +116,4 @@ int recovery_read_epochs(struct recovery *c) {
     c->rebuild_epochs = true;
     c->epochs_end = 0;
     return 0;
-}
-
-/* Row 15. Without the checksums, only the agreement of Kafka's file with the batches proves the epochs. */
-void recovery_conclude_epochs(const struct recovery *c) {
-    struct log *l = c->log;
-    bool is_unproven = l->open->damaged_checksums || l->epochs_unproven;
-    if (is_unproven && l->replicated && (c->rebuild_epochs || c->epochs_disagree))
-        loss_note(l, "its checksums and its leader epochs are damaged");
-    if (c->found.incomplete && !damage_blocks_recovery(l)) l->epochs_unproven = false;
 }

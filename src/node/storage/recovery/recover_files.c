@@ -1,6 +1,12 @@
 /* The first step of a recovery: from the names in a log's directory to its list of segments. It finishes or
- * drops what deletion, compaction and truncation left half done. The rows are those of the table in
- * recover.c. */
+ * drops what deletion, compaction and truncation left half done:
+ *
+ *   .deleted, .cleaned          deleted; so is a .swap at or above a .cleaned
+ *   .swap                       what it replaces is deleted, then it gets its name
+ *   an index without its .log   deleted
+ *   .ottla-cut                  the log is read from its offset on as after a power cut, however it was left
+ *   an empty .ottla-cut, or no  the log was created after the checkpoints were written, so what they say of
+ *   file at all after a crash   its name is about another log */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -87,7 +93,7 @@ static int delete_name(struct log *l, struct names *all, int i) {
     return err == OE_NOTFOUND ? 0 : err;
 }
 
-/* ---- rows 11 and 12: what deletion and compaction left ---- */
+/* ---- what deletion and compaction left ---- */
 
 static void find_deleted(struct names *all) {
     if (all->n) qsort(all->at, (size_t)all->n, sizeof *all->at, by_base);
@@ -233,7 +239,7 @@ static void forget_from(struct log *l, int64_t offset) {
     if (l->high_watermark > offset) log_put_high_watermark(l, offset);
 }
 
-/* Row 14: a truncation that may have been done in part. */
+/* A truncation may have been done in part. */
 static int read_cut(struct log *l) {
     char path[LOG_PATH + 32], dir[LOG_PATH];
     uint8_t *bytes = NULL;

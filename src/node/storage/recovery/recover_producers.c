@@ -1,5 +1,5 @@
 /* Rebuilds the state of a log's producers from a snapshot and the batches after it: in a recovery, and after
- * a truncation. The rows are those of the table in recover.c. */
+ * a truncation. If a snapshot is not usable, the one before it is taken. */
 #include <stdlib.h>
 
 #include "base/log.h"
@@ -58,7 +58,8 @@ static int replay_segment(struct log *l, struct segment *s, int64_t to, bool add
     return err;
 }
 
-/* Row 19. The empty state must not be written in the place of the lost one. */
+/* There is no snapshot, and the earlier records are only in remote storage. The log is incomplete until the
+ * store has supplied one. The empty state must not be written in the place of the lost one. */
 static int await_snapshot(struct log *l) {
     struct log_open *o = l->open;
     o->producers.end_offset = o->producers.snapshot_at = o->segments[0].base;

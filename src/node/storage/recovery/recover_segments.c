@@ -1,5 +1,5 @@
 /* Reads a log's segments for a recovery: finds their ends, cuts torn tails, notes damage, and rebuilds what
- * is derived from the batches. The rows are those of the table in recover.c. */
+ * is derived from the batches. */
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -15,7 +15,7 @@ int recovery_next_stretch(const struct log *l, struct verifier *v, struct stretc
     return recovery_is_cancelled(l) ? OE_OFFLINE : verifier_next(v, found);
 }
 
-/* Row 16. What is derived from the batches after it cannot be relied on, unless no record is missing. */
+/* What is derived from the batches after the damage cannot be relied on, unless no record is missing. */
 int recovery_note_damage(struct log *l, const struct segment *s, const struct stretch *found) {
     damage_add(l, s, found);
     bool harmless = found->from == found->to || found->to <= l->start;
@@ -198,9 +198,9 @@ static int fit_sums(struct recovery *c, struct segment *s, const struct reading 
     return err;
 }
 
-/* ---- rows 1, 2, 4, 5: the active segment ---- */
+/* ---- the active segment's tail ---- */
 
-/* Row 4. */
+/* Its index is missing or wrong. Those of other segments are rebuilt when they are first used. */
 static int rebuild_active(struct recovery *c, struct segment *s, struct reading *r) {
     struct log *l = c->log;
     int err = logdir_begin_changes(l->dir);
@@ -212,7 +212,8 @@ static int rebuild_active(struct recovery *c, struct segment *s, struct reading 
     return err ? err : log_flush_index(l, s);
 }
 
-/* Reads from the last index entry on. OE_CORRUPT: the index is of no use. */
+/* Reads from the last index entry on; after a kill, from the last one that the checksums know. This relies on
+ * the order of writes in append.c. OE_CORRUPT: the index is of no use. */
 static int read_tail(struct recovery *c, struct segment *s, struct reading *r) {
     struct log *l = c->log;
     struct index_entry last = {.position = 0};
@@ -252,7 +253,7 @@ int recovery_read_active(struct recovery *c) {
     return segment_truncate_aborts(l, s, l->end);
 }
 
-/* ---- rows 3 and 17: whole segments ---- */
+/* ---- whole segments ---- */
 
 /* Reads a whole segment, and rebuilds its indexes. */
 static int recover_whole_segment(struct recovery *c, struct segment *s, struct reading *r) {
@@ -283,7 +284,7 @@ static int recover_whole_segment(struct recovery *c, struct segment *s, struct r
 static int cut_segments(struct recovery *c, int first, const char *why) {
     struct log *l = c->log;
     struct log_open *o = l->open;
-    ASSERT(first > 0 && first < o->count);
+    ASSERT(first > 0 && first < o->count && why);
     struct aside_cut cut = {&o->segments[first], log_active(l), 0, o->segments[first].base,
                             log_active(l)->base + 1};
     aside_keep_cut(l, &cut, c->now_ms, why);
@@ -297,31 +298,23 @@ static int cut_segments(struct recovery *c, int first, const char *why) {
     return fs_sync_dir(log_fs(l), dir);
 }
 
-/* A cleaned part is durable on the disk and has gaps, even if the log is not compacted any more. And if a
- * segment was removed, the later ones may be the only copies. */
-static bool gap_may_stay(const struct recovery *c, const struct reading *r, const struct segment *s) {
-    struct log *l = c->log;
-    if (s->base <= l->clean_point || l->lacks_files) return true;
-    if (!l->config->cleanup_compact && !l->has_gaps) return false;
+/* The facts about the segment s, and about the one before it, which r has read. */
+static uint32_t gather_segment_facts(const struct recovery *c, const struct reading *r,
+                                     const struct segment *s) {
+    const struct segment_record *previous = checksums_find_record(&c->found.checksums, s[-1].base);
+    uint32_t facts = 0;
 
-    const struct segment_record *before = checksums_find_record(&c->found.checksums, s[-1].base);
-    if (before && before->state == SEGMENT_CLOSED && before->sums.offsets.size == before->size)
-        return r->end >= r->reach;
-    if (verify_limits_of(c, s).has_plain_tail) return false;
+    if (s->base < r->end) facts |= NEXT_OVERLAPS;
+    if (s->base > r->end) facts |= NEXT_AFTER_GAP;
+    if (s->base <= c->written) facts |= NEXT_WAS_REACHED;
+    if (s->base <= c->log->clean_point) facts |= NEXT_WAS_CLEANED;
+    if (verify_limits_of(c, s).has_plain_tail) facts |= NEXT_IS_PLAIN;
 
-    /* This gap may be a usual one, or what the power cut has just taken: then the others have it. */
-    if (l->replicated && l->trust == TRUST_FLUSHED && !l->writes_are_whole)
-        loss_note(l, "a power cut may have left a gap");
-    return true;
-}
-
-/* Why the segment cannot follow what was read; NULL: it can. */
-static const char *reason_to_cut(const struct recovery *c, const struct reading *r, const struct segment *s) {
-    if (s->base < r->end) return "their offsets overlap with those before them";
-    if (c->in_order || s->base <= c->written) return NULL;
-    if (r->torn) return "they come after a torn batch";
-    if (s->base == r->end || gap_may_stay(c, r, s)) return NULL;
-    return "offsets are missing before them";
+    if (r->torn) facts |= PREVIOUS_TORN;
+    if (r->end < r->reach) facts |= PREVIOUS_SHORT;
+    if (previous && previous->state == SEGMENT_CLOSED && previous->sums.offsets.size == previous->size)
+        facts |= PREVIOUS_SUMMED;
+    return facts;
 }
 
 /* Files may have been removed below the recovery point. An earlier run may have noticed that, and lost the
@@ -336,7 +329,7 @@ static int find_missing_segments(struct log *l, int segments) {
     return err;
 }
 
-/* Row 21. Other code may take a short segment for a whole one, or pass it by its times. */
+/* Other code may take a short segment for a whole one, or pass it by its times. */
 int recovery_find_short_segments(const struct recovery *c) {
     struct log *l = c->log;
     for (int i = 0; i < c->found.checksums.segments.n; i++) {
@@ -382,8 +375,11 @@ int recovery_read_from(struct recovery *c, int64_t offset) {
         if (err) break;
         l->end = o->producers.end_offset = r.end;
 
-        const char *why = i + 1 < o->count ? reason_to_cut(c, &r, &o->segments[i + 1]) : NULL;
-        if (why && (err = cut_segments(c, i + 1, why))) break;
+        if (i + 1 < o->count) {
+            uint32_t facts = gather_segment_facts(c, &r, &o->segments[i + 1]);
+            const struct recovery_row *row = recovery_decide(c, next_segment_rows, facts);
+            if (row->action == CUT_SEGMENTS && (err = cut_segments(c, i + 1, row->cut))) break;
+        }
         checksums_end_change(l, base, base + 1);
         if (i + 1 == o->count) break;
 

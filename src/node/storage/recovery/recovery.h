@@ -3,6 +3,7 @@
 #ifndef OTTLA_NODE_STORAGE_RECOVERY_RECOVERY_H
 #define OTTLA_NODE_STORAGE_RECOVERY_RECOVERY_H
 
+#include "node/storage/recovery/decisions.h"
 #include "node/storage/repair/damage_internal.h"
 
 struct recovery {
@@ -14,9 +15,14 @@ struct recovery {
     bool rebuild_epochs;
     bool epochs_disagree; /* several batches in a row contradict them */
     struct found_files found;
-    struct saved_damage saved; /* row 17: the damage that was known then */
+    struct saved_damage saved; /* the damage that .ottla-incomplete lists */
     bool sums_were_cut;        /* the checksums describe bytes that are gone */
 };
+
+/* Gathers the facts about the log, and returns their row of the table. If the row finds a loss, that is
+ * noted here; the caller applies its action. */
+const struct recovery_row *recovery_decide(const struct recovery *c, const struct recovery_row *rows,
+                                           uint32_t segment_facts);
 
 /* ---- recover_segments.c ---- */
 
@@ -44,7 +50,5 @@ void recovery_find_next_epoch(struct log *l, struct segment *s, struct verify_li
 bool recovery_doubts_epoch(const struct recovery *c, const struct segment *s, const struct stretch *batch);
 /* Replaces the list by the epochs that the headers of all batches have. */
 int recovery_rebuild_epochs(struct log *l);
-/* After the last batch: notes a loss if nothing proves the epochs. */
-void recovery_conclude_epochs(const struct recovery *c);
 
 #endif

@@ -1250,7 +1250,7 @@ static void killed_after_an_epoch_without_records(void **state) {
     }
 }
 
-/* ---- the rows of recover.c that need damage by hand ---- */
+/* ---- recoveries that need damage by hand ---- */
 
 static void shell(struct env *e, const char *what) {
     char command[256];
@@ -1295,7 +1295,7 @@ static void a_damaged_header_is_the_log_s_own(void **state) {
 /* The same for records that cannot be decompressed: followers accept what their leader has if the checksum is
  * right. */
 /* A killed process has left a damaged record among those that recovery reads. The log keeps its end. */
-static void row_16_damaged_before_the_tail(void **state) {
+static void recovery_with_damage_before_the_tail(void **state) {
     struct env *e = *state;
     char command[160];
     fill(e, 100, 1, 1000);
@@ -1333,7 +1333,7 @@ static void records_that_nobody_can_read_are_the_log_s_own(void **state) {
     log_unlock(e->l);
 }
 
-static void row_4_index_missing_or_wrong(void **state) {
+static void recovery_with_a_missing_or_wrong_index(void **state) {
     struct env *e = *state;
     fill(e, 100, 1, 1000);
     damage(e, true, "rm *.index", 0, 100);
@@ -1343,13 +1343,13 @@ static void row_4_index_missing_or_wrong(void **state) {
     damage(e, true, "truncate -s 10485756 00000000000000000000.timeindex", 0, 104);
 }
 
-static void row_5_clean_but_torn(void **state) {
+static void recovery_with_a_torn_tail_after_a_clean_stop(void **state) {
     struct env *e = *state;
     fill(e, 100, 1, 1000);
     damage(e, true, "printf garbage >> 00000000000000000000.log", 0, 100);
 }
 
-static void row_7_and_13_no_segment(void **state) {
+static void recovery_with_no_segment(void **state) {
     struct env *e = *state;
     fill(e, 10, 1, 1000);
     assert_int_equal(log_delete_records(e->l, 10), 0);
@@ -1358,7 +1358,7 @@ static void row_7_and_13_no_segment(void **state) {
     shell(e, "test ! -e 00000000000000000007.index");
 }
 
-static void row_8_end_below_start(void **state) {
+static void recovery_with_an_end_below_the_start(void **state) {
     struct env *e = *state;
     fill(e, 100, 1, 1000);
     assert_int_equal(log_delete_records(e->l, 50), 0);
@@ -1366,14 +1366,14 @@ static void row_8_end_below_start(void **state) {
     damage(e, false, "truncate -s 10640 *.log && rm -f *index ../.ottla-boot ../recovery-point*", 50, 50);
 }
 
-static void row_9_epochs(void **state) {
+static void recovery_with_unusable_epochs(void **state) {
     struct env *e = *state;
     fill(e, 10, 1, 1000);
     damage(e, true, "echo nonsense > leader-epoch-checkpoint", 0, 10);
     assert_int_equal(log_epoch_for_offset(e->l, 4), 3);
 }
 
-static void row_10_snapshots(void **state) {
+static void recovery_with_unusable_snapshots(void **state) {
     struct env *e = *state;
     struct batch_options o = BATCH_OPTIONS_NONE;
     o.producer_id = 4;
@@ -1387,7 +1387,7 @@ static void row_10_snapshots(void **state) {
     assert_true(put(e, &o, 10, 10, now, 0).duplicate);
 }
 
-static void row_11_and_12_leftovers(void **state) {
+static void recovery_with_leftovers(void **state) {
     struct env *e = *state;
     e->config.segment_bytes = 20000;
     fill(e, 50, 1, 1000); /* segments of 18 records */
@@ -1405,7 +1405,7 @@ static void row_11_and_12_leftovers(void **state) {
     shell(e, "test ! -e 00000000000000000000.log.swap");
 }
 
-static void row_6_and_14_gap_after_a_cut(void **state) {
+static void recovery_with_a_gap_after_a_cut(void **state) {
     struct env *e = *state;
     e->config.segment_bytes = 20000;
     fill(e, 50, 1, 1000);
@@ -1471,15 +1471,15 @@ int main(void) {
         cmocka_unit_test_setup_teardown(records_that_nobody_can_read_are_the_log_s_own, setup, teardown),
         cmocka_unit_test_setup_teardown(a_reader_that_keeps_up_reads_from_memory, setup, teardown),
         cmocka_unit_test_setup_teardown(every_offset_is_found_among_large_and_small_batches, setup, teardown),
-        cmocka_unit_test_setup_teardown(row_4_index_missing_or_wrong, setup, teardown),
-        cmocka_unit_test_setup_teardown(row_5_clean_but_torn, setup, teardown),
-        cmocka_unit_test_setup_teardown(row_7_and_13_no_segment, setup, teardown),
-        cmocka_unit_test_setup_teardown(row_8_end_below_start, setup, teardown),
-        cmocka_unit_test_setup_teardown(row_9_epochs, setup, teardown),
-        cmocka_unit_test_setup_teardown(row_10_snapshots, setup, teardown),
-        cmocka_unit_test_setup_teardown(row_11_and_12_leftovers, setup, teardown),
-        cmocka_unit_test_setup_teardown(row_16_damaged_before_the_tail, setup, teardown),
-        cmocka_unit_test_setup_teardown(row_6_and_14_gap_after_a_cut, setup, teardown),
+        cmocka_unit_test_setup_teardown(recovery_with_a_missing_or_wrong_index, setup, teardown),
+        cmocka_unit_test_setup_teardown(recovery_with_a_torn_tail_after_a_clean_stop, setup, teardown),
+        cmocka_unit_test_setup_teardown(recovery_with_no_segment, setup, teardown),
+        cmocka_unit_test_setup_teardown(recovery_with_an_end_below_the_start, setup, teardown),
+        cmocka_unit_test_setup_teardown(recovery_with_unusable_epochs, setup, teardown),
+        cmocka_unit_test_setup_teardown(recovery_with_unusable_snapshots, setup, teardown),
+        cmocka_unit_test_setup_teardown(recovery_with_leftovers, setup, teardown),
+        cmocka_unit_test_setup_teardown(recovery_with_damage_before_the_tail, setup, teardown),
+        cmocka_unit_test_setup_teardown(recovery_with_a_gap_after_a_cut, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
