@@ -11,7 +11,6 @@
 #include "base/err.h"
 #include "base/io/thread.h"
 #include "base/log.h"
-#include "node/storage/cut_file.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/keys/key_internal.h"
@@ -279,17 +278,10 @@ int log_retain_and_report(struct log *l, int64_t now_ms, int64_t *last_expired) 
 
 /* ---- truncation ---- */
 
-static void cut_path(const struct log *l, char path[LOG_PATH + 32]) {
-    log_path(l, path);
-    size_t n = strlen(path);
-    snprintf(path + n, LOG_PATH + 32 - n, "/" CUT_FILE);
-}
-
 /* A cut changes many files and may leave any mixture of them behind. .ottla-cut, written before it, says from
  * where on nothing is to be believed; it goes when a recovery point that is low enough has been checkpointed.
  */
 static int announce_cut(struct log *l, int64_t offset) {
-    char path[LOG_PATH + 32], text[CUT_TEXT_MAX];
     if (l->clean_point > offset) logdir_set_clean_point(l, offset);
     l->start_moved = true;
     l->cuts++;
@@ -303,8 +295,7 @@ static int announce_cut(struct log *l, int64_t offset) {
     if (!l->on_disk) return 0;
     ASSERT(offset >= 0 && !l->open->flushing && !l->open->queued);
     int64_t lowest = l->cut_offset >= 0 && l->cut_offset < offset ? l->cut_offset : offset;
-    cut_path(l, path);
-    int err = fs_write_atomic(log_fs(l), path, text, cut_file_format(lowest, text));
+    int err = marker_write(l, MARKER_CUT, lowest, 0);
     if (err) return err;
     l->cut_offset = lowest;
     l->cut_known = false;
@@ -317,12 +308,8 @@ static int announce_cut(struct log *l, int64_t offset) {
 
 /* An empty .ottla-cut. It needs no sync: whatever of the log outlives a power cut comes after it. */
 int log_begin_anew(struct log *l) {
-    char path[LOG_PATH + 32];
-    struct file *f = NULL;
-    cut_path(l, path);
     bool lent = log_lend(l);
-    int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE | FS_TRUNC, &f);
-    file_unref(f);
+    int err = marker_create(l, MARKER_CUT, FS_TRUNC);
     log_reclaim(l, lent);
     if (err) return err;
     l->cut_offset = 0;
@@ -331,7 +318,7 @@ int log_begin_anew(struct log *l) {
 }
 
 void log_cut_done(struct log *l) {
-    char path[LOG_PATH + 32];
+    char path[LOG_PATH];
     ASSERT(log_is_locked(l));
     if (l->cut_offset < 0 || !l->cut_known || !l->on_disk) return;
     log_keep_lock(l, KEEP_TO_CHANGE_HISTORY);
@@ -348,8 +335,7 @@ void log_cut_done(struct log *l) {
         return;
     }
 
-    cut_path(l, path);
-    fs_unlink(log_fs(l), path); /* one that stays costs a slower recovery */
+    marker_remove(l, MARKER_CUT); /* one that stays costs a slower recovery */
     l->cut_offset = -1;
 }
 

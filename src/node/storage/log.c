@@ -37,6 +37,11 @@ void log_file_path(const struct log *l, int64_t base, const char *suffix, char p
     ASSERT(n > 0 && n < LOG_PATH);
 }
 
+const char *log_entry_path(const struct log *l, const char *name, char path[LOG_PATH]) {
+    snprintf(path, LOG_PATH, "%s/%s/%s", logdir_path(l->dir), l->name, name);
+    return path;
+}
+
 /* "topic-7", also with ".<id>-future" or "-stray": where the topic ends and which partition it is. */
 static bool split_name(const char *name, uint16_t *topic_len, int32_t *partition) {
     const char *end = name + strlen(name), *dot = strrchr(name, '.');

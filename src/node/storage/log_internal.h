@@ -5,7 +5,7 @@
  *   recover*.c   from files to a log             segment*.c   one segment; index.c
  *   identity.c   which topic it is of            remote_part.c     a remote part; export.c
  *   open_files.c how many of them are open       writeback.c  so that a flush has little to do
- *   log_lock.c   its lock, and lending it
+ *   log_lock.c   its lock, and lending it        markers.c    small files that record its state
  * README.md has the folders.
  *
  * Invariants of an open log, asserted by log_check:
@@ -24,6 +24,7 @@
 #include "node/storage/epochs.h"
 #include "node/storage/log.h"
 #include "node/storage/log_lock.h"
+#include "node/storage/markers.h"
 #include "node/storage/producers/producers.h"
 #include "node/storage/segment_files.h"
 
@@ -48,10 +49,6 @@ struct batch_place {
     bool recent;  /* written a moment ago: it need not come from the disk */
     bool damaged; /* it is no batch, but a damaged range */
 };
-#define REMOTE_FILE ".ottla-remote" /* remote_part.c */
-#define CUT_FILE ".ottla-cut"       /* change.c */
-#define LACKS_FILE ".ottla-lacks"   /* loss.c */
-#define GAPS_FILE ".ottla-gaps"     /* likewise */
 
 /* A log may have very many of them: what only an open one needs is in `files`. */
 struct segment {
@@ -217,6 +214,8 @@ void log_forget_left_to_store(const struct log *l);
 /* log.c */
 void log_path(const struct log *l, char path[LOG_PATH]);
 void log_file_path(const struct log *l, int64_t base, const char *suffix, char path[LOG_PATH]);
+/* Writes the path of a name in the log's folder, and returns `path`. */
+const char *log_entry_path(const struct log *l, const char *name, char path[LOG_PATH]);
 struct fs *log_fs(const struct log *l);
 void log_check(const struct log *l);
 /* Does the log start lie below the local start? */

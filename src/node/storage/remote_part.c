@@ -6,28 +6,21 @@
  * 2. A crash may leave the log start too low, never too high. A start that is too high would delete remote
  *    records; the leader corrects one that is too low (node/server/tiering/gaps.c).
  * 3. Before the local start moves, .ottla-remote says which records are left to the store. So they are missed
- *    even if all else that records them is lost. It holds the first offset and the end, with 8 bytes each,
- *    and their CRC-32C. A log without records has it too, with an empty range.
- * 4. .ottla-unchecked has the same layout, with the offsets that a leader may have used a second time.
+ *    even if all else that records them is lost. A log without records has it too, with an empty range.
+ * 4. .ottla-unchecked has the offsets that a leader may have used a second time.
  * 5. .ottla-use-store is the operator's decision about this log, so it goes when the log starts over. */
 #include "node/storage/remote_part.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/bytes.h"
-#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/search.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/directory/logdir.h"
 
-#define UNCHECKED_FILE ".ottla-unchecked"
-#define USE_STORE_FILE ".ottla-use-store"
-
 enum { DROP_SLICE = 16 }; /* segments that go while the log's lock is held */
-enum { NOTE_AT_END = 8, NOTE_AT_CRC = 16, NOTE_BYTES = 20, NOTE_PATH = LOG_PATH + sizeof UNCHECKED_FILE };
 
 void log_lineage(const struct log *l, struct lineage *lineage) {
     ASSERT(l->open && log_is_locked(l));
@@ -59,63 +52,29 @@ bool log_may_be_copied(const struct log *l, int64_t offset) {
 
 /* ---- what is left to the store ---- */
 
-static void note_path(const struct log *l, const char *name, char path[NOTE_PATH]) {
-    char dir[LOG_PATH];
-    log_path(l, dir);
-    snprintf(path, NOTE_PATH, "%s/%s", dir, name);
-}
-
-static int write_note(struct fs *fs, const char *path, int64_t from, int64_t to) {
-    uint8_t note[NOTE_BYTES];
-    put_i64(note, from);
-    put_i64(note + NOTE_AT_END, to);
-    put_u32(note + NOTE_AT_CRC, crc32c(0, note, NOTE_AT_CRC));
-    return fs_write_atomic(fs, path, note, sizeof note);
-}
-
-/* With the lock, because a move renames the folder. */
-static void read_note(const struct log *l, const char *name, int64_t *from, int64_t *to) {
-    char path[NOTE_PATH];
-    uint8_t *note = NULL;
-    size_t len = 0;
-
-    note_path(l, name, path);
-    int err = fs_read_all(log_fs(l), path, NOTE_BYTES, &note, &len);
-
-    *from = 0;
-    *to = err == OE_NOTFOUND ? 0 : INT64_MAX;
-    if (!err && len == NOTE_BYTES && get_u32(note + NOTE_AT_CRC) == crc32c(0, note, NOTE_AT_CRC)) {
-        *from = get_i64(note);
-        *to = get_i64(note + NOTE_AT_END);
-    }
-    free(note);
-}
-
 void log_left_to_store(struct log *l, int64_t *from, int64_t *to) {
+    struct marker_value range;
     log_lock(l);
-    read_note(l, REMOTE_FILE, from, to);
+    marker_read(l, MARKER_REMOTE, &range);
     log_unlock(l);
+
+    *from = range.first;
+    *to = range.second;
 }
 
 /* One that stays only keeps the log start from moving by itself. */
-void log_forget_left_to_store(const struct log *l) {
-    char path[NOTE_PATH];
-    note_path(l, REMOTE_FILE, path);
-    fs_unlink(log_fs(l), path);
-}
+void log_forget_left_to_store(const struct log *l) { marker_remove(l, MARKER_REMOTE); }
 
 int log_lower_start(struct log *l, int64_t start, int64_t now_ms) {
-    char path[NOTE_PATH];
     ASSERT(log_is_locked(l));
     struct logdir *dir = l->dir;
     int err = l->deleted ? OE_OFFLINE : log_open(l, now_ms);
     bool moves = !err && l->config->remote_storage && start < log_start_offset(l);
 
     if (moves) {
-        note_path(l, REMOTE_FILE, path);
         log_keep_lock(l, KEEP_FOR_TIERING);
         err = log_prepare(l, now_ms);
-        if (!err) err = write_note(log_fs(l), path, start, l->start);
+        if (!err) err = marker_write(l, MARKER_REMOTE, start, l->start);
         if (!err) move_local_start(l, start, l->start);
         l->start_moved = true;
         if (!err) err = checksums_save_durably(l);
@@ -137,58 +96,45 @@ bool log_lost_local_part(const struct log *l) {
 }
 
 bool log_is_blank(const struct log *l) {
-    char path[NOTE_PATH];
-    struct fs_stat st;
-    if (l->end > 0) return false;
-
-    note_path(l, REMOTE_FILE, path);
-    return !l->on_disk || fs_stat(log_fs(l), path, &st);
+    return l->end <= 0 && (!l->on_disk || marker_stat(l, MARKER_REMOTE));
 }
 
 int log_note_no_records(struct log *l, int64_t now_ms) {
-    char path[NOTE_PATH];
     ASSERT(!l->end);
-    note_path(l, REMOTE_FILE, path);
 
     log_keep_lock(l, KEEP_FOR_TIERING);
     int err = log_prepare(l, now_ms);
-    if (!err) err = write_note(log_fs(l), path, 0, 0);
+    if (!err) err = marker_write(l, MARKER_REMOTE, 0, 0);
     if (!err) err = fs_sync_dir(log_fs(l), logdir_path(l->dir));
     if (err == OE_NOSPC) return err; /* the log can do without */
-    return err ? log_failed(l, err, "writing " REMOTE_FILE) : 0;
+    return err ? log_failed(l, err, "writing .ottla-remote") : 0;
 }
 
 int log_note_unchecked(struct log *l, int64_t now_ms) {
-    char path[NOTE_PATH];
     if (log_unchecked_from(l) <= l->end) return 0;
-    note_path(l, UNCHECKED_FILE, path);
 
     log_keep_lock(l, KEEP_FOR_TIERING);
     int err = log_prepare(l, now_ms);
-    if (!err) err = write_note(log_fs(l), path, l->end, INT64_MAX);
+    if (!err) err = marker_write(l, MARKER_UNCHECKED, l->end, INT64_MAX);
     if (err == OE_NOSPC) return err;
-    return err ? log_failed(l, err, "writing " UNCHECKED_FILE) : 0;
+    return err ? log_failed(l, err, "writing .ottla-unchecked") : 0;
 }
 
 int64_t log_unchecked_from(const struct log *l) {
-    int64_t from, to;
-    read_note(l, UNCHECKED_FILE, &from, &to);
-    return from < to ? from : INT64_MAX;
+    struct marker_value range;
+    marker_read(l, MARKER_UNCHECKED, &range);
+    return range.first < range.second ? range.first : INT64_MAX;
 }
 
 void log_forget_unchecked(struct log *l) {
-    char path[NOTE_PATH];
     log_keep_lock(l, KEEP_FOR_TIERING);
-    note_path(l, UNCHECKED_FILE, path);
-    fs_unlink(log_fs(l), path);
+    marker_remove(l, MARKER_UNCHECKED);
 }
 
 bool log_yields_to_store(const struct log *l, struct strbuf *path) {
-    char name[NOTE_PATH];
-    struct fs_stat st;
-    note_path(l, USE_STORE_FILE, name);
-    strbuf_adds(path, name);
-    return !fs_stat(log_fs(l), name, &st);
+    char name[LOG_PATH];
+    strbuf_adds(path, log_entry_path(l, marker_name(MARKER_USE_STORE), name));
+    return !marker_stat(l, MARKER_USE_STORE);
 }
 
 /* ---- snapshots of the producers ---- */
@@ -231,10 +177,12 @@ bool log_misses_remote_producers(const struct log *l) {
     const struct log_open *o = l->open;
     if (!l->config->remote_storage || !o->count) return false;
 
-    int64_t base = o->segments[0].base, from, to;
+    int64_t base = o->segments[0].base;
     if (log_start_offset(l) >= base || producers_has_snapshot(&o->producers, base)) return false;
-    read_note(l, REMOTE_FILE, &from, &to);
-    return from < base && from < to;
+
+    struct marker_value range;
+    marker_read(l, MARKER_REMOTE, &range);
+    return range.first < base && range.first < range.second;
 }
 
 bool log_awaits_snapshot(const struct log *l) {
@@ -291,12 +239,11 @@ static int skip_to_local_start(struct log *l, const struct lineage *lineage, con
                                size_t len, int64_t now_ms) {
     struct log_open *o = l->open;
     int64_t offset = lineage->local_start;
-    char dir[LOG_PATH], path[LOG_PATH], note[NOTE_PATH];
+    char dir[LOG_PATH], path[LOG_PATH];
     log_path(l, dir);
     log_file_path(l, offset, ".snapshot", path);
-    note_path(l, REMOTE_FILE, note);
 
-    int err = write_note(log_fs(l), note, lineage->start, offset);
+    int err = marker_write(l, MARKER_REMOTE, lineage->start, offset);
     if (!err) err = fs_write_atomic(log_fs(l), path, snapshot, len);
     if (err) return err;
     producers_found_snapshot(&o->producers, offset);
@@ -334,10 +281,8 @@ int log_start_over(struct log *l, const struct lineage *lineage, const uint8_t *
     ASSERT(0 <= lineage->start && lineage->start <= lineage->local_start);
     if (len && !producers_snapshot_is_whole(snapshot, len)) return OE_CORRUPT;
 
-    char decision[NOTE_PATH];
     int err = log_truncate_fully(l, lineage->start, now_ms);
-    note_path(l, USE_STORE_FILE, decision);
-    if (!err && l->on_disk) fs_unlink(log_fs(l), decision);
+    if (!err && l->on_disk) marker_remove(l, MARKER_USE_STORE);
     if (err || lineage->start == lineage->local_start) return err;
 
     /* Without a file, a recovery would take the snapshot for lost. */
@@ -424,15 +369,15 @@ static int drop_segments(struct log *l, int count, int64_t stored_to, int64_t no
  * meanwhile, and write a note of its own. So this one has another name until the lock shows that it still
  * holds. OE_AGAIN: it does not. */
 static int note_drop(struct log *l, const struct lineage *lineage, int64_t to) {
-    char dir[LOG_PATH], note[NOTE_PATH], next[NOTE_PATH + sizeof ".next"];
+    char dir[LOG_PATH], note[LOG_PATH], next[LOG_PATH + sizeof ".next"];
     log_lock(l);
     struct fs *fs = log_fs(l);
     log_path(l, dir);
-    note_path(l, REMOTE_FILE, note);
+    log_entry_path(l, marker_name(MARKER_REMOTE), note);
     log_unlock(l);
 
     snprintf(next, sizeof next, "%s.next", note);
-    int err = write_note(fs, next, lineage->start, to);
+    int err = marker_write_as(fs, next, MARKER_REMOTE, lineage->start, to);
     if (err) return err;
 
     log_lock(l);

@@ -42,10 +42,9 @@ bool earlier_starts_are_damaged(struct logdir *d) {
 }
 
 static bool has_file(const struct log *l, const char *name) {
-    char path[LOG_PATH + 64];
+    char path[LOG_PATH];
     struct fs_stat st;
-    snprintf(path, sizeof path, "%s/%s/%s", l->dir->path, l->name, name);
-    return fs_stat(log_fs(l), path, &st) != OE_NOTFOUND;
+    return fs_stat(log_fs(l), log_entry_path(l, name, path), &st) != OE_NOTFOUND;
 }
 
 static bool is_segment_missed(const struct log *l, long long base) {

@@ -15,7 +15,6 @@
 #include "base/err.h"
 #include "base/vec.h"
 #include "kafka/record/batch.h"
-#include "node/storage/cut_file.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/keys/key_internal.h"
 
@@ -61,10 +60,10 @@ static void see_name(void *to, const char *s, bool is_dir) {
     struct names *all = to;
     struct name n;
     all->any = true;
-    all->cut |= !strcmp(s, CUT_FILE);
-    all->lacks |= !strcmp(s, LACKS_FILE);
-    all->gaps |= !strcmp(s, GAPS_FILE);
-    all->incomplete |= !strcmp(s, INCOMPLETE_FILE);
+    all->cut |= !strcmp(s, marker_name(MARKER_CUT));
+    all->lacks |= !strcmp(s, marker_name(MARKER_LACKS));
+    all->gaps |= !strcmp(s, marker_name(MARKER_GAPS));
+    all->incomplete |= !strcmp(s, marker_name(MARKER_INCOMPLETE));
     all->keys |= !strncmp(s, KEYS_FILE, sizeof KEYS_FILE - 1);
     if (is_dir || strlen(s) < 20 || !parse_name(s, &n)) return;
     vec_push(all, n);
@@ -241,18 +240,15 @@ static void forget_from(struct log *l, int64_t offset) {
 
 /* A truncation may have been done in part. */
 static int read_cut(struct log *l) {
-    char path[LOG_PATH + 32], dir[LOG_PATH];
-    uint8_t *bytes = NULL;
-    size_t n;
-    log_path(l, dir);
-    snprintf(path, sizeof path, "%s/" CUT_FILE, dir);
-    int err = fs_read_all(log_fs(l), path, 64, &bytes, &n);
+    struct marker_value cut;
+    int err = marker_read(l, MARKER_CUT, &cut);
     if (err && err != OE_LIMIT) return err;
-    l->cut_offset = err ? 0 : cut_file_parse((char *)bytes, n);
-    free(bytes);
+    l->cut_offset = cut.first;
     if (l->known) return 0;
-    if (err || n) l->trust = TRUST_FLUSHED;
-    if (!err && !n && !l->writes_are_whole) l->checksums_synced = 0;
+
+    bool is_empty = !err && !cut.size;
+    if (!is_empty) l->trust = TRUST_FLUSHED;
+    if (is_empty && !l->writes_are_whole) l->checksums_synced = 0;
     forget_from(l, l->cut_offset);
     return 0;
 }

@@ -16,7 +16,7 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/remote_part.h"
 
-enum { FILE_LIMIT = 64 << 20, COPY_CHUNK = 1 << 20 };
+enum { COPY_CHUNK = 1 << 20 };
 
 bool log_needs_repair(const struct log *l) { return l->needs_repair || l->lacks_files; }
 
@@ -251,10 +251,6 @@ int segment_end_repair(struct log *l, int64_t base) {
 
 /* ---- incomplete ---- */
 
-static char *incomplete_path(const struct log *l) {
-    return xasprintf("%s/%s/" INCOMPLETE_FILE, logdir_path(l->dir), l->name);
-}
-
 int damage_save(struct log *l) {
     const struct log_damage *d = l->damage;
     if (!log_is_incomplete(l)) return 0;
@@ -266,10 +262,8 @@ int damage_save(struct log *l) {
     for (int i = 0; i < d->count; i++)
         strbuf_addf(&text, "%lld %lld\n", (long long)d->ranges[i].from, (long long)d->ranges[i].to);
 
-    char *path = incomplete_path(l);
     int err = logdir_begin_changes(l->dir);
-    if (!err) err = fs_write_atomic(log_fs(l), path, text.s, text.len);
-    free(path);
+    if (!err) err = marker_write_bytes(l, MARKER_INCOMPLETE, text.s, text.len);
     strbuf_free(&text);
     return err;
 }
@@ -283,9 +277,8 @@ int damage_make_incomplete(struct log *l, int64_t base) {
 int damage_load(struct log *l, struct saved_damage *saved) {
     uint8_t *text;
     size_t n;
-    char *path = incomplete_path(l), *at, *end;
-    int err = fs_read_all(log_fs(l), path, FILE_LIMIT, &text, &n);
-    free(path);
+    char *at, *end;
+    int err = marker_read_bytes(l, MARKER_INCOMPLETE, &text, &n);
     if (err) return err;
 
     /* If this file is damaged, too, the whole log is read. */
@@ -316,10 +309,8 @@ int damage_make_complete(struct log *l) {
     log_keep_lock(l, KEEP_TO_REPAIR);
 
     /* What was rebuilt may lie below the recovery point, where no later recovery looks. */
-    char *path = incomplete_path(l);
     int err = logdir_sync(l->dir, logdir_next_sync(l->dir));
-    if (!err) err = fs_unlink(log_fs(l), path);
-    free(path);
+    if (!err) err = marker_remove(l, MARKER_INCOMPLETE);
     if (err && err != OE_NOTFOUND) return err;
 
     l->damage->incomplete = -1;

@@ -9,8 +9,6 @@
 #include "node/storage/log_internal.h"
 #include "node/storage/repair/verify.h"
 
-#define INCOMPLETE_FILE ".ottla-incomplete"
-
 struct log_damage {
     struct damaged_range *ranges; /* ascending */
     int count;

@@ -1,12 +1,8 @@
-/* See loss.h. Two files in the log's folder, which earlier versions understand too:
- *
- *   .ottla-lacks   the log lacks files: "<reached offset> <1 if it has started over, else 0>"
- *   .ottla-gaps    empty: the log's gaps are no damage, although it is not compacted
- *
- * The manifest and the write marks repeat the first, because the folder may be what is lost. */
+/* See loss.h. The marker .ottla-lacks says that a log lacks files. The manifest and the write marks repeat
+ * that, because the folder may be what is lost. The marker .ottla-gaps says that a log's gaps are no damage,
+ * although it is not compacted. */
 #include "node/storage/repair/loss.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,7 +15,7 @@
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/remote_part.h"
 
-enum { MARK_PATH = LOG_PATH + 32, MARK_BYTES = 64, BASE_DIGITS = 20 };
+enum { BASE_DIGITS = 20 };
 
 bool log_may_lack_records(const struct log *l) { return l->lacks_files || log_is_incomplete(l); }
 bool log_lacks_files(const struct log *l) { return l->lacks_files; }
@@ -43,43 +39,31 @@ void log_note_in_sync(struct log *l) {
     if (is_intact && !log_has_flushed_all(l)) log_set_flushed_since(l, l->end);
 }
 
-static const char *mark_path(const struct log *l, const char *name, char path[MARK_PATH]) {
-    snprintf(path, MARK_PATH, "%s/%s/%s", l->dir->path, l->name, name);
-    return path;
-}
-
 /* ---- gaps ---- */
 
 /* Where the file cannot be written, nothing else can. */
 void log_keep_gap(struct log *l) {
-    char path[MARK_PATH];
-    struct file *file = NULL;
+    char path[LOG_PATH];
     if (l->has_gaps) return;
     log_keep_lock(l, KEEP_FOR_GAP);
 
     l->has_gaps = true;
-    int err = fs_open(log_fs(l), mark_path(l, GAPS_FILE, path), FS_WRITE | FS_CREATE, &file);
-    file_unref(file);
-    if (!err) fs_sync_dir(log_fs(l), mark_path(l, "", path));
+    if (!marker_create(l, MARKER_GAPS, 0)) fs_sync_dir(log_fs(l), log_entry_path(l, "", path));
 }
 
 void log_forget_gaps(struct log *l) {
-    char path[MARK_PATH];
     ASSERT(!l->size && l->start == l->end);
-    if (l->has_gaps) fs_unlink(log_fs(l), mark_path(l, GAPS_FILE, path));
+    if (l->has_gaps) marker_remove(l, MARKER_GAPS);
     l->has_gaps = false;
 }
 
 /* ---- the state ---- */
 
 int loss_save(struct log *l) {
-    char path[MARK_PATH], text[MARK_BYTES];
     write_marks_note_lack(l);
     if (!l->lacks_files || !l->on_disk) return 0;
     log_keep_lock(l, KEEP_TO_REPAIR);
-
-    int n = snprintf(text, sizeof text, "%lld %d\n", (long long)l->reached, l->rebuilding);
-    return fs_write_atomic(log_fs(l), mark_path(l, LACKS_FILE, path), text, (size_t)n);
+    return marker_write(l, MARKER_LACKS, l->reached, l->rebuilding);
 }
 
 void loss_note(struct log *l, const char *why) {
@@ -129,43 +113,34 @@ int loss_note_removal(struct log *l) {
 }
 
 void loss_load(struct log *l) {
-    char path[MARK_PATH];
-    uint8_t *text = NULL;
-    size_t n;
-    long long reached = 0;
-    int rebuilding = 0;
     if (l->known && l->lacks_files) return;
 
     /* An earlier version left it empty. If it is damaged, the log starts over once more. */
-    if (!fs_read_all(log_fs(l), mark_path(l, LACKS_FILE, path), MARK_BYTES, &text, &n))
-        sscanf((char *)text, "%18lld %1d", &reached, &rebuilding);
-    free(text);
+    struct marker_value saved;
+    marker_read(l, MARKER_LACKS, &saved);
 
     l->lacks_files = true;
-    l->rebuilding = rebuilding == 1;
-    if (l->reached <= 0 && reached > 0) l->reached = reached;
+    l->rebuilding = saved.second == 1;
+    if (l->reached <= 0 && saved.first > 0) l->reached = saved.first;
     write_marks_note_lack(l);
 }
 
 int log_set_unconfirmed(struct log *l, bool unconfirmed) {
-    char path[MARK_PATH];
     ASSERT(log_is_locked(l));
     if (l->lacks_files || !l->on_disk) return 0;
     log_keep_lock(l, KEEP_TO_REPAIR);
-
-    mark_path(l, LACKS_FILE, path);
-    return unconfirmed ? fs_write_atomic(log_fs(l), path, "", 0) : fs_unlink(log_fs(l), path);
+    return unconfirmed ? marker_write_bytes(l, MARKER_LACKS, "", 0) : marker_remove(l, MARKER_LACKS);
 }
 
 int log_note_caught_up(struct log *l) {
-    char path[MARK_PATH];
+    char path[LOG_PATH];
     ASSERT(log_is_locked(l));
     if (!l->lacks_files) return 0;
     log_keep_lock(l, KEEP_TO_REPAIR);
 
     int err = logdir_begin_changes(l->dir);
-    if (!err) err = fs_unlink(log_fs(l), mark_path(l, LACKS_FILE, path));
-    if (!err) err = fs_sync_dir(log_fs(l), mark_path(l, "", path));
+    if (!err) err = marker_remove(l, MARKER_LACKS);
+    if (!err) err = fs_sync_dir(log_fs(l), log_entry_path(l, "", path));
     if (err && err != OE_NOTFOUND) return log_failed(l, err, "ending a rebuild");
 
     l->lacks_files = l->rebuilding = false;
@@ -218,13 +193,13 @@ void loss_check_folder(struct log *l) {
 /* And all snapshots. The next recovery would take these files for parts of the rebuilt log. */
 static int remove_strangers(struct log *l) {
     ASSERT(log_must_rebuild(l));
-    char path[MARK_PATH];
+    char path[LOG_PATH];
     struct strangers found;
     int err = find_strangers(l, &found);
     if (!err && found.names.n) err = logdir_begin_changes(l->dir);
 
     for (int i = 0; !err && i < found.names.n; i++) {
-        err = fs_unlink(log_fs(l), mark_path(l, found.names.at[i], path));
+        err = fs_unlink(log_fs(l), log_entry_path(l, found.names.at[i], path));
         if (err == OE_NOTFOUND) err = 0;
     }
     free_strangers(&found);
