@@ -141,9 +141,9 @@ void log_set_replicated(struct log *l, bool replicated) {
 
 bool log_is_open(const struct log *l) { return l->open != NULL; }
 bool log_knows_end(struct log *l) {
-    bool unseen = l->end_known && !l->known && !l->metadata && !uuid_is_zero(&l->topic_id);
-    if (unseen && log_is_former(l)) l->end_known = false;
-    return (l->known || l->end_known) && l->start <= l->end && !l->lacks_files;
+    bool unseen = l->known_offsets == END_KNOWN && !l->metadata && !uuid_is_zero(&l->topic_id);
+    if (unseen && log_is_former(l)) l->known_offsets = OFFSETS_UNKNOWN;
+    return l->known_offsets != OFFSETS_UNKNOWN && l->start <= l->end && !l->lacks_files;
 }
 int64_t log_last_used(const struct log *l) { return l->last_used; }
 const struct log_config *log_config(const struct log *l) { return l->config; }
@@ -206,7 +206,7 @@ void log_check(const struct log *l) {
     ASSERT(l->size >= 0 && l->copied >= 0);
     ASSERT(!l->cleaning || !l->future); /* a copy is cleaned when it has taken its place */
     if (!o) return;
-    ASSERT(l->known && !l->unverified && !l->must_be_read);
+    ASSERT(log_knows_offsets(l) && !l->unverified && !l->must_be_read);
     ASSERT((o->queued == 0) == (o->queued_bytes == 0) && (o->queued || !o->aborts.n));
     ASSERT(o->bound_offset <= l->end);
     ASSERT(o->producers.snapshot_at <= o->producers.end_offset);
@@ -260,9 +260,10 @@ int log_open(struct log *l, int64_t now_ms) {
         l->config->segment_jitter_ms && most > 0 ? (int64_t)(logdir_random(l->dir) % (uint64_t)most) : 0;
     l->trust = TRUST_ALL;
     l->unverified = l->must_be_read = l->noted = false;
-    l->known = l->writes_are_whole = true;
+    l->known_offsets = START_AND_END_KNOWN;
+    l->writes_are_whole = true;
     l->written = 0;
-    l->written_is_least = l->journal_is_current = false;
+    l->written_source = WRITTEN_BY_MARKS;
     l->latest_epoch = epochs_latest(&o->epochs);
     if (l->lacks_files) logdir_tell_damage(l->dir);
     write_marks_note(l);

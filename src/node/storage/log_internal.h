@@ -75,6 +75,13 @@ struct log_place {
 /* How much of a log on disk is to be believed; recover.c. */
 enum log_trust { TRUST_ALL, TRUST_WRITES, TRUST_FLUSHED };
 
+/* Did the recovery find the log's checksum file usable? */
+enum checksums_loss {
+    CHECKSUMS_NOT_LOST, /* it was, or the log has never had one */
+    CHECKSUMS_GIVEN_UP, /* a full disk has cost it */
+    CHECKSUMS_DAMAGED,  /* it is missing, damaged or out of date */
+};
+
 struct log_open {
     struct segment *segments;
     int count, cap;
@@ -111,8 +118,7 @@ struct log_open {
     struct log_place newest_from; /* and those from here on */
     int64_t newest_since_ms;      /* since then; monotonic */
     struct checksums checksums;
-    bool lost_checksums;    /* the log had a checksum file, and this recovery cannot use it */
-    bool damaged_checksums; /* and a full disk is not the reason */
+    uint8_t checksums_loss; /* enum checksums_loss */
     struct cond flushed;
     struct cond reclaimed;   /* the lock is no longer lent */
     bool turns_readers_away; /* until then */
@@ -126,6 +132,16 @@ struct log_open {
 
 /* What the thread that has a log's mutex may do (log_lock.h). */
 enum log_hold { HOLD_NONE, HOLD_PLAIN, HOLD_ADMITS_READERS, HOLD_KEPT };
+
+/* Which offsets of a closed log are right. An open log knows both. */
+enum log_known { OFFSETS_UNKNOWN, END_KNOWN /* from an earlier run */, START_AND_END_KNOWN };
+
+/* Where log.written comes from. If that is a journal, flushed records may follow it. */
+enum written_source {
+    WRITTEN_BY_MARKS,       /* the write marks, or closing the log in this run */
+    WRITTEN_BY_OLD_JOURNAL, /* another program may have used the directory since */
+    WRITTEN_BY_JOURNAL,
+};
 
 struct log {
     struct mutex lock;
@@ -170,6 +186,8 @@ struct log {
     int copied;                /* moves that copy it: it is not cleaned meanwhile */
     uint16_t topic_len;
     uint8_t trust;             /* enum log_trust, of what is on disk, until it has been opened */
+    uint8_t known_offsets;     /* enum log_known */
+    uint8_t written_source;    /* enum written_source */
     bool on_disk;              /* its directory exists */
     _Atomic bool lacks_files;  /* log_lacks_files */
     bool rebuilding;           /* it lacks files, and has started over */
@@ -177,15 +195,12 @@ struct log {
     bool start_moved;          /* since the last clean stop, so the manifest may not know it */
     bool misses_segments;      /* until it is opened: the write marks have more closed segments */
     bool writes_are_whole;     /* no power cut has come since it was last open */
-    bool written_is_least;     /* `written` is from the journal: flushed records may follow */
-    bool journal_is_current;   /* with that: no other program has used the directory since */
     bool epochs_unproven;      /* its checksums were damaged, and not all batches have been read since */
     bool had_open_txns;        /* when it was closed */
     bool epochs_noted;         /* the files have the epochs of all records below `written` */
     bool has_gaps;             /* log_keep_gap */
     bool metadata;             /* partition.metadata is known to be there */
-    bool future, known;        /* known: end and start are right though it is closed */
-    bool end_known;            /* the end is, though an earlier run has closed it */
+    bool future;               /* log_is_future */
     bool start_inside;         /* only the checkpoint knows the start: log_note_start */
     bool cleaning;             /* its segments stay until that is over, unless the log is cut or deleted */
     _Atomic bool uncleanable;  /* a cleaning failed, and would again; metrics read it without the lock */
@@ -218,6 +233,7 @@ void log_file_path(const struct log *l, int64_t base, const char *suffix, char p
 const char *log_entry_path(const struct log *l, const char *name, char path[LOG_PATH]);
 struct fs *log_fs(const struct log *l);
 void log_check(const struct log *l);
+static inline bool log_knows_offsets(const struct log *l) { return l->known_offsets == START_AND_END_KNOWN; }
 /* Does the log start lie below the local start? */
 static inline bool log_has_remote(const struct log *l) { return l->remote_start >= 0 && !l->all_local; }
 /* Sets start_inside of an open log. */

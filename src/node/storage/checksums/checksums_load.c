@@ -46,11 +46,11 @@ int checksums_read(struct log *l, struct checksum_file *file) {
 
     uint32_t expected = l->writes_are_whole ? l->checksums_written : l->checksums_synced;
     bool counts = file->lineage == l->dir->lineage && !file->damaged && file->sequence >= expected;
-    l->open->lost_checksums = !counts && expected;
-    l->open->damaged_checksums = l->open->lost_checksums && n != GIVEN_UP_BYTES;
-    if (l->open->lost_checksums)
+    if (!counts && expected) {
+        l->open->checksums_loss = n == GIVEN_UP_BYTES ? CHECKSUMS_GIVEN_UP : CHECKSUMS_DAMAGED;
         LOG_WARN("storage", "%s: its checksum file is missing, damaged or out of date, and is rebuilt",
                  l->name);
+    }
     if (!counts) {
         /* The log is going to change without it, so no later recovery may believe its first entries. */
         bool is_ours = file->lineage == l->dir->lineage;

@@ -214,7 +214,7 @@ int logdir_create_log(struct logdir *d, const char *topic, int32_t partition, co
     mutex_unlock(&d->lock);
     if (err) return err;
     if (topic_id) l->topic_id = *topic_id;
-    l->known = true;
+    l->known_offsets = START_AND_END_KNOWN;
     *out = l;
     return 0;
 }
@@ -238,7 +238,7 @@ int logdir_create_future(struct logdir *to, const struct log *l, struct log **fu
     mutex_unlock(&to->lock);
     if (!f) return OE_INVALID;
     f->topic_id = l->topic_id;
-    f->known = true;
+    f->known_offsets = START_AND_END_KNOWN;
     *future = f;
     return 0;
 }
@@ -397,8 +397,8 @@ static int stop_all(struct logdir *d, const struct pinned *p, int64_t now_ms, in
     if ((err = journal_files_remove(d->fs, d->path, (int)(d->journal.oldest % 2)))) return err;
     for (size_t i = 0; i < p->count; i++) {
         struct log *l = p->logs[i];
-        if (l->known) l->recovery_point = l->end;
-        if (l->known) l->checksums_synced = l->checksums_written;
+        if (log_knows_offsets(l)) l->recovery_point = l->end;
+        if (log_knows_offsets(l)) l->checksums_synced = l->checksums_written;
     }
     if ((err = *left ? logdir_checkpoint(d) : logdir_checkpoint_at_stop(d))) return err;
     return *left ? 0 : stop_marker_write(d);

@@ -82,7 +82,7 @@ static void add_line(struct strbuf *b, int *count, const struct log *l, int64_t 
 static void add_manifest_entry(struct strbuf *content, const struct log *l) {
     if ((!l->on_disk && !l->lacks_files) || l->future || l->deleted) return;
 
-    int64_t end = l->known || l->end_known ? l->end : l->recovery_point;
+    int64_t end = l->known_offsets == OFFSETS_UNKNOWN ? l->recovery_point : l->end;
     if (end < l->written) end = l->written;
     if (end < l->reached) end = l->reached;
     struct manifest_entry entry = {.topic_id = uuid_is_zero(&l->topic_id) ? l->listed_id : l->topic_id,

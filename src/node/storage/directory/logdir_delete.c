@@ -320,7 +320,7 @@ static void take_over(struct log *l, struct log *f) {
     l->noted = f->noted;
     l->metadata = f->metadata;
     l->start_inside = f->start_inside;
-    l->known = f->known;
+    l->known_offsets = f->known_offsets;
     l->uncleanable = false;
     l->unverified = l->must_be_read = false;
     l->clean_point = l->clean_seen_end = l->oldest = -1;

@@ -76,9 +76,9 @@ static bool has_copy(const struct logdir *d, const char *name) {
 
 static void set_recovery_point(struct log *l, int64_t offset) {
     l->recovery_point = offset;
-    if (!l->end_known) l->end = offset;
+    if (l->known_offsets == OFFSETS_UNKNOWN) l->end = offset;
     /* A clean stop has flushed everything. 0 may only say that an earlier checkpoint was missing. */
-    l->end_known |= l->trust == TRUST_ALL && offset > 0;
+    if (l->trust == TRUST_ALL && offset > 0) l->known_offsets = END_KNOWN;
 }
 
 static void miss_log(struct logdir *d, const struct manifest_entry *entry) {

@@ -44,7 +44,7 @@ struct log *logdir_revive_log(struct logdir *d, const char *name, const struct u
 
     log_lock(l);
     l->topic_id = *topic;
-    l->known = true;
+    l->known_offsets = START_AND_END_KNOWN;
     l->reached = entry.end;
     loss_note(l, "its folder is gone");
     log_unlock(l);

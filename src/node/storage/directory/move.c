@@ -230,7 +230,7 @@ static int ready(struct log *l, struct log *f, int64_t now_ms) {
     if (l->deleted || f->deleted) return OE_OFFLINE;
     if (f->is_side && (l->dir != f->dir || logdir_is_offline(l->dir))) return OE_RANGE;
     if (!f->is_side && l->dir == f->dir) return OE_EXISTS; /* another move was faster */
-    int err = !logdir_is_offline(l->dir) ? log_open(l, now_ms) : l->known ? 0 : OE_OFFLINE;
+    int err = !logdir_is_offline(l->dir) ? log_open(l, now_ms) : log_knows_offsets(l) ? 0 : OE_OFFLINE;
     if (!err) err = log_open(f, now_ms);
     if (err) return err;
     if (log_may_lack_records(l)) return OE_CORRUPT; /* the copy would not say so */

@@ -322,8 +322,10 @@ static bool is_whole(struct log *l, const struct write_mark *e) {
     if (e->active_bytes) {
         log_file_path(l, e->active, ".log", path);
         if (fs_stat(log_fs(l), path, &st) || st.size < e->active_bytes) return false;
-        l->end_known = e->behind_end && st.size == e->active_bytes;
-        if (l->end_known) l->end = e->behind_end - 1;
+        if (e->behind_end && st.size == e->active_bytes) {
+            l->known_offsets = END_KNOWN;
+            l->end = e->behind_end - 1;
+        }
     }
     return has_older_segments(l, e);
 }
@@ -336,7 +338,7 @@ static bool tells_end(const struct log *l, const struct write_mark *e, enum log_
 }
 
 enum log_left write_marks_enter(struct log *l, uint64_t inode, bool clean, struct write_marks_past *p) {
-    ASSERT(!l->entry && !l->open);
+    ASSERT(!l->entry && !l->open && l->known_offsets == OFFSETS_UNKNOWN);
     bool compares = p->holds && !clean && inode;
     struct write_mark *before = compares ? hashmap_del(&p->logs, &inode, sizeof inode) : NULL;
     enum log_left found = LEFT_UNKNOWN;
@@ -351,7 +353,7 @@ enum log_left write_marks_enter(struct log *l, uint64_t inode, bool clean, struc
                                          : LEFT_WHOLE;
     }
     if (p->failed && found == LEFT_WHOLE) found = LEFT_UNREAD;
-    if (found == LEFT_SHORT || found == LEFT_UNREAD || l->start_moved) l->end_known = false;
+    if (found == LEFT_SHORT || found == LEFT_UNREAD || l->start_moved) l->known_offsets = OFFSETS_UNKNOWN;
     if (before && tells_end(l, before, found)) {
         l->written = before->behind_end - 1;
         if (found == LEFT_WHOLE) l->decided = unpack_decided(before->decided, l->written);

@@ -304,8 +304,7 @@ void journal_tell_ends(struct logdir *d, struct journal_ends *ends, bool was_las
         int64_t reached = was_last_user ? end->written : end->restored;
         if (l && l->trust == TRUST_FLUSHED && l->written < reached) {
             l->written = reached;
-            l->written_is_least = true;
-            l->journal_is_current = was_last_user;
+            l->written_source = was_last_user ? WRITTEN_BY_JOURNAL : WRITTEN_BY_OLD_JOURNAL;
             l->epochs_noted = false;
         }
         free(end->name);

@@ -46,6 +46,7 @@
 static uint32_t gather_facts(const struct recovery *c) {
     const struct log *l = c->log;
     const struct log_open *o = l->open;
+    bool is_new = !l->start && !c->found.checksums.lineage;
     uint32_t facts = 0;
 
     if (l->trust != TRUST_ALL) facts |= CRASHED;
@@ -60,8 +61,8 @@ static uint32_t gather_facts(const struct recovery *c) {
     if (l->lacks_files) facts |= LACKS_FILES;
     if (c->found.incomplete) facts |= WAS_INCOMPLETE;
     if (log_is_incomplete(l)) facts |= IS_INCOMPLETE;
-    if (o->lost_checksums) facts |= SUMS_LOST;
-    if (o->damaged_checksums) facts |= SUMS_DAMAGED | EPOCHS_UNPROVEN;
+    if (o->checksums_loss != CHECKSUMS_NOT_LOST) facts |= SUMS_LOST;
+    if (o->checksums_loss == CHECKSUMS_DAMAGED) facts |= SUMS_DAMAGED | EPOCHS_UNPROVEN;
     if (l->epochs_unproven) facts |= EPOCHS_UNPROVEN;
     if (c->rebuild_epochs || c->epochs_disagree) facts |= EPOCHS_WRONG;
 
@@ -69,7 +70,7 @@ static uint32_t gather_facts(const struct recovery *c) {
     if (l->size && strcmp(l->name, METADATA_LOG) != 0) facts |= HAS_TOPIC_DATA;
     if (c->found.deleted.n) facts |= HAS_DELETIONS;
     if (c->written > l->start) facts |= HAD_RECORDS;
-    if (!l->start && !c->found.checksums.lineage && l->journal_is_current) facts |= NEW_IN_JOURNAL;
+    if (is_new && l->written_source == WRITTEN_BY_JOURNAL) facts |= NEW_IN_JOURNAL;
     if (l->end < l->start) facts |= ENDS_BELOW_START;
     if (o->count && o->segments[0].base > l->start) facts |= BEGINS_ABOVE_START;
     return facts;
@@ -172,7 +173,7 @@ static int recover_segments(struct recovery *c) {
     if (err) return err;
 
     /* Fit what the checkpoints said to what was found. */
-    if (l->trust == TRUST_ALL && !l->known) l->recovery_point = l->end;
+    if (l->trust == TRUST_ALL && !log_knows_offsets(l)) l->recovery_point = l->end;
     if (l->recovery_point > l->end) l->recovery_point = l->end;
     ASSERT(!o->count || l->end >= log_active(l)->base);
     epochs_truncate_end(&o->epochs, l->end);

@@ -102,7 +102,8 @@ int recovery_read_epochs(struct recovery *c) {
     char dir[LOG_PATH];
     log_path(l, dir);
 
-    bool noted = l->noted || l->trust == TRUST_WRITES || (l->written && l->epochs_noted && !l->known);
+    bool noted =
+        l->noted || l->trust == TRUST_WRITES || (l->written && l->epochs_noted && !log_knows_offsets(l));
     int err = epochs_read(&l->open->epochs, log_fs(l), dir, noted);
     if (c->found.checksums.lineage && (!err || err == OE_CORRUPT)) return take_proven_epochs(c, err);
 

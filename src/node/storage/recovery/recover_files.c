@@ -244,7 +244,7 @@ static int read_cut(struct log *l) {
     int err = marker_read(l, MARKER_CUT, &cut);
     if (err && err != OE_LIMIT) return err;
     l->cut_offset = cut.first;
-    if (l->known) return 0;
+    if (log_knows_offsets(l)) return 0;
 
     bool is_empty = !err && !cut.size;
     if (!is_empty) l->trust = TRUST_FLUSHED;
@@ -270,7 +270,7 @@ static bool has_had_records(const struct log *l) {
 static void forget_former_topic(struct log *l) {
     bool is_former = !uuid_is_zero(&l->listed_id) && !uuid_is_zero(&l->topic_id) &&
                      !uuid_equal(&l->listed_id, &l->topic_id);
-    if (!is_former || l->known) return;
+    if (!is_former || log_knows_offsets(l)) return;
 
     l->reached = l->checksums_synced = 0;
     if (!l->writes_are_whole) l->lacks_files = false; /* otherwise the write marks have said so */
@@ -278,7 +278,7 @@ static void forget_former_topic(struct log *l) {
 
 static int read_checksums(struct log *l, struct checksum_file *checksums) {
     int err = checksums_read(l, checksums);
-    if (err || l->known) return err;
+    if (err || log_knows_offsets(l)) return err;
 
     /* A truncation that was interrupted has not saved the offsets after it. */
     checksums_take_offsets(l, checksums);
@@ -298,7 +298,7 @@ int recover_files(struct log *l, struct found_files *found) {
     if (!err && all.cut) err = read_cut(l);
     if (!err && !all.any && l->trust != TRUST_ALL && !has_had_records(l)) err = begin_anew(l);
     forget_former_topic(l);
-    found->was_missing = l->lacks_files && !all.lacks && !l->known;
+    found->was_missing = l->lacks_files && !all.lacks && !log_knows_offsets(l);
     if (found->was_missing) l->lacks_files = false; /* for now, to see what this recovery finds */
     if (!err && all.lacks) loss_load(l);
     l->has_gaps = all.gaps;

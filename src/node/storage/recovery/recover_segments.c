@@ -66,7 +66,7 @@ static struct verify_limits verify_limits_of(const struct recovery *c, const str
     limits.plain_tail = active && active->base == s->base ? active->size : 0;
     if (!l->writes_are_whole && limits.reach > c->written) limits.reach = c->written;
     limits.written_in_gap = !l->written && l->trust != TRUST_ALL && log_may_have_gap(l, c->written);
-    limits.written_is_end = (l->written && !l->written_is_least) || l->trust == TRUST_ALL;
+    limits.written_is_end = (l->written && l->written_source == WRITTEN_BY_MARKS) || l->trust == TRUST_ALL;
     if (s == log_active(l)) return limits;
 
     /* An empty segment may be what a failed roll has left, in the middle of this one's offsets. */

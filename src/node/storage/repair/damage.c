@@ -206,7 +206,7 @@ void segment_note_contradiction(struct log *l, struct segment *s) {
     char path[LOG_PATH];
     struct fs_stat st;
     log_file_path(l, s->base, ".log", path);
-    if (l->known && s != log_active(l) && !fs_stat(log_fs(l), path, &st) && st.size > s->size &&
+    if (log_knows_offsets(l) && s != log_active(l) && !fs_stat(log_fs(l), path, &st) && st.size > s->size &&
         st.size <= INT32_MAX) {
         l->size += st.size - s->size;
         s->size = (uint32_t)st.size;

@@ -35,7 +35,7 @@ void log_set_flushed_since(struct log *l, int64_t offset) {
 }
 
 void log_note_in_sync(struct log *l) {
-    bool is_intact = (l->open || l->known) && !log_may_lack_records(l);
+    bool is_intact = (l->open || log_knows_offsets(l)) && !log_may_lack_records(l);
     if (is_intact && !log_has_flushed_all(l)) log_set_flushed_since(l, l->end);
 }
 
@@ -113,7 +113,7 @@ int loss_note_removal(struct log *l) {
 }
 
 void loss_load(struct log *l) {
-    if (l->known && l->lacks_files) return;
+    if (log_knows_offsets(l) && l->lacks_files) return;
 
     /* An earlier version left it empty. If it is damaged, the log starts over once more. */
     struct marker_value saved;
