@@ -1,5 +1,5 @@
 /* What a recovery decides, as tables. recover.c gathers facts about a log, looks up the row for them, and
- * applies it. Nothing here reads or changes anything, so test_recovery.c can try every combination. */
+ * applies it. Nothing here reads or changes anything, so a test can try every combination. */
 #ifndef OTTLA_NODE_STORAGE_RECOVERY_DECISIONS_H
 #define OTTLA_NODE_STORAGE_RECOVERY_DECISIONS_H
 
@@ -9,7 +9,7 @@ enum recovery_fact {
     /* How the log was left, and what kind of log it is. */
     CRASHED = 1 << 0,     /* its trust is not TRUST_ALL */
     POWER_CUT = 1 << 1,   /* its trust is TRUST_FLUSHED */
-    WRITES_KEPT = 1 << 2, /* the write marks show that the machine has kept running */
+    WRITES_KEPT = 1 << 2, /* no power cut has come since it was last open */
     IN_ORDER = 1 << 3,    /* see struct verify_limits */
     REPLICATED = 1 << 4,
     TIERED = 1 << 5,
