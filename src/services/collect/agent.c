@@ -5,7 +5,7 @@
  * Whenever it is not known what has been committed, at the start and after any failure, the agent fences its
  * earlier self and asks the cluster for the tag:
  *
- *   at the start                     the inputs go on from the state with that tag
+ *   at the start                     the inputs resume from the state with that tag
  *   the tag that was written last    the commit has succeeded, and only its answer was lost
  *   the tag before it, or none       the same batch is sent again
  *   any other                        a second agent runs on a copy of the folder: this one ends
@@ -31,7 +31,8 @@ enum {
     KEEP_ALIVE_MS = 3600 * 1000,
     PAUSE_FIRST_MS = 50,
     PAUSE_LAST_MS = 1000,
-    GRACE_MS = 1000, /* a failure is told only if it lasts so long: a new topic has no leader at first */
+    /* A failure is reported only if it lasts this long: a new topic has no leader at first. */
+    GRACE_MS = 1000,
     RETELL_MS = 60000,
     STATUS_MS = 500,
     STATUS_MS_PER_ROW = 2,
@@ -55,13 +56,13 @@ struct agent {
 
     /* while something fails */
     struct strbuf why;
-    int64_t failing_since_ms, told_ms; /* monotonic; 0: it does not, or has not been told */
+    int64_t failing_since_ms, told_ms; /* monotonic; 0: nothing fails, or it has not been reported */
     int pause_ms;
 
     struct agent_status status;
     struct exporter *exporter;
     int64_t status_due_ms; /* monotonic */
-    uint64_t status_hash;  /* of the file */
+    uint64_t status_hash;  /* hash of the status file's text, to skip writes that change nothing */
 };
 
 /* ---- the status ---- */

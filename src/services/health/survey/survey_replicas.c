@@ -98,7 +98,7 @@ static void ask_logs(struct step *w, const char *name, struct seen_outage *outag
     }
 }
 
-/* A broker whose log lacks files can be the leader for a moment, until it has told the controller. */
+/* A broker whose log lacks files can be the leader for a moment, until it has notified the controller. */
 static bool leader_refuses(const struct survey *out, const char *name, const partition *p) {
     for (const struct seen_damage *d = out->damage; d < out->damage + out->damage_n; d++)
         if (d->is_withheld && d->last < d->first && d->node == p->leader_id &&
@@ -128,7 +128,7 @@ static void see_outage(struct step *w, struct seen_topic *t, const partition *p)
 }
 
 static void see_partition(struct step *w, struct seen_topic *t, const partition *p) {
-    /* Without a controller, the metadata goes on naming a leader that has died. */
+    /* Without a controller, the metadata keeps naming a leader that has died. */
     bool is_offline = p->leader_id < 0 || (w->out->is_headless && !is_served(w->out, p, p->leader_id)) ||
                       leader_refuses(w->out, t->name, p);
     bool has_shrunk = !is_offline && p->isr_nodes_n < p->replica_nodes_n;

@@ -32,7 +32,7 @@ struct sql_session {
     bool has_described_numerics;      /* in the place of guessed types (prepared.h) */
     VEC(struct sql_portal *) portals; /* those that a name leads to */
     int64_t portals_made;
-    size_t stored_bytes; /* of the rows that portals keep */
+    size_t stored_bytes; /* total size of the rows that portals keep */
 
     /* The statement that runs. */
     const char *text;
@@ -43,7 +43,7 @@ struct sql_session {
     struct sql_alarm alarm;
 
     struct mutex lock;         /* for what other threads use: this, and the changes of set_config */
-    struct sql_query *watched; /* whose progress is told */
+    struct sql_query *watched; /* whose progress is reported */
 };
 
 /* What values need of the session now. It has no catalog, and borrows from the current settings. */
