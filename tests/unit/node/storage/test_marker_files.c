@@ -32,7 +32,7 @@ static int teardown(void **state) {
     return 0;
 }
 
-static void expect_value(const struct copy *c, const struct example *e) {
+static void assert_reads_as(const struct copy *c, const struct example *e) {
     struct marker_value value;
     marker_read(c->l, e->marker, &value);
     assert_int_equal(value.first, e->first);
@@ -56,11 +56,11 @@ static void each_is_written_in_its_format(void **state) {
         assert_int_equal(size, e->size);
         assert_memory_equal(bytes, e->bytes, size);
         free(bytes);
-        expect_value(c, e);
+        assert_reads_as(c, e);
 
         assert_int_equal(marker_remove(c->l, e->marker), 0);
         assert_int_equal(marker_stat(c->l, e->marker), OE_NOTFOUND);
-        expect_value(c, &(struct example){.marker = e->marker});
+        assert_reads_as(c, &(struct example){.marker = e->marker});
     }
 }
 
@@ -79,7 +79,7 @@ static void older_and_damaged_ones_are_read(void **state) {
     struct copy *c = *state;
     for (const struct example *e = examples; e < examples + sizeof examples / sizeof *e; e++) {
         assert_int_equal(fs_write_atomic(log_fs(c->l), e->path, e->bytes, e->size), 0);
-        expect_value(c, e);
+        assert_reads_as(c, e);
     }
 }
 
