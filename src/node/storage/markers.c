@@ -14,8 +14,8 @@ enum { ENCODED_MAX = 64, CRC_LINE = 9, RANGE_AT_CRC = 16, RANGE_BYTES = 20 };
 
 enum format {
     NO_VALUE,
-    /* A line with the number, and one with that line's CRC-32C in hex, which earlier versions leave out. If it
-     * is damaged, it reads as 0: a cut that is too high would give a log back the end that it has lost. */
+    /* A line with the number, and one with that line's CRC-32C in hex, which earlier versions leave out. If
+     * it is damaged, it reads as 0: a cut that is too high would restore the end that was truncated. */
     SUMMED_LINE,
     /* One line with both numbers. What is missing or unreadable reads as 0. */
     PLAIN_LINE,

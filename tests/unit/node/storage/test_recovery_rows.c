@@ -1,4 +1,4 @@
-/* The decisions of a recovery, for every combination of facts. Each test states promises, and names no row. */
+/* The decisions of a recovery, for every combination of facts. The tests state promises, and name no row. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -102,7 +102,9 @@ static void only_what_was_not_known_to_be_written_is_cut(void **state) {
 static void check_log_end(struct decision d) {
     PROMISE(DOES(RESET_TO_EMPTY) && ANY(HAS_SEGMENTS), ALL(ENDS_BELOW_START | POWER_CUT));
     PROMISE(ANY(ENDS_BELOW_START), DOES(RESET_TO_EMPTY) || DOES(RESET_START));
-    PROMISE(DOES(RESET_START), ALL(HAS_SEGMENTS | ENDS_BELOW_START)); /* deleted records stay deleted */
+
+    /* Deleted records stay deleted, also if a power cut has taken the later ones. */
+    PROMISE(DOES(RESET_START), ALL(HAS_SEGMENTS | ENDS_BELOW_START) && !ANY(POWER_CUT));
 }
 
 static void a_damaged_log_start_deletes_nothing_without_a_power_cut(void **state) {
