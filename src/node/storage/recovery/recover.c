@@ -14,7 +14,7 @@
  * that no power cut can have made (verify.c). Damage is not cut: the log keeps its end, and is incomplete
  * (damage.h). Other bad bytes are a torn tail, which is cut and put aside (aside.h).
  *
- * Each step reads what the one before has left, so the facts are gathered anew for each table of decisions.c:
+ * Each step reads what the one before has left, so each table of decisions.c gets freshly gathered facts:
  *
  *   step                                             | table             | applied in
  *   -------------------------------------------------+-------------------+--------------------
