@@ -1,6 +1,12 @@
 /* The first step of a recovery: from the names in a log's directory to its list of segments. It finishes or
- * drops what deletion, compaction and truncation left half done. The rows are those of the table in
- * recover.c. */
+ * drops what deletion, compaction and truncation left half done:
+ *
+ *   .deleted, .cleaned          deleted; so is a .swap at or above a .cleaned
+ *   .swap                       what it replaces is deleted, then it gets its name
+ *   an index without its .log   deleted
+ *   .ottla-cut                  the log is read from its offset on as after a power cut, however it was left
+ *   an empty .ottla-cut, or no  the log was created after the checkpoints were written, so what they say of
+ *   file at all after a crash   its name is about another log */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +15,6 @@
 #include "base/err.h"
 #include "base/vec.h"
 #include "kafka/record/batch.h"
-#include "node/storage/cut_file.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/keys/key_internal.h"
 
@@ -55,10 +60,10 @@ static void see_name(void *to, const char *s, bool is_dir) {
     struct names *all = to;
     struct name n;
     all->any = true;
-    all->cut |= !strcmp(s, CUT_FILE);
-    all->lacks |= !strcmp(s, LACKS_FILE);
-    all->gaps |= !strcmp(s, GAPS_FILE);
-    all->incomplete |= !strcmp(s, INCOMPLETE_FILE);
+    all->cut |= !strcmp(s, marker_name(MARKER_CUT));
+    all->lacks |= !strcmp(s, marker_name(MARKER_LACKS));
+    all->gaps |= !strcmp(s, marker_name(MARKER_GAPS));
+    all->incomplete |= !strcmp(s, marker_name(MARKER_INCOMPLETE));
     all->keys |= !strncmp(s, KEYS_FILE, sizeof KEYS_FILE - 1);
     if (is_dir || strlen(s) < 20 || !parse_name(s, &n)) return;
     vec_push(all, n);
@@ -87,7 +92,7 @@ static int delete_name(struct log *l, struct names *all, int i) {
     return err == OE_NOTFOUND ? 0 : err;
 }
 
-/* ---- rows 11 and 12: what deletion and compaction left ---- */
+/* ---- what deletion and compaction left ---- */
 
 static void find_deleted(struct names *all) {
     if (all->n) qsort(all->at, (size_t)all->n, sizeof *all->at, by_base);
@@ -233,20 +238,17 @@ static void forget_from(struct log *l, int64_t offset) {
     if (l->high_watermark > offset) log_put_high_watermark(l, offset);
 }
 
-/* Row 14: a truncation that may have been done in part. */
+/* A truncation may have been done in part. */
 static int read_cut(struct log *l) {
-    char path[LOG_PATH + 32], dir[LOG_PATH];
-    uint8_t *bytes = NULL;
-    size_t n;
-    log_path(l, dir);
-    snprintf(path, sizeof path, "%s/" CUT_FILE, dir);
-    int err = fs_read_all(log_fs(l), path, 64, &bytes, &n);
+    struct marker_value cut;
+    int err = marker_read(l, MARKER_CUT, &cut);
     if (err && err != OE_LIMIT) return err;
-    l->cut_offset = err ? 0 : cut_file_parse((char *)bytes, n);
-    free(bytes);
-    if (l->known) return 0;
-    if (err || n) l->trust = TRUST_FLUSHED;
-    if (!err && !n && !l->writes_are_whole) l->checksums_synced = 0;
+    l->cut_offset = cut.first;
+    if (log_knows_offsets(l)) return 0;
+
+    bool is_empty = !err && !cut.size;
+    if (!is_empty) l->trust = TRUST_FLUSHED;
+    if (is_empty && !l->writes_are_whole) l->checksums_synced = 0;
     forget_from(l, l->cut_offset);
     return 0;
 }
@@ -268,7 +270,7 @@ static bool has_had_records(const struct log *l) {
 static void forget_former_topic(struct log *l) {
     bool is_former = !uuid_is_zero(&l->listed_id) && !uuid_is_zero(&l->topic_id) &&
                      !uuid_equal(&l->listed_id, &l->topic_id);
-    if (!is_former || l->known) return;
+    if (!is_former || log_knows_offsets(l)) return;
 
     l->reached = l->checksums_synced = 0;
     if (!l->writes_are_whole) l->lacks_files = false; /* otherwise the write marks have said so */
@@ -276,7 +278,7 @@ static void forget_former_topic(struct log *l) {
 
 static int read_checksums(struct log *l, struct checksum_file *checksums) {
     int err = checksums_read(l, checksums);
-    if (err || l->known) return err;
+    if (err || log_knows_offsets(l)) return err;
 
     /* A truncation that was interrupted has not saved the offsets after it. */
     checksums_take_offsets(l, checksums);
@@ -296,7 +298,7 @@ int recover_files(struct log *l, struct found_files *found) {
     if (!err && all.cut) err = read_cut(l);
     if (!err && !all.any && l->trust != TRUST_ALL && !has_had_records(l)) err = begin_anew(l);
     forget_former_topic(l);
-    found->was_missing = l->lacks_files && !all.lacks && !l->known;
+    found->was_missing = l->lacks_files && !all.lacks && !log_knows_offsets(l);
     if (found->was_missing) l->lacks_files = false; /* for now, to see what this recovery finds */
     if (!err && all.lacks) loss_load(l);
     l->has_gaps = all.gaps;
