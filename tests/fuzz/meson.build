@@ -41,9 +41,8 @@ fuzz_targets = {
   'tiering': files(),
   'stored_state': files(),
   'typed_text': files(),
-  'tls_records': files(),
 }
-fuzz_link_args = {'s3': ['-Wl,--wrap=http_send'], 'tls_records': ['-Wl,--wrap=socket_recv,--wrap=socket_send']}
+fuzz_link_args = {'s3': ['-Wl,--wrap=http_send']}
 fuzz_inc = [inc, include_directories('../..')]
 foreach name, more : fuzz_targets
   source = files('fuzz_' + name + '.c')

@@ -1,4 +1,5 @@
-"""Java asks for new TLS keys after 128 GiB. Here it does so after 128 KiB."""
+"""Java asks for new TLS keys after 128 GiB. Here it does so after 128 KiB. When it reads, it asks again for every TLS record until the
+answer arrives (JDK-8329548), so each large fetch ends in a burst of requests."""
 
 import subprocess
 from pathlib import Path
@@ -26,12 +27,11 @@ def run_with_key_updates(broker, name, *args, stdin=""):
 @case(seconds=300, needs=("java",))
 def java_changes_keys_while_records_flow():
     lines = "".join(f"{i:01000}\n" for i in range(2000))
-    with Secured(ottla_ssl_kernel_enable="false") as broker:  # an older kernel would end the connection
+    with Secured(ottla_ssl_kernel_enable="true") as broker:  # the setting has no effect, but stays valid
         broker.start()
         run_with_key_updates(broker, "console-producer", stdin=lines)
 
-        small_fetches = ["--command-property", "max.partition.fetch.bytes=100000"]
-        read = run_with_key_updates(broker, "console-consumer", "--from-beginning", "--max-messages", "2000", *small_fetches)
+        read = run_with_key_updates(broker, "console-consumer", "--from-beginning", "--max-messages", "2000")
         check(read == lines, "the consumer got other records")
 
 

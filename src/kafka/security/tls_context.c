@@ -245,7 +245,6 @@ static int open_side(const struct tls_settings *s, struct tls_context *c, bool s
     static const uint8_t name[] = "ottla"; /* sessions of clients with certificates need one */
     SSL_CTX *side = *out = SSL_CTX_new(server ? TLS_server_method() : TLS_client_method());
     if (!side) abort();
-    tls_prepare_context(side);
 
     int err = tls_set_algorithms(side, s->protocols, s->ciphers, error);
     if (!err && c->keys) err = tls_keys_install(side, c->keys, error);

@@ -1,3 +1,3 @@
 sources += files(
-  'tls.c', 'tls_kernel.c', 'tls_key.c', 'tls_reader.c',
+  'tls.c',
 )

@@ -1,23 +1,27 @@
-/* OpenSSL does the handshake, through a BIO of our own. After it, records take one of three paths:
+/* OpenSSL frames, encrypts and decrypts every record. This file only puts a buffer on each side of it, so
+ * that many records cost one system call:
  *
- *     PATH_OPENSSL   SSL_read and SSL_write, which each copy the data twice. For TLS 1.2, for ciphers other
- *                    than AES-GCM, and for a peer that has asked for short records (max_fragment_length).
- *     PATH_DIRECT    The cipher works directly on the caller's memory (tls_key.h, tls_reader.h).
- *     PATH_KERNEL    The same for receiving, but the kernel encrypts, so files leave by sendfile().
+ *     socket → `in` → bio_read → OpenSSL → tls_recv
+ *     tls_send → OpenSSL → bio_write → `out` → socket
  *
- * 1. A connection only moves down this list, and the sequence number moves with it. The earlier owner of the
- *    key never encrypts again, because it would repeat a nonce.
- * 2. The kernel takes over only while `out` is empty, because it would encrypt those bytes again.
- * 3. Nothing is encrypted after a failure, except its alert.
- * 4. With TLS 1.3, the key for sending changes before it is worn (KEY_USE_MOST), on every path.
+ * Both buffers are freed whenever they are empty. OpenSSL's own read-ahead stays off, because it moves the
+ * whole rest of its buffer for every record.
  *
- * The kernel takes over at the first large part of a file. So producers never depend on it, which matters
- * because older kernels cannot change the key: the connection then closes, and a fetch is safe to repeat.
+ * Reading happens in turns: one call of tls_handshake, tls_recv or tls_peer_gone. A turn stops asking the
+ * socket after a short read, or when its allowance is used up. epoll then reports what is left.
  *
- * On the other paths a send encrypts a piece into `out`, gives that to the socket, and says how much plain
- * text has left only when all of it is gone: `owed` is what is encrypted and not yet reported, and belongs to
- * the bytes with which the caller's next send begins. With `more`, up to HELD bytes stay in `out` for the
- * next send. */
+ * A send encrypts one piece into `out` and passes it to the socket. The caller's bytes count as sent only
+ * when the whole piece has left. So OpenSSL never has to repeat a write, and the caller's buffer may move.
+ *
+ * 1. OpenSSL never sees an error or the end of the socket. So a peer that has stopped sending still gets its
+ *    responses, and the requests of a peer that has stopped receiving can still be read.
+ * 2. A socket that ends without close_notify is an ordinary end. The protocols above give the length of each
+ *    message, so they notice a truncation themselves.
+ * 3. After a failure of TLS, nothing more is encrypted or decrypted.
+ * 4. With TLS 1.3, the sending key changes after KEY_USE_MAX bytes. OpenSSL 3.0 does not do that by itself.
+ *
+ * Kernel TLS (SSL_OP_ENABLE_KTLS) stays off. Linux cannot change a socket's key before 6.14, and no test shows
+ * that OpenSSL changes it on a newer kernel. */
 #include "base/io/tls/tls.h"
 
 #include <openssl/err.h>
@@ -33,49 +37,110 @@
 #include "base/io/net/connect.h"
 #include "base/io/net/socket.h"
 #include "base/io/sim/sim.h"
-#include "base/io/tls/tls_kernel.h"
-#include "base/io/tls/tls_reader.h"
-#include "base/log.h"
 
+/* All sizes are in bytes. */
 enum {
-    PIECE_LEAST = 64 << 10, /* of plain text, encrypted and sent at once: what a slow peer makes us hold, */
-    PIECE_MOST = 1 << 20,   /* and what one that takes everything gets: each send has its price */
-    PART = 64 << 10,        /* of a file, read at once: the caches have it until it is encrypted */
-    HELD = 32 << 10,
-    KERNEL_LEAST = 32 << 10,    /* bytes of a file in one send that make the kernel take over */
-    HANDSHAKE_MOST = 256 << 10, /* of a peer's bytes in one step */
-    UNTAKEN_MOST = 256 << 10,
-    RECORD_COST = 64, /* bytes that a record adds, at most */
+    RECORD_DATA_MAX = SSL3_RT_MAX_PLAIN_LENGTH,
+    RECORD_COST = 64, /* more than a record adds to its data with any AEAD cipher */
+    READ_AHEAD = 4 * (RECORD_DATA_MAX + RECORD_COST),
+    HANDSHAKE_TURN = 256 << 10, /* what one step of the handshake may read */
+    PIECE_MIN = 64 << 10,       /* the piece for a slow peer, for which the piece stays in memory */
+    PIECE_MAX = 1 << 20,        /* the piece for a peer that takes everything at once */
+    FILE_PART = 64 << 10,       /* one read from a file: it stays in the CPU's cache until it is encrypted */
+    HELD_MAX = 32 << 10,        /* what a send with `more` may leave in `out` */
+    REPLIES_MAX = 256 << 10,    /* unsent replies to key updates, which take 27 bytes each */
 };
+/* A key update costs much more CPU time than data of its size. See tls_allow_yielding. */
+enum { MESSAGES_PER_TURN = 32 };
 /* AES-GCM keeps its safety margin for 2^24.5 full records, or 2^38.5 bytes (RFC 8446, section 5.5). AES-CCM
- * keeps it for 2^23 records, or 2^37 bytes (RFC 9147, section 4.5.3), and is always left to OpenSSL. */
-#define KEY_USE_MOST (UINT64_C(1) << 38)
-#define KEY_USE_MOST_BY_OPENSSL (UINT64_C(1) << 36)
-
-enum path { PATH_OPENSSL, PATH_DIRECT, PATH_KERNEL };
+ * keeps it for 2^23 records, or 2^37 bytes (RFC 9147, section 4.5.3). */
+#define KEY_USE_MAX (UINT64_C(1) << 36)
 
 struct tls {
     SSL *ssl;
-    BIO_METHOD *method; /* each has its own, so that there is none for the whole program */
+    BIO_METHOD *method; /* one for each connection, so that the program needs no global one */
     int fd;
-    enum path path;
-    struct tls_reader reader;
-    struct tls_key key;       /* for sending */
-    uint64_t key_use;         /* bytes sent under that key, and RECORD_COST for each send */
-    bool may_offer_to_kernel; /* it is allowed, and the kernel has not been asked yet */
-    bool kernel_has_open_record;
-    bool more;
-    bool heard, plain; /* something has come, and it was no TLS */
-    bool left;         /* it was a goodbye */
-    bool is_text;
-    bool broken;
-    uint8_t *out; /* encrypted, [out_at, out_n) has not left */
-    size_t out_at, out_n, out_size, owed;
-    size_t piece; /* doubles while the socket takes all, and begins again when it does not */
+    bool broken; /* TLS has failed, and `why` has the reason */
+
+    uint8_t *in; /* [in_at, in_n) has come from the socket, and OpenSSL has not taken it yet */
+    size_t in_at, in_n;
+    size_t allowance; /* bytes that this turn may still take from the socket */
+    int messages;     /* handshake messages, such as key updates, that this turn has received */
+    bool may_yield;
+    bool input_ended; /* the socket has ended, or the peer has sent close_notify */
+    int first_byte;   /* the peer's first byte; -1: nothing has arrived */
+
+    uint8_t *out; /* [out_at, out_n) is encrypted, and the socket has not taken it yet */
+    size_t out_at, out_n, out_size;
+    size_t owed;      /* the caller's bytes that are encrypted, but not yet reported as sent */
+    size_t replies;   /* bytes that OpenSSL has added to `out` while reading, since it was last empty */
+    size_t piece;     /* the most that one send encrypts; doubles until the socket is full, then restarts */
+    uint64_t key_use; /* bytes sent under the current key, plus RECORD_COST for each write */
+
     char why[TLS_WHY];
 };
 
-/* ---- between OpenSSL and the socket ---- */
+static size_t smaller(size_t a, size_t b) { return a < b ? a : b; }
+
+/* ---- from the socket to OpenSSL ---- */
+
+/* wanted: about how many bytes the caller will take in this turn. */
+static void begin_turn(struct tls *t, size_t wanted) {
+    t->allowance = wanted + READ_AHEAD;
+    t->messages = 0;
+}
+
+static void end_turn(struct tls *t) {
+    t->allowance = 0;
+    if (t->in_at < t->in_n) return;
+
+    free(t->in);
+    t->in = NULL;
+    t->in_at = t->in_n = 0;
+}
+
+static void count_message(int is_sent, int version, int type, const void *message, size_t n, SSL *ssl,
+                          void *arg) {
+    struct tls *t = arg;
+    if (!is_sent && type == SSL3_RT_HANDSHAKE) t->messages++;
+}
+
+/* Refills the empty buffer, if this turn may still ask the socket. Returns false if it stays empty. */
+static bool read_ahead(struct tls *t) {
+    ASSERT(t->in_at == t->in_n);
+    if (!t->allowance || t->input_ended) return false;
+
+    if (!t->in) t->in = malloc(READ_AHEAD);
+    size_t asked = smaller(READ_AHEAD, t->allowance);
+    ssize_t got = t->in ? socket_recv(t->fd, t->in, asked) : OE_NOMEM;
+    t->allowance = got == (ssize_t)asked ? t->allowance - asked : 0;
+    if (got <= 0) {
+        t->input_ended = got != OE_AGAIN;
+        return false;
+    }
+
+    t->in_at = 0;
+    t->in_n = (size_t)got;
+    if (t->first_byte < 0) t->first_byte = t->in[0];
+    return true;
+}
+
+static int bio_read(BIO *b, char *to, size_t n, size_t *done) {
+    struct tls *t = BIO_get_data(b);
+    bool yields = t->may_yield && t->messages >= MESSAGES_PER_TURN;
+    BIO_clear_retry_flags(b);
+    if (yields || (t->in_at == t->in_n && !read_ahead(t))) {
+        BIO_set_retry_read(b); /* even at the end of the socket: invariant 1 */
+        return 0;
+    }
+
+    *done = smaller(n, t->in_n - t->in_at);
+    memcpy(to, t->in + t->in_at, *done);
+    t->in_at += *done;
+    return 1;
+}
+
+/* ---- from OpenSSL to the socket ---- */
 
 static bool reserve_out(struct tls *t, size_t n) {
     if (t->out_size - t->out_n >= n) return true;
@@ -88,10 +153,9 @@ static bool reserve_out(struct tls *t, size_t n) {
     return true;
 }
 
-/* Takes every byte, so SSL_write never waits. */
+/* Takes every byte, so OpenSSL never waits to write. */
 static int bio_write(BIO *b, const char *from, size_t n, size_t *done) {
     struct tls *t = BIO_get_data(b);
-    ASSERT(t->path == PATH_OPENSSL); /* invariant 1 */
     if (!reserve_out(t, n)) return 0;
 
     memcpy(t->out + t->out_n, from, n);
@@ -100,143 +164,71 @@ static int bio_write(BIO *b, const char *from, size_t n, size_t *done) {
     return 1;
 }
 
-static int bio_read(BIO *b, char *to, size_t n, size_t *done) {
-    struct tls *t = BIO_get_data(b);
-    BIO_clear_retry_flags(b);
-    *done = tls_reader_take_encrypted(&t->reader, to, n);
-    if (*done && !t->heard) {
-        t->heard = true;
-        t->is_text = to[0] >= 'A' && to[0] <= 'z';
-        t->left = (uint8_t)to[0] == TLS_ALERT;
-        t->plain = !t->left && (uint8_t)to[0] != TLS_HANDSHAKE;
-    }
-    if (!*done && t->reader.state == TLS_INPUT_OPEN) BIO_set_retry_read(b);
-    return *done > 0;
-}
-
 static long bio_ctrl(BIO *b, int command, long n, void *p) { return command == BIO_CTRL_FLUSH; }
 
-/* ---- out ---- */
-
-/* Gives what is encrypted to the socket. 0: it has left; OE_AGAIN, OE_CLOSED. */
+/* Passes `out` to the socket. Returns 0 if all of it has left, otherwise OE_AGAIN or OE_CLOSED. */
 static int flush(struct tls *t, bool more) {
-    ASSERT(t->path != PATH_KERNEL || !t->out_n); /* invariant 2 */
     while (t->out_at < t->out_n) {
         ssize_t sent = socket_send(t->fd, t->out + t->out_at, t->out_n - t->out_at, more);
         if (sent < 0) return (int)sent;
         t->out_at += (size_t)sent;
     }
+
     free(t->out);
     t->out = NULL;
-    t->out_at = t->out_n = t->out_size = 0;
+    t->out_at = t->out_n = t->out_size = t->replies = 0;
     return 0;
 }
 
-/* Room at once for what n bytes become. */
-static bool make_room(struct tls *t, size_t n) {
-    return reserve_out(t, n + (n / TLS_CONTENT_MAX + 1) * RECORD_COST);
+/* ---- failures ---- */
+
+/* SSL_get_error looks at the thread's error queue, which all of the thread's connections share. So the queue
+ * must be empty before each call. Clearing it costs much more than checking it. */
+static void clear_errors(void) {
+    if (ERR_peek_error()) ERR_clear_error();
 }
 
-static int break_connection(struct tls *t, const char *why) {
+static void break_connection(struct tls *t, const char *why) {
     t->broken = true;
     snprintf(t->why, sizeof t->why, "%s", why);
-    return OE_CLOSED;
 }
 
-/* Appends records to `out`. 0 or OE_CLOSED. */
-static int seal(struct tls *t, enum tls_content type, const uint8_t *from, size_t n) {
-    ASSERT(t->path == PATH_DIRECT && !t->broken); /* invariants 1 and 3 */
-    for (size_t part; n; from += part, n -= part) {
-        part = n < TLS_CONTENT_MAX ? n : TLS_CONTENT_MAX;
-        if (!reserve_out(t, part + TLS_OVERHEAD) ||
-            !tls_key_seal(&t->key, type, from, part, t->out + t->out_n))
-            return break_connection(t, "cannot encrypt: out of memory");
-        t->out_n += part + TLS_OVERHEAD;
-    }
-    return 0;
+/* A server has many clients, and often sees them all at one address. */
+static void name_rejected_client(struct tls *t) {
+    const X509 *shown = sk_X509_value(SSL_get0_verified_chain(t->ssl), 0);
+    char subject[TLS_WHY / 2];
+    if (!shown || !X509_NAME_oneline(X509_get_subject_name(shown), subject, sizeof subject)) return;
+
+    size_t len = strlen(t->why);
+    snprintf(t->why + len, sizeof t->why - len, "; its subject is %s", subject);
 }
 
-/* A message of TLS itself. 0, OE_AGAIN or OE_CLOSED. */
-static int put_message(struct tls *t, enum tls_content type, const uint8_t *message, size_t n) {
-    if (t->path == PATH_DIRECT) return seal(t, type, message, n);
-    ASSERT(t->path == PATH_KERNEL && !t->broken && !t->kernel_has_open_record);
-    return tls_kernel_send_message(t->fd, type, message, n);
-}
+/* A call of OpenSSL has just failed on this thread. Keeps the reason, and sends the alert if there is room. */
+static void note_failure(struct tls *t) {
+    unsigned long error = ERR_peek_last_error();
+    long verified = SSL_get_verify_result(t->ssl);
+    break_connection(t, ERR_reason_error_string(error) ?: "unknown error");
 
-/* The connection is ending, so nobody waits for the socket to take the alert. */
-static void send_alert(struct tls *t, uint8_t level, uint8_t description) {
-    const uint8_t alert[] = {level, description};
-    if (t->broken || t->kernel_has_open_record) return;
-    if (!put_message(t, TLS_ALERT, alert, sizeof alert)) flush(t, false);
-}
+    if (ERR_GET_REASON(error) == SSL_R_CERTIFICATE_VERIFY_FAILED && verified != X509_V_OK)
+        snprintf(t->why, sizeof t->why, "its certificate is not accepted: %s",
+                 X509_verify_cert_error_string(verified));
+    if (SSL_is_server(t->ssl) && verified != X509_V_OK) name_rejected_client(t);
 
-/* ---- taking the keys from OpenSSL ---- */
-
-/* line: a label, the client's random number and a secret, as in an SSLKEYLOGFILE. */
-static void on_secret(const SSL *ssl, const char *line) {
-    static const char client[] = "CLIENT_TRAFFIC_SECRET_0 ", server[] = "SERVER_TRAFFIC_SECRET_0 ";
-    struct tls *t = SSL_get_app_data(ssl);
-    bool is_clients = !strncmp(line, client, strlen(client));
-    if (!t || (!is_clients && strncmp(line, server, strlen(server)) != 0)) return;
-
-    struct tls_key *key = is_clients == t->reader.is_client ? &t->key : &t->reader.key;
-    if (!OPENSSL_hexstr2buf_ex(key->secret, sizeof key->secret, &key->secret_len, strrchr(line, ' ') + 1,
-                               '\0'))
-        key->secret_len = 0;
-}
-
-void tls_prepare_context(SSL_CTX *context) { SSL_CTX_set_keylog_callback(context, on_secret); }
-
-/* The records after our Finished, which hold session tickets, already use the key for data. */
-static void count_sent_records(int is_sent, int version, int type, const void *message, size_t n, SSL *ssl,
-                               void *arg) {
-    struct tls *t = SSL_get_app_data(ssl);
-    if (!is_sent) return;
-    if (type == SSL3_RT_HEADER) t->key.sequence++;
-    if (type == SSL3_RT_HANDSHAKE && *(const uint8_t *)message == SSL3_MT_FINISHED) t->key.sequence = 0;
-}
-
-static void count_received_messages(int is_sent, int version, int type, const void *message, size_t n,
-                                    SSL *ssl, void *arg) {
-    struct tls *t = SSL_get_app_data(ssl);
-    if (is_sent || type != SSL3_RT_HANDSHAKE || *(const uint8_t *)message == SSL3_MT_NEWSESSION_TICKET)
-        return;
-    if (++t->reader.messages > TLS_MESSAGES_MAX) /* what has been read already is not looked at */
-        SSL_set_shutdown(ssl, SSL_get_shutdown(ssl) | SSL_RECEIVED_SHUTDOWN);
-}
-
-static bool suits_direct_path(const SSL *ssl) {
-    uint32_t suite = SSL_CIPHER_get_id(SSL_get_current_cipher(ssl));
-    uint8_t limit = SSL_SESSION_get_max_fragment_length(SSL_get_session(ssl));
-    bool has_short_records =
-        limit >= TLSEXT_max_fragment_length_512 && limit <= TLSEXT_max_fragment_length_4096;
-    return (suite == TLS1_3_CK_AES_128_GCM_SHA256 || suite == TLS1_3_CK_AES_256_GCM_SHA384) &&
-           !has_short_records && !SSL_has_pending(ssl);
-}
-
-/* The handshake is over. */
-static void choose_path(struct tls *t) {
-    if (suits_direct_path(t->ssl) && tls_key_start(&t->key) && tls_key_start(&t->reader.key)) {
-        t->path = PATH_DIRECT;
-        SSL_free_buffers(t->ssl);
-    } else {
-        tls_key_free(&t->key);
-        tls_key_free(&t->reader.key);
-        SSL_set_msg_callback(t->ssl, count_received_messages);
-    }
+    ERR_clear_error();
+    flush(t, false);
 }
 
 /* ---- a connection ---- */
 
 static struct tls *create(SSL_CTX *context, int fd) {
-    struct tls *t = calloc(1, sizeof *t);
+    struct tls *t = malloc(sizeof *t);
     if (!t) return NULL;
-    t->fd = t->reader.fd = fd;
-    t->piece = PIECE_LEAST;
+    *t = (struct tls){.fd = fd, .first_byte = -1, .piece = PIECE_MIN};
     t->ssl = SSL_new(context);
     t->method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "socket");
+
     BIO *b = NULL;
-    if (t->ssl && t->method && SSL_set_app_data(t->ssl, t)) {
+    if (t->ssl && t->method) {
         BIO_meth_set_write_ex(t->method, bio_write);
         BIO_meth_set_read_ex(t->method, bio_read);
         BIO_meth_set_ctrl(t->method, bio_ctrl);
@@ -248,10 +240,10 @@ static struct tls *create(SSL_CTX *context, int fd) {
         free(t);
         return NULL;
     }
+
     BIO_set_data(b, t);
     BIO_set_init(b, 1);
     SSL_set_bio(t->ssl, b, b);
-    SSL_set_msg_callback(t->ssl, count_sent_records);
     SSL_set_mode(t->ssl, SSL_MODE_RELEASE_BUFFERS);
     SSL_set_options(t->ssl, SSL_OP_NO_RENEGOTIATION);
     return t;
@@ -259,9 +251,11 @@ static struct tls *create(SSL_CTX *context, int fd) {
 
 struct tls *tls_server(SSL_CTX *context, int fd) {
     struct tls *t = create(context, fd);
-    if (t) SSL_set_accept_state(t->ssl);
-    if (t && simulated())
-        SSL_set_num_tickets(t->ssl, 0); /* they have the machine's time, and a run must replay */
+    if (!t) return NULL;
+
+    SSL_set_accept_state(t->ssl);
+    /* Session tickets contain the real time, and a simulation must be repeatable. */
+    if (simulated()) SSL_set_num_tickets(t->ssl, 0);
     return t;
 }
 
@@ -275,7 +269,6 @@ struct tls *tls_client(SSL_CTX *context, int fd, const char *host, bool checks_n
     struct tls *t = create(context, fd);
     if (!t) return NULL;
     SSL_set_connect_state(t->ssl);
-    t->reader.is_client = true;
     if ((connect_is_numeric(host) || SSL_set_tlsext_host_name(t->ssl, host)) &&
         (!checks_name || expect_name(t->ssl, host)))
         return t;
@@ -283,69 +276,41 @@ struct tls *tls_client(SSL_CTX *context, int fd, const char *host, bool checks_n
     return NULL;
 }
 
-/* A server has many clients, and often sees them all at one address. */
-static void name_rejected_client(struct tls *t) {
-    const X509 *shown = sk_X509_value(SSL_get0_verified_chain(t->ssl), 0);
-    char subject[TLS_WHY / 2];
-    if (!shown || !X509_NAME_oneline(X509_get_subject_name(shown), subject, sizeof subject)) return;
-
-    size_t len = strlen(t->why);
-    snprintf(t->why + len, sizeof t->why - len, "; its subject is %s", subject);
-}
-
-/* The peer has been told; so is whoever asks tls_why. */
-static int failed(struct tls *t) {
-    unsigned long e = ERR_peek_last_error();
-    long verified = SSL_get_verify_result(t->ssl);
-    const char *reason = ERR_reason_error_string(e);
-    t->broken = true;
-    if (ERR_GET_REASON(e) == SSL_R_CERTIFICATE_VERIFY_FAILED && verified != X509_V_OK)
-        snprintf(t->why, sizeof t->why, "its certificate is not accepted: %s",
-                 X509_verify_cert_error_string(verified));
-    else
-        snprintf(t->why, sizeof t->why, "%s", reason ? reason : "unknown error");
-    if (SSL_is_server(t->ssl) && verified != X509_V_OK) name_rejected_client(t);
-    flush(t, false);
-    return OE_INVALID;
-}
-
-static bool has_buffered_input(const struct tls *t) {
-    return tls_reader_has_bytes(&t->reader) || (t->path == PATH_OPENSSL && SSL_has_pending(t->ssl));
-}
-
 int tls_handshake(struct tls *t) {
-    if (t->path != PATH_OPENSSL) return 0;
+    clear_errors();
+    begin_turn(t, HANDSHAKE_TURN);
+    int result = SSL_do_handshake(t->ssl);
+    end_turn(t);
 
-    ERR_clear_error();
-    tls_reader_begin(&t->reader, HANDSHAKE_MOST);
-    int r = SSL_do_handshake(t->ssl);
-    tls_reader_end(&t->reader);
-
-    int error = r == 1 ? SSL_ERROR_NONE : SSL_get_error(t->ssl, r);
-    if (error == SSL_ERROR_SSL && failed(t)) return t->left ? OE_CLOSED : OE_INVALID;
+    int error = result == 1 ? SSL_ERROR_NONE : SSL_get_error(t->ssl, result);
+    if (error == SSL_ERROR_SSL) {
+        note_failure(t);
+        return t->first_byte == SSL3_RT_ALERT ? OE_CLOSED : OE_INVALID;
+    }
     if (error == SSL_ERROR_WANT_RETRY_VERIFY) return OE_NOTFOUND;
-    if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ) return OE_CLOSED;
-    int err = flush(t, false);
-    /* A client may have sent its requests and left before the session tickets could reach it. */
-    if (err == OE_CLOSED && !error && SSL_is_server(t->ssl)) err = 0;
-    if (err || error) return err ? err : OE_AGAIN;
+    if (error == SSL_ERROR_WANT_READ && !t->input_ended) return flush(t, false) ?: OE_AGAIN;
+    if (error != SSL_ERROR_NONE) return OE_CLOSED;
 
-    choose_path(t);
-    t->more = has_buffered_input(t);
-    return 0;
+    /* A client may have sent its requests and left before the session tickets could reach it. */
+    int err = flush(t, false);
+    return err == OE_CLOSED && SSL_is_server(t->ssl) ? 0 : err;
 }
 
-void tls_allow_kernel(struct tls *t) { t->may_offer_to_kernel = t->path == PATH_DIRECT; }
-
-bool tls_is_in_kernel(const struct tls *t) { return t->path == PATH_KERNEL; }
+void tls_allow_yielding(struct tls *t) {
+    t->may_yield = true;
+    SSL_set_msg_callback(t->ssl, count_message);
+    SSL_set_msg_callback_arg(t->ssl, t);
+}
 
 bool tls_waits_to_write(const struct tls *t) { return t->out_n > 0; }
 
 const char *tls_why(const struct tls *t) { return t->why; }
 
-bool tls_peer_is_plain(const struct tls *t) { return t->plain; }
+bool tls_peer_is_plain(const struct tls *t) {
+    return t->first_byte >= 0 && t->first_byte != SSL3_RT_ALERT && t->first_byte != SSL3_RT_HANDSHAKE;
+}
 
-bool tls_peer_sent_text(const struct tls *t) { return t->is_text; }
+bool tls_peer_sent_text(const struct tls *t) { return t->first_byte >= 'A' && t->first_byte <= 'z'; }
 
 X509 *tls_peer(const struct tls *t) {
     return SSL_get_verify_result(t->ssl) == X509_V_OK ? SSL_get0_peer_certificate(t->ssl) : NULL;
@@ -392,226 +357,162 @@ size_t tls_write_hello(const char *host, int padding, void *to, int size) {
 }
 
 void tls_end(struct tls *t) {
-    if (t->path != PATH_OPENSSL) {
-        send_alert(t, SSL3_AL_WARNING, SSL_AD_CLOSE_NOTIFY);
-    } else if (!t->broken && !SSL_in_init(t->ssl)) {
-        ERR_clear_error();
+    if (!t->broken && !SSL_in_init(t->ssl)) {
         SSL_shutdown(t->ssl);
         flush(t, false);
     }
-    ERR_clear_error();
+    clear_errors();
+
     SSL_free(t->ssl);
     BIO_meth_free(t->method);
-    tls_reader_free(&t->reader);
-    tls_key_free(&t->key);
+    free(t->in);
     free(t->out);
     free(t);
 }
 
 /* ---- receiving ---- */
 
-/* Answers to messages of TLS itself leave after the bytes that were there before. False: the peer sends too
- * many, or does not take the answers. If it has gone, what it has sent can still be read. */
-static bool answers_leave(struct tls *t, size_t before) {
-    if (t->reader.messages > TLS_MESSAGES_MAX) return false;
-    if (t->out_n <= before) return true;
+/* Without its own read-ahead, OpenSSL holds at most one record. SSL_pending counts it only if it is complete,
+ * whereas SSL_has_pending would make a loop spin until the rest of it arrives. */
+static bool has_buffered_input(const struct tls *t) { return t->in_at < t->in_n || SSL_pending(t->ssl) > 0; }
 
+/* An end counts too: it may have come behind the last bytes, and then no event would announce it. */
+bool tls_has_more(const struct tls *t) { return t->broken || t->input_ended || has_buffered_input(t); }
+
+/* SSL_read_ex or SSL_peek_ex has just returned no data. */
+static void note_empty_read(struct tls *t) {
+    int error = SSL_get_error(t->ssl, 0);
+    if (error == SSL_ERROR_SSL)
+        note_failure(t);
+    else if (error != SSL_ERROR_WANT_READ)
+        t->input_ended = true;
+}
+
+/* OpenSSL replies to key updates while it reads, and has added n bytes to `out`. What the socket does not take
+ * now leaves with the next data. A peer that never reads must not make these replies fill the memory. */
+static void send_replies(struct tls *t, size_t n) {
+    if (!n || t->broken) return;
+
+    t->replies += n;
     flush(t, false);
-    return t->out_n <= UNTAKEN_MOST;
-}
-
-static ssize_t recv_by_openssl(struct tls *t, uint8_t *to, size_t n) {
-    size_t got = 0, part, before = t->out_n;
-    ERR_clear_error();
-    while (got < n && SSL_read_ex(t->ssl, to + got, n - got, &part)) got += part;
-    int error = got < n ? SSL_get_error(t->ssl, 0) : SSL_ERROR_NONE;
-    /* If the stream ended after these bytes, the next call reports it; nothing else would trigger that
-     * call. */
-    t->more = error == SSL_ERROR_NONE ? has_buffered_input(t) : error != SSL_ERROR_WANT_READ;
-    if (!answers_leave(t, before)) return OE_CLOSED;
-    if (got) return (ssize_t)got;
-    if (error == SSL_ERROR_WANT_READ) return OE_AGAIN;
-    if (error != SSL_ERROR_SSL) return 0;
-    failed(t);
-    return OE_CLOSED;
-}
-
-/* The result of tls_recv when the reader has no data. Alerts have OpenSSL's names on every path. */
-static int handle_input_state(struct tls *t) {
-    const struct tls_reader *reader = &t->reader;
-    if (reader->state == TLS_INPUT_OPEN) return OE_AGAIN;
-    if (reader->state == TLS_INPUT_ENDED) return 0;
-
-    if (reader->state == TLS_INPUT_REFUSED) {
-        send_alert(t, SSL3_AL_FATAL, reader->alert);
-        return break_connection(t, SSL_alert_desc_string_long(reader->alert));
-    }
-    const char *name =
-        ERR_reason_error_string(ERR_PACK(ERR_LIB_SSL, 0, SSL_AD_REASON_OFFSET + reader->alert));
-    return break_connection(t, name ? name : "unknown alert");
-}
-
-static ssize_t recv_directly(struct tls *t, uint8_t *to, size_t n) {
-    size_t got = tls_reader_decrypt(&t->reader, to, n);
-    int status = handle_input_state(t);
-    t->more = status != OE_AGAIN || (got == n && has_buffered_input(t));
-    return got ? (ssize_t)got : status;
+    if (t->replies > REPLIES_MAX) break_connection(t, "it asks for new keys, but does not read the replies");
 }
 
 ssize_t tls_recv(struct tls *t, void *to, size_t n) {
-    tls_reader_begin(&t->reader, n);
-    ssize_t got = t->path == PATH_OPENSSL ? recv_by_openssl(t, to, n) : recv_directly(t, to, n);
-    tls_reader_end(&t->reader);
-    return got;
-}
+    if (t->broken) return OE_CLOSED;
 
-bool tls_has_more(const struct tls *t) { return t->more; }
+    size_t got = 0, out_before = t->out_n;
+    clear_errors();
+    begin_turn(t, n);
+    while (got < n && (t->allowance || has_buffered_input(t))) {
+        size_t part;
+        if (!SSL_read_ex(t->ssl, (uint8_t *)to + got, n - got, &part)) {
+            note_empty_read(t);
+            break;
+        }
+        got += part;
+    }
+    end_turn(t);
+    send_replies(t, t->out_n - out_before);
 
-static bool find_end_by_openssl(struct tls *t) {
-    size_t n, before = t->out_n;
-    char byte;
-    ERR_clear_error();
-    int error = SSL_peek_ex(t->ssl, &byte, 1, &n) ? SSL_ERROR_NONE : SSL_get_error(t->ssl, 0);
-    t->more = error != SSL_ERROR_WANT_READ;
-    if (error == SSL_ERROR_SSL) failed(t);
-    return (t->more && error != SSL_ERROR_NONE) || !answers_leave(t, before);
-}
-
-static bool find_end_directly(struct tls *t) {
-    bool has_data = tls_reader_peek(&t->reader);
-    bool is_gone = !has_data && handle_input_state(t) != OE_AGAIN;
-    t->more = has_data || is_gone;
-    return is_gone;
+    if (got) return (ssize_t)got;
+    if (t->broken) return OE_CLOSED;
+    return t->input_ended ? 0 : OE_AGAIN;
 }
 
 bool tls_peer_gone(struct tls *t) {
-    tls_reader_begin(&t->reader, 0);
-    bool is_gone = t->path == PATH_OPENSSL ? find_end_by_openssl(t) : find_end_directly(t);
-    tls_reader_end(&t->reader);
-    return is_gone;
+    if (t->broken) return true;
+
+    size_t n, out_before = t->out_n;
+    char byte;
+    clear_errors();
+    begin_turn(t, 0);
+    if (!SSL_peek_ex(t->ssl, &byte, 1, &n)) note_empty_read(t);
+    end_turn(t);
+    send_replies(t, t->out_n - out_before);
+    return t->broken || t->input_ended;
 }
 
 /* ---- sending ---- */
 
-/* Goes on with a piece that the socket has not taken as a whole. The next n bytes of the caller are its
- * beginning. */
-static ssize_t go_on(struct tls *t, size_t n, bool more) {
+/* Continues with a piece that the socket has not taken completely. The caller's next n bytes are its start. */
+static ssize_t resume_piece(struct tls *t, size_t n, bool more) {
     int err = flush(t, more);
     if (err) return err;
-    if (n > t->owed) n = t->owed;
+
+    n = smaller(n, t->owed);
     t->owed -= n;
     return (ssize_t)n;
 }
 
-static bool encrypt(struct tls *t, const void *from, size_t n) {
-    t->key_use += n + RECORD_COST;
-    if (t->path == PATH_DIRECT) return !seal(t, TLS_DATA, from, n);
-
-    size_t done;
-    ERR_clear_error();
-    if (!n || SSL_write_ex(t->ssl, from, n, &done)) return true;
-    failed(t);
-    return false;
+/* Makes room for the records of n bytes in one allocation. */
+static bool reserve_piece(struct tls *t, size_t n) {
+    return reserve_out(t, n + (n / RECORD_DATA_MAX + 1) * RECORD_COST);
 }
 
-/* The first n bytes of the caller are encrypted. */
-static ssize_t send_encrypted(struct tls *t, size_t n, bool more) {
-    if (more && t->out_n < HELD) return (ssize_t)n;
-    int err = flush(t, more);
-    if (err == OE_AGAIN) t->owed = n;
-    t->piece = err ? PIECE_LEAST : t->piece < PIECE_MOST ? 2 * t->piece : PIECE_MOST;
-    return err ? err : (ssize_t)n;
-}
-
-/* OpenSSL sends the KeyUpdate before the next data. It refuses in the middle of a message from the peer, and
- * is then asked again. TLS 1.2 cannot change keys. */
-static void update_key_by_openssl(struct tls *t) {
+/* OpenSSL sends the KeyUpdate before the next data. TLS 1.2 cannot change keys. */
+static void update_key(struct tls *t) {
     if (SSL_version(t->ssl) < TLS1_3_VERSION || SSL_key_update(t->ssl, SSL_KEY_UPDATE_NOT_REQUESTED))
         t->key_use = 0;
 }
 
-/* One KeyUpdate answers all requests since the last data (RFC 8446, section 4.6.3), so answers cannot pile
- * up. */
-static int update_key_directly(struct tls *t) {
-    static const uint8_t update[] = {SSL3_MT_KEY_UPDATE, 0, 0, 1, SSL_KEY_UPDATE_NOT_REQUESTED};
-    int err = put_message(t, TLS_HANDSHAKE, update, sizeof update);
-    if (err) return err;
+/* Appends records to `out`. Returns false if the connection has failed. */
+static bool encrypt(struct tls *t, const void *from, size_t n) {
+    ASSERT(!t->broken && !t->owed); /* invariant 3; the same bytes must not be encrypted twice */
+    if (!n) return true;
 
-    t->key_use = 0;
-    t->reader.wants_key_update = false;
-    if (!tls_key_update(&t->key)) return break_connection(t, "cannot change the key: out of memory");
-    if (t->path != PATH_KERNEL || tls_kernel_set_key(t->fd, &t->key)) return 0;
+    clear_errors();
+    if (t->key_use >= KEY_USE_MAX) update_key(t);
+    t->key_use += n + RECORD_COST;
 
-    /* No close_notify follows: under the old key, the peer would take it for a forgery. */
-    LOG_LIMITED(LOG_INFO, "tls",
-                "a connection needs a new TLS key, which kernel TLS cannot set before Linux 6.14; "
-                "it is closed, and its client will reconnect");
-    return break_connection(t, "the kernel cannot change the key");
+    size_t done;
+    if (SSL_write_ex(t->ssl, from, n, &done)) return true;
+
+    /* OpenSSL does not write while it waits for the next record of a handshake message. Only a huge session
+     * ticket needs several records. OE_AGAIN would let a peer keep the caller spinning. */
+    if (SSL_want_read(t->ssl))
+        break_connection(t, "it has sent only a part of a handshake message");
+    else
+        note_failure(t);
+    return false;
 }
 
-/* Comes before any new data is encrypted. 0, OE_AGAIN or OE_CLOSED. */
-static int prepare_send(struct tls *t) {
-    if (t->broken) return OE_CLOSED;
-    uint64_t most = t->path == PATH_OPENSSL ? KEY_USE_MOST_BY_OPENSSL : KEY_USE_MOST;
-    bool needs_new_key = t->reader.wants_key_update || t->key_use >= most;
-    if (!needs_new_key || t->kernel_has_open_record) return 0;
+/* The caller's first n bytes have just been encrypted. */
+static ssize_t send_piece(struct tls *t, size_t n, bool more) {
+    if (more && t->out_n < HELD_MAX) return (ssize_t)n;
 
-    if (t->path != PATH_OPENSSL) return update_key_directly(t);
-    update_key_by_openssl(t);
-    return 0;
-}
-
-/* If the kernel refuses, the connection stays on its path. 0, OE_AGAIN or OE_CLOSED. */
-static int offer_to_kernel(struct tls *t) {
-    ASSERT(t->path == PATH_DIRECT && !t->owed);
-    int err = flush(t, true);
-    if (err) return err;
-
-    if (tls_kernel_start(t->fd, &t->key)) t->path = PATH_KERNEL;
-    t->may_offer_to_kernel = false;
-    return 0;
-}
-
-static ssize_t note_kernel_send(struct tls *t, ssize_t sent, size_t n, bool more) {
-    if (sent <= 0) return sent;
-    t->key_use += (uint64_t)sent + RECORD_COST;
-    t->kernel_has_open_record = more || (size_t)sent < n;
-    return sent;
+    int err = flush(t, more);
+    if (err == OE_AGAIN) t->owed = n;
+    t->piece = err ? PIECE_MIN : smaller(2 * t->piece, PIECE_MAX);
+    return err ? err : (ssize_t)n;
 }
 
 ssize_t tls_send(struct tls *t, const void *from, size_t n, bool more) {
-    if (t->owed) return go_on(t, n, more);
-    int err = prepare_send(t);
-    if (err) return err;
-    if (t->path == PATH_KERNEL) return note_kernel_send(t, socket_send(t->fd, from, n, more), n, more);
-
-    if (n > t->piece) n = t->piece;
-    return make_room(t, n) && encrypt(t, from, n) ? send_encrypted(t, n, more) : OE_CLOSED;
-}
-
-static ssize_t read_and_send(struct tls *t, struct file *f, int64_t at, size_t n) {
-    size_t done = 0;
-    int64_t got = 0;
-    if (n > t->piece) n = t->piece;
-    uint8_t *part = make_room(t, n) ? malloc(n < PART ? n : PART) : NULL;
-    if (!part) return OE_NOMEM;
-
-    while (done < n &&
-           (got = file_pread(f, part, n - done < PART ? n - done : PART, at + (int64_t)done)) > 0 &&
-           encrypt(t, part, (size_t)got))
-        done += (size_t)got;
-    free(part);
+    if (t->owed) return resume_piece(t, n, more);
     if (t->broken) return OE_CLOSED;
-    return done ? send_encrypted(t, done, false) : (ssize_t)got;
+
+    n = smaller(n, t->piece);
+    if (!reserve_piece(t, n) || !encrypt(t, from, n)) return OE_CLOSED;
+    return send_piece(t, n, more);
 }
 
 ssize_t tls_sendfile(struct tls *t, struct file *f, int64_t at, size_t n) {
-    if (t->owed) return go_on(t, n, false);
-    int err = prepare_send(t);
-    if (!err && t->may_offer_to_kernel && n >= KERNEL_LEAST) err = offer_to_kernel(t);
-    if (err) return err;
+    if (t->owed) return resume_piece(t, n, false);
+    if (t->broken) return OE_CLOSED;
 
-    if (t->path != PATH_KERNEL) return read_and_send(t, f, at, n);
-    ASSERT(file_fd(f) >= 0);
-    return note_kernel_send(t, socket_sendfile(t->fd, file_fd(f), at, n), n, false);
+    n = smaller(n, t->piece);
+    uint8_t *part = reserve_piece(t, n) ? malloc(smaller(n, FILE_PART)) : NULL;
+    if (!part) return OE_NOMEM;
+
+    size_t done = 0;
+    int64_t got = 0;
+    while (done < n) {
+        got = file_pread(f, part, smaller(n - done, FILE_PART), at + (int64_t)done);
+        if (got <= 0 || !encrypt(t, part, (size_t)got)) break;
+        done += (size_t)got;
+    }
+    free(part);
+
+    if (t->broken) return OE_CLOSED;
+    return done ? send_piece(t, done, false) : (ssize_t)got;
 }

@@ -21,10 +21,10 @@ enum { PIECE = 1 << 20, SMALL_SLICE = 8 << 10, GATHERED = 32 << 10 };
 
 struct outpiece {
     struct outpiece *next;
-    struct file *file; /* NULL: bytes in memory after this */
+    struct file *file; /* NULL: the piece is in `bytes` */
     int64_t at;
     size_t left, sent;
-    size_t ready; /* of a file: bytes that need not be looked for in the page cache */
+    size_t ready; /* the file's next bytes that are known to be in the page cache */
     uint8_t bytes[];
 };
 
@@ -129,19 +129,13 @@ static int report_short_file(void) {
     return OE_CORRUPT;
 }
 
-static void count_kernel_tls(const struct connection *c, int64_t bytes) {
-    struct measures *m = c->net->measures;
-    if (m && c->stream.tls && tls_is_in_kernel(c->stream.tls)) counter_add(&m->bytes_by_kernel_tls, bytes);
-}
-
-/* Sends a part of a file. What was sent (0: nothing now), or an error. The page cache may have lost it since
- * somebody looked, so the loop is left meanwhile. */
+/* Sends a part of a file. Returns the bytes sent (0: the socket is full), or an error. The page cache may
+ * have dropped the part since it was checked, so the thread leaves the loop during the call. */
 static ssize_t send_file(const struct outbox *o, struct file *f, int64_t at, size_t n) {
     struct loop *loop = o->connection->net->loop;
     uint32_t left = loop_leave(loop);
     ssize_t sent = stream_sendfile(&o->connection->stream, f, at, n);
     loop_return(loop, left);
-    if (sent > 0) count_kernel_tls(o->connection, sent);
     if (sent == 0) return report_short_file();
     return sent == OE_AGAIN ? 0 : sent;
 }

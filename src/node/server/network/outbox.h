@@ -19,19 +19,19 @@ struct writer;
 
 struct outbox {
     struct connection *connection;
-    struct outpiece *first, **last; /* what did not leave yet; first NULL: nothing */
-    struct reading *reading;        /* from the disk; NULL: nothing */
+    struct outpiece *first, **last; /* the pieces that are not sent yet; first NULL: none */
+    struct reading *reading;        /* a worker's read from the disk; NULL: none is running */
     size_t turn;                    /* bytes of files that may leave in this turn */
 };
 
 void outbox_init(struct outbox *o, struct connection *c);
-/* Closing: drops what is left. */
+/* Drops what is not sent yet. */
 void outbox_free(struct outbox *o);
-/* Sends a burst's answers, after what waits. 0 or an error: the connection is finished. */
+/* Sends a burst's answers behind the queued pieces. Returns 0, or an error that ends the connection. */
 int outbox_put(struct outbox *o, const struct writer *w);
-/* The socket takes more. */
+/* Continues to send when the socket has room again. Returns the same as outbox_put. */
 int outbox_send(struct outbox *o);
-/* Bytes of memory. */
+/* The bytes of memory that the queued pieces hold. */
 size_t outbox_held(const struct outbox *o);
 
 #endif

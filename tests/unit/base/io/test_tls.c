@@ -1,11 +1,10 @@
-/* Two ends of a TLS connection on one thread, over a pair of sockets: what is sent arrives, whatever the
- * sockets take at a time; what epoll does not tell of is told; and who is not trusted, or speaks no TLS, is
- * known. ottla's own records are checked against plain OpenSSL. tests/deploy/kernel_tls_slow_cases.py also
- * runs this program on a kernel that has TLS. */
+/* Two ends of a TLS connection, over a pair of sockets. What is sent arrives, however the sockets cut it. Bytes
+ * that epoll cannot see are reported. Peers that are not trusted, or that speak no TLS, are recognized. */
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -28,6 +27,8 @@
 #include "base/io/tls/tls.c"
 
 enum { MUCH = 3 << 20 };
+/* In bytes: what a TLS 1.3 record adds to its content (header, type and tag), and a record with a KeyUpdate. */
+enum { OVERHEAD = 5 + 1 + 16, KEY_UPDATE = OVERHEAD + 5 };
 
 struct ends {
     SSL_CTX *server_context, *client_context;
@@ -59,8 +60,6 @@ static void make_contexts(struct ends *e, bool trusts) {
     X509 *own = certificate(key);
     e->server_context = SSL_CTX_new(TLS_server_method());
     e->client_context = SSL_CTX_new(TLS_client_method());
-    tls_prepare_context(e->server_context);
-    tls_prepare_context(e->client_context);
     assert_true(SSL_CTX_use_certificate(e->server_context, own));
     assert_true(SSL_CTX_use_PrivateKey(e->server_context, key));
     SSL_CTX_set_verify(e->client_context, SSL_VERIFY_PEER, NULL);
@@ -79,7 +78,7 @@ static void connect_ends(struct ends *e, const char *host, bool checks_name) {
     assert_non_null(e->client.tls);
 }
 
-/* What each side has come to. */
+/* Runs the handshake, and returns the result of each side. */
 static void shake(struct ends *e, int *server, int *client) {
     *server = *client = OE_AGAIN;
     for (int i = 0; i < 20 && (*server == OE_AGAIN || *client == OE_AGAIN); i++) {
@@ -188,6 +187,122 @@ static void test_parts_of_an_answer_leave_together(void **state) {
     free_contexts(&e);
 }
 
+static void test_a_send_is_repeated_from_another_buffer(void **state) {
+    enum { SIZE = 2 * PIECE_MIN };
+    struct ends e;
+    uint8_t got[1000];
+    open_ends(&e);
+    socket_buffers(e.server.fd, 4096, -1);
+
+    int retries = 0;
+    for (size_t sent = 0, came = 0; came < SIZE;) {
+        if (sent < SIZE) {
+            size_t n = smaller(SIZE - sent, retries % 2 ? 5000 : SIZE); /* a retry may also be shorter */
+            uint8_t *copy = malloc(n);
+            for (size_t i = 0; i < n; i++) copy[i] = byte_at(sent + i);
+            ssize_t result = stream_send(&e.server, copy, n, false);
+            memset(copy, 0, n);
+            free(copy);
+
+            assert_true(result == OE_AGAIN || (result > 0 && (size_t)result <= n));
+            retries += result == OE_AGAIN;
+            if (result > 0) sent += (size_t)result;
+        }
+
+        ssize_t n = stream_recv(&e.client, got, sizeof got);
+        assert_true(n > 0 || n == OE_AGAIN);
+        for (ssize_t i = 0; i < n; i++)
+            if (got[i] != byte_at(came++)) fail();
+    }
+    assert_true(retries > 0);
+    end(&e);
+    free_contexts(&e);
+}
+
+static void test_an_idle_connection_holds_no_buffers(void **state) {
+    struct ends e;
+    char got[64];
+    open_ends(&e);
+    assert_int_equal(stream_send(&e.client, "ask", 3, false), 3);
+    assert_int_equal(stream_recv(&e.server, got, sizeof got), 3);
+    assert_int_equal(stream_send(&e.server, "answer", 6, false), 6);
+
+    assert_null(e.server.tls->in);
+    assert_null(e.server.tls->out);
+    end(&e);
+    free_contexts(&e);
+}
+
+static void test_a_peer_that_stops_sending_gets_its_answer(void **state) {
+    for (int sends_close_notify = 0; sends_close_notify < 2; sends_close_notify++) {
+        struct ends e;
+        char got[64];
+        open_ends(&e);
+        assert_int_equal(stream_send(&e.client, "ask", 3, false), 3);
+        if (sends_close_notify) assert_true(SSL_shutdown(e.client.tls->ssl) >= 0);
+        assert_int_equal(flush(e.client.tls, false), 0);
+        socket_end_sending(e.client.fd);
+
+        assert_false(stream_peer_gone(&e.server));
+        assert_true(stream_has_more(&e.server));
+        assert_int_equal(stream_recv(&e.server, got, sizeof got), 3);
+        assert_true(stream_peer_gone(&e.server));
+        assert_int_equal(stream_recv(&e.server, got, sizeof got), 0);
+
+        assert_int_equal(stream_send(&e.server, "answer", 6, false), 6);
+        assert_int_equal(stream_recv(&e.client, got, sizeof got), 6);
+        end(&e);
+        free_contexts(&e);
+    }
+}
+
+static void test_requests_are_read_after_a_send_has_failed(void **state) {
+    struct ends e;
+    char got[64];
+    open_ends(&e);
+    assert_int_equal(stream_send(&e.client, "ask", 3, false), 3);
+    socket_break(e.client.fd);
+
+    assert_int_equal(stream_send(&e.server, "answer", 6, false), OE_CLOSED);
+    assert_int_equal(stream_recv(&e.server, got, sizeof got), 3);
+    assert_int_equal(stream_recv(&e.server, got, sizeof got), 0);
+    end(&e);
+    free_contexts(&e);
+}
+
+struct call {
+    struct stream *stream;
+    ssize_t got;
+};
+
+static void *receive_after_a_foreign_error(void *arg) {
+    struct call *call = arg;
+    char byte;
+    ERR_raise(ERR_LIB_SSL, SSL_R_BAD_LENGTH); /* as another user of OpenSSL may leave it */
+    call->got = stream_recv(call->stream, &byte, 1);
+    return NULL;
+}
+
+static ssize_t receive_on_a_new_thread(struct stream *stream) {
+    struct call call = {.stream = stream};
+    pthread_t thread;
+    assert_int_equal(pthread_create(&thread, NULL, receive_after_a_foreign_error, &call), 0);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    return call.got;
+}
+
+static void test_threads_take_turns(void **state) {
+    struct ends e;
+    open_ends(&e);
+    assert_int_equal(receive_on_a_new_thread(&e.server), OE_AGAIN);
+
+    assert_int_equal(stream_send(&e.client, "ab", 2, false), 2);
+    for (int i = 0; i < 2; i++) assert_int_equal(receive_on_a_new_thread(&e.server), 1);
+    assert_int_equal(receive_on_a_new_thread(&e.server), OE_AGAIN);
+    end(&e);
+    free_contexts(&e);
+}
+
 static void test_a_name_is_checked(void **state) {
     static const struct {
         const char *host;
@@ -251,7 +366,7 @@ static void test_who_only_says_goodbye_has_gone(void **state) {
     free_contexts(&e);
 }
 
-/* A client of which the test has OpenSSL's side, so that it can do what no client does. */
+/* A client that is plain OpenSSL, so that a test can do what ottla's own client does not. */
 struct odd_client {
     struct ends e;
     SSL *ssl;
@@ -260,7 +375,7 @@ struct odd_client {
 
 #define AES_128 "TLS_AES_128_GCM_SHA256"
 #define AES_256 "TLS_AES_256_GCM_SHA384"
-#define CHACHA "TLS_CHACHA20_POLY1305_SHA256" /* its records are left to OpenSSL */
+#define CHACHA "TLS_CHACHA20_POLY1305_SHA256"
 
 static void odd_client_prepare(struct odd_client *c, const char *suite) {
     make_contexts(&c->e, true);
@@ -302,41 +417,11 @@ static void odd_client_close(struct odd_client *c) {
     free_contexts(&c->e);
 }
 
-/* New keys are requested n times, and each request needs an answer. What the server's end makes of it. */
-static ssize_t update_keys(struct odd_client *c, int n) {
-    char byte;
-    for (int i = 0; i < n; i++) {
-        assert_true(SSL_key_update(c->ssl, SSL_KEY_UPDATE_REQUESTED));
-        assert_int_equal(SSL_do_handshake(c->ssl), 1);
-    }
-    return stream_recv(&c->e.server, &byte, 1);
-}
-
 static size_t waiting_at(int fd) {
     int n;
     assert_int_equal(ioctl(fd, FIONREAD, &n), 0);
     return (size_t)n;
 }
-
-static void test_too_many_key_updates_end_the_connection(void **state) {
-    struct odd_client c = {0};
-    odd_client_open(&c, CHACHA);
-    assert_int_equal(update_keys(&c, 10), OE_AGAIN);
-    assert_true(waiting_at(c.fd) > 0); /* answers */
-    assert_int_equal(update_keys(&c, 100), OE_CLOSED);
-    odd_client_close(&c);
-}
-
-static void test_who_takes_no_answers_is_left(void **state) {
-    struct odd_client c = {0};
-    ssize_t got = OE_AGAIN;
-    odd_client_open(&c, CHACHA);
-    for (int i = 0; i < 2000 && got == OE_AGAIN; i++) got = update_keys(&c, 20);
-    assert_int_equal(got, OE_CLOSED);
-    odd_client_close(&c);
-}
-
-/* ---- ottla's own records ---- */
 
 /* Waits for data. 0: the connection has ended. */
 static int client_read(struct odd_client *c, void *to, int n) {
@@ -356,46 +441,133 @@ static void send_to_server(struct odd_client *c) {
     assert_memory_equal(got, "ask", 3);
 }
 
-static void test_one_answer_serves_many_key_updates(void **state) {
-    struct odd_client c = {0};
-    char got[64];
-    odd_client_open(&c, AES_128);
-    for (int i = 0; i < 3; i++) {
-        assert_int_equal(update_keys(&c, 20), OE_AGAIN);
-        send_to_server(&c);
-        assert_int_equal(stream_send(&c.e.server, "new", 3, false), 3);
-        assert_int_equal(waiting_at(c.fd), 5 + TLS_OVERHEAD + 3 + TLS_OVERHEAD);
-        assert_int_equal(client_read(&c, got, sizeof got), 3);
+/* ---- key updates ---- */
+
+/* The client asks n times for new keys, and then sends `data`. All of it arrives at once. */
+static void request_keys(struct odd_client *c, int n, const char *data) {
+    BIO *burst = BIO_new(BIO_s_mem());
+    SSL_set0_wbio(c->ssl, burst);
+    for (int i = 0; i < n; i++) {
+        assert_true(SSL_key_update(c->ssl, SSL_KEY_UPDATE_REQUESTED));
+        assert_int_equal(SSL_do_handshake(c->ssl), 1);
     }
-    assert_int_equal(update_keys(&c, 100), OE_CLOSED);
-    odd_client_close(&c);
+    if (*data) assert_int_equal(SSL_write(c->ssl, data, (int)strlen(data)), strlen(data));
+
+    char *bytes;
+    long len = BIO_get_mem_data(burst, &bytes);
+    assert_int_equal(write(c->fd, bytes, (size_t)len), len);
+    SSL_set_wfd(c->ssl, c->fd);
 }
 
-static void test_a_worn_key_is_changed(void **state) {
-    static const char *const suites[] = {AES_128, CHACHA};
-    static const uint64_t limits[] = {KEY_USE_MOST, KEY_USE_MOST_BY_OPENSSL};
+static void expect_answer(struct odd_client *c) {
+    char got[64];
+    assert_int_equal(stream_send(&c->e.server, "new", 3, false), 3);
+    assert_int_equal(client_read(c, got, sizeof got), 3);
+    assert_memory_equal(got, "new", 3);
+}
+
+/* Java sends such bursts (JDK-8329548). */
+static void test_a_burst_of_key_updates(void **state) {
+    static const char *const suites[] = {AES_128, AES_256, CHACHA};
     for (size_t i = 0; i < sizeof suites / sizeof *suites; i++) {
         struct odd_client c = {0};
         char got[64];
         odd_client_open(&c, suites[i]);
-        c.e.server.tls->key_use = limits[i] - 1;
 
-        for (int k = 0; k < 3; k++) {
-            size_t key_update = k == 1 ? 5 + TLS_OVERHEAD : 0;
-            assert_int_equal(stream_send(&c.e.server, "new", 3, false), 3);
-            assert_int_equal(waiting_at(c.fd), key_update + 3 + TLS_OVERHEAD);
-            assert_int_equal(client_read(&c, got, sizeof got), 3);
-        }
-        send_to_server(&c);
+        request_keys(&c, 200, "ask");
+        assert_int_equal(stream_recv(&c.e.server, got, sizeof got), 3);
+        expect_answer(&c);
         odd_client_close(&c);
     }
 }
+
+static void test_a_burst_of_key_updates_yields_to_others(void **state) {
+    enum { TURNS = 10 };
+    struct odd_client c = {0};
+    char got[64];
+    odd_client_open(&c, AES_128);
+    tls_allow_yielding(c.e.server.tls);
+
+    request_keys(&c, TURNS * MESSAGES_PER_TURN, "ask");
+    for (int i = 0; i < TURNS; i++) {
+        if (i % 2)
+            assert_false(stream_peer_gone(&c.e.server));
+        else
+            assert_int_equal(stream_recv(&c.e.server, got, sizeof got), OE_AGAIN);
+        assert_true(stream_has_more(&c.e.server));
+    }
+    assert_int_equal(stream_recv(&c.e.server, got, sizeof got), 3);
+    assert_false(stream_has_more(&c.e.server));
+    expect_answer(&c);
+    odd_client_close(&c);
+}
+
+static void test_key_updates_while_a_large_piece_waits(void **state) {
+    struct odd_client c = {0};
+    uint8_t *bytes = calloc(1, PIECE_MAX), got[RECORD_DATA_MAX];
+    odd_client_open(&c, AES_128);
+    socket_buffers(c.e.server.fd, 32 << 10, -1);
+    c.e.server.tls->piece = PIECE_MAX;
+    assert_int_equal(stream_send(&c.e.server, bytes, PIECE_MAX, false), OE_AGAIN);
+
+    request_keys(&c, 100, "ask");
+    assert_int_equal(stream_recv(&c.e.server, got, sizeof got), 3);
+
+    ssize_t sent = OE_AGAIN;
+    for (int came = 0; came < PIECE_MAX || sent == OE_AGAIN;) {
+        int n = SSL_read(c.ssl, got, sizeof got);
+        assert_true(n > 0 || SSL_want_read(c.ssl));
+        if (n > 0) came += n;
+        if (sent == OE_AGAIN) sent = stream_send(&c.e.server, bytes, PIECE_MAX, false);
+    }
+    assert_int_equal(sent, PIECE_MAX);
+    expect_answer(&c);
+    free(bytes);
+    odd_client_close(&c);
+}
+
+static void test_unread_replies_are_limited(void **state) {
+    enum { BURST = 500 };
+    struct odd_client c = {0};
+    char byte;
+    odd_client_open(&c, AES_128);
+    socket_buffers(c.e.server.fd, 4096, -1);
+
+    int requests = 0;
+    do {
+        assert_true(requests < 2 * REPLIES_MAX / KEY_UPDATE);
+        request_keys(&c, BURST, "");
+        requests += BURST;
+    } while (stream_recv(&c.e.server, &byte, 1) == OE_AGAIN);
+
+    assert_true(requests > REPLIES_MAX / KEY_UPDATE);
+    assert_non_null(strstr(tls_why(c.e.server.tls), "does not read the replies"));
+    odd_client_close(&c);
+}
+
+static void test_a_worn_key_is_changed(void **state) {
+    struct odd_client c = {0};
+    char got[64];
+    odd_client_open(&c, AES_128);
+    c.e.server.tls->key_use = KEY_USE_MAX - 1;
+
+    for (int i = 0; i < 3; i++) {
+        size_t key_update = i == 1 ? KEY_UPDATE : 0;
+        assert_int_equal(stream_send(&c.e.server, "new", 3, false), 3);
+        assert_int_equal(waiting_at(c.fd), key_update + 3 + OVERHEAD);
+        assert_int_equal(client_read(&c, got, sizeof got), 3);
+    }
+    send_to_server(&c);
+    odd_client_close(&c);
+}
+
+/* ---- records that are cut or damaged ---- */
 
 /* Takes the client's next record out of the socket, before the server sees it. */
 static size_t capture_record(struct odd_client *c, uint8_t record[256]) {
     assert_int_equal(SSL_write(c->ssl, "a\0\0", 3), 3);
     ssize_t n = read(c->e.server.fd, record, 256);
-    assert_in_range(n, TLS_OVERHEAD, 255);
+    assert_in_range(n, OVERHEAD, 255);
     return (size_t)n;
 }
 
@@ -420,94 +592,54 @@ static void test_padded_records_arrive_byte_by_byte(void **state) {
     odd_client_close(&c);
 }
 
-static void test_a_changed_record_is_refused(void **state) {
-    for (int bit = 0; bit < 8 * (3 + TLS_OVERHEAD); bit += bit < 8 * TLS_HEADER ? 1 : 9) {
-        struct odd_client c = {0};
-        uint8_t record[TLS_HEADER + TLS_BODY_MAX] = {0}, got[64] = {0}; /* enough for a greater length */
-        odd_client_open(&c, AES_128);
-        capture_record(&c, record);
-        record[bit / 8] ^= (uint8_t)(1 << bit % 8);
-        assert_int_equal(write(c.fd, record, sizeof record), sizeof record);
+/* Reads as a loop does: only while the socket has bytes, or the stream says that it has more. */
+static void test_no_data_stays_hidden(void **state) {
+    enum { RECORDS = 300 };
+    static uint8_t data[RECORD_DATA_MAX], got[3 * RECORD_DATA_MAX];
+    unsigned seed = 1;
+    struct odd_client c = {0};
+    odd_client_open(&c, AES_128);
+    tls_allow_yielding(c.e.server.tls);
+    BIO *records = BIO_new(BIO_s_mem());
+    SSL_set0_wbio(c.ssl, records);
 
-        assert_int_equal(stream_recv(&c.e.server, got, sizeof got), OE_CLOSED);
-        assert_int_equal(got[0], 0);
-        assert_int_equal(stream_send(&c.e.server, "more", 4, false), OE_CLOSED);
-        odd_client_close(&c);
+    size_t total = 0, came = 0;
+    for (int i = 0; i < RECORDS; i++) {
+        int n = 1 + rand_r(&seed) % (i % 4 ? 100 : RECORD_DATA_MAX);
+        for (int k = 0; k < n; k++) data[k] = byte_at(total++);
+        if (i % 3 == 0) assert_true(SSL_key_update(c.ssl, SSL_KEY_UPDATE_NOT_REQUESTED));
+        assert_int_equal(SSL_write(c.ssl, data, n), n);
     }
+
+    for (int n; (n = BIO_read(records, got, 1 + rand_r(&seed) % (int)sizeof got)) > 0;) {
+        assert_int_equal(write(c.fd, got, (size_t)n), n);
+        while (waiting_at(c.e.server.fd) || stream_has_more(&c.e.server)) {
+            ssize_t len = stream_recv(&c.e.server, got, 1 + (size_t)rand_r(&seed) % RECORD_DATA_MAX);
+            assert_true(len > 0 || len == OE_AGAIN);
+            for (ssize_t k = 0; k < len; k++)
+                if (got[k] != byte_at(came++)) fail();
+        }
+        assert_int_equal(stream_recv(&c.e.server, got, 1), OE_AGAIN);
+    }
+    assert_int_equal(came, total);
+    odd_client_close(&c);
 }
 
-static void expect_alert(struct odd_client *c, int alert) {
-    char byte;
-    assert_int_equal(stream_recv(&c->e.server, &byte, 1), OE_CLOSED);
-    assert_int_equal(client_read(c, &byte, 1), 0);
-    assert_int_equal(ERR_GET_REASON(ERR_get_error()), SSL_AD_REASON_OFFSET + alert);
-}
-
-static void test_a_repeated_record_is_refused(void **state) {
+static void test_a_repeated_record_ends_the_connection(void **state) {
     struct odd_client c = {0};
     uint8_t record[256], got[64];
     odd_client_open(&c, AES_256);
     size_t n = capture_record(&c, record);
     for (int i = 0; i < 2; i++) assert_int_equal(write(c.fd, record, n), n);
 
-    assert_int_equal(stream_recv(&c.e.server, got, sizeof got), 3);
+    assert_int_equal(stream_recv(&c.e.server, got, sizeof got), 3); /* what came before it still counts */
     assert_true(stream_has_more(&c.e.server));
-    expect_alert(&c, SSL_AD_BAD_RECORD_MAC);
+    assert_int_equal(stream_recv(&c.e.server, got, sizeof got), OE_CLOSED);
+    assert_int_equal(stream_send(&c.e.server, "more", 4, false), OE_CLOSED);
+
+    assert_int_equal(client_read(&c, got, 1), 0);
+    assert_int_equal(ERR_GET_REASON(ERR_get_error()), SSL_AD_REASON_OFFSET + SSL_AD_BAD_RECORD_MAC);
     odd_client_close(&c);
-}
-
-static void keep_client_key(const SSL *ssl, const char *line) {
-    struct tls_key *key = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
-    if (!strstr(line, "CLIENT_TRAFFIC_SECRET_0")) return;
-    assert_true(
-        OPENSSL_hexstr2buf_ex(key->secret, sizeof key->secret, &key->secret_len, strrchr(line, ' ') + 1, 0));
-}
-
-static void test_messages_after_the_handshake(void **state) {
-    enum { UPDATE = SSL3_MT_KEY_UPDATE, UNEXPECTED = SSL_AD_UNEXPECTED_MESSAGE, ACCEPTED = -1 };
-    static const struct {
-        int alert;
-        struct {
-            uint8_t type, n, content[6];
-        } records[2];
-    } cases[] = {
-        {ACCEPTED, {{TLS_HANDSHAKE, 2, {UPDATE, 0}}, {TLS_HANDSHAKE, 3, {0, 1, 0}}}},
-        {ACCEPTED, {{TLS_ALERT, 2, {1, SSL_AD_USER_CANCELLED}}}},
-        {ACCEPTED, {{0, 1, {TLS_DATA}}}}, /* no data, and padding */
-        {UNEXPECTED, {{0, 1, {0}}}},      /* only padding */
-        {UNEXPECTED, {{0, 1, {TLS_HANDSHAKE}}}},
-        {UNEXPECTED, {{0, 1, {TLS_ALERT}}}},
-        {UNEXPECTED, {{TLS_HANDSHAKE, 4, {SSL3_MT_END_OF_EARLY_DATA, 0, 0, 0}}}},
-        {UNEXPECTED, {{SSL3_RT_CHANGE_CIPHER_SPEC, 1, {1}}}},
-        {UNEXPECTED, {{TLS_HANDSHAKE, 2, {UPDATE, 0}}, {TLS_DATA, 1, {'x'}}}},
-        {UNEXPECTED, {{TLS_HANDSHAKE, 6, {UPDATE, 0, 0, 1, 0, UPDATE}}}},
-        {UNEXPECTED, {{TLS_HANDSHAKE, 5, {SSL3_MT_CLIENT_HELLO, 0, 0, 1, 0}}}},
-        {UNEXPECTED, {{TLS_HANDSHAKE, 5, {SSL3_MT_NEWSESSION_TICKET, 0, 0, 1, 0}}}},
-        {SSL_AD_DECODE_ERROR, {{TLS_HANDSHAKE, 4, {UPDATE, 0, 0, 0}}}},
-        {SSL_AD_DECODE_ERROR, {{TLS_HANDSHAKE, 6, {UPDATE, 0, 0, 2, 0, 0}}}},
-        {SSL_AD_DECODE_ERROR, {{TLS_ALERT, 1, {1}}}},
-        {SSL_AD_ILLEGAL_PARAMETER, {{TLS_HANDSHAKE, 5, {UPDATE, 0, 0, 1, 2}}}},
-    };
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct odd_client c = {0};
-        struct tls_key key = {0};
-        odd_client_prepare(&c, AES_128);
-        SSL_CTX_set_app_data(c.e.client_context, &key);
-        SSL_CTX_set_keylog_callback(c.e.client_context, keep_client_key);
-        odd_client_start(&c);
-        assert_true(tls_key_start(&key));
-
-        for (size_t k = 0, n; k < 2 && (n = cases[i].records[k].n); k++) {
-            uint8_t record[64];
-            assert_true(tls_key_seal(&key, cases[i].records[k].type, cases[i].records[k].content, n, record));
-            assert_int_equal(write(c.fd, record, n + TLS_OVERHEAD), n + TLS_OVERHEAD);
-        }
-        assert_int_equal(stream_peer_gone(&c.e.server), cases[i].alert != ACCEPTED);
-        if (cases[i].alert != ACCEPTED) expect_alert(&c, cases[i].alert);
-
-        tls_key_free(&key);
-        odd_client_close(&c);
-    }
 }
 
 /* In TLS 1.3 a client's handshake is over before the server has judged its certificate. */
@@ -527,12 +659,12 @@ static void test_a_late_alert_is_named(void **state) {
     free_contexts(&e);
 }
 
-/* ---- kernel TLS, or the fallback where the kernel lacks it ---- */
+/* ---- files ---- */
 
 enum { FILE_BYTES = 500001, SOCKET_BYTES = 64 << 10 };
 
 /* Connects by TCP, with buffers that a file does not fit into. */
-static void odd_client_start_for_kernel(struct odd_client *c) {
+static void odd_client_start_on_tcp(struct odd_client *c) {
     int port = 0, pair[2], one = 1;
     const char *why;
     int listener = socket_listen("127.0.0.1", &port, 1, &why);
@@ -548,7 +680,6 @@ static void odd_client_start_for_kernel(struct odd_client *c) {
     close(listener);
     socket_buffers(pair[0], SOCKET_BYTES, 0);
     odd_client_connect(c, pair);
-    tls_allow_kernel(c->e.server.tls);
 }
 
 static struct file *make_file(size_t n) {
@@ -566,7 +697,7 @@ static struct file *make_file(size_t n) {
 /* Like a response: a head from memory, and the rest from the file. The client reads only if the socket is
  * full. */
 static void send_file_to_client(struct odd_client *c, struct file *f) {
-    uint8_t got[TLS_CONTENT_MAX], head = byte_at(0);
+    uint8_t got[RECORD_DATA_MAX], head = byte_at(0);
     assert_int_equal(stream_send(&c->e.server, &head, 1, true), 1);
 
     for (size_t sent = 1, came = 0; came < FILE_BYTES;) {
@@ -591,13 +722,12 @@ static void test_files_reach_every_kind_of_client(void **state) {
         const char *suite;
         int version;
         uint8_t tickets, fragment_length;
-        bool suits_kernel;
     } cases[] = {
-        {AES_128, TLS1_3_VERSION, 0, 0, true},
-        {AES_256, TLS1_3_VERSION, 3, 0, true},
-        {AES_256, TLS1_3_VERSION, 1, TLSEXT_max_fragment_length_1024, false},
-        {AES_256, TLS1_2_VERSION, 1, 0, false},
-        {CHACHA, TLS1_3_VERSION, 1, 0, false},
+        {AES_128, TLS1_3_VERSION, 0, 0},
+        {AES_256, TLS1_3_VERSION, 3, 0},
+        {AES_256, TLS1_3_VERSION, 1, TLSEXT_max_fragment_length_1024},
+        {AES_256, TLS1_2_VERSION, 1, 0},
+        {CHACHA, TLS1_3_VERSION, 1, 0},
     };
     struct file *f = make_file(FILE_BYTES);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -606,14 +736,12 @@ static void test_files_reach_every_kind_of_client(void **state) {
         assert_true(SSL_CTX_set_max_proto_version(c.e.client_context, cases[i].version));
         assert_true(SSL_CTX_set_tlsext_max_fragment_length(c.e.client_context, cases[i].fragment_length));
         assert_true(SSL_CTX_set_num_tickets(c.e.server_context, cases[i].tickets));
-        odd_client_start_for_kernel(&c);
+        odd_client_start_on_tcp(&c);
 
         for (int k = 0; k < 2; k++) {
             send_file_to_client(&c, f);
             send_to_server(&c);
         }
-        assert_int_equal(tls_is_in_kernel(c.e.server.tls),
-                         cases[i].suits_kernel && tls_kernel_is_available());
 
         char byte;
         stream_end(&c.e.server);
@@ -625,41 +753,16 @@ static void test_files_reach_every_kind_of_client(void **state) {
     file_unref(f);
 }
 
-static bool kernel_changes_keys(void) {
-    char counters[4096] = {0};
-    int fd = open("/proc/net/tls_stat", O_RDONLY);
-    assert_true(read(fd, counters, sizeof counters - 1) > 0);
-    close(fd);
-    return strstr(counters, "TlsTxRekeyOk");
-}
-
-static void update_key(struct odd_client *c, int type) {
-    assert_true(SSL_key_update(c->ssl, type));
-    send_to_server(c);
-}
-
 static void test_a_key_update_between_files(void **state) {
     struct odd_client c = {0};
     struct file *f = make_file(FILE_BYTES);
     odd_client_prepare(&c, AES_256);
-    odd_client_start_for_kernel(&c);
+    odd_client_start_on_tcp(&c);
 
-    update_key(&c, SSL_KEY_UPDATE_REQUESTED); /* the kernel starts with the second key */
-    send_file_to_client(&c, f);
-    update_key(&c, SSL_KEY_UPDATE_NOT_REQUESTED);
-    send_file_to_client(&c, f);
-
-    update_key(&c, SSL_KEY_UPDATE_REQUESTED);
-    if (!tls_is_in_kernel(c.e.server.tls) || kernel_changes_keys()) {
+    for (int i = 0; i < 3; i++) {
+        assert_true(SSL_key_update(c.ssl, i % 2 ? SSL_KEY_UPDATE_NOT_REQUESTED : SSL_KEY_UPDATE_REQUESTED));
+        send_to_server(&c);
         send_file_to_client(&c, f);
-    } else {
-        /* The client sees a closed connection, and no record that it cannot decrypt. */
-        char byte;
-        assert_int_equal(stream_send(&c.e.server, "old", 3, false), OE_CLOSED);
-        stream_end(&c.e.server);
-        socket_end_sending(c.e.server.fd);
-        assert_int_equal(client_read(&c, &byte, 1), 0);
-        assert_int_equal(ERR_GET_REASON(ERR_get_error()), SSL_R_UNEXPECTED_EOF_WHILE_READING);
     }
     file_unref(f);
     odd_client_close(&c);
@@ -669,7 +772,7 @@ static void test_a_truncated_file_ends_early(void **state) {
     struct odd_client c = {0};
     struct file *f = make_file(1000);
     odd_client_prepare(&c, AES_256);
-    odd_client_start_for_kernel(&c);
+    odd_client_start_on_tcp(&c);
 
     assert_int_equal(stream_sendfile(&c.e.server, f, 0, FILE_BYTES), 1000);
     assert_int_equal(stream_sendfile(&c.e.server, f, 1000, FILE_BYTES - 1000), 0);
@@ -682,18 +785,23 @@ int main(void) {
         cmocka_unit_test(test_much_arrives_over_a_small_socket),
         cmocka_unit_test(test_what_was_read_ahead_is_told),
         cmocka_unit_test(test_parts_of_an_answer_leave_together),
+        cmocka_unit_test(test_a_send_is_repeated_from_another_buffer),
+        cmocka_unit_test(test_an_idle_connection_holds_no_buffers),
+        cmocka_unit_test(test_a_peer_that_stops_sending_gets_its_answer),
+        cmocka_unit_test(test_requests_are_read_after_a_send_has_failed),
+        cmocka_unit_test(test_threads_take_turns),
         cmocka_unit_test(test_a_name_is_checked),
         cmocka_unit_test(test_who_is_not_trusted_gets_nothing),
         cmocka_unit_test(test_a_plain_peer_is_recognized),
         cmocka_unit_test(test_who_only_says_goodbye_has_gone),
-        cmocka_unit_test(test_too_many_key_updates_end_the_connection),
-        cmocka_unit_test(test_who_takes_no_answers_is_left),
-        cmocka_unit_test(test_one_answer_serves_many_key_updates),
+        cmocka_unit_test(test_a_burst_of_key_updates),
+        cmocka_unit_test(test_a_burst_of_key_updates_yields_to_others),
+        cmocka_unit_test(test_key_updates_while_a_large_piece_waits),
+        cmocka_unit_test(test_unread_replies_are_limited),
         cmocka_unit_test(test_a_worn_key_is_changed),
         cmocka_unit_test(test_padded_records_arrive_byte_by_byte),
-        cmocka_unit_test(test_a_changed_record_is_refused),
-        cmocka_unit_test(test_a_repeated_record_is_refused),
-        cmocka_unit_test(test_messages_after_the_handshake),
+        cmocka_unit_test(test_no_data_stays_hidden),
+        cmocka_unit_test(test_a_repeated_record_ends_the_connection),
         cmocka_unit_test(test_a_late_alert_is_named),
         cmocka_unit_test(test_files_reach_every_kind_of_client),
         cmocka_unit_test(test_a_key_update_between_files),

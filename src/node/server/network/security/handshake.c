@@ -1,5 +1,5 @@
-/* States: watched by the loop → with a worker → watched again, or over. A connection that closes while a
- * worker has its socket leaves both to the letter that comes back.
+/* States: watched by the loop → with a worker → watched again, or over. If the connection closes while a
+ * worker has its socket, the socket and the handshake are freed when the worker's mail comes back.
  *
  * The first message of a client on this machine waits for LOCAL_PAUSE_MS. Otherwise the answer can arrive
  * before the client has returned from the call that sent it, and librdkafka then reports a certificate that
@@ -33,11 +33,11 @@ struct handshake {
     struct loop_fd io;
     struct job job;
     struct timer pause;
-    struct connection *connection; /* NULL: it has gone */
+    struct connection *connection; /* NULL: it has closed */
     struct tls_listener *listener;
-    struct tls *tls; /* from the first byte on */
+    struct tls *tls; /* NULL until the first byte arrives */
     int err;
-    bool computes; /* a worker has the socket, and the loop does not look at it */
+    bool computes; /* a worker has the socket, and the loop does not watch it */
 };
 
 static void compute(struct job *j) { /* worker */
@@ -100,7 +100,7 @@ static void say_failed(const struct handshake *h) {
     }
 }
 
-/* The client's principal, from its certificate; false: no mapping rule matches. */
+/* Derives the client's principal from its certificate. Returns false if no mapping rule matches. */
 static bool name_client(struct connection *c, const struct tls_listener *l) {
     struct x509_st *shown = l->sasl ? NULL : tls_peer(c->stream.tls);
     struct strbuf subject, user;
@@ -133,7 +133,7 @@ static void watch(struct handshake *h, uint32_t events) {
 
 static void finish(struct handshake *h) {
     struct connection *c = h->connection;
-    if (h->listener->uses_kernel) tls_allow_kernel(h->tls);
+    tls_allow_yielding(h->tls);
     c->stream.tls = h->tls;
     c->handshake = NULL;
     bool known = name_client(c, h->listener);

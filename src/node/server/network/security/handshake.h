@@ -1,8 +1,8 @@
-/* The TLS handshake at the beginning of a connection. The loop waits for the client's bytes, a worker
- * computes: a step takes up to some milliseconds of a processor, and many clients may come at once. There
- * are few workers, and their threads give way to the loops, so that connected clients do not notice. Silent
- * clients cost a descriptor; connections.max.idle.ms ends them, counted from the beginning, even if they keep
- * sending slowly.
+/* The TLS handshake at the beginning of a connection. The loop waits for the client's bytes, and a worker
+ * does the computing, because a step takes up to some milliseconds of CPU time and many clients may come at
+ * once. There are few workers, and they have a lower priority than the loops, so connected clients do not
+ * notice. A silent client costs only a descriptor. A handshake is ended connections.max.idle.ms after the
+ * connection was opened, even if the client keeps sending slowly.
  *
  * Thread of the connection's loop. At the end connection_ready is called. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_SECURITY_HANDSHAKE_H

@@ -3,12 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/io/tls/tls_kernel.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
-#include "kafka/config/own.h"
 #include "kafka/config/text.h"
 #include "kafka/security/subject.h"
 
@@ -18,7 +16,7 @@ static unsigned sides(const struct tls_listener *l) {
     return l->inter_broker ? TLS_SERVER | TLS_CLIENT : TLS_SERVER;
 }
 
-/* Opens the context that the configuration asks for. Brokers that connect to each other must be able to. */
+/* Opens the context that the settings describe. An inter-broker listener must be able to connect to itself. */
 static int open_context(const struct tls_listener *l, const struct tls_settings *s, struct tls_context *c,
                         struct strbuf *error) {
     int err = tls_context_open(s, sides(l), c, error);
@@ -42,20 +40,6 @@ static int open_next(const struct tls_listener *l, const struct config *config, 
     return err;
 }
 
-static int choose_kernel_tls(struct tls_listener *l, const struct config *c, struct strbuf *error) {
-    bool is_enabled = own_default_number(OWN_SSL_KERNEL_ENABLE);
-    int err = config_own_bool(c, own_def(OWN_SSL_KERNEL_ENABLE)->name, &is_enabled, error);
-    if (err || !is_enabled) return err;
-
-    l->uses_kernel = tls_kernel_is_available();
-    if (l->uses_kernel)
-        LOG_INFO("server", "listener %s uses kernel TLS for large fetches", l->name);
-    else
-        LOG_INFO("server", "listener %s does not use kernel TLS: the kernel module `tls` is not loaded",
-                 l->name);
-    return 0;
-}
-
 int tls_listener_open(const struct config *c, const struct listener *of, struct tls_listener **out,
                       struct strbuf *error) {
     struct tls_settings s;
@@ -76,7 +60,6 @@ int tls_listener_open(const struct config *c, const struct listener *of, struct 
     int err = subject_rules_parse(config_for_listener(c, of->name, NULL, CFG_SSL_PRINCIPAL_MAPPING_RULES),
                                   &l->rules, error);
     if (!err) err = open_context(l, &s, &context, error);
-    if (!err) err = choose_kernel_tls(l, c, error);
     tls_settings_free(&s);
     tls_cell_init(&l->cell, &context);
     if (err)

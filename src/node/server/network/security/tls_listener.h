@@ -15,10 +15,9 @@ struct tls_listener {
     struct tls_listener *next;
     char *name;
     bool sasl, inter_broker;
-    bool uses_kernel; /* kernel TLS was enabled and available when the listener opened */
     struct tls_cell cell;
     struct subject_rules *rules; /* ssl.principal.mapping.rules */
-    uint8_t refused[32];         /* the settings that were refused last: said once */
+    uint8_t refused[32];         /* digest of the last refused settings, so that they are logged once */
 };
 
 /* Before the listeners are opened, and when one is added at run time (control thread). The owner frees it
