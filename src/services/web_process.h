@@ -1,6 +1,6 @@
 /* The web process, `ottla web`: it puts the services (registry, alerts, REST, console) on their host, and
  * serves them by HTTP. It also takes the connections of SQL. It sees only what any Kafka client sees, and
- * stored keys if a node tells them. One thread opens and closes it. */
+ * stored keys if a node sends them. One thread opens and closes it. */
 #ifndef OTTLA_SERVICES_WEB_PROCESS_H
 #define OTTLA_SERVICES_WEB_PROCESS_H
 
@@ -29,7 +29,7 @@ const char *web_process_address(const struct web_process *web, int i);
 const char *web_process_sql_address(const struct web_process *web, int i);
 /* As service_host_address_space. */
 int64_t web_process_address_space(const struct web_process *web);
-/* Ends the answers that go on. */
+/* Ends the answers that are still streaming. */
 void web_process_close(struct web_process *web);
 
 #endif

@@ -7,7 +7,8 @@
 
 struct board_alert {
     struct alert alert;
-    const char *state; /* "firing", "pending"; "found": by one look, which cannot tell since when */
+    /* "firing", "pending"; "found": by a single inspection, which cannot tell since when. */
+    const char *state;
     bool silenced;
     int64_t ends_ms; /* alert_history.h: when it was resolved, since 1970; otherwise 0 */
     bool accepted;   /* see book_accepts */
@@ -17,7 +18,7 @@ struct board_receiver {
     const char *kind, *name;
     bool sends; /* this process does, not another */
     int waiting;
-    const char *failure;      /* of this process's last attempt; NULL: none */
+    const char *failure;      /* why this process's last attempt failed; NULL: it did not */
     int64_t dropped;          /* by this process, because the receiver has refused them */
     const char *last_dropped; /* which, and why; NULL: none */
 };

@@ -27,14 +27,14 @@ struct held_row {
 struct copy_reader {
     struct sql_copy *copy;
     struct sql_error *error;
-    struct kstr rest; /* of the client's last message */
+    struct kstr rest; /* the unread part of the client's last message */
     bool is_at_end, has_failed;
 
     enum line_end line_end; /* that of the first line; all must have it */
     int64_t line_number;
     int column; /* that an error is about; -1: none */
     struct strbuf line;
-    struct arena arena;  /* of one row */
+    struct arena arena;  /* memory for one row */
     struct kstr *fields; /* each may be null */
     struct sql_value *values;
 
@@ -232,7 +232,7 @@ static int split_line(struct copy_reader *reader) {
         else if (!split_csv_field(copy, &splitter))
             return fail_format(reader, "unterminated CSV quoted field");
 
-        /* A null is told by how it is written, before quotes and escapes are taken away. */
+        /* A null is recognized by how it is written, before quotes and escapes are taken away. */
         struct kstr written = {before.at, (int32_t)(splitter.at - before.at)};
         struct kstr field = {before.out, (int32_t)(splitter.out - before.out)};
         bool is_null = kstr_equal(written, copy->null)

@@ -76,7 +76,7 @@ sql_numeric_binary sql_numeric_gcd, sql_numeric_lcm;
 sql_numeric_unary sql_numeric_sqrt, sql_numeric_exp, sql_numeric_ln;
 /* a is the base. */
 sql_numeric_binary sql_numeric_log, sql_numeric_power;
-/* Of a finite number that is not negative, to the scale that it has itself. */
+/* The square root of a finite number that is not negative, with the same scale as that number. */
 sql_numeric_unary sql_numeric_sqrt_same_scale;
 
 /* ---- sums (numeric_sum.c) ---- */
@@ -94,7 +94,7 @@ int sql_numeric_sum_add(struct sql_numeric_sum *sum, struct kstr number, struct 
 /* `other` stays as it is. */
 int sql_numeric_sum_combine(struct sql_numeric_sum *sum, const struct sql_numeric_sum *other,
                             struct sql_error *error);
-/* The sum of nothing is "0" here: SQL's is NULL, which `has_values` tells. */
+/* The sum of nothing is "0" here: SQL's is NULL, which `has_values` indicates. */
 int sql_numeric_sum_result(const struct sql_numeric_sum *sum, struct arena *arena, struct kstr *out,
                            struct sql_error *error);
 void sql_numeric_sum_free(struct sql_numeric_sum *sum);
