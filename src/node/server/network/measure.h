@@ -56,9 +56,8 @@ struct measures {
     struct counter connections, connections_closed, connections_idle;
     struct counter known[2], refused[2]; /* clients: at first, and again */
     struct counter bytes_in, messages_in, bytes_out, bytes_rejected;
-    struct counter bytes_replicated;             /* to followers; not in bytes_out */
-    struct counter bytes_by_kernel_tls;          /* bytes of files sent through kernel TLS */
-    struct counter bad_crc, bad_offsets, no_key; /* batches, batches, records */
+    struct counter bytes_replicated;                                /* to followers; not in bytes_out */
+    struct counter bad_crc, bad_offsets, no_key;                    /* batches, batches, records */
     struct counter produced, produce_failed, fetched, fetch_failed; /* partitions of requests */
     struct counter share_fetched, share_fetch_failed, share_acknowledged, share_acknowledge_failed;
     struct counter acknowledged_as[SHARE_ACKNOWLEDGE_TYPES]; /* by enum share_acknowledge_type */

@@ -50,9 +50,11 @@ static void add_topics(struct scrape *s, enum metric_id id) {
     }
 }
 
+#define ALWAYS_ZERO SIZE_MAX
+
 static const struct {
     enum metric_id id;
-    size_t offset; /* in struct measures */
+    size_t offset; /* in struct measures, or ALWAYS_ZERO */
     bool by_topic;
 } families[] = {{METRIC_BYTES_IN, offsetof(struct measures, bytes_in), true},
                 {METRIC_MESSAGES_IN, offsetof(struct measures, messages_in), true},
@@ -73,7 +75,7 @@ static const struct {
                 {METRIC_CONNECTIONS_CLOSED, offsetof(struct measures, connections_closed), false},
                 {METRIC_CONNECTIONS_IDLE, offsetof(struct measures, connections_idle), false},
                 {METRIC_CONNECTIONS_MADE, offsetof(struct measures, connections), false},
-                {METRIC_KERNEL_TLS_BYTES, offsetof(struct measures, bytes_by_kernel_tls), false},
+                {METRIC_KERNEL_TLS_BYTES, ALWAYS_ZERO, false},
                 {METRIC_CLIENTS_KNOWN, offsetof(struct measures, known[0]), false},
                 {METRIC_CLIENTS_REFUSED, offsetof(struct measures, refused[0]), false},
                 {METRIC_CLIENTS_KNOWN_AGAIN, offsetof(struct measures, known[1]), false},
@@ -97,8 +99,9 @@ static void add_listeners(struct scrape *s, enum metric_id id) {
 bool scrape_traffic(struct scrape *s) {
     enum metric_id id = families[s->family].id;
     if (s->at == 0) {
+        size_t offset = families[s->family].offset;
         metric_head(&s->out, id);
-        metric_int(&s->out, id, NULL, of_all_loops(s->node, families[s->family].offset));
+        metric_int(&s->out, id, NULL, offset == ALWAYS_ZERO ? 0 : of_all_loops(s->node, offset));
         add_listeners(s, id);
     }
     if (families[s->family].by_topic && s->replicas_n) {
