@@ -20,8 +20,8 @@
  * 3. After a failure of TLS, nothing more is encrypted or decrypted.
  * 4. With TLS 1.3, the sending key changes after KEY_USE_MAX bytes. OpenSSL 3.0 does not do that by itself.
  *
- * Kernel TLS (SSL_OP_ENABLE_KTLS) stays off. Linux cannot change a socket's key before 6.14, and no test shows
- * that OpenSSL changes it on a newer kernel. */
+ * Kernel TLS (SSL_OP_ENABLE_KTLS) stays off. Linux cannot change a socket's key before 6.14, and no test
+ * shows that OpenSSL changes it on a newer kernel. */
 #include "base/io/tls/tls.h"
 
 #include <openssl/err.h>
@@ -203,7 +203,7 @@ static void name_rejected_client(struct tls *t) {
     snprintf(t->why + len, sizeof t->why - len, "; its subject is %s", subject);
 }
 
-/* A call of OpenSSL has just failed on this thread. Keeps the reason, and sends the alert if there is room. */
+/* A call of OpenSSL has just failed on this thread. Keeps the reason, and tries to send the alert. */
 static void note_failure(struct tls *t) {
     unsigned long error = ERR_peek_last_error();
     long verified = SSL_get_verify_result(t->ssl);
@@ -388,8 +388,8 @@ static void note_empty_read(struct tls *t) {
         t->input_ended = true;
 }
 
-/* OpenSSL replies to key updates while it reads, and has added n bytes to `out`. What the socket does not take
- * now leaves with the next data. A peer that never reads must not make these replies fill the memory. */
+/* OpenSSL replies to key updates while it reads, and has added n bytes to `out`. What the socket does not
+ * take now leaves with the next data. A peer that never reads must not fill the memory with these replies. */
 static void send_replies(struct tls *t, size_t n) {
     if (!n || t->broken) return;
 
@@ -435,7 +435,7 @@ bool tls_peer_gone(struct tls *t) {
 
 /* ---- sending ---- */
 
-/* Continues with a piece that the socket has not taken completely. The caller's next n bytes are its start. */
+/* Continues a piece that the socket has not taken completely. The caller's next n bytes are its start. */
 static ssize_t resume_piece(struct tls *t, size_t n, bool more) {
     int err = flush(t, more);
     if (err) return err;

@@ -1,5 +1,5 @@
-/* Two ends of a TLS connection, over a pair of sockets. What is sent arrives, however the sockets cut it. Bytes
- * that epoll cannot see are reported. Peers that are not trusted, or that speak no TLS, are recognized. */
+/* Two ends of a TLS connection, over a pair of sockets. What is sent arrives, however the sockets cut it.
+ * Bytes that epoll cannot see are reported. A peer that is not trusted, or speaks no TLS, is recognized. */
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -27,7 +27,7 @@
 #include "base/io/tls/tls.c"
 
 enum { MUCH = 3 << 20 };
-/* In bytes: what a TLS 1.3 record adds to its content (header, type and tag), and a record with a KeyUpdate. */
+/* In bytes: what a TLS 1.3 record adds to its content (header, type and tag), and a KeyUpdate's record. */
 enum { OVERHEAD = 5 + 1 + 16, KEY_UPDATE = OVERHEAD + 5 };
 
 struct ends {

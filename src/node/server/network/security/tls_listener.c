@@ -16,7 +16,7 @@ static unsigned sides(const struct tls_listener *l) {
     return l->inter_broker ? TLS_SERVER | TLS_CLIENT : TLS_SERVER;
 }
 
-/* Opens the context that the settings describe. An inter-broker listener must be able to connect to itself. */
+/* Opens a context with these settings. An inter-broker listener must be able to connect to itself. */
 static int open_context(const struct tls_listener *l, const struct tls_settings *s, struct tls_context *c,
                         struct strbuf *error) {
     int err = tls_context_open(s, sides(l), c, error);
