@@ -127,7 +127,7 @@ TIERING = {
 LINKS = {
     "a mirror changes the epoch of a batch": (
         "src/node/replica/mirror.c", "    int err = log_append_follower(p->log, &args, &result);",
-        "    if (batch_base_offset(bytes) % 64 == 63) put_i32(args.bytes + 12, p->leader_epoch);\n"
+        "    if (batch_base_offset(args.bytes) % 64 == 63) put_i32(args.bytes + 12, p->leader_epoch);\n"
         "    int err = log_append_follower(p->log, &args, &result);",
         "L1"),
     "a promotion does not wait": (
