@@ -51,7 +51,7 @@ enum {
     REPLIES_MAX = 256 << 10,    /* unsent replies to key updates, which take 27 bytes each */
 };
 /* A key update costs much more CPU time than data of its size. See tls_allow_yielding. */
-enum { MESSAGES_PER_TURN = 32 };
+enum { MESSAGES_PER_TURN = 32, MESSAGES_WITHOUT_YIELDING = 256 };
 /* AES-GCM keeps its safety margin for 2^24.5 full records, or 2^38.5 bytes (RFC 8446, section 5.5). AES-CCM
  * keeps it for 2^23 records, or 2^37 bytes (RFC 9147, section 4.5.3). */
 #define KEY_USE_MAX (UINT64_C(1) << 36)
@@ -82,6 +82,11 @@ struct tls {
 
 static size_t smaller(size_t a, size_t b) { return a < b ? a : b; }
 
+static void break_connection(struct tls *t, const char *why) {
+    t->broken = true;
+    snprintf(t->why, sizeof t->why, "%s", why);
+}
+
 /* ---- from the socket to OpenSSL ---- */
 
 /* wanted: about how many bytes the caller will take in this turn. */
@@ -99,10 +104,24 @@ static void end_turn(struct tls *t) {
     t->in_at = t->in_n = 0;
 }
 
+/* Would the peer hold up a thread that others need? Yielding works only between records, and with TLS 1.2 one
+ * record can hold thousands of requests to renegotiate. With TLS 1.3, each key update ends its record. */
+static bool is_flooded(const struct tls *t) {
+    if (SSL_version(t->ssl) < TLS1_3_VERSION) return t->messages >= MESSAGES_PER_TURN;
+    return SSL_is_server(t->ssl) && !t->may_yield && t->messages > MESSAGES_WITHOUT_YIELDING;
+}
+
+/* OpenSSL calls this for each message after the handshake. */
 static void count_message(int is_sent, int version, int type, const void *message, size_t n, SSL *ssl,
                           void *arg) {
     struct tls *t = arg;
-    if (!is_sent && type == SSL3_RT_HANDSHAKE) t->messages++;
+    if (is_sent || type != SSL3_RT_HANDSHAKE) return;
+
+    t->messages++;
+    if (!is_flooded(t)) return;
+
+    break_connection(t, "it sends too many handshake messages");
+    SSL_set_shutdown(ssl, SSL_get_shutdown(ssl) | SSL_RECEIVED_SHUTDOWN); /* OpenSSL stops reading */
 }
 
 /* Refills the empty buffer, if this turn may still ask the socket. Returns false if it stays empty. */
@@ -111,8 +130,14 @@ static bool read_ahead(struct tls *t) {
     if (!t->allowance || t->input_ended) return false;
 
     if (!t->in) t->in = malloc(READ_AHEAD);
+    if (!t->in) {
+        break_connection(t, "out of memory");
+        t->input_ended = true;
+        return false;
+    }
+
     size_t asked = smaller(READ_AHEAD, t->allowance);
-    ssize_t got = t->in ? socket_recv(t->fd, t->in, asked) : OE_NOMEM;
+    ssize_t got = socket_recv(t->fd, t->in, asked);
     t->allowance = got == (ssize_t)asked ? t->allowance - asked : 0;
     if (got <= 0) {
         t->input_ended = got != OE_AGAIN;
@@ -186,11 +211,6 @@ static int flush(struct tls *t, bool more) {
  * must be empty before each call. Clearing it costs much more than checking it. */
 static void clear_errors(void) {
     if (ERR_peek_error()) ERR_clear_error();
-}
-
-static void break_connection(struct tls *t, const char *why) {
-    t->broken = true;
-    snprintf(t->why, sizeof t->why, "%s", why);
 }
 
 /* A server has many clients, and often sees them all at one address. */
@@ -291,16 +311,15 @@ int tls_handshake(struct tls *t) {
     if (error == SSL_ERROR_WANT_READ && !t->input_ended) return flush(t, false) ?: OE_AGAIN;
     if (error != SSL_ERROR_NONE) return OE_CLOSED;
 
+    SSL_set_msg_callback(t->ssl, count_message);
+    SSL_set_msg_callback_arg(t->ssl, t);
+
     /* A client may have sent its requests and left before the session tickets could reach it. */
     int err = flush(t, false);
     return err == OE_CLOSED && SSL_is_server(t->ssl) ? 0 : err;
 }
 
-void tls_allow_yielding(struct tls *t) {
-    t->may_yield = true;
-    SSL_set_msg_callback(t->ssl, count_message);
-    SSL_set_msg_callback_arg(t->ssl, t);
-}
+void tls_allow_yielding(struct tls *t) { t->may_yield = true; }
 
 bool tls_waits_to_write(const struct tls *t) { return t->out_n > 0; }
 

@@ -481,6 +481,17 @@ static void test_a_burst_of_key_updates(void **state) {
     }
 }
 
+static void test_a_server_that_cannot_yield_ends_a_flood(void **state) {
+    struct odd_client c = {0};
+    char got[64];
+    odd_client_open(&c, AES_128);
+
+    request_keys(&c, 2 * MESSAGES_WITHOUT_YIELDING, "ask");
+    assert_int_equal(stream_recv(&c.e.server, got, sizeof got), OE_CLOSED);
+    assert_int_equal(c.e.server.tls->messages, MESSAGES_WITHOUT_YIELDING + 1);
+    odd_client_close(&c);
+}
+
 static void test_a_burst_of_key_updates_yields_to_others(void **state) {
     enum { TURNS = 10 };
     struct odd_client c = {0};
@@ -527,7 +538,7 @@ static void test_key_updates_while_a_large_piece_waits(void **state) {
 }
 
 static void test_unread_replies_are_limited(void **state) {
-    enum { BURST = 500 };
+    enum { BURST = 200 };
     struct odd_client c = {0};
     char byte;
     odd_client_open(&c, AES_128);
@@ -795,6 +806,7 @@ int main(void) {
         cmocka_unit_test(test_a_plain_peer_is_recognized),
         cmocka_unit_test(test_who_only_says_goodbye_has_gone),
         cmocka_unit_test(test_a_burst_of_key_updates),
+        cmocka_unit_test(test_a_server_that_cannot_yield_ends_a_flood),
         cmocka_unit_test(test_a_burst_of_key_updates_yields_to_others),
         cmocka_unit_test(test_key_updates_while_a_large_piece_waits),
         cmocka_unit_test(test_unread_replies_are_limited),
