@@ -242,11 +242,13 @@ bool instance_subscribe(struct instance *in, struct admin *a, const struct kstr 
                                               .revoke = on_revoke,
                                               .ended = release,
                                               .owner = in});
-    if (in->consumer.member)
-        in->reads = pattern ? READS_PATTERN : READS_TOPICS;
-    else
+    if (!in->consumer.member) {
         release(in);
-    return in->consumer.member != NULL;
+        return false;
+    }
+
+    in->reads = pattern ? READS_PATTERN : READS_TOPICS;
+    return true;
 }
 
 void instance_delete(struct instance *in, struct admin *a) {
