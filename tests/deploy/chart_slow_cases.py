@@ -48,6 +48,16 @@ def the_budget_and_the_service_select_only_brokers() -> None:
         equal([name for name, labels in pods.items() if selector.items() <= labels.items()], ["StatefulSet/kafka"], "selected")
 
 
+@case(seconds=200, needs=())
+def no_node_port_bypasses_the_source_ranges() -> None:
+    without_logins = render({"external": EVERYTHING["external"]})
+    services = [without_logins[f"Service/kafka-{i}-external"] for i in range(3)]
+    equal([each["spec"].get("allocateLoadBalancerNodePorts") for each in services], [False] * 3, "node ports without logins")
+    validate(services[:1], "1.25")
+
+    check("allocateLoadBalancerNodePorts" not in render(EVERYTHING)["Service/kafka-0-external"]["spec"], "with logins they may stay")
+
+
 @case(seconds=120, needs=())
 def settings_arrive_as_written() -> None:
     config = {"a.ms": 604800000, "b": {"c": False}, "d": ["x", "y"], "e": "\\w\nnode.id=7", "f": 0.5, "g": "{{ . }}"}

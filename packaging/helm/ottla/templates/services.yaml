@@ -28,6 +28,10 @@ metadata:
     {{- with $.Values.external.annotations }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   type: LoadBalancer
+  {{- if not $.Values.auth.enabled }}
+  # The source ranges do not cover a node port, so whoever reaches a node would have full access.
+  allocateLoadBalancerNodePorts: false
+  {{- end }}
   publishNotReadyAddresses: true
   {{- with $.Values.external.sourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
