@@ -140,7 +140,7 @@ def connectors_of_each_kind() -> None:
         create("all", "PostgresConnector", {**login, "topic.prefix": "a", "slot.name": "a"})
         create("some", "PostgresConnector", {**login, "topic.prefix": "b", "slot.name": "b", "column.exclude.list": "public.t.pin"})
         wanted = {"SinkTypes": ["avro"], "IdempotencyKey": ["http"], "SinkMemory": ["objects"], "SinkRounding": ["table"],
-                  "SinkKeys": ["table"], "SourceSchemas": ["all", "some"], "HiddenColumns": ["some"]}  # fmt: skip
+                  "SinkKeys": ["table"], "SinkChildTables": ["table"], "SourceSchemas": ["all", "some"], "HiddenColumns": ["some"]}  # fmt: skip
         equal(found(node), wanted, "the findings")
 
         # That release lacks the Scheduler, masks, and the key for rounding.

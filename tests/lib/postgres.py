@@ -1,4 +1,4 @@
-"""A real PostgreSQL on loopback, in a temporary folder: Debian's 15, or the version that $POSTGRES names."""
+"""A real PostgreSQL on loopback, in a temporary folder: Debian's 15, or the version that $POSTGRES names. And a pooler for it."""
 
 import contextlib
 import hashlib
@@ -11,7 +11,7 @@ import tempfile
 
 from lib import conda, pgwire
 from lib.broker import free_port
-from lib.case import check, freeze, run, running, wait_for
+from lib.case import Skip, check, freeze, run, running, wait_for
 
 VERSION = os.environ.get("POSTGRES", "15")
 AS_NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--"] if os.getuid() == 0 else []  # it refuses root
@@ -107,3 +107,42 @@ def postgres(**settings):
     """Gives the port of such a server."""
     with Postgres(**settings) as server:
         yield server.port
+
+
+class PgBouncer:
+    """A pooler in transaction mode before `database`. All its clients take turns in one session of the server."""
+
+    def __init__(self, database):
+        self.database, self.port = database, free_port()
+        self.folder = tempfile.mkdtemp(prefix="pgbouncer-")
+        self.process = None
+
+    def rows(self, sql):
+        with pgwire.Connection(self.port) as connection:
+            return connection.rows(sql)
+
+    def __enter__(self):
+        program = shutil.which("pgbouncer", path=f"{os.environ['PATH']}:/usr/sbin")
+        if not program:
+            raise Skip("pgbouncer is not installed")
+
+        settings = pathlib.Path(self.folder, "pgbouncer.ini")
+        settings.write_text(
+            f"[databases]\n* = host=127.0.0.1 port={self.database.port} user=ottla\n"
+            f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {self.port}\nunix_socket_dir =\nauth_type = any\n"
+            "pool_mode = transaction\ndefault_pool_size = 1\n",
+            encoding="ascii",
+        )
+        os.chmod(self.folder, 0o755)
+        with contextlib.ExitStack() as on_failure:
+            on_failure.push(self)
+            self.process = subprocess.Popen([*AS_NOBODY, program, "-q", settings], cwd=self.folder)
+            wait_for(lambda: is_ready(self.port), "PgBouncer", seconds=60)
+            on_failure.pop_all()
+        return self
+
+    def __exit__(self, *_):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+        shutil.rmtree(self.folder, ignore_errors=True)

@@ -151,6 +151,10 @@ PREDICATE(forbids_rounding) {
     return is_postgres_sink(report, item) && strcasecmp(setting_of(item, "rounding.enabled") ?: "", "true");
 }
 
+PREDICATE(leaves_children_undecided) {
+    return is_postgres_sink(report, item) && !setting_of(item, "child.tables");
+}
+
 PREDICATE(is_postgres_source) { return plugin_of(item) == &postgres_source.plugin; }
 
 PREDICATE(hides_columns) {
@@ -235,6 +239,10 @@ const struct upgrade_check upgrade_checks[] = {
      "a PostgreSQL sink stops at an update or a delete with null in the key, and at two tables whose names "
      "differ only in capitals",
      "if it gets such records, choose another key, or set quote.identifiers=true"},
+    {"SinkChildTables", UPGRADE_CONNECTOR, HEALTH_WARNING, leaves_children_undecided,
+     "a PostgreSQL sink no longer updates, deletes or truncates the rows of tables that inherit from its "
+     "table",
+     "if a trigger moves the table's rows into such children, set child.tables=include after the upgrade"},
     {"HiddenColumns", UPGRADE_CONNECTOR, HEALTH_WARNING, hides_columns,
      "a PostgreSQL source stops if a migration may have given a hidden column a name that is sent, even "
      "before the upgrade. Masks and exclusions for a partitioned table also cover its partitions",

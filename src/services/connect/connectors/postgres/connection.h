@@ -12,7 +12,7 @@
  *                    error of a statement the connection is usable after ROLLBACK.
  *
  * A session has UTF-8, ISO dates, the zone UTC, floats with all their digits, bytea in hex, and standard
- * strings. */
+ * strings. With is_pooled, only a transaction that has postgres_add_local_settings has those. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_CONNECTION_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_CONNECTION_H
 
@@ -37,6 +37,7 @@ struct postgres_target {
     const char *key_password; /* or NULL */
     const char *application;  /* for pg_stat_activity; or NULL */
     bool is_for_replication;  /* then statements cannot have parameters */
+    bool is_pooled;           /* other programs may share the server's session, so it is left as it is */
 };
 
 /* Zeroed, it is closed. */
@@ -48,6 +49,7 @@ struct postgres {
      * postgres_connect: it may take any time, such as for a lock. TCP's keep-alives notice within a minute
      * that its host is gone. */
     int timeout_ms;
+    bool checks_client;  /* the server can notice, while a statement runs, that we are gone */
     bool lacks_password; /* the last login failed because the server wants a password, and none is set */
     char state[6];       /* the SQLSTATE of the last error; "" if it had none */
 };
@@ -59,6 +61,8 @@ int postgres_connect(struct postgres *db, const struct postgres_target *target,
                      struct connect_error *error);
 /* Does not wait. From version 14 on, the server gives up a running statement within seconds. */
 void postgres_close(struct postgres *db);
+/* Appends "; SET LOCAL ..." for each of the settings above. */
+void postgres_add_local_settings(struct strbuf *sql, const struct postgres *db);
 
 /* ---- whole statements ---- */
 

@@ -197,23 +197,48 @@ static int try_address(struct postgres *db, const char *options, const struct po
     return db->pq.setnonblocking(db->conn, true) ? postgres_fail(db, NULL, error) : 0;
 }
 
-/* These override the role's settings, and PGDATESTYLE and PGTZ, which libpq sends in any case. */
-static int set_up_session(struct postgres *db, struct connect_error *error) {
-    db->timeout_ms = LOGIN_MS;
-    int rc = postgres_run(db,
-                          "SET DateStyle = 'ISO, MDY'; SET TimeZone = 'UTC'; SET extra_float_digits = 3; "
-                          "SET bytea_output = 'hex'; SET standard_conforming_strings = on",
-                          error);
+/* ---- the session's settings ---- */
 
-    /* A server on Windows refuses this one, and works without it. */
-    if (!rc && db->pq.serverVersion(db->conn) >= 140000) {
-        rc = postgres_run(db, "SET client_connection_check_interval = 2000", error);
+/* These override the role's settings, and PGDATESTYLE and PGTZ, which libpq sends in any case. */
+static void add_settings(struct strbuf *sql, const struct postgres *db, const char *scope) {
+    static const char *const settings[] = {"DateStyle = 'ISO, MDY'", "TimeZone = 'UTC'",
+                                           "extra_float_digits = 3", "bytea_output = 'hex'",
+                                           "standard_conforming_strings = on"};
+
+    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
+        strbuf_addf(sql, "; SET %s %s", scope, settings[i]);
+    if (db->checks_client) strbuf_addf(sql, "; SET %s client_connection_check_interval = 2000", scope);
+}
+
+void postgres_add_local_settings(struct strbuf *sql, const struct postgres *db) {
+    add_settings(sql, db, "LOCAL");
+}
+
+static int set_up_session(struct postgres *db, bool is_pooled, struct connect_error *error) {
+    db->timeout_ms = LOGIN_MS;
+
+    /* A server before version 14, or on Windows, refuses this setting, and works without it. */
+    int rc = 0;
+    db->checks_client = false;
+    if (db->pq.serverVersion(db->conn) >= 140000) {
+        rc = postgres_run(db, "SELECT set_config('client_connection_check_interval', '2000', true)", error);
+        db->checks_client = !rc;
         if (rc == OE_MALFORMED || rc == OE_INVALID) rc = 0;
+    }
+
+    if (!rc && !is_pooled) {
+        struct strbuf sql;
+        strbuf_init(&sql, OPTIONS_MAX);
+        add_settings(&sql, db, "SESSION");
+        rc = strbuf_ok(&sql) ? postgres_run(db, sql.s + strlen("; "), error) : connect_fail_size(error);
+        strbuf_free(&sql);
     }
 
     db->timeout_ms = 0;
     return rc == OE_MALFORMED ? OE_INVALID : rc;
 }
+
+/* ---- all attempts ---- */
 
 static int try_addresses(struct postgres *db, struct login *login, const struct postgres_target *target,
                          const struct connect_addresses *addresses, struct connect_error *error) {
@@ -226,7 +251,7 @@ static int try_addresses(struct postgres *db, struct login *login, const struct 
             return connect_fail(error, OE_INVALID, "The settings of the connection are too long");
 
         rc = try_address(db, login->options.s, target, error);
-        if (!rc) rc = set_up_session(db, error);
+        if (!rc) rc = set_up_session(db, target->is_pooled, error);
     }
     return rc;
 }

@@ -22,6 +22,7 @@
 #include "services/connect/connectors/postgres/sink/rounding.h"
 #include "services/connect/connectors/postgres/sink/statement.h"
 #include "services/connect/connectors/postgres/sink/text.h"
+#include "services/connect/connectors/postgres/sink/transaction.h"
 
 enum { PENDING_BYTES_ENOUGH = 4 << 20, PENDING_BYTES_MAX = 1 << 30 };
 
@@ -60,13 +61,6 @@ static void forget_pending(struct pgsink_batch *batch) {
     batch->first = batch->last = NULL;
     batch->has_writes = false;
     arena_reset(&batch->arena);
-}
-
-static int begin(struct pgsink_batch *batch, struct connect_error *error) {
-    if (batch->has_begun) return 0;
-
-    batch->has_begun = true;
-    return postgres_run(batch->db, "BEGIN ISOLATION LEVEL READ COMMITTED", error);
 }
 
 /* Moves the rows into groups, in the order in which their shapes first appear. Plain inserts keep their
@@ -114,9 +108,10 @@ static int send_groups(struct pgsink_batch *batch, const struct group *groups, e
 
 static int send_pending(struct pgsink_batch *batch, struct connect_error *error) {
     if (!batch->first) return 0;
+    ASSERT(batch->has_begun);
 
     struct group *groups = NULL;
-    int rc = group_rows(batch, &groups) ? begin(batch, error) : connect_fail_size(error);
+    int rc = group_rows(batch, &groups) ? 0 : connect_fail_size(error);
     if (!rc) rc = send_groups(batch, groups, PGSINK_DELETE, error);
     if (!rc) rc = send_groups(batch, groups, PGSINK_WRITE, error);
     forget_pending(batch);
@@ -415,14 +410,19 @@ int pgsink_batch_add(struct pgsink_batch *batch, struct pgsink_table *table,
 
 /* ---- the transaction ---- */
 
+int pgsink_batch_begin(struct pgsink_batch *batch, struct connect_error *error) {
+    if (batch->has_begun) return 0;
+
+    batch->has_begun = true;
+    return pgsink_transaction_begin(batch->db, batch->settings, error);
+}
+
 int pgsink_batch_truncate(struct pgsink_batch *batch, const struct pgsink_table *table,
                           struct connect_error *error) {
-    int rc = send_pending(batch, error);
-    if (!rc) rc = begin(batch, error);
-    if (rc) return rc;
+    ASSERT(batch->has_begun);
 
-    const char *sql = arena_printf(&batch->arena, "TRUNCATE TABLE %s", table->name);
-    return sql ? postgres_run(batch->db, sql, error) : connect_fail_size(error);
+    int rc = send_pending(batch, error);
+    return rc ? rc : pgsink_send_truncate(batch->db, batch->settings, table, &batch->arena, error);
 }
 
 int pgsink_batch_commit(struct pgsink_batch *batch, bool *is_stale, struct connect_error *error) {

@@ -23,6 +23,10 @@ void pgsink_batch_init(struct pgsink_batch *batch, struct postgres *db,
                        const struct pgsink_settings *settings, uint64_t seed);
 void pgsink_batch_free(struct pgsink_batch *batch);
 
+/* Begins the transaction, unless it has begun. Call it before a table is looked up, and so before the
+ * functions below. Errors are those of transaction.h. */
+int pgsink_batch_begin(struct pgsink_batch *batch, struct connect_error *error);
+
 /* Adds a write or a delete. A field without a column is left out. An error from the database ends the batch.
  * But if *is_intact is true after OE_MALFORMED, only this change is bad, and the batch is as it was.
  * Whatever sends rows has the errors of statement.h. */

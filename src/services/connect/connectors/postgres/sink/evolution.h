@@ -10,7 +10,7 @@ static inline bool pgsink_field_needs_column(const struct pgsink_field *field) {
     return field->is_key || field->data.schema || field->data.value.type != CONNECT_NULL;
 }
 
-/* table: NULL if there is none. Call it outside of a transaction, and read the table again afterwards. It is
+/* table: NULL if there is none. Call it in an empty transaction, commit that, and read the table again. It is
  * no error if another task was faster. Errors are those of connection.h. */
 int pgsink_evolve(struct postgres *db, const struct pgsink_settings *settings,
                   const struct pgsink_table *table, const struct pgsink_change *change,

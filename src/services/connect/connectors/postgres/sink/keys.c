@@ -15,6 +15,13 @@
         "rounding.enabled", CONNECT_KEY_BOOLEAN, 0, "false",                                                 \
             "Whether a number or a time may be rounded to fit its column. Otherwise its record is refused."  \
     }
+#define CHILDREN_KEY                                                                                         \
+    {                                                                                                        \
+        "child.tables", CONNECT_KEY_STRING, 0, "auto",                                                       \
+            "Whether updates, deletes and truncates also reach the tables that inherit from a table. With "  \
+            "auto they do not, and the task stops if a trigger or a rule may have moved the row there.",     \
+            "auto,include,exclude"                                                                           \
+    }
 
 /* Named after the source's keys, these say how to read plain JSON, which neither original takes. */
 /* clang-format off */
@@ -64,6 +71,7 @@ const struct connect_key pgsink_debezium_keys[] = {
     {"field.exclude.list", CONNECT_KEY_LIST, 0, NULL, "These fields are not written: FIELD or TOPIC:FIELD."},
 
     ROUNDING_KEY,
+    CHILDREN_KEY,
     ENCODING_KEYS,
 
     {"use.time.zone", CONNECT_KEY_STRING, CONNECT_UNSUPPORTED, "UTC", "Times without a zone are in UTC."},
@@ -153,6 +161,7 @@ const struct connect_key pgsink_confluent_keys[] = {
     {"db.timezone", CONNECT_KEY_STRING, 0, "UTC",
      "A column of the type timestamp gets Connect's Timestamp as the local time of this zone."},
     ROUNDING_KEY,
+    CHILDREN_KEY,
     ENCODING_KEYS,
 
     {"connection.currentSchema", CONNECT_KEY_STRING, 0, NULL,

@@ -70,6 +70,7 @@ static int read_modes(struct pgsink_settings *settings, const struct connect_con
     settings->key_mode = (enum pgsink_key_mode)connect_config_choice(config, vendor->key_mode);
     settings->origin_columns = origin_columns;
     settings->allows_rounding = connect_config_bool(config, "rounding.enabled");
+    settings->children = (enum pgsink_children)connect_config_choice(config, "child.tables");
     settings->applies_deletes = connect_config_bool(config, "delete.enabled");
     settings->applies_truncates = connect_config_bool(config, "truncate.enabled");
 

@@ -20,6 +20,9 @@ enum pgsink_key_mode {
     PGSINK_KEY_RECORD_HEADER,
 };
 
+/* Whether the rows of the tables that inherit from a table are that table's own. */
+enum pgsink_children { PGSINK_CHILDREN_AUTO, PGSINK_CHILDREN_INCLUDE, PGSINK_CHILDREN_EXCLUDE };
+
 /* How the source has encoded values, where no schema says so. */
 struct pgsink_encoding {
     enum pgsink_decimals { PGSINK_DECIMALS_UNKNOWN, PGSINK_DECIMALS_BASE64, PGSINK_DECIMALS_TEXT } decimals;
@@ -52,6 +55,7 @@ struct pgsink_settings {
     const char *const *origin_columns; /* three names, for PGSINK_KEY_KAFKA */
     bool applies_deletes, applies_truncates, creates_tables, evolves_tables;
     bool allows_rounding;
+    enum pgsink_children children;
     bool follows_hints; /* see hints.h; set by the task */
 
     bool keeps_case;

@@ -20,6 +20,7 @@
 #include "services/connect/connectors/postgres/hints.h"
 #include "services/connect/connectors/postgres/sink/batch.h"
 #include "services/connect/connectors/postgres/sink/evolution.h"
+#include "services/connect/connectors/postgres/sink/transaction.h"
 #include "services/connect/connectors/postgres/sink/warnings.h"
 #include "services/connect/interfaces/sink.h"
 
@@ -57,19 +58,12 @@ struct progress {
 /* ---- the connection ---- */
 
 static int open_connection(struct sink *sink, struct connect_error *error) {
-    /* A wait for a lock becomes an error, so that the status shows it. Offsets are committed after the rows,
-     * so those must be on disk by then. */
-    static const char setup[] = "SET lock_timeout = '10s'; SET jit = off; "
-                                "SELECT set_config('synchronous_commit', 'local', false) "
-                                "WHERE current_setting('synchronous_commit') = 'off'";
-
     struct connect_task *task = &sink->task->task;
     int rc = postgres_connect(&sink->db, &sink->settings.target, task->guards, &task->is_stopping, error);
-    if (!rc) rc = postgres_run(&sink->db, setup, error);
-    if (!rc && sink->settings.search_path)
-        rc = postgres_query(&sink->db, "SELECT set_config('search_path', $1, false)",
-                            &sink->settings.search_path, 1, NULL, error);
-    if (rc == OE_MALFORMED) rc = OE_INVALID; /* no record is at fault */
+
+    /* An empty transaction reports a wrong search path before the first record arrives. */
+    if (!rc) rc = pgsink_transaction_begin(&sink->db, &sink->settings, error);
+    if (!rc) rc = postgres_run(&sink->db, "ROLLBACK", error);
     if (rc) postgres_close(&sink->db);
     return rc;
 }
@@ -92,7 +86,8 @@ static const struct pgsink_field *find_new_field(const struct sink *sink, const 
  * NULL if there is nothing to do. */
 static int find_table(struct sink *sink, struct pgsink_table **table, struct connect_error *error) {
     const char *name = strbuf_str(&sink->change.table);
-    int rc = pgsink_tables_find(&sink->tables, &sink->db, name, table, error);
+    int rc = pgsink_batch_begin(&sink->batch, error);
+    if (!rc) rc = pgsink_tables_find(&sink->tables, &sink->db, name, table, error);
     if (rc) return rc;
 
     bool evolves = sink->settings.evolves_tables, is_write = sink->change.action == PGSINK_WRITE;
@@ -126,10 +121,14 @@ static void warn_of_unfilled_columns(struct sink *sink, const struct pgsink_tabl
 
 /* Only while the batch is empty. */
 static int evolve_table(struct sink *sink, struct pgsink_table **table, struct connect_error *error) {
+    ASSERT(sink->batch.has_begun && sink->batch.tables.n == 0);
     if (*table) warn_of_unfilled_columns(sink, *table);
 
     for (int i = 0; i < EVOLUTIONS_MAX; i++) {
+        /* The change is committed by itself, so that its lock on the table is short. */
+        bool is_stale;
         int rc = pgsink_evolve(&sink->db, &sink->settings, *table, &sink->change, error);
+        if (!rc) rc = pgsink_batch_commit(&sink->batch, &is_stale, error);
         pgsink_tables_forget(&sink->tables);
         if (!rc) rc = find_table(sink, table, error);
         if (rc != OE_NOTFOUND) return rc;
@@ -197,7 +196,7 @@ static int add_record(struct sink *sink, const struct connect_record *record, bo
     if (sink->change.is_envelope) rc = check_spelling(sink, error);
     if (rc) return rc;
 
-    struct pgsink_table *table;
+    struct pgsink_table *table = NULL;
     rc = find_table(sink, &table, error);
     if (rc == OE_NOTFOUND && is_first) rc = evolve_table(sink, &table, error);
     if (rc || !table) {

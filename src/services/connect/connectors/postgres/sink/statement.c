@@ -12,8 +12,43 @@
 #include "services/connect/connectors/postgres/sink/statement.h"
 
 #include "base/bytes.h"
+#include "services/connect/connectors/postgres/sink/transaction.h"
 
 enum { TEXT_OID = 25, TEXT_ARRAY_OID = 1009, BINARY_FORMAT = 1, STATEMENT_BYTES_MAX = 16 << 20 };
+
+/* ---- child tables ----
+ *
+ * A table that inherits from ours is usually another table's copy, and its rows must stay. But before
+ * PostgreSQL had partitions, a trigger or a rule moved each new row into such a child. The catalog does not
+ * show what a trigger does, so the user has to decide as soon as it makes a difference. */
+
+static bool are_children_undecided(const struct pgsink_settings *settings, const struct pgsink_table *table) {
+    return settings->children == PGSINK_CHILDREN_AUTO && table->placement == PGSINK_ROWS_MAY_MOVE;
+}
+
+/* What precedes the table's name in a statement that finds rows. */
+static const char *scope_of(const struct pgsink_settings *settings, const struct pgsink_table *table) {
+    bool has_children = table->placement == PGSINK_ROWS_MOVE || settings->children == PGSINK_CHILDREN_INCLUDE;
+    return has_children ? "" : "ONLY ";
+}
+
+/* Follows "FROM table t WHERE ...", and leaves one row of a child, if there is any. The first condition is
+ * evaluated once, and spares a table without children the search. */
+static void add_child_condition(struct strbuf *sql, const struct pgsink_table *table) {
+    strbuf_adds(sql, " (SELECT relhassubclass FROM pg_class WHERE oid = ");
+    postgres_add_text(sql, kstr_of(table->name));
+    strbuf_adds(sql, "::regclass) AND t.tableoid <> ");
+    postgres_add_text(sql, kstr_of(table->name));
+    strbuf_adds(sql, "::regclass LIMIT 1");
+}
+
+static int fail_children(const struct pgsink_table *table, struct connect_error *error) {
+    return connect_fail(error, OE_INVALID,
+                        "A change of %s matches a row of a table that inherits from it, and a trigger or a "
+                        "rule may have moved that row there. Set child.tables=include if the children hold "
+                        "this table's rows, or child.tables=exclude if they are tables of their own.",
+                        table->name);
+}
 
 /* ---- the statement ---- */
 
@@ -84,8 +119,8 @@ static void add_assignments(struct strbuf *sql, const struct pgsink_shape *shape
     }
 }
 
-static void add_update(struct strbuf *sql, const struct pgsink_shape *shape) {
-    strbuf_addf(sql, " UPDATE %s t", shape->table->name);
+static void add_update(struct strbuf *sql, const struct pgsink_shape *shape, const char *scope) {
+    strbuf_addf(sql, " UPDATE %s%s t", scope, shape->table->name);
     add_assignments(sql, shape, false);
     strbuf_adds(sql, " FROM r");
     add_key_condition(sql, shape);
@@ -131,12 +166,16 @@ static bool is_incomplete(const struct pgsink_shape *shape) {
     return false;
 }
 
-static void add_upsert(struct strbuf *sql, const struct pgsink_shape *shape) {
+static bool upsert_updates_first(const struct pgsink_shape *shape) {
+    return find_placeholder(shape) || is_incomplete(shape);
+}
+
+static void add_upsert(struct strbuf *sql, const struct pgsink_shape *shape, const char *scope) {
     bool updates = has_assignments(shape), only_updates = find_placeholder(shape);
-    bool updates_first = only_updates || is_incomplete(shape);
+    bool updates_first = upsert_updates_first(shape);
     if (updates && updates_first) {
         strbuf_adds(sql, ", updated AS (");
-        add_update(sql, shape);
+        add_update(sql, shape, scope);
         strbuf_adds(sql, ")");
     }
 
@@ -145,7 +184,7 @@ static void add_upsert(struct strbuf *sql, const struct pgsink_shape *shape) {
     else
         add_insert(sql, shape);
     if (updates_first) {
-        strbuf_addf(sql, " WHERE NOT EXISTS (SELECT FROM %s t", shape->table->name);
+        strbuf_addf(sql, " WHERE NOT EXISTS (SELECT FROM %s%s t", scope, shape->table->name);
         add_key_condition(sql, shape);
         strbuf_adds(sql, ")");
     }
@@ -160,15 +199,16 @@ static bool has_primary_key(const struct pgsink_shape *shape) {
 
 static void add_statement(struct strbuf *sql, const struct pgsink_settings *settings,
                           const struct pgsink_shape *shape, int rows_n) {
+    const char *scope = scope_of(settings, shape->table);
     add_relation(sql, shape, rows_n);
 
     if (shape->action == PGSINK_DELETE) {
-        strbuf_addf(sql, " DELETE FROM %s t USING r", shape->table->name);
+        strbuf_addf(sql, " DELETE FROM %s%s t USING r", scope, shape->table->name);
         add_key_condition(sql, shape);
     } else if (settings->mode == PGSINK_UPDATE) {
-        add_update(sql, shape);
+        add_update(sql, shape, scope);
     } else if (settings->mode == PGSINK_UPSERT) {
-        add_upsert(sql, shape);
+        add_upsert(sql, shape, scope);
     } else {
         /* A row with the same topic, partition and offset is this record, written before a crash. */
         add_insert(sql, shape);
@@ -206,9 +246,11 @@ static struct kstr encode_column(const struct pgsink_row *rows, int rows_n, int 
     return (struct kstr){(const char *)array, (int32_t)size};
 }
 
-/* OE_NOTFOUND has no message yet. */
-static int send_statement(struct postgres *db, const char *sql, const struct pgsink_row *rows, int rows_n,
-                          struct arena *arena, struct connect_error *error) {
+/* *has_rows: the statement has returned some. */
+static int send_statement(struct postgres *db, const struct strbuf *sql, const struct pgsink_row *rows,
+                          int rows_n, struct arena *arena, bool *has_rows, struct connect_error *error) {
+    if (!strbuf_ok(sql)) return connect_fail_size(error);
+
     const struct pgsink_shape *shape = rows->shape;
     size_t most = (size_t)shape->table->columns_n;
     uint32_t *types = arena_calloc(arena, most, sizeof *types);
@@ -229,13 +271,50 @@ static int send_statement(struct postgres *db, const char *sql, const struct pgs
         formats[n++] = BINARY_FORMAT;
     }
 
-    if (!db->pq.sendQueryParams(db->conn, sql, n, types, values, lengths, formats, 0))
+    if (!db->pq.sendQueryParams(db->conn, sql->s, n, types, values, lengths, formats, 0))
         return postgres_fail(db, NULL, error);
 
     struct pg_result *result;
     int rc = postgres_finish(db, &result, error);
-    if (!rc && find_placeholder(shape) && db->pq.ntuples(result) > 0) rc = OE_NOTFOUND;
+    *has_rows = !rc && db->pq.ntuples(result) > 0;
     db->pq.clear(result);
+    return rc;
+}
+
+/* ---- sending ---- */
+
+static bool finds_rows(const struct pgsink_settings *settings, const struct pgsink_shape *shape) {
+    return shape->action == PGSINK_DELETE || settings->mode == PGSINK_UPDATE ||
+           (settings->mode == PGSINK_UPSERT && upsert_updates_first(shape));
+}
+
+/* Two errors have no message yet. OE_EXISTS: a child table has one of the keys, and it is undecided whose row
+ * that is. OE_NOTFOUND: a row with a placeholder is missing. */
+static int send_rows(struct postgres *db, const struct pgsink_settings *settings,
+                     const struct pgsink_row *rows, int n, struct arena *arena, struct connect_error *error) {
+    const struct pgsink_shape *shape = rows->shape;
+    struct strbuf sql;
+    strbuf_init(&sql, STATEMENT_BYTES_MAX);
+
+    int rc = 0;
+    bool has_rows = false;
+    if (are_children_undecided(settings, shape->table) && finds_rows(settings, shape)) {
+        add_relation(&sql, shape, n);
+        strbuf_addf(&sql, " SELECT FROM r, %s t", shape->table->name);
+        add_key_condition(&sql, shape);
+        strbuf_adds(&sql, " AND");
+        add_child_condition(&sql, shape->table);
+        rc = send_statement(db, &sql, rows, n, arena, &has_rows, error);
+        if (has_rows) rc = OE_EXISTS;
+        strbuf_reset(&sql);
+    }
+
+    if (!rc) {
+        add_statement(&sql, settings, shape, n);
+        rc = send_statement(db, &sql, rows, n, arena, &has_rows, error);
+        if (has_rows && find_placeholder(shape)) rc = OE_NOTFOUND;
+    }
+    strbuf_free(&sql);
     return rc;
 }
 
@@ -249,11 +328,13 @@ static bool is_data_exception(const char *state) { return !strncmp(state, "22", 
 
 /* PostgreSQL does not say which column a value is unfit for, so this tries the row's values one by one. It
  * replaces the failed transaction with an empty one. NULL: no value fails by itself. */
-static const struct pgsink_column *find_unfit_column(struct postgres *db, const struct pgsink_row *row,
-                                                     struct arena *arena) {
+static const struct pgsink_column *find_unfit_column(struct postgres *db,
+                                                     const struct pgsink_settings *settings,
+                                                     const struct pgsink_row *row, struct arena *arena) {
     const struct pgsink_table *table = row->shape->table;
     struct connect_error ignored;
-    if (postgres_run(db, "ROLLBACK; BEGIN", &ignored)) return NULL;
+    if (postgres_run(db, "ROLLBACK", &ignored) || pgsink_transaction_begin(db, settings, &ignored))
+        return NULL;
 
     for (int i = 0; i < table->columns_n; i++) {
         if (!is_sent(row->shape, i) || row->texts[i].len < 0) continue;
@@ -293,14 +374,11 @@ int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings
     const struct pgsink_shape *shape = rows->shape;
     if (shape->action == PGSINK_WRITE && settings->mode == PGSINK_UPDATE && !has_assignments(shape)) return 0;
 
-    struct strbuf sql;
     struct connect_error cause;
-    strbuf_init(&sql, STATEMENT_BYTES_MAX);
-    add_statement(&sql, settings, shape, n);
-    int rc = strbuf_ok(&sql) ? send_statement(db, sql.s, rows, n, arena, &cause) : connect_fail_size(&cause);
-    strbuf_free(&sql);
+    int rc = send_rows(db, settings, rows, n, arena, &cause);
     if (!rc || rc == OE_CLOSED) return rc;
 
+    if (rc == OE_EXISTS) return fail_children(shape->table, error);
     if (rc == OE_NOTFOUND)
         return connect_fail(
             error, rc,
@@ -313,9 +391,30 @@ int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings
 
     const struct pgsink_column *unfit = NULL;
     if (rc == OE_MALFORMED && n == 1 && is_data_exception(db->state))
-        unfit = find_unfit_column(db, rows, arena);
+        unfit = find_unfit_column(db, settings, rows, arena);
     if (unfit)
         return connect_fail(error, rc, "The column %s of %s cannot be written. %s", unfit->name,
                             shape->table->name, cause.message);
     return connect_fail(error, rc, "Writing to %s failed. %s", shape->table->name, cause.message);
+}
+
+int pgsink_send_truncate(struct postgres *db, const struct pgsink_settings *settings,
+                         const struct pgsink_table *table, struct arena *arena, struct connect_error *error) {
+    int rc = 0;
+    if (are_children_undecided(settings, table)) {
+        struct strbuf sql;
+        struct pg_result *result = NULL;
+        strbuf_init(&sql, STATEMENT_BYTES_MAX);
+        strbuf_addf(&sql, "SELECT FROM %s t WHERE", table->name);
+        add_child_condition(&sql, table);
+
+        rc = strbuf_ok(&sql) ? postgres_query(db, sql.s, NULL, 0, &result, error) : connect_fail_size(error);
+        if (!rc && db->pq.ntuples(result) > 0) rc = fail_children(table, error);
+        db->pq.clear(result);
+        strbuf_free(&sql);
+    }
+    if (rc) return rc;
+
+    const char *sql = arena_printf(arena, "TRUNCATE TABLE %s%s", scope_of(settings, table), table->name);
+    return sql ? postgres_run(db, sql, error) : connect_fail_size(error);
 }

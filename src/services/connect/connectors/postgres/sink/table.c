@@ -12,7 +12,8 @@ enum { TABLE_BYTES_MAX = 4 << 20 };
  * table adds triggers, which unlike constraints have an index by that table. */
 #define VERSION_QUERY                                                                                        \
     "SELECT concat_ws(':', min(attrelid::bigint), sum(xmin::text::bigint),"                                  \
-    " (SELECT sum(oid::bigint) FROM pg_trigger WHERE tgrelid = to_regclass($1))) "                           \
+    " (SELECT sum(oid::bigint) FROM pg_trigger WHERE tgrelid = to_regclass($1)),"                            \
+    " (SELECT sum(oid::bigint) FROM pg_rewrite WHERE ev_class = to_regclass($1))) "                          \
     "FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0"
 
 /* The columns of its result. */
@@ -21,6 +22,8 @@ enum {
     ABOUT_VERSION,
     ABOUT_IS_CATALOG,
     ABOUT_CASCADES,
+    ABOUT_MOVES_ROWS,
+    ABOUT_MAY_MOVE_ROWS,
     ABOUT_NAME,
     ABOUT_TYPE,
     ABOUT_CAST,
@@ -47,6 +50,11 @@ static const char describe_query[] =
     " nspname IN ('pg_catalog', 'information_schema'),"
     " EXISTS (SELECT FROM pg_constraint"
     "  WHERE confrelid = to_regclass($1) AND confdeltype IN ('c', 'n', 'd')),"
+    " relkind NOT IN ('r', 'f') OR EXISTS (SELECT FROM pg_inherits JOIN pg_class k ON k.oid = inhrelid"
+    "  WHERE inhparent = c.oid AND k.relnamespace = to_regnamespace('_timescaledb_internal')),"
+    /* The bits 1 and 4 of tgtype mean FOR EACH ROW and INSERT. */
+    " relhasrules OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal"
+    "  AND tgtype & 5 = 5) OR EXISTS (SELECT FROM pg_extension WHERE extname = 'timescaledb'),"
     " attname, typname, format_type(type, -1), modifier, is_array, typdelim,"
     " attgenerated <> '', attidentity = 'a',"
     " atthasdef OR attidentity <> '' OR is_domain OR relkind NOT IN ('r', 'p'),"
@@ -115,6 +123,10 @@ static struct pgsink_table *read_table(const struct postgres *db, const struct p
     table->name = arena_printf(&table->arena, "%s", postgres_text(db, result, 0, ABOUT_TABLE));
     table->version = arena_printf(&table->arena, "%s", postgres_text(db, result, 0, ABOUT_VERSION));
     table->has_cascading_deletes = postgres_bool(db, result, 0, ABOUT_CASCADES);
+    if (postgres_bool(db, result, 0, ABOUT_MOVES_ROWS))
+        table->placement = PGSINK_ROWS_MOVE;
+    else if (postgres_bool(db, result, 0, ABOUT_MAY_MOVE_ROWS))
+        table->placement = PGSINK_ROWS_MAY_MOVE;
     table->columns_n = db->pq.ntuples(result);
     table->columns = arena_calloc(&table->arena, (size_t)table->columns_n, sizeof *table->columns);
 

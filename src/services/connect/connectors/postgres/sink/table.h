@@ -23,11 +23,19 @@ struct pgsink_column {
     bool has_warning; /* for warnings.c */
 };
 
+/* Where the rows that are inserted into a table end up. */
+enum pgsink_placement {
+    PGSINK_ROWS_STAY,     /* in the table itself, whatever inherits from it */
+    PGSINK_ROWS_MAY_MOVE, /* a trigger or a rule may put them into a table that inherits from it */
+    PGSINK_ROWS_MOVE,     /* in its partitions, in TimescaleDB's chunks, or in the table behind a view */
+};
+
 struct pgsink_table {
     struct arena arena;
     const char *asked_name, *name; /* quoted for SQL; the second has the schema */
-    const char *version;           /* changes with the table, its columns and the foreign keys to it */
+    const char *version;           /* changes with the table, its columns, triggers, rules, and keys to it */
     bool has_cascading_deletes;    /* deleting a row may change other rows */
+    enum pgsink_placement placement;
 
     struct pgsink_column *columns;
     int columns_n;

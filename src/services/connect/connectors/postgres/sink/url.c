@@ -257,6 +257,7 @@ int pgsink_url_read(struct pgsink_settings *settings, const struct connect_confi
     if (rc) return rc;
 
     struct postgres_target *target = &settings->target;
+    target->is_pooled = true;
     target->user = url.values[URL_USER];
     target->password = url.values[URL_PASSWORD];
     if (!*target->database) target->database = target->user;
