@@ -420,5 +420,26 @@ def a_single_node_keeps_a_lost_partition_offline():
         a_single_node_loses_a_folder(end)
 
 
+@case(seconds=240, needs=())
+def an_empty_segment_of_a_failed_roll_hides_nothing():
+    """One lies within the first segment's offsets, and one within the last's. Apache Kafka leaves no files of ottla's."""
+    for end, is_from_kafka in (stop, False), (lambda node: node.kill(), False), (stop, True), (lambda node: node.kill(), True):
+        with Nodes(BOTH, **FAST) as nodes:
+            create(nodes, segment_bytes=1 << 20)
+            write(nodes, RECORDS)
+            end(nodes[1])
+
+            partition = pathlib.Path(folder(nodes[1]))
+            for offset in 20, len(RECORDS) - 1:
+                (partition / f"{offset:020}.log").touch(exist_ok=False)
+            for own in [*partition.glob(".ottla-*"), *partition.parent.glob(".ottla-*")] if is_from_kafka else []:
+                if own.is_file():
+                    own.unlink()
+
+            start(nodes)
+            equal(read(nodes, 0, len(RECORDS)) == RECORDS, True, "whether the records are those that were written")
+            equal(write(nodes, RECORDS[:1]), len(RECORDS), "the next offset")
+
+
 if __name__ == "__main__":
     main()

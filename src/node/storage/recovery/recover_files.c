@@ -4,6 +4,8 @@
  *   .deleted, .cleaned          deleted; so is a .swap at or above a .cleaned
  *   .swap                       what it replaces is deleted, then it gets its name
  *   an index without its .log   deleted
+ *   an empty .log among the     deleted: a failed roll has left it, and it would hide the records from its
+ *   offsets of the one before   offset on
  *   .ottla-cut                  the log is read from its offset on as after a power cut, however it was left
  *   an empty .ottla-cut, or no  the log was created after the checkpoints were written, so what they say of
  *   file at all after a crash   its name is about another log */
@@ -13,6 +15,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/vec.h"
 #include "kafka/record/batch.h"
 #include "node/storage/repair/damage_internal.h"
@@ -195,7 +198,46 @@ static int settle_leftovers(struct log *l, struct names *all, const struct check
 
 /* ---- the segments that are there ---- */
 
-static int add_segments(struct log *l, struct names *all) {
+/* Has the segment a batch at or above the offset? No CRC covers a batch's offset, so it counts only if the
+ * batch before it ends there. */
+static int continues_beyond(struct log *l, const struct segment *s, int64_t offset, bool *continues) {
+    char path[LOG_PATH];
+    struct file *file;
+    log_file_path(l, s->base, ".log", path);
+    int err = fs_open(log_fs(l), path, FS_READ, &file);
+    if (err) return err;
+
+    struct scan scan;
+    const uint8_t *batch;
+    uint32_t size, position;
+    scan_start(&scan, file, s->base, 0, s->size, false);
+    for (int64_t end = s->base; !*continues && (err = scan_next(&scan, &batch, &size, &position)) > 0;) {
+        *continues = end >= offset && batch_base_offset(batch) == end;
+        end = batch_last_offset(batch) + 1;
+    }
+
+    scan_end(&scan);
+    file_unref(file);
+    return err > 0 || err == OE_CORRUPT ? 0 : err; /* damage is judged later */
+}
+
+/* An empty segment that the checksums do not know is rare, so reading the one before it costs little. */
+static int drop_if_stray(struct log *l, const struct name *empty, const struct checksum_file *checksums,
+                         bool *is_stray) {
+    if (!l->open->count || checksums_find_record(checksums, empty->base)) return 0;
+    int err = continues_beyond(l, log_active(l), empty->base, is_stray);
+    if (err || !*is_stray) return err;
+
+    char path[LOG_PATH];
+    name_path(l, empty, LIVE, path);
+    LOG_WARN("storage", "%s: %s is empty and is deleted: the segment before it has those offsets", l->name,
+             path);
+    err = logdir_begin_changes(l->dir);
+    l->open->dir_unsynced = true;
+    return err ? err : fs_unlink(log_fs(l), path);
+}
+
+static int add_segments(struct log *l, struct names *all, const struct checksum_file *checksums) {
     struct log_open *o = l->open;
     int err = 0;
     if (all->n) qsort(all->at, (size_t)all->n, sizeof *all->at, by_base);
@@ -207,6 +249,11 @@ static int add_segments(struct log *l, struct names *all) {
         char path[LOG_PATH];
         name_path(l, n, LIVE, path);
         if ((err = fs_stat(log_fs(l), path, &st))) break;
+
+        bool is_stray = false;
+        if (st.size == 0) err = drop_if_stray(l, n, checksums, &is_stray);
+        if (err || is_stray) continue;
+
         struct segment *s = log_add_segment(l, n->base);
         if (st.size > INT32_MAX) return OE_CORRUPT;
         s->size = (uint32_t)st.size;
@@ -306,7 +353,7 @@ int recover_files(struct log *l, struct found_files *found) {
 
     if (!err) err = read_checksums(l, &found->checksums);
     if (!err) err = settle_leftovers(l, &all, &found->checksums);
-    if (!err) err = add_segments(l, &all);
+    if (!err) err = add_segments(l, &all, &found->checksums);
     if (!err) err = checksums_match_segments(l, &found->checksums, &all.deleted);
     if (!err) err = match_indexes(l, &all, &found->checksums);
 
