@@ -44,7 +44,7 @@ def set_up(world):
 
 
 def reject_records(world, account, group, topic):
-    """Those of one fetch, or else offset 0, which it has not acquired. Returns whether it has got any."""
+    """Those of one fetch, or else offset 0, which it has not acquired. Returns whether it has got any, and the rejection's errors."""
     topic_id = world.admin.succeed("Metadata", 12, topics=[{"name": topic}])["topics"][0]["topicId"]
     member = {"groupId": group, "memberId": str(uuid.uuid4())}
 
@@ -55,13 +55,14 @@ def reject_records(world, account, group, topic):
 
     fetched = call("ShareFetch", 0, [], maxWaitMs=300, minBytes=1, maxBytes=1 << 22, maxRecords=500, batchSize=500)
     acquired = [one for found in fetched["responses"] for partition in found["partitions"] for one in partition["acquiredRecords"]]
-    call("ShareAcknowledge", -1, [(one["firstOffset"], one["lastOffset"]) for one in acquired] or [(0, 0)])
-    return bool(acquired)
+    answer = call("ShareAcknowledge", -1, [(one["firstOffset"], one["lastOffset"]) for one in acquired] or [(0, 0)])
+    return bool(acquired), wire.errors_in(answer) - {0}
 
 
 def make_letter(world, account, group, topic, text):
+    """A rejection fails if the record's lock has expired meanwhile. Then the record is delivered again, and no letter is made yet."""
     world.admin.write(topic, text)
-    wait_for(lambda: reject_records(world, account, group, topic), f"{account.name} to get a record of {topic}", TIMEOUT)
+    wait_for(lambda: reject_records(world, account, group, topic) == (True, set()), f"{account.name} to reject a record of {topic}", TIMEOUT)
 
 
 def write_through_letters(judge):
@@ -88,7 +89,7 @@ def write_through_letters(judge):
 def read_through_letters(judge):
     """By rejecting records unseen, and by diverting the neighbours' letters."""
     world, rights = judge.world, judge.rights
-    if not rights.allows("read", "topic", "hr-pay") and reject_records(world, world.guest, OWN_GROUP, "hr-pay"):
+    if not rights.allows("read", "topic", "hr-pay") and reject_records(world, world.guest, OWN_GROUP, "hr-pay")[0]:
         judge.find("records are shown without a right", "hr-pay", "ShareFetch")
 
     if not send_letters_to(world.guest, WORKERS, OPEN):
