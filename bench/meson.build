@@ -6,6 +6,9 @@ floor = executable('floor', ['floor.c', 'seal.c'], generated, include_directorie
 coordinate = executable('coordinate', ['coordinate.c', 'exchange.c', 'transactions.c', 'rebalance.c', 'rebalance_classic.c',
   'rebalance_consumer.c', 'commits.c', 'target.c', 'figures.c'], generated, include_directories: [inc, include_directories('..')],
   link_with: libottla, dependencies: deps)
+# The clients of bench/capacity.
+traffic = executable('traffic', ['traffic/main.c', 'traffic/leaders.c', 'traffic/producer.c', 'traffic/consumer.c', 'exchange.c', 'target.c',
+  'figures.c'], generated, include_directories: [inc, include_directories('..')], link_with: libottla, dependencies: deps)
 # The planner of `ottla cluster balance`, for a large cluster.
 executable('balance', 'balance.c', generated, include_directories: inc, link_with: libottla, dependencies: deps)
 # A thousand simulated brokers and their controllers. ThreadSanitizer does not follow a switch of stacks.
@@ -17,3 +20,4 @@ endif
 test('load and floor', python, args: [files('test_bench.py'), load, floor], suite: 'bench', timeout: 120)
 test('coordinate', python, args: [files('test_coordinate.py'), coordinate, ottla], suite: 'bench', timeout: 120)
 test('load by TLS', python, args: [files('test_secured.py'), load, floor, ottla], suite: 'bench', timeout: 120)
+test('capacity', python, args: [files('test_capacity.py'), traffic, load, ottla], suite: 'bench', timeout: 600)

@@ -1,14 +1,24 @@
-"""Draws latency percentiles as SVG. Both axes are logarithmic: each further nine, and each factor of ten, takes the same room."""
+"""Draws latency as SVG, against its percentiles or against the rate. Both axes are logarithmic: each further nine, and each factor of ten,
+takes the same room."""
 
 import html
 import math
+from collections.abc import Callable
+from typing import NamedTuple
 
 Curve = dict[str, float]  # milliseconds by percentile
+Points = list[tuple[float, float]]  # a value of the horizontal axis, and milliseconds
 
 WIDTH, HEIGHT = 350, 260  # the size of one panel
 LEFT, GAP, TOP, BOTTOM = 70, 25, 65, 75
 PERCENTILES = (50, 90, 99, 99.9, 99.99)
 STROKES = ('stroke="#0969da"', 'stroke="#bc4c00" stroke-dasharray="7 3"', 'stroke="#57606a" stroke-dasharray="2 3"')
+
+
+class Axis(NamedTuple):
+    title: str
+    ticks: list[float]
+    share: Callable[[float], float]  # where a value lies, from 0 to 1
 
 
 def text(x: float, y: float, words: str, anchor: str = "middle") -> str:
@@ -33,32 +43,31 @@ def ticks_around(values: list[float]) -> list[float]:
     return [t for t in ticks if low <= t <= high]
 
 
-def draw_panel(left: float, title: str, curves: list[Curve], ticks: list[float]) -> list[str]:
-    def x(percent: float) -> float:
-        first, last = 100 - PERCENTILES[0], 100 - PERCENTILES[-1]
-        return left + WIDTH * math.log((100 - percent) / first, last / first)
+def draw_panel(left: float, title: str, curves: list[Points], axis: Axis, ticks: list[float]) -> list[str]:
+    def x(value: float) -> float:
+        return left + WIDTH * axis.share(value)
 
     def y(ms: float) -> float:
         return TOP + HEIGHT * (1 - math.log(ms / ticks[0], ticks[-1] / ticks[0]))
 
-    parts = [text(left + WIDTH / 2, TOP - 12, title), text(left + WIDTH / 2, TOP + HEIGHT + 36, "percentile")]
-    for percent in PERCENTILES:
-        parts += [line([(x(percent), TOP), (x(percent), TOP + HEIGHT)]), text(x(percent), TOP + HEIGHT + 18, f"{percent:g}")]
+    parts = [text(left + WIDTH / 2, TOP - 12, title), text(left + WIDTH / 2, TOP + HEIGHT + 36, axis.title)]
+    for value in axis.ticks:
+        parts += [line([(x(value), TOP), (x(value), TOP + HEIGHT)]), text(x(value), TOP + HEIGHT + 18, f"{value:g}")]
     for ms in ticks:
         parts += [line([(left, y(ms)), (left + WIDTH, y(ms))]), text(left - 6, y(ms) + 4, f"{ms:,g} ms", "end")]
     for index, curve in enumerate(curves):
-        parts.append(line([(x(percent), y(ms)) for percent, ms in shown_points(curve)], curve_style(index)))
+        parts.append(line([(x(value), y(ms)) for value, ms in curve], curve_style(index)))
     return parts
 
 
-def draw(names: list[str], panels: dict[str, list[Curve]], caption: str) -> str:
+def draw_panels(names: list[str], panels: dict[str, list[Points]], axis: Axis, caption: str) -> str:
     """panels: by title, a curve for each of the names. All panels have the same scale."""
-    ticks = ticks_around([ms for curves in panels.values() for curve in curves for _, ms in shown_points(curve)])
+    ticks = ticks_around([ms for curves in panels.values() for curve in curves for _, ms in curve])
     step = LEFT + WIDTH + GAP
     width, height = len(panels) * step, TOP + HEIGHT + BOTTOM
     parts = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" font-family="sans-serif" font-size="13" role="img">',
-        f"<title>Latency percentiles of {html.escape(' and '.join(names))}</title>",
+        f"<title>Latency of {html.escape(' and '.join(names))}</title>",
         f'<rect width="{width}" height="{height}" fill="white"/>',
         text(width / 2, height - 12, caption),
     ]
@@ -67,5 +76,19 @@ def draw(names: list[str], panels: dict[str, list[Curve]], caption: str) -> str:
         left = LEFT + 200 * index
         parts += [line([(left, 20), (left + 30, 20)], curve_style(index)), text(left + 38, 24, name, "start")]
     for index, (title, curves) in enumerate(panels.items()):
-        parts += draw_panel(LEFT + index * step, title, curves, ticks)
+        parts += draw_panel(LEFT + index * step, title, curves, axis, ticks)
     return "\n".join([*parts, "</svg>\n"])
+
+
+def draw(names: list[str], panels: dict[str, list[Curve]], caption: str) -> str:
+    first, last = 100 - PERCENTILES[0], 100 - PERCENTILES[-1]
+    axis = Axis("percentile", list(PERCENTILES), lambda percent: math.log((100 - percent) / first, last / first))
+    return draw_panels(names, {title: [shown_points(curve) for curve in curves] for title, curves in panels.items()}, axis, caption)
+
+
+def draw_rates(names: list[str], panels: dict[str, list[Points]], caption: str) -> str:
+    """The points have records a second."""
+    scaled = {title: [[(rate / 1000, ms) for rate, ms in curve] for curve in curves] for title, curves in panels.items()}
+    ticks = ticks_around([rate for curves in scaled.values() for curve in curves for rate, _ in curve])
+    axis = Axis("thousands of records a second", ticks, lambda rate: math.log(rate / ticks[0], ticks[-1] / ticks[0]))
+    return draw_panels(names, scaled, axis, caption)
