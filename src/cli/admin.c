@@ -51,18 +51,21 @@ static const char *hint_for_code(int16_t code) {
 }
 
 /* A listener does not say why it closes a connection, but the moment suggests what the client lacks. */
-static const char *hint_for_closed(const struct admin *a, const char *line) {
-    if (!strstr(line, "closed the connection")) return "";
-    if (strstr(line, "requires TLS"))
+static const char *hint_for_connection(const struct admin *a, int err) {
+    enum client_failure failure = client_failure(a->client);
+    if (failure == CLIENT_FAILURE_UNTRUSTED) return LOGIN_CA_HINT;
+    if (err != OE_CLOSED) return "";
+    if (failure == CLIENT_FAILURE_CLOSED_AT_ONCE)
         return "; for TLS, pass --ca FILE, and also --login USER if it requires a login";
 
     /* A listener with SASL answers ApiVersions, and closes the connection at the next request. */
     bool logs_in = a->security && a->security->mechanism;
-    if (!logs_in && !strchr(line, ';')) return "; if this listener requires a login, pass --login USER";
-    return "";
+    bool lacks_login = failure == CLIENT_FAILURE_CLOSED && !logs_in && client_is_reached(a->client);
+    return lacks_login ? "; if this listener requires a login, pass --login USER" : "";
 }
 
-/* The words before the name of a setting that a broker does not know. */
+/* The words before the name of a setting that a broker does not know. They are Apache Kafka's, and a match
+ * only adds a hint. */
 static const struct {
     const char *words;
     enum setting_owner owner;
@@ -79,13 +82,8 @@ static const char *offer_nearest(struct admin *a, int16_t code, const char *line
     const char *name = admin_cstr(a, (struct kstr){line, (int32_t)strcspn(line, ":")});
     if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) return cli_name_offer(a, NAME_TOPIC, name, "");
     if (code == KERR_GROUP_ID_NOT_FOUND) return cli_name_offer(a, NAME_GROUP, name, "");
-    if (code == KERR_RESOURCE_NOT_FOUND && strstr(line, "no such user"))
-        return cli_name_offer(a, NAME_LOGIN, name, "");
 
     char word[256];
-    if (sscanf(line, "there is no topic '%255[^']", word) == 1)
-        return cli_name_offer(a, NAME_TOPIC, word, "");
-
     for (size_t i = 0; i < sizeof unknown_settings / sizeof *unknown_settings; i++) {
         const char *at = strstr(line, unknown_settings[i].words);
         if (!at || sscanf(at + strlen(unknown_settings[i].words), "%255s", word) != 1) continue;
@@ -99,10 +97,14 @@ static const char *offer_nearest(struct admin *a, int16_t code, const char *line
 static void print_failure(struct admin *a, const char *line) {
     struct admin_why why = admin_why();
     const char *hint = hint_for_code(why.code);
+    if (why.unknown_user) hint = cli_name_offer(a, NAME_LOGIN, why.unknown_user, "");
+    if (why.unknown_topic) hint = cli_name_offer(a, NAME_TOPIC, why.unknown_topic, "");
+
+    /* Only Apache Kafka's words distinguish this from a policy, and they only add a hint. */
     if (why.code == KERR_POLICY_VIOLATION && strstr(line, "Excessively large number of partitions"))
         hint = "; the controller has a fixed limit of 10,000 partitions for one request";
     if (why.code && !*hint) hint = offer_nearest(a, why.code, line);
-    if (why.err) hint = why.err == OE_CLOSED ? hint_for_closed(a, line) : login_hint_for_certificate(line);
+    if (why.err) hint = hint_for_connection(a, why.err);
     if (why.err && !*hint) hint = hint_for_code(client_refusal(a->client));
 
     /* The advice to check the address would bury the more likely cause. */

@@ -50,16 +50,22 @@ int login_read_second_password(const struct cli *c, const struct second_login *l
     return input_secret_of_login(whose, secret);
 }
 
+struct failure {
+    struct strbuf why;
+    bool is_untrusted; /* CLIENT_FAILURE_UNTRUSTED */
+};
+
 /* One login with the settings as they are. 0, or why not, as client_connection_open. */
-static int attempt(const struct client_config *f, const struct client_address *to, struct strbuf *why) {
+static int attempt(const struct client_config *f, const struct client_address *to, struct failure *failure) {
     struct client_security *security;
     struct client_connection k;
-    strbuf_reset(why);
-    int err = client_security_read(&security, client_config_get, f, cli_outside(), why);
+    strbuf_reset(&failure->why);
+    int err = client_security_read(&security, client_config_get, f, cli_outside(), &failure->why);
     if (err) return err;
     client_connection_init(&k, "ottla-cli", ANSWER_MAX, security);
     err = client_connection_open(&k, to, clock_mono_ms() + CONNECT_MS);
-    if (err) strbuf_adds(why, k.why);
+    if (err) strbuf_adds(&failure->why, k.why);
+    failure->is_untrusted = k.failure == CLIENT_FAILURE_UNTRUSTED;
     client_connection_close(&k);
     client_security_free(security);
     return err;
@@ -67,60 +73,56 @@ static int attempt(const struct client_config *f, const struct client_address *t
 
 /* Tries the mechanisms that are left open. OE_INVALID: the node is there, and lets nobody in like this. */
 static int find_mechanism(struct client_config *f, const struct client_address *to, bool is_open,
-                          bool has_tls, struct strbuf *why) {
-    struct strbuf last;
+                          bool has_tls, struct failure *failure) {
+    struct failure last = {0};
     int err = OE_UNSUPPORTED;
-    if (!is_open) return attempt(f, to, why);
-    strbuf_init(&last, CLIENT_WHY_MAX);
+    if (!is_open) return attempt(f, to, failure);
+    strbuf_init(&last.why, CLIENT_WHY_MAX);
     for (int i = 0; i < (has_tls ? 3 : 2); i++) {
         client_config_set(f, "sasl.mechanism", mechanisms[i], false);
         int got = attempt(f, to, &last);
         /* an error from a mechanism that the node supports says more than that another one is missing */
         if (got != OE_UNSUPPORTED || err == OE_UNSUPPORTED) {
-            strbuf_reset(why);
-            strbuf_adds(why, strbuf_str(&last));
+            strbuf_reset(&failure->why);
+            strbuf_adds(&failure->why, strbuf_str(&last.why));
+            failure->is_untrusted = last.is_untrusted;
             err = got;
         }
         if (got != OE_INVALID && got != OE_UNSUPPORTED) break;
     }
-    strbuf_free(&last);
+    strbuf_free(&last.why);
     return err;
 }
 
-static int find_protocol(struct client_config *f, const struct client_address *to, struct strbuf *why) {
+static int find_protocol(struct client_config *f, const struct client_address *to, struct failure *failure) {
     const char *given = client_config_get(f, "security.protocol");
     bool is_open = !client_config_get(f, "sasl.mechanism");
     bool trusts =
         client_config_get(f, "ssl.truststore.type") || client_config_get(f, "ssl.truststore.location");
-    if (given) return find_mechanism(f, to, is_open, !strcasecmp(given, protocols[0]), why);
+    if (given) return find_mechanism(f, to, is_open, !strcasecmp(given, protocols[0]), failure);
     bool shows = !is_open && !strcasecmp(client_config_get(f, "sasl.mechanism"), "PLAIN");
     for (int i = 0; i < (trusts || shows ? 1 : 2); i++) {
         client_config_set(f, "security.protocol", protocols[i], false);
-        int err = find_mechanism(f, to, is_open, i == 0, why);
+        int err = find_mechanism(f, to, is_open, i == 0, failure);
         if (err != OE_CLOSED && err != OE_TIMEOUT) return err;
     }
     client_config_set(f, "security.protocol", NULL, false);
     return OE_CLOSED;
 }
 
-static int find(struct client_config *f, const char *bootstrap, struct strbuf *why) {
+static int find(struct client_config *f, const char *bootstrap, struct failure *failure) {
     static const char between[] = ", \t\r\n";
     struct client_address to;
     size_t n;
     int err = OE_MALFORMED;
-    strbuf_addf(why, "%s is not a list of addresses: expected HOST:PORT", bootstrap);
+    strbuf_addf(&failure->why, "%s is not a list of addresses: expected HOST:PORT", bootstrap);
     for (const char *p = bootstrap + strspn(bootstrap, between); *p; p += n, p += strspn(p, between)) {
         n = strcspn(p, between);
         if (client_address_parse(p, n, &to)) return OE_MALFORMED;
-        err = find_protocol(f, &to, why);
+        err = find_protocol(f, &to, failure);
         if (err != OE_CLOSED && err != OE_TIMEOUT && err != OE_NOTFOUND) break;
     }
     return err;
-}
-
-const char *login_hint_for_certificate(const char *line) {
-    bool is_untrusted = strstr(line, "unable to get local issuer") || strstr(line, "self-signed certificate");
-    return is_untrusted ? "; pass the certificate of the cluster's authority with --ca FILE" : "";
 }
 
 int login_add_password(struct client_config *f, const char *bootstrap, const char *option, const char *user,
@@ -130,13 +132,13 @@ int login_add_password(struct client_config *f, const char *bootstrap, const cha
     client_config_set(f, "sasl.password", secret, false);
     if (client_config_get(f, "security.protocol") && client_config_get(f, "sasl.mechanism")) return 0;
 
-    struct strbuf why;
+    struct failure failure = {0};
     int status = 0;
-    strbuf_init(&why, INPUT_SECRET_MAX);
-    if (find(f, bootstrap, &why))
-        status = cli_fail("--%s %s: %s%s", option, user, strbuf_str(&why),
-                          strcmp(option, "login") ? "" : login_hint_for_certificate(strbuf_str(&why)));
-    strbuf_free(&why);
+    strbuf_init(&failure.why, INPUT_SECRET_MAX);
+    if (find(f, bootstrap, &failure))
+        status = cli_fail("--%s %s: %s%s", option, user, strbuf_str(&failure.why),
+                          failure.is_untrusted && !strcmp(option, "login") ? LOGIN_CA_HINT : "");
+    strbuf_free(&failure.why);
     return status;
 }
 

@@ -27,8 +27,7 @@ struct second_login {
 int login_read_second_password(const struct cli *c, const struct second_login *login,
                                char secret[INPUT_SECRET_MAX]);
 
-/* What to append to a connection's error if the broker's certificate is of an unknown authority;
- * otherwise "". Static. */
-const char *login_hint_for_certificate(const char *line);
+/* What to append to the error of CLIENT_FAILURE_UNTRUSTED. */
+#define LOGIN_CA_HINT "; pass the certificate of the cluster's authority with --ca FILE"
 
 #endif

@@ -11,6 +11,7 @@
  * reached at the address that it advertises. */
 #include "client/client.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -74,6 +75,7 @@ struct client {
     int16_t last_version;
     uint64_t unanswered; /* requests */
     char why[CLIENT_WHY_MAX];
+    enum client_failure failure;
     int16_t refusal;
     struct client_attachment attachment;
     struct client_relay relay; /* zero: it has connections of its own */
@@ -90,21 +92,31 @@ bool client_retriable(int16_t code) {
     }
 }
 
+__attribute__((format(printf, 2, 3))) static void explain(struct client *c, const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    vsnprintf(c->why, sizeof c->why, format, args);
+    va_end(args);
+    c->failure = CLIENT_FAILURE_OTHER;
+}
+
+static void take_failure(struct client *c, const struct client_connection *k) {
+    explain(c, "%s", k->why);
+    c->failure = k->failure;
+}
+
 static int wrong_bootstrap(struct client *c, const char *entry, size_t n) {
     bool is_host = n && !memchr(entry, ':', n) && !memchr(entry, '/', n);
     int len = (int)n;
     if (!n)
-        snprintf(c->why, sizeof c->why,
-                 "there is no address: expected HOST:PORT, or several separated by commas");
+        explain(c, "there is no address: expected HOST:PORT, or several separated by commas");
     else if (strspn(entry, "0123456789") == n)
-        snprintf(c->why, sizeof c->why, "'%.*s' has no host: expected HOST:PORT, such as localhost:%.*s", len,
-                 entry, len, entry);
+        explain(c, "'%.*s' has no host: expected HOST:PORT, such as localhost:%.*s", len, entry, len, entry);
     else if (is_host)
-        snprintf(c->why, sizeof c->why, "'%.*s' has no port: expected HOST:PORT, such as %.*s:9092", len,
-                 entry, len, entry);
+        explain(c, "'%.*s' has no port: expected HOST:PORT, such as %.*s:9092", len, entry, len, entry);
     else
-        snprintf(c->why, sizeof c->why,
-                 "'%.*s' is not an address: expected HOST:PORT, or several separated by commas", len, entry);
+        explain(c, "'%.*s' is not an address: expected HOST:PORT, or several separated by commas", len,
+                entry);
     return OE_MALFORMED;
 }
 
@@ -162,6 +174,7 @@ void client_set_relay(struct client *c, struct client_relay relay) { c->relay = 
 void client_set_probing(struct client *c, bool is_probing) { c->is_probing = is_probing; }
 
 const char *client_why(const struct client *c) { return c->why; }
+enum client_failure client_failure(const struct client *c) { return c->failure; }
 uint64_t client_unanswered(const struct client *c) { return c->unanswered; }
 bool client_is_reached(const struct client *c) { return c->is_reached; }
 int16_t client_refusal(const struct client *c) { return c->refusal; }
@@ -232,14 +245,14 @@ static int open_connection(struct client *c, struct client_connection *k, const 
                            int64_t deadline, int most_ms) {
     if (client_connection_is_open(k) || c->relay.exchange) return 0;
     int err = client_connection_open(k, to, sooner(deadline, clock_mono_ms() + most_ms));
-    if (err) snprintf(c->why, sizeof c->why, "%s", k->why);
+    if (err) take_failure(c, k);
     return err;
 }
 
 /* A node's own connection. Its address is what the cluster says, not what the user has typed. */
 static int open_node(struct client *c, struct node *n, int64_t deadline) {
     if (n->timeouts >= TIMEOUTS_MAX) {
-        snprintf(c->why, sizeof c->why, "broker %d has not answered earlier requests in time", n->id);
+        explain(c, "broker %d has not answered earlier requests in time", n->id);
         return OE_TIMEOUT;
     }
 
@@ -252,27 +265,27 @@ static int open_node(struct client *c, struct node *n, int64_t deadline) {
      * knows whether this one is. */
     const char *verb = err == OE_NOTFOUND ? "resolve" : "connect to";
     if (c->nodes_n > 1) {
-        snprintf(c->why, sizeof c->why,
-                 "broker %d is unreachable: the cluster sent you to %s:%d, which this machine cannot %s; run "
-                 "`ottla doctor` for details",
-                 n->id, n->address.host, n->address.port, verb);
+        explain(c,
+                "broker %d is unreachable: the cluster sent you to %s:%d, which this machine cannot %s; run "
+                "`ottla doctor` for details",
+                n->id, n->address.host, n->address.port, verb);
         return err;
     }
 
     /* The address that was asked is not a wrong one. Silence may be a firewall's, or a busy machine's. */
     if (same_address(&n->address, &c->first.address)) return err;
     if (err == OE_TIMEOUT) {
-        snprintf(c->why, sizeof c->why,
-                 "the cluster sent you to %s:%d, which has not answered in time; broker %d or this machine "
-                 "is overloaded, or its advertised.listeners cannot be reached from here",
-                 n->address.host, n->address.port, n->id);
+        explain(c,
+                "the cluster sent you to %s:%d, which has not answered in time; broker %d or this machine "
+                "is overloaded, or its advertised.listeners cannot be reached from here",
+                n->address.host, n->address.port, n->id);
         return err;
     }
 
-    snprintf(c->why, sizeof c->why,
-             "the cluster sent you to %s:%d, which this machine cannot %s; set advertised.listeners of "
-             "broker %d to an address that its clients can reach",
-             n->address.host, n->address.port, verb, n->id);
+    explain(c,
+            "the cluster sent you to %s:%d, which this machine cannot %s; set advertised.listeners of "
+            "broker %d to an address that its clients can reach",
+            n->address.host, n->address.port, verb, n->id);
     return OE_NOTFOUND;
 }
 
@@ -322,7 +335,7 @@ static int open_next_node(struct client *c, int64_t deadline) {
         c->is_reached |= !err;
         if (!err) return 0;
         if (err != OE_INVALID) continue;
-        snprintf(c->why, sizeof c->why, "%s", c->first.why);
+        take_failure(c, &c->first);
         result = err;
     }
     return result;
@@ -411,11 +424,10 @@ static int exchange(struct client *c, struct client_connection *k, const struct 
         if (err == OE_CLOSED && k == &c->first && call->key == API_METADATA) leave_first(c);
     }
     if (err == OE_UNSUPPORTED && c->options.controllers) /* KafkaAdminClient's words */
-        snprintf(
-            c->why, sizeof c->why,
-            "This Admin API is not yet supported when communicating directly with the controller quorum.");
+        explain(
+            c, "This Admin API is not yet supported when communicating directly with the controller quorum.");
     else if (err < 0)
-        snprintf(c->why, sizeof c->why, "%s", k->why);
+        take_failure(c, k);
     return err < 0 ? err : 0;
 }
 
@@ -491,8 +503,7 @@ static int ask_controllers(struct client *c, struct arena *a, int64_t deadline) 
     request.endpoint_type = CONTROLLERS;
     int err = exchange(c, &c->first, &call, deadline);
     if (!err && r.error_code) {
-        snprintf(c->why, sizeof c->why, "%s:%d: %s", c->first.address.host, c->first.address.port,
-                 kerr_name(r.error_code));
+        explain(c, "%s:%d: %s", c->first.address.host, c->first.address.port, kerr_name(r.error_code));
         err = OE_INVALID;
     }
     if (!err && r.brokers_n > NODES_MAX) err = OE_LIMIT;
@@ -550,8 +561,8 @@ static int16_t keep_coordinator(struct client *c, const struct find_coordinator_
 }
 
 static void explain_no_coordinator(struct client *c, const char *name, int16_t code) {
-    snprintf(c->why, sizeof c->why, "no coordinator for %s: %s%s", name, kerr_name(code),
-             code == KERR_COORDINATOR_NOT_AVAILABLE ? "; see `ottla cluster health`" : "");
+    explain(c, "no coordinator for %s: %s%s", name, kerr_name(code),
+            code == KERR_COORDINATOR_NOT_AVAILABLE ? "; see `ottla cluster health`" : "");
 }
 
 static int find_coordinator(struct client *c, const struct client_call *for_call, int64_t deadline) {
@@ -599,7 +610,7 @@ static int choose(struct client *c, const struct client_call *call, int64_t dead
     if (target == CLIENT_ANY && c->options.controllers) target = CLIENT_CONTROLLER; /* the others refuse */
     *k = &c->first;
     if (have_all_timed_out(c, TIMEOUTS_MAX)) {
-        snprintf(c->why, sizeof c->why, "no broker has answered earlier requests in time");
+        explain(c, "no broker has answered earlier requests in time");
         return OE_TIMEOUT;
     }
 
@@ -626,7 +637,7 @@ static int choose(struct client *c, const struct client_call *call, int64_t dead
         return open_node(c, n, deadline);
     }
     if (target == CLIENT_CONTROLLER) return open_first(c, deadline); /* any broker forwards to it */
-    snprintf(c->why, sizeof c->why, "there is no broker %d in the cluster, or it is not running", id);
+    explain(c, "there is no broker %d in the cluster, or it is not running", id);
     return target == CLIENT_NODE ? OE_NOTFOUND : OE_AGAIN; /* a coordinator is being elected */
 }
 
@@ -664,6 +675,7 @@ int client_do(struct client *c, const struct client_call *call) {
     /* About the last attempt. */
     bool found_no_coordinator = false;
     char why_closed[CLIENT_WHY_MAX] = "";
+    enum client_failure failure = CLIENT_FAILURE_OTHER;
 
     for (int pause = call->first_pause_ms ?: PAUSE_FIRST_MS;;
          pause = pause * 2 < PAUSE_LAST_MS ? pause * 2 : PAUSE_LAST_MS) {
@@ -683,13 +695,15 @@ int client_do(struct client *c, const struct client_call *call) {
             return OE_AGAIN;
         }
         if (*why_closed && err == OE_TIMEOUT && is_late) {
-            snprintf(c->why, sizeof c->why, "%s", why_closed);
+            explain(c, "%s", why_closed);
+            c->failure = failure;
             return OE_CLOSED;
         }
         if (is_unreachable || (err == OE_TIMEOUT && c->fail_fast_ms)) return err;
 
         found_no_coordinator = err == OE_AGAIN && has_coordinator(call) && c->coordinator < 0;
         snprintf(why_closed, sizeof why_closed, "%s", err == OE_CLOSED ? c->why : "");
+        failure = c->failure;
 
         int16_t code = !err && call->error ? call->error(call->response) : 0;
         if (!err && (!code || !client_retriable(code))) return 0;

@@ -52,6 +52,7 @@ void client_set_probing(struct client *c, bool is_probing);
 void client_set_origin(struct client *c, const char *address);
 /* What failed last, for a human. */
 const char *client_why(const struct client *c);
+enum client_failure client_failure(const struct client *c);
 /* Kafka's error code if the last call failed because a broker refused to name its coordinator; otherwise
  * 0. */
 int16_t client_refusal(const struct client *c);

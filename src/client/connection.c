@@ -34,8 +34,17 @@ __attribute__((format(printf, 3, 4))) static int broken(struct client_connection
     va_start(args, format);
     vsnprintf(c->why + n, sizeof c->why - (size_t)n, format, args);
     va_end(args);
+    c->failure = CLIENT_FAILURE_OTHER;
     client_connection_close(c);
     return err;
+}
+
+static int closed_by_broker(struct client_connection *c, enum client_failure failure) {
+    broken(c, OE_CLOSED, "the broker closed the connection%s",
+           failure == CLIENT_FAILURE_CLOSED_AT_ONCE ? " at once; check whether this listener requires TLS"
+                                                    : "");
+    c->failure = (uint8_t)failure;
+    return OE_CLOSED;
 }
 
 int client_address_parse(const char *text, size_t n, struct client_address *a) {
@@ -127,7 +136,7 @@ static int send_all(struct client_connection *c, const uint8_t *p, size_t n, int
             n -= (size_t)sent;
             continue;
         }
-        if (sent != OE_AGAIN) return broken(c, OE_CLOSED, "the broker closed the connection");
+        if (sent != OE_AGAIN) return closed_by_broker(c, CLIENT_FAILURE_CLOSED);
 
         int wait_ms = time_left(deadline_ms);
         bool may_drain = drain && c->pending_n > 0 && wait_ms > STALL_MS;
@@ -164,7 +173,7 @@ static int receive_all(struct client_connection *c, uint8_t *p, size_t n, int64_
             p += got;
             n -= (size_t)got;
         } else if (got != OE_AGAIN) {
-            return broken(c, OE_CLOSED, "the broker closed the connection");
+            return closed_by_broker(c, CLIENT_FAILURE_CLOSED);
         } else {
             int err = connect_wait(c->stream.fd, false, time_left(deadline_ms));
             if (err) return broken(c, err, "no answer in time");
@@ -267,9 +276,7 @@ static int negotiate(struct client_connection *c, int64_t deadline_ms) {
     request.client_software_version = KSTR(OTTLA_VERSION);
     for (;;) {
         err = client_exchange(c, API_API_VERSIONS, version, &request, &response, &a, deadline_ms);
-        if (err == OE_CLOSED && !c->security)
-            broken(c, err,
-                   "the broker closed the connection at once; check whether this listener requires TLS");
+        if (err == OE_CLOSED && !c->security) closed_by_broker(c, CLIENT_FAILURE_CLOSED_AT_ONCE);
         if (err) break;
         keep_ranges(c, &response);
         int16_t known = c->ranges[API_API_VERSIONS].last;
@@ -288,9 +295,12 @@ static int shake_hands(struct client_connection *c, int64_t deadline_ms) {
     struct tls *t = c->stream.tls = tls_cell_connect(&c->security->tls, c->stream.fd, c->address.host);
     if (!t) return broken(c, OE_NOMEM, "no memory for TLS");
     for (int err; (err = tls_handshake(t));) {
-        char why[TLS_WHY];
-        snprintf(why, sizeof why, "%s", tls_why(t));
-        if (err == OE_INVALID) return broken(c, OE_INVALID, "TLS: %s", why);
+        if (err == OE_INVALID) {
+            bool is_untrusted = tls_rejection(t) == TLS_PEER_UNTRUSTED;
+            broken(c, err, "TLS: %s", tls_why(t));
+            if (is_untrusted) c->failure = CLIENT_FAILURE_UNTRUSTED;
+            return err;
+        }
         if (err != OE_AGAIN)
             return broken(
                 c, err,
@@ -331,6 +341,7 @@ int client_connection_open(struct client_connection *c, const struct client_addr
     const char *why = "";
     client_connection_close(c);
     c->address = *to;
+    c->failure = CLIENT_FAILURE_OTHER;
     int fd = connect_to(to->host, to->port, time_left(deadline_ms), &why);
     if (fd < 0) return broken(c, fd, "cannot connect: %s", why);
     c->stream.fd = fd;

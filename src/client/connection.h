@@ -34,6 +34,14 @@ struct client_pending {
     int16_t key, version;
 };
 
+/* The failures for which a command has a hint. */
+enum client_failure {
+    CLIENT_FAILURE_OTHER,
+    CLIENT_FAILURE_CLOSED,         /* the broker has closed a connection that worked */
+    CLIENT_FAILURE_CLOSED_AT_ONCE, /* at the first request in the clear, as a listener with TLS does */
+    CLIENT_FAILURE_UNTRUSTED,      /* the authority of the broker's certificate is unknown */
+};
+
 struct client_connection {
     struct stream stream;             /* fd -1: not connected */
     struct client_security *security; /* borrowed; NULL: in the clear */
@@ -41,6 +49,7 @@ struct client_connection {
     const char *client_id; /* borrowed */
     size_t max_response;   /* bytes of a response's frame; larger ones are an error */
     bool is_probing;       /* its requests that only describe are probes (kafka/wire/probe.h) */
+    uint8_t failure;       /* enum client_failure: what `why` describes */
     int32_t next_correlation;
     struct client_pending pending[CLIENT_IN_FLIGHT_MAX]; /* a ring, oldest first */
     int pending_at, pending_n;

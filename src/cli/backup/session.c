@@ -15,6 +15,7 @@
 #include "cli/terminal.h"
 #include "cli/time_options.h"
 #include "client/text/units.h"
+#include "kafka/diagnosis/classify.h"
 
 enum { STORE_RETRY_MS = 60000, MACHINE_MAX = 96 };
 
@@ -139,7 +140,7 @@ int backup_session_begin_at(struct cli *c, const char *option, const struct clie
 int backup_session_end(struct backup_session *session, int status) {
     progress_end(&session->progress);
     if (session->backup.failed) {
-        bool is_denied = strstr(session->backup.error, "_AUTHORIZATION_FAILED)");
+        bool is_denied = error_class_of(session->backup.error_code) == ERROR_DENIED;
         status = cli_fail("%s%s", session->backup.error, is_denied ? CLI_ACL_HINT : "");
     }
 

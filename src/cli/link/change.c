@@ -141,10 +141,11 @@ static int report_refusal(struct change *x) {
     int16_t code = x->answer.error_code;
     const char *why = admin_error_text(&x->admin, code, x->answer.error_message);
 
-    /* That is all that a listener with TLS or logins tells a client without them. */
-    bool is_turned_away = x->verb == LINK_VERB_CREATE && strstr(why, "closed the connection");
+    /* A listener with TLS or logins just closes the connection of a client without them. The response has no
+     * code for that, and the words only add a hint. */
+    bool is_closed = x->verb == LINK_VERB_CREATE && strstr(why, "closed the connection");
     const char *hint =
-        is_turned_away ? "; if the source requires TLS or a login, see `ottla link create --help`" : "";
+        is_closed ? "; if the source requires TLS or a login, see `ottla link create --help`" : "";
     if (code == KERR_RESOURCE_NOT_FOUND)
         hint = cli_name_offer(&x->admin, NAME_LINK, admin_cstr(&x->admin, x->request.name), "");
 

@@ -72,8 +72,7 @@ const char *registry_api_why(struct registry_api *l) {
     struct strbuf why;
     strbuf_init(&why, SIZE_MAX / 2);
     add_printable(&why, l->answer.message, strnlen(l->answer.message, WHY_MAX), "");
-    if (!l->url && l->answer.code == REGISTRY_STORE_FAILED && strstr(l->answer.message, "rights"))
-        strbuf_adds(&why, "; with --registry URL you need no rights on " SCHEMAS_TOPIC);
+    if (l->answer.lacks_acl) strbuf_adds(&why, "; with --registry URL you need no rights on " SCHEMAS_TOPIC);
 
     int status = registry_status(l->answer.code);
     if (status == HTTP_FORBIDDEN || status == HTTP_CONFLICT || status == HTTP_UNPROCESSABLE)

@@ -105,7 +105,8 @@ static int fill_create(struct cli *c, struct admin *a, struct create_topics_requ
     return c->failed;
 }
 
-/* Kafka's message about too few brokers is long, and only its two numbers matter. */
+/* Kafka's message about too few brokers is long, and only its two numbers matter. A match changes
+ * only the wording. */
 static int report_not_created(const struct cli *c, struct admin *a,
                               const struct create_topics_response_creatable_topic_result *t) {
     const char *name = admin_cstr(a, t->name);

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/container_of.h"
+#include "base/err.h"
 #include "base/log.h"
 #include "base/strbuf.h"
 #include "cli/migration/survey.h"
@@ -22,15 +23,19 @@ enum { SENTENCE_MAX = 8 << 10 };
 struct warning_sink {
     struct log_sink sink;
     struct migration_survey *survey; /* NULL: they are dropped */
+    const struct properties *file;
 };
 
-/* Loading a configuration yields only an error text and log lines, so their words must tell. */
-static bool is_about_plugin(const char *text) {
-    return strstr(text, "Java class") || strstr(text, "plug-in");
+/* A warning or a refusal begins with the name of its setting. NULL: the file has no such setting. */
+static struct property *find_subject(const struct properties *file, const char *sentence) {
+    struct kstr name = {sentence, (int32_t)strcspn(sentence, "= ")};
+    for (int32_t i = 0; i < file->n; i++)
+        if (kstr_is(name, file->items[i].name)) return &file->items[i];
+    return NULL;
 }
 
-static void note_refusal(struct migration_survey *s, const char *text) {
-    survey_add_note(s, HEALTH_ERROR, is_about_plugin(text) ? "PlugIn" : "SettingRefused",
+static void note_refusal(struct migration_survey *s, int err, const char *text) {
+    survey_add_note(s, HEALTH_ERROR, err == OE_UNSUPPORTED ? "PlugIn" : "SettingRefused",
                     "ottla does not start with this setting: change it first", "%s", text);
 }
 
@@ -38,16 +43,18 @@ static void flush_nothing(struct log_sink *sink) {}
 
 /* line: "TIME LEVEL area: text\n". */
 static void note_log_line(struct log_sink *sink, enum log_level level, const char *line, size_t n) {
-    struct migration_survey *s = container_of(sink, struct warning_sink, sink)->survey;
+    const struct warning_sink *warnings = container_of(sink, struct warning_sink, sink);
+    struct migration_survey *s = warnings->survey;
     if (!s || level < LOG_WARN) return;
 
     const char *text = strstr(text_copy_n(&s->admin->arena, line, n - 1), ": ");
     ASSERT(text);
     text += 2;
 
-    if (!is_about_plugin(text))
+    const struct property *setting = find_subject(warnings->file, text);
+    if (!setting || !config_names_plugin(setting->name, setting->value))
         survey_add_note(s, HEALTH_WARNING, "SettingIgnored", "", "%s", text);
-    else if (strstr(text, "sasl."))
+    else if (strstr(setting->name, "sasl."))
         survey_add_note(s, HEALTH_ERROR, "PlugIn",
                         "logins that rely on it would fail: move them to a built-in mechanism first", "%s",
                         text);
@@ -83,22 +90,11 @@ static const char *value_for_file(struct migration_survey *s, const char *name,
     struct strbuf error;
     strbuf_init(&error, SENTENCE_MAX);
     if (def && config_value_parse(def, value, &s->admin->arena, &parsed, &error)) {
-        note_refusal(s, strbuf_str(&error));
+        note_refusal(s, OE_INVALID, strbuf_str(&error));
         value = NULL;
     }
     strbuf_free(&error);
     return value;
-}
-
-/* Takes out the setting with whose name the sentence begins. Returns false if there is none. */
-static bool remove_refused(struct properties *file, const char *sentence) {
-    struct kstr name = {sentence, (int32_t)strcspn(sentence, "= ")};
-    for (int32_t i = 0; i < file->n; i++) {
-        if (!kstr_is(name, file->items[i].name)) continue;
-        file->items[i] = file->items[--file->n];
-        return true;
-    }
-    return false;
 }
 
 /* ---- checks ---- */
@@ -113,16 +109,17 @@ static void check_mechanisms(struct migration_survey *s, const struct config *co
         for (int32_t i = 0; i < names.n; i++)
             if (!sasl_mechanism(kstr_of(names.items[i])))
                 note_refusal(
-                    s, text_format(&s->admin->arena,
-                                   "sasl.enabled.mechanisms: %s needs a plug-in that ottla does not have",
-                                   names.items[i]));
+                    s, OE_UNSUPPORTED,
+                    text_format(&s->admin->arena,
+                                "sasl.enabled.mechanisms: %s needs a plug-in that ottla does not have",
+                                names.items[i]));
     }
 }
 
 static void try_starts(struct migration_survey *s, struct properties *file) {
     struct strbuf error;
     strbuf_init(&error, SENTENCE_MAX);
-    struct warning_sink warnings = {{note_log_line, flush_nothing}, s};
+    struct warning_sink warnings = {{note_log_line, flush_nothing}, s, file};
     log_set_sink(&warnings.sink);
 
     for (bool again = true; again;) {
@@ -131,10 +128,13 @@ static void try_starts(struct migration_survey *s, struct properties *file) {
         warnings.survey = NULL; /* later tries would warn of what only the removed settings have used */
         if (config) check_mechanisms(s, config);
 
-        bool is_refused = !config || config_check_served(config, &error);
-        if (is_refused) note_refusal(s, strbuf_str(&error));
-        again = is_refused && config && remove_refused(file, strbuf_str(&error));
-        if (is_refused && !again)
+        int err = config ? config_check_served(config, &error) : OE_INVALID;
+        if (err) note_refusal(s, err, strbuf_str(&error));
+
+        struct property *refused = err && config ? find_subject(file, strbuf_str(&error)) : NULL;
+        if (refused) *refused = file->items[--file->n];
+        again = refused != NULL;
+        if (err && !again)
             SURVEY_ADD_UNCHECKED(s, "correct that, and run this command again",
                                  "a refused setting prevents the check of the others");
         config_unref(config);

@@ -254,7 +254,9 @@ const char *record_schemas_encode(struct record_schemas *s, const struct record_
     struct schema_data data = {&s->message, json->bytes, json->len, .plain = true};
     strbuf_reset(&side->bytes);
     if (schema_codec_encode(schema, id, &data, &side->bytes, &why)) {
-        bool is_bare = json->is_key && json->len && isalpha(*data.bytes) && strstr(why.text, "invalid JSON");
+        struct jvalue literal;
+        bool is_bare = json->is_key && json->len && isalpha(*data.bytes) &&
+                       jvalue_parse(json->bytes, json->len, &s->api.results, &literal, NULL);
         return misfit(s, json->is_key, id,
                       is_bare ? "expected JSON; put plain text in double quotes" : why.text);
     }

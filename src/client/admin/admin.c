@@ -70,6 +70,20 @@ int admin_reject(struct admin *a, const char *what, int16_t code, struct kstr me
     return ADMIN_FAILED;
 }
 
+int admin_lacks_user(struct admin *a, const char *user) {
+    why.unknown_user = user;
+    admin_reject(a, user, KERR_RESOURCE_NOT_FOUND, KSTR("there is no such user"));
+    why.unknown_user = NULL;
+    return ADMIN_FAILED;
+}
+
+int admin_lacks_topic(struct admin *a, const char *topic) {
+    why.unknown_topic = topic;
+    admin_object(a, "there is no topic '%s'", topic);
+    why.unknown_topic = NULL;
+    return ADMIN_FAILED;
+}
+
 int admin_done(struct admin *a, int err) {
     if (!err) return 0;
     const char *hint = "";

@@ -9,16 +9,18 @@
 #include "base/io/clock.h"
 #include "base/io/pages.h"
 #include "base/mem.h"
+#include "client/admin/why.h"
 
 enum { PROGRESS_NS = 200 * 1000 * 1000, LARGEST_PAGE = 64 << 10 };
 
-int backup_fail(struct backup *backup, const char *format, ...) {
+int backup_fail_with(struct backup *backup, int16_t code, const char *format, ...) {
     mutex_lock(&backup->lock);
     if (!backup->failed) {
         va_list args;
         va_start(args, format);
         vsnprintf(backup->error, sizeof backup->error, format, args);
         va_end(args);
+        backup->error_code = code;
     }
     backup->failed = true;
     cond_broadcast(&backup->changed);
@@ -54,7 +56,7 @@ int backup_store_done(struct backup_worker *worker, int err) {
 /* ---- workers ---- */
 
 static void fail_from_admin(struct admin *admin, const char *line) {
-    backup_fail(container_of(admin, struct backup_worker, admin)->backup, "%s", line);
+    backup_fail_with(container_of(admin, struct backup_worker, admin)->backup, admin_why().code, "%s", line);
 }
 
 static int worker_init(struct backup_worker *worker, struct backup *backup) {

@@ -67,6 +67,7 @@ struct backup {
     struct cond changed; /* a task is done, or there is a failure */
     atomic_bool failed;
     char error[BACKUP_LINE_MAX];
+    int16_t error_code;          /* Kafka's error code behind `error`; 0: none */
     _Atomic int64_t done, total; /* progress of the current step, in a unit of its choice */
     _Atomic int64_t bytes;       /* bytes that the step has transferred */
 };
@@ -80,7 +81,9 @@ static inline bool backup_is_in_folder(const struct backup *backup) {
 }
 
 /* Any thread, without the lock. The first returns BACKUP_FAILED. The same warning is given only once. */
-int backup_fail(struct backup *backup, const char *format, ...) __attribute__((format(printf, 2, 3)));
+int backup_fail_with(struct backup *backup, int16_t code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+#define backup_fail(backup, ...) backup_fail_with(backup, 0, __VA_ARGS__)
 void backup_warn(struct backup *backup, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* To try again. The owner's thread, while no tasks run. */
 void backup_forget_failure(struct backup *backup);

@@ -27,8 +27,9 @@ int backup_fail_at_leader(const struct leaders *leaders, int16_t code, const cha
     if (leaders->lookup_error == KERR_UNKNOWN_TOPIC_OR_PARTITION && !leader->partitions_n)
         why = "the topic has been deleted";
 
-    return backup_fail(leaders->ctx, "topic '%s', partition %d: cannot %s: %s (%s)", leader->topic.s,
-                       leader->partition, what, why && *why ? why : admin_code_text(code), kerr_name(code));
+    return backup_fail_with(leaders->ctx, code, "topic '%s', partition %d: cannot %s: %s (%s)",
+                            leader->topic.s, leader->partition, what,
+                            why && *why ? why : admin_code_text(code), kerr_name(code));
 }
 
 int16_t backup_fetch(struct backup_worker *worker, const struct leader *leader,

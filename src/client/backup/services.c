@@ -49,7 +49,8 @@ int saved_services_read(struct backup *backup, struct saved_services *saved) {
     if (!saved->has_failed) return 0;
 
     /* Without their names, the connectors' topics would be saved with their secrets. */
-    if (!saved->cluster.user) return backup_fail(backup, "%s", saved->cluster.problem.text);
+    if (!saved->cluster.user)
+        return backup_fail_with(backup, saved->cluster.problem.code, "%s", saved->cluster.problem.text);
 
     saved->list.n = 0;
     services_add_missing(
@@ -215,7 +216,7 @@ int restore_services_spare_groups(struct backup *backup, struct plan *plan) {
 
     int status = 0;
     if (services_count(&saved, SERVICE_CONNECTOR) && services_read(&cluster, SERVICES_DEFINITIONS, &own))
-        status = backup_fail(backup, "%s", cluster.problem.text);
+        status = backup_fail_with(backup, cluster.problem.code, "%s", cluster.problem.text);
 
     for (int i = 0; !status && i < own.n; i++) {
         const struct service_copy *namesake = services_find(&saved, own.at[i].kind, own.at[i].name);
@@ -308,11 +309,12 @@ int restore_services(struct backup *backup, const struct plan *plan, struct back
     }
 
     if (status && arrival.dry_run)
-        status = backup_fail(backup, "%s", cluster.problem.text);
+        status = backup_fail_with(backup, cluster.problem.code, "%s", cluster.problem.text);
     else if (status)
-        status = backup_fail(
-            backup, "the topics are restored, but not all services: %s. `" RESUME_COMMAND "` tries again",
-            cluster.problem.text);
+        status = backup_fail_with(backup, cluster.problem.code,
+                                  "the topics are restored, but not all services: %s. `" RESUME_COMMAND
+                                  "` tries again",
+                                  cluster.problem.text);
 
     memcpy(restored->services, arrival.arrived, sizeof restored->services);
     for (enum service_kind kind = 0; kind <= SERVICE_ALERT; kind++)

@@ -121,7 +121,10 @@ static bool refuse(struct registry_answer *a, int16_t code, const char *why) {
     if (client_retriable(code) || code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER)
         return registry_refuse(a, REGISTRY_TIMED_OUT, "The registry's store does not answer in time: %s",
                                why);
-    return registry_refuse(a, REGISTRY_STORE_FAILED, "The registry's store cannot be used: %s", why);
+
+    registry_refuse(a, REGISTRY_STORE_FAILED, "The registry's store cannot be used: %s", why);
+    a->lacks_acl = code == KERR_TOPIC_AUTHORIZATION_FAILED;
+    return false;
 }
 
 /* ---- reading ---- */

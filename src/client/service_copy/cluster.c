@@ -21,7 +21,7 @@ enum { ALL_OPERATIONS = INT32_MAX, PAUSE_MS = 50, SENTENCE_MAX = 2000 };
 
 static void keep_problem(struct admin *admin, const char *line) {
     struct service_cluster *cluster = container_of(admin, struct service_cluster, admin);
-    state_say(&cluster->problem, 0, "%s", line);
+    state_say(&cluster->problem, admin_why().code, "%s", line);
     cluster->is_group_refused =
         (admin_why().code ?: client_refusal(admin->client)) == KERR_GROUP_AUTHORIZATION_FAILED;
 }

@@ -10,7 +10,7 @@ int16_t state_say(struct state_message *message, int16_t code, const char *forma
     va_start(args, format);
     vsnprintf(message->text, sizeof message->text, format, args);
     va_end(args);
-    return code;
+    return message->code = code;
 }
 
 int16_t state_fail(struct state_message *message, const struct admin *admin, int16_t code, const char *verb,

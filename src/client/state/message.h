@@ -7,6 +7,7 @@
 /* One sentence that names the topic, without a capital or a full stop. Empty: there is nothing to say. */
 struct state_message {
     char text[800];
+    int16_t code; /* Kafka's error code behind the text; 0: none */
 };
 
 /* Both return the code. */

@@ -26,6 +26,7 @@ bool registry_refuse(struct registry_answer *a, enum registry_code code, const c
     int n = vasprintf(&text, format, args);
     va_end(args);
     a->code = (int)code;
+    a->lacks_acl = false;
     a->records = a->last_record = NULL;
     a->message = n < 0 ? NULL : arena_strndup(&a->arena, text, n < MESSAGE_MAX ? (size_t)n : MESSAGE_MAX);
     if (!a->message) a->message = no_memory;

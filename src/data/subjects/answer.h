@@ -58,6 +58,7 @@ struct registry_record {
 
 struct registry_answer {
     int code;            /* 0 or enum registry_code */
+    bool lacks_acl;      /* with REGISTRY_STORE_FAILED: the login may not use the topic */
     const char *message; /* if there is a code; it may quote the request */
     int32_t id, version; /* the result of a registration */
     struct json body;    /* the response to a change that has succeeded */

@@ -220,7 +220,7 @@ static void warn_unknown(const struct config *c) {
         int prefixed = config_find_prefixed(name), id = prefixed < 0 ? config_find(name) : prefixed;
         if (prefixed >= 0 && strpbrk(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
             LOG_WARN("config", "%s has no effect: write the listener and the mechanism in lower case", name);
-        if (id >= 0 && config_runs_java((enum cfg_id)id, c->fixed.pairs[i].value))
+        if (config_names_plugin(name, c->fixed.pairs[i].value))
             LOG_WARN("config", "%s=%s names a Java class, which has no effect here", name,
                      c->fixed.pairs[i].value);
         if (config_is_unsupported(name)) LOG_WARN("config", "%s is not supported, and has no effect", name);

@@ -83,9 +83,11 @@ int config_check_dynamic(const struct config *c, bool per_broker, const struct c
 /* Reports that a part of the running broker rejects an otherwise valid configuration: OE_INVALID. The
  * surrounding words are the reference's, which nests one exception as the value of another. */
 int config_refuse_change(struct strbuf *error, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Can ottla do what this configuration relies on? Returns 0, or OE_UNSUPPORTED with one line in *error: a
- * node must not start with a setting that it cannot honour. */
+/* Can ottla do what this configuration relies on? A node must not start with a setting that it cannot honour.
+ * Returns 0, or one line in *error with OE_UNSUPPORTED (it relies on a plug-in) or OE_INVALID. */
 int config_check_served(const struct config *c, struct strbuf *error);
+/* Does this line of server.properties name Java classes that ottla would have to run? */
+bool config_names_plugin(const char *name, const char *value);
 
 struct config *config_ref(const struct config *c);
 void config_unref(const struct config *c);

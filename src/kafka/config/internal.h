@@ -29,8 +29,6 @@ int config_find_prefixed(const char *name);
 /* own.c: own_check for each key that the node was started with. 0, or OE_INVALID with a sentence, and the
  * key in *bad. A key that the node can do without is only logged, here or as an unknown key. */
 int config_check_own(const struct config *c, struct strbuf *error, const char **bad);
-/* missing.c: does the value name classes of Java that ottla would have to run? */
-bool config_runs_java(enum cfg_id id, const char *value);
 /* dynamic.c: a copy of the pairs, in order of names, without what may not be there; each omission is a line
  * in the log. */
 struct config_layer config_dynamic_filter(struct arena *a, const struct config_outside *outside,

@@ -1,6 +1,6 @@
 /* What a server.properties of Apache Kafka may ask for and ottla cannot do yet. What protects data or gives
  * access to it must not be missing silently: a node does not start without it. For the rest a warning is
- * enough (warn_unknown in config.c, and config_runs_java here). */
+ * enough (warn_unknown in config.c, and config_names_plugin here). */
 #include <string.h>
 
 #include "base/err.h"
@@ -16,7 +16,7 @@ static const char *own_builder(const struct config *c) {
         struct config_pair p = c->fixed.pairs[i];
         bool builds = config_find(p.name) == CFG_PRINCIPAL_BUILDER_CLASS ||
                       config_find_prefixed(p.name) == CFG_PRINCIPAL_BUILDER_CLASS;
-        if (builds && config_runs_java(CFG_PRINCIPAL_BUILDER_CLASS, p.value)) return p.name;
+        if (builds && config_names_plugin(p.name, p.value)) return p.name;
     }
     return NULL;
 }
@@ -52,7 +52,12 @@ static bool lists_foreign_class(const char *list) {
     return false;
 }
 
-bool config_runs_java(enum cfg_id id, const char *value) {
+bool config_names_plugin(const char *name, const char *value) {
+    int found = config_find_prefixed(name);
+    if (found < 0) found = config_find(name);
+    if (found < 0) return false;
+
+    enum cfg_id id = (enum cfg_id)found;
     if (id == CFG_REPLICA_SELECTOR_CLASS)
         return *value && !strstr(value, "org.apache.kafka.common.replica.RackAwareReplicaSelector");
     if (id == CFG_GROUP_CONSUMER_ASSIGNORS || id == CFG_GROUP_SHARE_ASSIGNORS)

@@ -70,7 +70,7 @@ int config_check_remote(const struct config *c, struct strbuf *error) {
     if (!url || !*url) {
         strbuf_adds(error, "remote.log.storage.system.enable=true needs " CONFIG_REMOTE_URL
                            "=file:///DIR or s3://BUCKET/PREFIX: ottla loads no storage plug-in");
-        return OE_INVALID;
+        return OE_UNSUPPORTED;
     }
     if (lies_in_log_directory(c, url)) {
         strbuf_adds(error, CONFIG_REMOTE_URL " is inside a log directory: use a directory outside log.dirs");
@@ -82,7 +82,7 @@ int config_check_remote(const struct config *c, struct strbuf *error) {
             "remote.log.metadata.manager.class.name=%s is a Java class that ottla does not have, so it "
             "would not find the remote segments: it knows only those in __remote_log_metadata",
             manager);
-        return OE_INVALID;
+        return OE_UNSUPPORTED;
     }
 
     for (int key = 0; key < KEYS; key++) {

@@ -19,7 +19,7 @@ struct remote_metadata_config {
 
 /* The configuration must have passed config_check_remote. */
 struct remote_metadata_config config_remote_metadata(const struct config *c);
-/* May a node start with it? 0, or OE_INVALID with a sentence. */
+/* May a node start with it? 0, or a sentence with OE_UNSUPPORTED (it relies on a plug-in) or OE_INVALID. */
 int config_check_remote(const struct config *c, struct strbuf *error);
 
 /* Is this value of a BOOLEAN key true? NULL is not. */

@@ -68,7 +68,8 @@ const char *refusal_find_timestamp(const char *text, int64_t *timestamp) {
     return strncmp(end, after, strlen(after)) ? NULL : start;
 }
 
-/* Neither a task's status nor DescribeLinks has a field for the error, so only the text can tell. */
+/* Neither a task's status nor DescribeLinks has a field for the error, so only its name in the text can
+ * tell. That chooses the cause under which health lists an alert, but no alert, severity or exit status. */
 bool trace_lacks_coordinator(const char *text) {
     return text && strstr(text, kerr_name(KERR_COORDINATOR_NOT_AVAILABLE));
 }

@@ -10,13 +10,13 @@ bool s3_is_locked(const struct aws_answer *answer) {
                                         "ObjectUnderActiveHold"};
     for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
         if (aws_answer_has_code(answer, codes[i])) return true;
-
-    return aws_answer_mentions(answer, "by object lock") || aws_answer_mentions(answer, "WORM protected");
+    return false;
 }
 
-/* NULL: the answer names no cause that has its own advice. */
+/* NULL: the answer names no cause that has its own advice. The server's words only choose the advice. */
 static const char *advice_by_cause(const struct aws_answer *answer) {
-    if (s3_is_locked(answer))
+    if (s3_is_locked(answer) || aws_answer_mentions(answer, "by object lock") ||
+        aws_answer_mentions(answer, "WORM protected"))
         return "Object Lock or a retention policy protects the object until its retention period or legal "
                "hold ends: keep data for longer than the bucket locks it";
     if (aws_answer_has_code(answer, "InvalidObjectState"))

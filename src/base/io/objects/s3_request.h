@@ -81,7 +81,7 @@ void s3_add_parameter(struct strbuf *query, const char *name, const char *value)
 
 /* ---- s3_advice.c ---- */
 
-/* Does the server refuse because of Object Lock, or of its own kind of retention? */
+/* Does the error's code name Object Lock, or the server's own kind of retention? */
 bool s3_is_locked(const struct aws_answer *answer);
 /* Appends what the user can do about a final refusal. */
 void s3_add_advice(const struct s3_store *s3, const struct s3_request *request,

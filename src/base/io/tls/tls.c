@@ -78,6 +78,7 @@ struct tls {
     uint64_t key_use; /* bytes sent under the current key, plus RECORD_COST for each write */
 
     char why[TLS_WHY];
+    enum tls_rejection rejection;
 };
 
 static size_t smaller(size_t a, size_t b) { return a < b ? a : b; }
@@ -223,11 +224,27 @@ static void name_rejected_client(struct tls *t) {
     snprintf(t->why + len, sizeof t->why - len, "; its subject is %s", subject);
 }
 
+static enum tls_rejection rejection_of(int reason, long verified) {
+    bool is_untrusted = verified == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+                        verified == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
+                        verified == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN;
+    if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED)
+        return is_untrusted ? TLS_PEER_UNTRUSTED : TLS_PEER_INVALID;
+
+    /* The alerts from no_certificate to certificate_unknown have consecutive numbers. */
+    int alert = reason - SSL_AD_REASON_OFFSET;
+    if (alert == SSL_AD_UNKNOWN_CA) return TLS_OWN_UNTRUSTED;
+    bool is_invalid = (alert >= SSL_AD_NO_CERTIFICATE && alert <= SSL_AD_CERTIFICATE_UNKNOWN) ||
+                      alert == SSL_AD_CERTIFICATE_REQUIRED;
+    return is_invalid ? TLS_OWN_INVALID : TLS_NO_REJECTION;
+}
+
 /* A call of OpenSSL has just failed on this thread. Keeps the reason, and tries to send the alert. */
 static void note_failure(struct tls *t) {
     unsigned long error = ERR_peek_last_error();
     long verified = SSL_get_verify_result(t->ssl);
     break_connection(t, ERR_reason_error_string(error) ?: "unknown error");
+    t->rejection = rejection_of(ERR_GET_REASON(error), verified);
 
     if (ERR_GET_REASON(error) == SSL_R_CERTIFICATE_VERIFY_FAILED && verified != X509_V_OK)
         snprintf(t->why, sizeof t->why, "its certificate is not accepted: %s",
@@ -324,6 +341,7 @@ void tls_allow_yielding(struct tls *t) { t->may_yield = true; }
 bool tls_waits_to_write(const struct tls *t) { return t->out_n > 0; }
 
 const char *tls_why(const struct tls *t) { return t->why; }
+enum tls_rejection tls_rejection(const struct tls *t) { return t->rejection; }
 
 bool tls_peer_is_plain(const struct tls *t) {
     return t->first_byte >= 0 && t->first_byte != SSL3_RT_ALERT && t->first_byte != SSL3_RT_HANDSHAKE;

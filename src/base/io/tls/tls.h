@@ -18,6 +18,15 @@ struct tls;
 
 enum { TLS_WHY = 256 };
 
+/* Whose certificate was rejected. UNTRUSTED: its authority is unknown. INVALID: for any other reason. */
+enum tls_rejection {
+    TLS_NO_REJECTION,
+    TLS_PEER_UNTRUSTED,
+    TLS_PEER_INVALID,
+    TLS_OWN_UNTRUSTED,
+    TLS_OWN_INVALID
+};
+
 /* The server's side of an accepted connection. It holds a reference to the context. NULL: no memory. */
 struct tls *tls_server(struct ssl_ctx_st *context, int fd);
 /* The client's side. If host is a name, it is sent to the server (SNI). checks_name: the server's certificate
@@ -40,6 +49,7 @@ void tls_allow_yielding(struct tls *t);
 bool tls_waits_to_write(const struct tls *t);
 /* Why the handshake or the connection has failed, for a human; "" if the peer just left. */
 const char *tls_why(const struct tls *t);
+enum tls_rejection tls_rejection(const struct tls *t); /* after OE_INVALID */
 /* Did the peer begin with something that is not TLS? A peer that begins with an alert has merely left. */
 bool tls_peer_is_plain(const struct tls *t);
 /* Did it begin with a letter, as HTTP and SSH do? */

@@ -9,6 +9,7 @@
 #include "api/describe_user_scram_credentials.h"
 #include "client/admin/configs.h"
 #include "client/admin/send.h"
+#include "client/admin/why.h"
 #include "client/security.h"
 #include "kafka/wire/kerr.h"
 
@@ -149,8 +150,7 @@ int user_delete_credentials(struct admin *a, struct kstr user, int mechanisms) {
     }
 
     if (deleted_any) return 0;
+    if (mechanisms == USER_ALL_MECHANISMS) return admin_lacks_user(a, admin_cstr(a, user));
     return admin_reject(a, admin_cstr(a, user), KERR_RESOURCE_NOT_FOUND,
-                        mechanisms == USER_ALL_MECHANISMS
-                            ? KSTR("there is no such user")
-                            : KSTR("there is no credential for this mechanism"));
+                        KSTR("there is no credential for this mechanism"));
 }

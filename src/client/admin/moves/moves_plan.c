@@ -128,7 +128,7 @@ static int check_names(const struct plan *p) {
     for (int i = 0; i < p->goal->topics_n; i++) {
         int32_t t = 0;
         while (t < p->all.topics_n && !kstr_is(p->all.topics[t].name, p->goal->topics[i])) t++;
-        if (t == p->all.topics_n) return admin_object(p->a, "there is no topic '%s'", p->goal->topics[i]);
+        if (t == p->all.topics_n) return admin_lacks_topic(p->a, p->goal->topics[i]);
     }
     return 0;
 }

@@ -38,8 +38,9 @@ bool backup_selects(const struct backup_selection *selection, const char *topic)
 }
 
 static int refuse_part(struct backup_worker *worker, const char *part, int16_t code, struct kstr message) {
-    return backup_fail(worker->backup, "cannot read the %s: %s (%s); `--without %s` leaves them out", part,
-                       admin_error_text(&worker->admin, code, message), kerr_name(code), part);
+    return backup_fail_with(worker->backup, code,
+                            "cannot read the %s: %s (%s); `--without %s` leaves them out", part,
+                            admin_error_text(&worker->admin, code, message), kerr_name(code), part);
 }
 
 /* ---- topics ---- */
@@ -159,10 +160,11 @@ static int note_configs(struct backup *backup, struct point *point, int first, i
         typeof(response.results) result = &response.results[i];
         struct point_topic *topic = point_find_topic(point, admin_cstr(admin, result->resource_name));
         if (result->error_code || !topic)
-            return backup_fail(backup, "cannot read the configuration of topic '%s': %s (%s)",
-                               admin_cstr(admin, result->resource_name),
-                               admin_error_text(admin, result->error_code, result->error_message),
-                               kerr_name(result->error_code));
+            return backup_fail_with(backup, result->error_code,
+                                    "cannot read the configuration of topic '%s': %s (%s)",
+                                    admin_cstr(admin, result->resource_name),
+                                    admin_error_text(admin, result->error_code, result->error_message),
+                                    kerr_name(result->error_code));
 
         bool is_tiered = false;
         for (int k = 0; k < result->configs_n; k++)
@@ -349,8 +351,8 @@ static void note_commits(struct backup_worker *worker, void *arg, int index) {
     }
 
     if (code)
-        backup_fail(worker->backup, "cannot read the commits of group '%s': %s (%s)", group->name,
-                    kerr_message(code), kerr_name(code));
+        backup_fail_with(worker->backup, code, "cannot read the commits of group '%s': %s (%s)", group->name,
+                         kerr_message(code), kerr_name(code));
     worker->backup->done++;
 }
 

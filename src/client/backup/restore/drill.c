@@ -311,7 +311,8 @@ static int read_services(const struct drill *drill) {
     int status = 0;
     if (services_read(&cluster, SERVICES_DEFINITIONS | SERVICES_POSITIONS | SERVICES_SHARES | SERVICES_STORED,
                       &list))
-        status = backup_fail(drill->backup, "cannot read the restored services: %s", cluster.problem.text);
+        status = backup_fail_with(drill->backup, cluster.problem.code,
+                                  "cannot read the restored services: %s", cluster.problem.text);
 
     for (enum service_kind kind = 0; !status && kind < SERVICE_MISSING; kind++) {
         if (services_count(&list, kind) < drilled->restored.services[kind])

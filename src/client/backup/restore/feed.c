@@ -22,8 +22,9 @@ static void check_rights(struct backup_worker *worker, void *arg, int index) {
     worker->backup->done++;
     if (admin_ask(&worker->admin, API_FEED_MIRROR, &request, &response)) return;
     if (response.partitions_n == 1 && response.partitions->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
-        backup_fail(worker->backup, "this user needs Create and Write on the topic '%s' (%s)", topic->name,
-                    kerr_name(KERR_TOPIC_AUTHORIZATION_FAILED));
+        backup_fail_with(worker->backup, KERR_TOPIC_AUTHORIZATION_FAILED,
+                         "this user needs Create and Write on the topic '%s' (%s)", topic->name,
+                         kerr_name(KERR_TOPIC_AUTHORIZATION_FAILED));
 }
 
 int feed_check(struct backup *backup, const struct plan *plan) {

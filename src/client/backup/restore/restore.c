@@ -86,8 +86,8 @@ static int refuse_topic(struct backup *backup, const struct change *change, cons
                            "the topic '%s' exists here: delete it, exclude it with --topics, or restore "
                            "under another name with --rename or --prefix",
                            topic->name);
-    return backup_fail(backup, "topic '%s': %s (%s)", topic->name,
-                       admin_error_text(&backup->main.admin, code, message), kerr_name(code));
+    return backup_fail_with(backup, code, "topic '%s': %s (%s)", topic->name,
+                            admin_error_text(&backup->main.admin, code, message), kerr_name(code));
 }
 
 static int send_change(struct backup *backup, const struct plan *plan, const struct change *change, int first,

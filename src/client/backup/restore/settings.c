@@ -117,10 +117,11 @@ static void check_commit_rights(struct backup_worker *worker, void *arg, int ind
     for (int i = 0; i < response.topics_n; i++) {
         int16_t code = response.topics[i].partitions_n ? response.topics[i].partitions->error_code : 0;
         if (code == KERR_GROUP_AUTHORIZATION_FAILED || code == KERR_TOPIC_AUTHORIZATION_FAILED)
-            backup_fail(worker->backup,
-                        "this user needs Read on the group '%s' and the topic '%s' (%s); `--without groups` "
-                        "leaves the commits out",
-                        group->name, admin_cstr(&worker->admin, response.topics[i].name), kerr_name(code));
+            backup_fail_with(
+                worker->backup, code,
+                "this user needs Read on the group '%s' and the topic '%s' (%s); `--without groups` "
+                "leaves the commits out",
+                group->name, admin_cstr(&worker->admin, response.topics[i].name), kerr_name(code));
     }
 }
 
@@ -144,9 +145,9 @@ static void commit_group(struct backup_worker *worker, void *arg, int index) {
 
     int16_t code = offset_commit_error(&response);
     if (code)
-        backup_fail(worker->backup, "cannot commit for the group '%s': %s (%s)", group->name,
-                    code == KERR_UNKNOWN_MEMBER_ID ? "it has members here" : kerr_message(code),
-                    kerr_name(code));
+        backup_fail_with(worker->backup, code, "cannot commit for the group '%s': %s (%s)", group->name,
+                         code == KERR_UNKNOWN_MEMBER_ID ? "it has members here" : kerr_message(code),
+                         kerr_name(code));
 }
 
 /* ---- quotas ---- */

@@ -107,9 +107,7 @@ static struct range *analyze_table(struct compiler *c, const struct jvalue *fiel
     const char *name = node_text(fields, "relname");
     int32_t location = node_location(fields);
 
-    /* Every name of a database leads to the same cluster, and a view's creator may have used another. */
-    if (database && !c->view && !same_name(database, c->context->database))
-        compile_refuse(c, location, "a reference to another database");
+    if (database) compile_check_database(c, location, database);
 
     struct query cte;
     struct range *range;

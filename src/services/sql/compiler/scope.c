@@ -134,8 +134,7 @@ static _Noreturn void fail_missing_range(struct compiler *c, const char *name, i
 static const struct range *find_qualifier(struct compiler *c, const struct jvalue *names, int32_t location) {
     int n = node_count(names);
     if (n > 4) compile_fail(c, location, "42601", "improper qualified name (too many dotted names)");
-    if (n == 4 && !c->view && !same_name(node_name_at(names, 0), c->context->database))
-        compile_refuse(c, location, "a reference to another database");
+    if (n == 4) compile_check_database(c, location, node_name_at(names, 0));
 
     const struct range *range =
         find_range(c, node_name_at(names, n - 3), node_name_at(names, n - 2), location);

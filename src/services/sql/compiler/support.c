@@ -22,6 +22,15 @@ void compile_refuse(struct compiler *c, int32_t location, const char *what) {
     compile_fail(c, location, "0A000", "%s is not supported", what);
 }
 
+void compile_check_database(struct compiler *c, int32_t location, const char *database) {
+    /* Every name of a database leads to the same cluster, and a view's creator may have used another. */
+    if (c->view || same_name(database, c->context->database)) return;
+
+    sql_fail_at(c->error, location, "0A000", "a reference to another database is not supported");
+    c->error->kind = SQL_ERROR_OTHER_DATABASE;
+    compile_abort(c);
+}
+
 void compile_step(struct compiler *c) {
     if (++c->steps % 4096) return;
 

@@ -254,6 +254,8 @@ _Noreturn void compile_fail(struct compiler *c, int32_t location, const char *st
     __attribute__((format(printf, 4, 5)));
 /* 0A000: "... is not supported". */
 _Noreturn void compile_refuse(struct compiler *c, int32_t location, const char *what);
+/* Refuses a name that is qualified with another database. */
+void compile_check_database(struct compiler *c, int32_t location, const char *database);
 /* Counts work, so that no statement takes long to compile. */
 void compile_step(struct compiler *c);
 /* Around each level of recursion. */

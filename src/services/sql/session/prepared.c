@@ -180,6 +180,7 @@ int sql_prepared_open(struct sql_session *session, const struct sql_prepared *pr
     if (portal->kind == &sql_select_kind && prepared->keeps_rows &&
         !sql_portal_has_columns(portal, &prepared->rows)) {
         sql_fail(error, "0A000", "cached plan must not change result type");
+        error->kind = SQL_ERROR_STALE_PLAN;
         return sql_add_hint(error, "The table's columns have changed: prepare the statement again.");
     }
     return 0;

@@ -52,7 +52,7 @@ static bool expects_table(const char *text, const char *at) {
 
 void sql_script_suggest_quotes(const char *text, struct sql_error *error) {
     if (*error->hint || error->location < 0 || (size_t)error->location >= strlen(text)) return;
-    if (strcmp(error->state, "42601") && !strstr(error->message, "another database")) return;
+    if (strcmp(error->state, "42601") && error->kind != SQL_ERROR_OTHER_DATABASE) return;
 
     const char *name = text + error->location;
     if (!strchr(TOPIC_CHARACTERS, *name)) return;

@@ -16,6 +16,7 @@ __attribute__((format(printf, 3, 0))) static void print_text(char *text, size_t 
 
 static void begin_error(struct sql_error *error, int32_t location, const char *state) {
     memcpy(error->state, state, sizeof error->state);
+    error->kind = SQL_ERROR_OTHER;
     error->location = location;
     error->detail[0] = error->hint[0] = 0;
 }

@@ -9,8 +9,12 @@
 
 #include "base/err.h"
 
+/* Errors that code must recognize, although others have the same SQLSTATE. */
+enum sql_error_kind { SQL_ERROR_OTHER, SQL_ERROR_STALE_PLAN, SQL_ERROR_OTHER_DATABASE };
+
 struct sql_error {
     char state[6];    /* SQLSTATE, such as "42703" */
+    uint8_t kind;     /* enum sql_error_kind */
     int32_t location; /* the byte of the statement's text that it is about, from 0; -1: none */
     char message[512], detail[512], hint[256];
 };

@@ -114,8 +114,7 @@ void sql_reply_error(struct strbuf *out, const char *severity, const struct sql_
     add_field(out, 'D', error->detail);
     add_field(out, 'H', error->hint);
     /* pgjdbc and asyncpg prepare a statement again only if the error names this routine of PostgreSQL's. */
-    if (!strcmp(error->message, "cached plan must not change result type"))
-        add_field(out, 'R', "RevalidateCachedQuery");
+    if (error->kind == SQL_ERROR_STALE_PLAN) add_field(out, 'R', "RevalidateCachedQuery");
     if (text && error->location >= 0) add_position(out, text, error->location);
 
     strbuf_add(out, "", 1);

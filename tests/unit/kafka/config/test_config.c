@@ -1003,7 +1003,7 @@ static void what_is_relied_on(void **state) {
         {"authorizer.class.name=org.example.Mine", "authorizer.class.name=org.example.Mine is a Java class",
          OE_UNSUPPORTED},
         {"remote.log.storage.system.enable=true",
-         "remote.log.storage.system.enable=true needs ottla.remote.storage.url", OE_INVALID},
+         "remote.log.storage.system.enable=true needs ottla.remote.storage.url", OE_UNSUPPORTED},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct config *c = load(NULL, rows[i].line, NULL);

@@ -49,7 +49,7 @@ static void compute(struct job *j) { /* worker */
  * wrong name alone is no symptom, because many clients do not check names. */
 static bool complain_of_own_certificate(const struct handshake *h) {
     const char *why = tls_why(h->tls), *name = h->listener->name;
-    if (!strstr(why, "alert") || !strstr(why, "certificate")) return false;
+    if (tls_rejection(h->tls) != TLS_OWN_INVALID) return false;
 
     struct node *node = h->connection->net->node;
     struct image *image = node_image(node);
@@ -95,8 +95,7 @@ static void say_failed(const struct handshake *h) {
                     "Failed authentication with %s:%d on listener %s (SSL handshake failed: %s)", peer->host,
                     peer->port, name, tls_why(h->tls));
         if (complain_of_own_certificate(h)) return;
-        complain_of_peer(n, peer, "tls-failed", "failed the TLS handshake on listener %s: %s", name,
-                         tls_why(h->tls));
+        complain_of_handshake(n, peer, name, h->tls);
     }
 }
 

@@ -56,29 +56,36 @@ static bool is_denied_probe(const struct request *r, enum acl_operation op, stru
 
 /* ---- connections ---- */
 
-/* Only the address is known, which a client may share with a scanner or a health check. Those try old
- * protocols, or bring no certificate. A client that has worked before fails because one side rejects the
- * other's certificate. tls_why has only OpenSSL's words for that. */
-static bool may_be_client(const char *cause, const char *text) {
-    if (strcmp(cause, "tls-failed") != 0) return strcmp(cause, "wrong-protocol") != 0;
-    return strstr(text, "unknown ca") || (strstr(text, "certificate") && !strstr(text, "did not return"));
-}
-
-void complain_of_peer(struct node *n, const struct socket_peer *peer, const char *cause, const char *format,
-                      ...) {
+/* Only the address is known, which a client may share with a scanner or a health check. */
+static void note_peer(struct node *n, const struct socket_peer *peer, const char *cause, const char *text,
+                      bool may_be_client) {
     struct event e = event_new(EVENTS_CONNECTION, cause);
-    char text[COMPLAINT_TEXT];
-    va_list args;
-    va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
-    va_end(args);
     e.host = kstr_of(peer->host);
     e.text = kstr_of(text);
     event_log_note(n->event_log, &e);
     if (!strcmp(cause, "not-kafka")) return; /* a scanner or a health check */
 
     e.user = e.client = KSTR_NULL;
-    experience_note_connection(n, e, may_be_client(cause, text));
+    experience_note_connection(n, e, may_be_client);
+}
+
+void complain_of_peer(struct node *n, const struct socket_peer *peer, const char *cause, const char *format,
+                      ...) {
+    char text[COMPLAINT_TEXT];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    note_peer(n, peer, cause, text, strcmp(cause, "wrong-protocol") != 0);
+}
+
+/* Scanners try old protocols, or bring no certificate. A client that has worked before fails because one side
+ * rejects the other's certificate. */
+void complain_of_handshake(struct node *n, const struct socket_peer *peer, const char *listener,
+                           const struct tls *tls) {
+    char text[COMPLAINT_TEXT];
+    snprintf(text, sizeof text, "failed the TLS handshake on listener %s: %s", listener, tls_why(tls));
+    note_peer(n, peer, "tls-failed", text, tls_rejection(tls) != TLS_NO_REJECTION);
 }
 
 /* The event log names only the address, because the user may be a mere claim. */

@@ -12,12 +12,16 @@
 
 struct complaint_plans;
 struct socket_peer;
+struct tls;
 
 enum { COMPLAINT_TEXT = 400 };
 
 /* Any thread: a connection is refused or closed. cause: a static word. */
 void complain_of_peer(struct node *n, const struct socket_peer *peer, const char *cause, const char *format,
                       ...) __attribute__((format(printf, 4, 5)));
+/* Any thread: the same for a TLS handshake that has failed on this listener. */
+void complain_of_handshake(struct node *n, const struct socket_peer *peer, const char *listener,
+                           const struct tls *tls);
 /* Loop thread: the same for an open connection. user: the one that it has, or claims; null: not known. */
 void complain_of_connection(const struct connection *c, struct kstr user, const char *cause,
                             const char *format, ...) __attribute__((format(printf, 4, 5)));
