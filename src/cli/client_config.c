@@ -118,7 +118,7 @@ int client_config_read_file(struct client_config *f, const char *option, const c
     return status;
 }
 
-/* Settings of a separate `ottla web` that a command must be told, because no broker knows them. */
+/* Settings of a separate `ottla web` that a command must be given, because no broker knows them. */
 static const struct {
     const char *command;
     enum own_id key;

@@ -12,7 +12,7 @@ bool confirm_can_ask(void) { return isatty(STDIN_FILENO) && isatty(STDERR_FILENO
 
 int confirm_ask(void) {
     char answer[16] = "";
-    fputs("Go on? [y/N] ", stderr);
+    fputs("Continue? [y/N] ", stderr);
     if (fgets(answer, sizeof answer, stdin)) answer[strcspn(answer, " \r\n")] = 0;
     return !strcasecmp(answer, "y") || !strcasecmp(answer, "yes") ? 0 : cli_fail("nothing was changed");
 }

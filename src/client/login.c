@@ -50,7 +50,7 @@ void client_login_begin(struct client_login *l, const struct client_security *s,
     client_login_end(l);
     l->security = s;
     l->exchange = sasl_client_create(s->mechanism, &l->who, (const uint8_t *)random);
-    strbuf_init(&l->told, SASL_MESSAGE_MAX);
+    strbuf_init(&l->challenge, SASL_MESSAGE_MAX);
     strbuf_init(&l->token, SASL_MESSAGE_MAX);
     strbuf_init(&l->bearer, SASL_MESSAGE_MAX);
     snprintf(l->host, sizeof l->host, "%s", host);
@@ -68,7 +68,7 @@ static int next(struct client_login *l) {
     if (err) return err;
     wipe(&l->token);
     strbuf_reset(&l->token);
-    err = sasl_client_step(l->exchange, (const uint8_t *)l->told.s, l->told.len, &l->token);
+    err = sasl_client_step(l->exchange, (const uint8_t *)l->challenge.s, l->challenge.len, &l->token);
     if (err == OE_INVALID) return refuse(l, "%s", l->exchange->why);
     if (!err) return 0;
     sasl_authenticate_request_init(&l->authenticate);
@@ -96,9 +96,9 @@ static int token_answered(struct client_login *l, const struct sasl_authenticate
     struct kstr said = r->error_message.len > 0 ? r->error_message : kstr_of(kerr_name(r->error_code));
     if (r->error_code) return refuse(l, "%.*s", (int)said.len, said.s);
     l->lifetime_ms = r->session_lifetime_ms;
-    strbuf_reset(&l->told);
-    if (r->auth_bytes.len > 0) strbuf_add(&l->told, r->auth_bytes.p, (size_t)r->auth_bytes.len);
-    return strbuf_ok(&l->told) ? OE_AGAIN : refuse(l, "the node's response is too long");
+    strbuf_reset(&l->challenge);
+    if (r->auth_bytes.len > 0) strbuf_add(&l->challenge, r->auth_bytes.p, (size_t)r->auth_bytes.len);
+    return strbuf_ok(&l->challenge) ? OE_AGAIN : refuse(l, "the node's response is too long");
 }
 
 int client_login_answer(struct client_login *l, const union client_login_response *r) {
@@ -124,7 +124,7 @@ void client_login_end(struct client_login *l) {
     l->exchange = NULL;
     wipe(&l->token);
     wipe(&l->bearer);
-    strbuf_free(&l->told);
+    strbuf_free(&l->challenge);
     strbuf_free(&l->token);
     strbuf_free(&l->bearer);
 }

@@ -18,8 +18,8 @@ struct client_security;
 
 struct client_login {
     const struct client_security *security;
-    struct sasl_client *exchange;      /* NULL: no exchange is in progress */
-    struct strbuf told, token, bearer; /* told: the node's last message, for the next step */
+    struct sasl_client *exchange;           /* NULL: no exchange is in progress */
+    struct strbuf challenge, token, bearer; /* challenge: the node's last message, for the next step */
     char host[CONNECT_NAME];
     struct sasl_credentials who;
     struct sasl_handshake_request handshake;

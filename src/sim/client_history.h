@@ -20,7 +20,7 @@
  *  H14. A request that names a leader epoch is not served by the leader of a later one (R-211).
  *  H15. A node that has published an acknowledged change of a right decides by it, also on open connections.
  *  H16. A node that has published an acknowledged change of a user lets in the new password, and no other.
- *  H17. A consumer of many partitions is told their current offsets, also for those that were idle.
+ *  H17. A consumer of many partitions receives their current offsets, also for those that were idle.
  *
  * In a cluster a node that is cut off may answer with old knowledge, so H6, H7 and H9 are checked when all
  * faults have ended. sim/watch.h has what the nodes must agree on.

@@ -20,7 +20,7 @@
 #include "sim/settings.h"
 #include "sim/store.h"
 
-enum { LOOK_MS = 20, TIERED_MS = 100, WATCH_MS = 500, STOP_MS = 120000, EXIT_NO_START = 3 };
+enum { POLL_MS = 20, TIERED_MS = 100, WATCH_MS = 500, STOP_MS = 120000, EXIT_NO_START = 3 };
 
 void cluster_init(struct cluster *c, struct sim *s, const struct cluster_options *o) {
     struct random r;
@@ -155,7 +155,7 @@ bool member_disk_failed(const struct member *m) { return m->fault && sim_disk_fa
 static void watch(struct member *m) {
     struct watch_place *at = xcalloc(1, sizeof *at);
     int spots = 0;
-    for (int64_t next = 0, next_tiered = 0; !m->stop; clock_sleep_ms(LOOK_MS)) {
+    for (int64_t next = 0, next_tiered = 0; !m->stop; clock_sleep_ms(POLL_MS)) {
         if (m->node->metadata_check == METADATA_FORKED) break;
         if (m->cluster->tiered.store && clock_mono_ms() >= next_tiered) {
             tiered_cluster_look(m);

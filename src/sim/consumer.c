@@ -22,8 +22,8 @@ struct consumer {
     char id[UUID_TEXT];
     int32_t epoch; /* 0: it must join */
     struct uuid topic;
-    bool owns[HISTORY_PARTITIONS], told; /* told: the coordinator knows what the member owns */
-    int64_t at[HISTORY_PARTITIONS];      /* the next offset; -1: start at the committed one */
+    bool owns[HISTORY_PARTITIONS], reported; /* reported: the coordinator knows what the member owns */
+    int64_t at[HISTORY_PARTITIONS];          /* the next offset; -1: start at the committed one */
     int64_t heartbeat_at;
 };
 
@@ -35,7 +35,7 @@ static struct client_connection *coordinator(struct consumer *m) {
 /* It is no longer in the group, so it owns nothing. */
 static void join_again(struct consumer *m) {
     m->epoch = 0;
-    m->told = false;
+    m->reported = false;
     memset(m->owns, 0, sizeof m->owns);
 }
 
@@ -64,7 +64,7 @@ static void take_assignment(struct consumer *m,
             owns[a->topic_partitions[t].partitions[i] % HISTORY_PARTITIONS] = true;
     }
     for (int p = 0; p < HISTORY_PARTITIONS; p++) {
-        m->told &= owns[p] == m->owns[p];
+        m->reported &= owns[p] == m->owns[p];
         if (owns[p] != m->owns[p])
             LOG_INFO("sim", "member %s, epoch %d: %s partition %d", m->id, m->epoch,
                      owns[p] ? "has" : "has no", p);
@@ -95,18 +95,18 @@ static bool heartbeat(struct consumer *m, struct client_connection *k, int32_t e
         request.subscribed_topic_names = &topic;
         request.subscribed_topic_names_n = 1;
     }
-    if (!epoch || !m->told) {
+    if (!epoch || !m->reported) {
         request.topic_partitions = &owned;
         request.topic_partitions_n = owned.partitions_n > 0;
     }
     if (sim_client_call(m->c, k, API_CONSUMER_GROUP_HEARTBEAT, 1, &request, &response, a, ANSWER_MS))
         return take_code(m, API_CONSUMER_GROUP_HEARTBEAT, SIM_NO_ANSWER);
     if (!take_code(m, API_CONSUMER_GROUP_HEARTBEAT, response.error_code)) return false;
-    m->told = true;
+    m->reported = true;
     m->epoch = response.member_epoch;
     m->heartbeat_at = clock_mono_ms() + HEARTBEAT_MS;
     if (response.assignment) take_assignment(m, response.assignment);
-    if (!m->told) m->heartbeat_at = 0; /* to report at once what it has released or taken */
+    if (!m->reported) m->heartbeat_at = 0; /* to report at once what it has released or taken */
     return true;
 }
 

@@ -28,7 +28,7 @@ enum {
     VERB_MS = 15000,
     ANSWER_MS = 60000, /* long, so that a verb hardly ever arrives after the next one */
     ASK_MS = 6000,
-    LOOK_MS = 100,
+    POLL_MS = 100,
     RETRY_MS = 500,
     WORK_LEAST_MS = 1000, /* between two steps */
     WORK_MOST_MS = 4000,
@@ -48,7 +48,7 @@ void director_wait(struct director *d, const char *promise, const char *what) {
     if (clock_mono_ms() > d->since_ms + TIMEOUT_MS)
         client_history_broken(d->h, "%s: %d s without trouble are not enough for %s. %s", promise,
                               TIMEOUT_MS / 1000, what, d->problem);
-    clock_sleep_ms(LOOK_MS);
+    clock_sleep_ms(POLL_MS);
 }
 
 static void await_in_sync(struct director *d, const struct cluster *c) {
@@ -130,7 +130,7 @@ static void do_verb(struct director *d, struct cluster *at, enum link_verb verb,
         arena_init(&a, LIMIT);
         send_verb(d, verb, &a);
         arena_free(&a);
-        for (int ms = 0; ms < RETRY_MS && !is_done(d->l); ms += LOOK_MS) clock_sleep_ms(LOOK_MS);
+        for (int ms = 0; ms < RETRY_MS && !is_done(d->l); ms += POLL_MS) clock_sleep_ms(POLL_MS);
     }
 }
 
@@ -241,7 +241,7 @@ static void change_roles(struct director *d, enum link_verb verb) {
 /* Waits for the fault for a while. */
 static void ask_for(bool *fault, int most_ms) {
     *fault = true;
-    for (int ms = 0; *fault && ms < most_ms; ms += LOOK_MS) clock_sleep_ms(LOOK_MS);
+    for (int ms = 0; *fault && ms < most_ms; ms += POLL_MS) clock_sleep_ms(POLL_MS);
     *fault = false;
 }
 
@@ -285,7 +285,7 @@ static void pause_and_resume(struct director *d) {
 /* False: the time of faults is over. */
 static bool cut_power(struct director *d) {
     d->l->wants_blackout = true;
-    while (d->l->wants_blackout && !d->l->trouble_over) clock_sleep_ms(LOOK_MS);
+    while (d->l->wants_blackout && !d->l->trouble_over) clock_sleep_ms(POLL_MS);
     return !d->l->wants_blackout;
 }
 

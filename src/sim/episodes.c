@@ -17,7 +17,7 @@ enum {
     BETWEEN_MS = 2000,
     RESTART_MOST_MS = 2500,
     HEAD_START_MS = 7000, /* longer than a broker's session */
-    AWAY_MS = 6 * EPISODES_DELETE_RETENTION_MS,
+    ABSENCE_MS = 6 * EPISODES_DELETE_RETENTION_MS,
     SERVE_MS = 3000,
     ELECT_MS = HEAD_START_MS + 20000,
     HEAL_MS = 60000,
@@ -182,7 +182,7 @@ static void first_fault(struct episode *e) {
         leave_one_down(e);
     } else {
         end_member(e, e->victim, some_ending(e, true));
-        e->victim->start_at += AWAY_MS;
+        e->victim->start_at += ABSENCE_MS;
         e->t->counts.absences++;
     }
 }
@@ -218,14 +218,14 @@ static bool has_offline_directory(const struct member *m) {
 }
 
 /* Has every node heard of this offset of the metadata, and does it take part in the quorum? */
-static bool quorum_is_whole(const struct cluster *c, int64_t offset) {
+static bool quorum_is_complete(const struct cluster *c, int64_t offset) {
     for (const struct member *m = c->members; m < c->members + c->members_n; m++)
         if (!is_up(m) || !m->node->image || m->node->image->offset < offset || m->abstains) return false;
     return true;
 }
 
 static bool is_in_sync(struct episode *e, int64_t offset) {
-    return quorum_is_whole(e->c, offset) && cluster_in_sync(e->c);
+    return quorum_is_complete(e->c, offset) && cluster_in_sync(e->c);
 }
 
 static bool is_scrubbed(struct episode *e, int64_t offset) {

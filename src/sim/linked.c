@@ -11,7 +11,7 @@
 #include "node/cluster/image/links.h"
 #include "sim/cluster.h"
 
-enum { LOOK_MS = 100, CATCH_UP_MS = 120000, SETTLE_MS = 1000, HOLD_MS = 8000 };
+enum { POLL_MS = 100, CATCH_UP_MS = 120000, SETTLE_MS = 1000, HOLD_MS = 8000 };
 
 /* The first offset in the range at which both have a batch, and these are the same or differ; -1: none. */
 static int64_t find(const struct linked *l, int t, int32_t index, int64_t from, int64_t to, bool same) {
@@ -57,7 +57,7 @@ void linked_await_mirrors(const struct linked *l) {
         for (int32_t p = 0; p < l->home->partitions; p++) {
             const int64_t *source = &l->active->watch.partitions[t][p].end,
                           *mirror = &l->standby->watch.partitions[t][p].end;
-            for (; *mirror != *source; clock_sleep_ms(LOOK_MS))
+            for (; *mirror != *source; clock_sleep_ms(POLL_MS))
                 if (clock_mono_ms() > until)
                     client_history_broken(&l->home->history,
                                           "L1: %s-%d ends at offset %lld, and its mirror at %lld",

@@ -169,7 +169,7 @@ static void check_reader(struct restorer *r, struct position_reader *reader,
     for (int offset = 0; offset < reader->read.n; offset++)
         if (offset >= log->n || log->at[offset].number != reader->read.at[offset].number)
             client_history_broken(
-                h, "P1: a reader goes on at offset %d, but the record at offset %d was replaced",
+                h, "P1: a reader continues at offset %d, but the record at offset %d was replaced",
                 reader->read.n, offset);
 
     for (int end = log->n - (int)below(r, 3); reader->read.n < end; h->read++) {

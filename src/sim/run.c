@@ -21,7 +21,7 @@ enum {
     PRODUCERS = 4,
     GROUP_MEMBERS = SHARERS,
     FINISH_MS = 300000, /* a single member of a share group may have to read 30,000 records */
-    LOOK_MS = 100,
+    POLL_MS = 100,
     ROUNDS_APART = 30,
     SETTLE_MS = 3000,
     OUTAGE_MS = 8000, /* longer than a node repeats a request to the store */
@@ -115,7 +115,7 @@ static void start_clients(struct run *r, struct cluster *c) {
 static void finish(struct run *r, struct cluster *c) {
     int64_t until = clock_mono_ms() + FINISH_MS;
     c->finishing = true;
-    while (c->clients && clock_mono_ms() < until) clock_sleep_ms(LOOK_MS);
+    while (c->clients && clock_mono_ms() < until) clock_sleep_ms(POLL_MS);
     if (c->clients)
         client_history_broken(&c->history, "%d clients do not come to their end in %d s without trouble",
                               c->clients, FINISH_MS / 1000);
@@ -125,7 +125,7 @@ static void finish(struct run *r, struct cluster *c) {
 static void wait_in_sync(struct cluster *c) {
     int64_t until = clock_mono_ms() + FINISH_MS;
     if (c->members_n == 1) return;
-    while (!cluster_in_sync(c) && clock_mono_ms() < until) clock_sleep_ms(LOOK_MS);
+    while (!cluster_in_sync(c) && clock_mono_ms() < until) clock_sleep_ms(POLL_MS);
     if (!cluster_in_sync(c))
         client_history_broken(&c->history, "replicas are not in sync after %d s without trouble",
                               FINISH_MS / 1000);
@@ -134,7 +134,7 @@ static void wait_in_sync(struct cluster *c) {
 
 static void read_all(struct run *r, struct cluster *c) {
     start_client(r, c, "last", 0, sim_read_whole);
-    while (c->clients) clock_sleep_ms(LOOK_MS);
+    while (c->clients) clock_sleep_ms(POLL_MS);
 }
 
 /* T3. The nodes have just started, so their caches cannot hide that the store fails. */
@@ -143,7 +143,7 @@ static void read_all_after_outage(struct run *r, struct cluster *c) {
     start_client(r, c, "last", 0, sim_read_whole);
     clock_sleep_ms(OUTAGE_MS);
     sim_store_heal(c->tiered.store, true);
-    while (c->clients) clock_sleep_ms(LOOK_MS);
+    while (c->clients) clock_sleep_ms(POLL_MS);
 }
 
 /* Restarts all nodes cleanly. Nothing may get lost, and no process may leave anything behind. */
@@ -177,7 +177,7 @@ static void check_cluster(struct run *r, struct cluster *c) {
 
 static void check_linked(struct run *r, struct linked *l) {
     l->trouble_over = true;
-    while (!l->directed) clock_sleep_ms(LOOK_MS);
+    while (!l->directed) clock_sleep_ms(POLL_MS);
 
     for (int i = 0; i < r->clusters_n; i++) finish(r, &r->clusters[i]);
     for (int i = 0; i < r->clusters_n; i++) wait_in_sync(&r->clusters[i]);

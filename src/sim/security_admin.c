@@ -141,6 +141,7 @@ static enum answer lets_in(struct security_admin *w, int member, const char *pas
     guest->who = (struct sasl_credentials){.user = w->name, .password = password};
     client_connection_init(&k, w->c->name, LIMIT, guest);
     int err = client_connection_open(&k, &to, clock_mono_ms() + ANSWER_MS);
+    /* The error code is the same for every failed login. Only the simulated client reads these words. */
     bool refused = err == OE_INVALID && strstr(k.why, "invalid credentials");
     client_connection_close(&k);
     return refused ? NO : err ? NONE : YES;

@@ -47,7 +47,7 @@ static void compare(struct sharing *s, const struct shared_record *r, const stru
                  "S2: offset %lld of partition %d is given to another, for the %dth time", (long long)offset,
                  d->partition, d->count);
     }
-    if (d->count <= r->count && d->asked > r->told) {
+    if (d->count <= r->count && d->asked > r->received) {
         w->session = r->session;
         snprintf(w->how, sizeof w->how,
                  "S4: delivery %d of offset %lld of partition %d comes after delivery %d", d->count,
@@ -78,7 +78,7 @@ static void check_delivery(struct cluster *c, const struct shared_delivery *d, i
     r->lease = d->lease;
     r->session = d->session;
     r->count = d->count;
-    r->told = sharing_now();
+    r->received = sharing_now();
     r->until = locked_until(d);
 }
 

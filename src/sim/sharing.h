@@ -34,7 +34,7 @@ struct cluster;
 /* The newest delivery of a record, and the outcome of earlier ones. */
 struct shared_record {
     uint64_t lease;             /* 0: unknown */
-    int64_t told, until;        /* when the member got the record; until when it certainly has it */
+    int64_t received, until;    /* when the member got the record; until when it certainly has it */
     int64_t accepted, returned; /* when a member was told so; 0: never */
     int32_t session;
     int32_t accepted_in, returned_in; /* leader epoch */

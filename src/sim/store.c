@@ -19,7 +19,7 @@
 #include "kafka/remote/manifest.h"
 #include "sim/cluster.h"
 
-enum { LOOK_MS = 50, SLOW_MOST_MS = 200, FAULT_MOST_MS = 6000, LONG_FAULT_MOST_MS = 30000 };
+enum { POLL_MS = 50, SLOW_MOST_MS = 200, FAULT_MOST_MS = 6000, LONG_FAULT_MOST_MS = 30000 };
 
 enum store_fault {
     STORE_WORKS,
@@ -112,26 +112,26 @@ static bool has_committed_batches(struct sim_store *s, struct stored_segment *se
     return true;
 }
 
-static bool is_whole(struct sim_store *s, struct stored_segment *segment) {
+static bool is_intact(struct sim_store *s, struct stored_segment *segment) {
     size_t log_len, indexes_len, text_len;
     const uint8_t *log = bytes_of(s, segment, REMOTE_LOG, &log_len);
     const char *text = (const char *)bytes_of(s, segment, REMOTE_MANIFEST, &text_len);
     if (!log || !text || !bytes_of(s, segment, REMOTE_INDEXES, &indexes_len)) return false;
     if (!has_committed_batches(s, segment, log, log_len)) return false;
 
-    struct remote_segment told = {.start_offset = strtoll(strrchr(segment->key, '/') + 1, NULL, 10)};
+    struct remote_segment described = {.start_offset = strtoll(strrchr(segment->key, '/') + 1, NULL, 10)};
     struct remote_manifest manifest;
     struct arena arena;
     struct strbuf error;
     strbuf_init(&error, REMOTE_NAME_MAX);
     arena_init(&arena, SIZE_MAX);
     int err = remote_manifest_parse(text, text_len, &manifest, &error);
-    if (!err) err = remote_manifest_read_segment(text, text_len, &arena, &told);
+    if (!err) err = remote_manifest_read_segment(text, text_len, &arena, &described);
     arena_free(&arena);
     strbuf_free(&error);
 
     return !err && (size_t)manifest.log_size == log_len &&
-           (size_t)remote_indexes_size(&manifest) == indexes_len && told.end_offset == segment->to - 1;
+           (size_t)remote_indexes_size(&manifest) == indexes_len && described.end_offset == segment->to - 1;
 }
 
 static void note_put(struct sim_store *s, const char *path) {
@@ -141,10 +141,10 @@ static void note_put(struct sim_store *s, const char *path) {
 
     segment->objects |= 1u << object;
     segment->late |= segment->deleted;
-    segment->whole = is_whole(s, segment);
+    segment->whole = is_intact(s, segment);
     if (object == REMOTE_MANIFEST)
         LOG_INFO("sim", "the store has %s, up to %lld%s", path, (long long)segment->to,
-                 segment->whole ? "" : ", but not whole");
+                 segment->whole ? "" : ", but not intact");
 }
 
 static void note_deletion(struct sim_store *s, const char *path) {
@@ -192,7 +192,7 @@ static bool is_lost(struct sim_store *s) {
 /* 0: the call arrives, perhaps late. */
 static int arrive(struct sim_store *s) {
     if (fault_of_caller(s) == STORE_SLOW) clock_sleep_ms(1 + (int)random_below(&s->random, SLOW_MOST_MS));
-    while (fault_of_caller(s) == STORE_HANGS) clock_sleep_ms(LOOK_MS);
+    while (fault_of_caller(s) == STORE_HANGS) clock_sleep_ms(POLL_MS);
 
     if (fault_of_caller(s) == STORE_UNMOUNTED) return OE_NOTFOUND;
     return fault_of_caller(s) == STORE_REFUSES || is_lost(s) ? OE_IO : 0;

@@ -67,7 +67,7 @@ static int64_t write_probe(struct director *d, int t, int32_t partition, int64_t
         if (k && !sim_client_produce(d->c, k, partition, bytes, size, &offset)) break;
     }
     batch_builder_free(&builder);
-    LOG_INFO("sim", "%s-%d goes on at offset %lld", watch_topics[t], partition, (long long)offset);
+    LOG_INFO("sim", "%s-%d continues at offset %lld", watch_topics[t], partition, (long long)offset);
     return offset;
 }
 
@@ -83,7 +83,7 @@ void switchover_cut_history(struct director *d, struct cluster *at) {
             int64_t cut = l->cuts.at[t][p] = write_probe(d, t, p, id, number);
             if (cut < d->kept.ends.at[t][p])
                 client_history_broken(
-                    d->h, "L2: %s-%d goes on in %s at offset %lld; it had to keep all below %lld",
+                    d->h, "L2: %s-%d continues in %s at offset %lld; it had to keep all below %lld",
                     watch_topics[t], p, at->name, (long long)cut, (long long)d->kept.ends.at[t][p]);
 
             if (t == WATCH_RECORDS) {
@@ -278,7 +278,7 @@ static void check_eras(struct director *d, const struct linked_offsets *eras) {
                 director_wait(d, "L3", "a record to be committed");
 
             if (seen->era <= eras->at[t][p])
-                client_history_broken(d->h, "L3: %s-%d goes on in era %d, which its source has used",
+                client_history_broken(d->h, "L3: %s-%d continues in era %d, which its source has used",
                                       watch_topics[t], p, seen->era);
             starts.at[t][p] = seen->era_start;
             if (t == WATCH_TRANSACTIONS && may_be_own_marker(d, p, seen->era_start - 1)) starts.at[t][p]--;

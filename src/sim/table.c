@@ -78,10 +78,10 @@ bool sim_table_move(struct sim_client *c, int32_t partition, int64_t cut) {
     vec_each (offset, last)
         if (*offset >= cut) *offset = -1;
 
-    bool is_whole = read_and_check(c, c->leaders[partition], partition, &seen) > cut;
-    for (int32_t key = 0; is_whole && key < seen.n; key++) *slot(last, key) = seen.at[key];
+    bool is_complete = read_and_check(c, c->leaders[partition], partition, &seen) > cut;
+    for (int32_t key = 0; is_complete && key < seen.n; key++) *slot(last, key) = seen.at[key];
     vec_free(&seen);
-    return is_whole;
+    return is_complete;
 }
 
 /* ---- writing ---- */

@@ -12,7 +12,7 @@
 #include "sim/cluster.h"
 #include "sim/store.h"
 
-enum { LOOK_MS = 100, STUCK_MS = 2500, PROGRESS_MS = 60000, TIDY_MS = 120000, WHY_MAX = 300 };
+enum { POLL_MS = 100, STUCK_MS = 2500, PROGRESS_MS = 60000, TIDY_MS = 120000, WHY_MAX = 300 };
 
 /* ---- T1, T2 ---- */
 
@@ -97,7 +97,7 @@ void tiered_cluster_check_hanging_store(struct cluster *c) {
     for (int32_t p = 0; p < c->partitions; p++) ends[p] = h->partitions[p].end;
     for (int32_t p = 0; p < c->partitions; p++)
         while (h->partitions[p].end <= ends[p] || h->partitions[p].read_to <= ends[p]) {
-            clock_sleep_ms(LOOK_MS);
+            clock_sleep_ms(POLL_MS);
             if (clock_mono_ms() > until)
                 client_history_broken(
                     h, "T4: while the store hangs, partition %d is not %s beyond offset %lld", p,
@@ -122,7 +122,7 @@ static int64_t lowest_start(const struct cluster *c, int t, int32_t partition) {
 static const char *why_obsolete(const struct cluster *c, const struct stored_segment *s) {
     if (!s->objects || s->late) return NULL;
     if (s->topic < 0) return "its topic is deleted";
-    if (!s->whole) return "it is not whole";
+    if (!s->whole) return "it is not intact";
     return s->to <= lowest_start(c, s->topic, s->partition) ? "it lies below the log start" : NULL;
 }
 
@@ -149,7 +149,7 @@ static bool is_tidy(const struct cluster *c, char why[WHY_MAX]) {
 
 void tiered_cluster_check_tidy(struct cluster *c) {
     char why[WHY_MAX];
-    for (int64_t until = clock_mono_ms() + TIDY_MS; !is_tidy(c, why); clock_sleep_ms(LOOK_MS))
+    for (int64_t until = clock_mono_ms() + TIDY_MS; !is_tidy(c, why); clock_sleep_ms(POLL_MS))
         if (clock_mono_ms() > until)
             client_history_broken(&c->history, "T5: after %d s without trouble, %s", TIDY_MS / 1000, why);
 }

@@ -20,7 +20,7 @@
 enum {
     ROUND_MS = 50,
     RESTART_MOST_MS = 3000,
-    AWAY_MOST_MS = 40000,
+    ABSENCE_MOST_MS = 40000,
     SPARE_MOST_MS = 6000,
     FULL_MOST_MS = 12000,
     HEAL_MS = 300000,
@@ -402,7 +402,7 @@ static void keep_running(struct trouble *t, struct member *m, bool at_once) {
     if (!m->full_until) m->fault = SIM_NONE;
     int64_t now = clock_mono_ms();
     if (!m->start_at) /* sometimes so late that the others have moved on */
-        m->start_at = now + (int64_t)below(t, below(t, 12) ? RESTART_MOST_MS : AWAY_MOST_MS);
+        m->start_at = now + (int64_t)below(t, below(t, 12) ? RESTART_MOST_MS : ABSENCE_MOST_MS);
     if (!at_once && m->start_at > now) return;
     if (m->spare && cluster_does_without(m)) {
         t->counts.lost += loss_do(m, &t->random);

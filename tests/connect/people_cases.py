@@ -111,7 +111,7 @@ def the_command():
         connector(node, "resume", "o ut")
         wait_for(lambda: lines(node.path("out")) == ["a", "b", "b"], "the second record again", 90)
 
-        says(answering(node, "n", "delete", "in", status=1), "Go on?", "nothing was changed")
+        says(answering(node, "n", "delete", "in", status=1), "Continue?", "nothing was changed")
         answering(node, "y", "delete", "in", status=0)
         equal(connector(node, "delete", "o ut", "--web", f"{node.address}/"), "deleted o ut\n", "a script is not asked")
         equal(states(node), {}, "what is left")

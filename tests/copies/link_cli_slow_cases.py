@@ -340,7 +340,7 @@ def a_terminal_is_asked_first():
         link(source, target, orders="a")
         for verb in ("failover", "reverse", "delete"):
             status, shown = in_terminal(target, "n", "link", verb, "dr")
-            check(status == 1 and shown.index("orders") < shown.index("Go on?"), f"{verb}: {status}, {shown}")
+            check(status == 1 and shown.index("orders") < shown.index("Continue?"), f"{verb}: {status}, {shown}")
         equal((try_write(target, "orders"), try_write(source, "orders")), (POLICY_VIOLATION, 0), "writes after three refusals")
 
         equal(in_terminal(target, "y", "link", "failover", "dr")[0], 0, "the status")

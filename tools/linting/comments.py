@@ -51,13 +51,18 @@ WORDING = [
     (re.compile(r"\ban own\b"), 'write "its own"'),
 ]
 
+# In all C files of src/: comments, messages and names.
+SOURCE_WORDING = [
+    (re.compile(r"(?<![a-z])(?:is|are|was|were)[ _]away\b"), 'write "is unreachable" or "is down", not "is away"'),
+    (re.compile(r"\b(?:[Gg]o(?:es|ing)?|went) on\b"), 'write "continues", not "goes on"'),
+    (re.compile(r"\b(?:is|are|not) whole\b"), 'write "is intact" or "is complete", not "is whole"'),
+    (re.compile(r"LOOK_MS\b"), "write POLL_MS or CHECK_MS, not LOOK_MS"),
+]
+
 # Only in the comments of src/. Users' scripts and the tests look for some messages that have these words.
 COMMENT = re.compile(r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|(/\*.*?\*/)""", re.S)
 COMMENT_WORDING = [
     (re.compile(r"\A/\* [Oo]f\b"), 'a comment names its subject, and does not begin with "of"'),
-    (re.compile(r"\b(?:is|are) away\b"), 'write "is unreachable" or "is down", not "is away"'),
-    (re.compile(r"\b[Gg]o(?:es)? on\b"), 'write "continues", not "goes on"'),
-    (re.compile(r"\b(?:is|are) whole\b"), 'write "is intact" or "is complete", not "is whole"'),
     (re.compile(r"\bis made\b(?! of| from| up)"), 'write "is created", not "is made"'),
 ]
 
@@ -87,7 +92,11 @@ def invented_words(path: str, text: str) -> Iterator[Problem]:
             yield Problem(path, text.count("\n", 0, found.start()) + 1, f'write {better}, not "{found.group()}"')
 
 
-def awkward_comments(path: str, text: str) -> Iterator[Problem]:
+def awkward_wording(path: str, text: str) -> Iterator[Problem]:
+    for pattern, advice in SOURCE_WORDING:
+        for found in pattern.finditer(text):
+            yield Problem(path, text.count("\n", 0, found.start()) + 1, advice)
+
     for comment in COMMENT.finditer(text):
         for pattern, advice in COMMENT_WORDING if comment[1] else ():
             if found := pattern.search(comment[1]):
@@ -103,7 +112,7 @@ def english(tree: Tree) -> Iterator[Problem]:
         if (is_prose or path.startswith(("tests/", "bench/", "tools/"))) and path not in QUOTES_THE_WORDS:
             yield from invented_words(path, tree.text(path))
         if path.startswith("src/") and path.endswith((".c", ".h")):
-            yield from awkward_comments(path, tree.text(path))
+            yield from awkward_wording(path, tree.text(path))
         if not is_prose:
             continue
         for number, line in enumerate(tree.text(path).splitlines(), 1):

@@ -66,6 +66,7 @@ BAD = [
     ("english", {"src/base/b.c": 'char *s = "the index is built anew";\n'}, "rebuilt"),
     ("english", {"src/base/b.c": "int age; /* of the log */\n"}, "names its subject"),
     ("english", {"src/base/b.c": "/* The loop waits,\n * and then goes on. */\n"}, 'write "continues"'),
+    ("english", {"src/base/b.c": 'char *s = "the node was away";\n'}, "is unreachable"),
     ("english", {"src/base/b.c": "int lock_patience_ms;\n"}, "write timeout"),
     ("english", {"tests/x.py": 'mend = {}["mend"]\n'}, "write fix"),
     ("dead", {"src/base/c.c": A}, "not built"),

@@ -19,7 +19,7 @@
 #define BACKUP_FROM_OPTION {0, "from", "URL", "the backup's location", .hint = HINT_DIR}
 #define BACKUP_MOMENT_OPTIONS \
     {0, "until", "TIME", "restore the state at this time: 2026-01-31T12:00:00Z, or 2h for two hours ago"}, \
-    {0, "inexact", NULL, "with --until: go on even if the backup lacks records of that time"}, \
+    {0, "inexact", NULL, "with --until: continue even if the backup lacks records of that time"}, \
     {0, "point", "TIME", "the restore point to use, from `ottla backup list` (default: the latest)"}
 #define BACKUP_SELECTION_OPTIONS \
     {0, "topics", "REGEX", "only the topics whose whole name matches this regular expression"}, \

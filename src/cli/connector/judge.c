@@ -8,12 +8,13 @@
 
 enum { TIMEOUT_MS = 5000 };
 
-static struct connect_status read_status(const struct jvalue *told) {
-    struct connect_status status = {.trace = connector_text(told, "trace"), .progress = CONNECT_NO_PROGRESS};
+static struct connect_status read_status(const struct jvalue *reported) {
+    struct connect_status status = {.trace = connector_text(reported, "trace"),
+                                    .progress = CONNECT_NO_PROGRESS};
     for (enum connect_state state = 0; state <= CONNECT_RESTARTING; state++)
-        if (!strcmp(connector_text(told, "state"), connect_state_name(state))) status.state = state;
+        if (!strcmp(connector_text(reported, "state"), connect_state_name(state))) status.state = state;
 
-    const struct jvalue *progress = jvalue_get(told, "progress");
+    const struct jvalue *progress = jvalue_get(reported, "progress");
     jvalue_integer(jvalue_get(progress, "stalled_ms"), 0, INT64_MAX, &status.progress.stalled_ms);
     jvalue_integer(jvalue_get(progress, "skipped_in_row"), 0, INT64_MAX, &status.progress.skipped_in_row);
     jvalue_integer(jvalue_get(progress, "skipped_at"), 0, INT64_MAX, &status.progress.skipped_at_ms);

@@ -135,7 +135,7 @@ static int find_nodes(struct scrubbing *s, int32_t only) {
     bool knows_controllers = false;
     for (int32_t i = 0; i < asked.count + down_n; i++) {
         struct node_damage *node = i < asked.count ? &asked.nodes[i] : &down[i - asked.count];
-        knows_controllers |= node->reply == DAMAGE_TOLD;
+        knows_controllers |= node->reply == DAMAGE_REPORTED;
         if (only < 0 ? !is_former_controller(a, node) : node->id == only) s->nodes[s->count++].now = node;
     }
 
@@ -150,10 +150,10 @@ static int find_nodes(struct scrubbing *s, int32_t only) {
 
 static void start_passes(struct scrubbing *s) {
     for (struct scrubbed_node *node = s->nodes; node != s->nodes + s->count; node++) {
-        if (node->now->reply != DAMAGE_TOLD) continue;
+        if (node->now->reply != DAMAGE_REPORTED) continue;
         damage_ask_node(s->admin, node->now, true);
         node->before = node->now->answer;
-        node->is_watched = node->now->reply == DAMAGE_TOLD;
+        node->is_watched = node->now->reply == DAMAGE_REPORTED;
         node->heard_ms = clock_mono_ms();
     }
 }
@@ -174,7 +174,7 @@ static struct round ask_again(struct scrubbing *s) {
     for (struct scrubbed_node *node = s->nodes; node != s->nodes + s->count; node++) {
         if (!node->is_watched) continue;
         damage_ask_node(&s->round, node->now, false);
-        if (node->now->reply == DAMAGE_TOLD) node->heard_ms = clock_mono_ms();
+        if (node->now->reply == DAMAGE_REPORTED) node->heard_ms = clock_mono_ms();
         if (clock_mono_ms() - node->heard_ms >= SILENCE_MS) {
             node->is_watched = false;
             node->now->why = admin_cstr(s->admin, kstr_of(node->now->why)); /* it outlives this round */
@@ -185,7 +185,7 @@ static struct round ask_again(struct scrubbing *s) {
         round.done += work.done;
         round.total += work.total;
         round.found = add_saturating(round.found, work.found);
-        round.running += work.running || node->now->reply != DAMAGE_TOLD;
+        round.running += work.running || node->now->reply != DAMAGE_REPORTED;
         for (int32_t i = 0; i < node->now->answer.ranges_n; i++)
             round.awaits_repair |= !damage_is_loss(node->now->answer.ranges[i].state);
     }

@@ -13,7 +13,7 @@
 #include "cli/text.h"
 #include "kafka/config/properties.h"
 
-enum { POLL_MS = 100, LOOK_TIMEOUT_MS = 5000, LOOK_EVERY_MS = 1000, LOOK_PAUSE_FACTOR = 20 };
+enum { POLL_MS = 100, REFRESH_TIMEOUT_MS = 5000, REFRESH_EVERY_MS = 1000, REFRESH_PAUSE_FACTOR = 20 };
 
 bool console_is_true(const char *text) {
     struct kstr word = text_strip(kstr_of(text));
@@ -197,12 +197,12 @@ static bool has_new(const rd_kafka_topic_partition_list_t *before,
 static void refresh_topics(struct console_topics *t) {
     const struct rd_kafka_metadata *m;
     int64_t began_ms = clock_mono_ms();
-    bool failed = rdk()->metadata(t->rk, 1, NULL, &m, LOOK_TIMEOUT_MS) != 0;
+    bool failed = rdk()->metadata(t->rk, 1, NULL, &m, REFRESH_TIMEOUT_MS) != 0;
 
     int64_t now_ms = clock_mono_ms();
-    t->look_ms = now_ms + LOOK_EVERY_MS;
+    t->refresh_ms = now_ms + REFRESH_EVERY_MS;
     if (failed) return;
-    if (t->listed) t->look_ms += LOOK_PAUSE_FACTOR * (now_ms - began_ms);
+    if (t->listed) t->refresh_ms += REFRESH_PAUSE_FACTOR * (now_ms - began_ms);
     t->listed = true;
 
     rd_kafka_topic_partition_list_t *now = matching(t, m);
@@ -233,7 +233,7 @@ void console_unsubscribe(struct console_topics *t) {
 }
 
 rd_kafka_message_t *console_poll(struct console_topics *t, int timeout_ms) {
-    if (t->include && clock_mono_ms() >= t->look_ms) refresh_topics(t);
+    if (t->include && clock_mono_ms() >= t->refresh_ms) refresh_topics(t);
     return rdk()->consumer_poll(t->rk, timeout_ms);
 }
 

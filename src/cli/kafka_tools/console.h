@@ -35,8 +35,8 @@ struct console_topics {
     rd_kafka_t *rk;
     struct regex *include; /* NULL: one topic */
     rd_kafka_topic_partition_list_t *found;
-    bool listed;     /* once already: the first time includes connecting, and says nothing about the cost */
-    int64_t look_ms; /* when to look for new topics */
+    bool listed; /* once already: the first time includes connecting, and says nothing about the cost */
+    int64_t refresh_ms; /* when to look for new topics */
 };
 /* Subscribes. Call console_unsubscribe in either case. false: r->why. */
 bool console_subscribe(struct tool_run *r, struct console_topics *t, rd_kafka_t *rk, const char *topic,

@@ -119,7 +119,7 @@ static bool check(struct tool_run *r) {
 
 static bool run(struct tool_run *r) {
     struct perf p = {.r = r};
-    struct console_rebalance told = {on_assigned, on_revoked, &p};
+    struct console_rebalance callbacks = {on_assigned, on_revoked, &p};
     bool ok = check(r), right = ok && perf_options(r, &p.o);
     if (!ok) return false;
     if (!tool_has(r, "hide-header"))
@@ -128,7 +128,7 @@ static bool run(struct tool_run *r) {
                p.o.details ? "time, threadId" : "start.time, end.time");
     if (!right) return false;
     rd_kafka_conf_t *conf = rdk()->conf_new();
-    console_rebalances(conf, &told);
+    console_rebalances(conf, &callbacks);
     rd_kafka_t *rk = console_open(r, RD_KAFKA_CONSUMER, conf, configure(r, conf));
     if (!rk) return false;
     kafka_catch_signals();

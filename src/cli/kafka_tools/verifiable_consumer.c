@@ -174,14 +174,14 @@ static bool configure(struct tool_run *r, rd_kafka_conf_t *conf) {
 
 static bool run(struct tool_run *r) {
     struct consumer *c = tool_array(r, 1, sizeof *c);
-    struct console_rebalance told = {on_assigned, on_revoked, NULL};
+    struct console_rebalance callbacks = {on_assigned, on_revoked, NULL};
     const char *protocol = tool_get(r, "group-protocol");
     if (!tool_required(r, "bootstrap-server topic group-id")) return false;
     if (protocol && strcasecmp(protocol, "classic") != 0)
         return tool_fail(r, "--group-protocol %s: only classic is supported", protocol);
     if (!verifiable_old(r, "consumer.config")) return false;
     rd_kafka_conf_t *conf = rdk()->conf_new();
-    console_rebalances(conf, &told);
+    console_rebalances(conf, &callbacks);
     *c = (struct consumer){.r = r, .most = tool_number(r, "max-messages", -1)};
     if (!(c->rk = console_open(r, RD_KAFKA_CONSUMER, conf, configure(r, conf)))) return false;
     kafka_catch_signals();

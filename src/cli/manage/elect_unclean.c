@@ -195,7 +195,7 @@ static bool has_unknown_loss(const struct log_summary *log, const struct log_sum
 static const char *state_name(const struct replica_logs *r, int32_t i) {
     static const char *const names[] = {
         [REPLICA_OFFSETS_ONLY] = "unchecked", [REPLICA_SILENT] = "silent", [REPLICA_DOWN] = "down"};
-    return r->replies[i] == REPLICA_TOLD ? summary_state_names[r->logs[i].state] : names[r->replies[i]];
+    return r->replies[i] == REPLICA_REPORTED ? summary_state_names[r->logs[i].state] : names[r->replies[i]];
 }
 
 static void add_number(struct json *j, struct table *t, const char *key, bool is_known, int64_t value) {
@@ -208,7 +208,8 @@ static void add_number(struct json *j, struct table *t, const char *key, bool is
 
 static void add_replica(const struct election *e, int32_t i, struct json *j, struct table *t) {
     const struct log_summary *log = &e->replicas.logs[i];
-    bool has_log = log_summary_has_log(log), is_told = has_log && e->replicas.replies[i] == REPLICA_TOLD;
+    bool has_log = log_summary_has_log(log),
+         is_reported = has_log && e->replicas.replies[i] == REPLICA_REPORTED;
     struct loss loss = loss_of(log, e->leader);
 
     json_open(j, '{');
@@ -220,7 +221,7 @@ static void add_replica(const struct election *e, int32_t i, struct json *j, str
     add_number(j, t, "start", has_log, log->start_offset);
     add_number(j, t, "end", has_log, log->end_offset);
     add_number(j, t, "epoch", log_summary_epoch(log) >= 0, log_summary_epoch(log));
-    add_number(j, t, "bytes", is_told, log->size_bytes);
+    add_number(j, t, "bytes", is_reported, log->size_bytes);
 
     if (loss.from < loss.to) {
         json_open_member(j, "lost", '{');

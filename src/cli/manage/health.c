@@ -8,7 +8,7 @@
 #include "cli/output.h"
 #include "services/health/verdict.h"
 
-enum { PAUSE_MS = 500, LOOKS_FOR_UNKNOWNS = 4 };
+enum { PAUSE_MS = 500, CHECKS_FOR_UNKNOWNS = 4 };
 
 static int inspect(struct inspection *in, struct verdict *verdict) {
     arena_reset(&in->admin->arena);
@@ -22,8 +22,8 @@ static int inspect(struct inspection *in, struct verdict *verdict) {
  * failure does not end the wait: the user may be waiting for this very node. */
 static int await_nodes(struct cli *c, struct admin *a, int64_t end_ms, struct verdict *verdict) {
     struct restart_wait wait = {0};
-    bool was_ready = false, has_told = false;
-    int looks_left = LOOKS_FOR_UNKNOWNS;
+    bool was_ready = false, has_reported = false;
+    int checks_left = CHECKS_FOR_UNKNOWNS;
 
     for (;;) {
         bool is_late = clock_mono_ms() >= end_ms;
@@ -37,13 +37,13 @@ static int await_nodes(struct cli *c, struct admin *a, int64_t end_ms, struct ve
 
         /* New leaders and coordinators need a moment before they answer. */
         if (is_ready && was_ready) {
-            if (!in.unknowns_n || !looks_left--) return status;
+            if (!in.unknowns_n || !checks_left--) return status;
             clock_sleep_ms(PAUSE_MS);
         }
 
-        if (!status && !in.probe.reached && !has_told) {
+        if (!status && !in.probe.reached && !has_reported) {
             fprintf(stderr, "%s; retrying until it responds\n", verdict->findings->detail);
-            has_told = true;
+            has_reported = true;
         }
         was_ready = is_ready;
         if (!is_ready) clock_sleep_ms(PAUSE_MS);

@@ -7,7 +7,7 @@
 #include "cli/manage/moves.h"
 #include "cli/output.h"
 
-enum { PAUSE_MS = 500, STUCK_LOOKS = 10 };
+enum { PAUSE_MS = 500, STUCK_POLLS = 10 };
 
 /* Says how many partitions cannot continue, because they have no leader, or because the target broker is
  * down. The command continues to wait, because either may be back soon. */
@@ -46,7 +46,7 @@ int moves_watch(struct admin *a, const struct move_to *v, int n, int32_t *moved)
     if (order) qsort(memcpy(order, v, (size_t)n * sizeof *order), (size_t)n, sizeof *order, move_order);
     progress_init(&shown);
     arena_init(&a->arena, ours.limit); /* for each check */
-    for (int look = 0; !status; look++) {
+    for (int polls = 0; !status; polls++) {
         struct list_partition_reassignments_response r = {0};
         arena_reset(&a->arena);
         /* The first node may have stopped answering; the second call asks another one. */
@@ -55,7 +55,7 @@ int moves_watch(struct admin *a, const struct move_to *v, int n, int32_t *moved)
         if (!status && !pieces) status = cli_fail("too many partitions");
         if (status || left == 0) break;
         if (left > *moved) *moved = left;
-        if (look % STUCK_LOOKS == STUCK_LOOKS - 1) say_stuck(a, &shown, pieces, left, &said);
+        if (polls % STUCK_POLLS == STUCK_POLLS - 1) say_stuck(a, &shown, pieces, left, &said);
         if (progress_due(&shown)) show(a, &shown, pieces, left, *moved);
         clock_sleep_ms(PAUSE_MS);
     }

@@ -175,22 +175,22 @@ static void tier_json(const struct view *v, struct json *j, struct kstr topic, i
     if (!count) return;
 
     json_open_member(j, "tier", '{');
-    if (replicas->told.leads) {
-        json_int(j, "localStart", replicas->told.local_start_offset);
-        json_int(j, "localBytes", replicas->told.local_bytes);
-        json_int(j, "remoteBytes", replicas->told.remote_bytes);
-        json_int(j, "remoteSegments", replicas->told.remote_segments);
-        json_int(j, "copyLagBytes", replicas->told.copy_lag_bytes);
-        json_int(j, "copyLagSegments", replicas->told.copy_lag_segments);
-        json_int(j, "copyLagMs", replicas->told.copy_lag_ms);
+    if (replicas->reported.leads) {
+        json_int(j, "localStart", replicas->reported.local_start_offset);
+        json_int(j, "localBytes", replicas->reported.local_bytes);
+        json_int(j, "remoteBytes", replicas->reported.remote_bytes);
+        json_int(j, "remoteSegments", replicas->reported.remote_segments);
+        json_int(j, "copyLagBytes", replicas->reported.copy_lag_bytes);
+        json_int(j, "copyLagSegments", replicas->reported.copy_lag_segments);
+        json_int(j, "copyLagMs", replicas->reported.copy_lag_ms);
     }
 
     json_open_member(j, "problems", '[');
     for (int32_t i = 0; i < count; i++) {
-        if (replicas[i].told.problem.len < 0) continue;
+        if (replicas[i].reported.problem.len < 0) continue;
         json_open(j, '{');
         json_int(j, "broker", replicas[i].node);
-        json_str(j, "text", replicas[i].told.problem);
+        json_str(j, "text", replicas[i].reported.problem);
         json_close(j, '}');
     }
     json_close(j, ']');
@@ -251,15 +251,15 @@ static void tiers_text(struct view *v, const struct metadata_response_metadata_r
     for (int32_t i = 0; i < t->partitions_n; i++) {
         const struct tier_replica *leader =
             tiers_of(&v->tiers, t->name, t->partitions[i].partition_index, &count);
-        if (!count || !leader->told.leads || !wanted(v, &t->partitions[i])) continue;
+        if (!count || !leader->reported.leads || !wanted(v, &t->partitions[i])) continue;
         rows++;
-        table_add(&table, "%d", leader->told.partition_index);
-        table_add_known(&table, leader->told.local_start_offset);
-        add_size(&table, leader->told.local_bytes);
-        add_size(&table, leader->told.remote_bytes);
-        add_size(&table, leader->told.copy_lag_bytes);
-        if (leader->told.copy_lag_segments > 0)
-            table_add(&table, "%lld s", (long long)leader->told.copy_lag_ms / 1000);
+        table_add(&table, "%d", leader->reported.partition_index);
+        table_add_known(&table, leader->reported.local_start_offset);
+        add_size(&table, leader->reported.local_bytes);
+        add_size(&table, leader->reported.remote_bytes);
+        add_size(&table, leader->reported.copy_lag_bytes);
+        if (leader->reported.copy_lag_segments > 0)
+            table_add(&table, "%lld s", (long long)leader->reported.copy_lag_ms / 1000);
         else
             table_add(&table, "-");
     }
@@ -271,9 +271,9 @@ static void tiers_text(struct view *v, const struct metadata_response_metadata_r
     }
 
     for (const struct tier_replica *r = v->tiers.replicas; r && r < v->tiers.replicas + v->tiers.count; r++)
-        if (r->told.problem.len >= 0 && kstr_equal(r->told.topic, t->name))
-            print_escaped("partition %d on broker %d: %s\n", r->told.partition_index, r->node,
-                          admin_cstr(v->a, r->told.problem));
+        if (r->reported.problem.len >= 0 && kstr_equal(r->reported.topic, t->name))
+            print_escaped("partition %d on broker %d: %s\n", r->reported.partition_index, r->node,
+                          admin_cstr(v->a, r->reported.problem));
 }
 
 static void partitions_text(struct view *v, const struct metadata_response_metadata_response_topic *t,

@@ -221,8 +221,8 @@ static void print(const struct cli *c, struct admin *a, const struct explanation
         x->events.n ? begin_list(c, x->lag ? "Refusals" : "Events", x->events.n, EVENTS_SHOWN) : 0;
     if (x->events.n) print_events(a, x->events.v + hidden, x->events.n - hidden, true);
 
-    bool is_told_by_findings = x->findings_n && !strcmp(x->about, "client");
-    if (x->events.offered && !x->events.n && !x->rebalances_n && !is_told_by_findings &&
+    bool is_in_findings = x->findings_n && !strcmp(x->about, "client");
+    if (x->events.offered && !x->events.n && !x->rebalances_n && !is_in_findings &&
         strcmp(x->about, "cluster"))
         printf("%sThe brokers have recorded no related events since %s.\n",
                x->lag || x->findings_n ? "\n" : "", time_of(x->events.since_ms, time));

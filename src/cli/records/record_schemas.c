@@ -41,7 +41,7 @@ struct record_schemas {
     struct schema_codec codec;
     int64_t credit_ms[2]; /* by is_key: unknown ids have been paid for up to this time */
     int64_t resting_ms;   /* until when the registry is left alone; 0: it has never failed */
-    bool has_told_misfit;
+    bool has_reported_misfit;
     struct message_indexes message;
     struct side sides[2]; /* by is_key */
     struct strbuf why;
@@ -156,10 +156,10 @@ const struct decoded_part *record_schemas_decode(struct record_schemas *s, const
     if (!schema) return NULL;
 
     if (found.json.len < 0) {
-        if (!s->has_told_misfit && !part->is_key)
+        if (!s->has_reported_misfit && !part->is_key)
             cli_fail("%s; such records are printed without decoding",
                      misfit(s, false, found.schema.id, found.why.text));
-        s->has_told_misfit |= !part->is_key;
+        s->has_reported_misfit |= !part->is_key;
         return NULL;
     }
 

@@ -268,15 +268,15 @@ static void wait_for_child(struct web_supervisor *s, pid_t child) {
 
 /* Returns when the child serves, or has ended. */
 static void wait_for_addresses(struct web_supervisor *s, int life) {
-    struct web_addresses told;
+    struct web_addresses received;
     ssize_t got;
-    while ((got = recv(life, &told, sizeof told, 0)) < 0 && errno == EINTR) {}
-    told.http[sizeof told.http - 1] = told.sql[sizeof told.sql - 1] = 0;
+    while ((got = recv(life, &received, sizeof received, 0)) < 0 && errno == EINTR) {}
+    received.http[sizeof received.http - 1] = received.sql[sizeof received.sql - 1] = 0;
 
     mutex_lock(&s->lock);
-    if (s->first == FIRST_STARTS && got == sizeof told) {
+    if (s->first == FIRST_STARTS && got == sizeof received) {
         s->first = FIRST_SERVES;
-        s->addresses = told;
+        s->addresses = received;
         cond_broadcast(&s->changed);
     }
     mutex_unlock(&s->lock);

@@ -221,10 +221,10 @@ void results_flush(struct results *results) {
     fflush(stdout);
 }
 
-void results_end(struct results *results, bool is_whole) {
-    if (is_whole && results->widths.n)
+void results_end(struct results *results, bool is_complete) {
+    if (is_complete && results->widths.n)
         continue_table(results);
-    else if (is_whole && results->headings.n)
+    else if (is_complete && results->headings.n)
         table_print(&results->page);
     table_free(&results->page);
     results->page_bytes = 0;

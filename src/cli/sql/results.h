@@ -26,8 +26,8 @@ bool results_add(struct results *results, const struct sql_description *rows, co
                  const struct sql_context *context);
 /* For a statement that is still running: prints the rows that wait, and flushes stdout. */
 void results_flush(struct results *results);
-/* is_whole false: the statement has failed, and rows that still wait are dropped. Also without a
+/* is_complete false: the statement has failed, and rows that still wait are dropped. Also without a
  * beginning. */
-void results_end(struct results *results, bool is_whole);
+void results_end(struct results *results, bool is_complete);
 
 #endif

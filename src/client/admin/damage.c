@@ -13,7 +13,7 @@ const char *const damage_state_names[DAMAGE_STATES] = {"damaged", "incomplete", 
 static enum damage_reply reply_of(int err, int16_t code) {
     if (err == OE_UNSUPPORTED || code == KERR_UNSUPPORTED_VERSION) return DAMAGE_NOT_OFFERED;
     if (code == KERR_CLUSTER_AUTHORIZATION_FAILED) return DAMAGE_DENIED;
-    return err || code ? DAMAGE_SILENT : DAMAGE_TOLD;
+    return err || code ? DAMAGE_SILENT : DAMAGE_REPORTED;
 }
 
 void damage_ask_node(struct admin *a, struct node_damage *node, bool start) {
@@ -27,7 +27,7 @@ void damage_ask_node(struct admin *a, struct node_damage *node, bool start) {
     node->reply = reply_of(err, code);
     node->why = admin_cstr(a, kstr_of(err ? client_why(a->client) : kerr_name(code)));
     if (code == KERR_BROKER_NOT_AVAILABLE) node->why = "the broker that was asked for it gets no answer";
-    if (node->reply != DAMAGE_TOLD) scrub_logs_response_init(answer);
+    if (node->reply != DAMAGE_REPORTED) scrub_logs_response_init(answer);
 
     /* A later release may know more states. */
     for (int32_t i = 0; i < answer->ranges_n; i++) {
@@ -61,7 +61,7 @@ int damage_ask(struct admin *a, const int32_t *brokers, int32_t n, bool controll
     const struct node_damage *via = NULL;
     for (int32_t i = 0; i < n; i++) {
         add_node(a, d, brokers[i], brokers[i]);
-        if (!via && d->nodes[i].reply == DAMAGE_TOLD) via = &d->nodes[i];
+        if (!via && d->nodes[i].reply == DAMAGE_REPORTED) via = &d->nodes[i];
     }
 
     for (int32_t i = 0; controllers && via && i < via->answer.controllers_n && i < CONTROLLERS_MAX; i++)

@@ -8,7 +8,7 @@
 #include "kafka/wire/damage_state.h"
 
 enum damage_reply {
-    DAMAGE_TOLD,
+    DAMAGE_REPORTED,
     DAMAGE_SILENT,
     DAMAGE_NOT_OFFERED, /* Apache Kafka, or an older ottla */
     DAMAGE_DENIED
@@ -19,7 +19,7 @@ struct node_damage {
     int32_t via; /* the broker that is asked: another node, if this one is only a controller */
     enum damage_reply reply;
     const char *why;                   /* the reason for DAMAGE_SILENT */
-    struct scrub_logs_response answer; /* empty unless DAMAGE_TOLD; its ranges have valid states */
+    struct scrub_logs_response answer; /* empty unless DAMAGE_REPORTED; its ranges have valid states */
 };
 
 struct cluster_damage {

@@ -10,14 +10,15 @@
 enum { TIMEOUT_MS = 2000 }; /* for a node that may be down */
 
 static int compare_partition(const struct tier_replica *r, struct kstr topic, int32_t partition) {
-    int order = kstr_compare(r->told.topic, topic);
-    return order ? order : (r->told.partition_index > partition) - (r->told.partition_index < partition);
+    int order = kstr_compare(r->reported.topic, topic);
+    return order ? order
+                 : (r->reported.partition_index > partition) - (r->reported.partition_index < partition);
 }
 
 static int by_partition(const void *a, const void *b) {
     const struct tier_replica *x = a, *y = b;
-    int order = compare_partition(x, y->told.topic, y->told.partition_index);
-    if (!order) order = y->told.leads - x->told.leads;
+    int order = compare_partition(x, y->reported.topic, y->reported.partition_index);
+    if (!order) order = y->reported.leads - x->reported.leads;
     return order ? order : (x->node > y->node) - (x->node < y->node);
 }
 

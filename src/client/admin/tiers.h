@@ -9,7 +9,7 @@
 /* One replica of a tiered topic. A figure that is not known is -1. */
 struct tier_replica {
     int32_t node;
-    struct describe_tiers_response_partition told;
+    struct describe_tiers_response_partition reported;
 };
 
 struct cluster_tiers {

@@ -90,8 +90,8 @@ static void take_position_from_point(struct service_list *list, struct service_c
 
 void saved_services_put(struct saved_services *saved, struct point *point) {
     struct service_list *list = &saved->list;
-    services_select(list,
-                    &(struct service_selection){has_topic, point, .is_whole = !saved->selection->topics});
+    services_select(
+        list, &(struct service_selection){has_topic, point, .has_all_topics = !saved->selection->topics});
     if (!saved->has_failed) services_warn_of_uncopied(&saved->cluster, list);
     omissions_warn_of_group_settings(saved->cluster.context, saved->selection, list);
     if (!list->n) return;
@@ -165,7 +165,7 @@ static bool is_wanted(const struct plan *plan, const struct service_copy *servic
         return !(without & BACKUP_GROUPS) && plan_find_topic(plan, service->topics.at[0]);
     if (catalog_copy_topic(service) && !plan_find_topic(plan, service->topics.at[0])) return false;
     return !(without & BACKUP_SERVICES) &&
-           (service->kind != SERVICE_MISSING || restore_is_whole(plan->options));
+           (service->kind != SERVICE_MISSING || restore_is_full(plan->options));
 }
 
 /* Returns how many it cannot read. */
@@ -183,7 +183,7 @@ static int choose_services(const struct plan *plan, struct service_list *list) {
     list->n = kept;
 
     services_select(
-        list, &(struct service_selection){keeps_its_name, (void *)plan, restore_is_whole(plan->options)});
+        list, &(struct service_selection){keeps_its_name, (void *)plan, restore_is_full(plan->options)});
     service_each(service, list) if (!service_fits(service, planned_end, (void *)plan))
         service_drop_position(service);
 

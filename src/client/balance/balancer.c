@@ -34,7 +34,7 @@ struct balancer {
     struct balance_lock lock;
 
     struct snapshot now; /* in the admin's arena */
-    int64_t look_ms;     /* how long it took to get */
+    int64_t refresh_ms;  /* how long it took to get */
     struct arena kept;   /* holds the plan and the step */
     struct balance_plan plan;
     struct step step;
@@ -70,19 +70,19 @@ static void report_unknown_exclusions(const struct balance_options *o, const str
 
 /* ---- looking and waiting ---- */
 
-static int look(struct balancer *b) {
+static int refresh(struct balancer *b) {
     int64_t start = clock_mono_ms();
     arena_reset(&b->admin->arena);
     int status = snapshot_take(b->admin, &b->lock, b->options->excluded, b->options->excluded_n, &b->now);
-    b->look_ms = clock_mono_ms() - start;
+    b->refresh_ms = clock_mono_ms() - start;
     return status;
 }
 
 /* A large cluster, whose snapshot takes much work, gets longer pauses. */
-static int pause_and_look(struct balancer *b) {
-    int64_t pause = PAUSE_MS + 2 * b->look_ms;
+static int pause_and_refresh(struct balancer *b) {
+    int64_t pause = PAUSE_MS + 2 * b->refresh_ms;
     clock_sleep_ms(pause < PAUSE_MAX_MS ? (int)pause : PAUSE_MAX_MS);
-    return b->options->is_stopped() ? GIVE_UP : look(b);
+    return b->options->is_stopped() ? GIVE_UP : refresh(b);
 }
 
 /* Lets what is in the admin's arena outlive the next snapshots, in place of what was kept before. */
@@ -115,7 +115,7 @@ static int wait_for_lock(struct balancer *b) {
 
 static int wait_until_well(struct balancer *b) {
     for (int64_t since = clock_mono_ms();;) {
-        int status = pause_and_look(b);
+        int status = pause_and_refresh(b);
         if (status || !b->now.obstacle) return status;
         if (report_waiting(b, since, b->now.obstacle)) return GIVE_UP;
     }
@@ -136,7 +136,7 @@ static int clean_up(struct balancer *b) {
 static int follow_step(struct balancer *b) {
     int64_t least_left = INT64_MAX, advanced_ms = clock_mono_ms(), reported_ms = advanced_ms;
     for (;;) {
-        int status = pause_and_look(b);
+        int status = pause_and_refresh(b);
         if (status) return status;
 
         struct step_progress progress = step_check(&b->step, &b->now, b->options->limits.max_disk);
@@ -176,7 +176,7 @@ static int run_step(struct balancer *b) {
     }
 
     /* While the throttle reaches the brokers, somebody else may begin to move replicas. */
-    int status = pause_and_look(b);
+    int status = pause_and_refresh(b);
     if (status) return status;
     if (b->now.obstacle || !balance_plan_is_current(&b->plan, &b->now) ||
         !step_is_possible(&b->step, &b->now)) {
@@ -193,7 +193,7 @@ static int run_step(struct balancer *b) {
 static int run_plan(struct balancer *b) {
     int32_t moved_before = b->result->moved;
     for (int32_t moved = 0; moved < b->plan.moves_n;) {
-        if (look(b)) return ADMIN_FAILED;
+        if (refresh(b)) return ADMIN_FAILED;
         if (b->now.obstacle || !balance_plan_is_current(&b->plan, &b->now)) return PLAN_AGAIN;
         step_choose(&b->step, &b->plan, &b->now, b->options->rate, b->options->limits.max_disk);
         if (b->step.n == 0) return PLAN_AGAIN;
@@ -209,7 +209,7 @@ static int run_plan(struct balancer *b) {
 /* ---- attempts ---- */
 
 static int finish_earlier_step(struct balancer *b) {
-    if (look(b)) return ADMIN_FAILED;
+    if (refresh(b)) return ADMIN_FAILED;
 
     /* After a failed attempt of this process, the step is still known. */
     if (!b->needs_cleanup) {
@@ -259,7 +259,7 @@ static int repeat_attempts(struct balancer *b) {
 /* Tries twice, because a move that ends just before it is cancelled makes the cancellation fail. */
 static void abandon_step(struct balancer *b) {
     for (int i = 0; i < 2 && b->needs_cleanup && b->lock.is_held; i++)
-        if (look(b) || !clean_up(b)) break;
+        if (refresh(b) || !clean_up(b)) break;
 
     if (b->needs_cleanup)
         admin_fail(b->admin,

@@ -102,14 +102,14 @@ void positions_settle(struct positions *p, bool is_delivered) {
 
 /* false: the broker's metadata is older than what is already known. */
 static bool note_leader(struct position *one, const struct uuid *topic_id,
-                        const struct metadata_response_metadata_response_partition *told) {
+                        const struct metadata_response_metadata_response_partition *reported) {
     /* A topic that is created again counts its epochs from 0. Before Kafka 2.8 no id shows that. */
     bool is_same_topic = !uuid_is_zero(topic_id) && uuid_equal(topic_id, &one->topic_id);
-    if (is_same_topic && told->leader_epoch < one->leader_epoch) return false;
+    if (is_same_topic && reported->leader_epoch < one->leader_epoch) return false;
 
     if (!is_same_topic && !uuid_is_zero(topic_id) && !uuid_is_zero(&one->topic_id)) one->is_recreated = true;
-    one->leader = told->leader_id;
-    one->leader_epoch = told->leader_epoch;
+    one->leader = reported->leader_id;
+    one->leader_epoch = reported->leader_epoch;
     one->topic_id = *topic_id;
     return true;
 }

@@ -116,18 +116,18 @@ static void add_name(char text[NAMES_TEXT], int32_t n, struct kstr topic, int32_
     if (n == NAMED) snprintf(text + at, NAMES_TEXT - at, ", …");
 }
 
-/* One finding for all replicas like the one at `first`; they are marked in `told`. */
+/* One finding for all replicas like the one at `first`; they are marked in `explained`. */
 static void tell_alike(struct admin *a, struct explanation *x, const struct metadata_response *m,
-                       int32_t first, bool *told) {
+                       int32_t first, bool *explained) {
     const struct absent_replica *r = &x->absent[first];
     char names[NAMES_TEXT] = "", count[COUNT_TEXT], time[DURATION_TEXT], ago[DURATION_TEXT + 16] = "";
     int32_t n = 0;
     for (int32_t i = first; i < x->absent_n; i++) {
         if (!is_alike(r, &x->absent[i])) continue;
-        told[i] = true;
+        explained[i] = true;
         add_name(names, n++, x->absent[i].topic, x->absent[i].partition);
     }
-    bool was_away =
+    bool was_absent =
         kstr_is(r->cause, "shut-down") || kstr_is(r->cause, "fenced") || kstr_is(r->cause, "restarted");
     bool up = is_up(m, r->broker);
     int64_t now = clock_wall_ms();
@@ -136,11 +136,11 @@ static void tell_alike(struct admin *a, struct explanation *x, const struct meta
                  format_duration(time, now > r->left_ms ? now - r->left_ms : 0));
 
     /* The verdict knows what helps a broker that is down. */
-    const char *fix = up && !was_away ? event_advice(r->cause, REFUSAL_OTHER) : "";
+    const char *fix = up && !was_absent ? event_advice(r->cause, REFUSAL_OTHER) : "";
     struct finding *f =
         explain_find(a, x, HEALTH_ADVICE, fix, "broker %d is out of the ISR of %s (%s): %s%s%s", r->broker,
                      format_count(count, n, "partition"), names, reason_of(r->cause), ago,
-                     up && was_away ? "; it is running again, and catching up" : "");
+                     up && was_absent ? "; it is running again, and catching up" : "");
     f->cause = "UnderReplicated";
     f->node = r->broker;
 }
@@ -163,13 +163,13 @@ static int tell_replicas(struct admin *a, struct explanation *x, const struct me
     if (status) return status;
 
     list_absent(x, m, &damage, broker);
-    bool *told = arena_calloc(&a->arena, (size_t)x->absent_n + 1, sizeof *told);
+    bool *explained = arena_calloc(&a->arena, (size_t)x->absent_n + 1, sizeof *explained);
     x->absent = arena_calloc(&a->arena, (size_t)x->absent_n + 1, sizeof *x->absent);
-    if (!told || !x->absent) return admin_fail(a, "too many partitions");
+    if (!explained || !x->absent) return admin_fail(a, "too many partitions");
     list_absent(x, m, &damage, broker);
 
     for (int32_t i = 0; i < x->absent_n && x->findings_n < FINDINGS_MAX; i++)
-        if (!told[i]) tell_alike(a, x, m, i, told);
+        if (!explained[i]) tell_alike(a, x, m, i, explained);
     return 0;
 }
 

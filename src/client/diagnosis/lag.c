@@ -101,7 +101,7 @@ static int ask_progress(struct admin *a, struct group_lag *l) {
     if (r.progress->error_code) return admin_reject(a, l->view.name.s, r.progress->error_code, KSTR_NULL);
 
     l->progress = r.progress;
-    l->told_ms = clock_mono_ms();
+    l->reported_ms = clock_mono_ms();
 
     /* Kafka's requests do not list a partition that has neither an offset nor a member. */
     for (int32_t t = 0; t < r.progress->topics_n; t++) {
@@ -117,10 +117,10 @@ static int ask_progress(struct admin *a, struct group_lag *l) {
 
 /* Members and state stay as the view has them, which the words refer to. */
 static void take_progress(struct group_lag *l) {
-    struct group_facts told = progress_group_facts(l->progress, l->facts.is_share);
-    told.members = l->facts.members;
-    told.rebalancing = l->facts.rebalancing;
-    l->facts = told;
+    struct group_facts reported = progress_group_facts(l->progress, l->facts.is_share);
+    reported.members = l->facts.members;
+    reported.rebalancing = l->facts.rebalancing;
+    l->facts = reported;
 
     for (int32_t t = 0; t < l->progress->topics_n; t++) {
         const struct describe_causes_response_topic *topic = &l->progress->topics[t];
@@ -141,7 +141,7 @@ int lag_of_progress(struct admin *a, const struct list_groups_response_listed_gr
     *l = (struct group_lag){.view = {group->group_id, group->group_state, group->group_type},
                             .facts = progress_group_facts(progress, kstr_is(group->group_type, "share")),
                             .progress = progress,
-                            .told_ms = clock_mono_ms()};
+                            .reported_ms = clock_mono_ms()};
     struct group_view *view = &l->view;
     size_t n = 0;
     for (int32_t t = 0; t < progress->topics_n; t++) n += (size_t)progress->topics[t].partitions_n;
@@ -205,15 +205,15 @@ static int ask_leader(struct admin *a, struct question *v, int32_t n, lag_sender
                                            v[i].at->partition);
 
         /* An older node lists no readers, and takes no -1 for the partition's start. */
-        const struct describe_causes_response_progress *told = v[i].of->progress;
-        if (told && told->members > told->readers_n) q.positions[i].offset = next_offset(v[i].at);
+        const struct describe_causes_response_progress *reported = v[i].of->progress;
+        if (reported && reported->members > reported->readers_n) q.positions[i].offset = next_offset(v[i].at);
     }
 
     int64_t asked_ms = clock_mono_ms();
     int err = send(context, a, v->at->leader, &q, &r);
     for (int32_t i = 0; !err && i < n && i < r.records_n; i++) {
         const struct describe_causes_response_record *answer = &r.records[i];
-        progress_take_answer(&v[i].of->facts, v[i].facts, answer, r.now_ms, asked_ms - v[i].of->told_ms);
+        progress_take_answer(&v[i].of->facts, v[i].facts, answer, r.now_ms, asked_ms - v[i].of->reported_ms);
         if (answer->error_code || answer->end_offset < 0) continue;
 
         v[i].at->committed = v[i].facts->offset;
@@ -288,7 +288,7 @@ int lag_ask_leaders(struct admin *a, struct group_lag *lags, int32_t lags_n, lag
     for (struct group_lag *l = lags; l < lags + lags_n; l++)
         for (int32_t i = 0; i < l->view.partitions_n; i++) {
             struct question q = {l, &l->view.partitions[i], &l->partitions[i]};
-            if (q.at->leader >= 0 && (q.facts->told || q.facts->records > 0)) v[n++] = q;
+            if (q.at->leader >= 0 && (q.facts->reported || q.facts->records > 0)) v[n++] = q;
         }
 
     qsort(v, (size_t)n, sizeof *v, by_leader);

@@ -23,7 +23,7 @@ struct group_lag {
     const struct node_event *obstacle; /* a refusal or quota that stops its consumers; may be NULL */
     bool waits_for_coordinator;        /* health has found that its requests are held up there */
     bool has_instance_conflict;        /* health has found two consumers with one group.instance.id */
-    int64_t told_ms;                   /* monotonic: when `progress` came */
+    int64_t reported_ms;               /* monotonic: when `progress` came */
 };
 
 /* Asks the coordinator and the leaders: a few requests to each. It needs the right to describe the group and

@@ -77,12 +77,12 @@ static bool concerns_group(const struct group_lag *l, const event *e) {
 /* Has an offset of the worst partition's topic moved since then? */
 static bool has_advanced_since(const struct group_lag *l, int64_t ago_ms) {
     struct kstr topic = l->view.partitions[l->verdict.worst].topic;
-    int64_t told_ago_ms = clock_mono_ms() - l->told_ms;
+    int64_t reported_ago_ms = clock_mono_ms() - l->reported_ms;
 
     for (int32_t i = 0; i < l->view.partitions_n; i++) {
-        const struct describe_causes_response_partition *p = l->partitions[i].told;
+        const struct describe_causes_response_partition *p = l->partitions[i].reported;
         if (!p || p->offset < 0 || !kstr_equal(l->view.partitions[i].topic, topic)) continue;
-        if (p->still_ms + told_ago_ms < ago_ms) return true;
+        if (p->still_ms + reported_ago_ms < ago_ms) return true;
     }
     return false;
 }

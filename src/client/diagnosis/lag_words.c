@@ -59,11 +59,11 @@ static const char *late_polls(struct admin *a, const struct group_lag *l) {
 /* The member that has the stalled partition, if it sends no heartbeats; else NULL. */
 static const struct describe_causes_response_reader *silent_reader(const struct group_lag *l) {
     if (l->verdict.cause != CAUSE_STUCK && l->verdict.cause != CAUSE_NEVER_COMMITTED) return NULL;
-    const struct describe_causes_response_partition *told = l->partitions[l->verdict.worst].told;
+    const struct describe_causes_response_partition *reported = l->partitions[l->verdict.worst].reported;
     if (l->waits_for_coordinator || l->obstacle || l->facts.is_share) return NULL;
-    if (!told || told->member < 1 || told->member > l->progress->readers_n) return NULL;
+    if (!reported || reported->member < 1 || reported->member > l->progress->readers_n) return NULL;
 
-    const struct describe_causes_response_reader *member = &l->progress->readers[told->member - 1];
+    const struct describe_causes_response_reader *member = &l->progress->readers[reported->member - 1];
     return member->silent_ms >= SILENT_MS ? member : NULL;
 }
 
@@ -405,21 +405,21 @@ static const char *unstick(struct admin *a, const struct group_lag *l, const cha
                             "--count 1`; if it does, look at the consumer's log",
                             topic, p->partition, lag_next_offset(l));
 
-    const char *look = arena_printf(&a->arena,
-                                    "look at the consumer's log, and at the record: `ottla consume %s "
-                                    "--partition %d --from %lld --count 1`",
-                                    topic, p->partition, lag_next_offset(l));
-    if (!look || l->facts.is_share) return look; /* it drops a record that keeps failing by itself */
+    const char *advice = arena_printf(&a->arena,
+                                      "look at the consumer's log, and at the record: `ottla consume %s "
+                                      "--partition %d --from %lld --count 1`",
+                                      topic, p->partition, lag_next_offset(l));
+    if (!advice || l->facts.is_share) return advice; /* it drops a record that keeps failing by itself */
     if (l->partitions[l->verdict.worst].read_ahead)
-        return look; /* a reset would also skip what is uncommitted */
+        return advice; /* a reset would also skip what is uncommitted */
     if (l->verdict.stalled > 1)
-        return arena_printf(&a->arena, "%s; the cause may also be in another stalled partition", look);
+        return arena_printf(&a->arena, "%s; the cause may also be in another stalled partition", advice);
 
     return arena_printf(
         &a->arena,
         "%s; if the log shows that it fails on this exact record, and you can skip the record, stop the "
         "members and run `ottla group reset %s --topic %s --to %lld --execute`",
-        look, group, format_shell_word(&a->arena, kstr_of(place(a, l))), lag_next_offset(l) + 1);
+        advice, group, format_shell_word(&a->arena, kstr_of(place(a, l))), lag_next_offset(l) + 1);
 }
 
 /* A shift by 0 moves only the offsets that point to deleted records. */

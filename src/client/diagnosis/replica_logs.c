@@ -50,16 +50,16 @@ static enum replica_reply ask_replica(struct admin *a, struct replica_logs *of, 
                                       struct log_summary *log) {
     struct inspect_replica_request request = {.topic = of->topic, .partition_index = of->partition};
     struct inspect_replica_response response;
-    struct log_summary told;
+    struct log_summary reported;
 
     int err = admin_send_node(a, broker, 0, API_INSPECT_REPLICA, &request, &response);
     if (err == OE_UNSUPPORTED || (!err && response.error_code == KERR_CLUSTER_AUTHORIZATION_FAILED))
         return ask_offsets(a, of, broker, log);
-    if (err || response.error_code || !log_summary_from_response(&told, &response)) return REPLICA_SILENT;
+    if (err || response.error_code || !log_summary_from_response(&reported, &response)) return REPLICA_SILENT;
 
-    *log = told;
+    *log = reported;
     of->controller_ranks |= response.controller_ranks;
-    return REPLICA_TOLD;
+    return REPLICA_REPORTED;
 }
 
 /* ---- the partition ---- */

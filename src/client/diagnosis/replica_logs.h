@@ -6,7 +6,7 @@
 #include "kafka/wire/log_summary.h"
 
 enum replica_reply {
-    REPLICA_TOLD,
+    REPLICA_REPORTED,
     /* Apache Kafka, an older ottla, or the user may not describe the cluster. The log counts as intact. */
     REPLICA_OFFSETS_ONLY,
     REPLICA_SILENT, /* its broker is listed, but did not answer */

@@ -157,10 +157,12 @@ static int ask_coordinator(struct admin *a, int32_t node, const struct describe_
         return admin_fail(a, "the answer of broker %d is about other transactions", node);
 
     for (int32_t i = 0; i < answer.transaction_states_n; i++) {
-        const transaction *told = &answer.transaction_states[i];
-        if (told->error_code)
-            return admin_reject(a, admin_cstr(a, told->transactional_id), told->error_code, KSTR_NULL);
-        if (told->topics_n > 0) survey->open[survey->open_n++] = *told; /* otherwise it has just ended */
+        const transaction *reported = &answer.transaction_states[i];
+        if (reported->error_code)
+            return admin_reject(a, admin_cstr(a, reported->transactional_id), reported->error_code,
+                                KSTR_NULL);
+        if (reported->topics_n > 0)
+            survey->open[survey->open_n++] = *reported; /* otherwise it has just ended */
     }
     return 0;
 }

@@ -21,7 +21,7 @@ struct tombstone_watch {
     int64_t touched_ms; /* when it last heard from the leader */
     int64_t behind_ms;  /* when the partition ended at behind_end, which the reader has not reached yet */
     int64_t behind_end;
-    int64_t away_ms;     /* the longest absence in which offsets below suspect_end were filled */
+    int64_t absence_ms;  /* the longest absence in which offsets below suspect_end were filled */
     int64_t suspect_end; /* a gap below this offset has to be judged */
     int64_t allowed_ms;  /* the topic's delete.retention.ms, if it has been asked for such a gap */
 };
@@ -32,7 +32,7 @@ void tombstone_watch_touch(struct tombstone_watch *watch, int64_t next, int64_t 
 /* The same for a reader that measures by itself how long it has been absent, and how far it is behind.
  * Pure. */
 void tombstone_watch_note(struct tombstone_watch *watch, int64_t next, int64_t start, int64_t end,
-                          int64_t away_ms, int64_t behind_ms);
+                          int64_t absence_ms, int64_t behind_ms);
 /* Does the reader at `next` meet a gap in or before this batch that must be judged? Pure. */
 bool tombstone_watch_doubts(const struct tombstone_watch *watch, int64_t next, const uint8_t *batch);
 /* Asks for the topic's configuration. If no tombstone can be missing, the reader may pass the gap from now

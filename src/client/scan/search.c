@@ -433,12 +433,12 @@ static int16_t read_some(struct search *s, struct cursor *c) {
 /* Live: how far can each partition be read now? False: the search has failed. */
 static bool look_for_more(struct search *s) {
     struct offset_at *v = ask_offsets(s, s->cursors, s->n, OFFSET_LATEST);
-    bool is_away = false;
+    bool is_unreachable = false;
     if (!v) return false;
     s->by_index = false; /* what is new is little */
     for (int i = 0; i < s->n; i++) {
         struct cursor *c = &s->cursors[i];
-        is_away |= v[i].error != 0;
+        is_unreachable |= v[i].error != 0;
         if (v[i].error) continue;
         if (c->missing || v[i].offset < c->at) c->at = v[i].offset; /* it is back, or was recreated */
         c->missing = false;
@@ -446,7 +446,7 @@ static bool look_for_more(struct search *s) {
     }
     free(v);
 
-    if (is_away || clock_mono_ms() >= s->found_ms + FIND_AGAIN_MS) {
+    if (is_unreachable || clock_mono_ms() >= s->found_ms + FIND_AGAIN_MS) {
         accept_new_topic(s, leaders_find(&s->leaders));
         s->found_ms = clock_mono_ms();
     }
@@ -537,7 +537,7 @@ static int is_compacted(struct search *s) {
     return compacted;
 }
 
-static bool is_whole_history(const struct search *s) {
+static bool is_full_history(const struct search *s) {
     struct filter others = s->o.filter;
     int at = 0;
     others.key = KSTR_NULL;
@@ -558,7 +558,7 @@ bool search_losses(struct search *s, struct search_losses *l) {
         {{NULL, "retention may have deleted older records of this key"},
          {"compaction may have removed older records of this key",
           "compaction or retention may have removed older records of this key"}}};
-    if (!is_whole_history(s)) return false;
+    if (!is_full_history(s)) return false;
     int compacted = is_compacted(s);
     *l = (struct search_losses){compacted > 0, s->trimmed};
     if (compacted >= 0 || l->retention)

@@ -35,7 +35,7 @@ enum {
     CHECK_MS = 1000, /* for which the topic's configuration is trusted */
     STAY_MS = 1000,
     STALL_MS = 5000, /* if a turn lasts this long, the topic counts as unreachable */
-    LOOK_MS = 250,   /* between two checks for such a stall */
+    POLL_MS = 250,   /* between two checks for such a stall */
     WAITING_MAX = 16,
     RESPONSE_MAX = 256 << 20,
     NS_PER_MS = 1000000,
@@ -255,8 +255,8 @@ static bool take_turn(struct schema_store *s, int64_t deadline, struct registry_
     bool has_turn = false, is_waiting = false;
     while (!has_turn && !a->code) {
         int64_t now = clock_mono_ms(), began = s->turn_ms;
-        has_turn = mutex_lock_until(&s->turn, (now + LOOK_MS) * NS_PER_MS);
-        if (!has_turn && now + LOOK_MS >= deadline)
+        has_turn = mutex_lock_until(&s->turn, (now + POLL_MS) * NS_PER_MS);
+        if (!has_turn && now + POLL_MS >= deadline)
             refuse(a, KERR_REQUEST_TIMED_OUT, "other changes are still being written");
         else if (!has_turn && !is_waiting && began && began == s->turn_ms && now > began + STALL_MS)
             is_waiting = may_wait(s, a);

@@ -165,7 +165,7 @@ int positions_read(struct service_cluster *cluster, struct service_list *service
         if (!has_ends(service)) continue;
 
         /* Its newest offsets may lie behind another connector's open transaction. */
-        bool may_be_behind = is_source(service) && offsets && !offsets->is_whole;
+        bool may_be_behind = is_source(service) && offsets && !offsets->is_complete;
         service->is_exact = !may_be_behind && !is_output_shorter(service, &before, &after);
 
         /* A source that has no position yet begins where it would have begun, whatever the copy has. */

@@ -165,7 +165,7 @@ static const char *first_uncopied_topic(const struct service_copy *service,
 
 bool service_is_selected(const struct service_copy *service, const struct service_selection *selection) {
     if (service->kind == SERVICE_MISSING) return true;
-    return service->topics.n ? !first_uncopied_topic(service, selection) : selection->is_whole;
+    return service->topics.n ? !first_uncopied_topic(service, selection) : selection->has_all_topics;
 }
 
 void services_select(struct service_list *services, const struct service_selection *selection) {

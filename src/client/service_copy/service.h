@@ -155,7 +155,7 @@ void service_drop_position(struct service_copy *service);
 struct service_selection {
     bool (*copies_topic)(void *context, const char *topic);
     void *context;
-    bool is_whole; /* the copy is meant to have all topics */
+    bool has_all_topics; /* the copy is meant to have all topics */
 };
 
 /* A service needs all of its topics. One without topics belongs to the cluster as a whole. */

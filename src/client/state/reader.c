@@ -73,8 +73,8 @@ static int16_t locate(struct state_reader *reader, struct admin *admin) {
 
     /* Services try their topics with the login of any user, who has not asked for them. */
     struct kstr name = kstr_of(reader->topic->name);
-    bool is_first_look = !reader->exists && !reader->is_valid;
-    if (is_first_look && !reader->logs_denial && !hidden_move_last(admin, ACL_TOPIC, &name, 1))
+    bool is_first_read = !reader->exists && !reader->is_valid;
+    if (is_first_read && !reader->logs_denial && !hidden_move_last(admin, ACL_TOPIC, &name, 1))
         return KERR_TOPIC_AUTHORIZATION_FAILED;
 
     int16_t code = find_leaders(reader, admin);

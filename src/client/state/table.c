@@ -175,7 +175,7 @@ static int16_t read_to_end(struct state_table *table, struct admin *admin, struc
     table->exists = reader->exists;
     table->is_mirror = reader->is_mirror;
     table->id = reader->leaders.at[0].topic_id;
-    table->is_whole = !reader->has_open_transaction;
+    table->is_complete = !reader->has_open_transaction;
     table->complete_ms = table->exists ? began_ms : 0;
     return 0;
 }
@@ -193,7 +193,7 @@ int16_t state_table_lock(struct state_table *table, struct admin *admin, int max
 
         int16_t code = read_to_end(table, admin, message);
         bool is_late = is_out_of_time(table, until_ms);
-        if (!code && (table->is_whole || is_late)) return 0;
+        if (!code && (table->is_complete || is_late)) return 0;
 
         mutex_unlock(&table->lock);
         if (code && (is_late || !state_is_retriable(code))) return code;
@@ -254,7 +254,7 @@ struct change {
 static int16_t append_batch(const struct change *change, struct state_batch *batch, int64_t *offset) {
     const struct state_table *table = change->table;
     const char *name = table->topic.name;
-    if (!table->is_whole)
+    if (!table->is_complete)
         return state_say(change->message, KERR_REQUEST_TIMED_OUT, "a transaction is open in the topic %s",
                          name);
 

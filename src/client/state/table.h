@@ -46,7 +46,7 @@ struct state_table {
 
     struct mutex lock; /* protects the fields below */
     bool exists;
-    bool is_whole;    /* no open transaction has kept the last read from the end */
+    bool is_complete; /* no open transaction has kept the last read from the end */
     uint64_t version; /* grows with each change */
     struct uuid id;
     struct hashmap entries; /* key → struct state_entry */

@@ -118,10 +118,10 @@ static bool is_of_group(const struct candidate *c, const struct registry_version
 }
 
 static void check_reads(struct check *k, const struct schema *reader, const struct schema *writer) {
-    size_t told = k->count;
+    size_t count_before = k->count;
     bool reads = schema_reads(
         reader, writer, &(struct schema_conflicts){tell, k, reader == k->candidate->parsed, k->is_lenient});
-    if (!reads && told == k->count) k->count++;
+    if (!reads && count_before == k->count) k->count++;
 }
 
 static void check_version(struct check *k, const char *level, const struct registry_version *v) {

@@ -1,4 +1,4 @@
-/* Settings of brokers and groups that are accepted, as in Apache Kafka, but that a user should be told have
+/* Settings of brokers and groups that are accepted, as in Apache Kafka, but that a user should be warned have
  * no effect. Pure. */
 #ifndef OTTLA_KAFKA_CONFIG_UNSUPPORTED_H
 #define OTTLA_KAFKA_CONFIG_UNSUPPORTED_H

@@ -73,7 +73,7 @@ struct group_facts {
     int32_t brief_runs;       /* if members keep being replaced at once, and going again soon; else 0 */
     int64_t commit_gap_ms;    /* how often it used to commit; 0: not known */
     int32_t exceeded_poll_ms; /* the max.poll.interval.ms that seems to have made them leave; or 0 */
-    const struct describe_causes_response_progress *told; /* as reported by the coordinator; may be NULL */
+    const struct describe_causes_response_progress *reported; /* by the coordinator; may be NULL */
 };
 
 /* The records that waited one stall threshold ago, half of it ago, and now. All 0: not known. */
@@ -102,7 +102,7 @@ struct queue_facts {
 };
 
 struct partition_facts {
-    const struct describe_causes_response_partition *told; /* as reported by the coordinator; may be NULL */
+    const struct describe_causes_response_partition *reported; /* by the coordinator; may be NULL */
     int64_t offset;  /* the committed one, or a share group's start; -1: none */
     int64_t records; /* that wait; without an offset: all that the partition has. -1: not known */
     /* how long the next one has waited, by its leader's clock if the leader reports it */

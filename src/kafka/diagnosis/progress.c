@@ -28,34 +28,35 @@ uint32_t progress_client_key(struct kstr client, struct kstr host) {
 
 /* ---- the coordinator ---- */
 
-struct group_facts progress_group_facts(const struct describe_causes_response_progress *told, bool is_share) {
-    struct group_facts g = {.told = told,
-                            .members = told->members,
-                            .recent_rebalances = told->recent_rebalances,
-                            .rebalancing = told->rebalancing,
+struct group_facts progress_group_facts(const struct describe_causes_response_progress *reported,
+                                        bool is_share) {
+    struct group_facts g = {.reported = reported,
+                            .members = reported->members,
+                            .recent_rebalances = reported->recent_rebalances,
+                            .rebalancing = reported->rebalancing,
                             .is_share = is_share,
                             .has_offsets = is_share, /* its members commit nothing */
-                            .knows_assignment = told->knows_assignment,
-                            .awake_ms = told->awake_ms,
-                            .stall_threshold_ms = told->stall_threshold_ms,
-                            .rebalanced_ms = told->rebalanced_ms,
-                            .settled_ms = told->settled_ms,
-                            .left_ms = told->left_ms,
-                            .timed_out = told->timed_out,
-                            .rebalancing_ms = told->rebalancing_ms,
-                            .is_routine = told->is_routine,
-                            .expulsions = told->expulsions,
-                            .brief_runs = told->brief_runs,
-                            .commit_gap_ms = told->commit_gap_ms,
-                            .exceeded_poll_ms = told->exceeded_poll_ms,
+                            .knows_assignment = reported->knows_assignment,
+                            .awake_ms = reported->awake_ms,
+                            .stall_threshold_ms = reported->stall_threshold_ms,
+                            .rebalanced_ms = reported->rebalanced_ms,
+                            .settled_ms = reported->settled_ms,
+                            .left_ms = reported->left_ms,
+                            .timed_out = reported->timed_out,
+                            .rebalancing_ms = reported->rebalancing_ms,
+                            .is_routine = reported->is_routine,
+                            .expulsions = reported->expulsions,
+                            .brief_runs = reported->brief_runs,
+                            .commit_gap_ms = reported->commit_gap_ms,
+                            .exceeded_poll_ms = reported->exceeded_poll_ms,
                             .keeps_restarting =
-                                told->restarts_ms >= 0 &&
-                                told->restarts_ms / RESTART_THRESHOLDS < told->stall_threshold_ms,
-                            .restarts_ms = told->restarts_ms};
+                                reported->restarts_ms >= 0 &&
+                                reported->restarts_ms / RESTART_THRESHOLDS < reported->stall_threshold_ms,
+                            .restarts_ms = reported->restarts_ms};
 
-    for (int32_t t = 0; t < told->topics_n && !g.has_offsets; t++)
-        for (int32_t i = 0; i < told->topics[t].partitions_n; i++)
-            g.has_offsets |= told->topics[t].partitions[i].offset >= 0;
+    for (int32_t t = 0; t < reported->topics_n && !g.has_offsets; t++)
+        for (int32_t i = 0; i < reported->topics[t].partitions_n; i++)
+            g.has_offsets |= reported->topics[t].partitions[i].offset >= 0;
     return g;
 }
 
@@ -74,25 +75,25 @@ bool progress_is_read_from_outside(const struct describe_causes_response_topic *
 
 void progress_take_commit(const struct group_facts *g, struct partition_facts *p,
                           const struct describe_causes_response_topic *topic,
-                          const struct describe_causes_response_partition *told) {
-    p->told = told;
+                          const struct describe_causes_response_partition *reported) {
+    p->reported = reported;
     p->subscribed = topic->subscribed;
     p->was_unsubscribed = topic->was_unsubscribed;
-    p->is_unassigned = g->knows_assignment && !told->member;
-    p->still_ms = told->offset < 0 ? assigned_ms(g) : told->still_ms;
-    p->from_outside = told->from_outside;
-    p->rewinds = told->rewinds;
+    p->is_unassigned = g->knows_assignment && !reported->member;
+    p->still_ms = reported->offset < 0 ? assigned_ms(g) : reported->still_ms;
+    p->from_outside = reported->from_outside;
+    p->rewinds = reported->rewinds;
 
     p->outside_ran_ms = topic->outside_ran_ms;
     p->has_outside_readers = progress_is_read_from_outside(topic, g->stall_threshold_ms);
-    if (p->has_outside_readers && told->offset < 0) {
+    if (p->has_outside_readers && reported->offset < 0) {
         p->is_unassigned = true;
         p->still_ms = topic->outside_ran_ms;
     }
-    if (told->offset < 0) return;
+    if (reported->offset < 0) return;
 
-    if (told->offset != p->offset) p->deleted = 0; /* it has just committed */
-    p->offset = told->offset;
+    if (reported->offset != p->offset) p->deleted = 0; /* it has just committed */
+    p->offset = reported->offset;
 }
 
 /* ---- the leader ---- */
@@ -101,10 +102,10 @@ void progress_take_commit(const struct group_facts *g, struct partition_facts *p
  * threads, of which one hangs. */
 static void ask_for_fetches(const struct group_facts *g, const struct partition_facts *p,
                             struct describe_causes_request_position *at) {
-    int32_t member = p->told->member;
-    if (g->is_share || p->rewinds || member < 1 || member > g->told->readers_n) return;
+    int32_t member = p->reported->member;
+    if (g->is_share || p->rewinds || member < 1 || member > g->reported->readers_n) return;
 
-    const struct describe_causes_response_reader *reader = &g->told->readers[member - 1];
+    const struct describe_causes_response_reader *reader = &g->reported->readers[member - 1];
     if (reader->commits) return;
     at->consumer =
         (struct describe_causes_request_consumer){.key = progress_client_key(reader->client, reader->host),
@@ -127,10 +128,10 @@ struct describe_causes_request_position progress_question(const struct group_fac
         at.header_after_ms = g->stall_threshold_ms;
     if (had_members && p->offset < 0) at.assigned_ms = p->still_ms - g->stall_threshold_ms / START_SHARE;
     if (g->awake_ms >= g->stall_threshold_ms) at.trend_ms = g->stall_threshold_ms;
-    if (!p->told) return at;
+    if (!p->reported) return at;
 
-    at.first_commit = p->told->first_commit;
-    at.seen_offset = p->told->seen_offset;
+    at.first_commit = p->reported->first_commit;
+    at.seen_offset = p->reported->seen_offset;
     if (!at.seen_offset) ask_for_fetches(g, p, &at);
     return at;
 }
@@ -158,8 +159,8 @@ static void take_missed_reads(struct partition_facts *p, const record *r, int64_
     for (int32_t i = 0; i < r->missed_reads_n; i++) p->was_missed |= r->missed_reads[i].offset >= p->offset;
 
     int64_t of_client = 0;
-    for (int32_t k = 0; p->told && k < p->told->jumps_n; k++) {
-        const struct describe_causes_response_jump *jump = &p->told->jumps[k];
+    for (int32_t k = 0; p->reported && k < p->reported->jumps_n; k++) {
+        const struct describe_causes_response_jump *jump = &p->reported->jumps[k];
         int64_t most = 0;
 
         for (int32_t i = 0; i < r->missed_reads_n; i++) {
@@ -227,9 +228,9 @@ static void take_committed(const struct group_facts *g, struct partition_facts *
     p->was_in_backlog = r->last_read_ms - p->still_ms >= g->stall_threshold_ms;
     p->began_with_old_records =
         g->awake_ms >= 0 && r->first_read_ms > g->awake_ms + g->stall_threshold_ms / 100;
-    if (p->told)
-        take_trend(p, r, distance(p->told->moved_since_earlier, p->offset),
-                   distance(p->told->moved_since_earliest, p->offset));
+    if (p->reported)
+        take_trend(p, r, distance(p->reported->moved_since_earlier, p->offset),
+                   distance(p->reported->moved_since_earliest, p->offset));
 }
 
 static void take_uncommitted(const struct group_facts *g, struct partition_facts *p, const record *r) {
@@ -241,7 +242,7 @@ static void take_uncommitted(const struct group_facts *g, struct partition_facts
 
 static void take_read_ahead(struct partition_facts *p, const record *r) {
     if (p->offset < 0) p->records = p->stored;
-    if (!p->told || r->read_ahead > p->records) return;
+    if (!p->reported || r->read_ahead > p->records) return;
 
     p->read_ahead = r->read_ahead;
     p->age_ms = r->waited_ms;
@@ -250,7 +251,7 @@ static void take_read_ahead(struct partition_facts *p, const record *r) {
     if (p->offset >= 0) p->uncommitted_ms = r->uncommitted_ms;
 
     /* Whether deleted records are lost depends on how old the commit is. */
-    if (!p->deleted) p->still_ms = r->read_still_ms >= 0 ? r->read_still_ms : p->told->committed_ms;
+    if (!p->deleted) p->still_ms = r->read_still_ms >= 0 ? r->read_still_ms : p->reported->committed_ms;
 }
 
 void progress_take_answer(const struct group_facts *g, struct partition_facts *p, const record *answer,

@@ -10,17 +10,18 @@
 /* Matches a member with its fetches; never 0. host: as Java prints it, with or without the slash. */
 uint32_t progress_client_key(struct kstr client, struct kstr host);
 
-/* The facts borrow `told`. */
-struct group_facts progress_group_facts(const struct describe_causes_response_progress *told, bool is_share);
+/* The facts borrow `reported`. */
+struct group_facts progress_group_facts(const struct describe_causes_response_progress *reported,
+                                        bool is_share);
 
 /* Are consumers without membership, as with assign(), at work in some of its partitions? */
 bool progress_is_read_from_outside(const struct describe_causes_response_topic *topic,
                                    int64_t stall_threshold_ms);
 
-/* Adds to `p`, which borrows `told`. */
+/* Adds to `p`, which borrows `reported`. */
 void progress_take_commit(const struct group_facts *g, struct partition_facts *p,
                           const struct describe_causes_response_topic *topic,
-                          const struct describe_causes_response_partition *told);
+                          const struct describe_causes_response_partition *reported);
 
 /* The question borrows the names. It lets the leader read its disk only if the verdict can depend on that. */
 struct describe_causes_request_position progress_question(const struct group_facts *g,

@@ -194,10 +194,10 @@ static bool take_hex(struct kstr *text, int digits_max, uint64_t *number) {
 static bool take_epoch(struct kstr *text, struct reader_position *position) {
     struct epoch_start last = reader_position_last_epoch(position), next;
     int64_t epoch;
-    bool is_whole = take_word(text, ":") && take_number(text, INT32_MAX, &epoch) && take_word(text, ".") &&
+    bool is_valid = take_word(text, ":") && take_number(text, INT32_MAX, &epoch) && take_word(text, ".") &&
                     take_number(text, position->offset - 1, &next.offset) && take_word(text, ".") &&
                     take_hex(text, 16, &next.tag);
-    if (!is_whole || epoch <= last.epoch || next.offset <= last.offset) return false;
+    if (!is_valid || epoch <= last.epoch || next.offset <= last.offset) return false;
 
     next.epoch = (int32_t)epoch;
     position->epochs[position->epochs_n++] = next;

@@ -93,7 +93,7 @@ static bool only_describes(const struct acl_rule *rule) {
 struct overlap {
     struct acl_region *regions;
     int n;
-    bool is_whole; /* the rule lies within the one region. Otherwise the regions lie within the rule. */
+    bool is_contained; /* the rule lies within the one region. Otherwise the regions lie within the rule. */
 };
 
 static struct overlap find_overlap(const struct acl_regions *regions, const struct acl_rule *rule) {
@@ -237,7 +237,7 @@ static struct acl_skipped copy_rule(struct pass *pass, const struct acl_regions 
     struct acl_skipped outcome = {.rule = *rule, .why = objection};
     for (int i = 0; i < overlap.n; i++) {
         struct acl_region *region = &overlap.regions[i];
-        struct acl_rule whole = narrow(*rule, region), part = overlap.is_whole ? *rule : whole;
+        struct acl_rule whole = narrow(*rule, region), part = overlap.is_contained ? *rule : whole;
         region->is_covered |= !acl_rule_compare(&part, &whole);
 
         if (objection != ACL_SKIP_NONE) {
@@ -251,7 +251,7 @@ static struct acl_skipped copy_rule(struct pass *pass, const struct acl_regions 
         if (why < outcome.why) outcome.why = why;
     }
 
-    if (!overlap.is_whole && (outcome.why == ACL_SKIP_NONE || (!overlap.n && rule->type == ACL_TOPIC)))
+    if (!overlap.is_contained && (outcome.why == ACL_SKIP_NONE || (!overlap.n && rule->type == ACL_TOPIC)))
         outcome.why = explain_remainder(pass->scope, rule, overlap.n > 0);
     outcome.is_narrowed |= outcome.why == ACL_SKIP_NARROWED;
     return outcome;

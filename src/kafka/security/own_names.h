@@ -63,7 +63,7 @@ const char *internal_topic_holds(const char *name, int32_t len);
 
 /* What a broker reports about a name (DescribeCauses). */
 enum ownership {
-    OWNERSHIP_NOT_TOLD = -1, /* by an older ottla */
+    OWNERSHIP_UNKNOWN = -1, /* by an older ottla */
     OWNERSHIP_NO_AUTHORIZER,
     OWNERSHIP_ORDINARY,
     OWNERSHIP_OWN,

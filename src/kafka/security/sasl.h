@@ -74,7 +74,7 @@ struct sasl_server {
     bool by_token;
     char *requester;    /* who requested that token; otherwise NULL */
     int64_t expires_ms; /* when the credential ends, since 1970; INT64_MAX: it does not */
-    /* After a refusal: what the client may be told; "": only that it was refused. */
+    /* After a refusal: what may be sent to the client; "": only that it was refused. */
     char why[SASL_WHY];
     const char *hint; /* for the log, beside that; or NULL */
 };
@@ -135,7 +135,7 @@ extern const struct sasl_mechanism sasl_plain, sasl_scram_256, sasl_scram_512, s
 
 /* Its time depends only on the length of the given input. */
 bool sasl_secret_is(const char *secret, const void *given, size_t n);
-/* OE_INVALID, with what the peer may be told. */
+/* OE_INVALID, with a reason that may be sent to the peer. */
 int sasl_refuse(char why[SASL_WHY], const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

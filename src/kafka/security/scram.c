@@ -298,13 +298,13 @@ static int server_first(struct scram_server *c, const struct sasl_users *users, 
     return good ? OE_AGAIN : OE_INVALID;
 }
 
-/* It has to be the one that the client was told. */
+/* It has to be the one that was sent to the client. */
 static bool is_nonce(struct scram_server *c, struct kstr nonce) {
-    const char *told = c->s.messages.s + c->s.nonce_at;
+    const char *sent_nonce = c->s.messages.s + c->s.nonce_at;
     size_t n = c->s.nonce_len, len = (size_t)nonce.len;
-    if (len > n && !memcmp(nonce.s + len - n, told, n))
+    if (len > n && !memcmp(nonce.s + len - n, sent_nonce, n))
         c->base.hint = "the client repeats its nonce, as librdkafka does before 2.6.1: update it";
-    return len == n && !memcmp(nonce.s, told, n);
+    return len == n && !memcmp(nonce.s, sent_nonce, n);
 }
 
 /* "c=BASE64,r=NONCE[,extensions],p=BASE64"; without: all before the last comma. */

@@ -16,7 +16,7 @@
 #include "node/storage/repair/loss.h"
 
 enum {
-    FIRST_TOLD_ID = -2,  /* the producer id that stands for a count of 0; -1 means "no producer" */
+    FIRST_COUNT_ID = -2, /* the producer id that stands for a count of 0; -1 means "no producer" */
     HOLD_MS = 10 * 60000 /* after a follower's last fetch; a throttle may make it pause for long */
 };
 
@@ -44,16 +44,16 @@ int64_t purges_hold_from(const struct replica *p) {
 
 void purges_tell(const struct purges *purges, struct fetch_response_aborted_transaction *to) {
     fetch_response_aborted_transaction_init(to);
-    to->producer_id = FIRST_TOLD_ID - purges->count;
+    to->producer_id = FIRST_COUNT_ID - purges->count;
     to->first_offset = purges->end;
 }
 
 /* False: the leader does not report its purges. */
 static bool read_purges(const struct fetch_response_partition_data *answer, struct purges *purges) {
-    const struct fetch_response_aborted_transaction *told = answer->aborted_transactions;
-    if (answer->aborted_transactions_n != 1 || told->producer_id > FIRST_TOLD_ID) return false;
+    const struct fetch_response_aborted_transaction *reported = answer->aborted_transactions;
+    if (answer->aborted_transactions_n != 1 || reported->producer_id > FIRST_COUNT_ID) return false;
 
-    *purges = (struct purges){.end = told->first_offset, .count = FIRST_TOLD_ID - told->producer_id};
+    *purges = (struct purges){.end = reported->first_offset, .count = FIRST_COUNT_ID - reported->producer_id};
     return true;
 }
 
@@ -123,19 +123,19 @@ enum gap_verdict purges_judge(struct purge_evidence *e, struct replica *p,
     int64_t end = log_end_offset(log);
 
     struct purges leaders = {.end = INT64_MAX, .count = -1};
-    bool told = read_purges(answer, &leaders);
+    bool reported = read_purges(answer, &leaders);
 
     /* Cleaners stay below the high watermark, and tiered topics are not compacted. A leader whose high
      * watermark a crash has set back reports its purges above it, too. Other gaps up there are usual:
      * validation leaves them, and mirrors copy them. */
-    bool is_past_cleaner = !told && end >= answer->high_watermark;
+    bool is_past_cleaner = !reported && end >= answer->high_watermark;
     if (is_past_cleaner && !p->gaps_in_doubt) e->first_copy = false;
     if (is_past_cleaner || log_config(log)->remote_storage) return GAPS_HARMLESS;
 
     bool none_since = e->has_count && e->count == leaders.count;
-    bool proven = is_blank(log) || (told && (end >= leaders.end || none_since));
+    bool proven = is_blank(log) || (reported && (end >= leaders.end || none_since));
     if (proven) {
-        e->has_count = told;
+        e->has_count = reported;
         e->count = leaders.count;
     }
 
@@ -143,7 +143,7 @@ enum gap_verdict purges_judge(struct purge_evidence *e, struct replica *p,
     if (gaps_end < 0) return GAPS_HARMLESS;
 
     enum gap_verdict verdict = GAPS_HARMLESS;
-    if (!proven) verdict = told ? GAPS_HARMFUL : judge_by_time(e, p, connection_losses);
+    if (!proven) verdict = reported ? GAPS_HARMFUL : judge_by_time(e, p, connection_losses);
     if (verdict == GAPS_IN_DOUBT && !p->gaps_in_doubt && log_set_unconfirmed(p->log, true))
         verdict = GAPS_HARMFUL; /* a restart would forget the doubt */
     if (verdict == GAPS_HARMFUL) return verdict;

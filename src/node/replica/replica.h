@@ -132,7 +132,7 @@ struct replica {
     struct topic *later;      /* control thread: the role to take once the log is recovered */
     int route;                /* control thread: the route over which it follows (routes.h), or -1 */
     bool removed;             /* control thread: it is in no table any more, and will be deleted */
-    bool told_to_rebuild;     /* control thread: its fetcher has been notified that its log lacks files */
+    bool rebuild_notified;    /* control thread: its fetcher has been notified that its log lacks files */
     bool steps_aside;         /* control thread: it is damaged, and the controller must not let it lead */
     int64_t stepped_aside_ms; /* control thread: when it last did so; monotonic, 0: never */
     struct missed_reads *missed_reads; /* missed_reads.h; NULL: there were none */

@@ -75,7 +75,7 @@ int role_begin_epoch(struct replica *p, int64_t now_ms) {
     int aborted = log_abort_former_transactions(log, p->leader_epoch, now_ms);
     if (aborted <= 0) return aborted;
 
-    LOG_INFO("replica", "%s: goes on from a copy; open transactions that were aborted: %d", log_name(log),
+    LOG_INFO("replica", "%s: continues from a copy; open transactions that were aborted: %d", log_name(log),
              aborted);
     replica_advance(p);
     return 0;

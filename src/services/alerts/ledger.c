@@ -48,7 +48,7 @@ static struct note *put(struct ledger *o, const struct alert *a, const char *clu
     free(n->cluster);
     n->cluster = alert_text(cluster);
     n->ends_ms = 0;
-    n->told = n->gone = false;
+    n->delivered = n->gone = false;
     hashmap_put(&o->notes, n->alert.id, ALERT_ID, n);
     return n;
 }
@@ -79,10 +79,10 @@ static void apply_note(struct ledger *o, struct judge *judge, const char *id, bo
     }
 
     const char *cluster = jvalue_text(jvalue_get(object, "cluster"));
-    const struct jvalue *told = jvalue_get(object, "told");
+    const struct jvalue *delivered = jvalue_get(object, "told");
     int64_t ends;
     struct alert a;
-    if (!cluster || !jvalue_is_bool(told)) return;
+    if (!cluster || !jvalue_is_bool(delivered)) return;
     if (!jvalue_integer(jvalue_get(object, "ends"), 0, TIME_MOST_MS, &ends) || !alert_read(&a, object))
         return;
 
@@ -93,7 +93,7 @@ static void apply_note(struct ledger *o, struct judge *judge, const char *id, bo
     alert_free(&a);
     if (!n) return;
     n->ends_ms = ends;
-    n->told = told->kind == J_TRUE;
+    n->delivered = delivered->kind == J_TRUE;
     if (ends) judge_doubt(judge, &n->alert, mono_ms);
 }
 
@@ -164,7 +164,7 @@ static bool note_ends(struct ledger *o, const struct ledger_facts *f, bool may) 
         struct note *n = e->value;
         if (n->gone || hashmap_get(&f->judge->rules[n->alert.rule].alerts, n->alert.id, ALERT_ID)) continue;
         bool ends = !n->ends_ms && (n->confirmed || judge_is_over(f->judge, &n->alert, n->noticed_ms));
-        bool is_void = (ends || n->ends_ms) && !n->told && is_silenced(n, f);
+        bool is_void = (ends || n->ends_ms) && !n->delivered && is_silenced(n, f);
         news |= ends || is_void;
         if (!may || !(ends || is_void)) continue;
         n->ends_ms = f->now.wall_ms > n->alert.starts_ms ? f->now.wall_ms : n->alert.starts_ms + 1;
@@ -213,7 +213,7 @@ static struct state_record note_record(const struct ledger *o, const struct note
     alert_write(&j, &n->alert);
     json_text(&j, "cluster", n->cluster);
     json_int(&j, "ends", n->ends_ms);
-    json_bool(&j, "told", n->told);
+    json_bool(&j, "told", n->delivered);
     json_close(&j, '}');
     return json_record(a, key, &j);
 }
@@ -253,8 +253,8 @@ enum wanted { NEW, RESOLVED, OLD };
 /* A silence holds back news of an alert, but not the end of one that the receiver knows. */
 static bool is_wanted(const struct note *n, enum wanted wanted, const struct ledger_facts *f) {
     if (n->gone) return false;
-    if (wanted == RESOLVED) return n->told && n->ends_ms;
-    return (wanted == NEW ? !n->told : n->told && !n->ends_ms) && !is_silenced(n, f);
+    if (wanted == RESOLVED) return n->delivered && n->ends_ms;
+    return (wanted == NEW ? !n->delivered : n->delivered && !n->ends_ms) && !is_silenced(n, f);
 }
 
 static bool is_due(const struct note *n, enum wanted wanted, const struct ledger_facts *f) {
@@ -294,7 +294,7 @@ bool ledger_retry(const struct ledger *o, const struct ledger_facts *f, struct m
         if (!n->retry_turn || (first && first->retry_turn < n->retry_turn)) continue;
         if (is_due(n, NEW, f) || is_due(n, RESOLVED, f)) first = n;
     }
-    return first && gather(o, f, first->told ? RESOLVED : NEW, first->retry_turn, &(size_t){0}, m);
+    return first && gather(o, f, first->delivered ? RESOLVED : NEW, first->retry_turn, &(size_t){0}, m);
 }
 
 bool ledger_repeat(const struct ledger *o, const struct ledger_facts *f, size_t *at,
@@ -313,7 +313,7 @@ void ledger_delivered(struct ledger *o, const struct message_alerts *m) {
         struct note *n = find_original(o, &m->notes[i]);
         if (!n) continue;
         n->retry_turn = 0;
-        n->told = !m->resolved;
+        n->delivered = !m->resolved;
         n->gone = m->resolved && n->ends_ms; /* otherwise it has begun to fire again meanwhile */
         n->changes++;
     }

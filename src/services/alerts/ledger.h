@@ -3,7 +3,7 @@
  *
  * Each alert has a note:
  *
- *   fires --> not told -- delivered --> told -- is over --> ends -- delivered --> (gone)
+ *   fires --> pending -- delivered --> known -- is over --> ends -- delivered --> (gone)
  *
  * An alert that is over before it was sent is still delivered, first as firing and then as resolved. So a
  * receiver that was down misses nothing, and there is never more than one note for an alert.
@@ -28,7 +28,7 @@ struct note {
     struct alert alert;
     char *cluster;   /* its label, which must not change before the alert is resolved */
     int64_t ends_ms; /* since 1970; 0: it fires */
-    bool told;
+    bool delivered;
     /* not saved: */
     bool gone;
     bool is_test;                    /* it has no rule, and is in no ledger */

@@ -32,8 +32,8 @@ static bool add_escaped(struct strbuf *to, const char *text) {
 static void write_text(struct json *j, const char *text, const char *instead) {
     struct strbuf escaped;
     strbuf_init(&escaped, SIZE_MAX / 2);
-    bool is_whole = add_escaped(&escaped, text);
-    json_text(j, "text", is_whole || !instead ? strbuf_str(&escaped) : instead);
+    bool is_complete = add_escaped(&escaped, text);
+    json_text(j, "text", is_complete || !instead ? strbuf_str(&escaped) : instead);
     strbuf_free(&escaped);
 }
 

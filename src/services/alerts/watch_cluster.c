@@ -48,7 +48,7 @@ static void end_delay_on_failure(struct watch *w, started_brokers *started, cons
     int64_t for_ms = w->judge.values[rule_find("NodeDown")].for_ms;
     vec_each (broker, started) {
         const struct seen_node *node = probe_find_node(seen, broker->id);
-        bool is_down = !seen->reached || (node && node_is_away(node));
+        bool is_down = !seen->reached || (node && node_is_unreachable(node));
 
         broker->down_ms = is_down ? sooner(broker->down_ms, now_ms) : INT64_MAX;
         if (is_down && now_ms - broker->down_ms >= for_ms) w->judge.quiet_until_ms = now_ms;

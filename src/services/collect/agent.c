@@ -56,7 +56,7 @@ struct agent {
 
     /* while something fails */
     struct strbuf why;
-    int64_t failing_since_ms, told_ms; /* monotonic; 0: nothing fails, or it has not been reported */
+    int64_t failing_since_ms, logged_ms; /* monotonic; 0: nothing fails, or it has not been reported */
     int pause_ms;
 
     struct agent_status status;
@@ -83,7 +83,7 @@ static void write_status_file(struct agent *a) {
 }
 
 static void publish_status(struct agent *a) {
-    a->status.problem = a->told_ms ? strbuf_str(&a->why) : NULL;
+    a->status.problem = a->logged_ms ? strbuf_str(&a->why) : NULL;
     a->status.waiting = a->batch.entries.n;
     status_gather(&a->status, a->inputs, a->inputs_n);
     a->status_due_ms = clock_mono_ms() + STATUS_MS + (int64_t)STATUS_MS_PER_ROW * a->status.rows.n;
@@ -119,9 +119,9 @@ static int pause_after(struct agent *a, int err) {
         return err;
     }
 
-    if (failing_ms >= GRACE_MS && (!a->told_ms || now_ms - a->told_ms >= RETELL_MS)) {
+    if (failing_ms >= GRACE_MS && (!a->logged_ms || now_ms - a->logged_ms >= RETELL_MS)) {
         LOG_WARN("collect", "waiting: %s", strbuf_str(&a->why));
-        a->told_ms = now_ms;
+        a->logged_ms = now_ms;
     }
     refresh_inputs(a);
     if (now_ms >= a->status_due_ms) publish_status(a);
@@ -142,8 +142,8 @@ static int persist(struct agent *a, int (*attempt)(struct agent *a)) {
         if (err) return err;
     }
 
-    if (a->told_ms) LOG_INFO("collect", "sending again");
-    a->failing_since_ms = a->told_ms = a->pause_ms = 0;
+    if (a->logged_ms) LOG_INFO("collect", "sending again");
+    a->failing_since_ms = a->logged_ms = a->pause_ms = 0;
     return 0;
 }
 

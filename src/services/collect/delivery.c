@@ -180,10 +180,10 @@ static void read_topic_config(struct delivery *d) {
     for (int32_t i = 0; is_known && i < response.results->configs_n; i++) {
         struct kstr key = response.results->configs[i].name, value = response.results->configs[i].value;
         if (kstr_is(key, "max.message.bytes") && value.len > 0) number_parse(value, 0, INT32_MAX, &limit);
-        if (!kstr_is(key, "cleanup.policy") || value.len <= 0 || d->has_told_of_compaction) continue;
+        if (!kstr_is(key, "cleanup.policy") || value.len <= 0 || d->has_warned_of_compaction) continue;
 
-        d->has_told_of_compaction = memmem(value.s, (size_t)value.len, "compact", strlen("compact"));
-        if (d->has_told_of_compaction)
+        d->has_warned_of_compaction = memmem(value.s, (size_t)value.len, "compact", strlen("compact"));
+        if (d->has_warned_of_compaction)
             LOG_WARN("collect", "topic %s is compacted: it will keep only the last line of each log",
                      d->topic);
     }
@@ -302,7 +302,7 @@ static int16_t mark_as_part(struct slicer *w, struct producer_record *record, in
 static int16_t add_entry(struct slicer *w, const struct batch_entry *entry) {
     int16_t code = entry->label == w->label ? 0 : use_label(w, entry->label);
     struct kbytes rest = {(const uint8_t *)agent_batch_bytes(w->batch, entry->value), entry->value.len};
-    bool is_whole = !entry->part && rest.len <= w->room;
+    bool is_complete = !entry->part && rest.len <= w->room;
     if (rest.len < 0) rest.p = NULL;
     w->wire_bytes += agent_batch_wire_bytes(w->batch, entry);
 
@@ -312,7 +312,7 @@ static int16_t add_entry(struct slicer *w, const struct batch_entry *entry) {
         record.value = (struct kbytes){rest.p, is_last ? rest.len : w->room};
         record.timestamp = w->delivery->ignores_times ? w->batch->now_ms : entry->timestamp;
 
-        if (!is_whole)
+        if (!is_complete)
             code = mark_as_part(w, &record, entry->part ? entry->part : piece,
                                 is_last && (!entry->part || entry->is_last_part));
         vec_push(&w->records, record);

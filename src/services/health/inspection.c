@@ -77,7 +77,7 @@ const char *inspection_broker_state(const struct probe_result *probe, int32_t id
     const struct seen_node *node = probe_find_node(probe, id);
     if (node && node->decommissioned) return "decommissioned";
     if (is_fenced || (node && node->fenced)) return "down";
-    return !probe->reached || (node && node_is_away(node)) ? "does not answer" : "running";
+    return !probe->reached || (node && node_is_unreachable(node)) ? "does not answer" : "running";
 }
 
 static bool all_brokers_answer(const struct probe_result *probe) {
@@ -189,11 +189,11 @@ static bool may_have_connectors(struct inspection *in) {
     struct describe_causes_response r;
     describe_causes_request_init(&q);
     q.wants_services = true;
-    bool is_told = survey_ask(&in->surveyor, in->admin, -1, API_DESCRIBE_CAUSES, 0, &q, &r);
+    bool is_reported = survey_ask(&in->surveyor, in->admin, -1, API_DESCRIBE_CAUSES, 0, &q, &r);
 
     for (const struct seen_topic *t = in->survey.topics; t < in->survey.topics + in->survey.topics_n; t++) {
         bool has_configs = !strcmp(t->name, state_topics[STATE_CONNECT_CONFIGS].name) ||
-                           (is_told && r.connect_topics_n > 0 && kstr_is(r.connect_topics[0], t->name));
+                           (is_reported && r.connect_topics_n > 0 && kstr_is(r.connect_topics[0], t->name));
         if (has_configs && t->written) return true;
     }
     return false;

@@ -101,7 +101,7 @@ static bool is_reported(const struct inspection *in, const struct hashmap *offli
     /* A controller stays registered after it has left the quorum, and the probe does not list it. */
     int32_t id = (int32_t)strtol(spot.value, NULL, 10);
     const struct seen_node *node = probe_find_node(&in->probe, id);
-    return !node || node_is_away(node);
+    return !node || node_is_unreachable(node);
 }
 
 /* What a node does not tell may concern any topic or group. */

@@ -164,10 +164,10 @@ int why_add_verdict(const struct inspection *in, struct explanation *x) {
     x->findings_n = 0;
 
     /* An effect brings its cause along. */
-    const struct finding *untold_cause = NULL;
+    const struct finding *pending_cause = NULL;
     for (int32_t i = 0; i < v.n; i++) {
         const struct finding *f = &v.findings[i];
-        if (!f->effect_of) untold_cause = f;
+        if (!f->effect_of) pending_cause = f;
         if (!concerns_focus(in, x, f, v.alerts[i])) continue;
 
         if (x->lag && v.alerts[i] && has_label(v.alerts[i], LABEL_GROUP, x->name)) {
@@ -175,9 +175,9 @@ int why_add_verdict(const struct inspection *in, struct explanation *x) {
             x->lag->has_instance_conflict |= !strcmp(f->cause, "GroupInstanceConflict");
         }
 
-        if (untold_cause) append_in_detail(x, untold_cause, details, details_n);
+        if (pending_cause) append_in_detail(x, pending_cause, details, details_n);
         if (f->effect_of) append_in_detail(x, f, details, details_n);
-        untold_cause = NULL;
+        pending_cause = NULL;
     }
 
     for (int32_t i = 0; i < details_n; i++)

@@ -1,4 +1,4 @@
-/* What the web process is told about the reverse proxies in front of it: the addresses that visitors use, and
+/* The web process's settings for the reverse proxies in front of it: the addresses that visitors use, and
  * whose word it takes for a visitor's own address (docs/reference/security/console-access.md). Pure. */
 #ifndef OTTLA_SERVICES_HOST_PROXY_SETTINGS_H
 #define OTTLA_SERVICES_HOST_PROXY_SETTINGS_H

@@ -53,7 +53,7 @@ struct web_user {
     struct client_pool pools[SERVICES];
     int held;
     int64_t checked_ms; /* when the last check began, or the login */
-    int checks;         /* that are going on */
+    int checks;         /* in progress */
     bool is_revoked;    /* a check has failed, for good */
     int64_t until_ms;   /* in by_login; 0: it is not there */
 };
@@ -76,8 +76,8 @@ struct web_users {
     struct web_user *everybody; /* without a login of their own */
     struct hashmap by_login, sessions;
     struct lockout lockout;
-    int repetitions; /* repeats of failed logins that the cluster is being asked about now */
-    int64_t look_ms; /* when to look for idle clients again */
+    int repetitions;  /* repeats of failed logins that the cluster is being asked about now */
+    int64_t check_ms; /* when to look for idle clients again */
 };
 
 /* ---- one user ---- */
@@ -257,11 +257,11 @@ static void close_idle_clients(struct web_user *user, int idle_ms) {
 static void close_old_clients(struct web_users *u) {
     VEC(struct web_user *) users = {0};
     mutex_lock(&u->lock);
-    if (clock_mono_ms() >= u->look_ms) {
+    if (clock_mono_ms() >= u->check_ms) {
         if (u->everybody) vec_push(&users, hold(u->everybody));
         hashmap_each (struct session, session, &u->sessions) vec_push(&users, hold(session->user));
         hashmap_each (struct web_user, user, &u->by_login) vec_push(&users, hold(user));
-        u->look_ms = clock_mono_ms() + CLIENT_POOL_IDLE_MS;
+        u->check_ms = clock_mono_ms() + CLIENT_POOL_IDLE_MS;
     }
     mutex_unlock(&u->lock);
 

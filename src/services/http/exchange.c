@@ -237,15 +237,15 @@ static void find_client(struct exchange *x) {
 /* After x->host was read. */
 static void find_base(struct exchange *x) {
     struct web_url asked;
-    bool is_told = web_url_parse_authority(x->proxy.host, &asked);
-    x->has_unknown_name = is_told && !guard_knows_name(&x->all->guard, asked.name);
+    bool has_host = web_url_parse_authority(x->proxy.host, &asked);
+    x->has_unknown_name = has_host && !guard_knows_name(&x->all->guard, asked.name);
     if (x->has_unknown_name && !atomic_exchange(&x->all->has_warned_of_name, true))
         LOG_WARN("web", "%s forwards requests for %s, which is ignored: %s", x->peer.host, asked.name,
                  x->all->guard.unknown_name);
 
     x->base = x->host;
     x->base.is_https = x->q.secure;
-    proxy_find_public_url(&x->proxy, is_told && !x->has_unknown_name, &x->base);
+    proxy_find_public_url(&x->proxy, has_host && !x->has_unknown_name, &x->base);
 
     /* A proxy that names the prefix has taken it off the path already. */
     if (!x->proxy.prefix.len) target_drop_prefix(&x->q.target, x->base.path);
@@ -490,7 +490,7 @@ static bool make_answer(struct exchange *x) {
 static void make_next_piece(struct exchange *x) {
     struct web_request *q = &x->q;
 
-    /* The status has been sent, so only a broken connection can tell that the answer is not whole. */
+    /* The status has been sent, so only a broken connection can show that the answer is incomplete. */
     if (!web_is_still_logged_in(q)) {
         x->is_broken = true;
         return;

@@ -39,7 +39,7 @@ struct tunnel {
     struct pipe in, out;
     bool listens; /* the loop watches `inner` */
     bool is_evicted;
-    bool told; /* the HTTP server knows that the client has closed its side */
+    bool is_end_reported; /* the HTTP server knows that the client has closed its side */
 };
 
 struct listening {
@@ -113,8 +113,8 @@ static void run_tunnel(struct tunnel *t) {
         end_tunnel(t);
         return;
     }
-    if (t->in.ended && !t->in.n && !t->told) {
-        t->told = true;
+    if (t->in.ended && !t->in.n && !t->is_end_reported) {
+        t->is_end_reported = true;
         socket_end_sending(t->inner.fd);
     }
     if (t->out.ended && t->listens) { /* the loop would tell of its end again and again */

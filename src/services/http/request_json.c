@@ -87,8 +87,8 @@ bool web_member_int(struct web_request *q, const struct jvalue *object, const ch
     if (jvalue_is_absent(x) || (q->is_lenient && lenient_is_absent(x))) return true;
 
     int64_t n;
-    bool is_whole = q->is_lenient ? lenient_integer(x, &n) : web_whole(x, &n);
-    if (!is_whole || n < min || n > max) {
+    bool is_integer = q->is_lenient ? lenient_integer(x, &n) : web_whole(x, &n);
+    if (!is_integer || n < min || n > max) {
         const char *range =
             arena_printf(&q->admin.arena, "a whole number from %lld to %lld", (long long)min, (long long)max);
         return reject_member(q, name, range);

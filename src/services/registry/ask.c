@@ -13,8 +13,8 @@
 #include "services/registry/service.h"
 
 enum {
-    BUSY_MS = 5000,           /* for which rights are remembered by those who cannot wait, */
-    AWAY_MS = 60 * 60 * 1000, /* and while the cluster is unreachable */
+    BUSY_MS = 5000,                  /* for which rights are remembered by those who cannot wait, */
+    UNREACHABLE_MS = 60 * 60 * 1000, /* and while the cluster is unreachable */
 };
 
 static void init(struct ask *k, struct web_request *q) {
@@ -27,7 +27,7 @@ bool ask_begin(struct ask *k, struct web_request *q) {
     init(k, q);
     struct schema_store *store = web_registry_store(q, &k->failure);
     k->snapshot = store ? schema_store_read(store, &k->failure) : NULL;
-    if (k->failure.code) k->remembers_ms = AWAY_MS;
+    if (k->failure.code) k->remembers_ms = UNREACHABLE_MS;
     if (k->snapshot && k->failure.code != REGISTRY_STORE_FAILED) return true;
     return registry_refuse(&k->answer, (enum registry_code)k->failure.code, "%s", k->failure.message);
 }

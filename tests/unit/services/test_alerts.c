@@ -439,7 +439,7 @@ static void test_what_cannot_be_seen_stays(void **state) {
     w.disk.failure = "KAFKA_STORAGE_ERROR";
     AFTER(MINUTE, "+LogDirectoryFailed ");
     w.survey.directories_n = 0;
-    w.broker.has_told_directories = false;
+    w.broker.has_reported_directories = false;
     AFTER(HOUR, "");
     append(setting_record(&w.arena, rule_find("LogDirectoryFailed"), "enabled", "false"));
     AFTER(3 * SECOND, "-LogDirectoryFailed ");

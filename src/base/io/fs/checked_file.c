@@ -31,11 +31,11 @@ static int64_t read_blocks(struct checked_file *c, uint8_t *to, size_t n, size_t
     for (size_t done = 0; done < n; done += BLOCK) {
         struct block *block = &c->blocks[(at + done) / BLOCK];
         size_t len = least(BLOCK, n - done);
-        bool is_whole = done + len <= (size_t)got;
-        uint32_t crc = is_whole ? crc32c(0, to + done, len) : 0;
+        bool is_complete = done + len <= (size_t)got;
+        uint32_t crc = is_complete ? crc32c(0, to + done, len) : 0;
 
-        if (block->was_read && (!is_whole || crc != block->crc)) return OE_CORRUPT;
-        if (!block->was_read && is_whole) *block = (struct block){crc, true};
+        if (block->was_read && (!is_complete || crc != block->crc)) return OE_CORRUPT;
+        if (!block->was_read && is_complete) *block = (struct block){crc, true};
     }
     return got;
 }

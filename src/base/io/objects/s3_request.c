@@ -260,11 +260,12 @@ static bool correct_region(struct s3_store *s3, const struct aws_answer *answer,
 
     char header[AWS_HEADER_TEXT];
     char *in_body = xml_text(xml_of(&answer->http.body), "Region");
-    const char *told = *aws_header(answer, "x-amz-bucket-region", header) ? header : in_body;
-    bool has_moved = told && s3_is_valid_name(told) && !strchr(told, '.') && strcmp(told, login->region) != 0;
+    const char *named = *aws_header(answer, "x-amz-bucket-region", header) ? header : in_body;
+    bool has_moved =
+        named && s3_is_valid_name(named) && !strchr(named, '.') && strcmp(named, login->region) != 0;
     if (has_moved) {
         mutex_lock(&s3->lock);
-        snprintf(s3->region, sizeof s3->region, "%s", told);
+        snprintf(s3->region, sizeof s3->region, "%s", named);
         mutex_unlock(&s3->lock);
     }
     free(in_body);

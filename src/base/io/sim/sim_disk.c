@@ -30,8 +30,9 @@ struct sim_disk {
     int boot, mount, life;
     int files, files_max; /* open files since the last restart; files_max 0: no limit */
     int64_t opened, refuse_at;
-    int64_t full_syncs;                    /* how many syncs of the whole disk have succeeded */
-    int failed_writes, failed_writes_told; /* in the background; how many a sync of everything has reported */
+    int64_t full_syncs; /* how many syncs of the whole disk have succeeded */
+    int failed_writes,
+        failed_writes_reported; /* in the background; how many a sync of everything has reported */
     struct node *locked;
     struct sim_disk_machine machine; /* all NULL: no simulated machine */
 };
@@ -287,8 +288,8 @@ static int sync_everything(struct sim_disk *d) {
             node_sync_bytes(n);
     }
     d->full_syncs += !err;
-    if (d->failed_writes_told != d->failed_writes) err = OE_IO;
-    d->failed_writes_told = d->failed_writes;
+    if (d->failed_writes_reported != d->failed_writes) err = OE_IO;
+    d->failed_writes_reported = d->failed_writes;
     return err;
 }
 
@@ -335,7 +336,7 @@ static struct file *open_node(struct sim_disk *d, struct node *n, bool writable)
     f->node = n;
     f->life = d->life;
     f->writable = writable;
-    f->failed_writes = d->failed_writes_told;
+    f->failed_writes = d->failed_writes_reported;
     n->open++;
     return &f->file;
 }
@@ -567,7 +568,7 @@ void sim_disk_restart(struct sim_disk *d) {
         }
         d->boot += d->cut;
         d->mount += d->unplugged;
-        d->failed_writes_told = d->failed_writes;
+        d->failed_writes_reported = d->failed_writes;
     }
     for (struct node *n = d->nodes; n; n = n->next) {
         n->open = 0;

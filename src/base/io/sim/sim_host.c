@@ -100,7 +100,7 @@ static void end_process(struct sim_host *h, int status, bool off) {
     sim_tasks_kill(h); /* ends the running task, too, if it is one of them */
 }
 
-/* The fault that the disk was told to meet was a kill or a power cut, so it strikes the whole host. */
+/* The fault planned for the disk was a kill or a power cut, so it strikes the whole host. */
 static void disk_died(void *arg, bool cut) { end_process(host_of(arg), KILLED, cut); }
 
 /* ---- the disk that all hosts share ---- */

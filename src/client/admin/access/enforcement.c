@@ -30,7 +30,7 @@ enum ownership enforcement_ask_owner(struct admin *a, enum acl_resource type, st
                                      bool *survives_claim) {
     struct describe_causes_request request = question_about(type, name);
     struct describe_causes_response response;
-    if (admin_send_within(a, ASK_MS, API_DESCRIBE_CAUSES, &request, &response)) return OWNERSHIP_NOT_TOLD;
+    if (admin_send_within(a, ASK_MS, API_DESCRIBE_CAUSES, &request, &response)) return OWNERSHIP_UNKNOWN;
 
     if (survives_claim) *survives_claim = response.survives_claim;
     return (enum ownership)response.ownership;
@@ -65,7 +65,7 @@ struct enforcement enforcement_ask(struct admin *a) {
         if (err == OE_UNSUPPORTED) {
             found.kafka = ids[i];
             if (!is_kafka_after_4_3(a, ids[i])) found.without_networks = ids[i];
-        } else if (!err && response.ownership == OWNERSHIP_NOT_TOLD) {
+        } else if (!err && response.ownership == OWNERSHIP_UNKNOWN) {
             found.older = found.without_networks = ids[i];
         } else if (!err) {
             found.current = ids[i];

@@ -166,7 +166,7 @@ static void start_over(struct backup *backup, struct copy *copy, int64_t start) 
     copy->fetched_epoch = -1;
     copy->epochs.n = 0;
     copy->first_tag = NO_TAG;
-    copy->is_whole = true;
+    copy->is_from_start = true;
     copy->has_gap = false;
     copy->records = copy->doubt.end = 0;
 }
@@ -301,10 +301,11 @@ int copy_read_object(struct backup_worker *worker, struct copy *copy, struct fet
     copy->has_gap = true;
     if (copy->continues_base && gap_end > copy->base->end) copy->continues_base = false;
 
-    if (!copy->is_whole && !copy->continues_base) {
+    if (!copy->is_from_start && !copy->continues_base) {
         start_over(backup, copy, copy->log.start);
         object->size = 0;
-    } else if (copy->is_whole && records && clock_mono_ms() - copy->first_read_ms >= copy->tombstone_ms) {
+    } else if (copy->is_from_start && records &&
+               clock_mono_ms() - copy->first_read_ms >= copy->tombstone_ms) {
         copy->doubt.end = offset;
         copy->doubt.records = records;
     }

@@ -44,11 +44,11 @@ struct copy {
     int64_t needed_end;    /* the log must reach it */
     bool has_begun;
     bool is_resumed;    /* after another survey, so the leader may be another one */
-    bool is_whole;      /* this run saves it from its start */
+    bool is_from_start; /* this run saves it from its start */
     bool has_gap;       /* since exact_from was set */
     bool was_overtaken; /* since the latest survey, the log has lost records that it had then */
 
-    /* ---- only if is_whole is set ---- */
+    /* ---- only if is_from_start is set ---- */
     int64_t first_read_ms; /* monotonic */
     int64_t records;
     struct {

@@ -32,7 +32,7 @@ enum {
     ROUNDS = 5,
     FIRST_PAUSE_MS = 2, /* also keeps the markers of one millisecond from spanning three rounds */
     LONGEST_PAUSE_MS = 100,
-    UNTOLD_MS = 500,       /* the wait for markers, if no coordinator reports which commits are under way */
+    UNREPORTED_MS = 500,   /* the wait for markers, if no coordinator reports which commits are under way */
     COMMITTING_MS = 10000, /* the wait for the markers of a commit that a coordinator has reported */
     /* records read per log; with a hanging transaction they would grow without limit */
     COMMIT_RECORDS_MAX = 200000,
@@ -119,7 +119,7 @@ static int list_committing(struct admin *admin, struct producer_ids *committing)
     if (admin_try_nodes(admin, &nodes, &nodes_n)) return -1;
     for (int i = 0; i < nodes_n; i++) {
         struct list_transactions_response response;
-        int err = admin_send_node(admin, nodes[i], UNTOLD_MS, API_LIST_TRANSACTIONS, &request, &response);
+        int err = admin_send_node(admin, nodes[i], UNREPORTED_MS, API_LIST_TRANSACTIONS, &request, &response);
         if (err || response.error_code) return -1;
 
         listed += response.transaction_states_n;
@@ -131,23 +131,23 @@ static int list_committing(struct admin *admin, struct producer_ids *committing)
     return listed;
 }
 
-/* Leaves those in *waiting that are still committing. *is_told: the coordinators have answered before. */
-static void ask_coordinators(struct admin *admin, struct producer_ids *waiting, bool *is_told) {
+/* Leaves those in *waiting that are still committing. *is_reported: the coordinators have answered before. */
+static void ask_coordinators(struct admin *admin, struct producer_ids *waiting, bool *is_reported) {
     struct producer_ids now = {0};
     int listed = list_committing(admin, &now);
 
     /* An empty list may only mean that this user may not describe transactional ids. */
-    if (listed > 0 || (listed == 0 && *is_told)) {
+    if (listed > 0 || (listed == 0 && *is_reported)) {
         int kept = 0;
         vec_each (id, &now) {
-            bool has_waited = !*is_told;
+            bool has_waited = !*is_reported;
             vec_each (earlier, waiting) has_waited |= *earlier == *id;
             if (has_waited) now.at[kept++] = *id;
         }
 
         waiting->n = 0;
         for (int i = 0; i < kept; i++) vec_push(waiting, now.at[i]);
-        *is_told = true;
+        *is_reported = true;
     }
     vec_free(&now);
 }
@@ -168,7 +168,7 @@ static int await_markers(struct survey *survey) {
     struct producer_ids waiting = {0};
     int64_t *written, began_ms = clock_mono_ms();
     int most_ms = admin->timeout_ms < COMMITTING_MS ? admin->timeout_ms : COMMITTING_MS;
-    bool is_done = false, is_told = false;
+    bool is_done = false, is_reported = false;
 
     clock_sleep_ms(FIRST_PAUSE_MS);
     int status = ask_ends(survey->backup, &survey->logs, false, &written);
@@ -177,11 +177,11 @@ static int await_markers(struct survey *survey) {
         if (status || is_done) break;
 
         arena_reset(&admin->arena);
-        ask_coordinators(admin, &waiting, &is_told);
+        ask_coordinators(admin, &waiting, &is_reported);
         int64_t waited_ms = clock_mono_ms() - began_ms;
-        if (is_told ? !waiting.n : waited_ms >= UNTOLD_MS) break;
+        if (is_reported ? !waiting.n : waited_ms >= UNREPORTED_MS) break;
 
-        survey->is_stuck = is_told && waited_ms >= most_ms;
+        survey->is_stuck = is_reported && waited_ms >= most_ms;
         if (survey->is_stuck) {
             backup_warn(
                 survey->backup,

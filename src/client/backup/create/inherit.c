@@ -89,7 +89,7 @@ static void inherit_objects(struct copy *copy) {
     /* What an older ottla has missed was replaced before this run's survey. */
     if (base->exact_from < 0) partition->exact_from = copy->is_compacted ? partition->end : 0;
     copy->next = base->objects.at[end - 1].end;
-    copy->is_whole = false;
+    copy->is_from_start = false;
 }
 
 void copy_inherit(struct backup_worker *worker, struct copy *copy) {

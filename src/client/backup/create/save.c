@@ -283,7 +283,7 @@ static int update_copies(struct save *save, const struct point_topic *topic, con
             vec_push(&saved->copies, (struct copy){.tombstone_ms = INT64_MAX,
                                                    .is_deleted = &saved->is_deleted,
                                                    .fetched_epoch = -1,
-                                                   .is_whole = true});
+                                                   .is_from_start = true});
         struct copy *copy = &saved->copies.at[i];
         copy->leader = leaders[i];
         copy->topic = topic;
@@ -419,7 +419,7 @@ static void move_into_point(struct backup *backup, struct copy *copy, int64_t ti
     partition->leader_epoch = log->leader_epoch;
     partition->since_ms = copy->continues_base ? copy->base->since_ms : time_ms;
     partition->history_ms = copy->has_base_history ? copy->base->history_ms : time_ms;
-    partition->whole_bytes = copy->is_whole ? point_partition_bytes(log) : log->whole_bytes;
+    partition->whole_bytes = copy->is_from_start ? point_partition_bytes(log) : log->whole_bytes;
     partition->exact_from = log->exact_from;
     partition->may_have_deleted_keys = log->may_have_deleted_keys || copy->doubt.end;
     partition->last = log->last;

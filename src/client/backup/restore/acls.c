@@ -227,8 +227,8 @@ static int check_networks(const struct choice *choice) {
     return 0;
 }
 
-static int refuse_without_authorizer(const struct choice *choice, bool is_whole) {
-    if (is_whole)
+static int refuse_without_authorizer(const struct choice *choice, bool is_full) {
+    if (is_full)
         return backup_fail(choice->backup,
                            "the backup has ACLs, but this cluster has no authorizer, so anybody could read "
                            "the topics: set authorizer.class.name, or add `--without acls`");
@@ -241,22 +241,22 @@ static int refuse_without_authorizer(const struct choice *choice, bool is_whole)
 static int choose(struct choice *choice) {
     const struct restore_options *options = choice->plan->options;
     struct admin *admin = &choice->backup->main.admin;
-    bool is_whole = restore_is_whole(options);
+    bool is_full = restore_is_full(options);
 
     struct acl_rule *own;
     int32_t own_n;
     int16_t code = acl_try(admin, &ACL_EVERY_RULE, &own, &own_n);
-    if (code == KERR_SECURITY_DISABLED) return refuse_without_authorizer(choice, is_whole);
+    if (code == KERR_SECURITY_DISABLED) return refuse_without_authorizer(choice, is_full);
     if (code) return admin_reject(admin, "ACLs", code, KSTR_NULL);
     for (int32_t i = 0; i < own_n; i++) vec_push(&choice->copy.own, own[i]);
 
     if (admin_metadata(admin, NULL, 0, &choice->target)) return BACKUP_FAILED;
     struct kstr own_topic = add_own_topics(choice);
 
-    bool takes_all = options->all_acls || (is_whole && own_topic.len < 0);
+    bool takes_all = options->all_acls || (is_full && own_topic.len < 0);
     if (takes_all)
         choose_all(choice);
-    else if (!is_whole)
+    else if (!is_full)
         choose_denies(choice);
     else if (choose_narrowed(choice, own_topic))
         return BACKUP_FAILED;

@@ -73,7 +73,7 @@ struct plan {
 };
 
 /* Does it take the whole point, under the names that it has? */
-static inline bool restore_is_whole(const struct restore_options *options) {
+static inline bool restore_is_full(const struct restore_options *options) {
     return !options->selection.topics && !options->renames.n && !*options->prefix;
 }
 

@@ -148,10 +148,11 @@ int restore_schemas_keep_needed(struct backup *backup, struct plan *plan) {
         if (is_needed && (!last || registration->end > last->end)) last = registration;
     }
     if (!status && last) {
-        backup_warn(backup,
-                    "'%s' goes on past that time, up to the schema with the id %d, because restored records "
-                    "may need it",
-                    BACKUP_SCHEMAS_TOPIC, last->id);
+        backup_warn(
+            backup,
+            "'%s' continues past that time, up to the schema with the id %d, because restored records "
+            "may need it",
+            BACKUP_SCHEMAS_TOPIC, last->id);
         schemas->cut.at = last->end;
     }
 

@@ -12,7 +12,7 @@ enum { COMMIT_BY_NAME = 9 };
 /* Quotas belong to the cluster as a whole. */
 static bool restores_part(const struct plan *plan, enum backup_part part) {
     const struct restore_options *options = plan->options;
-    return !(options->selection.without & part) && (restore_is_whole(options) || part == BACKUP_GROUPS);
+    return !(options->selection.without & part) && (restore_is_full(options) || part == BACKUP_GROUPS);
 }
 
 /* ---- groups ---- */

@@ -379,7 +379,7 @@ static uint64_t sum_of_quotas(const struct point *point) {
 
 static void name_changed_rights(struct backup *backup, const struct plan *plan) {
     unsigned without = plan->options->selection.without;
-    if (!restore_is_whole(plan->options)) return;
+    if (!restore_is_full(plan->options)) return;
 
     static const char sentence[] = "were changed between the two points, perhaps before that time; the "
                                    "earlier ones are restored";

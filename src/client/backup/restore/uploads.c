@@ -19,8 +19,8 @@ static const char *ask_for_problem(struct backup_worker *worker, const struct le
     if (tiers_ask(&worker->admin, &topic, 1, &tiers)) return NULL;
 
     const struct tier_replica *replicas = tiers_of(&tiers, topic, leader->partition, &count);
-    bool has_problem = count && replicas->told.leads && replicas->told.problem.len > 0;
-    return has_problem ? admin_cstr(&worker->admin, replicas->told.problem) : NULL;
+    bool has_problem = count && replicas->reported.leads && replicas->reported.problem.len > 0;
+    return has_problem ? admin_cstr(&worker->admin, replicas->reported.problem) : NULL;
 }
 
 static int check_uploads(struct backup_worker *worker, const struct leader *leader, struct upload_wait *wait,

@@ -13,10 +13,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { COMPARE_STEPS = 50 * 1000 * 1000, COMPARE_MEMORY = 96 << 20, VERDICT_STEPS = 30, TOLD_MAX = 100 };
+enum { COMPARE_STEPS = 50 * 1000 * 1000, COMPARE_MEMORY = 96 << 20, VERDICT_STEPS = 30, REPORTED_MAX = 100 };
 
 enum part { PART_ALL, PART_KEYWORDS, PART_ANY_OF, PART_ONE_OF, PART_NOT, PART_IF };
-enum state { UNKNOWN, ASKED, ASSUMED, POSTPONED, HOLDS, FAILS, TOLD };
+enum state { UNKNOWN, ASKED, ASSUMED, POSTPONED, HOLDS, FAILS, REPORTED };
 
 struct verdict {
     struct verdict *older; /* among the proven */
@@ -33,12 +33,12 @@ struct question {
 };
 
 bool goes_on(struct comparison *c) {
-    return --c->budget.steps >= 0 && (!c->failed || (c->loud && c->told < TOLD_MAX));
+    return --c->budget.steps >= 0 && (!c->failed || (c->loud && c->reported < REPORTED_MAX));
 }
 
 void conflict(struct comparison *c, const char *rule, const struct jplace *at, const char *format, ...) {
     c->failed = true;
-    if (!c->loud || c->budget.steps < 0 || c->told >= TOLD_MAX) return;
+    if (!c->loud || c->budget.steps < 0 || c->reported >= REPORTED_MAX) return;
     char text[500], place[JPLACE_TEXT], path[JPLACE_TEXT + 1];
     va_list args;
     va_start(args, format);
@@ -46,7 +46,7 @@ void conflict(struct comparison *c, const char *rule, const struct jplace *at, c
     va_end(args);
     snprintf(path, sizeof path, "#%s", at ? jplace_text(at, place) : "/");
     c->to->tell(c->to->context, &(struct schema_conflict){rule, path, text});
-    c->told++;
+    c->reported++;
 }
 
 /* ---- writers ---- */
@@ -366,7 +366,7 @@ static void ask(struct comparison *c, const struct node *r, enum part part, cons
     if (v->state == UNKNOWN && !budget_has_half_the_stack(&c->budget)) postpone(c, v, r, part, w);
     if (v->state == UNKNOWN) decide(c, v, r, part, w);
     if (v->state == FAILS && c->loud) {
-        v->state = TOLD;
+        v->state = REPORTED;
         answer(c, r, part, w, at);
     }
     c->failed = failed || v->state >= FAILS;
@@ -421,11 +421,11 @@ bool document_reads(const struct document *reader, const struct document *writer
     compare(&c, reader->root, &w, NULL);
     c.failed = !holds;
     c.budget.steps = 0;
-    if (exhausted && !c.told)
+    if (exhausted && !c.reported)
         conflict(
             &c, "SCHEMA_TOO_COMPLEX", NULL,
             "The schemas are too complex to compare; simplify them, or set the compatibility level NONE");
-    else if (c.failed && !c.told)
+    else if (c.failed && !c.reported)
         conflict(&c, "TYPE_CHANGED", NULL, "The %s schema does not accept all that the %s one does", c.reader,
                  c.writer);
     budget_free(&c.budget);

@@ -49,7 +49,7 @@ struct comparison {
     bool dynamic;                /* a dynamic reference may lead elsewhere than to its first target */
     bool exact, loud;
     bool failed; /* the question at hand has a conflict */
-    int told;
+    int reported;
 };
 
 /* A step down from a place. */

@@ -492,7 +492,7 @@ static struct api_error adopt(struct topic_step *t) {
     struct api_error e = check_can_become_mirror(t);
     if (api_failed(e)) return e;
 
-    /* It may have taken records since the user was told how many would be cut. */
+    /* It may have taken records since the user was shown how many would be cut. */
     if (t->mirror.state != MIRROR_READ_ONLY)
         return refuse(t, KERR_POLICY_VIOLATION, "has been released, so both clusters accept writes");
     e = check_still_frozen(t);

@@ -158,14 +158,14 @@ static bool tell_role(struct kraft *k) {
     bool active = kraft_is_active(k);
     /* After a start, quorum-state may name the leader, but only other nodes can supply its address. */
     bool reachable = leader == k->o.node_id || raft_leader_at(k->raft)->n > 0;
-    if (epoch == k->told_epoch && leader == k->told_leader && active == k->told_active &&
-        reachable == k->told_reachable)
+    if (epoch == k->reported_epoch && leader == k->reported_leader && active == k->reported_active &&
+        reachable == k->reported_reachable)
         return false;
-    k->leaders += leader >= 0 && (epoch != k->told_epoch || leader != k->told_leader);
-    k->told_epoch = epoch;
-    k->told_leader = leader;
-    k->told_active = active;
-    k->told_reachable = reachable;
+    k->leaders += leader >= 0 && (epoch != k->reported_epoch || leader != k->reported_leader);
+    k->reported_epoch = epoch;
+    k->reported_leader = leader;
+    k->reported_active = active;
+    k->reported_reachable = reachable;
     if (k->o.role && !k->opening) k->o.role(k->o.ctx);
     return true;
 }
@@ -217,8 +217,8 @@ void kraft_apply(struct kraft *k) {
     if (k->applying) return; /* called from a callback: the loop below is already running */
     k->applying = true;
     while (!k->failed && tell_next(k)) continue;
-    if (k->failed && !k->told_failed && !k->opening) {
-        k->told_failed = true;
+    if (k->failed && !k->reported_failed && !k->opening) {
+        k->reported_failed = true;
         if (k->o.failed) k->o.failed(k->o.ctx, k->failed, k->why ? k->why : oerr_text(k->failed));
         end_writes(k, OE_OFFLINE);
     }

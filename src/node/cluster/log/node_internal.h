@@ -118,14 +118,14 @@ struct kraft {
     bool applying;
     bool quit;  /* after kraft_quit: no more callbacks */
     bool named; /* the name of the log's directory is durable */
-    int32_t told_epoch, told_leader, leaders;
+    int32_t reported_epoch, reported_leader, leaders;
     int64_t commits, commit_ns;                     /* for the status */
-    bool told_active, told_reachable;               /* told_reachable: the leader's address was known */
+    bool reported_active, reported_reachable;       /* reported_reachable: the leader's address was known */
     int64_t bytes_since_snapshot, last_snapshot_ms; /* monotonic */
     int64_t core_ms;                                /* the core's time */
     int64_t expected_ms, stalled_ms; /* when its next step is due, 0 before the first; kraft_stalled_ms */
     int failed;                      /* the error after which nothing may be written, or 0 */
-    bool told_failed;
+    bool reported_failed;
     char *why; /* the reason for `failed` */
 };
 
@@ -254,7 +254,7 @@ int kraft_replace_snapshots(struct kraft *k);
  * one. */
 bool kraft_check_snapshot(struct kraft *k, struct snapshot_id id);
 /* Forgets the first n snapshots and deletes their files. Even one whose file cannot be deleted is
- * forgotten: the log already begins at the next one, and what other nodes are told about epochs depends on
+ * forgotten: the log already begins at the next one, and what other nodes learn about epochs depends on
  * that (R-58). */
 void kraft_drop_snapshots(struct kraft *k, int32_t n);
 

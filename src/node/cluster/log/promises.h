@@ -1,4 +1,4 @@
-/* What this node has told the quorum: its epoch and vote, and how far its log is durable (R-95). Kafka's
+/* What this node has promised the quorum: its epoch and vote, and how far its log is durable (R-95). Kafka's
  * files cannot say that after damage. quorum-state has no checksum, a shortened log looks like a torn write,
  * and both go when their folder does. So the file .ottla-quorum lies beside that folder, not in it.
  *

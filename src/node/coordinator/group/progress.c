@@ -126,8 +126,9 @@ static bool add_jumps(const struct group_shard *s, const struct group_event *e, 
                       struct describe_causes_response_partition *p) {
     for (const struct jump *jump = c->jumps; jump != c->jumps + JUMPS; jump++) {
         int64_t ago_ms = since(s, jump->commit_ms);
-        bool is_told = p->jumps_n && p->jumps[0].first_offset == jump->from;
-        if (!jump->records || is_told || ago_ms / LOSS_THRESHOLDS >= s->config->stall_threshold_ms) continue;
+        bool is_reported = p->jumps_n && p->jumps[0].first_offset == jump->from;
+        if (!jump->records || is_reported || ago_ms / LOSS_THRESHOLDS >= s->config->stall_threshold_ms)
+            continue;
 
         if (!p->jumps) p->jumps = arena_calloc(e->arena, JUMPS, sizeof *p->jumps);
         if (!p->jumps) return false;

@@ -69,7 +69,7 @@ static inline bool txn_preparing(const struct txn_entry *e) {
  * committed yet (txn_shard_settled), which counts as under way, too. */
 static inline bool txn_busy(const struct txn_entry *e) { return e->pending || txn_preparing(e); }
 
-/* The values of the last committed record: they are what others are told. */
+/* The values of the last committed record: they are what others see. */
 static inline const struct txn_values *txn_committed(const struct txn_entry *e) {
     return e->replayed ? &e->next : &e->now;
 }

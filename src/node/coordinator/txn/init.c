@@ -28,15 +28,15 @@ static bool may_go_on(const struct txn_entry *e, const struct init_producer_id_r
 
 static int16_t go_on(struct txn_shard *s, struct txn_entry *e, const struct init_producer_id_request *in,
                      int32_t timeout_ms, struct shard_now now) {
-    bool told = in->producer_id != TXN_NO_ID;
-    if (txn_epoch_exhausted(e->now.epoch) && (!told || in->producer_epoch == e->now.epoch)) {
+    bool has_producer_id = in->producer_id != TXN_NO_ID;
+    if (txn_epoch_exhausted(e->now.epoch) && (!has_producer_id || in->producer_epoch == e->now.epoch)) {
         int64_t id = s->env->producer_id(s->env->arg);
         if (id < 0) return KERR_COORDINATOR_LOAD_IN_PROGRESS;
-        txn_prepare_rotation(e, id, timeout_ms, told, now.wall);
+        txn_prepare_rotation(e, id, timeout_ms, has_producer_id, now.wall);
         return KERR_NONE;
     }
     if (txn_epoch_exhausted(e->now.epoch)) return KERR_UNKNOWN_SERVER_ERROR;
-    int16_t expected = told ? in->producer_epoch : TXN_NO_EPOCH;
+    int16_t expected = has_producer_id ? in->producer_epoch : TXN_NO_EPOCH;
     return txn_prepare_increment(e, timeout_ms, expected, now.wall) ? KERR_NONE : KERR_PRODUCER_FENCED;
 }
 

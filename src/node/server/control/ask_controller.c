@@ -235,13 +235,13 @@ void ask_controller_for(struct request *r, const void *in, void *out, void (*fin
 
 /* What it carries lets anybody log in who reads it on its way. Said once. */
 static void warn_of_readers(const struct request *r) {
-    static atomic_bool told;
+    static atomic_bool has_warned;
     int16_t key = r->handler->key;
     bool passwords = key == API_ALTER_USER_SCRAM_CREDENTIALS;
     if (!passwords && key != API_CREATE_DELEGATION_TOKEN && key != API_RENEW_DELEGATION_TOKEN &&
         key != API_EXPIRE_DELEGATION_TOKEN)
         return;
-    if (r->sender || !r->conn || r->conn->stream.tls || atomic_exchange(&told, true)) return;
+    if (r->sender || !r->conn || r->conn->stream.tls || atomic_exchange(&has_warned, true)) return;
     LOG_WARN("server",
              "%s came through listener %s, which is not encrypted: anyone who can read that traffic can %s. "
              "Use a listener with SSL or SASL_SSL",

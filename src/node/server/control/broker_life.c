@@ -61,8 +61,8 @@ struct broker_life {
     int timeouts;       /* how many registrations in a row have timed out */
     int leaving_steps;
     struct timer timer;
-    struct mail leave, look;
-    atomic_bool look_posted, told_to_leave;
+    struct mail leave, check;
+    atomic_bool check_posted, asked_to_leave;
     int16_t refused; /* the last registration */
     struct mutex lock;
     struct cond ended;
@@ -456,15 +456,15 @@ void broker_life_moved(struct broker_life *l) {
     say_now(l);
 }
 
-static void on_look(struct mail *m) {
-    struct broker_life *l = container_of(m, struct broker_life, look);
-    atomic_store(&l->look_posted, false);
+static void on_check(struct mail *m) {
+    struct broker_life *l = container_of(m, struct broker_life, check);
+    atomic_store(&l->check_posted, false);
     l->node->hooks->directories_changed(l->node);
     if (l->registered && l->state != OVER) say_now(l);
 }
 
 void broker_life_directories(struct broker_life *l) {
-    if (!atomic_exchange(&l->look_posted, true)) loop_post(loop_of(l), &l->look);
+    if (!atomic_exchange(&l->check_posted, true)) loop_post(loop_of(l), &l->check);
 }
 
 /* ---- leaving ---- */
@@ -488,14 +488,14 @@ static void begin_to_leave(struct broker_life *l) {
 static void on_leave(struct mail *m) { begin_to_leave(container_of(m, struct broker_life, leave)); }
 
 void broker_life_leave(struct broker_life *l) {
-    l->told_to_leave = true;
+    l->asked_to_leave = true;
     loop_post(loop_of(l), &l->leave);
     mutex_lock(&l->lock);
     while (!l->over) cond_wait(&l->ended, &l->lock);
     mutex_unlock(&l->lock);
 }
 
-bool broker_life_is_leaving(const struct broker_life *l) { return l->told_to_leave; }
+bool broker_life_is_leaving(const struct broker_life *l) { return l->asked_to_leave; }
 
 bool broker_life_is_alone(const struct broker_life *l) {
     const struct image *i = l->node->image;
@@ -524,7 +524,7 @@ struct broker_life *broker_life_create(struct node *n) {
     l->cordoned = xcalloc((size_t)n->dirs->logdirs_n + 1, sizeof *l->cordoned);
     l->timer.on_due = on_due;
     l->leave.deliver = on_leave;
-    l->look.deliver = on_look;
+    l->check.deliver = on_check;
     arena_init(&l->arena, MEMORY);
     mutex_init(&l->lock);
     cond_init(&l->ended);

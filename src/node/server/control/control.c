@@ -38,7 +38,7 @@
 #include "node/server/node.h"
 #include "node/server/observe/audit/metadata.h"
 
-enum { CONTROL_STACK = 2 << 20, LEAVE_MS = 5000, LOOK_MS = 10, ASK_MS = 100 };
+enum { CONTROL_STACK = 2 << 20, LEAVE_MS = 5000, POLL_MS = 10, ASK_MS = 100 };
 enum { UNCOMMITTED_MAX = 20000 }; /* records; R-67 */
 
 /* What a request takes to the control thread. */
@@ -517,7 +517,7 @@ static void on_left(struct timer *t) {
             c->asked_ms = INT64_MAX - ASK_MS;
             roll_call(c->node, on_quorum);
         }
-        loop_timer_set(c->loop, t, now + LOOK_MS);
+        loop_timer_set(c->loop, t, now + POLL_MS);
         return;
     }
     mutex_lock(&c->lock);

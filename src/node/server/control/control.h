@@ -115,7 +115,7 @@ void control_decide(struct control *c, struct decision *d);
 /* The same, without first waiting for anything: for the former process of a broker that registers, or for the
  * replicas' reports before an unclean election. */
 void control_decide_now(struct control *c, struct decision *d);
-/* Would the question be decided now? `active` may be behind: it is what the other threads have been told. */
+/* Would the question be decided now? `active` may be behind: it is what the other threads last heard. */
 bool control_decides(const struct control *c);
 
 /* The connection of a broker has ended. Its process has ended, too, if the broker has sent nothing since. */

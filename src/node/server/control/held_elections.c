@@ -7,7 +7,7 @@
 #include "base/vec.h"
 #include "node/server/control/control.h"
 
-enum { HOLD_MS = 5000, LOOK_MS = 20, HELD_MAX = 100 };
+enum { HOLD_MS = 5000, POLL_MS = 20, HELD_MAX = 100 };
 
 struct held {
     struct decision *decision;
@@ -37,7 +37,7 @@ static void decide_ready(struct held_elections *h) {
             control_decide_now(h->control, held.decision);
         }
     }
-    if (h->waiting.n) loop_timer_set(h->control->loop, &h->timer, clock_mono_ms() + LOOK_MS);
+    if (h->waiting.n) loop_timer_set(h->control->loop, &h->timer, clock_mono_ms() + POLL_MS);
 }
 
 static void on_due(struct timer *t) { decide_ready(container_of(t, struct held_elections, timer)); }
@@ -50,7 +50,7 @@ void held_elections_decide(struct held_elections *h, struct decision *d) {
     }
 
     vec_push(&h->waiting, held);
-    if (h->waiting.n == 1) loop_timer_set(h->control->loop, &h->timer, clock_mono_ms() + LOOK_MS);
+    if (h->waiting.n == 1) loop_timer_set(h->control->loop, &h->timer, clock_mono_ms() + POLL_MS);
 }
 
 struct held_elections *held_elections_create(struct control *c) {

@@ -196,7 +196,7 @@ static void tell_losses(struct node *n, struct replicas *replicas, const struct 
     if (!e.amount) return;
 
     char text[TEXT];
-    snprintf(text, sizeof text, "broker %d became the leader while a replica with all records was away",
+    snprintf(text, sizeof text, "broker %d became the leader while a replica with all records was down",
              n->id);
     e.resource_type = ACL_TOPIC;
     e.resource = (struct kstr){c->after->name, c->after->name_len};

@@ -34,7 +34,7 @@ struct peer {
     struct quorum *quorum;
     struct raft_peer at;
     struct channel *channel;
-    int64_t told_ms; /* when it was last said that it does not answer; 0: it does */
+    int64_t logged_ms; /* when it was last said that it does not answer; 0: it does */
 };
 
 struct quorum {
@@ -82,11 +82,11 @@ static void log_missing_controller(struct question *k, int err, const struct raf
     bool no_controller = err ? err == OE_UNSUPPORTED : r->error == KERR_UNKNOWN_TOPIC_ID; /* as brokers say */
     if (!k->quorum->o.answered || k->way != p->channel || (err == OE_UNSUPPORTED && k->call.at_least)) return;
     if (!err && !other && !no_controller) {
-        p->told_ms = 0;
+        p->logged_ms = 0;
         return;
     }
-    if (p->told_ms && now < p->told_ms + TELL_MS) return;
-    p->told_ms = now;
+    if (p->logged_ms && now < p->logged_ms + TELL_MS) return;
+    p->logged_ms = now;
     if (other)
         LOG_WARN("kraft", "%s:%d belongs to another cluster; the cluster.id of this node is %s", p->at.host,
                  p->at.port, k->quorum->o.names.cluster_id);
@@ -160,7 +160,7 @@ static struct peer *find_peer(struct quorum *q, const struct raft_peer *at) {
         if (p->at.port == at->port && !strcmp(p->at.host, at->host)) return p;
         p->at = *at;
         close_later(q, p->channel);
-        p->told_ms = 0;
+        p->logged_ms = 0;
         open_channel(q, p);
         return p;
     }

@@ -12,7 +12,7 @@
 #include "node/server/network/network.h"
 #include "node/server/node.h"
 
-enum { LOOK_MS = 3000 };
+enum { POLL_MS = 3000 };
 
 struct stores_watch {
     struct node *node;
@@ -33,7 +33,7 @@ static void reload_changed_stores(struct job *j) { /* worker */
 }
 
 static void look_soon(struct stores_watch *w) {
-    if (!w->over) loop_timer_set(w->node->control->loop, &w->timer, clock_mono_ms() + LOOK_MS);
+    if (!w->over) loop_timer_set(w->node->control->loop, &w->timer, clock_mono_ms() + POLL_MS);
 }
 
 static void on_looked(struct mail *m) { look_soon(container_of(m, struct stores_watch, job.mail)); }

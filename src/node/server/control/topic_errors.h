@@ -1,4 +1,4 @@
-/* Topics that a streams group needs and that could not be created. The group's members are told the reason
+/* Topics that a streams group needs and that could not be created. The group's members are sent the reason
  * for some time, and until then nothing tries to create the topic again. Any thread; one lock. Source:
  * AutoTopicCreationManager (ExpiringErrorCache, inflightTopics). */
 #ifndef OTTLA_NODE_SERVER_CONTROL_TOPIC_ERRORS_H

@@ -154,7 +154,7 @@ static void on_loaded_committed(struct commit_waiter *w, int err) { on_committed
 static bool is_committed(void *arg, int32_t partition, int64_t offset) {
     struct coordinator *k = arg;
     struct replica *p = replica_of(k, partition);
-    if (!p) return false; /* it is about to be told that it does not lead */
+    if (!p) return false; /* it is about to learn that it does not lead */
     uint32_t left = loop_leave(k->thread->loop);
     log_lock(p->log);
     bool leads = replica_leads(p), committed = leads && replica_has_committed(p, offset);

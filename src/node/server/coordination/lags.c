@@ -77,12 +77,12 @@ bool lag_in_replica(struct replica *p, int64_t offset, struct lag_times *times, 
         lag->records = end > lag->next_offset ? end - lag->next_offset : 0;
     }
     struct uuid topic = log_topic_id(p->log);
-    bool look = lag->records > 0 &&
-                !(times && lag_times_get(times, &topic, p->index, lag->next_offset, &lag->timestamp)) &&
-                log_is_open(p->log);
-    if (look && remote_has(p->log, lag->next_offset))
+    bool must_read = lag->records > 0 &&
+                     !(times && lag_times_get(times, &topic, p->index, lag->next_offset, &lag->timestamp)) &&
+                     log_is_open(p->log);
+    if (must_read && remote_has(p->log, lag->next_offset))
         remote_peek(p, lag->next_offset, &slice, &lag->timestamp);
-    else if (look && log_read(p->log, lag->next_offset, 1, end, true, NULL, &slice))
+    else if (must_read && log_read(p->log, lag->next_offset, 1, end, true, NULL, &slice))
         slice.file = NULL;
     log_unlock(p->log);
     if (!slice.file) return true;

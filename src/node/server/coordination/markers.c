@@ -169,7 +169,7 @@ void marker_write_begin(struct marker_write *w) {
 
 #define ASKED struct write_txn_markers_request_writable_txn_marker
 #define ASKED_TOPIC struct write_txn_markers_request_writable_txn_marker_topic
-#define TOLD_TOPIC struct write_txn_markers_response_writable_txn_marker_topic_result
+#define TOPIC_RESULT struct write_txn_markers_response_writable_txn_marker_topic_result
 
 static struct marker_slot *slot_of(struct gathered *g) { return container_of(g, struct marker_slot, link); }
 
@@ -251,7 +251,7 @@ static void take_results(const struct write_txn_markers_response *r, const struc
                          size_t n) {
     for (int32_t m = 0; m < r->markers_n; m++)
         for (int32_t i = 0; i < r->markers[m].topics_n; i++) {
-            const TOLD_TOPIC *t = &r->markers[m].topics[i];
+            const TOPIC_RESULT *t = &r->markers[m].topics[i];
             for (int32_t k = 0; k < t->partitions_n; k++) {
                 struct marker_name key = {.producer_id = r->markers[m].producer_id,
                                           .topic = t->name,
@@ -375,10 +375,10 @@ static void run(struct marker_job *j) {
 
 static void on_begin(struct mail *m) { run(container_of(m, struct marker_job, mail)); }
 
-static void on_told(struct coord_op *op);
+static void on_notified(struct coord_op *op);
 
 static void send_report(struct marker_job *j) {
-    j->op = (struct coord_op){.api = TXN_API_MARKED, .request = &j->marked, .done = on_told, .owner = j};
+    j->op = (struct coord_op){.api = TXN_API_MARKED, .request = &j->marked, .done = on_notified, .owner = j};
     coord_submit_here(j->all->txn, &j->op);
 }
 
@@ -392,7 +392,7 @@ static void on_completion_flushed(void *job, int64_t next, int err) {
     loop_post(j->all->loop, &j->mail);
 }
 
-static void on_told(struct coord_op *op) {
+static void on_notified(struct coord_op *op) {
     struct marker_job *j = op->owner;
     if (j->marked.stage == TXN_MARKED_DURABLY) {
         await_state_on_disk(j, on_completion_flushed);

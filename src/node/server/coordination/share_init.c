@@ -36,7 +36,7 @@ struct init {
     struct arena arena; /* holds the fields below, and the responses */
     struct group_share_states what;
     struct share_state_request *asked;
-    struct coord_op *ops, told;
+    struct coord_op *ops, note;
     int32_t n, left;
     struct share_retry retry;
     struct mail mail;
@@ -54,7 +54,7 @@ static void end(struct init *j) {
 
 static void on_ended(struct mail *m) { end(container_of(m, struct init, mail)); }
 
-static void on_told(struct coord_op *op) { /* the group's thread */
+static void on_noted(struct coord_op *op) { /* the group's thread */
     struct init *j = op->owner;
     j->mail.deliver = on_ended;
     loop_post(j->owner->loop, &j->mail);
@@ -62,9 +62,9 @@ static void on_told(struct coord_op *op) { /* the group's thread */
 
 static void report_to_group(struct init *j, bool initialized) {
     j->what.initialized = initialized;
-    j->told = (struct coord_op){
-        .api = GROUP_API_SHARE_STATES, .request = &j->what, .arena = &j->arena, .done = on_told, .owner = j};
-    coord_submit(coordinators_get(j->owner->node->coordinators, COORDINATOR_GROUP), &j->told, 1);
+    j->note = (struct coord_op){
+        .api = GROUP_API_SHARE_STATES, .request = &j->what, .arena = &j->arena, .done = on_noted, .owner = j};
+    coord_submit(coordinators_get(j->owner->node->coordinators, COORDINATOR_GROUP), &j->note, 1);
 }
 
 /* ---- again ---- */

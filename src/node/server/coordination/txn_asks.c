@@ -14,8 +14,8 @@ enum { FIRST_VERSION_OF_BROKERS = 4 };
 
 #define ASKED struct add_partitions_to_txn_request_add_partitions_to_txn_transaction
 #define ASKED_TOPIC struct add_partitions_to_txn_request_add_partitions_to_txn_topic
-#define TOLD struct add_partitions_to_txn_response_add_partitions_to_txn_result
-#define TOLD_TOPIC struct add_partitions_to_txn_response_add_partitions_to_txn_topic_result
+#define TXN_RESULT struct add_partitions_to_txn_response_add_partitions_to_txn_result
+#define TOPIC_RESULT struct add_partitions_to_txn_response_add_partitions_to_txn_topic_result
 
 static bool fill(const struct txn_add *in, ASKED *t, struct arena *a) {
     const struct txn_partitions *p = in->partitions;
@@ -47,7 +47,7 @@ static const void *build(struct gather_list *waiting, struct gather_list *taken,
 /* ---- the answer ---- */
 
 /* Partitions that are not in the transaction are named; any other error is that of all. */
-static bool take_topic(const TOLD_TOPIC *t, struct txn_added *out, struct arena *a) {
+static bool take_topic(const TOPIC_RESULT *t, struct txn_added *out, struct arena *a) {
     size_t n = (size_t)t->results_by_partition_n;
     struct txn_topic *m = &out->missing.at[out->missing.n];
     char *name = arena_strndup(a, t->name.s, (size_t)t->name.len);
@@ -71,7 +71,7 @@ static struct txn_added *response(const struct coord_asked *x, int16_t error) {
     return out;
 }
 
-static struct txn_added *read_txn_result(const struct coord_asked *x, const TOLD *r) {
+static struct txn_added *read_txn_result(const struct coord_asked *x, const TXN_RESULT *r) {
     struct txn_added *out = response(x, KERR_NONE);
     if (!out) return NULL;
     out->missing.at = arena_calloc(x->op->arena, (size_t)r->topic_results_n, sizeof *out->missing.at);
@@ -91,16 +91,16 @@ static int16_t error_of(int err, const struct add_partitions_to_txn_response *r)
 
 static void answered(struct gathered *taken, int err, const void *in) {
     const struct add_partitions_to_txn_response *r = in;
-    struct hashmap told;
+    struct hashmap reported;
     int16_t error = error_of(err, r);
-    hashmap_init(&told, 0); /* as many as were asked for */
+    hashmap_init(&reported, 0); /* as many as were asked for */
     for (int32_t i = 0; !err && !error && i < r->results_by_transaction_n; i++) {
-        TOLD *t = &r->results_by_transaction[i];
-        hashmap_put(&told, t->transactional_id.s, (size_t)t->transactional_id.len, t);
+        TXN_RESULT *t = &r->results_by_transaction[i];
+        hashmap_put(&reported, t->transactional_id.s, (size_t)t->transactional_id.len, t);
     }
     for (struct gathered *g = taken, *next; g; g = next) {
         struct coord_asked *x = coord_asked_of(g);
-        const TOLD *t = hashmap_get(&told, x->key.s, (size_t)x->key.len);
+        const TXN_RESULT *t = hashmap_get(&reported, x->key.s, (size_t)x->key.len);
         next = g->next;
 
         const struct txn_added *out;
@@ -112,7 +112,7 @@ static void answered(struct gathered *taken, int err, const void *in) {
         coord_unlock_arena(x->op);
         coord_asked_done(x, out);
     }
-    hashmap_free(&told);
+    hashmap_free(&reported);
 }
 
 const struct gather_kind ask_txn_add = {.key = API_ADD_PARTITIONS_TO_TXN,

@@ -155,6 +155,6 @@ void handle_api_versions(struct request *r, const struct api_versions_request *i
     }
     list_apis(r, out);
     list_features(r, out);
-    if (r->conn) login_versions_told(r->conn);
+    if (r->conn) login_versions_sent(r->conn);
     request_finish(r, out);
 }

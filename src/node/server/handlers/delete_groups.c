@@ -114,7 +114,7 @@ static void delete_states(struct request *r, struct deletions *d, int32_t n) {
     share_state_call_send_with_retries(call, on_states_gone);
 }
 
-static void on_told(struct request *r) {
+static void on_notified(struct request *r) {
     struct coord_call *call = r->state;
     struct deletions *d = call->context;
     int32_t n = 0;
@@ -160,7 +160,7 @@ static void on_letters_checked(struct request *r, void *context) {
         call->ops[i].request = &d->groups[i].asked;
         coord_call_may(call, i, ACL_DELETE);
     }
-    coord_call_send(call, on_told);
+    coord_call_send(call, on_notified);
 }
 
 /* ---- the request ---- */

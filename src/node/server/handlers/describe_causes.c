@@ -359,12 +359,12 @@ static void finish_groups(struct request *r) {
     struct describe_causes_response_progress *all = out->progress ? out->progress : out->progresses;
 
     for (int32_t i = 0; i < call->n; i++) {
-        const struct describe_causes_response_progress *told = call->ops[i].response;
-        if (!told) {
+        const struct describe_causes_response_progress *reported = call->ops[i].response;
+        if (!reported) {
             request_fail(r, "the response exceeds the memory limit for one request");
             return;
         }
-        all[i] = *told;
+        all[i] = *reported;
         hide_topics(r, &all[i]);
     }
     request_finish(r, out);

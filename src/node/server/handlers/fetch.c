@@ -57,7 +57,7 @@ enum {
     /* in which followers identify themselves: server/partitions/follower_fetch */
     FIRST_VERSION_OF_FOLLOWERS = 15,
     LAST_VERSION_WITHOUT_STORAGE_ERROR = 5,
-    REMOTE_ERROR_MS = 200, /* before a fetch is told that remote storage has failed */
+    REMOTE_ERROR_MS = 200, /* before a fetch reports that remote storage has failed */
     READ_UNCOMMITTED = 0,
     READ_COMMITTED = 1,
     CONSUMER = -1,

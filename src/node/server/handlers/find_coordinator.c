@@ -25,7 +25,7 @@ enum {
     FIRST_VERSION_WITH_BATCHES = 4,
     FIRST_VERSION_WITH_SHARE = 6,
     UUID_LETTERS_MAX = 24,
-    LOOK_MS = 2,  /* between looks for the new topic */
+    POLL_MS = 2,  /* between checks for the new topic */
     WAIT_MS = 500 /* for it, at most */
 };
 
@@ -229,7 +229,7 @@ static void on_retry_timer(struct timer *t) {
     if (!is_early && answer(r, w->in, may_wait)) return;
 
     r->cancel = stop_waiting;
-    loop_timer_set(r->net->loop, t, now + LOOK_MS);
+    loop_timer_set(r->net->loop, t, now + POLL_MS);
 }
 
 void handle_find_coordinator(struct request *r, const struct find_coordinator_request *in) {
@@ -244,5 +244,5 @@ void handle_find_coordinator(struct request *r, const struct find_coordinator_re
     w->until = loop_now(r->net->loop) + WAIT_MS;
     r->state = w;
     r->cancel = stop_waiting;
-    loop_timer_set(r->net->loop, &w->timer, loop_now(r->net->loop) + LOOK_MS);
+    loop_timer_set(r->net->loop, &w->timer, loop_now(r->net->loop) + POLL_MS);
 }

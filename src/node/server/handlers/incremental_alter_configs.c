@@ -30,9 +30,9 @@ static void finish(struct request *r) {
     struct hashmap index;
     alter_index(r, s->resources, s->n, &index);
     for (int32_t i = 0; i < s->from_controller.responses_n; i++) {
-        const RESPONSE *told = &s->from_controller.responses[i];
-        alter_take(r, &index, told->resource_type, told->resource_name, told->error_code,
-                   told->error_message);
+        const RESPONSE *reported = &s->from_controller.responses[i];
+        alter_take(r, &index, reported->resource_type, reported->resource_name, reported->error_code,
+                   reported->error_message);
     }
     hashmap_free(&index);
     for (int32_t i = 0; i < s->n; i++) s->out.responses[i] = response_of(&s->resources[i]);

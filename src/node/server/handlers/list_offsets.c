@@ -2,7 +2,7 @@
  * KafkaApis.handleListOffsetRequest, Partition.fetchOffsetForTimestamp, UnifiedLog.fetchOffsetByTimestamp.
  *
  * R-236: while a leader's high watermark is below the start of its epoch, it may be behind what its
- * predecessor has told clients. Until then it does not say where the log ends.
+ * predecessor has given clients. Until then it does not say where the log ends.
  *
  * The logs are searched off the loop. A search that needs remote storage does not block there: the request
  * waits as a fetch does, until the remote reader has loaded what it needs or its time is over (KIP-1075). */

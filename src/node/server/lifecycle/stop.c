@@ -174,7 +174,7 @@ static void deliver_last_mail(struct node *n) {
     }
 }
 
-/* Clients are told the new leaders before their connections end (server/partitions/redirect). */
+/* Clients learn the new leaders before their connections end (server/partitions/redirect). */
 static void wait_for_redirects(struct node *n) {
     if (!n->partitions->replicas) return;
 

@@ -128,7 +128,7 @@ void acl_adoption_free(struct acl_adoption *adoption) {
     vec_free(&adoption->revoked);
 }
 
-/* ---- what the operator is told ---- */
+/* ---- messages for the operator ---- */
 
 /* Unlike verb_warn, it never cuts the text short: that could make a command mean another ACL. */
 static void warn_in_full(struct verb *v, const char *text) { vec_push(&v->warnings, kstr_of(text)); }

@@ -390,7 +390,7 @@ bool acls_finish(struct work *w, struct acl_report *report) {
     bool is_sent = send_rules(&plan, true);
     if (plan.copy.groups.target_is_partial)
         acl_report_warn(report, &w->scratch,
-                        "Not every broker has told its groups and transactional ids, so the source's "
+                        "Not every broker has listed its groups and transactional ids, so the source's "
                         "prefixes of these are not copied. Add those that applications need.");
 
     if (is_sent && lists_all(report)) {

@@ -87,11 +87,11 @@ static bool copies_topic(void *context, const char *name) {
 }
 
 struct service_selection carrier_selection(struct link_cluster *source) {
-    struct service_selection selection = {copies_topic, source->work, .is_whole = true};
+    struct service_selection selection = {copies_topic, source->work, .has_all_topics = true};
     service_each(topic, &source->services.topics) if (service_cluster_is_application_topic(&source->services,
                                                                                            topic->name) &&
                                                       strncmp(topic->name, "__", 2) != 0)
-        selection.is_whole &= pattern_chooses(source->work->topic_pattern, kstr_of(topic->name));
+        selection.has_all_topics &= pattern_chooses(source->work->topic_pattern, kstr_of(topic->name));
     return selection;
 }
 

@@ -21,7 +21,7 @@
 enum {
     SHORTEST_PAUSE_MS = 500, /* between rounds; longer rounds are followed by longer pauses */
     LONGEST_PAUSE_MS = 1200,
-    LOOK_MS = 100, /* for a change of the link, during a pause */
+    POLL_MS = 100, /* for a change of the link, during a pause */
     ROUND_MS = 60000,
     GROUPS_MS = 700, /* how long a round waits for the source's coordinators */
     CONFIGS_MS = 2000,
@@ -373,7 +373,7 @@ static void pause_after_round(struct work *w, int64_t began_ms, bool is_in_haste
     int64_t until = now + (pause < LONGEST_PAUSE_MS ? pause : LONGEST_PAUSE_MS);
     const struct config_set *defaults = image_configs(w->image, CONFIG_BROKER, "", 0);
 
-    for (bool changed = false; !changed && clock_mono_ms() < until && task_sleep(w->task, LOOK_MS);) {
+    for (bool changed = false; !changed && clock_mono_ms() < until && task_sleep(w->task, POLL_MS);) {
         struct image *image = node_image(w->task->node);
         changed = image_configs(image, CONFIG_BROKER, "", 0) != defaults;
         image_unref(image);

@@ -76,7 +76,7 @@ static void warn_of_uncopied_topics(struct verb *v) {
             n, first.len, first.s);
 }
 
-/* The copiers know only what the source last told them: nothing since a pause began, and nothing of a source
+/* The copiers know only what the source last reported: nothing since a pause began, and nothing of a source
  * that fell silent a moment ago. So a dry run takes a moment to ask. A real failover never waits. */
 static void ask_source_for_losses(struct verb *v) {
     enum { TIMEOUT_MS = 2000 };
@@ -344,21 +344,21 @@ static bool has_records(struct verb *v, struct source_partitions *ends) {
 }
 
 static bool await_records(struct verb *v, struct source_partitions *ends) {
-    enum { LOOK_MS = 1000 };
+    enum { POLL_MS = 1000 };
     struct work *w = &v->work;
     if (!source_partitions_ask(v, ends, SOURCE_START) || !source_partitions_note_ends(v, ends)) return false;
 
-    for (int64_t looked_ms = clock_mono_ms(); work_refresh(w) && ending_check(v);) {
+    for (int64_t checked_ms = clock_mono_ms(); work_refresh(w) && ending_check(v);) {
         arena_reset(&w->scratch);
         if (has_records(v, ends)) return true;
         if (w->error != KERR_REQUEST_TIMED_OUT || !work_retry(w)) break;
 
         /* A source that has gone is not waited for, nor a tail that it has lost with a leader. */
-        if (clock_mono_ms() - looked_ms < LOOK_MS || w->deadline_ms - clock_mono_ms() < LOOK_MS) continue;
+        if (clock_mono_ms() - checked_ms < POLL_MS || w->deadline_ms - clock_mono_ms() < POLL_MS) continue;
         if (!verb_reach_source(v) || !source_partitions_ask(v, ends, SOURCE_LOG_END)) break;
         vec_each (p, ends)
             if (p->offsets[SOURCE_LOG_END] < p->goal) p->goal = p->offsets[SOURCE_LOG_END];
-        looked_ms = clock_mono_ms();
+        checked_ms = clock_mono_ms();
     }
     return false;
 }

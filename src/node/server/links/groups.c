@@ -218,13 +218,14 @@ static int16_t take_topic(struct group_reader *r, struct source_group *g, const 
 static void note_deletions(const struct group_reader *r, struct source_group *g,
                            const struct source_group *old) {
     const struct work *w = r->groups->work;
-    size_t told_n = (size_t)g->commits.n;
+    size_t reported_n = (size_t)g->commits.n;
 
     for (const struct source_commit *before = old->commits.at; before < old->commits.at + old->commits.n;
          before++) {
         bool is_unwritten = before->written_offset < 0;
         if (is_unwritten && before->offset < 0) continue;
-        if (told_n && bsearch(before, g->commits.at, told_n, sizeof *before, compare_commits)) continue;
+        if (reported_n && bsearch(before, g->commits.at, reported_n, sizeof *before, compare_commits))
+            continue;
 
         const struct topic *topic = image_topic_by_id(w->image, &before->topic_id);
         const struct linked_topic *t = topic ? work_topic(w, kstr_of(topic->name)) : NULL;

@@ -37,13 +37,13 @@ void holds_free(struct holds *holds) {
 /* ---- which groups may commit in transactions ---- */
 
 /* Without an answer, any group may, if the source has transactions at all. */
-static enum use use_if_untold(const struct work *w) {
+static enum use use_if_unknown(const struct work *w) {
     return work_source_topic(w, KSTR("__transaction_state")) ? USE_TRANSACTIONAL : USE_PLAIN;
 }
 
 static enum use take_producers(struct holds *holds, const struct work *w,
                                const struct describe_producers_response_partition_response *answer) {
-    if (answer->error_code == KERR_TOPIC_AUTHORIZATION_FAILED) return use_if_untold(w);
+    if (answer->error_code == KERR_TOPIC_AUTHORIZATION_FAILED) return use_if_unknown(w);
     if (answer->error_code) return USE_UNKNOWN;
 
     /* Only transactions write to that topic with a producer id. */
@@ -62,7 +62,7 @@ struct producers_question {
 static void take_answer(struct holds *holds, const struct work *w, const struct producers_question *q,
                         enum use *uses, int32_t uses_n) {
     for (int32_t i = 0; q->call.err == OE_UNSUPPORTED && i < q->topic.partition_indexes_n; i++)
-        uses[q->topic.partition_indexes[i]] = use_if_untold(w);
+        uses[q->topic.partition_indexes[i]] = use_if_unknown(w);
 
     const struct describe_producers_response *r = q->call.response;
     for (int32_t i = 0; r && r->topics_n == 1 && i < r->topics->partitions_n; i++) {
@@ -151,7 +151,7 @@ void holds_sort_groups(struct holds *holds, struct work *w, int64_t read_ms) {
 
     hashmap_each (struct source_group, g, &w->groups->by_id) {
         if (g->hold != HOLD_UNSORTED) continue;
-        enum use use = uses ? uses[partition_of(g, offsets)] : use_if_untold(w);
+        enum use use = uses ? uses[partition_of(g, offsets)] : use_if_unknown(w);
         if (use != USE_UNKNOWN) g->is_transactional = use == USE_TRANSACTIONAL;
         if (use == USE_PLAIN) g->hold = HOLD_NONE;
         if (use != USE_TRANSACTIONAL || !may_join) continue;

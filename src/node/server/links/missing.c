@@ -138,19 +138,19 @@ static void read_tails(struct missing *m, int32_t schema_ids_above, int64_t sinc
 
 /* ---- transactions ---- */
 
-static struct txn_part part_of(int32_t log, const struct mirror_commits_response_part *told) {
-    struct txn_part part = txn_part_unread(log, told->producer_id);
-    part.epoch = told->producer_epoch;
-    part.first = told->first_offset;
-    part.end = told->end_offset;
-    part.first_ms = told->first_ms;
-    part.last_ms = told->last_ms;
-    if (told->marker_offset < 0) return part;
+static struct txn_part part_of(int32_t log, const struct mirror_commits_response_part *reported) {
+    struct txn_part part = txn_part_unread(log, reported->producer_id);
+    part.epoch = reported->producer_epoch;
+    part.first = reported->first_offset;
+    part.end = reported->end_offset;
+    part.first_ms = reported->first_ms;
+    part.last_ms = reported->last_ms;
+    if (reported->marker_offset < 0) return part;
 
-    part.outcome = told->is_committed ? TXN_PART_COMMITTED : TXN_PART_ABORTED;
-    part.marker_offset = told->marker_offset;
-    part.marker =
-        (struct txn_marker){told->producer_id, told->marker_ms, told->coordinator_epoch, told->marker_epoch};
+    part.outcome = reported->is_committed ? TXN_PART_COMMITTED : TXN_PART_ABORTED;
+    part.marker_offset = reported->marker_offset;
+    part.marker = (struct txn_marker){reported->producer_id, reported->marker_ms, reported->coordinator_epoch,
+                                      reported->marker_epoch};
     return part;
 }
 

@@ -10,7 +10,7 @@ enum {
     LATEST = -1,
     EARLIEST = -2,
     CONSUMER = -1,
-    DEBUGGER = -2, /* a replica id that is told the end of the log */
+    DEBUGGER = -2, /* a replica id that is given the end of the log */
     READ_COMMITTED = 1,
     LIST_OFFSETS_WITH_EPOCHS = 4,
 };

@@ -36,7 +36,7 @@
 #include "node/storage/rewinds.h"
 
 enum {
-    LOOK_MS = 500,
+    POLL_MS = 500,
     PAUSE_MS = 50,
     CALL_MS = 10000,
     STALL_MIN_MS = 1000,
@@ -182,7 +182,7 @@ static bool pass_tail(struct refill *r, const struct linked_topic *t,
                       const struct fetch_response_partition_data *empty) {
     struct log *log = r->replica->log;
     int64_t end = empty->high_watermark;
-    bool may_be_gone = end >= r->goal && empty->history.len <= 0 && task_sleep(r->work->task, LOOK_MS);
+    bool may_be_gone = end >= r->goal && empty->history.len <= 0 && task_sleep(r->work->task, POLL_MS);
     const struct fetch_response_partition_data *last = may_be_gone ? fetch_chunk(r, t, end - 1) : NULL;
     bool is_gone = last && last->records.len <= 0 && last->high_watermark == end;
 
@@ -246,7 +246,7 @@ static bool copy_from_source(struct refill *r) {
         }
 
         /* The source may have a new leader. */
-        if (r->source_end < 0 || !task_sleep(w->task, LOOK_MS) || has_stalled(r, read_ms)) return false;
+        if (r->source_end < 0 || !task_sleep(w->task, POLL_MS) || has_stalled(r, read_ms)) return false;
         work_clear(w);
         work_read_source(w);
     }
@@ -369,13 +369,13 @@ static bool refill_all(struct task *task) {
 }
 
 static void run_refills(struct task *task) {
-    while (!refill_all(task) && task_sleep(task, LOOK_MS)) continue;
+    while (!refill_all(task) && task_sleep(task, POLL_MS)) continue;
     atomic_store(&task->links->refills, false);
 }
 
 static void look_later(struct links *links) {
     struct loop *loop = links->node->control->loop;
-    loop_timer_set(loop, &links->refill_timer, loop_now(loop) + LOOK_MS);
+    loop_timer_set(loop, &links->refill_timer, loop_now(loop) + POLL_MS);
 }
 
 /* What happens while a task runs is left for the next one. */

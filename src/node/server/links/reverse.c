@@ -31,7 +31,7 @@ enum {
     FOLLOW_MS = 30000,
     ACLS_MS = 10000,
     TRANSACTIONS_MS = 2000,
-    LAST_LOOK_MS = 1000,
+    LAST_CHECK_MS = 1000,
     BROKERS_GIVEN = 16
 };
 
@@ -547,7 +547,7 @@ static bool reverse(struct reversal *r) {
     await_following(r);
 
     /* If the time is over, the client still waits long enough for one check of the ACLs. */
-    w->deadline_ms += LAST_LOOK_MS;
+    w->deadline_ms += LAST_CHECK_MS;
     w->deadline_ms = clock_mono_ms() + work_timeout(w, ACLS_MS);
     acl_adoption_confirm(&r->acls, v);
 

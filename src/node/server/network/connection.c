@@ -727,7 +727,7 @@ static void remove_from_loop(struct connection *c) {
     end_turn(c);
 
     leave_loop(c);
-    acceptor_closed(c->acceptor, &c->peer, c->told_to_leave);
+    acceptor_closed(c->acceptor, &c->peer, c->asked_to_leave);
 }
 
 /* Finished requests are freed. The others are cancelled, or run on, and are freed when they finish. */

@@ -62,7 +62,7 @@ struct connection {
     int first_requests;        /* begun so far, counted while it is a newcomer */
     size_t turn_bytes;         /* bytes read in this turn */
     bool throttled;            /* no new request begins: server/network/throttle */
-    bool told_to_leave;        /* it was asked to close, because of max.connections */
+    bool asked_to_leave;       /* it was asked to close, because of max.connections */
     struct connection *within; /* while it is entered: what this thread had entered before, or NULL */
     struct connection *next_retry, **in_retries; /* the pointer to it in net's list */
     struct throttle *throttle;                   /* owned; NULL while no quota is set */

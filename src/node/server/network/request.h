@@ -120,7 +120,7 @@ struct request {
     bool asks_coordinator; /* coordination/coord_call */
     bool failed;           /* done, and the connection closes after it */
     /* network/complaints: a Produce or Fetch has an error; the event log has its denial */
-    bool has_errors, is_denial_told;
+    bool has_errors, is_denial_reported;
     bool store_failed;  /* likewise: its KAFKA_STORAGE_ERROR is due to the remote store */
     bool has_probe_tag; /* kafka/wire/probe.h */
     struct kstr group;  /* likewise: the group that it is about, or empty */

@@ -161,7 +161,7 @@ static void arrive(struct own_attempt *a) {
 }
 
 static void on_appended(struct mail *m) { arrive(container_of(m, struct own_attempt, job.mail)); }
-static void on_commit_told(struct mail *m) { arrive(container_of(m, struct own_attempt, committed)); }
+static void on_commit_reported(struct mail *m) { arrive(container_of(m, struct own_attempt, committed)); }
 
 static void attempt_here(struct letter_write *d, int32_t partition) {
     struct own_attempt *a = malloc(sizeof *a + d->letters->len);
@@ -176,7 +176,7 @@ static void attempt_here(struct letter_write *d, int32_t partition) {
                                       .reply_to = d->all->loop,
                                       .mail.deliver = on_appended,
                                       .lane = log_dir(p->log)},
-                              .committed.deliver = on_commit_told,
+                              .committed.deliver = on_commit_reported,
                               .all = d->all,
                               .write = d,
                               .replica = p,

@@ -62,7 +62,7 @@ struct housekeeping {
     int64_t retention_every, checkpoint_every, marks_every, expiry_every;
     /* monotonic; processor time: see give_memory_back, which only the first scheduler calls */
     int64_t looked_ms, looked_cpu_ms, given_cpu_ms;
-    bool stopping, told; /* told: it has reported that nothing is left to recover */
+    bool stopping, reported; /* reported: it has reported that nothing is left to recover */
     int schedulers_n;
     struct dir_scheduler schedulers[];
 };
@@ -207,8 +207,8 @@ static void run(struct dir_scheduler *k) {
 static void tell_recovered(struct housekeeping *h) {
     for (int i = 0; i < h->schedulers_n; i++)
         if (!h->schedulers[i].recovered) return;
-    if (!h->told && !h->stopping) control_recovered(h->node->control);
-    h->told = true;
+    if (!h->reported && !h->stopping) control_recovered(h->node->control);
+    h->reported = true;
 }
 
 static void start_deletion(struct dir_scheduler *k) {

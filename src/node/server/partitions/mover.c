@@ -5,7 +5,7 @@
  *     finishing the next time that nothing is left, the copy takes the log's place, and the move ends
  *
  * If a move is cancelled, or one of its logs is deleted or fails, the copy is deleted. If the controller
- * knows of the new directory by then, it is told the directory of the log again. All that may wait for one of
+ * knows of the new directory by then, it is sent the directory of the log again. All that may wait for one of
  * the disks is done by a worker: one for each route from a directory to another, so that a disk that hangs
  * holds up only what comes from it or goes there. */
 #include "node/server/partitions/mover.h"
@@ -75,7 +75,7 @@ struct route {
     struct job job;
     struct timer timer;
     struct codec *codec;
-    bool look; /* a directory has failed: those that it concerns come first */
+    bool must_check; /* a directory has failed: those that it concerns come first */
     bool running;
     /* Used by the job. */
     bool may_finish;
@@ -163,12 +163,12 @@ static void put_failed_first(struct route *w) {
     *to = NULL;
     *at = others;
     w->last = others ? to : at;
-    w->look = false;
+    w->must_check = false;
 }
 
 static void schedule(struct route *w, int64_t in_ms) {
     if (w->all->stopped || w->running || !w->first) return;
-    if (w->look) put_failed_first(w);
+    if (w->must_check) put_failed_first(w);
     int64_t now = clock_mono_ms(), wait = has_failed(w->first) ? 0 : pace_wait_ms(&w->all->pace, now);
     loop_timer_set(w->all->node->control->loop, &w->timer, now + (in_ms > wait ? in_ms : wait));
 }
@@ -367,7 +367,7 @@ static struct move *move_of(const struct mover *m, const struct replica *r, stru
 
 /* Its turn comes soon, and its copy goes then. */
 static void stop_move(struct route *w, struct move *v) {
-    v->given_up = w->look = true;
+    v->given_up = w->must_check = true;
     schedule(w, 0);
 }
 
@@ -502,7 +502,7 @@ void mover_reconfigure(struct mover *m, const struct config *c) {
 
 void mover_look(struct mover *m) {
     for (struct route *w = m->routes; w; w = w->next) {
-        w->look = true;
+        w->must_check = true;
         schedule(w, 0);
     }
 }

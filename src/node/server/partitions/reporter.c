@@ -115,7 +115,7 @@ static void begin_opening(struct reporter *r, struct leaderless *l, struct repli
 /* ---- one partition ---- */
 
 /* What may have changed since it was sent. An intact log stays as it is while nobody leads. */
-static bool needs_look(const struct leaderless *l, const struct replica *p, int32_t leader_epoch) {
+static bool needs_check(const struct leaderless *l, const struct replica *p, int32_t leader_epoch) {
     if (l->sent_epoch != leader_epoch || l->sent.state != SUMMARY_INTACT) return true;
     return replica_is_unavailable(p) || log_needs_repair(p->log);
 }
@@ -155,7 +155,7 @@ static void track_partition(struct reporter *r, const struct topic *t, int32_t i
 static void add_if_changed(struct reporter *r, struct leaderless *l, int32_t leader_epoch) {
     enum replica_missing why;
     struct replica *p = replicas_find_by_id(r->node->partitions->replicas, &l->key.topic, l->key.index, &why);
-    if (!needs_look(l, p, leader_epoch)) return;
+    if (!needs_check(l, p, leader_epoch)) return;
 
     struct log_summary now = summarize(r, l, p, leader_epoch);
     if (now.state == SUMMARY_RECOVERING || (l->sent_epoch == leader_epoch && is_same(&now, &l->sent))) return;

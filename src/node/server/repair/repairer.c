@@ -113,8 +113,8 @@ static void start_rebuild(struct node *n, struct replica *p) {
     bool must_rebuild = log_must_rebuild(p->log);
     log_unlock(p->log);
 
-    if (must_rebuild && !p->told_to_rebuild) replicas_follow_again(n->partitions->replicas, p);
-    p->told_to_rebuild = must_rebuild;
+    if (must_rebuild && !p->rebuild_notified) replicas_follow_again(n->partitions->replicas, p);
+    p->rebuild_notified = must_rebuild;
 }
 
 /* ---- rounds ---- */

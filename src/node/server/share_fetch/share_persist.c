@@ -71,7 +71,7 @@ static void free_job(struct persist *j) {
     free(j);
 }
 
-/* What a client is told (SharePartition.fetchPersisterError). */
+/* The error that a client gets (SharePartition.fetchPersisterError). */
 static int16_t for_client(int16_t error) {
     switch (error) {
     case KERR_NONE:

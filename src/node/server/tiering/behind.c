@@ -6,7 +6,7 @@
  *   nothing, or only earlier leader epochs     serves
  *   records that continue the log              lists them in the metadata, starts over after them in a new
  *                                              era, and reports that its tail is lost
- *   records of another history                 serves, because clients were told of its own records too. The
+ *   records of another history                 serves, because clients have seen its own records too. The
  *                                              others stay in the store, and are reported
  *   records that may be either                 serves nobody until the operator has chosen
  *
@@ -489,13 +489,13 @@ static int give_up_tail(const struct check *c, int64_t offset, int64_t stored_to
     int64_t lost_to = end > offset ? end : offset + 1;
     int err = has_lost ? log_note_lost_tail(log, offset, lost_to, may_be_new ? stored_to : end, now_ms) : 0;
     if (err) return err;
-    if (!may_be_new) log_put_aside(log, stored_to, now_ms, "the log goes on after tiered storage");
+    if (!may_be_new) log_put_aside(log, stored_to, now_ms, "the log continues after tiered storage");
 
-    LOG_AT(
-        has_lost ? LOG_ERROR : LOG_WARN, "tiering",
-        "%s: the log was lost or has gone back in time. It goes on with the records that tiered storage has, "
-        "which end before offset %lld%s",
-        log_name(log), (long long)offset, has_lost ? "; any that it had from there on are lost" : "");
+    LOG_AT(has_lost ? LOG_ERROR : LOG_WARN, "tiering",
+           "%s: the log was lost or has gone back in time. It continues with the records that tiered storage "
+           "has, "
+           "which end before offset %lld%s",
+           log_name(log), (long long)offset, has_lost ? "; any that it had from there on are lost" : "");
     return 0;
 }
 
@@ -515,7 +515,7 @@ static int replace_log(struct check *c, const struct lineage *lineage, struct fi
     log_unlock(p->log);
 
     if (err && err != OE_NOT_LEADER)
-        strbuf_addf(c->problem, "the log cannot go on after the remote records: %s", oerr_text(err));
+        strbuf_addf(c->problem, "the log cannot continue after the remote records: %s", oerr_text(err));
     return err;
 }
 

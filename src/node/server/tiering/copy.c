@@ -18,7 +18,7 @@
 #include "node/server/tiering/internal.h"
 
 enum {
-    QUOTA_LOOK_MS = 200, /* the quota may be raised meanwhile */
+    QUOTA_POLL_MS = 200, /* the quota may be raised meanwhile */
     TURN_MS = 5000,      /* after that, other partitions and local retention have their turn */
 };
 
@@ -66,7 +66,7 @@ static int64_t take_quota(struct tiering *t, int64_t bytes) {
 /* false: the part stops, or the replica is gone. */
 static bool await_quota(struct tiering *t, const struct tier *tier, int64_t bytes) {
     for (int64_t ms; (ms = take_quota(t, bytes));)
-        if (tier->dropped || !tiering_pause(t, ms < QUOTA_LOOK_MS ? ms : QUOTA_LOOK_MS)) return false;
+        if (tier->dropped || !tiering_pause(t, ms < QUOTA_POLL_MS ? ms : QUOTA_POLL_MS)) return false;
     return true;
 }
 

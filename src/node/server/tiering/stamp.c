@@ -110,20 +110,20 @@ static bool parse_stamp(const struct strbuf *text, struct stamp *stamp) {
 
     const struct jvalue *root =
         jvalue_load(strbuf_str(text), text->len, (struct jvalue_rules){0}, &arena, NULL);
-    bool is_whole = jvalue_integer(jvalue_get(root, "partitions"), 1, INT32_MAX, &partitions);
+    bool is_valid = jvalue_integer(jvalue_get(root, "partitions"), 1, INT32_MAX, &partitions);
     stamp->partitions = (int32_t)partitions;
     for (int i = 0; i < RETENTION_LIMITS; i++)
-        is_whole &= parse_limit(jvalue_get(root, decision_names[i]), &stamp->limits[i]);
+        is_valid &= parse_limit(jvalue_get(root, decision_names[i]), &stamp->limits[i]);
     for (int i = 0; i < REMOTE_DECISIONS; i++)
-        is_whole &= jvalue_integer(jvalue_get(jvalue_get(root, "decided_ms"), decision_names[i]), 0,
+        is_valid &= jvalue_integer(jvalue_get(jvalue_get(root, "decided_ms"), decision_names[i]), 0,
                                    INT64_MAX, &stamp->decided.at_ms[i]);
 
     const struct jvalue *start = jvalue_get(root, "log_start");
     stamp->has_start = start != NULL;
-    if (start) is_whole &= jvalue_integer(start, 0, INT64_MAX, &stamp->start);
+    if (start) is_valid &= jvalue_integer(start, 0, INT64_MAX, &stamp->start);
 
     arena_free(&arena);
-    return is_whole;
+    return is_valid;
 }
 
 int stamp_read(struct tiering *t, const struct remote_partition *of, struct stamp *stamp,

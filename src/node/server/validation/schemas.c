@@ -210,7 +210,7 @@ static void on_end(struct probe *p, const struct probe_answer *a) {
     take_answer(s, uuid_equal(&p->topic_id, &s->topic_id) ? a->error : KERR_UNKNOWN_TOPIC_ID, a->offset);
 }
 
-static void on_absence_told(struct mail *m) {
+static void on_absence_reported(struct mail *m) {
     struct schemas *s = container_of(m, struct schemas, absence.mail);
     s->absence.busy = false;
     take_answer(s, s->absence.error, 0);
@@ -220,7 +220,7 @@ static void on_absence(struct controller_call *call, int err, const void *respon
     struct schemas *s = container_of(call, struct schemas, absence.call);
     const struct create_topics_response *out = response;
     s->absence.error = err || out->topics_n != 1 ? KERR_REQUEST_TIMED_OUT : out->topics->error_code;
-    s->absence.mail.deliver = on_absence_told;
+    s->absence.mail.deliver = on_absence_reported;
     loop_post(s->validator->loop, &s->absence.mail);
 }
 

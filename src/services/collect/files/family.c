@@ -128,7 +128,7 @@ static void set_file(struct follower *f, struct generation *g, const char *path,
     g->path = path ? xstrdup(path) : NULL;
     g->end = stat->size;
     g->missing_since = 0;
-    g->flags = (g->flags | IS_VERIFIED) & ~(unsigned)(IS_GONE | IS_TOLD);
+    g->flags = (g->flags | IS_VERIFIED) & ~(unsigned)(IS_GONE | IS_REPORTED);
 }
 
 static void set_member(struct follower *f, struct generation *g, struct member *member) {
@@ -356,7 +356,7 @@ static void apply_fate(struct follower *f, struct plan *plan, const struct fate 
     /* An empty file may have got lines while the follower did not run. */
     if (fingerprint_is_empty(&g->print) &&
         (g->moved_ms || plan_has_new_rotated_file(plan) || name_is_lock(g->family->base)))
-        g->flags |= IS_TOLD;
+        g->flags |= IS_REPORTED;
 }
 
 /* Takes a generation out of the family that its file was renamed from. */
@@ -491,7 +491,7 @@ void family_apply(struct follower *f, struct family *family, struct plan *plan) 
 
 static void tell_of_loss(struct follower *f, struct family *family, struct generation *g) {
     int64_t unread = g->flags & IS_CLOSED ? 0 : g->end - g->print.position;
-    g->flags |= IS_TOLD;
+    g->flags |= IS_REPORTED;
     family_note_change(f, family);
 
     if (unread > 0 && !fingerprint_is_empty(&g->print)) {
@@ -516,7 +516,7 @@ void family_tidy(struct follower *f, struct family *family) {
 
         int64_t kept_ms = g->flags & IS_GONE ? GONE_KEPT_MS : MISSING_KEPT_MS;
         bool is_over = f->wall_ms - g->missing_since > kept_ms;
-        if ((g->flags & IS_GONE || is_over) && !(g->flags & IS_TOLD)) tell_of_loss(f, family, g);
+        if ((g->flags & IS_GONE || is_over) && !(g->flags & IS_REPORTED)) tell_of_loss(f, family, g);
         if (!is_over || g->flags & AWAITS_LIBRARY) continue;
 
         vec_remove(&family->generations, i);

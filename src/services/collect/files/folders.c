@@ -67,10 +67,10 @@ static void add_watch(struct follower *f, struct folder *folder) {
     if (f->input.wake_fd >= 0)
         watch = folder_watch_add(f->input.wake_fd, folder->path, folder->watches_writes);
 
-    if (watch == OE_LIMIT && !f->has_told_of_watches) {
+    if (watch == OE_LIMIT && !f->has_warned_of_watches) {
         LOG_WARN("collect", "%s is polled, because inotify has reached a limit; see fs.inotify in sysctl",
                  folder->path);
-        f->has_told_of_watches = true;
+        f->has_warned_of_watches = true;
     }
     if (watch >= 0 && watch == folder->watch) return;
 

@@ -41,7 +41,7 @@ enum generation_flag {
     IS_CLOSED = 8,        /* nothing more is read; it is kept so that its file does not pass for a new one */
     WAS_COPIED = 16,      /* or truncated: a file that ends before its position may be its copy */
     IS_GONE = 32,         /* none of the family's files has its content */
-    IS_TOLD = 64,         /* the log has said what was lost with it */
+    IS_REPORTED = 64,     /* the log has said what was lost with it */
     IS_VERIFIED = 128,    /* the file has not changed since the fingerprint was compared with it */
     AWAITS_LIBRARY = 256, /* its content may be in an archive whose library is not installed */
 };
@@ -115,7 +115,7 @@ struct family {
     int64_t measured_ms;  /* monotonic: by a plan, since its last turn; 0: it was not */
     bool has_missed_turn; /* because that plan was out of date; it gets the next one */
     bool is_holding;      /* back a record, for a few seconds */
-    bool has_told_of_unfinished;
+    bool has_warned_of_unfinished;
     int64_t due_ms; /* monotonic: it is read again then; 0: only after an event or a scan */
 
     int64_t records, lost;
@@ -171,7 +171,7 @@ struct follower {
     int64_t scan_due_ms, walk_due_ms, poll_due_ms;      /* monotonic: none begins earlier */
     int64_t families_due_ms;                            /* the earliest of the families' */
     bool needs_walk, needs_listing, has_polled_folders; /* set if true for any folder */
-    bool has_told_of_watches;
+    bool has_warned_of_watches;
     bool has_changed; /* its state, since it was saved */
 
     int refusal; /* by the judge */

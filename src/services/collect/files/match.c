@@ -5,7 +5,7 @@
  *   3. Otherwise the generation takes the oldest member with its content: a copy, perhaps compressed. Those
  *      with more content choose first, because logs may begin alike.
  *   4. Otherwise it takes a copy that ends before its position: lines were read that came after the copy.
- *   5. A truncated file may have grown to the same beginning again. Its copy shows that by going on
+ *   5. A truncated file may have grown to the same beginning again. Its copy shows that by continuing
  *      differently.
  *   6. A member that is left is a copy if it repeats the beginning of the base. All others are new
  *      generations.

@@ -328,10 +328,10 @@ static bool wait_for_rest(struct reading *r) {
     struct family *family = g->family;
 
     if (!r->is_rotated && !g->is_compressed) {
-        if (f->options.is_once && !family->is_holding && !family->has_told_of_unfinished) {
+        if (f->options.is_once && !family->is_holding && !family->has_warned_of_unfinished) {
             LOG_INFO("collect", "%s ends with an unfinished line, which is left for the next run",
                      family->path);
-            family->has_told_of_unfinished = true;
+            family->has_warned_of_unfinished = true;
         }
         return false;
     }
@@ -361,7 +361,7 @@ static void watch_without_events(struct reading *r) {
     }
 
     generation_close(f, g);
-    g->flags |= IS_GONE | IS_TOLD;
+    g->flags |= IS_GONE | IS_REPORTED;
     g->missing_since = f->wall_ms;
     family_note_change(f, g->family);
 }

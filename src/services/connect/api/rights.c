@@ -152,8 +152,8 @@ static bool replaces_whole_name(const char *pattern) {
 }
 
 /* name: it may have variables, such as $1. */
-static void need_new_name(struct needs *needs, const char *name, bool is_whole) {
-    if (is_whole && !name[strspn(name, TOPIC_CHARACTERS ".")])
+static void need_new_name(struct needs *needs, const char *name, bool is_complete) {
+    if (is_complete && !name[strspn(name, TOPIC_CHARACTERS ".")])
         need_topic(needs, ACL_WRITE, name);
     else
         need_prefix(needs, ACL_WRITE, name);

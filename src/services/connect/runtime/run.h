@@ -42,7 +42,7 @@ struct connect_run {
     _Atomic int64_t skipped_ahead;
     _Atomic int64_t commits;  /* by a plug-in itself, which shows that it advances */
     _Atomic int64_t alive_ms; /* monotonic: when the thread last began to poll or to pause */
-    atomic_bool is_stopping;  /* the plug-ins may be told later */
+    atomic_bool is_stopping;  /* the plug-ins may learn it later */
     atomic_bool is_putting, has_ended;
     _Atomic uint64_t status_removals; /* as in the last pulse (channel.h) */
 

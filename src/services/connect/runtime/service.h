@@ -35,7 +35,7 @@ struct service_host;
 /* What it points to outlives the service, but for worker_id. */
 struct connect_service_options {
     struct service_host *host;           /* it has started */
-    struct web_cluster visitors;         /* as the web process is told to reach it */
+    struct web_cluster visitors;         /* as the web process is configured to reach it */
     struct web_cluster registry;         /* the same, with the login that the registry has */
     bool registry_has_login;             /* false: visitors log in, and the process has no login of its own */
     const struct config_layer *settings; /* the web process's settings */

@@ -22,7 +22,7 @@ enum {
     REFRESH_MS = 2000,
     REFRESH_MS_LEAST = 100,
     LAG_MS = 2000,
-    AWAY_MS = 250, /* between two polls: a topic may have been deleted, created and filled meanwhile */
+    ABSENCE_MS = 250, /* between two polls: a topic may have been deleted, created and filled meanwhile */
 };
 
 /* ---- the member ---- */
@@ -309,7 +309,7 @@ static int fail_missed_tombstones(const struct connect_run *run, const struct po
     return connect_fail(
         error, OE_INVALID,
         "The " TOMBSTONES_MISSED
-        ", which the target would never get. For a correct copy, %s. To go on all the same, stop the "
+        ", which the target would never get. For a correct copy, %s. To continue anyway, stop the "
         "connector, %s, and resume it",
         at->partition, at->topic.s, (long long)at->taken,
         run->connector->sink->owns_topics ? "drop the table, and restart the task"
@@ -379,7 +379,7 @@ int connect_sink_reader_poll(struct connect_sink_reader *reader, struct connect_
 
     /* A fetch names its topic. The answer about the leaders also has the topic's id. */
     struct positions *all = &reader->consumer.positions;
-    if (clock_mono_ms() - reader->polled_ms > AWAY_MS)
+    if (clock_mono_ms() - reader->polled_ms > ABSENCE_MS)
         for (int32_t i = 0; i < all->n; i++) all->v[i].leader = -1;
 
     reader->consumer.fetch_bytes = (int32_t)(run->offered.task.batch_bytes / 2);

@@ -39,7 +39,7 @@ struct sink_state {
 
     /* These belong to the current attempt. */
     void *instance;
-    uint64_t assigned_serial; /* what a sink that commits by itself has been told */
+    uint64_t assigned_serial; /* what a sink that commits by itself last heard */
     int64_t tick_ms;
 
     /* The slice: the inputs from reader.done to `end`, less those that are left out or dropped. */

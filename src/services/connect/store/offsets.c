@@ -49,7 +49,7 @@ static int fail_memory(struct connect_error *error) {
 
 int connect_offsets_list(const struct state_table *table, const char *connector, struct arena *arena,
                          struct source_offset **offsets, int *n, struct connect_error *error) {
-    if (!table->is_whole)
+    if (!table->is_complete)
         return connect_fail(error, OE_AGAIN, "A task has left a transaction open in the topic %s",
                             table->topic.name);
 

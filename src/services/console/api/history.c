@@ -259,8 +259,8 @@ static void add_series(struct history *h, const char *key, bool lower_bounds) {
         for (int32_t i = 0; i < h->n; i++) of[i] = series_named(&h->answers[i], name);
         json_open_member(j, admin_cstr(&h->q->admin, name), '[');
         for (int32_t p = 0; p < h->grid->series[0].points_n; p++) {
-            bool is_whole = h->grid->start_ms + p * h->grid->step_ms >= h->whole_from_ms;
-            add_value(j, is_whole == lower_bounds ? NONE : together(h, of, rule, p));
+            bool is_complete = h->grid->start_ms + p * h->grid->step_ms >= h->whole_from_ms;
+            add_value(j, is_complete == lower_bounds ? NONE : together(h, of, rule, p));
         }
         json_close(j, ']');
     }

@@ -24,9 +24,9 @@ struct counts {
 static void add_directories(struct web_request *q, int32_t node, bool sees_disks) {
     struct describe_log_dirs_response r;
     struct json *j = &q->json;
-    bool is_told = sees_disks && !broker_try_logs(&q->admin, node, NULL, 0, TIMEOUT_MS, &r);
+    bool is_reported = sees_disks && !broker_try_logs(&q->admin, node, NULL, 0, TIMEOUT_MS, &r);
     json_open_member(j, "directories", '[');
-    for (int32_t i = 0; is_told && i < r.results_n; i++) {
+    for (int32_t i = 0; is_reported && i < r.results_n; i++) {
         json_open(j, '{');
         json_str(j, "path", r.results[i].log_dir);
         json_bool(j, "failed", r.results[i].error_code);

@@ -191,9 +191,9 @@ static int format_record(struct replayed *replayed, const struct replayed_range 
     out->key = arena_printf(arena, "%s/%d/%d/%" PRId64 "/%" PRId64, replayed->topic_id, ranges->partition,
                             ranges->leader_epoch, ranges->first, clock_wall_ms());
     out->value = arena_printf(arena, "%" PRId64 "%s", newest_ms, strbuf_str(&offsets));
-    bool is_whole = out->key && out->value && strbuf_ok(&offsets);
+    bool is_complete = out->key && out->value && strbuf_ok(&offsets);
     strbuf_free(&offsets);
-    return is_whole ? taken : 0;
+    return is_complete ? taken : 0;
 }
 
 static int16_t save_records(const struct replayed *replayed, const struct state_record *records, int n,

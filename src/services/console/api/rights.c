@@ -13,7 +13,7 @@
 #include "services/console/routes.h"
 
 enum {
-    NOT_TOLD = -1, /* has the bits of all operations */
+    NOT_REPORTED = -1, /* has the bits of all operations */
     /* The cluster reports nothing to a user without Describe. Each of the others would have implied it. */
     WITHOUT_DESCRIBE =
         ~(1 << ACL_DESCRIBE | 1 << ACL_READ | 1 << ACL_WRITE | 1 << ACL_DELETE | 1 << ACL_ALTER),
@@ -34,7 +34,7 @@ static const struct {
 };
 
 /* Kafka omits the operations by INT32_MIN. */
-static int32_t if_told(int32_t authorized) { return authorized < 0 ? NOT_TOLD : authorized; }
+static int32_t if_reported(int32_t authorized) { return authorized < 0 ? NOT_REPORTED : authorized; }
 
 static int32_t allowed_on_cluster(struct admin *a) {
     struct describe_cluster_request request;
@@ -42,9 +42,9 @@ static int32_t allowed_on_cluster(struct admin *a) {
     describe_cluster_request_init(&request);
     request.include_cluster_authorized_operations = true;
 
-    if (admin_send(a, API_DESCRIBE_CLUSTER, &request, &answer) || answer.error_code) return NOT_TOLD;
+    if (admin_send(a, API_DESCRIBE_CLUSTER, &request, &answer) || answer.error_code) return NOT_REPORTED;
     if (!answer.cluster_authorized_operations) return WITHOUT_DESCRIBE;
-    return if_told(answer.cluster_authorized_operations);
+    return if_reported(answer.cluster_authorized_operations);
 }
 
 static int32_t allowed_on_topic(struct admin *a, struct kstr name) {
@@ -53,9 +53,9 @@ static int32_t allowed_on_topic(struct admin *a, struct kstr name) {
         .topics = &topic, .topics_n = 1, .include_topic_authorized_operations = true};
     struct metadata_response answer;
 
-    if (admin_send(a, API_METADATA, &request, &answer) || answer.topics_n != 1) return NOT_TOLD;
+    if (admin_send(a, API_METADATA, &request, &answer) || answer.topics_n != 1) return NOT_REPORTED;
     if (answer.topics->error_code == KERR_TOPIC_AUTHORIZATION_FAILED) return WITHOUT_DESCRIBE;
-    return if_told(answer.topics->topic_authorized_operations);
+    return if_reported(answer.topics->topic_authorized_operations);
 }
 
 /* Up to version 5, a group of any other kind than classic is described as dead, with its operations. */
@@ -72,9 +72,9 @@ static int32_t allowed_on_group(struct admin *a, struct kstr name) {
                                .arena = &a->arena};
 
     if (client_do(a->client, &call))
-        return client_refusal(a->client) == KERR_GROUP_AUTHORIZATION_FAILED ? WITHOUT_DESCRIBE : NOT_TOLD;
-    if (answer.groups_n != 1 || answer.groups->error_code) return NOT_TOLD;
-    return if_told(answer.groups->authorized_operations);
+        return client_refusal(a->client) == KERR_GROUP_AUTHORIZATION_FAILED ? WITHOUT_DESCRIBE : NOT_REPORTED;
+    if (answer.groups_n != 1 || answer.groups->error_code) return NOT_REPORTED;
+    return if_reported(answer.groups->authorized_operations);
 }
 
 static int32_t ask_ottla(struct admin *a, enum acl_resource type, struct kstr name) {
@@ -84,24 +84,24 @@ static int32_t ask_ottla(struct admin *a, enum acl_resource type, struct kstr na
     request.rights_on.resource_type = (int8_t)type;
     request.rights_on.name = name;
 
-    if (admin_send(a, API_DESCRIBE_CAUSES, &request, &answer)) return NOT_TOLD;
-    return if_told(answer.authorized_operations);
+    if (admin_send(a, API_DESCRIBE_CAUSES, &request, &answer)) return NOT_REPORTED;
+    return if_reported(answer.authorized_operations);
 }
 
 int32_t allowed_operations(struct admin *a, enum acl_resource type, struct kstr name) {
     int32_t allowed = ask_ottla(a, type, name);
-    if (allowed != NOT_TOLD || name.len < 0) return allowed;
+    if (allowed != NOT_REPORTED || name.len < 0) return allowed;
 
     if (type == ACL_CLUSTER) return allowed_on_cluster(a);
     if (type == ACL_GROUP) return allowed_on_group(a, name);
     if (type == ACL_TOPIC) return allowed_on_topic(a, name) | 1 << ACL_CREATE; /* the cluster may allow it */
-    return NOT_TOLD;
+    return NOT_REPORTED;
 }
 
 /* Apache Kafka reveals this only through a request that it validates and does not carry out. */
 static bool may_create(struct admin *a, struct kstr name) {
     int32_t allowed = ask_ottla(a, ACL_TOPIC, name);
-    if (allowed != NOT_TOLD) return allowed & 1 << ACL_CREATE;
+    if (allowed != NOT_REPORTED) return allowed & 1 << ACL_CREATE;
 
     struct create_topics_request_creatable_topic topic = {
         .name = name, .num_partitions = 1, .replication_factor = 1};

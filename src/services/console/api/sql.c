@@ -33,7 +33,7 @@ enum {
     ROW_MAX = 8 << 20, /* bytes */
     PIECE = 256 << 10, /* read at once */
     VERSION_3_0 = 3 << 16,
-    LOOK_MS = 250, /* how soon a reader that has gone is noticed */
+    POLL_MS = 250, /* how soon a reader that has gone is noticed */
     SEND_MS = 5,   /* until more of a long statement is sent */
     SIGN_OF_LIFE_MS = 5000,
 };
@@ -185,7 +185,7 @@ static bool make_piece(struct web_request *q) {
 
     q->holds = run->in.cap + run->statement.cap;
     q->pauses = true;
-    q->wait = (struct wait){run->unsent ? SEND_MS : LOOK_MS, &run->fd, 1};
+    q->wait = (struct wait){run->unsent ? SEND_MS : POLL_MS, &run->fd, 1};
     return true;
 }
 

@@ -55,7 +55,7 @@ static void add_tier(struct json *j, const struct cluster_tiers *tiers, struct k
     const struct tier_replica *replicas = tiers_of(tiers, topic, index, &count);
     if (!count) return;
 
-    const struct describe_tiers_response_partition *first = &replicas->told;
+    const struct describe_tiers_response_partition *first = &replicas->reported;
     json_open_member(j, "tier", '{');
     json_int(j, "remote_size", first->leads ? first->remote_bytes : -1);
     json_int(j, "waiting_size", first->leads ? first->copy_lag_bytes : -1);
@@ -63,7 +63,7 @@ static void add_tier(struct json *j, const struct cluster_tiers *tiers, struct k
 
     json_open_member(j, "problems", '[');
     for (int32_t i = 0; i < count; i++)
-        if (replicas[i].told.problem.len >= 0) json_str(j, NULL, replicas[i].told.problem);
+        if (replicas[i].reported.problem.len >= 0) json_str(j, NULL, replicas[i].reported.problem);
     json_close(j, ']');
     json_close(j, '}');
 }

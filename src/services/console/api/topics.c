@@ -37,13 +37,14 @@ struct topic_size {
     bool is_partial; /* some replica is missing from it */
 };
 
-/* told: the nodes whose logs are in `bytes`. */
-static struct topic_size size_of_topic(const topic *t, int64_t bytes, const int32_t *told, int32_t told_n) {
+/* reported: the nodes whose logs are in `bytes`. */
+static struct topic_size size_of_topic(const topic *t, int64_t bytes, const int32_t *reported,
+                                       int32_t reported_n) {
     int64_t replicas = 0, known = 0;
     for (int32_t i = 0; i < t->partitions_n; i++)
         for (int32_t k = 0; k < t->partitions[i].replica_nodes_n; k++) {
             replicas++;
-            known += id_list_has(told, told_n, t->partitions[i].replica_nodes[k]);
+            known += id_list_has(reported, reported_n, t->partitions[i].replica_nodes[k]);
         }
     return (struct topic_size){known ? bytes : -1, known < replicas};
 }
@@ -57,8 +58,8 @@ static void add_remote_size(struct json *j, const topic *t, const struct cluster
         int32_t count;
         const struct tier_replica *first = tiers_of(tiers, t->name, t->partitions[i].partition_index, &count);
         is_tiered |= count > 0;
-        if (count && first->told.leads && first->told.remote_bytes >= 0)
-            size += first->told.remote_bytes;
+        if (count && first->reported.leads && first->reported.remote_bytes >= 0)
+            size += first->reported.remote_bytes;
         else
             is_known = false;
     }
@@ -91,8 +92,9 @@ void api_topics(struct web_request *q) {
     struct hashmap places;
     if (admin_metadata(&q->admin, NULL, 0, &m)) return;
     int64_t *sizes = arena_calloc(&q->admin.arena, (size_t)m.topics_n + 1, sizeof *sizes);
-    int32_t *told = arena_calloc(&q->admin.arena, (size_t)m.brokers_n + 1, sizeof *told), told_n = 0;
-    if (!sizes || !told) return;
+    int32_t *reported = arena_calloc(&q->admin.arena, (size_t)m.brokers_n + 1, sizeof *reported),
+            reported_n = 0;
+    if (!sizes || !reported) return;
 
     sort_by(m.topics, m.topics_n, name);
     hashmap_init(&places, clock_entropy());
@@ -100,7 +102,7 @@ void api_topics(struct web_request *q) {
         hashmap_put(&places, m.topics[i].name.s, (size_t)m.topics[i].name.len, &sizes[i]);
     bool sees_sizes = !hidden_on_cluster(&q->admin, ACL_DESCRIBE);
     for (int32_t i = 0; sees_sizes && i < m.brokers_n; i++)
-        if (add_sizes(q, m.brokers[i].node_id, &places)) told[told_n++] = m.brokers[i].node_id;
+        if (add_sizes(q, m.brokers[i].node_id, &places)) reported[reported_n++] = m.brokers[i].node_id;
     hashmap_free(&places);
 
     struct cluster_tiers tiers;
@@ -109,7 +111,7 @@ void api_topics(struct web_request *q) {
 
     json_open(&q->json, '[');
     for (int32_t i = 0; i < m.topics_n; i++)
-        add_topic(&q->json, &m.topics[i], size_of_topic(&m.topics[i], sizes[i], told, told_n), &tiers,
+        add_topic(&q->json, &m.topics[i], size_of_topic(&m.topics[i], sizes[i], reported, reported_n), &tiers,
                   read_only_find(&read_only, m.topics[i].name));
     json_close(&q->json, ']');
 }

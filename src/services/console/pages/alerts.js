@@ -24,10 +24,10 @@ function showSign(all) {
 /** Starts or stops the sign. If the server does not answer, it stays as it is, and the screen says why. It also notices the end of a session. */
 export function sign(on) {
   const failed = (e) => timer && e.status === 401 && document.dispatchEvent(new Event("logged-out"));
-  const look = () => document.hidden || ask("/api/alerts").then((board) => timer && showSign(board.alerts), failed);
+  const poll = () => document.hidden || ask("/api/alerts").then((board) => timer && showSign(board.alerts), failed);
   clearInterval(timer);
-  timer = on ? setInterval(look, SIGN_PAUSE) : null;
-  if (on) look();
+  timer = on ? setInterval(poll, SIGN_PAUSE) : null;
+  if (on) poll();
   else showSign([]);
 }
 
@@ -84,7 +84,7 @@ function sendTest() {
 }
 
 async function now(left) {
-  const said = h("div", {}), list = h("div", {}), told = h("div", {});
+  const said = h("div", {}), list = h("div", {}), receiverList = h("div", {});
   const remove = (s) => attempt(async () => {
     await ask(`/api/alerts/silences/${s.id}`, "DELETE");
     changed("Removed the silence");
@@ -105,7 +105,7 @@ async function now(left) {
     { name: "Dropped", number: true, cell: (r) => number(r.dropped) },
     { name: "Last dropped", class: "name", cell: (r) => (r.last_dropped ? h("span", { class: "bad" }, r.last_dropped) : "–") },
   ], [], "");
-  told.append(h("div", { class: "bar" }, h("h2", {}, "Receivers"), h("button", { onclick: sendTest, ...needsWrite() }, "Send a test alert")), receivers.box);
+  receiverList.append(h("div", { class: "bar" }, h("h2", {}, "Receivers"), h("button", { onclick: sendTest, ...needsWrite() }, "Send a test alert")), receivers.box);
   await live(left, async () => {
     const board = await ask("/api/alerts", "GET", undefined, left);
     showSign(board.alerts);
@@ -114,9 +114,9 @@ async function now(left) {
     redraw(list, board.alerts.length || board.notice ? board.alerts.map(card) : h("p", { class: "note good" }, "No alerts"));
     silences.update(board.silences);
     receivers.update(board.receivers);
-    told.hidden = !board.receivers.length;
+    receiverList.hidden = !board.receivers.length;
   });
-  return [said, list, h("div", { class: "bar" }, h("h2", {}, "Silences"), h("button", { onclick: () => attempt(() => silence()), ...needsWrite() }, "Add a silence")), silences.box, told];
+  return [said, list, h("div", { class: "bar" }, h("h2", {}, "Silences"), h("button", { onclick: () => attempt(() => silence()), ...needsWrite() }, "Add a silence")), silences.box, receiverList];
 }
 
 // ---- history ----

@@ -26,10 +26,10 @@ function draw() {
 
 /** While the cluster does not answer, the header keeps what it knows. */
 export async function refreshHeader() {
-  const mine = turn, told = await ask("/api/cluster").catch(() => ({}));
+  const mine = turn, answer = await ask("/api/cluster").catch(() => ({}));
   if (mine !== turn) return;
 
-  Object.assign(cluster, told);
+  Object.assign(cluster, answer);
   draw();
 }
 

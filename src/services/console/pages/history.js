@@ -113,7 +113,7 @@ export function history(kind, name, left, talkers) {
   }
 
   let isNew = false;
-  async function look() {
+  async function poll() {
     const { text, span, end } = range();
     const found = await ask(`${path}?span=${span}&end=${end}&current=true&points=${span === MS.d ? 288 : 360}`, "GET", undefined, left); // a day has rows of 5 minutes
     const points = Object.values(found.series)[0]?.length ?? 0;
@@ -130,5 +130,5 @@ export function history(kind, name, left, talkers) {
 
   drawChoices();
   return h("div", { class: "history" }, h("div", { class: "bar" }, h("h2", {}, "History"), period, choices),
-    panel(left, [said, grid, happened], look, () => (range().span > MS.h || range().end ? 60000 : isNew ? 2000 : 10000)));
+    panel(left, [said, grid, happened], poll, () => (range().span > MS.h || range().end ? 60000 : isNew ? 2000 : 10000)));
 }

@@ -94,8 +94,8 @@ async function withAddressAdvice(health) {
   if (!has("WrongAddress")) return [...health, ...findings.map((f) => ({ ...f, summary: `Client ${f.summary}` }))];
 
   return health.map((f) => {
-    const told = f.cause === "WrongAddress" && findings.find((other) => other.summary === f.detail);
-    return told ? { ...f, advice: told.advice, command: told.command, mend: told.mend } : f;
+    const related = f.cause === "WrongAddress" && findings.find((other) => other.summary === f.detail);
+    return related ? { ...f, advice: related.advice, command: related.command, mend: related.mend } : f;
   });
 }
 

@@ -1,25 +1,25 @@
 // Keeps a screen true while it is open. A page that is hidden asks nothing, and one whose questions take long asks seldom.
 import { h, note, redraw } from "./ui.js";
 
-const PAUSE = 5000, PAUSE_MOST = 30000; // ms between two looks
-const SETTLE = [300, 1000]; // a broker hears of a change later than the controller's answer, so the first looks after one come sooner
+const PAUSE = 5000, PAUSE_MOST = 30000; // ms between two polls
+const SETTLE = [300, 1000]; // a broker hears of a change later than the controller's answer, so the first polls after one come sooner
 
-const looks = new Set();
+const polls = new Set();
 const troubles = new Map(); // the error of each poll whose last attempt has failed
 
 /** Everything that is live asks again now. */
-export const refresh = () => looks.forEach((look) => look.now());
+export const refresh = () => polls.forEach((poll) => poll.now());
 
 /** The reader has changed something: says what, and shows the result. */
 export function changed(text) {
   note(text);
-  for (const look of looks) look.soon = [...SETTLE];
+  for (const poll of polls) poll.soon = [...SETTLE];
   refresh();
 }
 
-function tell(look, trouble) {
-  if (trouble) troubles.set(look, trouble);
-  else troubles.delete(look);
+function tell(poll, trouble) {
+  if (trouble) troubles.set(poll, trouble);
+  else troubles.delete(poll);
   const stale = document.getElementById("stale");
   stale.hidden = !troubles.size;
   redraw(stale, troubles.size ? `This page is out of date: ${troubles.values().next().value.message}` : null);
@@ -32,13 +32,13 @@ function tell(look, trouble) {
  */
 export async function live(left, step, pause = PAUSE) {
   let timer, busy = false, wanted = false;
-  const look = { soon: [] };
+  const poll = { soon: [] };
   const plan = (began) => {
     const usual = Math.max(typeof pause === "function" ? pause() : pause, Math.min(10 * (performance.now() - began), PAUSE_MOST));
-    if (!left.aborted) timer = setTimeout(look.now, wanted ? 0 : look.soon.shift() ?? usual);
+    if (!left.aborted) timer = setTimeout(poll.now, wanted ? 0 : poll.soon.shift() ?? usual);
     busy = wanted = false;
   };
-  look.now = async () => {
+  poll.now = async () => {
     if (busy) return (wanted = true);
     clearTimeout(timer);
     if (document.hidden) return;
@@ -47,17 +47,17 @@ export async function live(left, step, pause = PAUSE) {
     const trouble = await step().then(() => null, (e) => e);
     if (left.aborted) return;
     if (trouble?.status === 401) return document.dispatchEvent(new Event("logged-out"));
-    tell(look, trouble);
+    tell(poll, trouble);
     plan(began);
   };
   const began = performance.now();
   await step();
   if (left.aborted) return;
-  looks.add(look);
+  polls.add(poll);
   left.addEventListener("abort", () => {
     clearTimeout(timer);
-    looks.delete(look);
-    tell(look, null);
+    polls.delete(poll);
+    tell(poll, null);
   });
   plan(began);
 }

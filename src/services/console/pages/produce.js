@@ -112,7 +112,7 @@ export function sendAgain(topic, original) {
   const first = new FormData(box.querySelector("form"));
 }
 
-/** A card whose button runs act(form data, say). say(kind, ...content) tells the reader; what act throws is told, too. */
+/** A card whose button runs act(form data, say). say(kind, ...content) shows a message; what act throws is shown, too. */
 function card(title, content, buttons, act) {
   const said = h("div", { role: "status" });
   const say = (kind, ...what) => redraw(said, kind === null ? null : h("div", { class: `note ${kind}` }, what));

@@ -234,7 +234,7 @@ export async function sql(part, asked, left) {
 
   const places = ["#/sql", "#/sql/running"], parts = tabs([["Editor", places[0]], ["Running", places[1]]], part === "running" ? "Running" : "Editor");
   let timer;
-  /** The text survives a look at the other tab. Browsers limit how often the address may change. */
+  /** The text survives a switch to the other tab. Browsers limit how often the address may change. */
   const typed = (text) => {
     places.forEach((place, i) => (parts.children[i].href = text ? `${place}?${new URLSearchParams({ sql: text })}` : place));
     clearTimeout(timer);

@@ -94,9 +94,9 @@ function readOnly({ read_only: { state, link }, why: words }) {
  * @param {{size: number}[]} partitions
  */
 function summarize(contents, partitions) {
-  const told = partitions.filter((p) => p.size >= 0), sum = told.length ? told.reduce((n, p) => n + p.size, 0) : -1;
+  const sized = partitions.filter((p) => p.size >= 0), sum = sized.length ? sized.reduce((n, p) => n + p.size, 0) : -1;
   return facts([
-    ["Records", records(contents)], ["Size of one replica", size(sum, told.length < partitions.length)],
+    ["Records", records(contents)], ["Size of one replica", size(sum, sized.length < partitions.length)],
     ["Retention", retention(contents)], ["Schema", schema(contents)],
   ]);
 }

@@ -375,7 +375,7 @@ export function table(caption, columns, rows, empty) {
       drawn.delete(i);
     }
     for (let i = end - 1; i >= first; i--) if (!drawn.has(i)) drawn.set(i, body.insertBefore(line(i), drawn.get(i + 1) ?? null));
-    gaps.disconnect(); // a gap that is still in sight is then told again
+    gaps.disconnect(); // a gap that is still in sight is then reported again
     for (const [gap, n] of [[above, first], [below, list.length - end]]) {
       gap.hidden = !n;
       gap.rows[0].style.height = `${n * ROW}px`;

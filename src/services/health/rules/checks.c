@@ -28,17 +28,17 @@ void check_unclean(struct evaluation *e) {
     note_missing_events(e);
     for (int i = 0; i < e->survey->topics_n; i++) {
         const struct seen_topic *t = &e->survey->topics[i];
-        bool is_told = t->election.is_known && t->election.ago_ms < e->values->window_ms;
+        bool is_reported = t->election.is_known && t->election.ago_ms < e->values->window_ms;
         struct loss {
             int64_t at_ms, records; /* records 0: not known */
             int32_t partition, leader;
-        } *p = evaluation_state(e, OF_TOPIC(t), sizeof *p, t->lost > 0 || is_told);
+        } *p = evaluation_state(e, OF_TOPIC(t), sizeof *p, t->lost > 0 || is_reported);
         if (!p) continue;
 
         if (e->now.mono_ms - p->at_ms >= e->values->window_ms) p->records = 0;
         if (t->lost)
             *p = (struct loss){e->now.mono_ms, p->records + t->lost, t->lost_partition, t->lost_leader};
-        else if (is_told && !p->records)
+        else if (is_reported && !p->records)
             *p = (struct loss){e->now.mono_ms - t->election.ago_ms, 0, t->election.partition,
                                t->election.leader};
         else if (!p->records && node_set_has(&t->harmless_leaders, p->leader))
@@ -174,7 +174,7 @@ static void each_directory(struct evaluation *e,
                            void (*check)(struct evaluation *e, const struct seen_directory *d,
                                          const struct subject *s)) {
     for (int i = 0; i < e->survey->brokers_n; i++)
-        if (!e->survey->brokers[i].has_told_directories)
+        if (!e->survey->brokers[i].has_reported_directories)
             evaluation_mark_node_unknown(e, e->survey->brokers[i].id);
     for (int i = 0; i < e->survey->directories_n; i++) {
         const struct seen_directory *d = &e->survey->directories[i];
@@ -266,7 +266,8 @@ void check_disk_filling(struct evaluation *e) { each_directory(e, judge_trend); 
 
 static void find_ranges(struct evaluation *e, bool lost, const char *cause) {
     for (int i = 0; i < e->survey->brokers_n; i++)
-        if (!e->survey->brokers[i].has_told_damage) evaluation_mark_node_unknown(e, e->survey->brokers[i].id);
+        if (!e->survey->brokers[i].has_reported_damage)
+            evaluation_mark_node_unknown(e, e->survey->brokers[i].id);
     for (int i = 0; i < e->survey->unchecked_controllers.n; i++)
         evaluation_mark_node_unknown(e, e->survey->unchecked_controllers.ids[i]);
 
@@ -292,8 +293,9 @@ static void find_ranges(struct evaluation *e, bool lost, const char *cause) {
         if (d->is_tail) {
             summary = make_text(e, "%s:%d has lost the records that it had from offset %lld on, on broker %d",
                                 d->topic, d->partition, (long long)d->first, d->node);
-            detail = "its log was lost or went back in time; it goes on after the records in tiered storage, "
-                     "and transactions that had not ended by that offset are aborted here";
+            detail =
+                "its log was lost or went back in time; it continues after the records in tiered storage, "
+                "and transactions that had not ended by that offset are aborted here";
         }
         evaluation_fire(e, &s, summary, detail, fix);
     }

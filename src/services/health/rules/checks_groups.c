@@ -86,7 +86,7 @@ static bool has_standard_growth(const struct evaluation *e) {
     return e->values->window_ms == standard->window_ms && e->values->threshold == standard->threshold;
 }
 
-/* A single look has no window. Unless the operator has chosen values, it agrees with `ottla why group`. */
+/* A single check has no window. Unless the operator has chosen values, it agrees with `ottla why group`. */
 static void judge_growth(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
     const struct trend *t = trend_follow(e, s, r->lag);
     if (r->lag >= e->values->threshold && trend_keeps_rising(e, s, t, r->lag))
@@ -208,9 +208,9 @@ static void judge_absence(struct evaluation *e, const struct seen_reader *r, con
     if (r->verdict != CAUSE_GONE && !was_shut_out) return;
 
     /* Apache Kafka does not tell when members left, nor does a coordinator that has taken over since. */
-    bool is_told = r->facts.left_ms >= 0;
-    int64_t gone_ms = is_told ? r->facts.left_ms : e->now.mono_ms - seen->last_ms;
-    int64_t ran_ms = is_told ? r->facts.awake_ms - r->facts.left_ms : seen->last_ms - seen->first_ms;
+    bool is_reported = r->facts.left_ms >= 0;
+    int64_t gone_ms = is_reported ? r->facts.left_ms : e->now.mono_ms - seen->last_ms;
+    int64_t ran_ms = is_reported ? r->facts.awake_ms - r->facts.left_ms : seen->last_ms - seen->first_ms;
     if (r->outside_ran_ms > 0) {
         ran_ms = r->outside_ran_ms;
         gone_ms = r->stalled_ms;
@@ -227,7 +227,7 @@ static void judge_absence(struct evaluation *e, const struct seen_reader *r, con
     /* A job that has ended looks the same as a service that was stopped soon after its start. */
     const char *cause = r->cause;
     bool worked_to_the_end = r->stalled_ms - gone_ms < r->facts.stall_threshold_ms;
-    if (is_told && !has_failed && !r->outside_ran_ms && worked_to_the_end && ran_ms < JOB_RUN_MS &&
+    if (is_reported && !has_failed && !r->outside_ran_ms && worked_to_the_end && ran_ms < JOB_RUN_MS &&
         waited_ms < JOB_PAUSE_MS) {
         doubt_next_for_now(e);
         cause = make_text(

@@ -65,7 +65,7 @@ void check_no_controller(struct evaluation *e) {
     for (const struct seen_node *n = probe->nodes; n < probe->nodes + probe->nodes_n; n++) {
         if (!node_set_has(&probe->controllers, n->id)) continue;
         probed++;
-        if (node_is_away(n)) node_set_add(&away, n->id);
+        if (node_is_unreachable(n)) node_set_add(&away, n->id);
     }
 
     /* A controller that is no broker may be well, and only out of a client's reach. */
@@ -123,7 +123,7 @@ static const char *advise_lagging_voter(struct evaluation *e, const struct seen_
                          n->id, add_voter_command(e, again));
     if (n->decommissioned && !e->probe->voters_are_fixed)
         return make_text(e, "ottla cluster remove-voter %d  # it was decommissioned", n->id);
-    return node_is_away(n) && !n->runs ? advise_start(e, &(struct node_set){{n->id}, 1}) : NULL;
+    return node_is_unreachable(n) && !n->runs ? advise_start(e, &(struct node_set){{n->id}, 1}) : NULL;
 }
 
 /* A replaced controller loses its old vote before it gets a new one. In between no voter lags, but the quorum
@@ -157,7 +157,7 @@ void check_voters_lagging(struct evaluation *e) {
         bool keeps_up = n->caught_up_ms >= probe->caught_up_after_ms;
         if (!n->is_voter || n->id == probe->controller || keeps_up) continue;
         node_set_add(&lagging, n->id);
-        absent += n->late || (node_is_away(n) && !n->runs);
+        absent += n->late || (node_is_unreachable(n) && !n->runs);
         if (!fix) fix = advise_lagging_voter(e, n);
     }
     if (!lagging.n && e->judge->precedes_restart) find_missing_vote(e);
@@ -261,7 +261,7 @@ void check_node_down(struct evaluation *e) {
         /* WrongAddress reports it, but does not hold up a restart. */
         if (n->is_misrouted && !e->judge->precedes_restart) continue;
 
-        if (node_is_away(n))
+        if (node_is_unreachable(n))
             found_node_down(e, n);
         else if (n->is_broker && n->reply == REPLY_UNKNOWN)
             evaluation_mark_node_unknown(e, n->id);

@@ -8,7 +8,7 @@
 #include "services/health/rules/advice.h"
 #include "services/health/rules/symptom_words.h"
 
-enum { SYMPTOMS_TOLD = 3 }; /* in one alert */
+enum { SYMPTOMS_SHOWN = 3 }; /* in one alert */
 enum { AT_ONCE_MS = 15000 };
 enum { HARD_THROTTLE_MS = 15000 }; /* half of a client's usual timeout */
 enum { TINY_BYTE_RATE = 100000, TINY_PERCENTAGE = 1 };
@@ -161,7 +161,7 @@ static const char *summarize(struct evaluation *e, const struct seen_symptom *s,
 }
 
 /* Brokers keep the clients that await a topic apart from those that want it created. */
-static bool are_told_alike(const struct seen_symptom *a, const struct seen_symptom *b) {
+static bool are_shown_alike(const struct seen_symptom *a, const struct seen_symptom *b) {
     return (a->activity == ACTIVITY_AWAIT_TOPIC) != (b->activity == ACTIVITY_AWAIT_TOPIC) &&
            a->kind == b->kind && !strcmp(a->cause, b->cause) && !strcmp(a->request, b->request) &&
            !strcmp(a->user, b->user);
@@ -186,29 +186,29 @@ static void merge_symptom(struct seen_symptom *into, const struct seen_symptom *
 static void report_subject(struct evaluation *e, const struct seen_symptom *first,
                            const struct subject *subject) {
     const struct seen_symptoms *all = &e->survey->symptoms;
-    struct seen_symptom told[SYMPTOMS_TOLD];
-    int n = 0, untold = 0;
+    struct seen_symptom shown[SYMPTOMS_SHOWN];
+    int n = 0, omitted = 0;
 
     for (const struct seen_symptom *s = all->at; s < all->at + all->n; s++) {
         if (!is_about(s, e->rule, subject) || !is_within_window(e, s)) continue;
         if (s < first) return;
 
         int i = 0;
-        while (i < n && !are_told_alike(&told[i], s)) i++;
+        while (i < n && !are_shown_alike(&shown[i], s)) i++;
         if (i < n)
-            merge_symptom(&told[i], s);
-        else if (n < SYMPTOMS_TOLD)
-            told[n++] = *s;
+            merge_symptom(&shown[i], s);
+        else if (n < SYMPTOMS_SHOWN)
+            shown[n++] = *s;
         else
-            untold++;
+            omitted++;
     }
 
     const char *evidence = "";
     for (int i = 0; i < n; i++) {
-        evidence = make_text(e, "%s%s%s", evidence, i ? ". Also, " : "", symptom_evidence(e, &told[i]));
-        if (told[i].error == KERR_COORDINATOR_NOT_AVAILABLE) e->wait = WAITS_FOR_COORDINATOR;
+        evidence = make_text(e, "%s%s%s", evidence, i ? ". Also, " : "", symptom_evidence(e, &shown[i]));
+        if (shown[i].error == KERR_COORDINATOR_NOT_AVAILABLE) e->wait = WAITS_FOR_COORDINATOR;
     }
-    if (untold) evidence = make_text(e, "%s. And %d more like these", evidence, untold);
+    if (omitted) evidence = make_text(e, "%s. And %d more like these", evidence, omitted);
 
     struct node_set suspects = suspect_nodes(e->survey, first);
     evaluation_blame(e, &suspects);

@@ -105,7 +105,7 @@ void check_repair_stalled(struct evaluation *e) {
                                     "no other replica serves an intact copy, its disk is full or hangs, or "
                                     "ottla.repair.enable is false",
                                     NULL);
-        else if (!b->has_told_damage)
+        else if (!b->has_reported_damage)
             evaluation_mark_node_unknown(e, b->id);
     }
 }
@@ -119,7 +119,7 @@ void check_cleaner_stopped(struct evaluation *e) {
                                               count_text(e, b->uncleanable, "partition")),
                                     "the cleaner cannot read such a log, which grows until it is repaired",
                                     NULL);
-        else if (!b->has_told_damage)
+        else if (!b->has_reported_damage)
             evaluation_mark_node_unknown(e, b->id);
     }
 }

@@ -9,7 +9,7 @@
 #include "services/health/rules/advice.h"
 
 enum {
-    MISSES = 2,      /* one good look is not enough: a value near its threshold would fire again and again */
+    MISSES = 2,      /* one good check is not enough: a value near its threshold would fire again and again */
     PAST_LOOKS = 20, /* a past outlives a leader election or a restart */
 };
 

@@ -91,7 +91,7 @@ void judge_adopt(struct judge *j, const struct alert *a);
 void judge_doubt(struct judge *j, const struct alert *a, int64_t mono_ms);
 /* Is it certain that this alert, which fired at since_ms (monotonic), is over? It may be a peer's. */
 bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_ms);
-/* Has a single look shown that a peer's alert no longer holds? Not if its rule needs a history. */
+/* Has a single check shown that a peer's alert no longer holds? Not if its rule needs a history. */
 bool judge_has_cleared(const struct judge *j, const struct alert *a);
 
 /* ---- for the rules' functions ---- */

@@ -13,7 +13,7 @@ struct prober;
 
 /* Borrows both; security NULL: in the clear. timeout_ms: for an answer or a login. Does not connect. */
 struct prober *prober_create(const char *bootstrap, struct client_security *security, int timeout_ms);
-/* For a single look with a client's login: asks that client for the brokers. Its probes try every broker,
+/* For a single check with a client's login: asks that client for the brokers. Its probes try every broker,
  * however many hang. The client outlives the prober. 0, or an error of client_do; *out is set in either
  * case. */
 int prober_create_for(struct client *client, int timeout_ms, struct prober **out);

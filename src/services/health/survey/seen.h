@@ -92,7 +92,7 @@ static inline struct seen_node *probe_find_node(const struct probe_result *probe
     return NULL;
 }
 
-static inline bool node_is_away(const struct seen_node *n) {
+static inline bool node_is_unreachable(const struct seen_node *n) {
     return n->is_broker ? n->fenced || n->reply == REPLY_MISSING : n->late;
 }
 
@@ -113,7 +113,7 @@ struct seen_web {
 struct seen_broker {
     int32_t id;
     bool up;
-    bool has_told_directories, has_told_damage;
+    bool has_reported_directories, has_reported_damage;
     bool hides_events; /* it is up, but has not reported them */
     int32_t behind;    /* it is not in their ISR, and is not being added to them */
     int32_t slow;    /* the partitions among `behind` in whose ISR it still is (client/diagnosis/stalled.h) */
@@ -441,7 +441,7 @@ struct seen_connector {
     int tasks, failed_tasks;
     bool is_started;       /* it is neither paused nor stopped */
     const char *waits_for; /* why a task that should run moves nothing; NULL: none does */
-    int64_t skipped_at_ms; /* wall clock: when a task last went on without a record; 0: not known */
+    int64_t skipped_at_ms; /* wall clock: when a task last skipped a record; 0: not known */
 
     bool has_slot;        /* it reads a replication slot of PostgreSQL */
     int64_t slot_bytes;   /* that the database keeps for it; -1: unknown */

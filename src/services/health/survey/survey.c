@@ -284,8 +284,8 @@ static bool are_elections_harmless(const struct describe_causes_response *r, str
     return harmless && harmless->first_ms >= first_ms && harmless->amount == elections;
 }
 
-static void see_told_election(struct taking *w, int32_t leader, const struct describe_causes_response *r,
-                              const struct describe_causes_response_event *e) {
+static void see_reported_election(struct taking *w, int32_t leader, const struct describe_causes_response *r,
+                                  const struct describe_causes_response_event *e) {
     int64_t ago_ms = r->now_ms - e->last_ms;
 
     /* One that is newer than the metadata is left to the next survey, which can count the lost records. */
@@ -350,7 +350,7 @@ static void see_events(struct taking *w, struct seen_broker *b) {
         if (unreached && e->last_ms > r.now_ms - EVENT_RECENT_MS)
             unreached->absentee = event_sentence(w->a, &(struct node_event){*e});
         if (e->last_ms > r.now_ms - ASKS_AGAIN_MS) see_missing_topic(w, e);
-        if (kstr_is(e->cause, "unclean-leader")) see_told_election(w, b->id, &r, e);
+        if (kstr_is(e->cause, "unclean-leader")) see_reported_election(w, b->id, &r, e);
 
         bool dead_letters = kstr_is(e->cause, EVENT_DEAD_LETTERS);
         if (!dead_letters && !kstr_is(e->cause, kerr_name(KERR_INVALID_RECORD))) continue;

@@ -16,20 +16,20 @@ static bool fits_label(struct kstr name) { return name.len > 0 && name.len <= LA
 
 /* ---- links ---- */
 
-static void see_mirror(struct admin *a, const struct describe_links_response_topic *told,
+static void see_mirror(struct admin *a, const struct describe_links_response_topic *reported,
                        struct seen_link *link) {
-    if (kstr_is(told->state, mirror_state_name(MIRROR_STOPPED)) && fits_label(told->name))
+    if (kstr_is(reported->state, mirror_state_name(MIRROR_STOPPED)) && fits_label(reported->name))
         link->stopped[link->stopped_n++] =
-            (struct seen_mirror){admin_cstr(a, told->name), admin_cstr(a, told->reason)};
-    if (told->is_name_taken && fits_label(told->name))
-        link->taken_names[link->taken_names_n++] = admin_cstr(a, told->name);
+            (struct seen_mirror){admin_cstr(a, reported->name), admin_cstr(a, reported->reason)};
+    if (reported->is_name_taken && fits_label(reported->name))
+        link->taken_names[link->taken_names_n++] = admin_cstr(a, reported->name);
 
-    bool is_copied = kstr_is(told->state, mirror_state_name(MIRROR_FOLLOWING)) ||
-                     kstr_is(told->state, mirror_state_name(MIRROR_REWINDING));
-    if (!is_copied || link->lag_ms < 0 || (told->lag_ms >= 0 && told->lag_ms <= link->lag_ms)) return;
-    link->lag_ms = told->lag_ms;
-    link->slowest = admin_cstr(a, told->name);
-    link->lacks = told->lag_records;
+    bool is_copied = kstr_is(reported->state, mirror_state_name(MIRROR_FOLLOWING)) ||
+                     kstr_is(reported->state, mirror_state_name(MIRROR_REWINDING));
+    if (!is_copied || link->lag_ms < 0 || (reported->lag_ms >= 0 && reported->lag_ms <= link->lag_ms)) return;
+    link->lag_ms = reported->lag_ms;
+    link->slowest = admin_cstr(a, reported->name);
+    link->lacks = reported->lag_records;
 }
 
 /* The answer that gathers the links' progress does not list these. */
@@ -54,31 +54,32 @@ static bool see_links(const struct surveyor *s, struct admin *a, struct seen_cop
     out->links = arena_calloc(&a->arena, (size_t)r.links_n + 1, sizeof *out->links);
     if (!out->links || !see_read_only(a, out)) return false;
 
-    for (const struct describe_links_response_link *told = r.links; told < r.links + r.links_n; told++) {
+    for (const struct describe_links_response_link *reported = r.links; reported < r.links + r.links_n;
+         reported++) {
         struct seen_link link = {
-            .name = admin_cstr(a, told->name),
-            .runs = kstr_is(told->state, link_state_name(LINK_RUNNING)),
-            .is_paused = kstr_is(told->state, link_state_name(LINK_PAUSED)),
-            .lag_ms = told->synced_ago_ms,
-            .failure = told->error.len > 0 ? admin_cstr(a, told->error) : NULL,
-            .throttle = told->throttle,
-            .stopped = arena_calloc(&a->arena, (size_t)told->topics_n + 1, sizeof *link.stopped),
-            .taken_names = arena_calloc(&a->arena, (size_t)told->topics_n + 1, sizeof *link.taken_names)};
+            .name = admin_cstr(a, reported->name),
+            .runs = kstr_is(reported->state, link_state_name(LINK_RUNNING)),
+            .is_paused = kstr_is(reported->state, link_state_name(LINK_PAUSED)),
+            .lag_ms = reported->synced_ago_ms,
+            .failure = reported->error.len > 0 ? admin_cstr(a, reported->error) : NULL,
+            .throttle = reported->throttle,
+            .stopped = arena_calloc(&a->arena, (size_t)reported->topics_n + 1, sizeof *link.stopped),
+            .taken_names = arena_calloc(&a->arena, (size_t)reported->topics_n + 1, sizeof *link.taken_names)};
         if (!link.stopped || !link.taken_names) return false;
 
-        for (int32_t i = 0; i < told->topics_n; i++) see_mirror(a, &told->topics[i], &link);
-        if (fits_label(told->name)) out->links[out->links_n++] = link;
+        for (int32_t i = 0; i < reported->topics_n; i++) see_mirror(a, &reported->topics[i], &link);
+        if (fits_label(reported->name)) out->links[out->links_n++] = link;
     }
     return true;
 }
 
 /* ---- tiered storage ---- */
 
-static void add_partition(struct seen_tier *tier, const struct describe_tiers_response_partition *told) {
-    if (told->copy_lag_ms > tier->lag_ms) tier->lag_ms = told->copy_lag_ms;
-    if (told->copy_lag_bytes > 0) tier->lag_bytes += told->copy_lag_bytes;
-    tier->unknown += told->copy_lag_ms < 0;
-    tier->failing += told->problem.len >= 0;
+static void add_partition(struct seen_tier *tier, const struct describe_tiers_response_partition *reported) {
+    if (reported->copy_lag_ms > tier->lag_ms) tier->lag_ms = reported->copy_lag_ms;
+    if (reported->copy_lag_bytes > 0) tier->lag_bytes += reported->copy_lag_bytes;
+    tier->unknown += reported->copy_lag_ms < 0;
+    tier->failing += reported->problem.len >= 0;
 }
 
 static int64_t longer_retention(int64_t a, int64_t b) {
@@ -86,31 +87,33 @@ static int64_t longer_retention(int64_t a, int64_t b) {
     return a > b ? a : b;
 }
 
-static void add_finding(struct admin *a, int32_t broker, const struct describe_tiers_response_finding *told,
-                        struct seen_copies *out) {
-    bool is_of_node = told->kind == FINDING_CLONE || told->kind == FINDING_OTHER_OWNER;
-    if (told->kind < 0 || told->kind >= FINDING_KINDS || (!is_of_node && !fits_label(told->topic))) return;
+static void add_finding(struct admin *a, int32_t broker,
+                        const struct describe_tiers_response_finding *reported, struct seen_copies *out) {
+    bool is_of_node = reported->kind == FINDING_CLONE || reported->kind == FINDING_OTHER_OWNER;
+    if (reported->kind < 0 || reported->kind >= FINDING_KINDS ||
+        (!is_of_node && !fits_label(reported->topic)))
+        return;
 
     for (int i = 0; i < out->tier_findings_n && !is_of_node; i++) {
         struct seen_tier_finding *seen = &out->tier_findings[i];
-        if (seen->kind != told->kind || !kstr_is(told->folder, seen->folder)) continue;
+        if (seen->kind != reported->kind || !kstr_is(reported->folder, seen->folder)) continue;
 
-        if (told->partition_count > seen->partitions) seen->partitions = told->partition_count;
-        seen->retention_ms = longer_retention(seen->retention_ms, told->retention_ms);
-        seen->retention_bytes = longer_retention(seen->retention_bytes, told->retention_bytes);
+        if (reported->partition_count > seen->partitions) seen->partitions = reported->partition_count;
+        seen->retention_ms = longer_retention(seen->retention_ms, reported->retention_ms);
+        seen->retention_bytes = longer_retention(seen->retention_bytes, reported->retention_bytes);
         return;
     }
 
     if (out->tier_findings_n == TIER_FINDINGS_MAX) return;
     out->tier_findings[out->tier_findings_n++] =
-        (struct seen_tier_finding){.kind = told->kind,
+        (struct seen_tier_finding){.kind = reported->kind,
                                    .node = broker,
-                                   .topic = admin_cstr(a, told->topic),
-                                   .folder = admin_cstr(a, told->folder),
-                                   .partition = told->partition_index,
-                                   .partitions = told->partition_count,
-                                   .retention_ms = told->retention_ms,
-                                   .retention_bytes = told->retention_bytes};
+                                   .topic = admin_cstr(a, reported->topic),
+                                   .folder = admin_cstr(a, reported->folder),
+                                   .partition = reported->partition_index,
+                                   .partitions = reported->partition_count,
+                                   .retention_ms = reported->retention_ms,
+                                   .retention_bytes = reported->retention_bytes};
 }
 
 /* tiers: topic → its entry in `out`. */
@@ -128,17 +131,17 @@ static bool see_tiers_of(const struct surveyor *s, struct admin *a, int32_t brok
     for (int32_t i = 0; i < r.findings_n; i++) add_finding(a, broker, &r.findings[i], copies);
 
     for (int32_t i = 0; i < r.partitions_n; i++) {
-        const struct describe_tiers_response_partition *told = &r.partitions[i];
-        if (!told->leads || !fits_label(told->topic)) continue;
+        const struct describe_tiers_response_partition *reported = &r.partitions[i];
+        if (!reported->leads || !fits_label(reported->topic)) continue;
 
-        struct seen_tier *tier = hashmap_get(tiers, told->topic.s, (size_t)told->topic.len);
+        struct seen_tier *tier = hashmap_get(tiers, reported->topic.s, (size_t)reported->topic.len);
         if (!tier && copies->tiers_n == out->topics_n) return false; /* topics were added meanwhile */
         if (!tier) {
             tier = &copies->tiers[copies->tiers_n++];
-            tier->topic = admin_cstr(a, told->topic);
-            hashmap_put(tiers, told->topic.s, (size_t)told->topic.len, tier);
+            tier->topic = admin_cstr(a, reported->topic);
+            hashmap_put(tiers, reported->topic.s, (size_t)reported->topic.len, tier);
         }
-        add_partition(tier, told);
+        add_partition(tier, reported);
     }
     return true;
 }

@@ -29,7 +29,7 @@ static void see_directories(struct surveyor *s, struct admin *a, struct seen_bro
         survey_extend(a, out->directories, out->directories_n, r.results_n, sizeof *all);
     if (!all) return;
     out->directories = all;
-    b->has_told_directories = true;
+    b->has_reported_directories = true;
     b->is_cordoned = r.results_n > 0;
 
     for (int32_t i = 0; i < r.results_n; i++) {
@@ -113,7 +113,7 @@ static void see_controllers(const struct surveyor *s, struct admin *a, const str
     for (int32_t i = 0; i < via->answer.controllers_n; i++) {
         struct node_damage node = {.id = via->answer.controllers[i], .via = via->id};
         const struct seen_node *probed = probe_find_node(probe, node.id);
-        bool runs = probed && !node_is_away(probed);
+        bool runs = probed && !node_is_unreachable(probed);
         for (int k = 0; k < probe->candidates_n; k++) runs |= probe->candidates[k].id == node.id;
 
         if (!runs || see_damage(s, a, &node, out)) node_set_add(&out->unchecked_controllers, node.id);
@@ -147,7 +147,7 @@ static void see_absent_controllers(struct admin *a, const struct probe_result *p
         const struct seen_node *probed = probe_find_node(probe, node.id);
 
         /* Controllers stay registered when they are removed. Only the active one knows who the voters are. */
-        if (probed ? !node_is_away(probed) || probed->decommissioned : !out->is_headless) continue;
+        if (probed ? !node_is_unreachable(probed) || probed->decommissioned : !out->is_headless) continue;
 
         damage_ask_node(a, &node, false);
         see_metadata_log(a, node.id, &node.answer, out);
@@ -179,17 +179,18 @@ static struct seen_web see_web_process(const struct surveyor *s, struct admin *a
                            .failing_receivers = r->failing_receivers};
 
     for (int32_t i = 0; i < r->web_errors_n; i++) {
-        const struct scrub_logs_response_web_error *told = &r->web_errors[i];
-        if (told->service < 0 || told->service >= SERVICES) continue;
+        const struct scrub_logs_response_web_error *reported = &r->web_errors[i];
+        if (reported->service < 0 || reported->service >= SERVICES) continue;
 
-        struct error_burst *burst = &web.bursts[told->service];
-        *burst = (struct error_burst){told->errors, told->lasted_ms, told->ago_ms, told->refusal_code};
-        snprintf(burst->client, sizeof burst->client, "%s", admin_cstr(a, told->refused_client));
+        struct error_burst *burst = &web.bursts[reported->service];
+        *burst = (struct error_burst){reported->errors, reported->lasted_ms, reported->ago_ms,
+                                      reported->refusal_code};
+        snprintf(burst->client, sizeof burst->client, "%s", admin_cstr(a, reported->refused_client));
         if (!s->is_single) continue; /* an alert has readers with other rights */
 
-        snprintf(burst->name, sizeof burst->name, "%s", admin_cstr(a, told->refused_name));
-        burst->change = (uint8_t)told->change;
-        burst->change_ago_ms = told->change_ago_ms;
+        snprintf(burst->name, sizeof burst->name, "%s", admin_cstr(a, reported->refused_name));
+        burst->change = (uint8_t)reported->change;
+        burst->change_ago_ms = reported->change_ago_ms;
     }
     return web;
 }
@@ -213,19 +214,19 @@ void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result
     for (struct seen_broker *b = out->brokers; b < out->brokers + out->brokers_n; b++) {
         if (!b->up || is_hidden) continue;
         see_directories(s, a, b, out);
-        if (!b->has_told_directories) continue;
+        if (!b->has_reported_directories) continue;
 
         struct node_damage node = {.id = b->id, .via = b->id};
         b->unchecked = see_damage(s, a, &node, out);
         b->fell_silent = node.reply == DAMAGE_SILENT;
-        b->has_told_damage = node.reply == DAMAGE_TOLD && !b->unchecked;
+        b->has_reported_damage = node.reply == DAMAGE_REPORTED && !b->unchecked;
         b->uncleanable = node.answer.uncleanable_logs;
         b->repair_stalled_ms = node.answer.repair_stalled_ms;
         see_catch_ups(&node.answer, out);
         b->web = see_web_process(s, a, &node);
-        if (node.reply == DAMAGE_TOLD) via = node;
+        if (node.reply == DAMAGE_REPORTED) via = node;
     }
-    if (via.reply != DAMAGE_TOLD) return;
+    if (via.reply != DAMAGE_REPORTED) return;
 
     see_controllers(s, a, probe, &via, out);
     see_absent_controllers(a, probe, via.id, out);

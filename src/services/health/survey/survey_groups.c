@@ -95,7 +95,7 @@ void group_survey_explain(struct group_survey *g, struct group_lag lag, int32_t 
 
     r->verdict = lag.verdict.cause;
     r->facts = lag.facts;
-    r->facts.told = NULL; /* it ends with the batch */
+    r->facts.reported = NULL; /* it ends with the batch */
     r->outside_ran_ms = lag.partitions->outside_ran_ms;
     r->lost = lag.verdict.lost;
     explain_failed_records(g, &lag, r);
@@ -209,17 +209,17 @@ static void take_share_offsets(struct group_lag *lag, const share_topic *topic) 
 
     /* The coordinator lists all partitions of a share group's topic, in order. */
     for (int32_t i = 0; i < topic->partitions_n; i++) {
-        const share_offset *told = &topic->partitions[i];
-        if (told->error_code || told->start_offset < 0 || told->partition_index < 0 ||
-            told->partition_index >= n)
+        const share_offset *reported = &topic->partitions[i];
+        if (reported->error_code || reported->start_offset < 0 || reported->partition_index < 0 ||
+            reported->partition_index >= n)
             continue;
 
-        struct group_partition *at = &lag->view.partitions[first + told->partition_index];
-        struct partition_facts *p = &lag->partitions[first + told->partition_index];
-        if (at->partition != told->partition_index || !p->stored) continue;
+        struct group_partition *at = &lag->view.partitions[first + reported->partition_index];
+        struct partition_facts *p = &lag->partitions[first + reported->partition_index];
+        if (at->partition != reported->partition_index || !p->stored) continue;
 
-        p->offset = told->start_offset;
-        p->records = told->lag;
+        p->offset = reported->start_offset;
+        p->records = reported->lag;
         p->stored = 0;
     }
 }

@@ -73,10 +73,10 @@ static void ask_awaited(struct step *w, const char *name, const partition *p, st
     if (!survey_ask(w->s, w->a, -1, API_DESCRIBE_TOPIC_PARTITIONS, 0, &q, &r)) return;
     if (r.topics_n != 1 || r.topics->partitions_n < 1) return;
 
-    const struct describe_topic_partitions_response_describe_topic_partitions_response_partition *told =
+    const struct describe_topic_partitions_response_describe_topic_partitions_response_partition *reported =
         r.topics->partitions;
-    node_set_add_all(awaited, told->eligible_leader_replicas, told->eligible_leader_replicas_n);
-    if (!awaited->n) node_set_add_all(awaited, told->last_known_elr, told->last_known_elr_n);
+    node_set_add_all(awaited, reported->eligible_leader_replicas, reported->eligible_leader_replicas_n);
+    if (!awaited->n) node_set_add_all(awaited, reported->last_known_elr, reported->last_known_elr_n);
 }
 
 /* The metadata cannot tell lost files from a failed disk or a slow recovery, but the awaited brokers can. */

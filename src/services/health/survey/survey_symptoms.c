@@ -16,7 +16,7 @@ enum { TOPIC_NAME_MAX = 249, GROUP_NAME_MAX = 255, CLIENT_RECENT_MS = 30000 };
 
 /* One broker's part of a symptom. Times are relative to now, so they are negative. */
 struct part {
-    const struct describe_causes_response_symptom *told;
+    const struct describe_causes_response_symptom *reported;
     int32_t node;
     bool is_over; /* only its outcome is left */
 };
@@ -32,8 +32,8 @@ static bool is_understood(const struct describe_causes_response_symptom *s) {
 }
 
 static int by_identity(const void *x, const void *y) {
-    const struct describe_causes_response_symptom *a = ((const struct part *)x)->told,
-                                                  *b = ((const struct part *)y)->told;
+    const struct describe_causes_response_symptom *a = ((const struct part *)x)->reported,
+                                                  *b = ((const struct part *)y)->reported;
     int order = a->kind - b->kind;
     if (!order) order = a->activity - b->activity;
     if (!order) order = (a->awaited_broker > b->awaited_broker) - (a->awaited_broker < b->awaited_broker);
@@ -60,11 +60,12 @@ static int by_time(const void *x, const void *y) {
 }
 
 static struct streak merge_streaks(const struct part *parts, int n) {
-    if (n == 1) return streak_of(parts->told);
+    if (n == 1) return streak_of(parts->reported);
 
     VEC(int64_t) times = {0};
     for (const struct part *p = parts; p < parts + n; p++)
-        for (int32_t i = 0; i < p->told->ages_ms_n; i++) vec_push(&times, -(int64_t)p->told->ages_ms[i]);
+        for (int32_t i = 0; i < p->reported->ages_ms_n; i++)
+            vec_push(&times, -(int64_t)p->reported->ages_ms[i]);
     if (times.n) qsort(times.at, (size_t)times.n, sizeof *times.at, by_time);
 
     struct streak merged = {.kind = SYMPTOM_REFUSED};
@@ -73,7 +74,7 @@ static struct streak merge_streaks(const struct part *parts, int n) {
 
     /* A broker sends only its latest times, but knows when its own streak began. */
     for (const struct part *p = parts; p < parts + n; p++) {
-        struct streak own = streak_of(p->told);
+        struct streak own = streak_of(p->reported);
         if (streak_lasts(&own, 0) && own.first_ms < merged.first_ms) merged.first_ms = own.first_ms;
     }
     return merged;
@@ -128,7 +129,7 @@ static void name_resource(struct seen_symptom *s, int8_t type, const char *name)
 static bool is_explained(const struct seen_symptom *s) { return s->change && s->change->explains; }
 
 static struct seen_symptom merge_parts(struct admin *a, const struct part *parts, int n) {
-    const struct describe_causes_response_symptom *first = parts->told;
+    const struct describe_causes_response_symptom *first = parts->reported;
     struct seen_symptom s = {
         .kind = first->kind == SYMPTOM_STALLED ? SYMPTOM_SLOW : (enum symptom_kind)first->kind,
         .activity = (enum client_activity)first->activity,
@@ -145,15 +146,16 @@ static struct seen_symptom merge_parts(struct admin *a, const struct part *parts
 
     for (const struct part *p = parts; p < parts + n; p++) {
         node_set_add(&s.nodes, p->node);
-        if (!kstr_is(p->told->request, s.request) && !strchr(s.request, ' '))
+        if (!kstr_is(p->reported->request, s.request) && !strchr(s.request, ' '))
             s.request = arena_printf(&a->arena, "%s and other requests", s.request) ?: s.request;
-        if (p->told->outcome > (int)s.outcome) s.outcome = (enum symptom_outcome)p->told->outcome;
-        s.count += p->told->count;
-        s.delay_ms += p->told->delay_ms;
-        if (p->told->change && !is_explained(&s)) s.change = see_change(a, p->told->change);
+        if (p->reported->outcome > (int)s.outcome) s.outcome = (enum symptom_outcome)p->reported->outcome;
+        s.count += p->reported->count;
+        s.delay_ms += p->reported->delay_ms;
+        if (p->reported->change && !is_explained(&s)) s.change = see_change(a, p->reported->change);
 
-        for (int32_t i = 0; i < p->told->clients_n; i++)
-            if (!i || p->told->clients[i].ago_ms < CLIENT_RECENT_MS) add_client(a, &s, &p->told->clients[i]);
+        for (int32_t i = 0; i < p->reported->clients_n; i++)
+            if (!i || p->reported->clients[i].ago_ms < CLIENT_RECENT_MS)
+                add_client(a, &s, &p->reported->clients[i]);
     }
     return s;
 }
@@ -226,7 +228,7 @@ static void keep_lasting(const struct surveyor *s, struct admin *a, struct part 
     qsort(parts, (size_t)n, sizeof *parts, by_identity);
     for (int i = 0, end; i < n; i = end) {
         end = i + 1;
-        while (end < n && parts[i].told->kind == SYMPTOM_REFUSED && !by_identity(&parts[i], &parts[end]))
+        while (end < n && parts[i].reported->kind == SYMPTOM_REFUSED && !by_identity(&parts[i], &parts[end]))
             end++;
 
         struct streak streak = merge_streaks(parts + i, end - i);

@@ -221,19 +221,19 @@ bool web_peers_ask(struct web_peers *peers, struct web_peer_list *list) {
     struct member_view view = {0};
     struct admin a;
     mutex_lock(&peers->lock);
-    bool asks = !peers->o.settings->peers && has_login(peers), is_told = true;
+    bool asks = !peers->o.settings->peers && has_login(peers), is_reported = true;
     mutex_unlock(&peers->lock);
     list->n = 0;
     list->has_self = !asks;
     if (peers->o.settings->peers) list_peers(peers->o.settings->peers, list);
     if (asks) {
         login_borrow(peers->login, &a);
-        is_told = ask_group(peers, &a, list);
+        is_reported = ask_group(peers, &a, list);
     }
     mutex_lock(&peers->lock);
     if (asks && peers->member) member_look(peers->member, 0, &a.arena, &view);
     if (!peers->known) peers->known = xcalloc(1, sizeof *peers->known);
-    if (is_told)
+    if (is_reported)
         *peers->known = *list;
     else
         *list = *peers->known;
@@ -241,7 +241,7 @@ bool web_peers_ask(struct web_peers *peers, struct web_peer_list *list) {
     bool may_get_in = !view.error || (view.error == KERR_INCONSISTENT_GROUP_PROTOCOL && remove_strangers(&a));
     list->has_self |= !may_get_in;
     if (asks) login_return(peers->login, &a);
-    return is_told;
+    return is_reported;
 }
 
 static uint64_t digest_of(const struct web_peers *peers, const char *url) {

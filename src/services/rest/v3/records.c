@@ -144,7 +144,7 @@ static const char *take_data(struct web_request *q, struct entries *e, bool is_k
         "data type schema schema_id schema_version subject subject_name_strategy message";
     const struct jvalue *named = jvalue_get(part, "type");
     struct entry *to = &e->v[e->n - 1];
-    struct part *told = is_key ? &to->key : &to->value;
+    struct part *produced = is_key ? &to->key : &to->value;
     struct schema_selector selector = {.format = web_format_parse(jvalue_kstr(named))};
     struct schema_problem why;
     const struct found *f = NULL;
@@ -167,9 +167,10 @@ static const char *take_data(struct web_request *q, struct entries *e, bool is_k
     if (f && f->choice.schema.parsed) {
         const struct web_schema *s = &f->choice.schema;
         format = (enum web_format)s->parsed->type;
-        *told = (struct part){.subject = f->subject, .id = s->version->id, .version = s->version->version};
+        *produced =
+            (struct part){.subject = f->subject, .id = s->version->id, .version = s->version->version};
     }
-    told->type = web_format_name(format);
+    produced->type = web_format_name(format);
 
     if (!web_encode(q, format, f ? &f->choice : NULL, &(struct web_data){source, part, "data"}, out, &why))
         return NULL;

@@ -227,7 +227,7 @@ void sql_delegation_wipe(struct sql_delegation *token) { explicit_bzero(token, s
 
 static int store_grant(struct sql_definitions *definitions, const struct sql_definition *definition,
                        const struct sql_delegation *token, struct sql_error *error) {
-    /* A broker from before KIP-373 is not told of the owner. */
+    /* A broker from before KIP-373 is not sent the owner. */
     if (strcmp(token->owner, definition->body.owner) != 0)
         return sql_fail(error, "58000", "the cluster does not issue delegation tokens for other users");
 

@@ -99,10 +99,10 @@ static bool read_our_error(const char *text, struct sql_error *error) {
 
     struct strbuf bytes;
     strbuf_init(&bytes, ENCODED_MAX);
-    bool is_whole = !base64_decode(text, strcspn(text, ";"), &bytes) && bytes.len == sizeof *error;
-    if (is_whole) memcpy(error, bytes.s, sizeof *error);
+    bool is_intact = !base64_decode(text, strcspn(text, ";"), &bytes) && bytes.len == sizeof *error;
+    if (is_intact) memcpy(error, bytes.s, sizeof *error);
     strbuf_free(&bytes);
-    return is_whole;
+    return is_intact;
 }
 
 static bool read_raised_error(const char *text, struct sql_error *error) {

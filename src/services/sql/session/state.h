@@ -24,7 +24,7 @@ struct sql_session {
 
     struct sql_setting_values *settings;
     struct sql_setting_values *initial;  /* what RESET goes back to */
-    struct sql_setting_values *reported; /* what the client has been told */
+    struct sql_setting_values *reported; /* what the client has been sent */
     struct sql_transaction transaction;
 
     struct hashmap prepared; /* struct sql_prepared by name */

@@ -20,7 +20,7 @@ struct subscription {
     int *places; /* for each of the portal's columns, its position among the step's */
     struct arena rows;
     struct kept_row *first, **last;
-    int64_t told[SQL_PROBLEMS]; /* records that the client has been warned of */
+    int64_t warned[SQL_PROBLEMS]; /* records that the client has been warned of */
 };
 
 int sql_portal_begin_stream(struct sql_portal *portal, struct sql_stream_query *query,
@@ -100,12 +100,12 @@ static void discard_rows(struct sql_output *output) {
 static void tell_problem(struct subscription *subscription, enum sql_problem problem) {
     struct sql_tally all = {0};
     vec_each (place, &subscription->stream.places) sql_tally_add(&all, place->counts.problems[problem]);
-    if (all.records == subscription->told[problem]) return;
+    if (all.records == subscription->warned[problem]) return;
 
     struct sql_error warning;
-    sql_tally_describe(&all, problem, all.records - subscription->told[problem], &warning);
+    sql_tally_describe(&all, problem, all.records - subscription->warned[problem], &warning);
     sql_session_notify(subscription->portal->session, "WARNING", &warning);
-    subscription->told[problem] = all.records;
+    subscription->warned[problem] = all.records;
 }
 
 static int wait_for_step(struct subscription *subscription, struct sql_error *error) {

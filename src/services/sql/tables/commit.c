@@ -13,7 +13,7 @@ enum {
      * as long as it likes, so then the wait covers only one that is just ending. */
     VISIBLE_MS = 10000,
     HELD_BACK_MS = 500,
-    LOOK_MS_MAX = 20,
+    POLL_MS_MAX = 20,
 };
 
 /* The rows for one topic, in their order. */
@@ -273,7 +273,7 @@ static void wait_until_stable(struct commit *commit, const struct topic_write *w
     struct sql_retry retry = {commit->committer->cluster, &known, commit->committer->cluster->is_cancelled};
     struct sql_error failure;
     int64_t began = clock_mono_ms();
-    for (int pause = 0; n; pause += pause < LOOK_MS_MAX) {
+    for (int pause = 0; n; pause += pause < POLL_MS_MAX) {
         if (pause) clock_sleep_ms(pause);
         if (sql_check_cancelled(retry.is_cancelled, &failure) ||
             sql_topic_ask_offsets(&retry, ends, n, &failure)) {

@@ -18,7 +18,7 @@ struct budget {
     int64_t records, bytes;
 };
 
-static const struct budget brief_look = {4000, 2 << 20}, full_look = {50000, 16 << 20},
+static const struct budget brief_sample = {4000, 2 << 20}, full_sample = {50000, 16 << 20},
                            search = {250000, 64 << 20};
 
 struct sql_sample *sql_sample_create(const char *topic) {
@@ -192,13 +192,13 @@ int sql_sample_update(struct sql_sample *sample, struct sql_cluster *cluster, co
         int64_t from = topic->partitions[i].start, end = topic->partitions[i].end;
         if (sample->partitions.at[i].to >= 0 || from == end) continue;
 
-        err = learn_range(&sampling, i, share_of(brief_look, n), &from, end, error);
+        err = learn_range(&sampling, i, share_of(brief_sample, n), &from, end, error);
         if (!err) sample->partitions.at[i].to = from;
     }
 
     /* Only plain JSON has fields to find. */
     bool is_json = sample->fields.n && !sample->has_value_schema;
-    struct budget budget = share_of(is_json && !is_brief ? full_look : brief_look, n);
+    struct budget budget = share_of(is_json && !is_brief ? full_sample : brief_sample, n);
     for (int i = 0; i < n && !err; i++) err = learn_end(&sampling, i, budget, error);
 
     if (!err) sample->sampled_ms = clock_mono_ms();

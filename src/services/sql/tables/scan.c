@@ -138,10 +138,10 @@ static void end_part(struct part *part) {
 }
 
 static bool has_decoded_all(const struct topic_scan *scan) {
-    bool is_whole = scan->offsets == scan->table->relation.estimated_rows && scan->order == ANY_ORDER &&
-                    !scan->latest && !scan->table->pinned && !scan->selection.tests_records;
-    for (int i = 0; i < scan->parts.n; i++) is_whole &= scan->parts.at[i].has_ended;
-    return is_whole;
+    bool is_full = scan->offsets == scan->table->relation.estimated_rows && scan->order == ANY_ORDER &&
+                   !scan->latest && !scan->table->pinned && !scan->selection.tests_records;
+    for (int i = 0; i < scan->parts.n; i++) is_full &= scan->parts.at[i].has_ended;
+    return is_full;
 }
 
 static void close_scan(struct sql_scan *base) {

@@ -19,7 +19,7 @@ struct sql_tables *sql_tables_create(const struct client_options *cluster);
 void sql_tables_destroy(struct sql_tables *tables); /* after its snapshots; NULL is allowed */
 /* While the flag is set, finding a table fails with 57014 instead of waiting for the cluster. Borrowed. */
 void sql_tables_cancel_by(struct sql_tables *tables, const atomic_bool *is_cancelled);
-/* What reading and writing have found that the user must be told (warnings.h). The tables own them. */
+/* What reading and writing have found that the user must be warned of (warnings.h). The tables own them. */
 struct sql_warnings *sql_tables_warnings(struct sql_tables *tables);
 
 /* The cluster as one statement sees it. A table that it has found keeps its columns, and the ends of its

@@ -145,7 +145,7 @@ static int quotient_scale(struct big a, struct big b) {
     return inexact_scale(4 * weight, a.scale, b.scale);
 }
 
-static int divide(struct kstr a, struct kstr b, bool is_whole, struct arena *arena, struct kstr *out,
+static int divide(struct kstr a, struct kstr b, bool is_integer, struct arena *arena, struct kstr *out,
                   struct sql_error *error) {
     if (has_nan(a, b)) return give_numeric(KSTR("NaN"), out);
     if (!sql_numeric_sign(b)) return fail_division(error);
@@ -156,8 +156,8 @@ static int divide(struct kstr a, struct kstr b, bool is_whole, struct arena *are
     struct calculation c;
     calculation_begin(&c);
     struct big x = big_parse(&c, a), y = big_parse(&c, b);
-    struct big quotient = is_whole ? big_divide(&c, x, y, 0, SQL_ROUND_TO_ZERO)
-                                   : big_divide(&c, x, y, quotient_scale(x, y), SQL_ROUND_HALF_AWAY);
+    struct big quotient = is_integer ? big_divide(&c, x, y, 0, SQL_ROUND_TO_ZERO)
+                                     : big_divide(&c, x, y, quotient_scale(x, y), SQL_ROUND_HALF_AWAY);
     return calculation_finish(&c, quotient, arena, out, error);
 }
 

@@ -187,11 +187,11 @@ int sql_numeric_log(struct kstr a, struct kstr b, struct arena *arena, struct ks
 
 /* ---- powers ---- */
 
-static bool is_whole(struct kstr number) { return sql_numeric_scale(sql_numeric_trim(number)) == 0; }
+static bool is_integer(struct kstr number) { return sql_numeric_scale(sql_numeric_trim(number)) == 0; }
 
 static bool is_odd(struct kstr number) {
     struct kstr whole = sql_numeric_trim(number);
-    return sql_numeric_is_finite(number) && is_whole(number) && (whole.s[whole.len - 1] - '0') % 2;
+    return sql_numeric_is_finite(number) && is_integer(number) && (whole.s[whole.len - 1] - '0') % 2;
 }
 
 /* By squaring. */
@@ -252,7 +252,7 @@ int sql_numeric_power(struct kstr a, struct kstr b, struct arena *arena, struct 
     }
     if (!sql_numeric_sign(a) && sql_numeric_is_negative(b))
         return sql_fail(error, "2201F", "zero raised to a negative power is undefined");
-    if (sql_numeric_is_negative(a) && !is_whole(b))
+    if (sql_numeric_is_negative(a) && !is_integer(b))
         return sql_fail(error, "2201F",
                         "a negative number raised to a non-integer power yields a complex result");
     if (sql_numeric_is_infinite(a) || sql_numeric_is_infinite(b)) return give_infinite_power(a, b, out);
@@ -261,7 +261,7 @@ int sql_numeric_power(struct kstr a, struct kstr b, struct arena *arena, struct 
     calculation_begin(&c);
     struct big base = big_parse(&c, a);
     sql_int128 whole;
-    if (is_whole(b) && sql_numeric_to_int128(b, 0, &whole) && whole >= INT32_MIN && whole <= INT32_MAX)
+    if (is_integer(b) && sql_numeric_to_int128(b, 0, &whole) && whole >= INT32_MIN && whole <= INT32_MAX)
         return finish_whole_power(&c, base, (int64_t)whole, arena, out, error);
     if (!base.n) return finish_rounded(&c, base, INEXACT_DIGITS, arena, out, error);
     return finish_any_power(&c, big_abs(base), big_parse(&c, b), base.is_negative && is_odd(b), arena, out,

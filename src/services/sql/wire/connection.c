@@ -329,7 +329,7 @@ static void take_note(struct sql_connection *c, const struct sql_note *note) {
     case SQL_NOTE_LEAVE: end_statement(c); break;
     case SQL_NOTE_STOPPED: c->cancelled_at_ms = 0; break;
     case SQL_NOTE_COMMIT: begin_commit(c); break;
-    case SQL_NOTE_TOLD: end_commit(c); break;
+    case SQL_NOTE_REPORTED: end_commit(c); break;
     case SQL_NOTE_IDLE: show_idle(c, note->number); break;
     case SQL_NOTE_APPLICATION: sql_copy_shown(c->activity.application, SQL_SHOWN_NAME, note->text); break;
     case SQL_NOTE_NEXT_SESSION: answer_next_session(c, note->number); break;

@@ -27,9 +27,9 @@ struct sql_control {
     struct mutex inquiring; /* held from an inquiry until its finding; taken before the lock */
 
     /* The main thread's. */
-    bool is_admitted;    /* also during a pause */
-    int64_t deadline_ms; /* for the admitted statement; 0: none */
-    char told_status;    /* by the last SQL_NOTE_IDLE; 0: a statement has begun since */
+    bool is_admitted;     /* also during a pause */
+    int64_t deadline_ms;  /* for the admitted statement; 0: none */
+    char reported_status; /* by the last SQL_NOTE_IDLE; 0: a statement has begun since */
 
     struct mutex lock; /* protects the fields below, and serializes sending */
     struct cond answered;
@@ -143,7 +143,7 @@ struct sql_sessions *sql_control_sessions(struct sql_control *control) {
 struct sql_control *sql_control_create(void) {
     struct sql_control *control = xcalloc(1, sizeof *control);
     control->sessions = (struct sql_sessions){find_next_session, signal_session};
-    control->told_status = 'I';
+    control->reported_status = 'I';
     mutex_init(&control->inquiring);
     mutex_init(&control->lock);
     cond_init(&control->answered);
@@ -244,8 +244,8 @@ static void tell_web_process(struct sql_control *control, enum sql_note_kind kin
 
 void sql_control_tell_idle(struct sql_control *control) {
     char status = sql_session_status(control->session);
-    if (status == control->told_status) return;
-    control->told_status = status;
+    if (status == control->reported_status) return;
+    control->reported_status = status;
 
     mutex_lock(&control->lock);
     send_note(SQL_NOTE_IDLE, status, "");
@@ -260,7 +260,7 @@ void sql_control_tell_application(struct sql_control *control, const char *name)
 
 int sql_control_admit(struct sql_control *control, const char *text, int64_t timeout_ms,
                       struct sql_error *error) {
-    control->told_status = 0;
+    control->reported_status = 0;
     control->deadline_ms = timeout_ms ? clock_mono_ms() + timeout_ms : 0;
     int err = ask_web_process(control, SQL_NOTE_ADMIT, text ? text : "", error);
     control->is_admitted = !err;
@@ -276,7 +276,7 @@ int sql_control_begin_commit(struct sql_control *control, struct sql_error *erro
     return ask_web_process(control, SQL_NOTE_COMMIT, "", error);
 }
 
-void sql_control_end_commit(struct sql_control *control) { tell_web_process(control, SQL_NOTE_TOLD); }
+void sql_control_end_commit(struct sql_control *control) { tell_web_process(control, SQL_NOTE_REPORTED); }
 
 void sql_control_pause(struct sql_control *control) {
     if (control->is_admitted) tell_web_process(control, SQL_NOTE_LEAVE);

@@ -43,7 +43,7 @@ enum sql_note_kind {
     SQL_NOTE_LEAVE,       /* it has stopped running */
     SQL_NOTE_STOPPED,     /* the answer to SQL_NOTE_CANCEL */
     SQL_NOTE_COMMIT,      /* may it store a transaction's rows? */
-    SQL_NOTE_TOLD,        /* it has sent the client the outcome of that */
+    SQL_NOTE_REPORTED,    /* it has sent the client the outcome of that */
     SQL_NOTE_IDLE,        /* it has no statement; the number is sql_session_status */
     SQL_NOTE_APPLICATION, /* the text is its application_name */
     /* its inquiries, as in struct sql_sessions; the number is a process id */

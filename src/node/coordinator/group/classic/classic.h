@@ -33,7 +33,7 @@ struct classic_member {
     struct protocols protocols;
     struct kbytes assignment; /* owned */
     void *join, *sync;        /* handles of the waiting requests, or NULL */
-    bool is_new;       /* has not been told its id yet: a session timeout removes it even while it waits */
+    bool is_new;       /* has not received its id yet: a session timeout removes it even while it waits */
     bool pending_sync; /* belongs to the new generation and has not sent SyncGroup */
     struct group_timer session;
 };

@@ -168,7 +168,7 @@ static void static_written(struct group_shard *s, struct group_after *a, struct 
         rebalance_join_done(s, m, c->leader == m, c->leader == m);
         return;
     }
-    /* Before version 9 the member is told the former leader, so that it does not take itself for the leader
+    /* Before version 9 the member is sent the former leader, so that it does not take itself for the leader
      * and assign again. */
     struct join_group_response r;
     rebalance_join_response(s, m, false, &r);

@@ -51,7 +51,7 @@ static void has_synced(struct group_shard *s, struct classic_member *m) {
 }
 
 /* Writes the leader's assignments; they become the group's when that is committed. If the leader asks again
- * meanwhile, the first ones count: the group's record must say what its members are told. */
+ * meanwhile, the first ones count: the group's record must say what its members are sent. */
 static void sync_leader(struct group_shard *s, struct classic *c, const struct sync_group_request *q) {
     if (c->assigned) return;
     c->assigned = true;

@@ -1,4 +1,4 @@
-/* The group coordinator's answers to heartbeats of share groups, and what it is told about share partitions.
+/* The group coordinator's answers to heartbeats of share groups, and what it learns about share partitions.
  */
 #ifndef OTTLA_NODE_COORDINATOR_GROUP_SHARE_SHARE_ANSWER_H
 #define OTTLA_NODE_COORDINATOR_GROUP_SHARE_SHARE_ANSWER_H

@@ -336,9 +336,9 @@ static bool may_have_news(const struct share_step *st) {
 static void change(struct share_step *st, const struct share_group_heartbeat_request *q, bool resubscribed) {
     struct group_shard *s = st->s;
     struct share_group *g = st->g;
-    bool bump = resubscribed, look = may_have_news(st);
+    bool bump = resubscribed, must_check = may_have_news(st);
     st->epoch = g->m.epoch;
-    if (look && g->m.assignment_epoch >= st->epoch) bump |= has_more_to_assign(st);
+    if (must_check && g->m.assignment_epoch >= st->epoch) bump |= has_more_to_assign(st);
     st->bumped = bump;
     if (bump || modern_metadata_expired(s, &g->m)) update_metadata(st, bump);
     const struct assigned *target;
@@ -349,8 +349,8 @@ static void change(struct share_step *st, const struct share_group_heartbeat_req
         reconcile(st, target_epoch, target);
         modern_timer_set(s, g->m.id, q->member_id, MEMBER_SESSION, share_session_ms(s, g->m.id), 0);
         answer(st, q, a);
-        if (look) initialize(st, a);
-        if (look) g->quiet = !s->result->records_n && g->m.assignment_epoch >= st->epoch;
+        if (must_check) initialize(st, a);
+        if (must_check) g->quiet = !s->result->records_n && g->m.assignment_epoch >= st->epoch;
     }
     step_answer(s, a);
 }

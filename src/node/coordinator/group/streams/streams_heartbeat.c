@@ -3,7 +3,7 @@
  * GroupMetadataManager.streamsGroupHeartbeat.
  *
  *   1. The member's description of itself; a change begins a new group epoch.
- *   2. The topology: the first one counts, and others must be equal (or older, which the member is told).
+ *   2. The topology: the first one counts, and others must be equal (or older, which the response says).
  *   3. The topics: which are missing, wrong, or to be created (topology_configure).
  *   4. The target assignment, if the group epoch is ahead of it. The first one waits for
  *      streams.initial.rebalance.delay.ms, so that members that start together are assigned together.

@@ -90,7 +90,7 @@ struct copy {
     int64_t source_epoch_end;
     int64_t joined_at;      /* the first offset that it fetched in this state */
     int64_t refused_offset; /* this leader has said that it is out of range; -1: none */
-    int64_t diverging_end;  /* this leader has told a fetch that last_epoch ends there; -1: it has not */
+    int64_t diverging_end;  /* this leader has answered a fetch that last_epoch ends there; -1: it has not */
     int64_t damaged_offset; /* the batch there has arrived damaged; -1: none */
     int64_t reach;          /* it searches for the last common batch this many offsets below its end */
     bool probes_end;        /* it only wants to know whether its end is out of range */
@@ -105,7 +105,7 @@ struct copy {
     int64_t in_touch_ms; /* when it last continued the source's log; wall clock, -1: not known */
     int64_t began_ms;    /* its first in_touch_ms */
     int64_t empty_ms;    /* when the mirror last had no records; wall clock */
-    int64_t away_ms;     /* for how long it was out of touch; the next answer notes that in `watch` */
+    int64_t absence_ms;  /* for how long it was out of touch; the next answer notes that in `watch` */
     int64_t refill_end;  /* every replica's refill reads the source at least up to here; 0: there is none */
     struct tombstone_watch watch;
 
@@ -288,7 +288,7 @@ int tail_has_only_placeholders(const struct copy *c, int64_t offset, bool *only)
 /* With the log's lock held, when a copy has checked its source: was it away for too long? */
 void tombstones_resume(struct copy *c, int64_t now_ms);
 /* The copy has heard nothing of its source for this long. */
-void tombstones_note_absence(struct copy *c, int64_t away_ms);
+void tombstones_note_absence(struct copy *c, int64_t absence_ms);
 /* With the log's lock held: does the answer lack a record that may have been a tombstone or a marker? */
 bool tombstones_missed(struct copy *c, const struct fetch_response_partition_data *answer, int64_t now_ms);
 

@@ -32,8 +32,8 @@ static int64_t estimate_in_touch(const struct copy *c, int64_t written_ms) {
     return is_new && mirror->since_ms > written_ms ? mirror->since_ms : written_ms;
 }
 
-void tombstones_note_absence(struct copy *c, int64_t away_ms) {
-    if (away_ms > c->away_ms) c->away_ms = away_ms;
+void tombstones_note_absence(struct copy *c, int64_t absence_ms) {
+    if (absence_ms > c->absence_ms) c->absence_ms = absence_ms;
 }
 
 void tombstones_resume(struct copy *c, int64_t now_ms) {
@@ -75,12 +75,12 @@ bool tombstones_missed(struct copy *c, const struct fetch_response_partition_dat
         c->source_end > c->end ? now_ms - (since_ms > c->empty_ms ? since_ms : c->empty_ms) : 0;
 
     /* A short absence must not widen the range that an earlier, long one has made suspect. */
-    int64_t away_ms = c->away_ms > config->delete_retention_ms ? c->away_ms : 0;
+    int64_t absence_ms = c->absence_ms > config->delete_retention_ms ? c->absence_ms : 0;
     if (behind_ms <= config->delete_retention_ms) behind_ms = 0;
-    tombstone_watch_note(&c->watch, c->end, has_keys ? c->start : c->end, answer->high_watermark, away_ms,
+    tombstone_watch_note(&c->watch, c->end, has_keys ? c->start : c->end, answer->high_watermark, absence_ms,
                          behind_ms);
     c->watch.allowed_ms = config->delete_retention_ms;
-    c->away_ms = 0;
+    c->absence_ms = 0;
 
     /* Refills begin after the rewind, so they cover what the source has during it. A later tombstone may come
      * after a follower's refill, even while the leader's own is still due. */

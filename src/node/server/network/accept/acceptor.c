@@ -182,8 +182,8 @@ void acceptor_unref(struct acceptor *l) {
     free(l);
 }
 
-void acceptor_closed(struct acceptor *from, const struct socket_peer *peer, bool told) {
-    connection_limits_leave(from->limits, &from->limit, peer->host, told);
+void acceptor_closed(struct acceptor *from, const struct socket_peer *peer, bool was_evicted) {
+    connection_limits_leave(from->limits, &from->limit, peer->host, was_evicted);
     acceptors_look_for_room(from->all);
     acceptor_unref(from);
 }

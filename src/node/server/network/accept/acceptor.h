@@ -22,10 +22,10 @@ enum api_listener acceptor_kind(const struct acceptor *a);
 struct tls_listener *acceptor_tls(const struct acceptor *a);
 /* NULL: nobody has to log in. */
 const struct sasl_listener *acceptor_sasl(const struct acceptor *a);
-/* May its connections be told to leave, so that these limits hold? */
+/* May its connections be evicted, so that these limits hold? */
 bool acceptor_yields(const struct acceptor *a, struct connection_limits *limits);
-/* A connection that this acceptor accepted has closed; told: it was asked to make room. Any network loop. */
-void acceptor_closed(struct acceptor *a, const struct socket_peer *peer, bool told);
+/* A connection of this acceptor has closed; was_evicted: it was asked to make room. Any network loop. */
+void acceptor_closed(struct acceptor *a, const struct socket_peer *peer, bool was_evicted);
 /* Keeps the acceptor and its shared state alive while a thread works for a connection that may close. Any
  * thread. */
 struct acceptor *acceptor_ref(struct acceptor *a);

@@ -145,14 +145,14 @@ bool connection_limits_enter(struct connection_limits *l, struct listener_limit 
 }
 
 void connection_limits_leave(struct connection_limits *l, struct listener_limit *one, const char *host,
-                             bool told) {
+                             bool was_evicted) {
     size_t len = strlen(host);
     mutex_lock(&l->lock);
     struct from_address *f = hashmap_get(&l->by_host, host, len);
-    ASSERT(f && f->count > 0 && one->count > 0 && l->count > 0 && l->leaving >= told);
+    ASSERT(f && f->count > 0 && one->count > 0 && l->count > 0 && l->leaving >= was_evicted);
     one->count--;
     l->count--;
-    l->leaving -= told;
+    l->leaving -= was_evicted;
     if (--f->count == 0) {
         hashmap_del(&l->by_host, host, len);
         free(f);

@@ -52,9 +52,9 @@ bool connection_limits_room(struct connection_limits *l, const struct listener_l
 /* Counts one connection. false: its address has as many as it may, *most, and nothing is counted. */
 bool connection_limits_enter(struct connection_limits *l, struct listener_limit *one, const char *host,
                              int *most);
-/* told: it was asked to close because of connection_limits_over. */
+/* was_evicted: it was asked to close because of connection_limits_over. */
 void connection_limits_leave(struct connection_limits *l, struct listener_limit *one, const char *host,
-                             bool told);
+                             bool was_evicted);
 bool connection_limits_exceeded(struct connection_limits *l);
 /* There are more connections than the node may have. Returns true once for each connection that has to leave;
  * the caller then asks one connection of an unprotected listener to close. */

@@ -33,10 +33,10 @@ struct evictor {
     struct eviction loops[];
 };
 
-/* One that may be told to leave, and was not told yet: it may take a while to close. */
+/* One that may be asked to leave, and has not been yet: it may take a while to close. */
 static struct connection *quietest(struct net *n, struct connection_limits *limits) {
     for (struct connection *c = n->oldest; c; c = c->newer)
-        if (!c->told_to_leave && acceptor_yields(c->acceptor, limits)) return c;
+        if (!c->asked_to_leave && acceptor_yields(c->acceptor, limits)) return c;
     return NULL;
 }
 
@@ -48,7 +48,7 @@ static bool close_quietest(struct net *n, struct connection_limits *limits) {
         connection_limits_over_none(limits);
         return false;
     }
-    c->told_to_leave = true;
+    c->asked_to_leave = true;
     connection_close(c, "max.connections is exceeded and it has been idle the longest");
     return true;
 }

@@ -26,7 +26,7 @@
 #include "node/server/network/security/principal.h"
 #include "node/server/observe/clients/complaints.h"
 
-enum { CACHED = 1024, KEY_MAX = 118, WINDOW_MS = 30000, MINUTE_MS = 60000, INVALID_HOSTS_TOLD = 20 };
+enum { CACHED = 1024, KEY_MAX = 118, WINDOW_MS = 30000, MINUTE_MS = 60000, INVALID_HOSTS_LOGGED = 20 };
 
 /* What was decided until then. */
 struct decided {
@@ -90,10 +90,10 @@ void access_free(struct access *a) {
 
 /* CreateAcls refuses such a rule, but Apache Kafka and earlier versions store it. */
 static void warn_of_invalid_hosts(const struct image *image) {
-    int told = 0;
+    int logged = 0;
     pmap_each (const struct acl, acl, &image->acls) {
         if (acl_host_read(kstr_of(acl->host), NULL) != ACL_HOST_INVALID) continue;
-        if (told++ == INVALID_HOSTS_TOLD) return;
+        if (logged++ == INVALID_HOSTS_LOGGED) return;
         LOG_WARN("authorizer",
                  "the rule %s %s for %s on %s %s has no effect, because no client has the host '%s' "
                  "(" ACL_HOST_EXPECTED "); `ottla acl list` shows all such rules",

@@ -227,7 +227,7 @@ static int take_step(const struct step *s, struct strbuf *out) {
     return err;
 }
 
-/* What the client and the log are told: the mechanism's text or, where that would say too much, none. */
+/* The reason for the client and the log: the mechanism's text or, where that would say too much, none. */
 static void reason(const struct login *l, char text[SASL_WHY]) {
     if (*l->exchange->why)
         snprintf(text, SASL_WHY, "%s", l->exchange->why);
@@ -389,7 +389,7 @@ bool login_takes(struct connection *c, const uint8_t *frame, size_t n) {
 
 /* ---- requests ---- */
 
-void login_versions_told(struct connection *c) {
+void login_versions_sent(struct connection *c) {
     if (c->login && c->login->state == VERSIONS) c->login->state = HANDSHAKE;
 }
 

@@ -41,7 +41,7 @@ bool login_takes(struct connection *c, const uint8_t *frame, size_t n);
 int64_t login_renews_ms(const struct connection *c);
 
 /* For the handlers. ApiVersions was answered with the versions. */
-void login_versions_told(struct connection *c);
+void login_versions_sent(struct connection *c);
 /* Answers the request; false: no login is possible on this connection now. */
 bool login_handshake(struct request *r, const struct sasl_handshake_request *in);
 bool login_authenticate(struct request *r, const struct sasl_authenticate_request *in);

@@ -5,7 +5,7 @@
  * JoinGroup and the like. It may use the connection that it began with. A client is *missing* when all of
  * this holds:
  *   1. It has asked for a coordinator, or for the leaders of named topics as producers and consumers do.
- *   2. What it was told is not the very address at which it has reached this node.
+ *   2. What it was given is not the very address at which it has reached this node.
  *   3. It is still asking after ottla.arrival.timeout.ms. Java clients before 4.0 ask only once; one of them
  *      counts if it stays connected to a cluster's only broker, at whose listener nobody has ever arrived.
  *   4. Its host has arrived at none of the brokers that it was sent to. Other brokers are asked for that.

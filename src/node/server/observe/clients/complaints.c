@@ -180,7 +180,7 @@ void complain_of_denial(struct request *r, enum acl_operation op, enum acl_resou
     e.text = kstr_of(text);
     e.resource_type = (int8_t)type;
     e.resource = name;
-    r->is_denial_told = true;
+    r->is_denial_reported = true;
     event_log_note(r->node->event_log, &e);
 }
 
@@ -249,7 +249,7 @@ static bool is_worth_telling(const struct request *r, int16_t code) {
     case KERR_CLUSTER_AUTHORIZATION_FAILED:
     case KERR_TOPIC_AUTHORIZATION_FAILED:
     case KERR_GROUP_AUTHORIZATION_FAILED:
-    case KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED: return !r->is_denial_told;
+    case KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED: return !r->is_denial_reported;
     default: return !client_retriable(code);
     }
 }

@@ -75,7 +75,7 @@ bool experience_classify(const struct request *r, int16_t code, enum symptom_kin
     switch (code) {
     case KERR_GROUP_ID_NOT_FOUND: return key != API_OFFSET_FETCH;
 
-    /* Whoever lists topics is told of each partition without a leader, and may not need it. */
+    /* Whoever lists topics gets an error for each partition without a leader, and may not need it. */
     case KERR_LEADER_NOT_AVAILABLE:
     case KERR_REPLICA_NOT_AVAILABLE: return key != API_METADATA;
 

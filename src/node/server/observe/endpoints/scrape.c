@@ -43,7 +43,7 @@ enum { PARTS = sizeof parts / sizeof *parts };
 
 /* ---- idle ---- */
 
-enum { LOOK_NS = 1000000000 }; /* at least: what is asked for more often gets the numbers of before */
+enum { REFRESH_NS = 1000000000 }; /* at least: what is asked for more often gets the numbers of before */
 
 static double idle(int64_t worked, int64_t passed) {
     double part = 1 - (double)worked / (double)passed;
@@ -73,7 +73,7 @@ static struct connection_changes connections_of(const struct network *n) {
 static void update_rates(struct scrape *s, struct idle_watch *w) {
     int64_t now = clock_mono_ns(), nets = 0;
     int used = atomic_load(&s->node->network->nets_used);
-    if (now - w->at_ns >= LOOK_NS) {
+    if (now - w->at_ns >= REFRESH_NS) {
         int64_t coordinators = s->open ? coordinators_cpu_ns(s->node->coordinators) : 0;
         int64_t passed = now - w->at_ns;
         for (int i = 0; i < used; i++) nets += loop_busy_ns(s->node->network->nets[i]->loop);

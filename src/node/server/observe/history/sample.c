@@ -279,7 +279,7 @@ static bool any_runs(const struct sampler *s) { /* with the lock */
     return false;
 }
 
-static void take_looks(struct sampler *s, struct row *row) { /* with the lock */
+static void take_readings(struct sampler *s, struct row *row) { /* with the lock */
     float *f = row->figures;
     if (s->measurements[0].fresh) {
         row->lists[ROW_GROUPS] = s->lags->lists[ROW_GROUPS];
@@ -304,7 +304,7 @@ static void measure_lags_and_disks(struct sampler *s, int64_t max_wait_ms, struc
         workers_submit(s->node->workers, &s->measurements[i].job);
     }
     while (any_runs(s) && cond_wait_until(&s->changed, &s->lock, until)) continue;
-    take_looks(s, row);
+    take_readings(s, row);
     mutex_unlock(&s->lock);
 }
 

@@ -75,19 +75,19 @@ static void ask_later(struct judging *j, int32_t leader, const position *asked, 
 }
 
 static void add_topic(struct judging *j, struct kstr name, struct judged_group *g,
-                      const struct describe_causes_response_topic *told) {
-    const struct topic *t = image_topic_by_name(j->image, told->name.s, (size_t)told->name.len);
+                      const struct describe_causes_response_topic *reported) {
+    const struct topic *t = image_topic_by_name(j->image, reported->name.s, (size_t)reported->name.len);
 
-    for (int32_t i = 0; t && i < told->partitions_n; i++) {
-        const struct describe_causes_response_partition *commit = &told->partitions[i];
+    for (int32_t i = 0; t && i < reported->partitions_n; i++) {
+        const struct describe_causes_response_partition *commit = &reported->partitions[i];
         struct partition_facts facts = {
             .offset = -1, .records = -1, .member = commit->member, .is_unreachable = true};
         struct place at = {g, g->partitions.n};
-        progress_take_commit(&g->facts, &facts, told, commit);
+        progress_take_commit(&g->facts, &facts, reported, commit);
         vec_push(&g->partitions, facts);
 
         const struct partition *p = topic_partition(t, commit->partition);
-        position asked = progress_question(&g->facts, &facts, name, told->name, commit->partition);
+        position asked = progress_question(&g->facts, &facts, name, reported->name, commit->partition);
         if (p && p->leader == j->reader.node->id)
             answer_here(j, &asked, at);
         else if (p && p->leader != NO_LEADER)
@@ -148,13 +148,13 @@ void lag_causes_judge(struct node *n, const struct image *image, int lock_timeou
     lags->causes = xcalloc((size_t)lags->groups_n + 1, sizeof *lags->causes);
 
     for (int32_t i = 0; i < lags->groups_n; i++) {
-        const struct describe_causes_response_progress *told = lags->progress[i];
+        const struct describe_causes_response_progress *reported = lags->progress[i];
         lags->causes[i] = CAUSE_UNKNOWN;
-        if (!told) continue;
+        if (!reported) continue;
 
-        groups[i].facts = progress_group_facts(told, kstr_is(lags->groups[i].group_type, "share"));
-        for (int32_t t = 0; t < told->topics_n; t++)
-            add_topic(&j, lags->groups[i].group_id, &groups[i], &told->topics[t]);
+        groups[i].facts = progress_group_facts(reported, kstr_is(lags->groups[i].group_type, "share"));
+        for (int32_t t = 0; t < reported->topics_n; t++)
+            add_topic(&j, lags->groups[i].group_id, &groups[i], &reported->topics[t]);
         if (!groups[i].awaits_leaders) lags->causes[i] = finish_group(&groups[i]);
     }
 

@@ -69,19 +69,19 @@ static int16_t check_divergence(struct fetched *p) {
 static int16_t add_history(struct fetch_read *f, struct fetched *p) {
     const struct fetch_item *item = p->item;
     const struct log *log = p->replica->log;
-    bool is_whole = item->wants_history == HISTORY_ALWAYS;
+    bool wants_all = item->wants_history == HISTORY_ALWAYS;
     int64_t bound = f->read_committed ? p->last_stable : p->high_watermark;
 
     /* A reader at the log start may have another tag for its last epoch. */
     bool has_news = item->last_fetched_epoch < log_latest_epoch(log) || item->fetch_offset == p->log_start;
     p->history = (struct kbytes){NULL, 0};
-    if (!is_whole && (!has_news || item->fetch_offset >= bound)) return KERR_NONE;
+    if (!wants_all && (!has_news || item->fetch_offset >= bound)) return KERR_NONE;
 
     struct log_history history;
-    if (log_get_history(log, is_whole ? -1 : item->last_fetched_epoch, &f->request->arena, &history))
+    if (log_get_history(log, wants_all ? -1 : item->last_fetched_epoch, &f->request->arena, &history))
         return KERR_UNKNOWN_SERVER_ERROR;
     p->history = history.bytes;
-    f->at_once |= is_whole;
+    f->at_once |= wants_all;
     return KERR_NONE;
 }
 

@@ -17,16 +17,16 @@ int bulk_read_answer(const struct strbuf *answer, int *statuses, int n, struct c
     bool is_json = !jvalue_parse(strbuf_str(answer), answer->len, &arena, &root, NULL);
     const struct jvalue *items = is_json ? jvalue_get(&root, "items") : NULL;
 
-    bool is_whole = jvalue_count(items) == (uint32_t)n;
-    for (int i = 0; is_whole && i < n; i++) {
+    bool is_complete = jvalue_count(items) == (uint32_t)n;
+    for (int i = 0; is_complete && i < n; i++) {
         const struct jvalue *result = jvalue_get(jvalue_item(items, (size_t)i), "create");
         int64_t status = 0;
-        is_whole = jvalue_integer(jvalue_get(result, "status"), 200, 599, &status);
+        is_complete = jvalue_integer(jvalue_get(result, "status"), 200, 599, &status);
         statuses[i] = status == 409 ? 200 : (int)status;
     }
     arena_free(&arena);
 
-    if (is_whole) return 0;
+    if (is_complete) return 0;
     return connect_fail(error, OE_INVALID,
                         "The server's answer lacks a status for each document. Check that http.api.url ends "
                         "with /INDEX/_bulk.");

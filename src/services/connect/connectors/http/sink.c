@@ -176,12 +176,12 @@ static int deliver(struct http_sink *sink, struct item *items, int n, struct con
     for (;;) {
         struct http_response response;
         int err = send_request(sink, items, n, &response, error);
-        bool is_away = err == OE_AGAIN;
+        bool is_unreachable = err == OE_AGAIN;
         if (!err) err = settle(sink, &response, items, &n, error);
         int least_ms = response.retry_after_ms;
         http_response_free(&response);
 
-        if (err && !is_away) return err;
+        if (err && !is_unreachable) return err;
         if (!n) break;
 
         struct connect_error cause = *error;

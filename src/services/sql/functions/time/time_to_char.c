@@ -143,10 +143,10 @@ static char *print_offset(char *at, int32_t seconds, const struct sql_template_i
     int size = abs(seconds);
     if (item->pattern == SQL_PATTERN_OFFSET_MINUTE) return print_number(at, size / 60 % 60, 2);
 
-    bool is_whole = item->pattern == SQL_PATTERN_OFFSET;
+    bool is_full = item->pattern == SQL_PATTERN_OFFSET;
     *at++ = seconds < 0 ? '-' : '+';
-    at = print_number(at, size / 3600, is_whole && item->is_unpadded ? 0 : 2);
-    if (!is_whole || size % 3600 == 0) return at;
+    at = print_number(at, size / 3600, is_full && item->is_unpadded ? 0 : 2);
+    if (!is_full || size % 3600 == 0) return at;
 
     *at++ = ':';
     return print_number(at, size / 60 % 60, 2);

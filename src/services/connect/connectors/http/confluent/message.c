@@ -67,9 +67,9 @@ static int apply_replacement(const struct body_replacement *replacement, const s
     strbuf_init(text, before.limit);
     http_message_expand(replacement->with, record, &with);
 
-    bool is_whole = strbuf_ok(&before) && strbuf_ok(&with) && strlen(strbuf_str(&with)) == with.len;
+    bool is_complete = strbuf_ok(&before) && strbuf_ok(&with) && strlen(strbuf_str(&with)) == with.len;
     int err = 0;
-    if (!is_whole ||
+    if (!is_complete ||
         regex_replace(replacement->regex, strbuf_str(&before), before.len, strbuf_str(&with), true, text))
         err = connect_fail(
             error, OE_MALFORMED,
