@@ -90,6 +90,7 @@ def refused():
         store = ["-X", "ssl.keystore.type=PKCS12", "-X", "ssl.keystore.password=hush", "-X", f"ssl.keystore.location={broker.client}"]
         for words, part in (
             ((), "requires TLS; for TLS, pass --ca FILE"),
+            (("-X", "security.protocol=SSL"), "authority with --ca FILE"),
             (("-X", "security.protocol=TLS"), "security.protocol"),
             (("-X", "security.protocl=SSL"), "-X security.protocl"),
             (("-X", "acks=1"), "-X acks"),
