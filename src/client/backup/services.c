@@ -49,7 +49,8 @@ int saved_services_read(struct backup *backup, struct saved_services *saved) {
     if (!saved->has_failed) return 0;
 
     /* Without their names, the connectors' topics would be saved with their secrets. */
-    if (!saved->cluster.user) return backup_fail(backup, "%s", saved->cluster.problem.text);
+    if (!saved->cluster.user)
+        return backup_fail_with(backup, saved->cluster.problem.code, "%s", saved->cluster.problem.text);
 
     saved->list.n = 0;
     services_add_missing(
@@ -89,8 +90,8 @@ static void take_position_from_point(struct service_list *list, struct service_c
 
 void saved_services_put(struct saved_services *saved, struct point *point) {
     struct service_list *list = &saved->list;
-    services_select(list,
-                    &(struct service_selection){has_topic, point, .is_whole = !saved->selection->topics});
+    services_select(
+        list, &(struct service_selection){has_topic, point, .has_all_topics = !saved->selection->topics});
     if (!saved->has_failed) services_warn_of_uncopied(&saved->cluster, list);
     omissions_warn_of_group_settings(saved->cluster.context, saved->selection, list);
     if (!list->n) return;
@@ -164,7 +165,7 @@ static bool is_wanted(const struct plan *plan, const struct service_copy *servic
         return !(without & BACKUP_GROUPS) && plan_find_topic(plan, service->topics.at[0]);
     if (catalog_copy_topic(service) && !plan_find_topic(plan, service->topics.at[0])) return false;
     return !(without & BACKUP_SERVICES) &&
-           (service->kind != SERVICE_MISSING || restore_is_whole(plan->options));
+           (service->kind != SERVICE_MISSING || restore_is_full(plan->options));
 }
 
 /* Returns how many it cannot read. */
@@ -182,7 +183,7 @@ static int choose_services(const struct plan *plan, struct service_list *list) {
     list->n = kept;
 
     services_select(
-        list, &(struct service_selection){keeps_its_name, (void *)plan, restore_is_whole(plan->options)});
+        list, &(struct service_selection){keeps_its_name, (void *)plan, restore_is_full(plan->options)});
     service_each(service, list) if (!service_fits(service, planned_end, (void *)plan))
         service_drop_position(service);
 
@@ -215,7 +216,7 @@ int restore_services_spare_groups(struct backup *backup, struct plan *plan) {
 
     int status = 0;
     if (services_count(&saved, SERVICE_CONNECTOR) && services_read(&cluster, SERVICES_DEFINITIONS, &own))
-        status = backup_fail(backup, "%s", cluster.problem.text);
+        status = backup_fail_with(backup, cluster.problem.code, "%s", cluster.problem.text);
 
     for (int i = 0; !status && i < own.n; i++) {
         const struct service_copy *namesake = services_find(&saved, own.at[i].kind, own.at[i].name);
@@ -308,11 +309,12 @@ int restore_services(struct backup *backup, const struct plan *plan, struct back
     }
 
     if (status && arrival.dry_run)
-        status = backup_fail(backup, "%s", cluster.problem.text);
+        status = backup_fail_with(backup, cluster.problem.code, "%s", cluster.problem.text);
     else if (status)
-        status = backup_fail(
-            backup, "the topics are restored, but not all services: %s. `" RESUME_COMMAND "` tries again",
-            cluster.problem.text);
+        status = backup_fail_with(backup, cluster.problem.code,
+                                  "the topics are restored, but not all services: %s. `" RESUME_COMMAND
+                                  "` tries again",
+                                  cluster.problem.text);
 
     memcpy(restored->services, arrival.arrived, sizeof restored->services);
     for (enum service_kind kind = 0; kind <= SERVICE_ALERT; kind++)
