@@ -89,7 +89,7 @@ CLUSTER = {
     "a released record does not back off": (
         "src/node/coordinator/share/queue.c", "failed_ms + wait_ms + 1;", "failed_ms;", "S6"),
     "nobody misses files that were removed": (
-        "src/node/storage/directory/write_marks.c", "!is_whole(l, before)", "0", "",
+        "src/node/storage/directory/write_marks.c", "!has_marked_bytes(l, before)", "0", "",
         "src/node/storage/checksums/checksums_load.c", "bool missed = is_missed(l, file, record, deleted);", "bool missed = false;"),
     "recovery cuts a log at its damage": (
         "src/node/storage/recovery/recover.c", "    if (!err) err = recovery_read_epochs(&c);",

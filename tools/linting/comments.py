@@ -55,7 +55,7 @@ WORDING = [
 SOURCE_WORDING = [
     (re.compile(r"(?<![a-z])(?:is|are|was|were)[ _]away\b"), 'write "is unreachable" or "is down", not "is away"'),
     (re.compile(r"\b(?:[Gg]o(?:es|ing)?|went) on\b"), 'write "continues", not "goes on"'),
-    (re.compile(r"\b(?:is|are|not) whole\b"), 'write "is intact" or "is complete", not "is whole"'),
+    (re.compile(r"(?<![a-z])(?:is|are|not)[ _]whole\b"), 'write "is intact" or "is complete", not "is whole"'),
     (re.compile(r"LOOK_MS\b"), "write POLL_MS or CHECK_MS, not LOOK_MS"),
 ]
 

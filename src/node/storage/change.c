@@ -217,8 +217,8 @@ static int64_t next_retention(struct log *l, int64_t now_ms) {
  * most of them, so that not all must be opened. */
 static bool is_due(struct log *l, int64_t now_ms) {
     const struct log_config *c = l->config;
-    bool told = !l->retain_at && l->oldest >= 0 && c->retention_bytes < 0 && !l->start_inside;
-    if (told) l->retain_at = c->retention_ms < 0 ? INT64_MAX : too_old_at(l);
+    bool can_predict = !l->retain_at && l->oldest >= 0 && c->retention_bytes < 0 && !l->start_inside;
+    if (can_predict) l->retain_at = c->retention_ms < 0 ? INT64_MAX : too_old_at(l);
     return c->cleanup_delete && now_ms >= l->retain_at;
 }
 

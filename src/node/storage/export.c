@@ -130,7 +130,7 @@ static int read_snapshot(struct exporting *e) {
     uint8_t *bytes = NULL;
     size_t len = 0;
     int err = fs_read_all(e->fs, e->snapshot_path, SNAPSHOT_MAX, &bytes, &len);
-    e->replays = err || !producers_snapshot_is_whole(bytes, len);
+    e->replays = err || !producers_snapshot_is_intact(bytes, len);
     if (!e->replays) strbuf_add(&e->parts[REMOTE_PRODUCER_SNAPSHOT], bytes, len);
     free(bytes);
     if (err == OE_DESCRIPTORS || err == OE_NOMEM) return err;

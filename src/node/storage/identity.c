@@ -153,9 +153,9 @@ bool log_is_of_topic(struct log *l, const struct uuid *id) {
 }
 
 bool log_is_former(struct log *l) {
-    bool is_told = !uuid_is_zero(&l->topic_id);
-    struct uuid found = read_topic_id(l, is_told ? &l->topic_id : &l->listed_id);
-    if (!is_told) l->topic_id = found;
+    bool knows_id = !uuid_is_zero(&l->topic_id);
+    struct uuid found = read_topic_id(l, knows_id ? &l->topic_id : &l->listed_id);
+    if (!knows_id) l->topic_id = found;
     if (uuid_is_zero(&found) || uuid_equal(&found, &l->topic_id)) return false;
 
     l->metadata = false;

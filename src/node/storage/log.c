@@ -261,7 +261,7 @@ int log_open(struct log *l, int64_t now_ms) {
     l->trust = TRUST_ALL;
     l->unverified = l->must_be_read = l->noted = false;
     l->known_offsets = START_AND_END_KNOWN;
-    l->writes_are_whole = true;
+    l->writes_were_kept = true;
     l->written = 0;
     l->written_source = WRITTEN_BY_MARKS;
     l->latest_epoch = epochs_latest(&o->epochs);

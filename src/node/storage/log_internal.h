@@ -194,7 +194,7 @@ struct log {
     bool has_rebuild_end;      /* `reached` is from a leader of this run */
     bool start_moved;          /* since the last clean stop, so the manifest may not know it */
     bool misses_segments;      /* until it is opened: the write marks have more closed segments */
-    bool writes_are_whole;     /* no power cut has come since it was last open */
+    bool writes_were_kept;     /* no power cut has come since it was last open */
     bool epochs_unproven;      /* its checksums were damaged, and not all batches have been read since */
     bool had_open_txns;        /* when it was closed */
     bool epochs_noted;         /* the files have the epochs of all records below `written` */

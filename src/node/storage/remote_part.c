@@ -194,7 +194,7 @@ int log_restore_snapshot(struct log *l, const struct lineage *lineage, int64_t o
                          const uint8_t *snapshot, size_t len) {
     const struct segment *s = log_floor(l, offset);
     if (!s || s->base != offset || !still_has(l, lineage, offset - 1)) return 0;
-    if (!producers_snapshot_is_whole(snapshot, len)) return OE_CORRUPT;
+    if (!producers_snapshot_is_intact(snapshot, len)) return OE_CORRUPT;
 
     char path[LOG_PATH];
     log_file_path(l, offset, ".snapshot", path);
@@ -279,7 +279,7 @@ static int skip_to_local_start(struct log *l, const struct lineage *lineage, con
 int log_start_over(struct log *l, const struct lineage *lineage, const uint8_t *snapshot, size_t len,
                    int64_t now_ms) {
     ASSERT(0 <= lineage->start && lineage->start <= lineage->local_start);
-    if (len && !producers_snapshot_is_whole(snapshot, len)) return OE_CORRUPT;
+    if (len && !producers_snapshot_is_intact(snapshot, len)) return OE_CORRUPT;
 
     int err = log_truncate_fully(l, lineage->start, now_ms);
     if (!err && l->on_disk) marker_remove(l, MARKER_USE_STORE);

@@ -86,7 +86,7 @@ static bool refuse_duplicates(struct request *r, struct alter_resource *resource
 static bool has_nul(struct kstr s) { return s.len > 0 && memchr(s.s, 0, (size_t)s.len); }
 
 /* A configuration is text: with a NUL in it, what is stored would not be what was checked. */
-static bool texts_are_whole(struct check *k) {
+static bool texts_have_no_nul(struct check *k) {
     bool nul = has_nul(k->resource->name);
     for (int32_t i = 0; !nul && i < k->resource->items_n; i++)
         nul = has_nul(k->resource->items[i].name) || has_nul(k->resource->items[i].value);
@@ -381,7 +381,7 @@ static bool own_keys_take_effect(struct check *k) {
 static void check_one(struct check *k) {
     bool by_controllers =
         k->request->handler->listener == API_CONTROLLER; /* the controller sees to the rest */
-    if (!texts_are_whole(k) || !own_keys_take_effect(k)) return;
+    if (!texts_have_no_nul(k) || !own_keys_take_effect(k)) return;
     if (by_controllers && (k->resource->type != CONFIG_BROKER_LOGGER || k->replace)) return;
     if (!keys_are_unique(k) || !values_are_there(k)) return;
     switch (k->resource->type) {

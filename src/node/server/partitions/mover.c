@@ -433,8 +433,8 @@ struct log *mover_promote(struct mover *m, const char *name, const struct uuid *
 /* Is the copy of this very topic, and has neither of the two lost anything since it was created? */
 static bool can_go_on(const struct replica *r, struct log *copy) {
     struct uuid id = log_find_topic_id(copy);
-    return uuid_equal(&id, &r->topic->id) && logdir_is_whole(log_dir(copy)) &&
-           logdir_is_whole(log_dir(r->log));
+    return uuid_equal(&id, &r->topic->id) && logdir_kept_all_writes(log_dir(copy)) &&
+           logdir_kept_all_writes(log_dir(r->log));
 }
 
 /* Is it all that there is of a partition of this node? */

@@ -44,7 +44,7 @@ int checksums_read(struct log *l, struct checksum_file *file) {
     if (!err) checksum_file_parse(file, bytes, n);
     free(bytes);
 
-    uint32_t expected = l->writes_are_whole ? l->checksums_written : l->checksums_synced;
+    uint32_t expected = l->writes_were_kept ? l->checksums_written : l->checksums_synced;
     bool counts = file->lineage == l->dir->lineage && !file->damaged && file->sequence >= expected;
     if (!counts && expected) {
         l->open->checksums_loss = n == GIVEN_UP_BYTES ? CHECKSUMS_GIVEN_UP : CHECKSUMS_DAMAGED;
@@ -172,13 +172,13 @@ static bool is_missed(const struct log *l, const struct checksum_file *file,
     bool is_last = record == &file->segments.at[file->segments.n - 1];
     if (!is_last && record[1].base <= l->start) return false;
     bool was_durable = record->base < l->recovery_point || record->base < l->written;
-    return l->writes_are_whole || (was_durable && !has_expired(l, deleted, record->base));
+    return l->writes_were_kept || (was_durable && !has_expired(l, deleted, record->base));
 }
 
 /* A power cut may take a segment that was not flushed, and leave a later one. That is no damage, but the log
  * must end there. Without a stand-in, a compacted log would take the missing offsets for a usual gap. */
 static bool is_unflushed_gap(const struct log *l, int64_t base) {
-    if (l->trust != TRUST_FLUSHED || l->writes_are_whole || !l->open->count) return false;
+    if (l->trust != TRUST_FLUSHED || l->writes_were_kept || !l->open->count) return false;
     if (base < l->recovery_point || base < l->written || base < l->start) return false;
 
     bool is_between = l->open->segments[0].base < base && base < log_active(l)->base;
@@ -236,11 +236,11 @@ static int replace_missing(struct log *l, const struct checksum_file *file,
 static bool is_unexplained(const struct log *l, const struct segment *s,
                            const struct segment_record *record) {
     if (record->state != SEGMENT_CLOSED || s == log_active(l) || s[1].base <= l->start) return false;
-    if (!log_may_have_gap(l, s[1].base) || (!l->writes_are_whole && s[1].base > l->recovery_point))
+    if (!log_may_have_gap(l, s[1].base) || (!l->writes_were_kept && s[1].base > l->recovery_point))
         return false;
 
     /* A flush may have covered all its batches, but not the roll that gave back what was preallocated. */
-    if (s->size > record->size) return l->writes_are_whole || s[1].base < l->recovery_point;
+    if (s->size > record->size) return l->writes_were_kept || s[1].base < l->recovery_point;
     return s->size < record->size && record->sums.offsets.size < record->size;
 }
 

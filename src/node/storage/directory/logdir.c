@@ -50,7 +50,7 @@ bool logdir_verifies(const struct logdir *d) {
     return !until || clock_mono_ms() < until;
 }
 bool logdir_was_clean(const struct logdir *d) { return d->was_clean; }
-bool logdir_is_whole(const struct logdir *d) { return d->whole; }
+bool logdir_kept_all_writes(const struct logdir *d) { return d->whole; }
 int64_t logdir_clean_epoch(const struct logdir *d) { return d->clean_epoch; }
 struct uuid logdir_asking(const struct logdir *d) {
     return d->asking;

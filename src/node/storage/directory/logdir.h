@@ -79,7 +79,7 @@ int64_t logdir_damage_found(const struct logdir *d);
 int64_t logdir_bytes_repaired(const struct logdir *d);
 bool logdir_was_clean(const struct logdir *d);
 /* Was all that the previous run wrote still there at this start? Not after a power cut. */
-bool logdir_is_whole(const struct logdir *d);
+bool logdir_kept_all_writes(const struct logdir *d);
 /* The epoch that the broker had when it stopped without losing anything: cleanly, or killed on a machine that
  * has run on since (KIP-966: the controller compares it); -1: not known. The setter gives the epoch for
  * logdir_close's marker; call it before the last log is closed. It is saved at once, in case of a kill. */

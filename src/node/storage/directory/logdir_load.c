@@ -63,7 +63,7 @@ static void see_directory(void *to, const struct fs_entry *e) {
     l->trust = (uint8_t)find_trust(o, l, e->inode);
     l->unverified = l->trust != TRUST_ALL;
     l->must_be_read = l->trust == TRUST_FLUSHED;
-    l->writes_are_whole |= o->d->was_clean;
+    l->writes_were_kept |= o->d->was_clean;
 }
 
 /* Kafka's checkpoint names a copy as the log that it will be. */
@@ -198,7 +198,7 @@ static void take_entry(struct log *l, const struct manifest_entry *entry) {
     l->checksums_synced = entry->checksums_synced;
 
     /* Write marks know better. If the folder is back, that shows when the log is opened. */
-    if (entry->lacks_files && (l->dir->was_clean || !l->writes_are_whole)) l->lacks_files = true;
+    if (entry->lacks_files && (l->dir->was_clean || !l->writes_were_kept)) l->lacks_files = true;
     if (!l->lacks_files) return;
     l->reached = entry->end;
     l->unverified = true; /* so that it is opened soon */

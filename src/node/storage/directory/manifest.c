@@ -102,7 +102,7 @@ int manifest_write(struct fs *fs, const char *dir, const struct manifest_header 
 
 /* ---- reading ---- */
 
-static bool is_whole(const uint8_t *p, size_t n) {
+static bool is_intact(const uint8_t *p, size_t n) {
     if (n < HEADER_BYTES || memcmp(p, MAGIC, AT_CRC) != 0) return false;
     size_t size = AT_FIELDS + (size_t)get_u32(p + AT_LENGTH);
     return size >= HEADER_BYTES && size <= n &&
@@ -115,7 +115,7 @@ static int read_copy(struct fs *fs, const char *dir, int copy, struct manifest *
     uint8_t *p = NULL;
     size_t n = 0;
     int err = fs_read_all(fs, path, FILE_LIMIT, &p, &n);
-    bool whole = !err && is_whole(p, n);
+    bool whole = !err && is_intact(p, n);
     if (!whole && err != OE_NOTFOUND) LOG_WARN("storage", "%s is damaged, and is written again", path);
     free(path);
 

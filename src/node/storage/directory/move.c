@@ -152,7 +152,7 @@ static int read_prologue(const struct log *l, struct prologue *p) {
     log_lineage(l, &p->lineage);
     log_file_path(l, l->start, ".snapshot", path);
     int err = fs_read_all(log_fs(l), path, ARENA_MAX, &p->snapshot, &p->len);
-    if (err || !producers_snapshot_is_whole(p->snapshot, p->len)) p->len = 0;
+    if (err || !producers_snapshot_is_intact(p->snapshot, p->len)) p->len = 0;
     return err == OE_NOTFOUND ? 0 : err;
 }
 

@@ -22,8 +22,8 @@ struct logdir;
  * directory already. OE_INVALID: its name would be too long (log_move_name_fits). */
 int log_move_begin(struct log *l, struct logdir *to, struct log_config *own, struct log **future);
 /* Continues a future log that an earlier run has left, with the same topic id and in another directory. Both
- * directories must be whole (logdir_is_whole). Its content is kept if the first log agrees about its end, and
- * is not compacted. */
+ * must have kept all writes (logdir_kept_all_writes). Its content is kept if the first log agrees about its
+ * end, and is not compacted. */
 void log_move_resume(struct log *l, struct log *future, struct log_config *own);
 /* A *side log* is a future log in the first one's own directory, which begins with another cluster's batches
  * for the same offsets. Call log_side_append until it has reached a point that the first log has, too, and

@@ -316,7 +316,7 @@ static bool has_older_segments(const struct log *l, const struct write_mark *e) 
     return !fs_list_entries(b.fs, path, add_segment, &b) && b.count >= e->below && b.bytes >= e->below_bytes;
 }
 
-static bool is_whole(struct log *l, const struct write_mark *e) {
+static bool has_marked_bytes(struct log *l, const struct write_mark *e) {
     struct fs_stat st;
     char path[LOG_PATH];
     if (e->active_bytes) {
@@ -344,13 +344,13 @@ enum log_left write_marks_enter(struct log *l, uint64_t inode, bool clean, struc
     enum log_left found = LEFT_UNKNOWN;
     if (before) {
         l->lacks_files = before->lacks_files;
-        l->writes_are_whole = before->state != UNREAD && !p->failed;
+        l->writes_were_kept = before->state != UNREAD && !p->failed;
         if (before->state == KNOWN) l->checksums_written = before->checksums >> 1;
         l->start_moved = before->checksums & 1;
-        found = before->state == UNREAD  ? LEFT_UNREAD
-                : !is_whole(l, before)   ? LEFT_SHORT
-                : before->state == RESTS ? LEFT_UNCHANGED
-                                         : LEFT_WHOLE;
+        found = before->state == UNREAD        ? LEFT_UNREAD
+                : !has_marked_bytes(l, before) ? LEFT_SHORT
+                : before->state == RESTS       ? LEFT_UNCHANGED
+                                               : LEFT_WHOLE;
     }
     if (p->failed && found == LEFT_WHOLE) found = LEFT_UNREAD;
     if (found == LEFT_SHORT || found == LEFT_UNREAD || l->start_moved) l->known_offsets = OFFSETS_UNKNOWN;

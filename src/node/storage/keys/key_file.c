@@ -212,7 +212,7 @@ bool key_piece_search(struct file *index, const struct key_piece *p, uint32_t ha
     return true;
 }
 
-bool key_piece_is_whole(struct file *index, const struct key_piece *p) {
+bool key_piece_is_intact(struct file *index, const struct key_piece *p) {
     uint8_t page[PAGE];
     for (uint32_t n = 0; n < p->pages; n++)
         if (!read_page(index, p, n, page)) return false;

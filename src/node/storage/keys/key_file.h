@@ -106,6 +106,6 @@ int key_file_append(struct file *index, struct key_chain *chain, const struct ke
 /* Sets may[b] if a key with this hash may be in block b. False: the piece is damaged, and nothing is set. */
 bool key_piece_search(struct file *index, const struct key_piece *p, uint32_t hash, bool may[KEY_BLOCKS]);
 /* Reads all its pages. */
-bool key_piece_is_whole(struct file *index, const struct key_piece *p);
+bool key_piece_is_intact(struct file *index, const struct key_piece *p);
 
 #endif

@@ -189,7 +189,7 @@ struct task {
 static int check(struct task *t) {
     struct key_piece *pieces;
     int n = key_file_load(t->index, t->data, t->base, &pieces), good = t->thorough ? 0 : n;
-    while (good < n && key_piece_is_whole(t->index, &pieces[good])) good++;
+    while (good < n && key_piece_is_intact(t->index, &pieces[good])) good++;
     t->chain = key_file_chain(t->base, pieces, good);
     free(pieces);
     return file_size(t->index) == t->chain.bytes ? 0 : file_truncate(t->index, t->chain.bytes);

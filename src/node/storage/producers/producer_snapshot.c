@@ -148,7 +148,7 @@ static const uint8_t *read_earlier(struct producer *e, const uint8_t *b, const u
     return b;
 }
 
-bool producers_snapshot_is_whole(const uint8_t *b, size_t n) {
+bool producers_snapshot_is_intact(const uint8_t *b, size_t n) {
     if (n < HEADER || get_i16(b) != 1) return false;
     int32_t count = get_i32(b + AT_ENTRIES);
     if (count < 0 || (n - HEADER) / ENTRY < (size_t)count) return false;
@@ -160,7 +160,7 @@ int producers_check_snapshot(struct fs *fs, const char *dir, int64_t offset) {
     size_t n = 0;
     char *path = path_of(dir, offset);
     int err = fs_read_all_direct(fs, path, FILE_LIMIT, &bytes, &n);
-    if (err == OE_IO || (!err && !producers_snapshot_is_whole(bytes, n))) err = OE_CORRUPT;
+    if (err == OE_IO || (!err && !producers_snapshot_is_intact(bytes, n))) err = OE_CORRUPT;
     free(path);
     free(bytes);
     return err;
@@ -172,7 +172,7 @@ static int by_first_offset(const void *a, const void *b) {
 }
 
 static int parse(struct producers *p, const uint8_t *b, size_t n, int64_t now_ms, int64_t expiration_ms) {
-    if (!producers_snapshot_is_whole(b, n)) return OE_CORRUPT;
+    if (!producers_snapshot_is_intact(b, n)) return OE_CORRUPT;
     int32_t count = get_i32(b + AT_ENTRIES);
     const uint8_t *earlier = b + HEADER + (size_t)count * ENTRY, *end = b + n;
     p->era = -1;

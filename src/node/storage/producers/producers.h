@@ -165,7 +165,7 @@ int producers_delete_snapshot(struct producers *p, struct fs *fs, const char *di
 /* Reads it from the disk itself. 0, OE_CORRUPT, or another error that says nothing about the file. */
 int producers_check_snapshot(struct fs *fs, const char *dir, int64_t offset);
 /* The same for the bytes of one. */
-bool producers_snapshot_is_whole(const uint8_t *bytes, size_t n);
+bool producers_snapshot_is_intact(const uint8_t *bytes, size_t n);
 /* The bytes of a snapshot of the state, in which none is being written. The caller frees them. */
 uint8_t *producers_serialize(struct producers *p, size_t *n);
 bool producers_has_snapshot(const struct producers *p, int64_t offset);

@@ -51,7 +51,7 @@ static uint32_t gather_facts(const struct recovery *c) {
 
     if (l->trust != TRUST_ALL) facts |= CRASHED;
     if (l->trust == TRUST_FLUSHED) facts |= POWER_CUT;
-    if (l->writes_are_whole) facts |= WRITES_KEPT;
+    if (l->writes_were_kept) facts |= WRITES_KEPT;
     if (c->in_order) facts |= IN_ORDER;
     if (l->replicated) facts |= REPLICATED;
     if (l->config->remote_storage) facts |= TIERED;

@@ -33,7 +33,7 @@ void recovery_find_next_epoch(struct log *l, struct segment *s, struct verify_li
 bool recovery_doubts_epoch(const struct recovery *c, const struct segment *s, const struct stretch *batch) {
     const struct log *l = c->log;
     bool is_last = batch->position + batch->size == s->size && (s == log_active(l) || !s[1].size);
-    if (!is_last || !l->replicated || l->trust != TRUST_FLUSHED || l->writes_are_whole) return false;
+    if (!is_last || !l->replicated || l->trust != TRUST_FLUSHED || l->writes_were_kept) return false;
     if (!l->recovery_point) return false; /* the journal may have been all that made it durable */
     if (!c->found.checksums.lineage || batch->from < c->written || batch_magic(batch->head) < 2) return false;
 
@@ -79,7 +79,7 @@ static int take_proven_epochs(struct recovery *c, int err) {
     struct log *l = c->log;
     struct epochs *epochs = &l->open->epochs;
     bool contradicted = epochs_correct(epochs, &c->found.checksums.epochs, log_start_offset(l), c->written);
-    c->epochs_end = l->writes_are_whole ? c->written : l->recovery_point;
+    c->epochs_end = l->writes_were_kept ? c->written : l->recovery_point;
     if (!epochs->n) c->epochs_end = 0;
 
     /* A crash may come between the writes of the two files. */

@@ -295,7 +295,7 @@ static int read_cut(struct log *l) {
 
     bool is_empty = !err && !cut.size;
     if (!is_empty) l->trust = TRUST_FLUSHED;
-    if (is_empty && !l->writes_are_whole) l->checksums_synced = 0;
+    if (is_empty && !l->writes_were_kept) l->checksums_synced = 0;
     forget_from(l, l->cut_offset);
     return 0;
 }
@@ -320,7 +320,7 @@ static void forget_former_topic(struct log *l) {
     if (!is_former || log_knows_offsets(l)) return;
 
     l->reached = l->checksums_synced = 0;
-    if (!l->writes_are_whole) l->lacks_files = false; /* otherwise the write marks have said so */
+    if (!l->writes_were_kept) l->lacks_files = false; /* otherwise the write marks have said so */
 }
 
 static int read_checksums(struct log *l, struct checksum_file *checksums) {

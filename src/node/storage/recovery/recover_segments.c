@@ -64,7 +64,7 @@ static struct verify_limits verify_limits_of(const struct recovery *c, const str
     const struct segment_record *active = checksums_active_record(&c->found.checksums);
     limits.has_plain_tail = active && active->base <= s->base && !l->open->checksums.gaps_ahead;
     limits.plain_tail = active && active->base == s->base ? active->size : 0;
-    if (!l->writes_are_whole && limits.reach > c->written) limits.reach = c->written;
+    if (!l->writes_were_kept && limits.reach > c->written) limits.reach = c->written;
     limits.written_in_gap = !l->written && l->trust != TRUST_ALL && log_may_have_gap(l, c->written);
     limits.written_is_end = (l->written && l->written_source == WRITTEN_BY_MARKS) || l->trust == TRUST_ALL;
     if (s == log_active(l)) return limits;

@@ -143,7 +143,7 @@ static int drop_aborted(struct log *l, struct segment *s, struct lost_markers *o
  * with its entry in the index. An earlier start may have followed one. */
 static bool may_ask_coordinator(const struct log *l) {
     if (!log_is_incomplete(l)) return false;
-    return log_has_flushed_all(l) || (logdir_is_whole(l->dir) && !l->damage->is_inherited);
+    return log_has_flushed_all(l) || (logdir_kept_all_writes(l->dir) && !l->damage->is_inherited);
 }
 
 /* Sorts the transactions that were open before the hole and are not known to be aborted: `commits` gets those

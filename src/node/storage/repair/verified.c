@@ -301,13 +301,13 @@ static bool verify_cached(struct log *l, int64_t offset, uint32_t max_bytes) {
     ASSERT(log_is_locked(l) && l->open);
 
     this_thread.hurries = true;
-    bool is_whole = !begin_run(l, offset, max_bytes, &r) && !read_run(&r) && !r.damage.n && !r.contradicted;
+    bool is_intact = !begin_run(l, offset, max_bytes, &r) && !read_run(&r) && !r.damage.n && !r.contradicted;
     this_thread.hurries = hurried;
 
-    if (is_whole) end_run(l, &r);
+    if (is_intact) end_run(l, &r);
     segment_view_close(&r.view);
     vec_free(&r.damage);
-    return is_whole;
+    return is_intact;
 }
 
 int log_verify_and_read(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,

@@ -372,7 +372,7 @@ static int has_credible_epoch(struct verifier *v, const struct candidate *c) {
     return found && !has_expected_epoch(v, &successor);
 }
 
-static int is_whole(struct verifier *v, const struct candidate *c, uint32_t *resume) {
+static int is_intact(struct verifier *v, const struct candidate *c, uint32_t *resume) {
     if (c->first < v->next || c->last >= v->limits.end) return 0;
     enum placement placement = find_placement(v, c);
     if (placement == PLACED_WRONG) return 0;
@@ -590,7 +590,7 @@ int verifier_next(struct verifier *v, struct stretch *s) {
 
     uint32_t resume = v->position + 1;
     int found = read_header(v, v->position, &c);
-    int whole = found > 0 ? is_whole(v, &c, &resume) : found;
+    int whole = found > 0 ? is_intact(v, &c, &resume) : found;
     if (whole < 0) return whole;
     if (!whole) return pass_bad_bytes(v, found ? &c : NULL, resume, s);
 

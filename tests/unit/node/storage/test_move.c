@@ -304,7 +304,7 @@ static struct log *next_run(struct env *e, struct log *f, bool clean) {
         logdir_abandon(e->b);
     }
     assert_int_equal(open_dirs(e), 0);
-    assert_true(logdir_is_whole(e->a) && logdir_is_whole(e->b));
+    assert_true(logdir_kept_all_writes(e->a) && logdir_kept_all_writes(e->b));
     assert_non_null(e->l = logdir_find(e->a, "t-0"));
     f = NULL;
     logdir_each(e->b, see_future, &f);
@@ -461,7 +461,7 @@ static void resume_after_kill(struct env *e) {
     e->l = logdir_find(e->a, "t-0");
     logdir_each(e->b, see_future, &f);
     if (!e->l || !f) return;
-    assert_true(logdir_is_whole(e->a) && logdir_is_whole(e->b));
+    assert_true(logdir_kept_all_writes(e->a) && logdir_kept_all_writes(e->b));
     log_move_resume(e->l, f, &e->own);
     go_on_to_the_end(e, f);
     check_log(e, e->l, e->flushed);

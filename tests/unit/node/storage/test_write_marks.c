@@ -117,7 +117,7 @@ static void nothing_has_happened(void **state) {
     for (int i = 0; i < 3; i++) { /* the second time, the log was not read before */
         kill_and(e, "true");
         assert_int_equal(logdir_clean_epoch(e->d), EPOCH);
-        assert_true(logdir_is_whole(e->d));
+        assert_true(logdir_kept_all_writes(e->d));
         assert_false(log_must_be_read(logdir_find(e->d, "t-0")));
     }
     assert_int_equal(end_of(e, "t-0"), RECORDS);
@@ -150,7 +150,7 @@ static void a_power_cut_and_then_a_kill(void **state) {
     assert_int_equal(end_of(e, "t-1"), 1);
     kill_and(e, "true");
     assert_int_equal(logdir_clean_epoch(e->d), EPOCH + 1);
-    assert_false(logdir_is_whole(e->d));
+    assert_false(logdir_kept_all_writes(e->d));
     assert_true(log_must_be_read(logdir_find(e->d, "t-0")));
     assert_false(log_must_be_read(logdir_find(e->d, "t-1")));
     assert_int_equal(end_of(e, "t-0"), RECORDS);
@@ -164,7 +164,7 @@ static void logs_come_and_go(void **state) {
     make_log(e, MANY, 2);
     kill_and(e, "true");
     assert_int_equal(logdir_clean_epoch(e->d), EPOCH);
-    assert_true(logdir_is_whole(e->d));
+    assert_true(logdir_kept_all_writes(e->d));
     assert_int_equal(end_of(e, "t-300"), 2);
     kill_and(e, "rm -r t-300");
     assert_int_equal(logdir_clean_epoch(e->d), -1);
@@ -248,7 +248,7 @@ static void the_files_are_others(void **state) {
         assert_int_equal(logdir_checkpoint(e->d), 0);
         kill_and(e, cases[i].what);
         assert_int_equal(logdir_clean_epoch(e->d), -1);
-        assert_false(logdir_is_whole(e->d));
+        assert_false(logdir_kept_all_writes(e->d));
         if (cases[i].end >= -1) assert_int_equal(end_of(e, "t-0"), cases[i].end);
         teardown(state);
         setup(state);

@@ -69,9 +69,7 @@ int postgres_fail(struct postgres *db, const struct pg_result *result, struct co
 
 /* ---- waiting ---- */
 
-static bool is_told_to_stop(const struct postgres *db) {
-    return db->is_stopping && atomic_load(db->is_stopping);
-}
+static bool is_stopping(const struct postgres *db) { return db->is_stopping && atomic_load(db->is_stopping); }
 
 static int check_timeout(struct postgres *db, int64_t since_ms, struct connect_error *error) {
     if (!db->timeout_ms || clock_mono_ms() - since_ms < db->timeout_ms) return 0;
@@ -87,7 +85,7 @@ int postgres_flush(struct postgres *db, struct connect_error *error) {
         if (rest == 0) return 0;
         if (rest < 0) return postgres_fail(db, NULL, error);
 
-        if (is_told_to_stop(db)) return OE_CLOSED;
+        if (is_stopping(db)) return OE_CLOSED;
         if (!connect_wait(db->pq.socket(db->conn), true, WRITE_SLICE_MS)) moved_ms = clock_mono_ms();
         int rc = check_timeout(db, moved_ms, error);
         if (rc) return rc;
@@ -95,7 +93,7 @@ int postgres_flush(struct postgres *db, struct connect_error *error) {
 }
 
 int postgres_receive(struct postgres *db, int wait_ms, struct connect_error *error) {
-    if (is_told_to_stop(db)) return OE_CLOSED;
+    if (is_stopping(db)) return OE_CLOSED;
 
     /* It reads even if the socket has nothing, because TLS may hold the rest of a record. */
     int fd = db->pq.socket(db->conn);

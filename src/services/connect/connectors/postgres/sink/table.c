@@ -130,9 +130,9 @@ static struct pgsink_table *read_table(const struct postgres *db, const struct p
     table->columns_n = db->pq.ntuples(result);
     table->columns = arena_calloc(&table->arena, (size_t)table->columns_n, sizeof *table->columns);
 
-    bool is_whole = table->asked_name && table->name && table->version && table->columns;
-    for (int i = 0; is_whole && i < table->columns_n; i++) is_whole = read_column(table, db, result, i);
-    if (is_whole) return table;
+    bool has_room = table->asked_name && table->name && table->version && table->columns;
+    for (int i = 0; has_room && i < table->columns_n; i++) has_room = read_column(table, db, result, i);
+    if (has_room) return table;
 
     table_free(table);
     return NULL;

@@ -301,9 +301,9 @@ static bool is_temporal(enum pgsink_kind kind) {
 static int print_fraction(const struct pgsink_printer *printer, const struct connect_value *value) {
     enum pgsink_kind kind = printer->type.kind;
     bool is_real = connect_type_is_real(value->type);
-    bool is_whole = is_real && fabs(value->real) <= 0x1p53 && value->real == (double)(int64_t)value->real;
+    bool is_integral = is_real && fabs(value->real) <= 0x1p53 && value->real == (double)(int64_t)value->real;
 
-    if (is_whole && (kind == PGSINK_INTEGER || is_temporal(kind)))
+    if (is_integral && (kind == PGSINK_INTEGER || is_temporal(kind)))
         return print_integer(printer, NULL, (int64_t)value->real);
     if (is_temporal(kind)) return refuse(printer, "a number for a date or a time must be an integer");
 

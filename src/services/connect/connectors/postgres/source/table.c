@@ -294,9 +294,9 @@ int cdc_schemas_make(struct cdc_schemas *schemas, struct connect_schemas *pool, 
             keep_struct(pool, "io.debezium.connector.common.TransactionMetadataKey", 1, false, block, 1),
         .boundary_value = make_boundary_schema(pool),
     };
-    bool is_whole =
+    bool has_room =
         schemas->source && schemas->transaction && schemas->boundary_key && schemas->boundary_value;
-    return is_whole ? 0 : fail_memory(error);
+    return has_room ? 0 : fail_memory(error);
 }
 
 static struct connect_field make_field(const struct cdc_column *column, const struct cdc_modes *modes,

@@ -16,7 +16,7 @@ struct scanner {
 };
 
 static struct scanner scan(struct kstr text) { return (struct scanner){text.s, text.s + text.len}; }
-static bool is_whole(const struct scanner *s) { return !s->has_failed && s->at == s->end; }
+static bool has_read_all(const struct scanner *s) { return !s->has_failed && s->at == s->end; }
 static bool is_at_digit(const struct scanner *s) { return s->at < s->end && *s->at >= '0' && *s->at <= '9'; }
 
 static bool skip(struct scanner *s, char c) {
@@ -84,7 +84,7 @@ static bool finish_date(struct scanner *s, struct date date, struct cdc_time *ti
         expect(s, 'C');
         date.year = 1 - date.year;
     }
-    if (!is_whole(s)) return false;
+    if (!has_read_all(s)) return false;
 
     time->days += calendar_days_of(date);
     return true;
@@ -100,7 +100,7 @@ bool cdc_time_read(struct kstr text, struct cdc_time *time) {
     struct scanner s = scan(text);
     *time = (struct cdc_time){.us = scan_clock_us(&s)};
     scan_zone(&s, time);
-    return is_whole(&s) && time->us <= CDC_DAY_US;
+    return has_read_all(&s) && time->us <= CDC_DAY_US;
 }
 
 bool cdc_timestamp_read(struct kstr text, struct cdc_time *time) {
@@ -138,7 +138,7 @@ bool cdc_interval_read(struct kstr text, struct cdc_interval *interval) {
         else
             return false;
     }
-    return is_whole(&s);
+    return has_read_all(&s);
 }
 
 bool cdc_interval_us(const struct cdc_interval *interval, int64_t *us) {
