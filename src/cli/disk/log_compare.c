@@ -11,9 +11,9 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/sort.h"
 #include "base/vec.h"
 #include "cli/disk/log.h"
-#include "client/admin/sort.h"
 
 /* Reads the batches of one replica, segment by segment. */
 struct replica_side {

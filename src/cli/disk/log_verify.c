@@ -19,10 +19,10 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "base/vec.h"
 #include "cli/disk/log.h"
 #include "cli/output.h"
-#include "client/admin/sort.h"
 
 enum { PROBLEM_TEXT = 300, PER_FILE_MAX = 20, DEPTH_MAX = 2 };
 

@@ -2,6 +2,7 @@
  * for a dynamic quorum, its first snapshot. info shows what is in the log directories. random-uuid prints a
  * new cluster id. */
 #include "base/json/json.h"
+#include "base/sort.h"
 #include "cli/cli.h"
 #include "cli/command.h"
 
@@ -15,7 +16,6 @@
 #include "cli/input.h"
 #include "cli/output.h"
 #include "cli/upgrade/upgrade.h"
-#include "client/admin/sort.h"
 #include "kafka/config/config.h"
 #include "node/cluster/log/directories.h"
 #include "node/cluster/log/format.h"

@@ -1,9 +1,9 @@
 /* kafka-consumer-groups --describe. */
 #include <stdio.h>
 
+#include "base/sort.h"
 #include "cli/kafka_tools/consumer_groups.h"
 #include "cli/terminal.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 #define WIDER(width, s) ((s).len > (width) ? (s).len : (width))

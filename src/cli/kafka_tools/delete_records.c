@@ -2,10 +2,10 @@
 #include <stdio.h>
 
 #include "api/delete_records.h"
+#include "base/sort.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/reassign.h"
 #include "cli/kafka_tools/topics.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { CALL_MS = 60000 };

@@ -7,10 +7,10 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/random.h"
+#include "base/sort.h"
 #include "cli/kafka_tools/console.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/records/kafka.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { CALL_MS = 60000, POLL_MS = 60000, FLUSH_MS = 1000, NS_PER_MS = 1000000, NAMED = 5 };

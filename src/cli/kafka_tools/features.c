@@ -3,9 +3,9 @@
 
 #include "api/api_versions.h"
 #include "api/update_features.h"
+#include "base/sort.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
-#include "client/admin/sort.h"
 #include "kafka/features/version.h"
 
 enum { CALL_MS = 60000, UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3, LEVEL_TEXT = 24 };

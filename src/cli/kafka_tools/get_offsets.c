@@ -5,11 +5,11 @@
 #include "base/id_list.h"
 #include "base/java/regex.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/text.h"
 #include "client/admin/offsets.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { CALL_MS = 60000 };

@@ -6,10 +6,10 @@
 
 #include "api/list_groups.h"
 #include "api/offset_delete.h"
+#include "base/sort.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/terminal.h"
 #include "cli/text.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { TIMEOUT_MS = 30000 };

@@ -6,12 +6,12 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/random.h"
+#include "base/sort.h"
 #include "base/uuid.h"
 #include "base/vec.h"
 #include "cli/input.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/perf.h"
-#include "client/admin/sort.h"
 
 enum { SAMPLES = 500000, FLUSH_MS = 1000, PAYLOADS_MAX = 256 << 20, TRANSACTION_MS = 3000 };
 

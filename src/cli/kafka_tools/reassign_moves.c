@@ -6,11 +6,11 @@
 #include "api/describe_log_dirs.h"
 #include "base/id_list.h"
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "cli/kafka_tools/configs.h"
 #include "cli/kafka_tools/reassign.h"
 #include "cli/output.h"
 #include "client/admin/brokers.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { PAUSE_MS = 100, BYTES_TEXT = 24 };

@@ -6,10 +6,10 @@
 #include "api/alter_partition_reassignments.h"
 #include "base/io/clock.h"
 #include "base/random.h"
+#include "base/sort.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/reassign.h"
 #include "cli/output.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 #define ALTERED struct alter_partition_reassignments_response_reassignable_partition_response

@@ -1,9 +1,9 @@
 /* Reads and writes the JSON files of kafka-reassign-partitions. */
 #include <stdlib.h>
 
+#include "base/sort.h"
 #include "cli/input.h"
 #include "cli/kafka_tools/reassign.h"
-#include "client/admin/sort.h"
 
 enum { FILE_MAX_BYTES = 64 << 20, TEXT_MAX = 64 << 20 };
 

@@ -1,11 +1,11 @@
 /* kafka-share-groups: org.apache.kafka.tools.consumer.group.ShareGroupCommand. */
 #include <stdio.h>
 
+#include "base/sort.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/group_tool.h"
 #include "cli/terminal.h"
 #include "client/admin/groups/shares.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 #define DESCRIBED struct group_describe_response_described_group

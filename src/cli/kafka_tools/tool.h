@@ -7,10 +7,10 @@
 #ifndef OTTLA_CLI_KAFKA_TOOLS_TOOL_H
 #define OTTLA_CLI_KAFKA_TOOLS_TOOL_H
 
+#include "base/sort.h"
 #include "base/strbuf.h"
 #include "cli/admin.h"
 #include "client/admin/send.h"
-#include "client/admin/sort.h"
 
 enum { TOOL_RESPONSE_MAX = 256 << 20 }; /* bytes */
 

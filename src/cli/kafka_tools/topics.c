@@ -4,10 +4,10 @@
 #include "api/create_partitions.h"
 #include "api/create_topics.h"
 #include "base/java/regex.h"
+#include "base/sort.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/text.h"
-#include "client/admin/sort.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 

@@ -5,10 +5,10 @@
 
 #include "api/list_partition_reassignments.h"
 #include "base/id_list.h"
+#include "base/sort.h"
 #include "base/uuid.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/manage/config.h"
-#include "client/admin/sort.h"
 
 enum { PAGE = 2000, REASSIGNMENTS_MS = 60000 };
 

@@ -5,6 +5,7 @@
 
 #include "api/incremental_alter_configs.h"
 #include "api/list_config_resources.h"
+#include "base/sort.h"
 #include "cli/cli.h"
 #include "cli/command.h"
 #include "cli/confirm.h"
@@ -12,7 +13,6 @@
 #include "cli/terminal.h"
 #include "client/admin/retention.h"
 #include "client/admin/send.h"
-#include "client/admin/sort.h"
 #include "client/text/units.h"
 #include "kafka/config/unsupported.h"
 #include "kafka/wire/kerr.h"

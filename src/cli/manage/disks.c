@@ -1,13 +1,13 @@
 /* ottla cluster disks: how full the log directories of a broker are, and which topics fill them. */
 #include <stdio.h>
 
+#include "base/sort.h"
 #include "cli/admin.h"
 #include "cli/cli.h"
 #include "cli/manage/cluster.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/admin/brokers.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { TOPICS_SHOWN = 20, BYTES_TEXT = 24 };

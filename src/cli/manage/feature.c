@@ -5,11 +5,11 @@
 
 #include "api/api_versions.h"
 #include "api/update_features.h"
+#include "base/sort.h"
 #include "cli/admin.h"
 #include "cli/cli.h"
 #include "cli/manage/config.h"
 #include "cli/output.h"
-#include "client/admin/sort.h"
 #include "client/text/suggest.h"
 #include "kafka/features/version.h"
 

@@ -1,11 +1,11 @@
 /* ottla cluster leaders|elect: how many partitions each broker leads, and leader elections (KIP-460). */
 #include <stdio.h>
 
+#include "base/sort.h"
 #include "cli/manage/cluster.h"
 #include "cli/manage/moves.h"
 #include "cli/output.h"
 #include "client/admin/brokers.h"
-#include "client/admin/sort.h"
 
 enum { NOBODY = -1 };
 

@@ -5,11 +5,11 @@
 
 #include "api/alter_client_quotas.h"
 #include "api/describe_client_quotas.h"
+#include "base/sort.h"
 #include "cli/admin.h"
 #include "cli/manage/config.h"
 #include "cli/output.h"
 #include "client/admin/send.h"
-#include "client/admin/sort.h"
 #include "cli/names.h"
 #include "cli/setting_names.h"
 

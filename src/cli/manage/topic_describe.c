@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/describe_log_dirs.h"
+#include "base/sort.h"
 #include "cli/manage/config.h"
 #include "cli/manage/topic.h"
 #include "cli/output.h"
@@ -12,7 +13,6 @@
 #include "client/admin/offsets.h"
 #include "client/admin/read_only.h"
 #include "client/admin/send.h"
-#include "client/admin/sort.h"
 #include "client/admin/tiers.h"
 #include "kafka/wire/kerr.h"
 

@@ -4,9 +4,9 @@
 
 #include "base/id_list.h"
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "client/admin/brokers.h"
 #include "client/admin/offsets.h"
-#include "client/admin/sort.h"
 
 typedef struct metadata_response_metadata_response_partition partition_metadata;
 typedef struct describe_log_dirs_response_describe_log_dirs_result log_directory;

@@ -3,10 +3,10 @@
 #include <stdio.h>
 
 #include "base/id_list.h"
+#include "base/sort.h"
 #include "base/strbuf.h"
 #include "base/vec.h"
 #include "client/admin/configs.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 #define MARK "00"

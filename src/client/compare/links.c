@@ -1,8 +1,8 @@
 /* Finds the links between the two clusters, in either direction. Only what a running link copies is waited
  * for. Apache Kafka has no links, and neither has a cluster that does not show them to this user. */
+#include "base/sort.h"
 #include "client/admin/links.h"
 #include "base/re2.h"
-#include "client/admin/sort.h"
 #include "client/compare/comparison.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"

@@ -10,11 +10,11 @@
 #include "api/describe_acls.h"
 #include "base/id_list.h"
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "client/admin/access/hidden.h"
 #include "client/admin/offsets.h"
 #include "client/admin/read_only.h"
 #include "client/admin/send.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
 
@@ -36,8 +36,6 @@ struct cluster_before {
     const int32_t *asked; /* the brokers that the client knew */
     int asked_n;
 };
-
-static int compare_numbers(int64_t a, int64_t b) { return (a > b) - (a < b); }
 
 static int by_producer(const void *x, const void *y) {
     const transaction *a = x, *b = y;

@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "client/admin/damage.h"
-#include "client/admin/sort.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
 

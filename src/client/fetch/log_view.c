@@ -1,6 +1,6 @@
 #include "client/fetch/log_view.h"
 
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "kafka/record/control.h"
 
 enum { PLAIN_MAX = 1 << 30 }; /* bytes of one batch, decompressed */

@@ -3,7 +3,7 @@
 #include "base/io/clock.h"
 #include "base/java/regex.h"
 #include "base/mem.h"
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "client/service_copy/catalog.h"
 #include "client/service_copy/logins.h"
 #include "client/service_copy/positions.h"

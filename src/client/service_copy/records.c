@@ -2,7 +2,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "client/service_copy/secrets.h"
 
 #define CONNECTOR "connector-"

@@ -6,10 +6,10 @@
 #include "client/service_copy/share_settings.h"
 
 #include "api/api_versions.h"
+#include "base/sort.h"
 #include "client/admin/configs.h"
 #include "client/admin/groups/shares.h"
 #include "client/admin/send.h"
-#include "client/admin/sort.h"
 #include "client/text/words.h"
 #include "kafka/wire/kerr.h"
 

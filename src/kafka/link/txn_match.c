@@ -10,6 +10,7 @@
  *
  * Joining too much is the smaller fault: two transactions are then kept or given up together. */
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kafka/link/txn_cut.h"
 
 enum {
@@ -34,8 +35,6 @@ struct matching {
     int *log_stamp; /* for each log: `stamp` if it was seen in the present comparison */
     int stamp;
 };
-
-static int compare_numbers(int64_t a, int64_t b) { return (a > b) - (a < b); }
 
 /* A producer's open parts come last. */
 static int compare_parts(const void *left, const void *right) {

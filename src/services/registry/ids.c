@@ -3,6 +3,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "data/subjects/contract.h"
 #include "data/subjects/settings.h"
 #include "data/subjects/subject.h"
@@ -11,7 +12,6 @@
 #include "services/registry/rights.h"
 #include "services/registry/routes.h"
 #include "services/registry/service.h"
-#include "client/admin/sort.h"
 
 enum {
     PERIOD_MS = 100,

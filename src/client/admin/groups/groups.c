@@ -8,9 +8,9 @@
 #include "api/list_groups.h"
 #include "api/offset_fetch.h"
 #include "api/share_group_describe.h"
+#include "base/sort.h"
 #include "client/admin/groups/groups.h"
 #include "client/admin/send.h"
-#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 #include "records/consumer_protocol.h"
 

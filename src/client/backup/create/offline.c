@@ -1,8 +1,8 @@
 #include "client/backup/create/offline.h"
 
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "base/time/date.h"
-#include "client/admin/sort.h"
 #include "client/backup/naming.h"
 #include "client/fetch/leaders.h"
 

@@ -3,7 +3,7 @@
 
 #include "base/hashmap.h"
 #include "base/search.h"
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "kafka/record/record.h"
 #include "records/group.h"
 

@@ -9,7 +9,7 @@
  * at once, the earlier one fails, because its topics' ids are gone. */
 #include "api/alter_mirrors.h"
 #include "base/io/clock.h"
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "client/backup/restore/acls.h"
 #include "client/backup/restore/configs.h"
 #include "client/backup/restore/feed.h"

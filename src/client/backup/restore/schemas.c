@@ -6,7 +6,7 @@
 #include "client/backup/restore/schemas.h"
 
 #include "base/json/value.h"
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "kafka/record/record.h"
 
 /* The schema registry's wire format: magic bytes, and the length of the prefix that holds an id. */

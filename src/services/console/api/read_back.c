@@ -1,8 +1,8 @@
 #include "services/console/api/read_back.h"
 
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "client/admin/configs.h"
-#include "client/admin/sort.h"
 #include "client/fetch/fetch.h"
 #include "kafka/wire/acl.h"
 

@@ -5,7 +5,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/number.h"
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "client/state/log.h"
 #include "services/console/api/message_query.h"
 #include "services/console/api/rights.h"

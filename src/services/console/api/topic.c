@@ -1,13 +1,13 @@
 /* One topic: its partitions with all that the console shows of them. */
 #include <stdio.h>
 
+#include "base/sort.h"
 #include "client/admin/access/hidden.h"
 #include "client/admin/brokers.h"
 #include "client/admin/offsets.h"
 #include "client/admin/tiers.h"
 #include "services/console/routes.h"
 #include "services/rest/v3/v3.h"
-#include "client/admin/sort.h"
 
 enum { TIMEOUT_MS = 3000 };
 

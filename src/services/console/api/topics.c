@@ -3,13 +3,13 @@
 #include "base/hashmap.h"
 #include "base/id_list.h"
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "client/admin/access/hidden.h"
 #include "client/admin/brokers.h"
 #include "client/admin/read_only.h"
 #include "client/admin/tiers.h"
 #include "kafka/security/own_names.h"
 #include "services/console/routes.h"
-#include "client/admin/sort.h"
 
 enum { TIMEOUT_MS = 3000 };
 

@@ -6,7 +6,7 @@
 
 #include "api/offset_fetch.h"
 #include "base/io/clock.h"
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "services/health/survey/survey_groups.h"
 
 enum { BY_NAME = 9, GROUPS_A_REQUEST = 500, EXAMINED_MAX = 50, EXAMINING_MS = 5000 };

@@ -1,11 +1,11 @@
 /* What REST v2 shows of the cluster: brokers, topics, partitions and their offsets. */
 
+#include "base/sort.h"
 #include "client/admin/configs.h"
 #include "kafka/security/own_names.h"
 #include "services/rest/routes.h"
 #include "services/rest/v2/v2.h"
 #include "services/rest/v3/v3.h"
-#include "client/admin/sort.h"
 
 typedef struct metadata_response_metadata_response_partition partition;
 typedef struct metadata_response_metadata_response_topic topic;

@@ -1,11 +1,11 @@
 /* Partitions, their replicas and offsets, and moves in progress. */
 
 #include "api/list_partition_reassignments.h"
+#include "base/sort.h"
 #include "client/admin/offsets.h"
 #include "kafka/wire/kerr.h"
 #include "services/rest/routes.h"
 #include "services/rest/v3/v3.h"
-#include "client/admin/sort.h"
 
 typedef struct metadata_response_metadata_response_partition partition;
 typedef struct metadata_response_metadata_response_topic topic;

@@ -3,12 +3,12 @@
 #include "api/create_partitions.h"
 #include "api/create_topics.h"
 #include "api/delete_topics.h"
+#include "base/sort.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
 #include "services/rest/routes.h"
 #include "services/rest/v3/v3.h"
-#include "client/admin/sort.h"
 
 typedef struct create_topics_request_creatable_topic new_topic;
 

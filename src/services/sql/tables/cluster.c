@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "kafka/wire/acl.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"

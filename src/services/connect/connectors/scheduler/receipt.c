@@ -1,6 +1,6 @@
 #include "services/connect/connectors/scheduler/receipt.h"
 
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "kafka/config/text.h"
 
 enum { AT_TOPIC_ID = 16, AT_TOPIC = 32, AT_PARTITION = 33, AT_OFFSET = 37, AT_TIME = 45, PLACE_BYTES = 53 };

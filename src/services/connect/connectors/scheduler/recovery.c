@@ -14,7 +14,7 @@
 #include <inttypes.h>
 
 #include "base/io/clock.h"
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "client/fetch/replay.h"
 #include "kafka/config/text.h"
 #include "kafka/link/state.h"

@@ -7,7 +7,7 @@
 
 #include "api/fetch.h"
 #include "base/io/clock.h"
-#include "client/admin/sort.h"
+#include "base/sort.h"
 #include "client/fetch/replay.h"
 #include "client/pipeline.h"
 #include "kafka/config/text.h"

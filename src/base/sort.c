@@ -1,10 +1,12 @@
-#include "client/admin/sort.h"
+#include "base/sort.h"
 
 #include <stdlib.h>
 
-static int compare_numbers(int64_t a, int64_t b) { return (a > b) - (a < b); }
-
 static int compare_key(const void *x, const void *y, struct sort_key key) {
+    if (key.is_behind_pointer) {
+        x = *(const void *const *)x;
+        y = *(const void *const *)y;
+    }
     const void *a = (const char *)x + key.offset, *b = (const char *)y + key.offset;
 
     switch (key.type) {
@@ -18,12 +20,12 @@ static int compare_key(const void *x, const void *y, struct sort_key key) {
 }
 
 static int compare_items(const void *a, const void *b, void *arg) {
-    const struct sort_key *keys = arg;
-    int order = compare_key(a, b, keys[0]);
-    return order ? order : compare_key(a, b, keys[1]);
+    int order = 0;
+    for (const struct sort_key *key = arg; !order && key->type != SORT_NOTHING; key++)
+        order = compare_key(a, b, *key);
+    return order;
 }
 
-void sort_items(void *items, int64_t n, size_t size, struct sort_key first, struct sort_key second) {
-    struct sort_key keys[] = {first, second};
+void sort_items(void *items, int64_t n, size_t size, struct sort_key *keys) {
     if (n > 1) qsort_r(items, (size_t)n, size, compare_items, keys);
 }
