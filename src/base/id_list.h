@@ -17,10 +17,4 @@ static inline bool id_list_has(const int32_t *ids, int32_t n, int32_t id) {
     return id_list_find(ids, n, id) >= 0;
 }
 
-/* For qsort. */
-static inline int id_list_compare(const void *a, const void *b) {
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return (x > y) - (x < y);
-}
-
 #endif

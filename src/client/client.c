@@ -21,6 +21,7 @@
 #include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "client/fail_fast.h"
 #include "client/known_brokers.h"
 #include "client/node_access.h"
@@ -421,11 +422,6 @@ static int exchange(struct client *c, struct client_connection *k, const struct 
 
 /* ---- who is who ---- */
 
-static int compare_nodes(const void *a, const void *b) {
-    int32_t x = ((const struct node *)a)->id, y = ((const struct node *)b)->id;
-    return (x > y) - (x < y);
-}
-
 /* What a cluster says of its nodes, while it is read. */
 struct found_nodes {
     struct node *v;
@@ -457,7 +453,7 @@ static void share_nodes(const struct client *c) {
 
 static void keep_nodes(struct client *c, struct found_nodes *f, int32_t controller) {
     drop_nodes(c);
-    qsort(f->v, (size_t)f->n, sizeof *f->v, compare_nodes);
+    sort_by(f->v, f->n, id);
     c->nodes = f->v;
     c->nodes_n = f->n;
     c->is_stale = false;

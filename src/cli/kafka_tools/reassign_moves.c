@@ -1,6 +1,5 @@
 /* Moves replicas between the log directories of a broker, and limits the rate of moves. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "api/alter_replica_log_dirs.h"
 #include "api/describe_log_dirs.h"
@@ -17,13 +16,6 @@ enum { PAUSE_MS = 100, BYTES_TEXT = 24 };
 
 /* ---- finding ---- */
 
-static int compare(const void *x, const void *y) {
-    const struct move *a = x, *b = y;
-    if (a->broker != b->broker) return a->broker < b->broker ? -1 : 1;
-    int order = kstr_compare(a->topic, b->topic);
-    return order ? order : (a->partition > b->partition) - (a->partition < b->partition);
-}
-
 bool moves_of(struct tool_run *r, const struct plan *p, bool any, struct move **moves, int32_t *n) {
     size_t most = 0;
     for (int32_t i = 0; i < p->n; i++) most += (size_t)p->parts[i].replicas_n;
@@ -36,7 +28,7 @@ bool moves_of(struct tool_run *r, const struct plan *p, bool any, struct move **
                                                  .partition = p->parts[i].partition,
                                                  .broker = p->parts[i].replicas[k],
                                                  .target = p->parts[i].dirs[k]};
-    if (*n) qsort(*moves, (size_t)*n, sizeof **moves, compare);
+    sort_by_three(*moves, *n, broker, topic, partition);
     return true;
 }
 

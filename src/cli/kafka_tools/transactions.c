@@ -3,6 +3,7 @@
 
 #include "api/init_producer_id.h"
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/output.h"
@@ -127,13 +128,6 @@ static bool describe_producers(struct tool_run *r) {
     return true;
 }
 
-static int by_producer(const void *x, const void *y) {
-    const struct txn_found *a = x, *b = y;
-    if (a->p.producer_id != b->p.producer_id) return a->p.producer_id < b->p.producer_id ? -1 : 1;
-    int c = kstr_compare(a->topic, b->topic);
-    return c ? c : a->partition - b->partition;
-}
-
 static bool find_hanging(struct tool_run *r) {
     static const char *const headings[] = {"Topic",         "Partition",        "ProducerId",
                                            "ProducerEpoch", "CoordinatorEpoch", "StartOffset",
@@ -151,7 +145,7 @@ static bool find_hanging(struct tool_run *r) {
     if (!done(r, txn_ask_producers(&r->admin, &f, tool_get(r, "topic"), tool_number(r, "partition", -1))) ||
         !done(r, txn_keep_hanging(&r->admin, &f)))
         return false;
-    if (f.n) qsort(f.v, (size_t)f.n, sizeof *f.v, by_producer);
+    sort_by_three(f.v, f.n, p.producer_id, topic, partition);
     table_init(&t, headings, sizeof headings / sizeof *headings);
     for (int32_t i = 0; i < f.n; i++) {
         const struct txn_found *x = &f.v[i];

@@ -2,10 +2,10 @@
 #include "client/admin/links.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/json/json.h"
 #include "base/prefix.h"
+#include "base/sort.h"
 #include "client/admin/send.h"
 #include "kafka/link/state.h"
 #include "kafka/link/torn.h"
@@ -14,31 +14,6 @@
 enum { GRACE_MS = 5000 }; /* for the answer of a broker whose time has run out */
 
 /* ---- requests ---- */
-
-static int compare_links(const void *a, const void *b) {
-    const struct describe_links_response_link *x = a, *y = b;
-    return kstr_compare(x->name, y->name);
-}
-
-static int compare_topics(const void *a, const void *b) {
-    const struct describe_links_response_topic *x = a, *y = b;
-    return kstr_compare(x->name, y->name);
-}
-
-static int compare_partitions(const void *a, const void *b) {
-    const struct describe_links_response_partition *x = a, *y = b;
-    return (x->partition_index > y->partition_index) - (x->partition_index < y->partition_index);
-}
-
-static int compare_effects(const void *a, const void *b) {
-    const struct alter_link_response_effect *x = a, *y = b;
-    return kstr_compare(x->name, y->name);
-}
-
-/* An empty array of an answer may be NULL, which qsort does not allow. */
-static void sort(void *items, int32_t n, size_t size, int (*compare)(const void *, const void *)) {
-    if (n > 1) qsort(items, (size_t)n, size, compare);
-}
 
 /* Brokers list them for each other. No user loses a right by them. */
 static void drop_skipped_claims(struct describe_links_response_link *link) {
@@ -62,15 +37,15 @@ int links_ask(struct admin *a, const char *name, bool with_partitions,
     int err = admin_send(a, API_DESCRIBE_LINKS, &request, answer);
     if (err) return err;
 
-    sort(answer->links, answer->links_n, sizeof *answer->links, compare_links);
+    sort_by(answer->links, answer->links_n, name);
     for (int32_t i = 0; i < answer->links_n; i++) {
         struct describe_links_response_link *link = &answer->links[i];
-        sort(link->topics, link->topics_n, sizeof *link->topics, compare_topics);
+        sort_by(link->topics, link->topics_n, name);
         drop_skipped_claims(link);
 
         for (int32_t k = 0; k < link->topics_n; k++) {
             struct describe_links_response_topic *topic = &link->topics[k];
-            sort(topic->partitions, topic->partitions_n, sizeof *topic->partitions, compare_partitions);
+            sort_by(topic->partitions, topic->partitions_n, partition_index);
         }
     }
     return 0;
@@ -87,7 +62,7 @@ void link_request_init(struct admin *a, enum link_verb verb, const char *name,
 int link_alter(struct admin *a, const struct alter_link_request *request,
                struct alter_link_response *answer) {
     int err = admin_send_within(a, request->timeout_ms + GRACE_MS, API_ALTER_LINK, request, answer);
-    if (!err) sort(answer->topics, answer->topics_n, sizeof *answer->topics, compare_effects);
+    if (!err) sort_by(answer->topics, answer->topics_n, name);
     return err;
 }
 

@@ -1,17 +1,11 @@
 /* See read_only.h. */
 #include "client/admin/read_only.h"
 
-#include <stdlib.h>
-
 #include "api/describe_links.h"
 #include "base/json/json.h"
 #include "base/search.h"
+#include "base/sort.h"
 #include "client/admin/send.h"
-
-static int by_name(const void *a, const void *b) {
-    const struct read_only_topic *x = a, *y = b;
-    return kstr_compare(x->name, y->name);
-}
 
 static void add_mirrors(struct read_only_topics *to, const struct describe_links_response_link *link) {
     bool is_paused = kstr_is(link->state, link_state_name(LINK_PAUSED));
@@ -42,7 +36,7 @@ struct read_only_topics read_only_ask(struct admin *a) {
     for (int32_t i = 0; i < answer.links_n; i++) add_mirrors(&topics, &answer.links[i]);
     add_unlinked(&topics, answer.read_only_topics, answer.read_only_topics_n, MIRROR_READ_ONLY);
     add_unlinked(&topics, answer.restoring_topics, answer.restoring_topics_n, MIRROR_RESTORING);
-    qsort(topics.at, (size_t)topics.n, sizeof *topics.at, by_name);
+    sort_by(topics.at, topics.n, name);
     return topics;
 }
 

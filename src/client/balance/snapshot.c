@@ -15,8 +15,7 @@ typedef struct describe_log_dirs_response_describe_log_dirs_partition log_descri
 enum { OFFSETS_AT_ONCE = 5000 }; /* partitions between two renewals of the lock */
 
 int32_t snapshot_find_broker(const struct snapshot *s, int32_t id) {
-    const struct snapshot_broker *found =
-        bsearch(&id, s->brokers, (size_t)s->layout.brokers_n, sizeof *found, id_list_compare);
+    const struct snapshot_broker *found = sorted_find(s->brokers, s->layout.brokers_n, id, id);
     return found ? (int32_t)(found - s->brokers) : -1;
 }
 

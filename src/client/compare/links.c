@@ -66,12 +66,8 @@ void compare_find_links(struct cluster_comparison *comparison) {
     sort_values(links->idle_topics.at, links->idle_topics.n);
 }
 
-static int order_names(const void *name, const void *item) {
-    return strcmp(name, *(const char *const *)item);
-}
-
 static bool has_name(const char *const *names, int n, const char *name) {
-    return n && bsearch(name, names, (size_t)n, sizeof *names, order_names);
+    return sorted_find_value(names, n, name) != NULL;
 }
 
 bool compare_is_linked(const struct cluster_comparison *comparison, const char *topic) {

@@ -46,14 +46,8 @@ static void warn_if_left_out(struct cluster_comparison *comparison, const char *
                     topic);
 }
 
-static int order_topics(const void *name, const void *topic) {
-    return strcmp(name, ((const struct compared_topic *)topic)->name);
-}
-
 struct compared_topic *compare_find_topic(const struct cluster_comparison *comparison, const char *name) {
-    if (!comparison->topics.n) return NULL;
-    return bsearch(name, comparison->topics.at, (size_t)comparison->topics.n, sizeof *comparison->topics.at,
-                   order_topics);
+    return sorted_find(comparison->topics.at, comparison->topics.n, name, name);
 }
 
 /* ---- hidden topics ---- */
@@ -97,13 +91,8 @@ static void check_sees_all_topics(struct cluster_comparison *comparison, int sid
 
 /* ---- topics ---- */
 
-static int order_listed(const void *name, const void *topic) {
-    return kstr_compare(*(const struct kstr *)name, ((const listed_topic *)topic)->name);
-}
-
 static listed_topic *find_listed(const struct metadata_response *list, struct kstr name) {
-    if (list->topics_n <= 0) return NULL;
-    return bsearch(&name, list->topics, (size_t)list->topics_n, sizeof *list->topics, order_listed);
+    return sorted_find(list->topics, list->topics_n, name, name);
 }
 
 static void add_topic_facts(struct cluster_comparison *comparison, int side,

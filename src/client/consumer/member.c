@@ -17,6 +17,7 @@
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kafka/wire/kerr.h"
 #include "client/consumer/assignor.h"
 
@@ -115,11 +116,6 @@ int16_t member_topics(struct member *m, struct admin *a, struct kstr **topics, i
     return 0;
 }
 
-static int by_name(const void *a, const void *b) {
-    const struct metadata_response_metadata_response_topic *x = a, *y = b;
-    return kstr_compare(x->name, y->name);
-}
-
 /* The digest changes with the topics and their numbers of partitions. */
 static int16_t describe(struct admin *a, const struct kstr *names, int32_t n, struct metadata_response *r,
                         uint64_t *digest) {
@@ -127,7 +123,7 @@ static int16_t describe(struct admin *a, const struct kstr *names, int32_t n, st
     int16_t code = n ? ask_topics(a, names, n, r) : 0;
     *digest = 0;
     if (code) return code;
-    if (r->topics_n > 0) qsort(r->topics, (size_t)r->topics_n, sizeof *r->topics, by_name);
+    sort_by(r->topics, r->topics_n, name);
     for (int32_t i = 0; i < r->topics_n; i++)
         if (r->topics[i].partitions_n > 0)
             *digest = hash_bytes(r->topics[i].name.s, (size_t)r->topics[i].name.len,

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/sort.h"
 #include "client/text/words.h"
 #include "kafka/diagnosis/symptom.h"
 #include "kafka/wire/acl.h"
@@ -9,12 +10,6 @@
 enum { TIMEOUT_MS = 3000, MINUTE_MS = 60000 };
 
 /* ---- asking ---- */
-
-static int by_time(const void *x, const void *y) {
-    const struct node_event *a = x, *b = y;
-    if (a->is.last_ms != b->is.last_ms) return a->is.last_ms < b->is.last_ms ? -1 : 1;
-    return a->order - b->order;
-}
 
 /* Every broker notes what happens to brokers: the one that has run longest knows the most. */
 static int merge(struct admin *a, const struct describe_causes_response *r, int n, struct events *e) {
@@ -36,7 +31,7 @@ static int merge(struct admin *a, const struct describe_causes_response *r, int 
             e->v[e->n] = (struct node_event){r[i].events[k], r[i].node_id, e->n};
             e->n++;
         }
-    qsort(e->v, (size_t)e->n, sizeof *e->v, by_time);
+    sort_by_two(e->v, e->n, is.last_ms, order);
     return 0;
 }
 

@@ -37,11 +37,6 @@ struct cluster_before {
     int asked_n;
 };
 
-static int by_producer(const void *x, const void *y) {
-    const transaction *a = x, *b = y;
-    return compare_numbers(a->producer_id, b->producer_id);
-}
-
 static int by_producer_and_place(const void *x, const void *y) {
     const struct txn_found *a = x, *b = y;
     int order = compare_numbers(a->p.producer_id, b->p.producer_id);
@@ -186,7 +181,7 @@ static int ask_coordinators(struct admin *a, struct txn_survey *survey) {
         struct describe_transactions_request request = {&ids[first], next - first};
         status = ask_coordinator(a, nodes[first], &request, survey);
     }
-    qsort(survey->open, (size_t)survey->open_n, sizeof *survey->open, by_producer);
+    sort_by(survey->open, survey->open_n, producer_id);
     return status;
 }
 
@@ -330,9 +325,8 @@ int txn_survey_ask(struct admin *a, struct txn_survey *survey) {
 
     bool has_ownerless = false;
     for (int32_t i = 0; i < open.n; i++) {
-        const transaction key = {.producer_id = open.v[i].p.producer_id};
         const transaction *owner =
-            bsearch(&key, survey->open, (size_t)survey->open_n, sizeof key, by_producer);
+            sorted_find(survey->open, survey->open_n, producer_id, open.v[i].p.producer_id);
         if (owner && !txn_writes_to(owner, &open.v[i])) owner = NULL;
 
         has_ownerless |= !owner;

@@ -148,17 +148,12 @@ static bool ask_broker(const struct leaders *leaders, int32_t broker, int timeou
     return !err;
 }
 
-static int compare_with_topic(const void *name, const void *topic) {
-    return kstr_compare(*(const struct kstr *)name, ((const described_topic *)topic)->name);
-}
-
 /* 0, or Kafka's error code. A topic with another id counts as unknown. */
 static int16_t find_partition(const struct view *view, const struct leader *leader,
                               const described_topic **topic, const described_partition **partition) {
     const struct metadata_response *metadata = &view->metadata;
     if (metadata->topics_n <= 0) return KERR_UNKNOWN_SERVER_ERROR;
-    const described_topic *found = bsearch(&leader->topic, metadata->topics, (size_t)metadata->topics_n,
-                                           sizeof *found, compare_with_topic);
+    const described_topic *found = sorted_find(metadata->topics, metadata->topics_n, name, leader->topic);
     if (!found) return KERR_UNKNOWN_SERVER_ERROR;
     if (found->error_code) return found->error_code;
 

@@ -7,14 +7,10 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/sort.h"
 
 /* PARTITIONS_MOST limits the partitions in one request. */
 enum { PARTITIONS_MOST = 1024, TIMEOUT_MS = 5000, MEMORY_MAX = 256 << 20 };
-
-static int by_leader(const void *x, const void *y) {
-    const struct located *a = *(struct located *const *)x, *b = *(struct located *const *)y;
-    return (a->leader > b->leader) - (a->leader < b->leader);
-}
 
 static bool is_sound(const struct locate_key_response_partition *p, const struct located *l,
                      bool newest_first) {
@@ -74,7 +70,7 @@ void locate_key(struct admin *a, struct kstr topic, struct kstr key, bool newest
                                    .key = {(const uint8_t *)key.s, key.len},
                                    .newest_first = newest_first,
                                    .partitions = xcalloc(PARTITIONS_MOST, sizeof *q.partitions)};
-    qsort(v, (size_t)n, sizeof(struct located *), by_leader);
+    sort_pointers_by(v, n, leader);
     for (int i = 0; i < n; i += q.partitions_n) {
         for (q.partitions_n = 1; i + q.partitions_n < n && q.partitions_n < PARTITIONS_MOST; q.partitions_n++)
             if (v[i + q.partitions_n]->leader != v[i]->leader) break;

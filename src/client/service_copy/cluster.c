@@ -164,14 +164,8 @@ void service_cluster_keep_names(struct service_cluster *cluster, const char *con
     }
 }
 
-static int compare_with_topic(const void *name, const void *topic) {
-    return strcmp(name, ((const struct service_topic *)topic)->name);
-}
-
 struct service_topic *service_cluster_topic(const struct service_cluster *cluster, const char *name) {
-    if (!cluster->topics.n) return NULL;
-    return bsearch(name, cluster->topics.at, (size_t)cluster->topics.n, sizeof *cluster->topics.at,
-                   compare_with_topic);
+    return sorted_find(cluster->topics.at, cluster->topics.n, name, name);
 }
 
 bool service_cluster_is_application_topic(const struct service_cluster *cluster, const char *name) {

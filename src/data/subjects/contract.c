@@ -3,10 +3,10 @@
 #include "data/subjects/contract.h"
 
 #include <float.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/hashmap.h"
+#include "base/sort.h"
 
 enum shape { TEXT, FLAG, SET, MAP, MAP_OF_SETS, RULES };
 enum { RULE_NAME_MAX = 64, TEXT_MAX = 128 << 20 };
@@ -47,10 +47,6 @@ static bool is_among(const char *word, const char *values) {
     for (const char *p = values; (p = strstr(p, word)); p++)
         if (p[-1] == ' ' && p[n] == ' ') return true;
     return false;
-}
-
-static int by_text(const void *a, const void *b) {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
 /* ---- reading: each writes x in the one form, or returns false ---- */
@@ -95,7 +91,7 @@ static bool write_set(struct writer *w, const struct jvalue *x) {
 
     for (uint32_t i = 0; i < x->len; i++)
         if (!(texts[i] = contract_scalar_text(&x->items[i], DBL_DIG, &w->scratch))) return false;
-    qsort(texts, x->len, sizeof *texts, by_text);
+    sort_values(texts, x->len);
 
     json_open(&w->json, '[');
     for (uint32_t i = 0; i < x->len; i++)

@@ -30,6 +30,7 @@
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "base/pmap.h"
+#include "base/sort.h"
 #include "base/vec.h"
 #include "data/subjects/records.h"
 #include "data/subjects/state.h"
@@ -288,10 +289,6 @@ static const struct registry_version *any_of(const struct entry *e) {
     return found;
 }
 
-static int by_text(const void *a, const void *b) {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 const char **registry_namesakes(const struct registry *r, const char *subject, size_t *count) {
     const char **names = xcalloc(r->maps[CONTEXTS].count + 1, sizeof *names);
     const struct entry *context;
@@ -304,7 +301,7 @@ const char **registry_namesakes(const struct registry *r, const char *subject, s
             keyed(r, SUBJECTS, key_in_context(&k, context->key, subject, strlen(subject)));
         if (e && context->key_len) names[(*count)++] = e->key;
     }
-    qsort(names, *count, sizeof *names, by_text);
+    sort_values(names, *count);
     return names;
 }
 
@@ -464,7 +461,7 @@ const char **registry_names(const struct registry *r, enum registry_names kind, 
         if (kind == NAMES_CONTEXTS && (!e->key_len || (!e->is_listed && !e->count))) continue;
         if (!prefix || subject_has_prefix(e->key, prefix)) names[(*count)++] = e->key;
     }
-    qsort(names, *count, sizeof *names, by_text);
+    sort_values(names, *count);
     return names;
 }
 

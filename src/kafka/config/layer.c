@@ -1,7 +1,7 @@
 /* One layer of a configuration: pairs sorted by name, and how one layer overrides another. */
-#include <stdlib.h>
 #include <string.h>
 
+#include "base/sort.h"
 #include "kafka/config/internal.h"
 #include "kafka/config/text.h"
 
@@ -10,18 +10,12 @@ struct numbered {
     int32_t at;
 };
 
-static int compare(const void *x, const void *y) {
-    const struct numbered *a = x, *b = y;
-    int order = strcmp(a->pair.name, b->pair.name);
-    return order ? order : a->at < b->at ? -1 : a->at > b->at;
-}
-
 struct config_layer config_layer_make(struct arena *a, const struct config_pair *pairs, int32_t n) {
     struct numbered *sorted = text_alloc(a, (size_t)n * sizeof *sorted);
     struct config_pair *out = text_alloc(a, (size_t)n * sizeof *out);
     int32_t kept = 0;
     for (int32_t i = 0; i < n; i++) sorted[i] = (struct numbered){pairs[i], i};
-    if (n) qsort(sorted, (size_t)n, sizeof *sorted, compare);
+    sort_by_two(sorted, n, pair.name, at);
     for (int32_t i = 0; i < n; i++) {
         if (i + 1 < n && !strcmp(sorted[i].pair.name, sorted[i + 1].pair.name)) continue;
         out[kept++] =

@@ -47,11 +47,6 @@ static int compare_parts(const void *left, const void *right) {
     return order ? order : compare_numbers(a->marker_offset, b->marker_offset);
 }
 
-static int compare_gaps(const void *left, const void *right) {
-    const struct gap *a = left, *b = right;
-    return a->width != b->width ? compare_numbers(a->width, b->width) : a->at - b->at;
-}
-
 /* ---- version 2 ---- */
 
 static bool has_own_epoch(const struct txn_part *part) {
@@ -144,7 +139,7 @@ static void split_epoch(struct matching *m, struct range all) {
         if (width > 0) vec_push(&gaps, (struct gap){width, i});
     }
 
-    if (gaps.n) qsort(gaps.at, (size_t)gaps.n, sizeof *gaps.at, compare_gaps);
+    sort_by_two(gaps.at, gaps.n, width, at);
     vec_each (gap, &gaps) join_at(m, all, gap->at);
     vec_free(&gaps);
 }

@@ -6,13 +6,13 @@
 #include "kafka/remote/manifest.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/base64.h"
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/json/value.h"
 #include "base/number.h"
+#include "base/sort.h"
 
 #define CHECKSUMS "ottlaIndexCrc32c"
 #define HISTORY "ottlaHistory"
@@ -164,11 +164,6 @@ int remote_manifest_parse(const char *text, size_t len, struct remote_manifest *
     return err;
 }
 
-static int by_epoch(const void *a, const void *b) {
-    int32_t x = ((const struct remote_epoch *)a)->epoch, y = ((const struct remote_epoch *)b)->epoch;
-    return (x > y) - (x < y);
-}
-
 /* From an object that has the first offset of each epoch. */
 static bool read_epochs(const struct jvalue *object, struct arena *arena, struct remote_segment *segment) {
     uint32_t count = jvalue_is(object, J_OBJECT) ? object->len : 0;
@@ -184,7 +179,7 @@ static bool read_epochs(const struct jvalue *object, struct arena *arena, struct
         epochs[i].epoch = (int32_t)epoch;
     }
 
-    qsort(epochs, count, sizeof *epochs, by_epoch);
+    sort_by(epochs, count, epoch);
     for (uint32_t i = 1; i < count; i++)
         if (epochs[i].offset < epochs[i - 1].offset) return false;
     segment->epochs = epochs;

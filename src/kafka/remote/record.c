@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kafka/record/log_history.h"
 #include "kafka/record/murmur2.h"
 #include "kafka/wire/reader.h"
@@ -118,11 +119,6 @@ static int read_names(struct remote_segment *s, struct kstr topic, struct kbytes
     return s->key ? 0 : OE_MALFORMED;
 }
 
-static int by_epoch(const void *a, const void *b) {
-    int32_t x = ((const epoch_entry *)a)->leader_epoch, y = ((const epoch_entry *)b)->leader_epoch;
-    return (x > y) - (x < y);
-}
-
 static int decode_start(struct reader *r, struct arena *arena, struct remote_segment *s) {
     struct remote_log_segment_metadata_record record;
     if (remote_log_segment_metadata_record_decode(&record, r, 0, arena)) return OE_MALFORMED;
@@ -134,7 +130,7 @@ static int decode_start(struct reader *r, struct arena *arena, struct remote_seg
     struct remote_epoch *epochs = sound ? arena_alloc(arena, (size_t)count * sizeof *epochs) : NULL;
     if (!epochs) return OE_MALFORMED;
 
-    qsort(record.segment_leader_epochs, (size_t)count, sizeof(epoch_entry), by_epoch);
+    sort_by(record.segment_leader_epochs, count, leader_epoch);
     for (int i = 0; i < count; i++) {
         const epoch_entry *entry = &record.segment_leader_epochs[i];
         if (i && entry->offset < epochs[i - 1].offset) return OE_MALFORMED;

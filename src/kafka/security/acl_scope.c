@@ -21,6 +21,7 @@
 
 #include "base/re2.h"
 #include "base/search.h"
+#include "base/sort.h"
 #include "kafka/config/text.h"
 #include "kafka/security/own_names.h"
 
@@ -157,10 +158,6 @@ static bool is_copys(const struct acl_scope *scope, const struct known *known) {
     return known->facts & (ACL_FACT_BROUGHT | ACL_FACT_COMING | ACL_FACT_SETTLED);
 }
 
-static int compare_texts(const void *a, const void *b) {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static void decide_names(struct acl_scope *scope) {
     hashmap_each (struct known, known, &scope->names) {
         known->facts |= facts_of_prefixes(scope, known->name) & ACL_FACT_SERVICE;
@@ -180,7 +177,7 @@ static void decide_names(struct acl_scope *scope) {
 
     hashmap_each (const struct known, prefix, &scope->prefixes)
         if (prefix->facts & (ACL_FACT_GRANTED | ACL_FACT_SERVICE)) vec_push(&scope->own, prefix->name);
-    if (scope->own.n) qsort(scope->own.at, (size_t)scope->own.n, sizeof *scope->own.at, compare_texts);
+    sort_values(scope->own.at, scope->own.n);
 }
 
 /* The first of the target's names that is not before this one; "" if there is none. */

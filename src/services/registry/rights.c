@@ -12,6 +12,7 @@
 #include "api/describe_cluster.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "client/admin/access/acls.h"
 #include "client/admin/access/hidden.h"
 #include "data/subjects/subject.h"
@@ -132,11 +133,6 @@ static bool ask_is_open(struct ask *k, bool *is_open) {
     return true;
 }
 
-static int by_name(const void *a, const void *b) {
-    const struct metadata_response_metadata_response_topic *x = a, *y = b;
-    return kstr_compare(x->name, y->name);
-}
-
 /* Finds the user's rights on at most TOPICS subjects. Cached rights are used if they include `wanted`.
  * is_listing: the user has not named these subjects, so the brokers are not to log a denial. */
 static bool ask_topics(struct ask *k, const char *const *subjects, size_t n, enum acl_operation wanted,
@@ -163,14 +159,14 @@ static bool ask_topics(struct ask *k, const char *const *subjects, size_t n, enu
 
     arena_init(&memory, MEMORY_MAX);
     bool ok = call(k, API_METADATA, &q, &r, &memory);
-    if (ok && r.topics_n > 0) qsort(r.topics, (size_t)r.topics_n, sizeof *r.topics, by_name);
+    if (ok) sort_by(r.topics, r.topics_n, name);
     for (size_t i = 0; ok && r.topics_n > 0 && i < n; i++) {
-        struct metadata_response_metadata_response_topic key = {.name = topic_of(subjects[i])};
+        struct kstr topic = topic_of(subjects[i]);
         const struct metadata_response_metadata_response_topic *t =
-            bsearch(&key, r.topics, (size_t)r.topics_n, sizeof key, by_name);
+            sorted_find(r.topics, r.topics_n, name, topic);
         if (!t) continue;
         operations[i] = t->topic_authorized_operations < 0 ? 0 : t->topic_authorized_operations;
-        remember(k, key.name, operations[i]);
+        remember(k, topic, operations[i]);
     }
     arena_free(&memory);
     return ok;

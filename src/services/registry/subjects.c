@@ -1,6 +1,7 @@
 /* The routes under /subjects and /compatibility. */
 #include <stdlib.h>
 
+#include "base/sort.h"
 #include "data/subjects/contract.h"
 #include "data/subjects/subject.h"
 #include "data/subjects/tagging.h"
@@ -135,19 +136,13 @@ REGISTRY_ROUTE(sr_delete_version) {
     if (call_version(k, q->args[1], &c.version)) call_change(k, &c);
 }
 
-static int by_id(const void *a, const void *b) {
-    const struct registry_version *x = *(const struct registry_version *const *)a,
-                                  *y = *(const struct registry_version *const *)b;
-    return (x->id > y->id) - (x->id < y->id);
-}
-
 REGISTRY_ROUTE(sr_referenced_by) {
     const struct registry_version *v = version_of(k, true);
     struct versions list = {.deleted = call_flag(q, "deleted")};
     struct page page;
     if (!v || !page_read(k, &page)) return;
     registry_each_referrer(k->snapshot, v, versions_collect, &list);
-    if (list.n) qsort(list.at, (size_t)list.n, sizeof(void *), by_id);
+    sort_pointers_by(list.at, list.n, id);
     json_open(&q->json, '[');
     for (int i = 0; i < list.n; i++)
         if ((!i || list.at[i]->id != list.at[i - 1]->id) && page_takes(&page))

@@ -23,6 +23,7 @@
 #include "base/io/fs/file_modes.h"
 #include "base/io/objects/backend.h"
 #include "base/mem.h"
+#include "base/sort.h"
 
 #define PARTIAL ".partial"
 
@@ -473,10 +474,6 @@ static void add_name(void *argument, const char *last_part, bool is_dir) {
         free(name);
 }
 
-static int compare_names(const void *a, const void *b) {
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static int add_object(struct folder_store *folder, struct object_page *page, const char *name,
                       struct strbuf *error) {
     char *path = path_of(folder, name);
@@ -497,7 +494,7 @@ static int walk(struct folder_store *folder, struct object_page *page, const cha
     if (err) err = err == OE_NOTFOUND ? fail_absent(folder, path, error) : fail_read(err, path, error);
     if (!err && folder->guard) err = judge_folder(folder, path, error);
     if (err == OE_NOTFOUND) err = 0;
-    if (level.names.n) qsort(level.names.at, (size_t)level.names.n, sizeof *level.names.at, compare_names);
+    sort_values(level.names.at, level.names.n);
 
     for (int i = 0; !err && i < level.names.n && page->entries.n < PAGE_ENTRIES; i++) {
         const char *name = level.names.at[i];

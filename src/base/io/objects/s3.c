@@ -17,6 +17,7 @@
 #include "base/io/objects/xml.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/sort.h"
 
 enum { LIST_MAX = 16 << 20 /* bytes of an answer */, RANGE_TEXT = 64, KMS_KEY_ID_MAX = 2048 };
 
@@ -186,11 +187,6 @@ static bool add_entries(const struct s3_store *s3, struct object_page *page, con
     return is_valid;
 }
 
-static int compare_entries(const void *left, const void *right) {
-    const struct object_entry *a = left, *b = right;
-    return strcmp(a->name, b->name);
-}
-
 /* A page may have any size, also none, and still not be the last. */
 static int s3_list(struct object_store *store, struct object_page *page, struct strbuf *error) {
     struct s3_store *s3 = s3_of(store);
@@ -202,8 +198,7 @@ static int s3_list(struct object_store *store, struct object_page *page, struct 
     struct kstr list = xml_of(&answer.http.body);
     bool is_valid =
         add_entries(s3, page, key_prefix, list, false) && add_entries(s3, page, key_prefix, list, true);
-    if (page->entries.n)
-        qsort(page->entries.at, (size_t)page->entries.n, sizeof *page->entries.at, compare_entries);
+    sort_by(page->entries.at, page->entries.n, name);
 
     if (kstr_is(xml_find(list, "IsTruncated"), "true")) {
         const char *next = page->next_token = xml_text(list, "NextContinuationToken");

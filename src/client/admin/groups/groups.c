@@ -1,7 +1,6 @@
 /* Describes a group. Tries ConsumerGroupDescribe first (KIP-848), then DescribeGroups if the group has
  * another protocol; OffsetFetch has the committed offsets. OffsetFetch and OffsetCommit use the last version
  * that has topic names. */
-#include <stdlib.h>
 
 #include "api/delete_groups.h"
 #include "api/describe_groups.h"
@@ -287,22 +286,11 @@ int group_ask_committed(struct admin *a, struct group_view *g) {
     return keep_offsets(a, g, &r) ? admin_fail(a, "%s: too many partitions", g->name.s) : 0;
 }
 
-static int compare_partitions(const void *x, const void *y) {
-    const struct group_partition *a = x, *b = y;
-    int order = kstr_compare(a->topic, b->topic);
-    return order ? order : (a->partition > b->partition) - (a->partition < b->partition);
-}
-
-void group_sort(struct group_view *g) {
-    if (g->partitions_n)
-        qsort(g->partitions, (size_t)g->partitions_n, sizeof *g->partitions, compare_partitions);
-}
+void group_sort(struct group_view *g) { sort_by_two(g->partitions, g->partitions_n, topic, partition); }
 
 struct group_partition *group_find_partition(const struct group_view *g, struct kstr topic,
                                              int32_t partition) {
-    struct group_partition key = {.topic = topic, .partition = partition};
-    if (!g->partitions_n) return NULL;
-    return bsearch(&key, g->partitions, (size_t)g->partitions_n, sizeof key, compare_partitions);
+    return sorted_find_two(g->partitions, g->partitions_n, topic, topic, partition, partition);
 }
 
 void group_copy_known(struct group_view *chosen, struct group_view *all) {

@@ -1,8 +1,8 @@
 /* Streams groups (KIP-1071): which member has which task in which role, and therefore reads which partitions
  * of the source topics. */
-#include <stdlib.h>
 
 #include "api/streams_group_describe.h"
+#include "base/sort.h"
 #include "client/admin/groups/groups.h"
 #include "kafka/wire/kerr.h"
 
@@ -51,14 +51,6 @@ static int32_t count(const struct group_describe_response_task_ids *ids, int32_t
     return tasks;
 }
 
-static int by_task(const void *x, const void *y) {
-    const struct group_task *a = x, *b = y;
-    int c = kstr_compare(a->subtopology, b->subtopology);
-    if (c) return c;
-    if (a->partition != b->partition) return a->partition < b->partition ? -1 : 1;
-    return strcmp(a->role, b->role);
-}
-
 static int keep(struct admin *a, struct group_view *g,
                 const struct group_describe_response_described_group *r) {
     int32_t tasks = 0;
@@ -85,7 +77,7 @@ static int keep(struct admin *a, struct group_view *g,
         if (!err) err = keep_role(a, g, r, i, "standby", s->standby_tasks, s->standby_tasks_n);
         if (!err) err = keep_role(a, g, r, i, "warm-up", s->warmup_tasks, s->warmup_tasks_n);
     }
-    if (g->tasks_n) qsort(g->tasks, (size_t)g->tasks_n, sizeof *g->tasks, by_task);
+    sort_by_three(g->tasks, g->tasks_n, subtopology, partition, role);
     return err;
 }
 

@@ -162,10 +162,6 @@ static int change_all(struct backup *backup, const struct plan *plan, struct cha
  * topic that the broker does not list. */
 typedef const struct metadata_response_metadata_response_topic *listed_topic;
 
-static int compare_with_listed(const void *name, const void *listed) {
-    return kstr_compare(kstr_of(name), ((listed_topic)listed)->name);
-}
-
 static int list_topics(struct backup *backup, const struct plan *plan, listed_topic **listed) {
     struct metadata_response response;
     arena_reset(&backup->main.admin.arena);
@@ -174,8 +170,8 @@ static int list_topics(struct backup *backup, const struct plan *plan, listed_to
     sort_by(response.topics, response.topics_n, name);
     *listed = backup_alloc(&backup->main, plan->topics.n, sizeof(listed_topic));
     for (int i = 0; i < plan->topics.n && response.topics_n > 0; i++)
-        (*listed)[i] = bsearch(plan->topics.at[i].name, response.topics, (size_t)response.topics_n,
-                               sizeof *response.topics, compare_with_listed);
+        (*listed)[i] =
+            sorted_find(response.topics, response.topics_n, name, kstr_of(plan->topics.at[i].name));
     return 0;
 }
 

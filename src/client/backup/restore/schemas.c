@@ -81,17 +81,11 @@ static void list_late_schemas(struct backup *backup, struct late_schemas *late, 
 
 /* ---- the records that use them ---- */
 
-static int compare_with_registration(const void *id, const void *registration) {
-    int32_t wanted = *(const int32_t *)id, found = ((const struct registration *)registration)->id;
-    return (wanted > found) - (wanted < found);
-}
-
 static void note_prefix(struct late_schemas *late, const uint8_t *bytes, int32_t len) {
     if (len < ID_PREFIX || bytes[0] != ID_MAGIC) return;
 
     int32_t id = get_i32(bytes + 1);
-    struct registration *found = bsearch(&id, late->registrations.at, (size_t)late->registrations.n,
-                                         sizeof *found, compare_with_registration);
+    struct registration *found = sorted_find(late->registrations.at, late->registrations.n, id, id);
     if (found) found->is_needed = true;
 }
 

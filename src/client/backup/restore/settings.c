@@ -4,6 +4,7 @@
 #include "api/describe_client_quotas.h"
 #include "api/list_groups.h"
 #include "api/offset_commit.h"
+#include "base/sort.h"
 #include "client/admin/groups/groups.h"
 #include "kafka/wire/kerr.h"
 
@@ -25,10 +26,6 @@ static bool restores_group(const struct plan *plan, const struct point_group *gr
     return false;
 }
 
-static int compare_with_listed(const void *name, const void *listed) {
-    return kstr_compare(kstr_of(name), ((const struct list_groups_response_listed_group *)listed)->group_id);
-}
-
 static int check_groups(struct backup *backup, const struct plan *plan, int64_t *count) {
     struct list_groups_response_listed_group *listed;
     int32_t listed_n;
@@ -39,8 +36,7 @@ static int check_groups(struct backup *backup, const struct plan *plan, int64_t 
         ++*count;
 
         const struct list_groups_response_listed_group *found =
-            listed_n ? bsearch(group->name, listed, (size_t)listed_n, sizeof *listed, compare_with_listed)
-                     : NULL;
+            sorted_find(listed, listed_n, group_id, kstr_of(group->name));
         if (found && kstr_is(found->protocol_type, "share"))
             return backup_fail(backup, "'%s' is a share group here: delete it, or add `--without groups`",
                                group->name);

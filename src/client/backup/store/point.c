@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "base/charset.h"
 #include "base/json/value.h"
+#include "base/sort.h"
 
 #define SEAL_BEGIN "{\"sha256\":\""
 
@@ -73,14 +74,8 @@ void point_remove_topic(struct point *point, int index) {
     memmove(topic, topic + 1, (size_t)(point->topics.n - index) * sizeof *topic);
 }
 
-static int compare_with_topic(const void *name, const void *topic) {
-    return strcmp(name, ((const struct point_topic *)topic)->name);
-}
-
 struct point_topic *point_find_topic(const struct point *point, const char *name) {
-    if (!point->topics.n) return NULL;
-    return bsearch(name, point->topics.at, (size_t)point->topics.n, sizeof *point->topics.at,
-                   compare_with_topic);
+    return sorted_find(point->topics.at, point->topics.n, name, name);
 }
 
 const char *point_topic_config(const struct point_topic *topic, const char *name) {
@@ -90,12 +85,8 @@ const char *point_topic_config(const struct point_topic *topic, const char *name
     return NULL;
 }
 
-static int compare_with_name(const void *name, const void *item) {
-    return strcmp(name, *(const char *const *)item);
-}
-
 bool point_names_have(const struct point_names *names, const char *name) {
-    return names->n && bsearch(name, names->at, (size_t)names->n, sizeof *names->at, compare_with_name);
+    return sorted_find_value(names->at, names->n, name) != NULL;
 }
 
 bool point_topic_name_is_legal(const char *name) {

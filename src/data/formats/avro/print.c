@@ -7,10 +7,10 @@
  *   resolved    defined                in the author's order
  *   meaning     defined                sorted */
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/hashmap.h"
+#include "base/sort.h"
 #include "data/formats/avro/json.h"
 #include "data/formats/avro/types.h"
 
@@ -87,10 +87,6 @@ static void add_properties(struct printer *p, const char *json, const struct avr
         if (m != first[0] && m != first[1] && m != first[2]) avro_json_write_member(&p->json, m, true);
 }
 
-static int compare_names(const void *a, const void *b) {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* The parameter `of` is the type that has the aliases, or NULL for a field. */
 static void add_aliases(struct printer *p, const struct avro_notes *notes, const struct avro_type *of) {
     if (!notes->alias_count) return;
@@ -98,7 +94,7 @@ static void add_aliases(struct printer *p, const struct avro_notes *notes, const
     const char **names = arena_memdup(&p->scratch, notes->aliases, notes->alias_count * sizeof *names);
     p->json.out.failed |= !names;
     if (!names) return;
-    if (p->sort) qsort(names, notes->alias_count, sizeof *names, compare_names);
+    if (p->sort) sort_values(names, notes->alias_count);
 
     open_list(p, "aliases");
     for (uint32_t i = 0; i < notes->alias_count; i++) {

@@ -6,6 +6,7 @@
 
 #include "base/json/json.h"
 #include "base/err.h"
+#include "base/sort.h"
 #include "data/formats/json/model.h"
 
 enum { SCHEMA_MEMORY_MAX = 192 << 20, DATA_MEMORY_MAX = 128 << 20, DATA_INLINE = 4096 };
@@ -29,10 +30,6 @@ static void free_document(struct schema *s) {
     free(d);
 }
 
-static int by_name(const void *a, const void *b) {
-    return strcmp(((const struct schema_reference *)a)->name, ((const struct schema_reference *)b)->name);
-}
-
 static bool hold_references(struct document *d, const struct schema_source *source) {
     d->references = arena_calloc(&d->arena, source->reference_count, sizeof *d->references);
     if (!d->references) return false;
@@ -42,7 +39,7 @@ static bool hold_references(struct document *d, const struct schema_source *sour
         if (!name) return false;
         d->references[d->reference_count] = (struct schema_reference){name, schema_hold(r->schema)};
     }
-    qsort(d->references, d->reference_count, sizeof *d->references, by_name);
+    sort_by(d->references, d->reference_count, name);
     return true;
 }
 

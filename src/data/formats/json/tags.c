@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/sort.h"
 #include "data/formats/tagger.h"
 
 /* In the order in which branches are counted. */
@@ -94,10 +95,6 @@ struct branch {
     const char *key;
 };
 
-static int by_text(const void *a, const void *b) {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* Their number, and then they themselves, sorted. */
 static void add_names(struct tagger *t, const struct jvalue *list, struct strbuf *key) {
     uint32_t n = jvalue_is(list, J_OBJECT) ? list->len : jvalue_count(list);
@@ -107,7 +104,7 @@ static void add_names(struct tagger *t, const struct jvalue *list, struct strbuf
     for (uint32_t i = 0; i < n; i++)
         names[i] =
             tagger_scalar_text(list->kind == J_OBJECT ? &list->members[i].name : &list->items[i]) ?: "";
-    qsort(names, n, sizeof *names, by_text);
+    sort_values(names, n);
 
     strbuf_addf(key, "%08x", n);
     for (uint32_t i = 0; i < n; i++) strbuf_addf(key, "%.100s\1", names[i]);

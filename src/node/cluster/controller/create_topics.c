@@ -9,7 +9,7 @@
 #include "api/create_topics.h"
 #include "base/assert.h"
 #include "base/hashmap.h"
-#include "base/id_list.h"
+#include "base/sort.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/placement.h"
 #include "node/cluster/controller/state.h"
@@ -84,7 +84,7 @@ struct api_error assignment_check(const struct image *i, const int32_t *brokers,
         return (struct api_error){code, "The manual partition assignment includes an empty replica list."};
     int32_t *sorted = arena_memdup(a, brokers, (size_t)n * sizeof *sorted);
     if (!sorted) return api_error_of(KERR_UNKNOWN_SERVER_ERROR);
-    qsort(sorted, (size_t)n, sizeof *sorted, id_list_compare);
+    sort_values(sorted, n);
     for (int32_t k = 0; k < n; k++) {
         if (!image_broker(i, sorted[k]))
             return api_error_printf(

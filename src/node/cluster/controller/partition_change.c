@@ -19,6 +19,7 @@
 #include "base/id_list.h"
 #include "base/log.h"
 #include "base/search.h"
+#include "base/sort.h"
 #include "kafka/features/version.h"
 
 #include <stdlib.h>
@@ -206,7 +207,7 @@ static void compute_elr(struct partition_change *x) {
             broker_ids_have(x->replicas, id))
             x->elr.v[x->elr.n++] = id;
     }
-    qsort(x->elr.v, (size_t)x->elr.n, sizeof(int32_t), id_list_compare);
+    sort_values(x->elr.v, x->elr.n);
 
     /* Where one replica in sync is enough, only one may be eligible; eligible_keep says why. */
     if (x->lost.n > 0 && x->min_isr <= 1 && broker_ids_have(x->elr, p->leader))

@@ -5,6 +5,7 @@
  * that order here, too (map_order). */
 #include "api/alter_client_quotas.h"
 #include "base/hashmap.h"
+#include "base/sort.h"
 #include "base/strbuf.h"
 #include "node/cluster/controller/state.h"
 #include "records/metadata.h"
@@ -95,15 +96,11 @@ static bool print_entity(struct entry *e, struct arena *a) {
     return e->text != NULL;
 }
 
-static int by_type(const void *a, const void *b) {
-    return strcmp(((const struct quota_part *)a)->type, ((const struct quota_part *)b)->type);
-}
-
 /* Names an entity whatever the order of its parts. */
 static void *entity_key(const struct entry *e, struct arena *a, size_t *len) {
     struct quota_part *parts = arena_memdup(a, e->parts, (size_t)e->parts_n * sizeof *parts);
     if (!parts) return NULL;
-    qsort(parts, (size_t)e->parts_n, sizeof *parts, by_type);
+    sort_by(parts, e->parts_n, type);
     return (void *)(uintptr_t)image_quota_key(parts, e->parts_n, a, len);
 }
 

@@ -5,10 +5,8 @@
 #include "api/alter_partition_reassignments.h"
 #include "api/list_partition_reassignments.h"
 #include "base/assert.h"
-#include "base/id_list.h"
+#include "base/sort.h"
 #include "node/cluster/controller/partition_change.h"
-
-#include <stdlib.h>
 
 #define TARGET struct alter_partition_reassignments_request_reassignable_partition
 
@@ -57,7 +55,7 @@ static int32_t replication(const struct partition *p) {
 
 static struct broker_ids sorted_difference(struct arena *a, struct broker_ids all, struct broker_ids gone) {
     struct broker_ids l = broker_ids_without(a, all, gone);
-    qsort(l.v, (size_t)l.n, sizeof *l.v, id_list_compare);
+    sort_values(l.v, l.n);
     return l;
 }
 

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kafka/features/version.h"
 #include "kafka/wire/text.h"
 #include "node/cluster/image/family.h"
@@ -14,17 +15,13 @@
 
 /* Client quotas */
 
-static int by_type(const void *a, const void *b) {
-    return strcmp(((const struct quota_part *)a)->type, ((const struct quota_part *)b)->type);
-}
-
 int quotas_replay(struct replay *r, const struct client_quota_record *q) {
     struct quota_part *parts = arena_calloc(&r->arena, (size_t)q->entity_n, sizeof *parts);
     ASSERT(parts);
     for (int32_t i = 0; i < q->entity_n; i++)
         parts[i] = (struct quota_part){replay_text(r, q->entity[i].entity_type),
                                        replay_text(r, q->entity[i].entity_name)};
-    qsort(parts, (size_t)q->entity_n, sizeof *parts, by_type);
+    sort_by(parts, q->entity_n, type);
     struct quota_entity spec = {.parts = parts, .parts_n = q->entity_n};
     spec.key = image_quota_key(parts, q->entity_n, &r->arena, &spec.key_len);
     ASSERT(spec.key);

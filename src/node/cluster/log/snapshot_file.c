@@ -8,6 +8,7 @@
 #include "base/io/fs/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "base/vec.h"
 #include "kafka/record/batch.h"
 #include "node/cluster/image/snapshot.h"
@@ -59,12 +60,6 @@ static void see_name(void *to, const char *name, bool is_dir) {
     vec_push(&l->ids, (struct snapshot_id){offset, (int32_t)epoch});
 }
 
-static int by_offset(const void *a, const void *b) {
-    const struct snapshot_id *x = a, *y = b;
-    if (x->offset != y->offset) return x->offset < y->offset ? -1 : 1;
-    return (x->epoch > y->epoch) - (x->epoch < y->epoch);
-}
-
 int snapshot_list(struct fs *fs, const char *dir, struct snapshot_id **ids, int32_t *n) {
     struct listing l = {0};
     int err = fs_list(fs, dir, see_name, &l);
@@ -75,7 +70,7 @@ int snapshot_list(struct fs *fs, const char *dir, struct snapshot_id **ids, int3
         free(l.parts.at[i]);
     }
     vec_free(&l.parts);
-    if (l.ids.n) qsort(l.ids.at, (size_t)l.ids.n, sizeof *l.ids.at, by_offset);
+    sort_by_two(l.ids.at, l.ids.n, offset, epoch);
     *ids = l.ids.at;
     *n = l.ids.n;
     return err == OE_NOTFOUND ? 0 : err;

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/modern.h"
 
@@ -58,10 +59,6 @@ static uint32_t put_units(XXH3_state_t *h, const char *s, size_t n) {
 
 static void put_text(XXH3_state_t *h, const char *s, size_t n) { put_number(h, put_units(h, s, n), 4); }
 
-static int compare_racks(const void *a, const void *b) {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static void put_racks(XXH3_state_t *h, const struct image *image, const struct partition *p) {
     const char *few[FEW_REPLICAS], **racks = few;
     size_t n = 0;
@@ -70,7 +67,7 @@ static void put_racks(XXH3_state_t *h, const struct image *image, const struct p
         const struct broker *b = image_broker(image, p->replicas[i]);
         if (b && b->rack) racks[n++] = b->rack;
     }
-    if (n > 1) qsort(racks, n, sizeof *racks, compare_racks);
+    sort_values(racks, n);
     for (size_t i = 0; i < n; i++) {
         put_number(h, put_units(NULL, racks[i], strlen(racks[i])), 4);
         put_text(h, racks[i], strlen(racks[i]));

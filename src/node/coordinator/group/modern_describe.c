@@ -3,9 +3,9 @@
  * siblings, asDescribedGroup of the three kinds.
  *
  * Everything is copied into the request's arena. If that is full, the step fails as a whole. */
-#include <stdlib.h>
 
 #include "api/streams_group_describe.h"
+#include "base/sort.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/consumer/consumer.h"
@@ -78,20 +78,11 @@ static void describe_share_member(struct describing *d, const struct share_membe
 
 /* ---- streams groups: the topology ---- */
 
-static int by_text(const void *a, const void *b) {
-    return kstr_compare(*(const struct kstr *)a, *(const struct kstr *)b);
-}
-
 static struct kstr *sorted_copy(struct describing *d, const struct kstr *names, int32_t n) {
     struct kstr *out = array(d, n, sizeof *out);
     for (int32_t i = 0; out && i < n; i++) out[i] = copied(d, names[i]);
-    if (out && n) qsort(out, (size_t)n, sizeof *out, by_text);
+    if (out) sort_values(out, n);
     return out;
-}
-
-static int by_topic(const void *a, const void *b) {
-    return kstr_compare(((const struct group_describe_response_topic_info *)a)->name,
-                        ((const struct group_describe_response_topic_info *)b)->name);
 }
 
 /* configured NULL: with the partitions that the application said. */
@@ -110,7 +101,7 @@ static struct group_describe_response_topic_info *describe_topics(
             out[i].topic_configs_n++;
         }
     }
-    if (out && n) qsort(out, (size_t)n, sizeof *out, by_topic);
+    if (out) sort_by(out, n, name);
     return out;
 }
 

@@ -7,10 +7,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/search.h"
-
-static int compare(const void *a, const void *b) {
-    return kstr_compare(*(const struct kstr *)a, *(const struct kstr *)b);
-}
+#include "base/sort.h"
 
 bool names_sort(struct arena *a, const struct kstr *list, int32_t n, struct names *out) {
     *out = (struct names){0};
@@ -18,7 +15,7 @@ bool names_sort(struct arena *a, const struct kstr *list, int32_t n, struct name
     out->list = arena_alloc(a, (size_t)n * sizeof *list);
     if (!out->list) return false;
     memcpy(out->list, list, (size_t)n * sizeof *list);
-    qsort(out->list, (size_t)n, sizeof *list, compare);
+    sort_values(out->list, n);
     for (int32_t i = 0; i < n; i++)
         if (!i || !kstr_equal(out->list[i], out->list[out->n - 1])) out->list[out->n++] = out->list[i];
     ASSERT(out->n > 0 && out->n <= n);

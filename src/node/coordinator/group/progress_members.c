@@ -1,7 +1,6 @@
 #include "node/coordinator/group/progress_members.h"
 
-#include <stdlib.h>
-
+#include "base/sort.h"
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/classic/embedded.h"
 #include "node/coordinator/group/consumer/consumer.h"
@@ -14,22 +13,11 @@ typedef struct describe_causes_response_progress progress;
 typedef struct describe_causes_response_topic topic_progress;
 typedef struct describe_causes_response_partition partition_progress;
 
-static int by_name(const void *a, const void *b) {
-    return kstr_compare(((const topic_progress *)a)->name, ((const topic_progress *)b)->name);
-}
-
-static int by_number(const void *x, const void *y) {
-    const partition_progress *a = x, *b = y;
-    return (a->partition > b->partition) - (a->partition < b->partition);
-}
-
 static void set_member(progress *r, struct kstr topic, const int32_t *partitions, int32_t n, int32_t member) {
-    topic_progress *t =
-        bsearch(&(topic_progress){.name = topic}, r->topics, (size_t)r->topics_n, sizeof *t, by_name);
+    topic_progress *t = sorted_find(r->topics, r->topics_n, name, topic);
 
     for (int32_t i = 0; t && t->partitions_n && i < n; i++) {
-        partition_progress *p = bsearch(&(partition_progress){.partition = partitions[i]}, t->partitions,
-                                        (size_t)t->partitions_n, sizeof *p, by_number);
+        partition_progress *p = sorted_find(t->partitions, t->partitions_n, partition, partitions[i]);
         if (p) p->member = member;
     }
 }
@@ -80,9 +68,9 @@ static void number_streams(const struct configured *topology, const struct strea
 }
 
 void progress_number_members(const struct group_shard *s, const struct group *g, progress *r) {
-    qsort(r->topics, (size_t)r->topics_n, sizeof *r->topics, by_name);
+    sort_by(r->topics, r->topics_n, name);
     for (topic_progress *t = r->topics; t != r->topics + r->topics_n; t++)
-        if (t->partitions_n) qsort(t->partitions, (size_t)t->partitions_n, sizeof *t->partitions, by_number);
+        sort_by(t->partitions, t->partitions_n, partition);
 
     r->knows_assignment = r->members && !r->rebalancing;
     if (g->classic) {

@@ -3,10 +3,10 @@
  *
  * An acknowledgement is checked and applied offset by offset. The first one that is not allowed undoes the
  * earlier ones of the same call. Records that were archived or lie before the start are skipped. */
-#include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/container_of.h"
+#include "base/sort.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/share/partition_internal.h"
 
@@ -248,11 +248,6 @@ int16_t share_partition_acknowledge(struct share_partition *p, struct kstr membe
 
 /* ---- releasing ---- */
 
-static int by_first(const void *x, const void *y) {
-    const struct state_batch *a = x, *b = y;
-    return (a->first > b->first) - (a->first < b->first);
-}
-
 static void divide_at_start(struct share_partition *p, struct in_flight_batch *b) {
     if (p->uses_ranges)
         batch_cut(p, b, p->start);
@@ -278,7 +273,7 @@ void share_partition_release(struct share_partition *p, struct kstr member, cons
         count_complete(p, d);
     }
     if (m) share_member_put(p, m);
-    if (w->batches.n) qsort(w->batches.at, w->batches.n, sizeof *w->batches.at, by_first);
+    sort_by(w->batches.at, w->batches.n, first);
     share_write_finish(p, w);
 }
 
@@ -317,6 +312,6 @@ void share_partition_expire(struct share_partition *p, const struct share_limits
         else
             expire_one(p, d, l, w);
     }
-    if (w->batches.n) qsort(w->batches.at, w->batches.n, sizeof *w->batches.at, by_first);
+    sort_by(w->batches.at, w->batches.n, first);
     share_write_finish(p, w);
 }

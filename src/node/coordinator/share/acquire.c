@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/search.h"
+#include "base/sort.h"
 #include "node/coordinator/share/partition_internal.h"
 
 enum { LEAST_THROTTLE_COUNT = 2 };
@@ -231,11 +232,6 @@ static void acquire_in_flight(struct acquisition *a, int64_t from) {
 
 /* ---- aborted transactions ---- */
 
-static int by_offset(const void *x, const void *y) {
-    const struct share_aborted *a = x, *b = y;
-    return (a->first_offset > b->first_offset) - (a->first_offset < b->first_offset);
-}
-
 /* Cuts what `out` lists from the list, from `from` on; both are in order. */
 static void cut(struct share_acquired_list *l, int from, const struct share_acquired_list *out) {
     struct share_acquired_list kept = {0};
@@ -277,7 +273,7 @@ static void leave_out_aborted(struct acquisition *a, int from) {
     struct aborting t = {.sorted = xcalloc(f->aborted_n, sizeof *t.sorted), .n = f->aborted_n};
     struct share_acquired_list out = {0};
     for (size_t i = 0; i < t.n; i++) t.sorted[i] = f->aborted[i];
-    qsort(t.sorted, t.n, sizeof *t.sorted, by_offset);
+    sort_by(t.sorted, t.n, first_offset);
     for (size_t i = 0; i < f->batches_n; i++) {
         const struct share_source *b = &f->batches[i];
         if (b->producer_id < 0 || !is_aborted(&t, b)) continue;

@@ -5,10 +5,10 @@
  *     share_partition_end_letters. */
 #include "node/coordinator/share/queue.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/sort.h"
 #include "node/coordinator/share/partition_internal.h"
 
 static struct delivery *first_delivery(const struct share_partition *p) {
@@ -91,16 +91,11 @@ void share_queue_letters(struct share_partition *p, int64_t first, int64_t last)
 
 bool share_partition_has_letters(const struct share_partition *p) { return p->letters.n > 0; }
 
-static int compare_failures(const void *x, const void *y) {
-    const struct share_failure *a = x, *b = y;
-    return (a->first > b->first) - (a->first < b->first);
-}
-
 int share_partition_next_letters(struct share_partition *p, struct share_failure *out, int max) {
     int n = p->letters.n < max ? p->letters.n : max;
     if (!n) return 0;
 
-    qsort(p->letters.at, (size_t)n, sizeof *out, compare_failures);
+    sort_by(p->letters.at, n, first);
     memcpy(out, p->letters.at, (size_t)n * sizeof *out);
     return n;
 }

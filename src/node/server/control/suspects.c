@@ -14,6 +14,7 @@
 #include "base/io/net/socket.h"
 #include "base/io/worker.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "client/connection.h"
 #include "kafka/config/listeners.h"
 #include "node/cluster/image/image.h"
@@ -121,16 +122,9 @@ static void ask_former(struct job *j) {
 
 /* ---- the control thread ---- */
 
-static int by_broker(const void *a, const void *b) {
-    int32_t x = ((const struct met *)a)->broker, y = ((const struct met *)b)->broker;
-    return (x > y) - (x < y);
-}
-
 /* NULL: that incarnation is no longer registered. */
 static struct met *find(const struct suspects *all, int32_t broker, int64_t epoch) {
-    const struct met key = {.broker = broker};
-    struct met *m =
-        all->met_n ? bsearch(&key, all->met, (size_t)all->met_n, sizeof *all->met, by_broker) : NULL;
+    struct met *m = sorted_find(all->met, all->met_n, broker, broker);
     return m && m->epoch == epoch ? m : NULL;
 }
 

@@ -1,9 +1,8 @@
 /* AlterReplicaLogDirs: moves replicas to other directories (node/server/partitions/mover.h); each has a
  * result of its own. ReplicaManager.alterReplicaLogDirs. If a partition is named twice, the last directory
  * counts, as in the reference's map. */
+#include "base/sort.h"
 #include "node/server/handlers/handlers.h"
-
-#include <stdlib.h>
 
 #include "api/alter_replica_log_dirs.h"
 #include "node/server/control/control.h"
@@ -28,13 +27,6 @@ struct state {
     size_t n;
 };
 
-static int by_place(const void *x, const void *y) {
-    const struct requested_move *a = x, *b = y;
-    int c = kstr_compare(a->topic, b->topic);
-    if (!c) c = (a->partition > b->partition) - (a->partition < b->partition);
-    return c ? c : (a->order > b->order) - (a->order < b->order);
-}
-
 static void collect(struct state *s) {
     const struct alter_replica_log_dirs_request *in = s->in;
     for (int32_t d = 0; d < in->dirs_n; d++)
@@ -45,7 +37,7 @@ static void collect(struct state *s) {
                                             in->dirs[d].topics[t].partitions[p], (int32_t)s->n};
                 s->n++;
             }
-    qsort(s->requested, s->n, sizeof *s->requested, by_place);
+    sort_by_three(s->requested, s->n, topic, partition, order);
 }
 
 static void command(struct control *c, struct request *r) {

@@ -1,10 +1,8 @@
 /* DescribeShareGroupOffsets: where each share group starts in its partitions, and how much is left.
  * KafkaApis.handleDescribeShareGroupOffsetsRequest, GroupCoordinatorService.describeShareGroupOffsets. The
  * offsets come from the share coordinator; the lag is the distance to the partition's end. */
-#include "base/id_list.h"
+#include "base/sort.h"
 #include "node/server/handlers/handlers.h"
-
-#include <stdlib.h>
 
 #include "api/describe_share_group_offsets.h"
 #include "base/hashmap.h"
@@ -133,7 +131,7 @@ static void check_group(GROUP *o) {
 /* A share partition that is there twice counts once. */
 static void sort_partitions(ASKED_TOPIC *t) {
     int32_t n = t->partitions_n;
-    if (n) qsort(t->partitions, (size_t)n, sizeof *t->partitions, id_list_compare);
+    sort_values(t->partitions, n);
     t->partitions_n = 0;
     for (int32_t i = 0; i < n; i++)
         if (!i || t->partitions[i] != t->partitions[i - 1])

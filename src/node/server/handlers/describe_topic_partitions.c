@@ -1,8 +1,8 @@
 /* DescribeTopicPartitions (KIP-966): topics in order of names, a page at a time; the cursor names where the
  * next page begins. DescribeTopicPartitionsRequestHandler, KRaftMetadataCache.describeTopicResponse. */
+#include "base/sort.h"
 #include "node/server/handlers/handlers.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "api/describe_topic_partitions.h"
@@ -24,13 +24,6 @@ struct page {
     int32_t n, denied_n, left; /* left: partitions that the page still takes */
     bool all;
 };
-
-static int compare_names(const void *a, const void *b) {
-    const struct kstr *x = a, *y = b;
-    int32_t n = x->len < y->len ? x->len : y->len;
-    int c = n > 0 ? memcmp(x->s, y->s, (size_t)n) : 0;
-    return c ? c : x->len - y->len;
-}
 
 static void move_denied_topics_last(struct page *p) {
     int32_t kept = 0;
@@ -57,12 +50,12 @@ static int16_t list_names(struct page *p) {
     for (size_t i = 0; i < total; i++) {
         struct kstr name =
             p->all ? (struct kstr){topics[i]->name, topics[i]->name_len} : p->in->topics[i].name;
-        if (compare_names(&name, &first) >= 0) p->names[p->n++] = name;
+        if (kstr_compare(name, first) >= 0) p->names[p->n++] = name;
     }
-    qsort(p->names, (size_t)p->n, sizeof *p->names, compare_names);
+    sort_values(p->names, p->n);
     int32_t kept = 0;
     for (int32_t i = 0; i < p->n; i++)
-        if (!kept || compare_names(&p->names[i], &p->names[kept - 1])) p->names[kept++] = p->names[i];
+        if (!kept || !kstr_equal(p->names[i], p->names[kept - 1])) p->names[kept++] = p->names[i];
     p->n = kept;
     bool there = !cursor || p->all || (kept && kstr_equal(p->names[0], first));
     if (!there || (cursor && cursor->partition_index < 0)) return KERR_INVALID_REQUEST;

@@ -3,6 +3,7 @@
 #include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/io/worker.h"
+#include "base/sort.h"
 #include "kafka/link/verbs.h"
 #include "node/server/links/acls.h"
 #include "node/server/links/links.h"
@@ -27,10 +28,6 @@ static void answer_own(struct job *job) { /* worker */
     report_own(own->request->node, own->in, &a, &out);
     answer_with_copy(own->request, &out);
     arena_free(&a);
-}
-
-static int compare_topics(const void *a, const void *b) {
-    return kstr_compare(((const topic_report *)a)->name, ((const topic_report *)b)->name);
 }
 
 /* The link borrows from `w` afterwards. */
@@ -70,7 +67,7 @@ static void add_progress(struct work *w, const struct describe_links_request *in
     for (int32_t i = 0; driven && i < driven->topics_n; i++)
         if (kstr_is(driven->topics[i].state, LINK_TOPIC_LEFT_ALONE) && !work_topic(w, driven->topics[i].name))
             link->topics[link->topics_n++] = driven->topics[i];
-    qsort(link->topics, (size_t)link->topics_n, sizeof *link->topics, compare_topics);
+    sort_by(link->topics, link->topics_n, name);
 }
 
 static void describe(struct task *task) {

@@ -9,6 +9,7 @@
 #include "base/re2.h"
 #include "base/search.h"
 #include "base/secret.h"
+#include "base/sort.h"
 #include "client/security.h"
 #include "node/server/links/carrier.h"
 #include "node/server/links/connect_topics.h"
@@ -284,11 +285,6 @@ static bool list_has(const char *list, const char *item, size_t len) {
     return false;
 }
 
-static int compare_broker_ids(const void *a, const void *b) {
-    const struct metadata_response_metadata_response_broker *x = a, *y = b;
-    return (x->node_id > y->node_id) - (x->node_id < y->node_id);
-}
-
 const char *work_source_brokers(struct work *w, const char *earlier) {
     const struct metadata_response *r = w->metadata;
     const char *list = "";
@@ -296,7 +292,7 @@ const char *work_source_brokers(struct work *w, const char *earlier) {
     int n = 0;
 
     /* Apache Kafka shuffles them. */
-    qsort(r->brokers, (size_t)r->brokers_n, sizeof *r->brokers, compare_broker_ids);
+    sort_by(r->brokers, r->brokers_n, node_id);
     for (; n < r->brokers_n && n < REMEMBERED_BROKERS_MAX; n++) {
         const char *host = work_text(&w->scratch, r->brokers[n].host);
         const char *address = strchr(host, ':')

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/objects/store.h"
+#include "base/sort.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/tiering/internal.h"
@@ -14,12 +15,6 @@ enum {
     STALLED_MS = 45000,
     QUOTA_WAIT_MS = 10 * 60 * 1000, /* a reasonable quota may pause for minutes after a large segment */
 };
-
-static int by_name(const void *a, const void *b) {
-    const struct reported_tier *x = a, *y = b;
-    int order = strcmp(x->topic, y->topic);
-    return order ? order : x->partition - y->partition;
-}
 
 /* false: the arena is full. */
 static bool add_tier(struct tiering_report *report, const struct tiering *t, const struct tier *tier,
@@ -120,6 +115,6 @@ int tiering_report(struct tiering *t, struct arena *arena, struct tiering_report
         if (fits) report->topics[report->topics_n++] = *counters;
     mutex_unlock(&t->lock);
 
-    if (fits) qsort(report->tiers, (size_t)report->tiers_n, sizeof *report->tiers, by_name);
+    if (fits) sort_by_two(report->tiers, report->tiers_n, topic, partition);
     return fits ? 0 : OE_LIMIT;
 }

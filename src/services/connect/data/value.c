@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/sort.h"
 
 struct connect_value *connect_value_open(enum connect_type type, size_t n, struct arena *arena,
                                          struct connect_value *out) {
@@ -17,14 +18,10 @@ int connect_fail_within(struct connect_error *error, int code, const char *field
     return connect_fail(error, code, "Field '%s': %s", field, error->message);
 }
 
-static int compare_names(const void *a, const void *b) {
-    return kstr_compare(*(const struct kstr *)a, *(const struct kstr *)b);
-}
-
 int connect_check_names(struct kstr *names, size_t n, struct connect_error *error) {
     if (n < 2) return 0;
 
-    qsort(names, n, sizeof *names, compare_names);
+    sort_values(names, n);
     for (size_t i = 1; i < n; i++)
         if (kstr_equal(names[i - 1], names[i]))
             return connect_fail(error, OE_MALFORMED, "Two fields would have the name '%.*s'.", names[i].len,

@@ -16,6 +16,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "client/consumer/member.h"
 #include "client/service_copy/hold.h"
 #include "kafka/wire/kerr.h"
@@ -179,16 +180,10 @@ static int count_tasks(const struct connect_supervisor *supervisor, int i) {
     return connect_definition_count_tasks(definition, supervisor->plugins[i]);
 }
 
-static int compare_with_name(const void *name, const void *definition) {
-    return strcmp(name, ((const struct connect_definition *)definition)->name);
-}
-
 /* Its index, or -1. */
 static int find_definition(const struct connect_supervisor *supervisor, const char *name) {
-    if (!supervisor->definitions_n) return -1;
-
-    const struct connect_definition *found = bsearch(
-        name, supervisor->definitions, (size_t)supervisor->definitions_n, sizeof *found, compare_with_name);
+    const struct connect_definition *found =
+        sorted_find(supervisor->definitions, supervisor->definitions_n, name, name);
     return found ? (int)(found - supervisor->definitions) : -1;
 }
 

@@ -2,6 +2,7 @@
 
 #include "api/offset_fetch.h"
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "kafka/wire/kerr.h"
 #include "services/connect/interfaces/sink.h"
 #include "services/connect/runtime/sink_reader.h"
@@ -157,11 +158,6 @@ static bool add_statuses(const struct view *view, const struct connect_definitio
     return stored->status.trace;
 }
 
-static int compare_tables(const void *left, const void *right) {
-    const struct iceberg_status *a = left, *b = right;
-    return strcmp(a->table, b->table);
-}
-
 /* false: they are not known. */
 static bool add_tables(const struct view *view, struct connect_stored *stored) {
     struct offset_fetch_response response;
@@ -178,7 +174,7 @@ static bool add_tables(const struct view *view, struct connect_stored *stored) {
                 text = response.topics[t].partitions[i].metadata;
         if (iceberg_status_parse(text, view->arena, &tables[stored->tables_n])) stored->tables_n++;
     }
-    qsort(tables, (size_t)stored->tables_n, sizeof *tables, compare_tables);
+    sort_by(tables, stored->tables_n, table);
     stored->tables = tables;
     return true;
 }

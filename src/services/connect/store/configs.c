@@ -2,9 +2,8 @@
  * running. */
 #include "services/connect/store/configs.h"
 
-#include <stdlib.h>
-
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kafka/wire/kerr.h"
 
 #define CONNECTOR "connector-"
@@ -106,11 +105,6 @@ int connect_configs_count(const struct state_table *table) {
     return n;
 }
 
-static int compare_names(const void *a, const void *b) {
-    const struct connect_definition *x = a, *y = b;
-    return strcmp(x->name, y->name);
-}
-
 int connect_configs_list(const struct state_table *table, struct arena *arena,
                          struct connect_definition **all, int *n, struct connect_error *error) {
     *n = 0;
@@ -121,7 +115,7 @@ int connect_configs_list(const struct state_table *table, struct arena *arena,
         const char *name = state_entry_name(entry, CONNECTOR);
         if (name && connect_configs_find(table, name, arena, &(*all)[(*n)++], error)) return OE_AGAIN;
     }
-    qsort(*all, (size_t)*n, sizeof **all, compare_names);
+    sort_by(*all, *n, name);
     return 0;
 }
 

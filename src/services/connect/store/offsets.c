@@ -2,6 +2,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kafka/wire/kerr.h"
 #include "services/connect/interfaces/source.h"
 
@@ -38,11 +39,6 @@ static bool copy_text(struct kstr *text, struct arena *arena) {
     return text->s;
 }
 
-static int compare_partitions(const void *a, const void *b) {
-    const struct source_offset *x = a, *y = b;
-    return kstr_compare(x->partition, y->partition);
-}
-
 static int fail_memory(struct connect_error *error) {
     return connect_fail(error, OE_AGAIN, "The connector's offsets take too much memory");
 }
@@ -70,7 +66,7 @@ int connect_offsets_list(const struct state_table *table, const char *connector,
             return fail_memory(error);
         (*offsets)[(*n)++] = found;
     }
-    qsort(*offsets, (size_t)*n, sizeof **offsets, compare_partitions);
+    sort_by(*offsets, *n, partition);
     return 0;
 }
 

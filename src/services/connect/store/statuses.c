@@ -3,6 +3,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/sort.h"
 
 #define CONNECTOR "status-connector-"
 #define TASK "status-task-"
@@ -168,10 +169,6 @@ static struct kstr topic_of(const struct state_entry *entry, const char *connect
     return (struct kstr){topic, (int32_t)(colon - topic)};
 }
 
-static int compare_texts(const void *a, const void *b) {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 bool connect_statuses_list_topics(const struct state_table *table, const char *connector, struct arena *arena,
                                   const char ***topics, int *n) {
     *n = 0;
@@ -186,7 +183,7 @@ bool connect_statuses_list_topics(const struct state_table *table, const char *c
         if (!copy) return false;
         (*topics)[(*n)++] = copy;
     }
-    qsort(*topics, (size_t)*n, sizeof **topics, compare_texts);
+    sort_values(*topics, *n);
     return true;
 }
 

@@ -1,7 +1,7 @@
 /* What topics hold, and for how long: their records, and the settings of retention and validation. This costs
  * more than the list of topics, so the pages ask for it apart, and less often. */
-#include <stdlib.h>
 
+#include "base/sort.h"
 #include "client/admin/configs.h"
 #include "client/admin/offsets.h"
 #include "kafka/wire/acl.h"
@@ -12,11 +12,6 @@ enum { PARTITIONS_MAX = 50000 }; /* a broker opens a log to tell its offsets */
 
 typedef struct metadata_response_metadata_response_topic topic_metadata;
 typedef struct describe_configs_response_describe_configs_result topic_configs;
-
-static int by_topic(const void *x, const void *y) {
-    const topic_configs *a = x, *b = y;
-    return kstr_compare(a->resource_name, b->resource_name);
-}
 
 /* Fetches the configurations of the topics whose settings the user may see, sorted by name. false: an error
  * answer is set. */
@@ -47,14 +42,12 @@ static bool ask_configs(struct web_request *q, const struct metadata_response *m
                     CONFIG_TOPIC, metadata->topics[i].name, keys, sizeof keys / sizeof *keys};
     if (!web_call_any(q, API_DESCRIBE_CONFIGS, &request, answer)) return false;
 
-    if (answer->results_n > 0)
-        qsort(answer->results, (size_t)answer->results_n, sizeof *answer->results, by_topic);
+    sort_by(answer->results, answer->results_n, resource_name);
     return true;
 }
 
 static void add_configs(struct json *j, struct kstr topic, const struct describe_configs_response *all) {
-    const topic_configs key = {.resource_name = topic}, *found = NULL;
-    if (all->results_n > 0) found = bsearch(&key, all->results, (size_t)all->results_n, sizeof key, by_topic);
+    const topic_configs *found = sorted_find(all->results, all->results_n, resource_name, topic);
 
     json_open_member(j, "configs", '{');
     for (int32_t i = 0; found && i < found->configs_n; i++) {

@@ -1,9 +1,9 @@
 /* What follows from the end offsets of partitions, which any Kafka cluster reports: how many records were
  * written to each topic, and how far the groups are behind. */
-#include <stdlib.h>
 
 #include "api/list_groups.h"
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "client/admin/groups/groups.h"
 #include "client/admin/groups/shares.h"
 #include "services/console/routes.h"
@@ -23,12 +23,6 @@ struct ends {
     int n;
 };
 
-static int by_partition(const void *x, const void *y) {
-    const struct offset_at *a = x, *b = y;
-    int order = kstr_compare(a->topic, b->topic);
-    return order ? order : (a->partition > b->partition) - (a->partition < b->partition);
-}
-
 /* topic null: of all. false: an error answer is set. */
 static bool ask_ends(struct web_request *q, struct kstr topic, struct ends *e) {
     struct metadata_response m;
@@ -38,7 +32,7 @@ static bool ask_ends(struct web_request *q, struct kstr topic, struct ends *e) {
         web_refuse(q, 507, 0, "this is not measured in a cluster of more than %d partitions", PARTITIONS_MAX);
         return false;
     }
-    qsort(e->v, (size_t)e->n, sizeof *e->v, by_partition);
+    sort_by_two(e->v, e->n, topic, partition);
     return !offsets_try(&q->admin, e->v, e->n);
 }
 
@@ -76,8 +70,7 @@ static void add_group(struct web_request *q, const struct list_groups_response_l
 
     for (int32_t i = 0; i < g.partitions_n; i++) {
         const struct group_partition *p = &g.partitions[i];
-        const struct offset_at key = {.topic = p->topic, .partition = p->partition},
-                               *end = bsearch(&key, e->v, (size_t)e->n, sizeof *e->v, by_partition);
+        const struct offset_at *end = sorted_find_two(e->v, e->n, topic, p->topic, partition, p->partition);
         if (!end || p->committed < 0) continue;
 
         struct group_partition known = *p;

@@ -18,6 +18,7 @@
 #include "api/describe_history.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "base/time/duration.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/api/period.h"
@@ -326,16 +327,11 @@ static void add_topics(struct history *h) {
     json_close(j, ']');
 }
 
-static int by_node(const void *x, const void *y) {
-    const struct answer *a = *(const struct answer *const *)x, *b = *(const struct answer *const *)y;
-    return (a->node > b->node) - (a->node < b->node);
-}
-
 static void add_nodes(struct history *h) {
     const struct answer **all =
         arena_calloc(&h->q->admin.arena, (size_t)h->n + 1, sizeof(const struct answer *));
     for (int32_t i = 0; all && i < h->n; i++) all[i] = &h->answers[i];
-    if (all) qsort(all, (size_t)h->n, sizeof(const struct answer *), by_node);
+    if (all) sort_pointers_by(all, h->n, node);
     json_open_member(&h->q->json, "nodes", '[');
     for (int32_t i = 0; all && i < h->n; i++) add_node(h, all[i]);
     json_close(&h->q->json, ']');

@@ -10,6 +10,7 @@
 #include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "client/admin/offsets.h"
 #include "client/diagnosis/events.h"
 #include "client/fetch/leaders.h"
@@ -99,14 +100,8 @@ bool survey_is_silent(void *context, int32_t broker) {
     return (seen && !seen->up) || (s->is_silent && s->is_silent(s->ctx, broker));
 }
 
-static int by_id(const void *x, const void *y) {
-    const struct seen_broker *a = x, *b = y;
-    return (a->id > b->id) - (a->id < b->id);
-}
-
 struct seen_broker *survey_broker(const struct survey *out, int32_t id) {
-    return bsearch(&(struct seen_broker){id}, out->brokers, (size_t)out->brokers_n, sizeof *out->brokers,
-                   by_id);
+    return sorted_find(out->brokers, out->brokers_n, id, id);
 }
 
 void *survey_extend(struct admin *a, const void *items, int n, int more, size_t size) {
@@ -421,7 +416,7 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
         if (n->is_broker)
             out->brokers[out->brokers_n++] = (struct seen_broker){
                 n->id, n->reply == REPLY_CAME, .runs = n->runs, .misroute = n->is_misrouted ? n->why : NULL};
-    qsort(out->brokers, (size_t)out->brokers_n, sizeof *out->brokers, by_id);
+    sort_by(out->brokers, out->brokers_n, id);
 
     s->surveys++;
     if (admin_metadata(a, NULL, 0, &w.meta)) return ADMIN_FAILED;

@@ -41,10 +41,6 @@ static void add_topic(struct group_survey *g, struct seen_reader r, const commit
     group_survey_add(g, is_known ? r : (struct seen_reader){r.group});
 }
 
-static int by_name(const void *x, const void *y) {
-    return kstr_compare(((const listed *)x)->group_id, ((const listed *)y)->group_id);
-}
-
 /* v: sorted by name. */
 static void ask_offsets(struct group_survey *g, int32_t node, const listed *v, int32_t n) {
     struct offset_fetch_request q;
@@ -61,8 +57,7 @@ static void ask_offsets(struct group_survey *g, int32_t node, const listed *v, i
         return;
     }
     for (int32_t i = 0; i < n; i++) {
-        const listed *l =
-            bsearch(&(listed){.group_id = r.groups[i].group_id}, v, (size_t)n, sizeof *v, by_name);
+        const listed *l = sorted_find(v, n, group_id, r.groups[i].group_id);
         if (!l) continue;
         struct seen_reader reader = {label_of_name(&g->a->arena, l->group_id),
                                      .empty = kstr_is(l->group_state, "Empty")};
@@ -80,7 +75,7 @@ void group_survey_ask_offsets(struct group_survey *g, int32_t node, listed *grou
         else
             groups[kept++] = groups[i];
 
-    qsort(groups, (size_t)kept, sizeof *groups, by_name);
+    sort_by(groups, kept, group_id);
     for (int32_t i = 0; i < kept; i += GROUPS_A_REQUEST)
         ask_offsets(g, node, groups + i, kept - i < GROUPS_A_REQUEST ? kept - i : GROUPS_A_REQUEST);
 }

@@ -1,5 +1,6 @@
 /* Asks each broker for its symptoms, and keeps those that last. A client may try another broker each time, so
  * the same refusal on several brokers is one streak. */
+#include "base/sort.h"
 #include "services/health/survey/survey.h"
 
 #include <stdlib.h>
@@ -54,18 +55,13 @@ static struct streak streak_of(const struct describe_causes_response_symptom *s)
     return streak;
 }
 
-static int by_time(const void *x, const void *y) {
-    int64_t a = *(const int64_t *)x, b = *(const int64_t *)y;
-    return (a > b) - (a < b);
-}
-
 static struct streak merge_streaks(const struct part *parts, int n) {
     if (n == 1) return streak_of(parts->told);
 
     VEC(int64_t) times = {0};
     for (const struct part *p = parts; p < parts + n; p++)
         for (int32_t i = 0; i < p->told->ages_ms_n; i++) vec_push(&times, -(int64_t)p->told->ages_ms[i]);
-    if (times.n) qsort(times.at, (size_t)times.n, sizeof *times.at, by_time);
+    sort_values(times.at, times.n);
 
     struct streak merged = {.kind = SYMPTOM_REFUSED};
     for (int i = 0; i < times.n; i++) streak_add(&merged, times.at[i], times.at[i]);

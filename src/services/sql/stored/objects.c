@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/prefix.h"
+#include "base/sort.h"
 
 const char *sql_object_kind_name(enum sql_object_kind kind) {
     static const char *const names[] = {"schema", "table", "view"};
@@ -241,17 +242,10 @@ void sql_objects_add(struct sql_objects *objects, struct kstr key, struct kstr v
     vec_push(objects, object);
 }
 
-static int compare_keys(const void *a, const void *b) {
-    return strcmp(((const struct sql_object *)a)->key, ((const struct sql_object *)b)->key);
-}
-
-void sql_objects_sort(struct sql_objects *objects) {
-    if (objects->n) qsort(objects->at, (size_t)objects->n, sizeof *objects->at, compare_keys);
-}
+void sql_objects_sort(struct sql_objects *objects) { sort_by(objects->at, objects->n, key); }
 
 const struct sql_object *sql_objects_get(const struct sql_objects *objects, const char *key) {
-    const struct sql_object wanted = {.key = key};
-    return objects->n ? bsearch(&wanted, objects->at, (size_t)objects->n, sizeof wanted, compare_keys) : NULL;
+    return sorted_find(objects->at, objects->n, key, key);
 }
 
 static const struct sql_object *find_by_names(const struct sql_objects *objects, struct sql_object wanted) {

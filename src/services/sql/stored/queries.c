@@ -4,6 +4,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/sort.h"
 
 #define QUERY_KEY "query/"
 #define FAILURE_KEY "failure/"
@@ -168,17 +169,12 @@ static struct sql_definition *read_definition(const struct state_entry *entry,
     return definition;
 }
 
-static int compare_ages(const void *a, const void *b) {
-    const struct state_entry *const *x = a, *const *y = b;
-    return ((*x)->first_offset > (*y)->first_offset) - ((*x)->first_offset < (*y)->first_offset);
-}
-
 void sql_queries_load(struct sql_queries *queries, const struct state_table *table) {
     VEC(const struct state_entry *) entries = {0};
     hashmap_each (const struct state_entry, entry, &table->entries) {
         if (state_entry_name(entry, QUERY_KEY)) vec_push(&entries, entry);
     }
-    if (entries.n) qsort(entries.at, (size_t)entries.n, sizeof *entries.at, compare_ages);
+    sort_pointers_by(entries.at, entries.n, first_offset);
 
     sql_queries_free(queries);
     for (int i = 0; i < entries.n && queries->n < SQL_QUERIES_MAX; i++) {

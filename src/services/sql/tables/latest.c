@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "services/sql/tables/decoder.h"
 #include "services/sql/tables/reader.h"
 
@@ -395,7 +396,7 @@ int sql_latest_search(struct sql_latest *latest, int32_t partition, const int64_
     if (has_failed) return OE_INVALID;
 
     struct partition *found = &latest->partitions[partition];
-    qsort(found->offsets, (size_t)found->offsets_n, sizeof *found->offsets, sql_compare_integers);
+    sort_values(found->offsets, found->offsets_n);
     *offsets = found->offsets;
     *n = found->offsets_n;
     return 0;

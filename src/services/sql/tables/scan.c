@@ -10,6 +10,7 @@
  *                           where the time index puts the N-th newest time
  *   by time, ascending      it reads all. After the first N it decodes only those older than one of them */
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kafka/wire/kerr.h"
 #include "services/sql/tables/cell.h"
 #include "services/sql/tables/decoder.h"
@@ -190,7 +191,7 @@ static int64_t times_max(const struct topic_scan *scan) {
 
 /* The n-th smallest, from 1, of the times that the part has noted. */
 static int64_t rank_time(struct part *part, int64_t noted, int64_t n) {
-    qsort(part->times, (size_t)noted, sizeof *part->times, sql_compare_integers);
+    sort_values(part->times, noted);
     return part->times[n - 1];
 }
 

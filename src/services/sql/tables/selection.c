@@ -1,6 +1,7 @@
 #include "services/sql/tables/selection.h"
 
 #include "base/mem.h"
+#include "base/sort.h"
 #include "client/scan/locate.h"
 #include "data/formats/framing.h"
 #include "services/sql/tables/bytes.h"
@@ -13,24 +14,13 @@ enum {
 
 /* ---- bounds ---- */
 
-int sql_compare_integers(const void *a, const void *b) {
-    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-    return (x > y) - (x < y);
-}
-
-static int compare_keys(const void *a, const void *b) {
-    return kstr_compare(*(const struct kstr *)a, *(const struct kstr *)b);
-}
-
 static bool has_integer(const struct sql_wanted_integers *wanted, int64_t value) {
     if (value < wanted->least || value > wanted->most) return false;
-    return !wanted->listed ||
-           bsearch(&value, wanted->listed, (size_t)wanted->listed_n, sizeof value, sql_compare_integers);
+    return !wanted->listed || sorted_find_value(wanted->listed, wanted->listed_n, value);
 }
 
 static bool has_key(const struct sql_selection *selection, struct kstr key) {
-    return !selection->keys ||
-           bsearch(&key, selection->keys, (size_t)selection->keys_n, sizeof key, compare_keys);
+    return !selection->keys || sorted_find_value(selection->keys, selection->keys_n, key);
 }
 
 bool sql_selection_has(const struct sql_selection *selection, const struct record *record) {
@@ -55,7 +45,7 @@ static bool narrow_integers(struct sql_wanted_integers *wanted, const struct sql
     int n = 0;
     for (int i = 0; i < bound->values_n; i++)
         if (has_integer(wanted, bound->values[i].integer)) listed[n++] = bound->values[i].integer;
-    qsort(listed, (size_t)n, sizeof *listed, sql_compare_integers);
+    sort_values(listed, n);
 
     *wanted = (struct sql_wanted_integers){n ? listed[0] : 1, n ? listed[n - 1] : 0, listed, n};
     return true;
@@ -112,7 +102,7 @@ static bool narrow_keys(struct sql_selection *selection, const struct sql_layout
         for (int k = 0; k < forms_n; k++)
             if (has_key(selection, forms[k])) keys[n++] = forms[k];
     }
-    qsort(keys, (size_t)n, sizeof *keys, compare_keys);
+    sort_values(keys, n);
 
     selection->keys = keys;
     selection->keys_n = 0;
@@ -193,10 +183,6 @@ int sql_ranges_cut_at_time(struct sql_ranges *ranges, int32_t first, int n, int6
     return err;
 }
 
-static int compare_ranges(const void *a, const void *b) {
-    return sql_compare_integers(&((const struct sql_range *)a)->from, &((const struct sql_range *)b)->from);
-}
-
 /* Adds the places where one key may be to found[partition], in no order. Each partition has at most one range
  * in the selection. Returns whether an index has answered. */
 static bool locate_one_key(const struct sql_selection *selection, const struct sql_topic *topic,
@@ -252,7 +238,7 @@ static int cut_by_keys(struct sql_selection *selection, const struct sql_table *
     pooled_client_return(pooled);
 
     for (int i = 0; i < selection->partitions_n; i++) {
-        if (found[i].n) qsort(found[i].at, (size_t)found[i].n, sizeof *found[i].at, compare_ranges);
+        sort_by(found[i].at, found[i].n, from);
         selection->ranges[i].n = 0;
         vec_each (range, &found[i]) sql_ranges_add(&selection->ranges[i], *range, 0);
         vec_free(&found[i]);

@@ -39,7 +39,4 @@ bool sql_selection_has(const struct sql_selection *selection, const struct recor
 int sql_ranges_cut_at_time(struct sql_ranges *ranges, int32_t first, int n, int64_t us,
                            struct sql_retry *retry, struct sql_error *error);
 
-/* For qsort and bsearch of int64_t. */
-int sql_compare_integers(const void *a, const void *b);
-
 #endif

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/hashmap.h"
 #include "base/log.h"
+#include "base/sort.h"
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/own.h"
@@ -27,21 +28,10 @@ struct builder {
     struct hashmap topics; /* name → struct wanted_topic */
 };
 
-static int by_member_id(const void *a, const void *b) {
-    return kstr_compare(((const struct target_member *)a)->id, ((const struct target_member *)b)->id);
-}
-
-void target_sort_members(struct target_member *members, int32_t n) {
-    qsort(members, (size_t)n, sizeof *members, by_member_id);
-}
+void target_sort_members(struct target_member *members, int32_t n) { sort_by(members, n, id); }
 
 static int by_topic_id(const void *a, const void *b) {
     return memcmp(((const struct assign_topic *)a)->id.b, ((const struct assign_topic *)b)->id.b, 16);
-}
-
-static int by_value(const void *a, const void *b) {
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return x < y ? -1 : x > y;
 }
 
 static bool add_topics(struct builder *b, const struct names *names) {
@@ -106,7 +96,7 @@ static bool number_topics(struct builder *b, int32_t m) {
     if (!list) return false;
     add_numbers(b, matched, NULL, list, &n);
     add_numbers(b, named, matched, list, &n);
-    qsort(list, (size_t)n, sizeof *list, by_value);
+    sort_values(list, n);
     out->topics = list;
     out->topics_n = n;
     return true;

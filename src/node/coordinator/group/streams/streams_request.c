@@ -1,7 +1,7 @@
 /* What a StreamsGroupHeartbeat says, checked and in the forms of the group. Source:
  * GroupCoordinatorService.throwIfStreamsGroupHeartbeatRequestIsInvalid, StreamsTopology. */
-#include <stdlib.h>
 
+#include "base/sort.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/group/own.h"
 #include "node/coordinator/group/streams/streams_step.h"
@@ -120,10 +120,6 @@ void streams_read_progress(struct streams_step *st) {
     if (!st->error) read_offsets(st, q->task_end_offsets, q->task_end_offsets_n, &st->progress.end_offsets);
 }
 
-static int by_key(const void *a, const void *b) {
-    return kstr_compare(((const struct streams_pair *)a)->key, ((const struct streams_pair *)b)->key);
-}
-
 void streams_read_tags(struct streams_step *st) {
     const struct streams_group_heartbeat_request *q = st->q;
     struct streams_pairs tags = {
@@ -134,7 +130,7 @@ void streams_read_tags(struct streams_step *st) {
     }
     for (; tags.n < q->client_tags_n; tags.n++)
         tags.list[tags.n] = (struct streams_pair){q->client_tags[tags.n].key, q->client_tags[tags.n].value};
-    if (tags.n) qsort(tags.list, (size_t)tags.n, sizeof *tags.list, by_key);
+    sort_by(tags.list, tags.n, key);
     for (int32_t i = 1; i < tags.n; i++)
         if (kstr_equal(tags.list[i].key, tags.list[i - 1].key)) {
             streams_fail_inside(st);

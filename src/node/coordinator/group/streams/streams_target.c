@@ -1,17 +1,13 @@
 /* The target assignment of a streams group: the tasks that each member should have at the group's epoch.
  * While topics are missing or wrong, no member gets any. Source: streams.TargetAssignmentBuilder. */
-#include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/sort.h"
 #include "node/coordinator/group/assignors/target_job.h"
 #include "node/coordinator/group/own.h"
 #include "node/coordinator/group/streams/streams.h"
 #include "node/coordinator/group/streams/task_assignor.h"
-
-static int by_id(const void *a, const void *b) {
-    return kstr_compare(((const struct task_member *)a)->id, ((const struct task_member *)b)->id);
-}
 
 static void add(const struct streams_assigning *a, struct task_assign *in, const struct streams_member *m) {
     struct task_offsets offsets = m == a->now ? a->offsets : streams_progress(a->g, m->m.id).offsets;
@@ -26,7 +22,7 @@ static bool collect(const struct streams_assigning *a, struct task_assign *in) {
         if (m != a->replaced && (!a->now || !kstr_equal(m->m.id, a->now->m.id))) add(a, in, m);
     ASSERT((size_t)in->members_n <= a->g->m.members.count); /* there is room for one more */
     if (a->now) add(a, in, a->now);
-    if (in->members_n) qsort(in->members, (size_t)in->members_n, sizeof *in->members, by_id);
+    sort_by(in->members, in->members_n, id);
     return true;
 }
 

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/hashmap.h"
 #include "base/search.h"
+#include "base/sort.h"
 
 enum { NOBODY = -1 };
 
@@ -242,10 +243,6 @@ static bool assign_standbys(struct sticky *s, struct task_place **order) {
 
 /* ---- what is there ---- */
 
-static int by_id(const void *a, const void *b) {
-    return kstr_compare(((const struct process *)a)->id, ((const struct process *)b)->id);
-}
-
 static bool number_processes(struct sticky *s) {
     struct task_assign *in = s->in;
     struct hashmap known;
@@ -261,7 +258,7 @@ static bool number_processes(struct sticky *s) {
         struct kstr id = in->members[m].process;
         if (!hashmap_put(&known, id.s, (size_t)id.len, s)) s->processes[s->processes_n++].id = id;
     }
-    qsort(s->processes, (size_t)s->processes_n, sizeof *s->processes, by_id);
+    sort_by(s->processes, s->processes_n, id);
     for (int32_t p = 0; p < s->processes_n; p++)
         hashmap_put(&known, s->processes[p].id.s, (size_t)s->processes[p].id.len, &s->processes[p]);
     for (int32_t m = 0; m < in->members_n; m++) {

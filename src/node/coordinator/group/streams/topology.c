@@ -5,16 +5,12 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kafka/wire/reader.h"
 #include "kafka/wire/writer.h"
 #include "node/coordinator/group/modern.h"
 
 enum { TOPOLOGY_MAX = 64 << 20 }; /* bytes */
-
-static int by_id(const void *a, const void *b) {
-    const struct streams_group_topology_value_subtopology *const *x = a, *const *y = b;
-    return kstr_compare((*x)->subtopology_id, (*y)->subtopology_id);
-}
 
 /* The record's form is the copy: its texts are borrowed from the encoded bytes, which the arena holds. */
 struct topology *topology_own(const struct streams_group_topology_value *v) {
@@ -33,7 +29,7 @@ struct topology *topology_own(const struct streams_group_topology_value *v) {
     t->sorted = arena_calloc(&t->arena, (size_t)t->v.subtopologies_n, sizeof *t->sorted);
     if (!t->sorted) goto failed;
     for (int32_t i = 0; i < t->v.subtopologies_n; i++) t->sorted[i] = &t->v.subtopologies[i];
-    if (t->v.subtopologies_n) qsort(t->sorted, (size_t)t->v.subtopologies_n, sizeof *t->sorted, by_id);
+    sort_pointers_by(t->sorted, t->v.subtopologies_n, subtopology_id);
     return t;
 failed:
     topology_free(t);

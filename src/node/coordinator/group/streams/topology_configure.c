@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "base/search.h"
+#include "base/sort.h"
 #include "base/strbuf.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
@@ -399,11 +400,6 @@ static void check_internal(struct configuring *x, struct hashmap *seen, const st
     }
 }
 
-static int by_name(const void *a, const void *b) {
-    const struct create_topics_request_creatable_topic *x = a, *y = b;
-    return kstr_compare(x->name, y->name);
-}
-
 static void find_missing(struct configuring *x) {
     struct configured *c = x->c;
     struct hashmap seen;
@@ -426,7 +422,7 @@ static void find_missing(struct configuring *x) {
     }
     hashmap_free(&seen);
     if (stopped(x) || !c->missing_n) return;
-    qsort(c->missing, (size_t)c->missing_n, sizeof *c->missing, by_name);
+    sort_by(c->missing, c->missing_n, name);
     for (; names.n < c->missing_n; names.n++) names.list[names.n] = c->missing[names.n].name;
     set_status(x, STREAMS_MISSING_INTERNAL_TOPICS,
                with_names(x, "Internal topics are missing: ", &names, ""));

@@ -2,6 +2,8 @@
  * at maintenance. */
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/search.h"
+#include "base/sort.h"
 #include "services/connect/config/problems.h"
 #include "services/connect/connectors/iceberg/catalog/built_in.h"
 #include "services/connect/connectors/iceberg/catalog/rest.h"
@@ -49,16 +51,10 @@ static int commit_all(struct iceberg_sink *sink, struct connect_error *error) {
     return err;
 }
 
-static int compare_topic(const void *topic, const void *writer) {
-    return strcmp(topic, (*(struct iceberg_writer *const *)writer)->topic);
-}
-
 /* NULL: the topic has none. */
 static struct iceberg_writer *find_writer(const struct writers *writers, const char *topic) {
-    if (!writers->n) return NULL;
-    struct iceberg_writer *const *found =
-        bsearch(topic, writers->at, (size_t)writers->n, sizeof *writers->at, compare_topic);
-    return found ? *found : NULL;
+    int found = binary_search(i, writers->n, strcmp(writers->at[i]->topic, topic));
+    return found < 0 ? NULL : writers->at[found];
 }
 
 /* ---- records ---- */
@@ -209,10 +205,6 @@ static int check_whole_topics(const struct sink_position *positions, int n, stru
     return 0;
 }
 
-static int compare_position(const void *topic, const void *position) {
-    return strcmp(topic, ((const struct sink_position *)position)->topic);
-}
-
 /* Otherwise frequent rebalances would keep all records out, and a deleted topic would lose its last ones. It
  * is safe even if a topic has a new owner by now. */
 static int commit_leaving_topics(struct iceberg_sink *sink, const struct sink_position *positions, int n,
@@ -220,8 +212,7 @@ static int commit_leaving_topics(struct iceberg_sink *sink, const struct sink_po
     int err = 0;
     for (int i = 0; !err && i < sink->writers.n; i++) {
         struct iceberg_writer *writer = sink->writers.at[i];
-        if (!bsearch(writer->topic, positions, (size_t)n, sizeof *positions, compare_position))
-            err = commit_writer(sink, writer, error);
+        if (!sorted_find(positions, n, topic, writer->topic)) err = commit_writer(sink, writer, error);
     }
     return err;
 }

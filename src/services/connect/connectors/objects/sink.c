@@ -20,6 +20,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "services/connect/connectors/objects/target.h"
 #include "services/connect/connectors/objects/writer.h"
 
@@ -185,17 +186,10 @@ static int limit_buffer(struct object_sink *sink, struct connect_error *error) {
 
 /* ---- records ---- */
 
-static int compare_partitions(const void *left, const void *right) {
-    const struct partition *a = left, *b = right;
-    int order = strcmp(a->topic, b->topic);
-    return order ? order : (a->number > b->number) - (a->number < b->number);
-}
-
 static struct partition *find_partition(struct object_sink *sink, const struct connect_origin *origin) {
-    struct partition wanted = {(char *)origin->topic, origin->partition};
     ASSERT(sink->partitions.n);
-    struct partition *found =
-        bsearch(&wanted, sink->partitions.at, (size_t)sink->partitions.n, sizeof wanted, compare_partitions);
+    struct partition *found = sorted_find_two(sink->partitions.at, sink->partitions.n, topic, origin->topic,
+                                              number, origin->partition);
     ASSERT(found);
     return found;
 }
@@ -352,7 +346,7 @@ int object_sink_assign(void *instance, const struct sink_position *positions, in
                                partition.intent.first == position->offset;
         vec_push(&sink->partitions, partition);
     }
-    if (n) qsort(sink->partitions.at, (size_t)n, sizeof *sink->partitions.at, compare_partitions);
+    sort_by_two(sink->partitions.at, n, topic, number);
     return 0;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/charset.h"
 #include "base/number.h"
+#include "base/sort.h"
 #include "base/time/calendar.h"
 #include "services/connect/connectors/parquet/process.h"
 #include "services/sql/tables/members.h"
@@ -65,10 +66,6 @@ bool parquet_is_name(struct kstr name) {
            parquet_is_utf8(name);
 }
 
-static int compare_keys(const void *a, const void *b) {
-    return kstr_compare(*(const struct kstr *)a, *(const struct kstr *)b);
-}
-
 int parquet_check_map_keys(const struct connect_value *map, struct connect_error *error) {
     size_t n = (size_t)map->n / 2;
     struct kstr *keys = malloc((n + 1) * sizeof *keys);
@@ -79,7 +76,7 @@ int parquet_check_map_keys(const struct connect_value *map, struct connect_error
         keys[i] = map->items[2 * i].text;
         is_valid = map->items[2 * i].type == CONNECT_STRING && parquet_is_utf8(keys[i]);
     }
-    if (is_valid) qsort(keys, n, sizeof *keys, compare_keys);
+    if (is_valid) sort_values(keys, n);
     for (size_t i = 1; is_valid && i < n; i++) is_valid = !kstr_equal(keys[i - 1], keys[i]);
     free(keys);
 

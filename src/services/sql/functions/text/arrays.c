@@ -4,8 +4,8 @@
  * Items are compared by their keys: bytes that are equal if the items are. */
 #include <inttypes.h>
 #include <math.h>
-#include <stdlib.h>
 
+#include "base/sort.h"
 #include "services/sql/functions/lists.h"
 #include "services/sql/functions/numbers.h"
 #include "services/sql/functions/text/text.h"
@@ -15,7 +15,7 @@ static int32_t length_of(const struct sql_value *array) { return array->is_null 
 
 static uint32_t item_type(const struct sql_call *call) { return sql_type_by_oid(call->types[0])->element; }
 
-static int64_t lower_bound(const struct sql_call *call) {
+static int64_t first_subscript(const struct sql_call *call) {
     return call->types[0] != SQL_INT2VECTOR && call->types[0] != SQL_OIDVECTOR;
 }
 
@@ -44,12 +44,13 @@ static int array_length(struct sql_call *call, const struct sql_value *arguments
 }
 
 static int array_lower(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
-    *result = (struct sql_value){.integer = lower_bound(call), .is_null = !has_dimension(call, arguments)};
+    *result =
+        (struct sql_value){.integer = first_subscript(call), .is_null = !has_dimension(call, arguments)};
     return 0;
 }
 
 static int array_upper(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
-    result->integer = lower_bound(call) + arguments[0].array.n - 1;
+    result->integer = first_subscript(call) + arguments[0].array.n - 1;
     result->is_null = !has_dimension(call, arguments);
     return 0;
 }
@@ -63,7 +64,7 @@ static int array_dims(struct sql_call *call, const struct sql_value *arguments, 
     result->is_null = !has_dimension(call, arguments);
     if (result->is_null) return 0;
 
-    int64_t lower = lower_bound(call), upper = lower + arguments[0].array.n - 1;
+    int64_t lower = first_subscript(call), upper = lower + arguments[0].array.n - 1;
     result->text = kstr_of(arena_printf(call->arena, "[%" PRId64 ":%" PRId64 "]", lower, upper));
     return result->text.s ? 0 : sql_fail_memory(call->error);
 }
@@ -76,7 +77,7 @@ static int generate_subscripts(struct sql_call *call, const struct sql_value *ar
     if (!items) return OE_INVALID;
 
     for (int32_t i = 0; i < n; i++)
-        items[is_reversed ? n - 1 - i : i] = (struct sql_value){.integer = lower_bound(call) + i};
+        items[is_reversed ? n - 1 - i : i] = (struct sql_value){.integer = first_subscript(call) + i};
     return 0;
 }
 
@@ -247,7 +248,7 @@ static int array_position(struct sql_call *call, const struct sql_value *argumen
     struct sql_items positions = {0};
     int err = find_positions(call, arguments, &positions);
     for (int32_t i = 0; i < positions.n && result->is_null; i++) {
-        int64_t subscript = positions.at[i].integer - 1 + lower_bound(call);
+        int64_t subscript = positions.at[i].integer - 1 + first_subscript(call);
         if (call->arguments_n == 2 || subscript >= arguments[2].integer)
             *result = (struct sql_value){.integer = subscript};
     }
@@ -261,7 +262,7 @@ static int array_positions(struct sql_call *call, const struct sql_value *argume
 
     struct sql_items positions = {0};
     int err = find_positions(call, arguments, &positions);
-    for (int32_t i = 0; i < positions.n; i++) positions.at[i].integer += lower_bound(call) - 1;
+    for (int32_t i = 0; i < positions.n; i++) positions.at[i].integer += first_subscript(call) - 1;
     *result = sql_items_value(positions);
     return err;
 }
@@ -289,10 +290,6 @@ static int replace_items(struct sql_call *call, const struct sql_value *argument
     return 0;
 }
 
-static int by_bytes(const void *a, const void *b) {
-    return kstr_compare(*(const struct kstr *)a, *(const struct kstr *)b);
-}
-
 /* How many of the wanted items the array has. It has no null one. */
 static int count_common(struct sql_call *call, const struct sql_value *array, const struct sql_value *wanted,
                         int32_t *count) {
@@ -302,11 +299,9 @@ static int count_common(struct sql_call *call, const struct sql_value *array, co
     if (!err) err = make_keys(call, wanted->array.items, wanted->array.n, &wanted_keys);
     if (err) return err;
 
-    qsort(keys, (size_t)array->array.n, sizeof *keys, by_bytes);
+    sort_values(keys, array->array.n);
     for (int32_t i = 0; i < wanted->array.n; i++)
-        if (wanted_keys[i].len >= 0 &&
-            bsearch(&wanted_keys[i], keys, (size_t)array->array.n, sizeof *keys, by_bytes))
-            ++*count;
+        if (wanted_keys[i].len >= 0 && sorted_find_value(keys, array->array.n, wanted_keys[i])) ++*count;
     return 0;
 }
 

@@ -1,8 +1,7 @@
 /* The abbreviations of time zones that PostgreSQL knows by default. They mean an offset, whatever the date:
  * CET is +01 in summer too. Only those whose offset has changed over the years are looked up in a zone. */
+#include "base/sort.h"
 #include "services/sql/values/time/local.h"
-
-#include <stdlib.h>
 
 struct abbreviation {
     char name[8];
@@ -55,13 +54,9 @@ static const struct abbreviation abbreviations[] = {
 };
 // clang-format on
 
-static int compare_name(const void *name, const void *row) {
-    return strcmp(name, ((const struct abbreviation *)row)->name);
-}
-
 bool sql_zone_abbreviation(const char *name, struct sql_zone_spec *spec) {
     size_t n = sizeof abbreviations / sizeof *abbreviations;
-    const struct abbreviation *row = bsearch(name, abbreviations, n, sizeof *abbreviations, compare_name);
+    const struct abbreviation *row = sorted_find(abbreviations, n, name, name);
     if (!row) return false;
 
     if (!row->zone) {

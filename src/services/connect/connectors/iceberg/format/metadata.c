@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/sort.h"
 
 /* These leave room for what a commit adds. */
 #define LONG_MOST (INT64_MAX / 2)
@@ -61,11 +62,6 @@ static bool read_spec(const struct jvalue *json, struct iceberg_spec *spec) {
     return true;
 }
 
-static int compare_snapshots(const void *left, const void *right) {
-    const struct iceberg_snapshot *a = left, *b = right;
-    return (a->id > b->id) - (a->id < b->id);
-}
-
 static bool read_snapshots(struct iceberg_metadata *metadata) {
     const struct jvalue *list = jvalue_get(metadata->json, "snapshots");
     uint32_t n = jvalue_count(list);
@@ -85,7 +81,7 @@ static bool read_snapshots(struct iceberg_metadata *metadata) {
             return false;
         metadata->snapshots[metadata->snapshots_n++] = snapshot;
     }
-    qsort(metadata->snapshots, n, sizeof *metadata->snapshots, compare_snapshots);
+    sort_by(metadata->snapshots, n, id);
 
     /* A commit on top of the wrong snapshot would drop rows, so the two places must agree. */
     const struct jvalue *branch = jvalue_get(jvalue_get(metadata->json, "refs"), "main");
@@ -147,9 +143,7 @@ void iceberg_metadata_free(struct iceberg_metadata *metadata) {
 
 const struct iceberg_snapshot *iceberg_metadata_snapshot(const struct iceberg_metadata *metadata,
                                                          int64_t id) {
-    struct iceberg_snapshot wanted = {.id = id};
-    return bsearch(&wanted, metadata->snapshots, (size_t)metadata->snapshots_n, sizeof wanted,
-                   compare_snapshots);
+    return sorted_find(metadata->snapshots, metadata->snapshots_n, id, id);
 }
 
 bool iceberg_metadata_descends_from(const struct iceberg_metadata *metadata, int64_t id) {

@@ -8,6 +8,7 @@
  * Each commit rewrites the list of all snapshots. So unless the table sets that age, rule 1 covers only a
  * bounded number of them, however short the commit interval is. */
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "services/connect/connectors/iceberg/maintenance/garbage.h"
 #include "services/connect/connectors/iceberg/maintenance/maintenance.h"
 #include "services/connect/connectors/iceberg/table/workspace.h"
@@ -75,11 +76,6 @@ static void apply_rules(struct retention *retention) {
         keep_ref(retention, &ref->value);
 }
 
-static int compare_sequences(const void *left, const void *right) {
-    const struct iceberg_snapshot *a = left, *b = right;
-    return (a->sequence > b->sequence) - (a->sequence < b->sequence);
-}
-
 /* Lists them from the oldest on, and returns their number. They outlive the version, and so have no JSON. */
 static int find_expired(const struct iceberg_metadata *metadata, struct arena *arena,
                         struct iceberg_snapshot **out) {
@@ -94,7 +90,7 @@ static int find_expired(const struct iceberg_metadata *metadata, struct arena *a
         expired[n].manifest_list = arena_printf(arena, "%s", expired[n].manifest_list);
         expired[n++].json = NULL;
     }
-    qsort(expired, n, sizeof *expired, compare_sequences);
+    sort_by(expired, n, sequence);
     *out = expired;
     return (int)n;
 }
