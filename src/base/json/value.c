@@ -6,19 +6,13 @@
 
 #include "base/json/decimal.h"
 #include "base/number.h"
+#include "base/search.h"
 
 const struct jmember *jvalue_member(const struct jvalue *object, const struct jvalue *name) {
     if (!object || object->kind != J_OBJECT) return NULL;
-    for (uint32_t low = 0, high = object->len; low < high;) {
-        uint32_t middle = (low + high) / 2;
-        int order = jvalue_order(name, &object->members[middle].name);
-        if (!order) return &object->members[middle];
-        if (order < 0)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return NULL;
+
+    int64_t found = binary_search(i, (int64_t)object->len, jvalue_order(&object->members[i].name, name));
+    return found < 0 ? NULL : &object->members[found];
 }
 
 const struct jvalue *jvalue_get(const struct jvalue *object, const char *name) {

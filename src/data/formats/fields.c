@@ -3,22 +3,16 @@
 #include "data/formats/fields.h"
 
 #include "base/err.h"
+#include "base/search.h"
 #include "data/formats/format.h"
 
 enum { TREE_DEPTH_MAX = 4 * DATA_DEPTH_MAX }; /* a nested value may take several levels as JSON */
 
 /* Where the name is, or would be. */
 static int place_of(const struct field_set *set, const struct jvalue *name, bool *found) {
-    int low = 0, high = set->n;
-    while (low < high) {
-        int middle = low + (high - low) / 2;
-        if (jvalue_order(&set->at[middle], name) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *found = low < set->n && !jvalue_order(&set->at[low], name);
-    return low;
+    int place = lower_bound(i, set->n, jvalue_order(&set->at[i], name) < 0);
+    *found = place < set->n && !jvalue_order(&set->at[place], name);
+    return place;
 }
 
 void field_set_add(struct field_set *set, const char *name, size_t len) {

@@ -30,6 +30,7 @@
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "base/pmap.h"
+#include "base/search.h"
 #include "base/sort.h"
 #include "base/vec.h"
 #include "data/subjects/records.h"
@@ -238,15 +239,7 @@ static const struct entry *context_of(const struct registry *r, const char *subj
 
 /* Where the version is, or would be. */
 static uint32_t place_of(const struct entry *subject, int32_t version) {
-    uint32_t low = 0, high = subject->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (subject->versions[middle]->number < version)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(i, subject->count, subject->versions[i]->number < version);
 }
 
 const struct registry_version *registry_version(const struct registry *r, const char *subject,

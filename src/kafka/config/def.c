@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/real_text.h"
+#include "base/search.h"
 #include "base/strbuf.h"
 #include "config_rows.h"
 #include "kafka/config/quorum.h"
@@ -35,16 +36,7 @@ const struct config_def *client_metrics_def(enum mcfg_id id) {
 }
 
 static int find(const struct config_def *defs, int n, const char *name) {
-    int low = 0, high = n - 1;
-    while (low <= high) {
-        int middle = (low + high) / 2, order = strcmp(name, defs[middle].name);
-        if (order == 0) return middle;
-        if (order < 0)
-            high = middle - 1;
-        else
-            low = middle + 1;
-    }
-    return -1;
+    return binary_search(i, n, strcmp(defs[i].name, name));
 }
 
 int config_find(const char *name) { return find(cfg_defs, CFG_COUNT, name); }

@@ -1,6 +1,7 @@
 /* One layer of a configuration: pairs sorted by name, and how one layer overrides another. */
 #include <string.h>
 
+#include "base/search.h"
 #include "base/sort.h"
 #include "kafka/config/internal.h"
 #include "kafka/config/text.h"
@@ -25,17 +26,8 @@ struct config_layer config_layer_make(struct arena *a, const struct config_pair 
 }
 
 const char *config_layer_get(struct config_layer layer, const char *name) {
-    int32_t low = 0, high = layer.n - 1;
-    while (low <= high) {
-        int32_t middle = (low + high) / 2;
-        int order = strcmp(name, layer.pairs[middle].name);
-        if (order == 0) return layer.pairs[middle].value;
-        if (order < 0)
-            high = middle - 1;
-        else
-            low = middle + 1;
-    }
-    return NULL;
+    int32_t found = binary_search(i, layer.n, strcmp(layer.pairs[i].name, name));
+    return found < 0 ? NULL : layer.pairs[found].value;
 }
 
 /* Is `name` the same as, or a synonym of, some name in the layer? */

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "base/search.h"
+
 unsigned type_of(const struct jvalue *v) {
     static const uint8_t types[] = {T_NULL, T_BOOLEAN, T_BOOLEAN, T_FRACTION, T_STRING, T_ARRAY, T_OBJECT};
     if (v->kind != J_NUMBER) return types[v->kind];
@@ -41,16 +43,8 @@ bool bound_holds(enum bound b, const struct decimal *limit, const struct decimal
 }
 
 const struct node *entries_find(const struct entries *e, const struct jvalue *name) {
-    const struct entry *from = e->at;
-    for (uint32_t n = e->n; n; n /= 2) {
-        const struct entry *middle = from + n / 2;
-        int order = jvalue_order(name, middle->name);
-        if (!order) return middle->node;
-        if (order < 0) continue;
-        from = middle + 1;
-        n--;
-    }
-    return NULL;
+    int64_t found = binary_search(i, (int64_t)e->n, jvalue_order(e->at[i].name, name));
+    return found < 0 ? NULL : e->at[found].node;
 }
 
 const struct jvalue *node_dependencies(const struct node *n) {

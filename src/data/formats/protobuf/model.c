@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/search.h"
 #include "data/formats/format.h"
 
 const char *pb_type_name(enum pb_type type) {
@@ -47,15 +48,8 @@ int pb_ranges_by_start(const void *a, const void *b) {
 
 /* The first item that is equal to `like`. */
 static void *find(const struct pb_list *sorted, const void *like, int (*order)(const void *, const void *)) {
-    int32_t low = 0, high = sorted->count;
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        if (order(&sorted->at[middle], &like) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < sorted->count && !order(&sorted->at[low], &like) ? sorted->at[low] : NULL;
+    int32_t first = lower_bound(i, sorted->count, order(&sorted->at[i], &like) < 0);
+    return first < sorted->count && !order(&sorted->at[first], &like) ? sorted->at[first] : NULL;
 }
 
 void *pb_find_name(const struct pb_list *sorted, const char *name) { return find(sorted, &name, pb_by_name); }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/number.h"
+#include "base/search.h"
 #include "base/time/calendar.h"
 #include "data/formats/protobuf/items.h"
 #include "data/formats/protobuf/scalar.h"
@@ -323,17 +324,9 @@ static int read_single(const struct protobuf_reader *reader, const struct pb_fie
 
 /* `all` is sorted by number. */
 static struct pb_items find_items(struct pb_items all, const struct pb_field *field) {
-    size_t low = 0, high = all.count;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (all.at[middle].field->number < field->number)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    if (low == all.count) return (struct pb_items){0};
-    return pb_items_take(&(struct pb_items){all.at + low, all.count - low}, field);
+    size_t first = lower_bound(i, all.count, all.at[i].field->number < field->number);
+    if (first == all.count) return (struct pb_items){0};
+    return pb_items_take(&(struct pb_items){all.at + first, all.count - first}, field);
 }
 
 static int read_field(const struct protobuf_reader *reader, const struct pb_field *field,

@@ -5,6 +5,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/number.h"
+#include "base/search.h"
 #include "base/sort.h"
 #include "client/state/log.h"
 #include "services/console/api/message_query.h"
@@ -134,17 +135,11 @@ bool replayed_has(const struct replayed *replayed, struct replayed_range letter)
     int64_t offset = letter.first;
 
     /* Finds the first range that begins after the letter. */
-    int low = 0, high = replayed->ranges_n;
-    while (low < high) {
-        int middle = low + (high - low) / 2;
-        const struct replayed_range *range = &ranges[middle];
-        if (range->partition < partition || (range->partition == partition && range->first <= offset))
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    int after = lower_bound(i, replayed->ranges_n,
+                            ranges[i].partition < partition ||
+                                (ranges[i].partition == partition && ranges[i].first <= offset));
 
-    for (int i = low - 1; i >= 0 && ranges[i].partition == partition && ranges[i].reach >= offset; i--)
+    for (int i = after - 1; i >= 0 && ranges[i].partition == partition && ranges[i].reach >= offset; i--)
         if (ranges[i].last >= offset && ranges[i].leader_epoch == letter.leader_epoch &&
             ranges[i].newest_ms >= letter.newest_ms)
             return true;

@@ -1,6 +1,7 @@
 #include "services/sql/continuous/windows.h"
 
 #include "base/io/clock.h"
+#include "base/search.h"
 #include "services/sql/values/time/calendar.h"
 #include "services/sql/values/zone.h"
 
@@ -110,15 +111,7 @@ bool sql_windows_match(const struct sql_windows *windows, const struct sql_windo
 /* ---- panes ---- */
 
 int sql_panes_find(const struct sql_panes *panes, int64_t us) {
-    int low = 0, high = panes->n;
-    while (low < high) {
-        int middle = low + (high - low) / 2;
-        if (panes->at[middle].span.last_us < us)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(i, panes->n, panes->at[i].span.last_us < us);
 }
 
 void sql_panes_add(struct sql_panes *panes, struct sql_span span, int64_t offset, int most) {

@@ -1,5 +1,7 @@
 #include "services/sql/values/type.h"
 
+#include "base/search.h"
+
 static const struct sql_type_info types[] = {
     {SQL_BOOL, "bool", SQL_STORE_BOOL, 1, 'B', true, 0, 1000, "boolean"},
     {SQL_BYTEA, "bytea", SQL_STORE_BYTES, -1, 'U', false, 0, 1001, "bytea"},
@@ -83,17 +85,8 @@ const struct sql_type_info *sql_types(int *count) {
 }
 
 const struct sql_type_info *sql_type_by_oid(uint32_t oid) {
-    int low = 0, high = TYPES_N;
-    while (low < high) {
-        int middle = (low + high) / 2;
-        if (types[middle].oid == oid) return &types[middle];
-
-        if (types[middle].oid < oid)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return NULL;
+    int found = binary_search(i, (int)TYPES_N, (types[i].oid > oid) - (types[i].oid < oid));
+    return found < 0 ? NULL : &types[found];
 }
 
 const struct sql_type_info *sql_type_by_name(struct kstr name) {

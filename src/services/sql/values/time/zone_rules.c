@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/bytes.h"
+#include "base/search.h"
 #include "services/sql/values/time/calendar.h"
 
 /* ---- POSIX rules ---- */
@@ -234,16 +235,7 @@ void sql_zone_rules_free(struct sql_zone_rules *rules) {
 
 /* How many transitions are at or before the time. */
 static int count_passed(const struct sql_zone_rules *rules, int64_t time) {
-    int low = 0, high = rules->transitions_n;
-
-    while (low < high) {
-        int middle = (low + high) / 2;
-        if (rules->times[middle] <= time)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(i, rules->transitions_n, rules->times[i] <= time);
 }
 
 struct sql_period sql_zone_rules_period(const struct sql_zone_rules *rules, int64_t time) {
