@@ -9,6 +9,7 @@
 #include "base/io/sim/sim_host.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/prefix.h"
 #include "base/random.h"
 #include "base/vec.h"
 #include "node/cluster/log/promises.h"
@@ -176,14 +177,10 @@ static const struct {
              {"it is removed", remove_it, remove_it, HARM_ERASES},
              {"an older version is put back", put_older_file_back, put_older_folder_back, HARM_MAY_MISLEAD}};
 
-static bool ends_with(const char *s, const char *end) {
-    return strlen(s) >= strlen(end) && !strcmp(s + strlen(s) - strlen(end), end);
-}
-
 static struct vote_harms with_harm(struct vote_harms votes, const char *path, enum harm_effect effect) {
-    bool is_state = ends_with(path, "/quorum-state") || ends_with(path, "/__cluster_metadata-0");
+    bool is_state = str_ends_with(path, "/quorum-state") || str_ends_with(path, "/__cluster_metadata-0");
     if (is_state && effect > votes.state) votes.state = effect;
-    if (ends_with(path, "/" PROMISES_FILE) && effect > votes.promises) votes.promises = effect;
+    if (str_ends_with(path, "/" PROMISES_FILE) && effect > votes.promises) votes.promises = effect;
     return votes;
 }
 
@@ -196,13 +193,13 @@ static bool harm_entry(struct member *m, struct random *random, const struct ent
     if (!can_be_noticed(with_harm(*votes, e->path, HARM_ERASES))) return false;
 
     struct target t = {.m = m, .random = random, .path = e->path};
-    t.under_cache = sim_host_runs(m->host) && ends_with(e->path, ".log");
+    t.under_cache = sim_host_runs(m->host) && str_ends_with(e->path, ".log");
     t.bytes = sim_disk_bytes(m->disk, e->path, &t.size);
     for (t.used = t.size; t.used > BLOCK && !t.bytes[t.used - 1];) t.used--;
 
     *harm = (struct harm){.identity_size = t.size};
     memcpy(harm->path, e->path, sizeof harm->path);
-    if (ends_with(e->path, "/meta.properties") && t.size)
+    if (str_ends_with(e->path, "/meta.properties") && t.size)
         harm->identity = memcpy(xmalloc(t.size), t.bytes, t.size);
 
     /* Anything can be removed, so this ends. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/prefix.h"
 #include "cli/disk/log.h"
 
 enum { WINDOW = 1 << 20 };
@@ -11,11 +12,6 @@ enum { WINDOW = 1 << 20 };
 const char *log_base_name(const char *path) {
     const char *slash = strrchr(path, '/');
     return slash ? slash + 1 : path;
-}
-
-static bool ends_with(const char *s, const char *end) {
-    size_t n = strlen(s), m = strlen(end);
-    return n >= m && !strcmp(s + n - m, end);
 }
 
 enum log_kind log_kind_of(const char *path) {
@@ -39,7 +35,7 @@ enum log_kind log_kind_of(const char *path) {
         {"quorum-state", LOG_TEXT},
     };
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-        if (ends_with(path, kinds[i].end)) return kinds[i].kind;
+        if (str_ends_with(path, kinds[i].end)) return kinds[i].kind;
     return LOG_UNKNOWN;
 }
 

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "base/prefix.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
 #include "kafka/wire/kerr.h"
@@ -61,22 +62,17 @@ static bool choose(struct tool_run *r, struct group_view *g) {
 
 /* ---- internal topics ---- */
 
-static bool ends_with(struct kstr s, const char *end) {
-    size_t n = strlen(end);
-    return (size_t)s.len >= n && !memcmp(s.s + s.len - n, end, n);
-}
-
 /* Matches "…-KTABLE-FK-JOIN-SUBSCRIPTION-REGISTRATION-0000000006-topic" and the same with RESPONSE. */
 static bool is_subscription(struct kstr s) {
     static const char *const middles[] = {"-KTABLE-FK-JOIN-SUBSCRIPTION-REGISTRATION",
                                           "-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE"};
-    if (!ends_with(s, "-topic")) return false;
+    if (!kstr_ends_with(s, "-topic")) return false;
     int32_t at = s.len - (int32_t)strlen("-topic"), digits = at;
     while (digits > 0 && isdigit((unsigned char)s.s[digits - 1])) digits--;
     if (digits == at || digits == 0 || s.s[digits - 1] != '-') return false;
     struct kstr front = {s.s, digits - 1};
     for (int i = 0; i < 2; i++)
-        if (ends_with(front, middles[i]) && (size_t)front.len > strlen(middles[i])) return true;
+        if (kstr_ends_with(front, middles[i]) && (size_t)front.len > strlen(middles[i])) return true;
     return false;
 }
 
@@ -84,9 +80,9 @@ bool streams_groups_is_internal(struct kstr topic, struct kstr group) {
     if (topic.len <= group.len || memcmp(topic.s, group.s, (size_t)group.len) != 0 ||
         topic.s[group.len] != '-')
         return false;
-    return ends_with(topic, "-changelog") || ends_with(topic, "-repartition") ||
-           ends_with(topic, "-subscription-registration-topic") ||
-           ends_with(topic, "-subscription-response-topic") || is_subscription(topic);
+    return kstr_ends_with(topic, "-changelog") || kstr_ends_with(topic, "-repartition") ||
+           kstr_ends_with(topic, "-subscription-registration-topic") ||
+           kstr_ends_with(topic, "-subscription-response-topic") || is_subscription(topic);
 }
 
 struct topics {

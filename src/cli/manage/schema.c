@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/charset.h"
+#include "base/prefix.h"
 #include "base/vec.h"
 #include "cli/cli.h"
 #include "cli/command.h"
@@ -148,10 +149,6 @@ static int get(struct registry_api *l) {
 
 /* ---- register and check ---- */
 
-static bool ends_with(const char *text, const char *end) {
-    return strlen(text) >= strlen(end) && !strcmp(text + strlen(text) - strlen(end), end);
-}
-
 static bool has_any(const struct jvalue *object, const char *const *names) {
     while (*names && !jvalue_get(object, *names)) names++;
     return *names != NULL;
@@ -177,12 +174,12 @@ static enum schema_type type_of(struct registry_api *l, const char *path, const 
     const char *given = cli_get(l->c, "type");
     if (given)
         return !strcmp(given, "avro") ? SCHEMA_AVRO : !strcmp(given, "json") ? SCHEMA_JSON : SCHEMA_PROTOBUF;
-    if (ends_with(path, ".avsc")) return SCHEMA_AVRO;
-    if (ends_with(path, ".proto")) return SCHEMA_PROTOBUF;
+    if (str_ends_with(path, ".avsc")) return SCHEMA_AVRO;
+    if (str_ends_with(path, ".proto")) return SCHEMA_PROTOBUF;
     if (is_json_schema(jvalue_load(text, strlen(text), (struct jvalue_rules){0}, &l->results, NULL)))
         return SCHEMA_JSON;
-    return ends_with(path, ".json") || strchr("{[\"", text[strspn(text, " \t\r\n")]) ? SCHEMA_AVRO
-                                                                                     : SCHEMA_PROTOBUF;
+    return str_ends_with(path, ".json") || strchr("{[\"", text[strspn(text, " \t\r\n")]) ? SCHEMA_AVRO
+                                                                                         : SCHEMA_PROTOBUF;
 }
 
 /* Adds each --reference NAME=SUBJECT[@VERSION]. */

@@ -4,14 +4,7 @@
 #include <strings.h>
 
 #include "base/assert.h"
-
-static bool skip(struct kstr *rest, const char *prefix) {
-    int32_t len = (int32_t)strlen(prefix);
-    if (rest->len < len || memcmp(rest->s, prefix, (size_t)len) != 0) return false;
-
-    *rest = (struct kstr){rest->s + len, rest->len - len};
-    return true;
-}
+#include "base/prefix.h"
 
 static void append(struct sheet_number *number, char c) {
     ASSERT(number->len + 1 < (int)sizeof number->json); /* only the zero before ".5" is not in the cell */
@@ -31,7 +24,7 @@ static bool take_groups(struct kstr *rest, char mark, struct sheet_number *numbe
     const char *separators[] = {mark == '.' ? "," : ".", " ", "'", "\u00a0", "\u202f", "\u2019"};
 
     for (size_t i = 0; i < sizeof separators / sizeof *separators && !number->has_groups; i++) {
-        while (skip(rest, separators[i])) {
+        while (kstr_skip(rest, separators[i])) {
             if (take_digits(rest, number) != 3) return false;
             number->has_groups = true;
         }
@@ -40,12 +33,12 @@ static bool take_groups(struct kstr *rest, char mark, struct sheet_number *numbe
 }
 
 static bool take_exponent(struct kstr *rest, struct sheet_number *number) {
-    if (!skip(rest, "e") && !skip(rest, "E")) return true;
+    if (!kstr_skip(rest, "e") && !kstr_skip(rest, "E")) return true;
 
     append(number, 'e');
-    if (skip(rest, "-"))
+    if (kstr_skip(rest, "-"))
         append(number, '-');
-    else if (!skip(rest, "+") && !number->has_fraction)
+    else if (!kstr_skip(rest, "+") && !number->has_fraction)
         number->may_be_code = true;
 
     int digits = take_digits(rest, number);
@@ -57,16 +50,16 @@ bool sheet_number_parse(struct kstr text, char mark, struct sheet_number *number
     number->has_groups = number->may_be_code = false;
     if (text.len > SHEET_NUMBER_MAX) return false;
 
-    bool has_plus = skip(&text, "+");
-    if (!has_plus && (skip(&text, "-") || skip(&text, "\u2212"))) append(number, '-');
+    bool has_plus = kstr_skip(&text, "+");
+    if (!has_plus && (kstr_skip(&text, "-") || kstr_skip(&text, "\u2212"))) append(number, '-');
 
     int zeros = 0;
-    while (skip(&text, "0")) zeros++;
+    while (kstr_skip(&text, "0")) zeros++;
     int digits = take_digits(&text, number);
     if (!digits) append(number, '0');
     if (!zeros && digits && digits <= 3 && !take_groups(&text, mark, number)) return false;
 
-    number->has_fraction = skip(&text, (char[]){mark, 0});
+    number->has_fraction = kstr_skip(&text, (char[]){mark, 0});
     if (number->has_fraction) append(number, '.');
     if (number->has_fraction ? !take_digits(&text, number) : !zeros && !digits) return false;
 
@@ -75,7 +68,7 @@ bool sheet_number_parse(struct kstr text, char mark, struct sheet_number *number
 }
 
 struct kstr sheet_cell_trim(struct kstr text) {
-    while (skip(&text, " ") || skip(&text, "\t")) continue;
+    while (kstr_skip(&text, " ") || kstr_skip(&text, "\t")) continue;
     while (text.len && (text.s[text.len - 1] == ' ' || text.s[text.len - 1] == '\t')) text.len--;
     return text;
 }

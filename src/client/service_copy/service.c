@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "base/prefix.h"
 
 enum { NAME_MAX_BYTES = 32000 /* so that a group's name fits a request */, TEXT_MAX = 1 << 30 };
 
@@ -12,10 +13,6 @@ static const char *const state_names[] = {"running", "paused", "stopped"};
 
 const char *service_kind_name(enum service_kind kind) { return kind_names[kind]; }
 const char *service_state_name(enum service_state state) { return state_names[state]; }
-
-static bool begins_with(const char *text, const char *prefix) {
-    return !strncmp(text, prefix, strlen(prefix));
-}
 
 /* ---- the list ---- */
 
@@ -174,7 +171,7 @@ void services_select(struct service_list *services, const struct service_selecti
         if (service_is_selected(service, selection)) {
             services->at[kept++] = *service;
         } else if (service->kind == SERVICE_CONNECTOR || service->kind == SERVICE_QUERY ||
-                   (service->kind == SERVICE_DEFINITION && begins_with(service->name, DEFINITION_VIEW))) {
+                   (service->kind == SERVICE_DEFINITION && str_begins_with(service->name, DEFINITION_VIEW))) {
             const char *topic = first_uncopied_topic(service, selection);
             services->at[kept++] = (struct service_copy){
                 .kind = SERVICE_MISSING,
@@ -307,10 +304,11 @@ static bool parse_offsets(struct service_list *services, const struct service_co
 static bool is_consistent(struct service_list *services, const struct service_copy *service) {
     if (service->kind == SERVICE_SHARE) return service->topics.n == 1 && strchr(service->name, '/');
     if (service->kind == SERVICE_ALERT)
-        return begins_with(service->name, "rule/") || begins_with(service->name, "silence/");
+        return str_begins_with(service->name, "rule/") || str_begins_with(service->name, "silence/");
     if (service->kind == SERVICE_DEFINITION)
-        return begins_with(service->name, DEFINITION_SCHEMA) || begins_with(service->name, DEFINITION_VIEW) ||
-               (begins_with(service->name, DEFINITION_TABLE) && service->topics.n == 1);
+        return str_begins_with(service->name, DEFINITION_SCHEMA) ||
+               str_begins_with(service->name, DEFINITION_VIEW) ||
+               (str_begins_with(service->name, DEFINITION_TABLE) && service->topics.n == 1);
     if (service->kind != SERVICE_QUERY) return true;
 
     const struct jvalue *body = services_parse_json(services, kstr_of(service->text));

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/arena.h"
+#include "base/prefix.h"
 #include "base/quantity.h"
 #include "base/time/duration.h"
 
@@ -23,11 +24,6 @@ static const struct quantity_unit size_units[] = {{"b byte bytes", 1},
                                                   {"tb", 1000000000000},
                                                   {0}};
 
-static bool ends_with(struct kstr text, const char *suffix) {
-    int32_t n = (int32_t)strlen(suffix);
-    return text.len >= n && !memcmp(text.s + text.len - n, suffix, (size_t)n);
-}
-
 /* As for Java's String.trim, and so for brokers: also the CR that a script with CRLF passes on. */
 static bool is_blank(char c) { return (unsigned char)c <= ' '; }
 
@@ -44,10 +40,10 @@ static bool copy_trimmed(struct kstr value, char text[TEXT_MAX]) {
 
 struct kstr units_resolve(struct arena *arena, struct kstr key, struct kstr value) {
     char text[TEXT_MAX];
-    bool is_time = ends_with(key, ".ms");
-    if (!(is_time || ends_with(key, ".bytes")) || !copy_trimmed(value, text)) return value;
+    bool is_time = kstr_ends_with(key, ".ms");
+    if (!(is_time || kstr_ends_with(key, ".bytes")) || !copy_trimmed(value, text)) return value;
 
-    bool is_retention = ends_with(key, "retention.ms") || ends_with(key, "retention.bytes");
+    bool is_retention = kstr_ends_with(key, "retention.ms") || kstr_ends_with(key, "retention.bytes");
     if (is_retention && (!strcasecmp(text, "forever") || !strcasecmp(text, "unlimited"))) return KSTR("-1");
 
     int64_t number;

@@ -2,13 +2,12 @@
 
 #include <string.h>
 
+#include "base/prefix.h"
 #include "base/utf8.h"
 
-static bool begins(const char *s, const char *with) { return !strncmp(s, with, strlen(with)); }
-
 size_t subject_context_len(const char *subject) {
-    if (begins(subject, ANY_CONTEXT)) return strlen(ANY_CONTEXT);
-    if (!begins(subject, ":.")) return 0;
+    if (str_begins_with(subject, ANY_CONTEXT)) return strlen(ANY_CONTEXT);
+    if (!str_begins_with(subject, ":.")) return 0;
     const char *end = strchr(subject + 2, ':');
     return end ? (size_t)(end + 1 - subject) : strlen(subject);
 }
@@ -18,7 +17,7 @@ const char *subject_qualify(struct arena *a, const char *subject, const char *pa
     if (!len)
         return arena_printf(a, "%.*s%s", parent ? (int)subject_context_len(parent) : 0, parent ?: "",
                             subject);
-    while (begins(subject, ":.:")) subject += strlen(":.:");
+    while (str_begins_with(subject, ":.:")) subject += strlen(":.:");
     if (!strcmp(subject, ":.")) subject = "";
     len = subject_context_len(subject);
     return arena_printf(a, "%s%s", subject, len && subject[len - 1] != ':' ? ":" : "");
@@ -26,8 +25,9 @@ const char *subject_qualify(struct arena *a, const char *subject, const char *pa
 
 bool subject_has_prefix(const char *subject, const char *prefix) {
     size_t len = subject_context_len(subject);
-    if (begins(prefix, ANY_CONTEXT)) return begins(subject + len, prefix + strlen(ANY_CONTEXT));
-    return len == subject_context_len(prefix) && begins(subject, prefix);
+    if (str_begins_with(prefix, ANY_CONTEXT))
+        return str_begins_with(subject + len, prefix + strlen(ANY_CONTEXT));
+    return len == subject_context_len(prefix) && str_begins_with(subject, prefix);
 }
 
 bool subject_is_printable(const char *text) {
@@ -43,9 +43,10 @@ bool subject_is_printable(const char *text) {
 bool subject_is_valid(const char *subject, bool for_settings) {
     const char *name = subject + subject_context_len(subject);
     size_t len = strlen(subject);
-    if (len > SUBJECT_MAX || !subject_is_printable(subject) || begins(subject, ANY_CONTEXT)) return false;
+    if (len > SUBJECT_MAX || !subject_is_printable(subject) || str_begins_with(subject, ANY_CONTEXT))
+        return false;
     if (!strcmp(name, "__GLOBAL") || !strcmp(name, "__EMPTY")) return false;
-    return for_settings || (*name && !begins(subject, GLOBAL_CONTEXT));
+    return for_settings || (*name && !str_begins_with(subject, GLOBAL_CONTEXT));
 }
 
 const char *subject_topic(const char *subject, size_t *len) {

@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/prefix.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
 #include "kafka/config/internal.h"
@@ -172,8 +173,6 @@ static int fill_in_ids(struct config *c, struct strbuf *error, const char **bad)
     return err;
 }
 
-static bool starts_with(const char *s, const char *prefix) { return !strncmp(s, prefix, strlen(prefix)); }
-
 /* The authorizer's own, which have an effect only with it. */
 static bool is_authorizers(const struct config *c, const char *name) {
     return *config_string(c, CFG_AUTHORIZER_CLASS_NAME) &&
@@ -181,7 +180,7 @@ static bool is_authorizers(const struct config *c, const char *name) {
 }
 
 int config_find_prefixed(const char *name) {
-    if (!starts_with(name, listener_prefix)) return -1;
+    if (!str_begins_with(name, listener_prefix)) return -1;
     const char *dot = strchr(name + sizeof listener_prefix - 1, '.');
     int id = dot ? config_find(dot + 1) : -1;
     if (dot && id < 0) dot = strchr(dot + 1, '.');
@@ -226,9 +225,9 @@ static void warn_unknown(const struct config *c) {
         if (config_is_unsupported(name)) LOG_WARN("config", "%s is not supported, and has no effect", name);
         if (id >= 0 && !config_def((enum cfg_id)id)->dynamic_only) continue;
         if (own_find(name) >= 0 || is_authorizers(c, name) || prefixed >= 0 ||
-            starts_with(name, "config.providers.") ||
-            starts_with(name, config_string(c, CFG_REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX)) ||
-            starts_with(name, config_string(c, CFG_REMOTE_LOG_METADATA_MANAGER_IMPL_PREFIX)))
+            str_begins_with(name, "config.providers.") ||
+            str_begins_with(name, config_string(c, CFG_REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX)) ||
+            str_begins_with(name, config_string(c, CFG_REMOTE_LOG_METADATA_MANAGER_IMPL_PREFIX)))
             continue;
         LOG_WARN("config", "%s is not a known configuration and has no effect", name);
     }
@@ -442,7 +441,7 @@ const char *config_listener_base(const char *name) {
     static const enum cfg_id with_mechanism[] = {CFG_SASL_JAAS_CONFIG, CFG_SASL_LOGIN_CALLBACK_HANDLER_CLASS,
                                                  CFG_SASL_LOGIN_CLASS, CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS,
                                                  CFG_CONNECTIONS_MAX_REAUTH_MS};
-    if (!starts_with(name, listener_prefix)) return NULL;
+    if (!str_begins_with(name, listener_prefix)) return NULL;
     const char *dot = strchr(name + sizeof listener_prefix - 1, '.');
     if (!dot) return NULL;
     size_t length = strlen(++dot);

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/number.h"
+#include "base/prefix.h"
 #include "base/search.h"
 #include "kafka/record/record.h"
 
@@ -161,14 +162,6 @@ struct kstr reader_position_format(const struct reader_position *position, char 
 }
 
 /* These take something from the front of the text. false: it does not begin with that. */
-static bool take_word(struct kstr *text, const char *word) {
-    int32_t len = (int32_t)strlen(word);
-    if (text->len < len || memcmp(text->s, word, (size_t)len) != 0) return false;
-
-    *text = (struct kstr){text->s + len, text->len - len};
-    return true;
-}
-
 static bool take_number(struct kstr *text, int64_t most, int64_t *number) {
     int32_t len = 0;
     while (len < text->len && text->s[len] >= '0' && text->s[len] <= '9') len++;
@@ -194,8 +187,8 @@ static bool take_hex(struct kstr *text, int digits_max, uint64_t *number) {
 static bool take_epoch(struct kstr *text, struct reader_position *position) {
     struct epoch_start last = reader_position_last_epoch(position), next;
     int64_t epoch;
-    bool is_whole = take_word(text, ":") && take_number(text, INT32_MAX, &epoch) && take_word(text, ".") &&
-                    take_number(text, position->offset - 1, &next.offset) && take_word(text, ".") &&
+    bool is_whole = kstr_skip(text, ":") && take_number(text, INT32_MAX, &epoch) && kstr_skip(text, ".") &&
+                    take_number(text, position->offset - 1, &next.offset) && kstr_skip(text, ".") &&
                     take_hex(text, 16, &next.tag);
     if (!is_whole || epoch <= last.epoch || next.offset <= last.offset) return false;
 
@@ -206,13 +199,13 @@ static bool take_epoch(struct kstr *text, struct reader_position *position) {
 
 bool reader_position_parse(struct reader_position *position, struct kstr text) {
     struct reader_position parsed = {.offset = 0};
-    if (!take_word(&text, "at:") || !take_number(&text, INT64_MAX, &parsed.offset)) return false;
-    if (take_word(&text, ":first:") && !take_hex(&text, 16, &parsed.first_tag)) return false;
+    if (!kstr_skip(&text, "at:") || !take_number(&text, INT64_MAX, &parsed.offset)) return false;
+    if (kstr_skip(&text, ":first:") && !take_hex(&text, 16, &parsed.first_tag)) return false;
 
-    if (take_word(&text, ":sum:")) {
+    if (kstr_skip(&text, ":sum:")) {
         uint64_t checksum;
         parsed.has_checksum = take_number(&text, parsed.offset - 1, &parsed.checksum_offset) &&
-                              take_word(&text, ".") && take_hex(&text, 8, &checksum);
+                              kstr_skip(&text, ".") && take_hex(&text, 8, &checksum);
         if (!parsed.has_checksum) return false;
         parsed.checksum = (uint32_t)checksum;
     }

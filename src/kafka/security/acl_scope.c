@@ -19,6 +19,7 @@
  * a Deny that would shut out an application of the target's. */
 #include "kafka/security/acl_scope.h"
 
+#include "base/prefix.h"
 #include "base/re2.h"
 #include "base/search.h"
 #include "base/sort.h"
@@ -46,10 +47,6 @@ void acl_scope_free(struct acl_scope *scope) {
     vec_free(&scope->regions);
     vec_free(&scope->settled);
     vec_free(&scope->own);
-}
-
-static bool begins_with(const char *text, const char *prefix) {
-    return !strncmp(text, prefix, strlen(prefix));
 }
 
 /* ---- what is known ---- */
@@ -121,7 +118,7 @@ static unsigned facts_of_prefixes(const struct acl_scope *scope, const char *nam
  * begin with a star. */
 static bool is_chosen(const struct acl_scope *scope, const char *name) {
     if (*name == '*') return false;
-    return scope->pattern ? re2_matches(scope->pattern, name, strlen(name)) : !begins_with(name, "__");
+    return scope->pattern ? re2_matches(scope->pattern, name, strlen(name)) : !str_begins_with(name, "__");
 }
 
 static bool is_brought_group(const struct acl_scope *scope, const struct known *known) {
@@ -246,7 +243,7 @@ static bool may_take_prefix(const struct acl_scope *scope, const struct known *p
     if (scope->target_is_partial && !(inherited & ACL_FACT_HELD)) return false;
 
     if (inherited & (ACL_FACT_GRANTED | ACL_FACT_SERVICE)) return false;
-    if (begins_with(own_name_from(scope, prefix->name), prefix->name)) return false;
+    if (str_begins_with(own_name_from(scope, prefix->name), prefix->name)) return false;
     return !own_name_is_below(scope->type, kstr_of(prefix->name)) && is_wholly_chosen(scope, prefix->name);
 }
 
@@ -265,7 +262,7 @@ static void sort_and_merge(struct acl_regions *regions) {
     int kept = 0;
     for (int i = 0; i < regions->n; i++) {
         const struct acl_region *last = kept ? &regions->at[kept - 1] : NULL;
-        if (last && last->is_prefix && begins_with(regions->at[i].name, last->name)) continue;
+        if (last && last->is_prefix && str_begins_with(regions->at[i].name, last->name)) continue;
         regions->at[kept++] = regions->at[i];
     }
     regions->n = kept;
@@ -290,7 +287,7 @@ struct acl_region *acl_regions_find(const struct acl_regions *regions, const cha
     if (!after) return NULL;
 
     struct acl_region *region = &regions->at[after - 1];
-    if (region->is_prefix) return begins_with(name, region->name) ? region : NULL;
+    if (region->is_prefix) return str_begins_with(name, region->name) ? region : NULL;
     return !is_prefix && !strcmp(name, region->name) ? region : NULL;
 }
 

@@ -15,6 +15,7 @@
 #include "base/io/fs/file.h"
 #include "base/java/jstring.h"
 #include "base/mem.h"
+#include "base/prefix.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
 #include "kafka/security/jks.h"
@@ -78,11 +79,6 @@ void keystore_content_reset(struct keystore_content *c) {
 
 /* ---- PEM ---- */
 
-static bool ends_with(const char *s, const char *end) {
-    size_t n = strlen(s), len = strlen(end);
-    return n >= len && !strcmp(s + n - len, end);
-}
-
 static int decrypt_pem_key(struct opening *o, const char *name, const struct pem_block *b, EVP_PKEY **key) {
     if (!o->s->key_password)
         return refuse(o, "ssl.key.password is missing, and the private key of %s is encrypted", name);
@@ -121,11 +117,11 @@ static int take_pem(struct opening *o, const char *name, const char *text, bool 
     int err, found = 0;
     while (!(err = pem_next(&text, &b))) {
         const uint8_t *p = b.der;
-        bool is_key = ends_with(b.name, "PRIVATE KEY");
+        bool is_key = str_ends_with(b.name, "PRIVATE KEY");
         if (is_key && keys) {
             err = take_pem_key(o, name, &b);
             found++;
-        } else if (ends_with(b.name, "CERTIFICATE") && !keys) {
+        } else if (str_ends_with(b.name, "CERTIFICATE") && !keys) {
             X509 *one = d2i_X509_AUX(NULL, &p, (long)b.n);
             if (!one || !sk_X509_push(o->c.chain, one))
                 err = refuse(o, "%s: certificate %d cannot be read", name, found + 1);

@@ -23,6 +23,7 @@
 #include "base/io/fs/file_modes.h"
 #include "base/io/objects/backend.h"
 #include "base/mem.h"
+#include "base/prefix.h"
 #include "base/sort.h"
 
 #define PARTIAL ".partial"
@@ -456,10 +457,6 @@ struct level {
     VEC(char *) names;
 };
 
-static bool begins_with(const char *text, const char *prefix) {
-    return !strncmp(text, prefix, strlen(prefix));
-}
-
 static void add_name(void *argument, const char *last_part, bool is_dir) {
     struct level *level = argument;
     const struct object_page *page = level->page;
@@ -467,8 +464,8 @@ static void add_name(void *argument, const char *last_part, bool is_dir) {
 
     char *name = xasprintf("%s%s%s", level->folder, last_part, is_dir ? "/" : "");
     bool is_new = !page->token || strcmp(name, page->token) > 0 ||
-                  (is_dir && page->depth == OBJECT_LIST_ALL && begins_with(page->token, name));
-    if (is_new && begins_with(name, page->prefix) && strlen(name) <= OBJECT_NAME_MAX)
+                  (is_dir && page->depth == OBJECT_LIST_ALL && str_begins_with(page->token, name));
+    if (is_new && str_begins_with(name, page->prefix) && strlen(name) <= OBJECT_NAME_MAX)
         vec_push(&level->names, name);
     else
         free(name);

@@ -7,6 +7,7 @@
 
 #include "api/alter_user_scram_credentials.h"
 #include "api/describe_user_scram_credentials.h"
+#include "base/prefix.h"
 #include "client/admin/configs.h"
 #include "client/admin/send.h"
 #include "client/security.h"
@@ -28,11 +29,7 @@ int user_mechanism_parse(const char *name) {
 /* ---- what there is ---- */
 
 /* sasl.enabled.mechanisms, or the same for one listener. */
-static bool lists_mechanisms(const char *key) {
-    static const char suffix[] = "sasl.enabled.mechanisms";
-    size_t n = strlen(key);
-    return n >= strlen(suffix) && !strcmp(key + n - strlen(suffix), suffix);
-}
+static bool lists_mechanisms(const char *key) { return str_ends_with(key, "sasl.enabled.mechanisms"); }
 
 int user_mechanisms_offered(struct admin *a) {
     const int32_t *brokers;

@@ -8,6 +8,7 @@
 #include "base/io/fs/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/prefix.h"
 #include "base/sort.h"
 #include "base/vec.h"
 #include "kafka/record/batch.h"
@@ -41,16 +42,11 @@ static bool digits(const char *s, int n, int64_t *v) {
     return true;
 }
 
-static bool ends_with(const char *name, const char *end) {
-    size_t n = strlen(name), m = strlen(end);
-    return n >= m && strcmp(name + n - m, end) == 0;
-}
-
 static void see_name(void *to, const char *name, bool is_dir) {
     struct listing *l = to;
     int64_t offset, epoch;
     if (is_dir) return;
-    if (ends_with(name, part) || ends_with(name, deleted)) {
+    if (str_ends_with(name, part) || str_ends_with(name, deleted)) {
         vec_push(&l->parts, xstrdup(name));
         return;
     }
@@ -173,7 +169,7 @@ static int write_content(struct writing *out, const struct snapshot_content *c) 
 
 int snapshot_write(struct fs *fs, const char *dir, const char *name, int32_t epoch,
                    const struct snapshot_content *c, int64_t now_ms, bool durable) {
-    ASSERT(ends_with(name, suffix));
+    ASSERT(str_ends_with(name, suffix));
     char *path = xasprintf("%s/%s", dir, name), *temporary = xasprintf("%s.part", path);
 
     struct writing out = {.epoch = epoch, .now_ms = now_ms};

@@ -4,6 +4,7 @@
  * Origins allow two further scans of the stream, which leave out its joins and subqueries: one for the times
  * of records whose windows are on a field, and one for tombstones. */
 #include "base/assert.h"
+#include "base/prefix.h"
 #include "services/sql/compiler/tree.h"
 
 /* In nodes. Each level of subqueries can double an origin. */
@@ -62,14 +63,10 @@ const char *origin_find_other(const struct compiler *c, const struct expr *origi
 
 /* ---- conditions ---- */
 
-static bool begins_with(const char *text, const char *start) {
-    return text && !strncmp(text, start, strlen(start));
-}
-
 /* Does it ask anywhere whether _value is null? */
 static bool tests_for_tombstone(const struct compiler *c, const struct expr *e) {
     bool is_test = same_name(e->text, "$1 IS NULL") || same_name(e->text, "$1 IS NOT NULL") ||
-                   begins_with(e->text, "coalesce($1");
+                   kstr_begins_with(kstr_of(e->text), "coalesce($1");
     if (is_test && origin_is_column(c, e->arguments.at[0], "_value")) return true;
 
     for (int i = 0; i < e->arguments.n; i++)
@@ -78,7 +75,7 @@ static bool tests_for_tombstone(const struct compiler *c, const struct expr *e) 
 }
 
 static void note_condition(struct compiler *c, const struct expr *e) {
-    if (e->filter_text == e->text && begins_with(e->text, "$1 AND $2")) {
+    if (e->filter_text == e->text && kstr_begins_with(kstr_of(e->text), "$1 AND $2")) {
         for (int i = 0; i < e->arguments.n; i++) note_condition(c, e->arguments.at[i]);
         return;
     }

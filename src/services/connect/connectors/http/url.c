@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/io/net/http_client.h"
+#include "base/prefix.h"
 #include "services/connect/connectors/output/confluent.h"
 #include "services/connect/connectors/output/format.h"
 #include "services/connect/data/json.h"
@@ -11,8 +12,6 @@
 #define KEY_VARIABLE "${key}"
 
 enum { URL_KEY_MAX = 2048 }; /* bytes of a record's key or field in a URL */
-
-static bool begins_with(const char *text, const char *start) { return !strncmp(text, start, strlen(start)); }
 
 int http_sink_check_url(const char *url, bool has_fields, struct connect_error *error) {
     const char *slashes = strstr(url, "://"), *authority = slashes ? slashes + 3 : url;
@@ -23,7 +22,7 @@ int http_sink_check_url(const char *url, bool has_fields, struct connect_error *
         return connect_fail(error, OE_INVALID, "Only the path and the query may have variables.");
 
     for (const char *at = url; (at = strstr(at, "${")); at++) {
-        if (!has_fields && !begins_with(at, TOPIC_VARIABLE) && !begins_with(at, KEY_VARIABLE))
+        if (!has_fields && !str_begins_with(at, TOPIC_VARIABLE) && !str_begins_with(at, KEY_VARIABLE))
             return connect_fail(error, OE_INVALID, "The only variables are ${topic} and ${key}.");
         if (!strchr(at, '}')) return connect_fail(error, OE_INVALID, "A variable lacks its closing brace.");
         if (at[2] == '}') return connect_fail(error, OE_INVALID, "A variable needs a name, as in ${key}.");
