@@ -11,6 +11,7 @@
 
 #include "base/hashmap.h"
 #include "base/java/jstring.h"
+#include "base/match.h"
 #include "base/mem.h"
 #include "base/re2.h"
 #include "base/strbuf.h"
@@ -122,12 +123,6 @@ static int take_digit(struct parser *p, int base) {
 
 static bool is_alphanumeric(int32_t c) {
     return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z');
-}
-
-static bool is_listed(const char *list, struct kstr name) {
-    for (const char *word = list + 1; *word; word += strcspn(word, " ") + 1)
-        if (kstr_equal(name, (struct kstr){word, (int32_t)strcspn(word, " ")})) return true;
-    return false;
 }
 
 #define EMIT(p, ...) ((p)->writes ? strbuf_addf(&(p)->out, __VA_ARGS__) : (void)0)
@@ -255,7 +250,7 @@ static void parse_unicode_class(struct parser *p, bool is_negated) {
         name = (struct kstr){p->at++, 1};
     }
 
-    if (!is_listed(unicode_classes, name)) fail(p, bad_range);
+    if (!words_have(unicode_classes, name)) fail(p, bad_range);
     if (++p->unicode_classes > UNICODE_CLASSES_MAX) fail(p, "it has more than 1000 Unicode classes");
     if (p->error) return;
 
@@ -284,7 +279,7 @@ static void parse_posix_class(struct parser *p) {
     skip(p, "[:");
     bool is_negated = skip(p, "^");
     struct kstr name = take_until(p, ":]");
-    if (!is_listed(posix_classes, name)) {
+    if (!words_have(posix_classes, name)) {
         fail(p, bad_range);
         return;
     }

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/match.h"
 #include "base/mem.h"
 #include "cli/client_config.h"
 #include "client/text/suggest.h"
@@ -17,15 +18,6 @@ static const char *value_in_file(const struct cli *c, const char *option) {
     return value && *value ? value : NULL;
 }
 
-static bool is_among(const char *choices, const char *value) {
-    for (const char *choice = choices; *choice; choice += strspn(choice, " ")) {
-        size_t len = strcspn(choice, " ");
-        if (len == strlen(value) && !strncmp(choice, value, len)) return true;
-        choice += len;
-    }
-    return false;
-}
-
 static int check_key(const struct cli *c, const char *key, const char *value) {
     const char *name = key + strlen(PREFIX);
     struct suggestion similar = suggest_for(name);
@@ -38,7 +30,7 @@ static int check_key(const struct cli *c, const char *key, const char *value) {
         if (strcmp(option->name, name) != 0) continue;
 
         const char *choices = option->value ? option->choices : "true false";
-        if (!choices || !*value || is_among(choices, value)) return 0;
+        if (!choices || !*value || words_have(choices, kstr_of(value))) return 0;
         return cli_wrong_usage("%s=%s: expected one of: %s", key, value, choices);
     }
 

@@ -5,6 +5,7 @@
 
 #include "api/alter_partition_reassignments.h"
 #include "base/io/clock.h"
+#include "base/match.h"
 #include "base/random.h"
 #include "base/sort.h"
 #include "cli/kafka_tools/dispatch.h"
@@ -439,13 +440,6 @@ static const struct action {
     {"list", "", "", true, list},
 };
 
-static bool is_listed(const char *words, const char *word) {
-    size_t n = strlen(word);
-    for (const char *at = words; (at = strstr(at, word)); at += n)
-        if ((at == words || at[-1] == ' ') && (at[n] == ' ' || !at[n])) return true;
-    return false;
-}
-
 /* NULL: wrong usage. */
 static const struct action *choose(struct tool_run *r) {
     const struct action *a = NULL;
@@ -470,8 +464,8 @@ static const struct action *choose(struct tool_run *r) {
     for (int i = 0; i < r->settings_n; i++) {
         const char *name = r->settings[i].option->name;
         if (!strcmp(name, a->name) || !strcmp(name, "bootstrap-server") || !strcmp(name, "command-config") ||
-            (a->controller && !strcmp(name, "bootstrap-controller")) || is_listed(a->required, name) ||
-            is_listed(a->permitted, name))
+            (a->controller && !strcmp(name, "bootstrap-controller")) ||
+            words_have(a->required, kstr_of(name)) || words_have(a->permitted, kstr_of(name)))
             continue;
         tool_usage(r, "Option \"[%s]\" can't be used with action \"[%s]\"", name, a->name);
         return NULL;

@@ -15,6 +15,7 @@
 #include "api/describe_cluster.h"
 #include "api/describe_history.h"
 #include "base/io/clock.h"
+#include "base/match.h"
 #include "base/time/date.h"
 #include "base/vec.h"
 #include "cli/cli.h"
@@ -41,11 +42,6 @@ struct bundle {
     const int32_t *controllers;   /* the nodes that are no brokers, */
     int32_t controllers_n, relay; /* and a broker that passes requests on to them */
 };
-
-static bool is_among(const char *word, const char *const *list) {
-    while (*list && strcmp(*list, word) != 0) list++;
-    return *list != NULL;
-}
 
 /* node -1: the whole cluster. */
 static void note_missing(struct bundle *b, const char *what, int32_t node, const char *why) {
@@ -88,7 +84,7 @@ static bool is_value_safe(const char *name, const setting_row *row) {
     if (row->is_sensitive) return false;
     bool is_number = row->config_type >= TYPE_INT && row->config_type <= TYPE_DOUBLE;
     return is_number || row->config_type == TYPE_BOOLEAN || setting_has_choices(name) ||
-           is_among(name, texts);
+           names_have(texts, kstr_of(name));
 }
 
 static void add_settings(struct bundle *b,
@@ -323,7 +319,7 @@ static void add_finding(struct json *j, const struct finding *f) {
 
     json_open_member(j, "labels", '{');
     for (int i = 0; i < f->labels.n; i++)
-        if (f->labels.values[i] && is_among(f->labels.names[i], labels))
+        if (f->labels.values[i] && names_have(labels, kstr_of(f->labels.names[i])))
             json_text(j, f->labels.names[i], f->labels.values[i]);
     json_close(j, '}');
 

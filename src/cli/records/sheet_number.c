@@ -1,9 +1,9 @@
 #include "cli/records/sheet_number.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "base/assert.h"
+#include "base/match.h"
 #include "base/prefix.h"
 
 static void append(struct sheet_number *number, char c) {
@@ -73,13 +73,9 @@ struct kstr sheet_cell_trim(struct kstr text) {
     return text;
 }
 
-static bool is_word(struct kstr text, const char *word) {
-    return (size_t)text.len == strlen(word) && !strncasecmp(text.s, word, strlen(word));
-}
-
 enum cell_form sheet_cell_form(struct kstr text) {
     if (!text.len) return CELL_EMPTY;
-    if (is_word(text, "true") || is_word(text, "false")) return CELL_BOOLEAN;
+    if (kstr_is_ignoring_case(text, "true") || kstr_is_ignoring_case(text, "false")) return CELL_BOOLEAN;
 
     struct sheet_number by_point, by_comma;
     bool takes_point = sheet_number_parse(text, '.', &by_point);

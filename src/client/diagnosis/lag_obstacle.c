@@ -5,6 +5,7 @@
 
 #include "base/io/clock.h"
 #include "base/io/net/socket.h"
+#include "base/match.h"
 #include "client/diagnosis/events.h"
 #include "client/diagnosis/lag.h"
 #include "kafka/diagnosis/classify.h"
@@ -18,11 +19,6 @@ enum {
 };
 
 typedef struct describe_causes_response_event event;
-
-static bool is_one_of(struct kstr name, const char *const *names) {
-    while (*names && !kstr_is(name, *names)) names++;
-    return *names;
-}
 
 /* From the partition's consumer, or from any member if it has no single one, or else from the last one. */
 static bool is_from_reader(const struct group_lag *l, const event *e) {
@@ -51,7 +47,7 @@ static bool throttles(const struct group_lag *l, const event *e, int64_t ago_ms)
     /* The client may still be waiting out its last delay. */
     bool goes_on = e->count > 0 && ago_ms - e->amount / e->count < l->facts.stall_threshold_ms / 2;
     return goes_on && e->amount >= l->facts.stall_threshold_ms / THROTTLE_SHARE &&
-           is_one_of(e->cause, quotas) && is_from_reader(l, e);
+           names_have(quotas, e->cause) && is_from_reader(l, e);
 }
 
 static bool is_denial(const event *e) { return kstr_is(e->cause, "not-authorized"); }
@@ -69,9 +65,9 @@ static bool concerns_group(const struct group_lag *l, const event *e) {
     bool is_of_group = e->resource_type == ACL_GROUP && kstr_equal(e->resource, l->view.name);
     bool is_of_topic =
         e->resource_type == ACL_TOPIC && kstr_equal(e->resource, l->view.partitions[l->verdict.worst].topic);
-    if (is_of_group && !l->view.members_n && is_one_of(e->request, of_members)) return true;
+    if (is_of_group && !l->view.members_n && names_have(of_members, e->request)) return true;
     return (is_of_group || is_of_topic) &&
-           (is_one_of(e->request, of_members) || is_one_of(e->request, of_readers)) && is_from_reader(l, e);
+           (names_have(of_members, e->request) || names_have(of_readers, e->request)) && is_from_reader(l, e);
 }
 
 /* Has an offset of the worst partition's topic moved since then? */
@@ -113,7 +109,7 @@ static bool keeps_reader_out(const struct group_lag *l, const event *e, int64_t 
     static const char *const joins[] = {"JoinGroup", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat",
                                         "StreamsGroupHeartbeat", NULL};
     if (e->resource_type != ACL_GROUP || !kstr_equal(e->resource, l->view.name) ||
-        !is_one_of(e->request, joins))
+        !names_have(joins, e->request))
         return false;
 
     /* A topic that was given up long before the first refusal has nothing to do with it. */

@@ -10,6 +10,7 @@
 #include "client/fetch/leaders.h"
 
 #include "base/err.h"
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/sort.h"
@@ -34,12 +35,6 @@ enum {
 typedef struct metadata_response_metadata_response_topic described_topic;
 typedef struct metadata_response_metadata_response_partition described_partition;
 
-static bool contains(const int32_t *ids, int n, int32_t id) {
-    for (int i = 0; i < n; i++)
-        if (ids[i] == id) return true;
-    return false;
-}
-
 /* ---- one partition ---- */
 
 struct leader leader_unknown(struct kstr topic, struct uuid topic_id, int32_t partition) {
@@ -47,7 +42,7 @@ struct leader leader_unknown(struct kstr topic, struct uuid topic_id, int32_t pa
 }
 
 static bool has_follower(const struct leader *leader, int32_t broker) {
-    return contains(leader->followers, leader->followers_n, broker);
+    return id_list_has(leader->followers, leader->followers_n, broker);
 }
 
 static bool lacks_witness(const struct leader *leader) {
@@ -65,11 +60,11 @@ static void take_over(struct leader *leader, const described_topic *topic,
     leader->has_successor = false;
     for (int32_t i = 0; i < partition->replica_nodes_n && leader->followers_n < LEADER_FOLLOWERS_MAX; i++) {
         int32_t replica = partition->replica_nodes[i];
-        bool is_offline = contains(partition->offline_replicas, partition->offline_replicas_n, replica);
+        bool is_offline = id_list_has(partition->offline_replicas, partition->offline_replicas_n, replica);
         if (replica == leader->node || is_offline) continue;
 
         leader->followers[leader->followers_n++] = replica;
-        leader->has_successor |= contains(partition->isr_nodes, partition->isr_nodes_n, replica);
+        leader->has_successor |= id_list_has(partition->isr_nodes, partition->isr_nodes_n, replica);
     }
     if (!has_follower(leader, leader->witness)) leader->witness = -1;
 }
@@ -225,7 +220,7 @@ static void ask_connected_followers_at_once(struct survey *survey) {
     for (const struct leader *leader = leaders->at; leader < leaders->at + leaders->n; leader++) {
         for (int i = 0; i < leader->followers_n && n < AT_ONCE_MAX; i++) {
             int32_t broker = leader->followers[i];
-            if (contains(brokers, n, broker) || !client_node_connection(client, broker)) continue;
+            if (id_list_has(brokers, n, broker) || !client_node_connection(client, broker)) continue;
             if (!is_known_silent(leaders, broker)) brokers[n++] = broker;
         }
     }
@@ -261,7 +256,7 @@ static void ask_followers(struct survey *survey, bool only_if_needed, int timeou
         asked_before = survey->asked.n;
         for (const struct leader *leader = leaders->at; leader < leaders->at + leaders->n; leader++) {
             for (int i = 0; i < leader->followers_n && (!only_if_needed || lacks_witness(leader)); i++) {
-                if (!contains(survey->asked.at, survey->asked.n, leader->followers[i]))
+                if (!id_list_has(survey->asked.at, survey->asked.n, leader->followers[i]))
                     ask_follower(survey, leader->followers[i], timeout_ms);
             }
         }
@@ -306,7 +301,7 @@ static bool do_witnesses_agree(struct leaders *leaders) {
     for (struct leader *leader = leaders->at; agree && leader < leaders->at + leaders->n; leader++) {
         bool is_recent = leader->surveyed_ms && now <= leader->surveyed_ms + SURVEY_MS;
         agree = is_recent && leader->node >= 0 && !leader->is_unconfirmed;
-        if (leader->witness >= 0 && !contains(witnesses.at, witnesses.n, leader->witness))
+        if (leader->witness >= 0 && !id_list_has(witnesses.at, witnesses.n, leader->witness))
             vec_push(&witnesses, leader->witness);
         leader->witness = -1;
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/hashmap.h"
+#include "base/match.h"
 #include "base/sort.h"
 
 enum shape { TEXT, FLAG, SET, MAP, MAP_OF_SETS, RULES };
@@ -40,14 +41,6 @@ static const struct member rule_members[] = {{"name", TEXT},
                                              {"onFailure", TEXT},
                                              {"disabled", FLAG},
                                              {0}};
-
-static bool is_among(const char *word, const char *values) {
-    size_t n = strlen(word);
-    if (!n || strchr(word, ' ')) return false;
-    for (const char *p = values; (p = strstr(p, word)); p++)
-        if (p[-1] == ' ' && p[n] == ' ') return true;
-    return false;
-}
 
 /* ---- reading: each writes x in the one form, or returns false ---- */
 
@@ -119,7 +112,9 @@ static bool write_member(struct writer *w, const struct jvalue *x, const struct 
     case MAP: return write_map(w, x, write_text);
     case MAP_OF_SETS: return write_map(w, x, write_set);
     case RULES: return write_rules(w, x);
-    default: return (!m->values || (x->kind == J_STRING && is_among(x->text, m->values))) && write_text(w, x);
+    default:
+        return (!m->values || (x->kind == J_STRING && words_have(m->values, kstr_of(x->text)))) &&
+               write_text(w, x);
     }
 }
 
@@ -270,13 +265,13 @@ static const char *check_rule(const struct jvalue *rule, const char *name, bool 
     if (!is_rule_name(name))
         return "its name must have 1 to 64 letters, digits, '_' or '-', and begin with a letter or '_'";
     if (!text_of(rule, "type")) return "it has no type";
-    if (!is_among(mode, migrates ? MIGRATION_MODES : DATA_MODES))
+    if (!words_have(migrates ? MIGRATION_MODES : DATA_MODES, kstr_of(mode)))
         return migrates ? "the mode of a migration rule is UPGRADE, DOWNGRADE or UPDOWN"
                         : "the mode of a domain or encoding rule is WRITE, READ or WRITEREAD";
     for (int i = 0; i < 2; i++) {
         const char *action = text_of(rule, i ? "onFailure" : "onSuccess"),
                    *comma = action ? strchr(action, ',') : NULL;
-        if (comma && (strchr(comma + 1, ',') || !is_among(mode, " WRITEREAD UPDOWN ")))
+        if (comma && (strchr(comma + 1, ',') || !words_have(" WRITEREAD UPDOWN ", kstr_of(mode))))
             return "only the modes WRITEREAD and UPDOWN take two actions, and none takes more";
     }
     return NULL;

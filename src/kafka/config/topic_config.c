@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/match.h"
 #include "base/strbuf.h"
 #include "kafka/config/remote.h"
 #include "kafka/config/own.h"
@@ -67,20 +68,14 @@ static const struct {
      {TCFG_CONFLUENT_VALUE_SUBJECT_NAME_STRATEGY, TCFG_REDPANDA_VALUE_SUBJECT_NAME_STRATEGY}},
 };
 
-/* -1: none of them. */
-static int place_among(const char *name, const char *const *names) {
-    for (int i = 0; names[i]; i++)
-        if (!strcmp(name, names[i])) return i;
-    return -1;
-}
-
 /* -1: it is not set, or names no strategy. */
 static int strategy_of(const struct config_value *v) {
     static const char package[] = "io.confluent.kafka.serializers.subject.";
     static const char *const names[] = {"TopicNameStrategy", "RecordNameStrategy", "TopicRecordNameStrategy",
                                         NULL};
     if (v->is_null) return -1;
-    return place_among(strncmp(v->s, package, strlen(package)) ? v->s : v->s + strlen(package), names);
+    return names_find(names,
+                      kstr_of(strncmp(v->s, package, strlen(package)) ? v->s : v->s + strlen(package)));
 }
 
 static struct validation_config validation_of(const struct config_value *v) {
@@ -88,7 +83,7 @@ static struct validation_config validation_of(const struct config_value *v) {
     for (int i = 0; i < RECORD_PARTS; i++) {
         struct part_validation *p = &c.of[i];
         enum tcfg_id level = part_keys[i].level;
-        p->level = (enum validation_level)place_among(v[level].s, topic_config_def(level)->choices);
+        p->level = (enum validation_level)names_find(topic_config_def(level)->choices, kstr_of(v[level].s));
         p->needs_id = p->level == VALIDATE_ID;
         for (int k = 0; k < VENDORS; k++) {
             int strategy = strategy_of(&v[part_keys[i].strategy[k]]);

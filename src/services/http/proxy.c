@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/match.h"
 #include "base/number.h"
 
 /* ---- lists in a header ---- */
@@ -23,10 +24,6 @@ static struct kstr take_item(struct kstr *list, char separator) {
     return trim(item, " \t");
 }
 
-static bool is_word(struct kstr text, const char *word) {
-    return (size_t)text.len == strlen(word) && !strncasecmp(text.s, word, (size_t)text.len);
-}
-
 static bool has_open_quote(struct kstr text) {
     bool is_open = false;
     for (int32_t i = 0; i < text.len; i++) is_open ^= text.s[i] == '"';
@@ -40,7 +37,7 @@ static struct kstr find_parameter(struct kstr element, const char *name) {
 
     while (element.len > 0) {
         struct kstr pair = take_item(&element, ';');
-        if (is_word(take_item(&pair, '='), name) && pair.len > 0) return trim(pair, "\"");
+        if (kstr_is_ignoring_case(take_item(&pair, '='), name) && pair.len > 0) return trim(pair, "\"");
     }
     return KSTR("");
 }
@@ -124,8 +121,8 @@ static const struct web_url *find_configured(const struct proxy_settings *settin
 }
 
 void proxy_find_public_url(const struct proxy_headers *headers, bool is_host_known, struct web_url *url) {
-    if (is_word(headers->scheme, "https")) url->is_https = true;
-    if (is_word(headers->scheme, "http")) url->is_https = false;
+    if (kstr_is_ignoring_case(headers->scheme, "https")) url->is_https = true;
+    if (kstr_is_ignoring_case(headers->scheme, "http")) url->is_https = false;
     if (is_host_known) web_url_parse_authority(headers->host, url);
     if (headers->prefix.len) web_url_parse_path(headers->prefix, url);
 

@@ -4,6 +4,8 @@
  * ends. */
 #include "client/admin/moves/spread.h"
 
+#include "base/id_list.h"
+
 enum { NOWHERE = -1, ROUNDS = 20 };
 
 static void count_one(struct spread *s, const struct spread_partition *p, int32_t by, bool here) {
@@ -35,12 +37,6 @@ static int32_t rack_mates(const struct spread *s, const struct spread_partition 
     return n;
 }
 
-static bool holds(const struct spread_partition *p, int32_t broker) {
-    for (int32_t i = 0; i < p->n; i++)
-        if (p->replicas[i] == broker) return true;
-    return false;
-}
-
 /* Is broker x a better place than y for a replica? at_y: 1 if y already has it, to leave it out of y's
  * load. */
 static bool is_better(const struct spread *s, int32_t x, int32_t mates_x, int32_t y, int32_t mates_y,
@@ -56,7 +52,7 @@ static bool is_better(const struct spread *s, int32_t x, int32_t mates_x, int32_
 static int32_t best_place(const struct spread *s, const struct spread_partition *p, int32_t at) {
     int32_t best = NOWHERE, best_mates = 0;
     for (int32_t i = 0; i < s->n; i++) {
-        if (!s->v[i].takes || holds(p, i)) continue;
+        if (!s->v[i].takes || id_list_has(p->replicas, p->n, i)) continue;
         int32_t mates = rack_mates(s, p, i, at);
         if (best != NOWHERE && !is_better(s, i, mates, best, best_mates, 0)) continue;
         best = i;

@@ -5,6 +5,7 @@
 #include "api/delete_acls.h"
 #include "base/hashmap.h"
 #include "base/id_list.h"
+#include "base/match.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/acl_host.h"
 #include "node/cluster/controller/links.h"
@@ -36,7 +37,6 @@ static bool is_filter(const creation *c) {
 }
 
 static bool is_known(int8_t code, int end) { return code > ACL_ANY && code < end; }
-static bool has_nul(struct kstr s) { return s.len > 0 && memchr(s.s, 0, (size_t)s.len); }
 
 static struct api_error check(const creation *c, struct arena *a) {
     const char *unknown = !is_known(c->resource_type, ACL_RESOURCES)          ? "resourceType"
@@ -49,7 +49,8 @@ static struct api_error check(const creation *c, struct arena *a) {
                                   "The only valid name for the CLUSTER resource is " ACL_CLUSTER_NAME};
     if (!c->resource_name.len) return (struct api_error){KERR_INVALID_REQUEST, "Invalid empty resource name"};
     if (unknown) return api_error_printf(a, KERR_INVALID_REQUEST, "Invalid %s UNKNOWN", unknown);
-    if (has_nul(c->resource_name) || has_nul(c->principal) || has_nul(c->host)) /* ours: texts end with one */
+    if (kstr_has_nul(c->resource_name) || kstr_has_nul(c->principal) ||
+        kstr_has_nul(c->host)) /* ours: texts end with one */
         return (struct api_error){KERR_INVALID_REQUEST, "Names must not have a NUL"};
     if (!c->principal.len || !memchr(c->principal.s, ':', (size_t)c->principal.len))
         return api_error_printf(a, KERR_INVALID_REQUEST,

@@ -4,6 +4,7 @@
 #include "api/incremental_alter_configs.h"
 #include "base/hashmap.h"
 #include "base/id_list.h"
+#include "base/match.h"
 #include "base/search.h"
 #include "kafka/features/version.h"
 #include "kafka/link/state.h"
@@ -91,16 +92,6 @@ static bool is_change(const struct edit *e, const char *name, const char *now, c
     return !same || e->type == CONFIG_BROKER || config_key_is_reserved(kstr_of(name));
 }
 
-/* Is `item` (n bytes) one of the comma-separated items? */
-static bool list_has(const char *list, const char *item, size_t n) {
-    for (const char *p = list; *p;) {
-        size_t len = strcspn(p, ",");
-        if (len == n && memcmp(p, item, n) == 0) return true;
-        p += len + (p[len] == ',');
-    }
-    return false;
-}
-
 /* One item after another of a text as String.split cuts it: empty ones count, but not those at the end, and
  * "" is one empty item. False: there is none left. */
 static bool next_item(const char *text, size_t *at, const char **item, size_t *len) {
@@ -122,12 +113,12 @@ static const char *list_change(struct edit *e, const char *list, const char *cha
     size_t len, at = 0;
     int32_t n = 0;
     while (to && next_item(list, &at, &item, &len)) {
-        if (len == 0 || (!append && list_has(change, item, len))) continue;
+        if (len == 0 || (!append && comma_list_has(change, item, len))) continue;
         if (n++) *out++ = ',';
         out = (char *)memcpy(out, item, len) + len;
     }
     for (at = 0; to && append && next_item(change, &at, &item, &len);) {
-        if (list_has(to, item, len)) continue;
+        if (comma_list_has(to, item, len)) continue;
         if (n++) *out++ = ',';
         out = (char *)memcpy(out, item, len) + len;
     }

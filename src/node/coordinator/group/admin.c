@@ -5,6 +5,7 @@
 #include "api/list_groups.h"
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/match.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/own.h"
@@ -80,15 +81,6 @@ void describe_step(struct group_shard *s, const struct group_event *e) {
 
 /* ---- list ---- */
 
-static char lower(char c) { return c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c; }
-
-static bool same_ignoring_case(struct kstr a, const char *b) {
-    if (a.len != (int32_t)strlen(b)) return false;
-    for (int32_t i = 0; i < a.len; i++)
-        if (lower(a.s[i]) != lower(b[i])) return false;
-    return true;
-}
-
 static struct kstr trimmed(struct kstr a) {
     for (; a.len > 0 && (unsigned char)a.s[0] <= ' '; a.len--) a.s++;
     while (a.len > 0 && (unsigned char)a.s[a.len - 1] <= ' ') a.len--;
@@ -105,9 +97,9 @@ static bool is_listed(const struct group_view *g, const struct list_groups_reque
     bool state = q->states_filter_n <= 0, type = q->types_filter_n <= 0;
     if (g->type == GROUP_KIND_NONE) return false;
     for (int32_t i = 0; i < q->states_filter_n && !state; i++)
-        state = same_ignoring_case(trimmed(q->states_filter[i]), filter_name(g));
+        state = kstr_is_ignoring_case(trimmed(q->states_filter[i]), filter_name(g));
     for (int32_t i = 0; i < q->types_filter_n && !type; i++)
-        type = same_ignoring_case(q->types_filter[i], group_kind_names[g->type]);
+        type = kstr_is_ignoring_case(q->types_filter[i], group_kind_names[g->type]);
     return state && type;
 }
 

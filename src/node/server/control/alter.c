@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/log.h"
+#include "base/match.h"
 #include "base/strbuf.h"
 #include "kafka/config/own.h"
 #include "kafka/config/text.h"
@@ -83,13 +84,11 @@ static bool refuse_duplicates(struct request *r, struct alter_resource *resource
     return room;
 }
 
-static bool has_nul(struct kstr s) { return s.len > 0 && memchr(s.s, 0, (size_t)s.len); }
-
 /* A configuration is text: with a NUL in it, what is stored would not be what was checked. */
 static bool texts_are_whole(struct check *k) {
-    bool nul = has_nul(k->resource->name);
+    bool nul = kstr_has_nul(k->resource->name);
     for (int32_t i = 0; !nul && i < k->resource->items_n; i++)
-        nul = has_nul(k->resource->items[i].name) || has_nul(k->resource->items[i].value);
+        nul = kstr_has_nul(k->resource->items[i].name) || kstr_has_nul(k->resource->items[i].value);
     return !nul || fail_check(k, KERR_INVALID_REQUEST,
                               "A NUL is not allowed in the names and values of configurations");
 }

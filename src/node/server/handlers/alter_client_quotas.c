@@ -3,6 +3,7 @@
  *
  * Host names in the request are resolved before that, on a worker: the controller must not wait for a name
  * server. */
+#include "base/match.h"
 #include "node/server/handlers/handlers.h"
 
 #include <stdlib.h>
@@ -16,16 +17,15 @@
 #include "node/server/network/network.h"
 #include "node/server/node.h"
 
-static bool has_nul(struct kstr s) { return s.len > 0 && memchr(s.s, 0, (size_t)s.len); }
-
 /* What is stored is text: with a NUL in it, it would not be what was checked. */
 static bool is_text(const struct alter_client_quotas_request *in) {
     for (int32_t i = 0; i < in->entries_n; i++) {
         const struct alter_client_quotas_request_entry_data *e = &in->entries[i];
         for (int32_t k = 0; k < e->entity_n; k++)
-            if (has_nul(e->entity[k].entity_type) || has_nul(e->entity[k].entity_name)) return false;
+            if (kstr_has_nul(e->entity[k].entity_type) || kstr_has_nul(e->entity[k].entity_name))
+                return false;
         for (int32_t k = 0; k < e->ops_n; k++)
-            if (has_nul(e->ops[k].key)) return false;
+            if (kstr_has_nul(e->ops[k].key)) return false;
     }
     return true;
 }

@@ -9,6 +9,7 @@
 #include "api/list_transactions.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/match.h"
 #include "base/re2.h"
 #include "client/admin/access/acls.h"
 #include "kafka/config/config.h"
@@ -70,13 +71,11 @@ static bool has_rules_for(const struct acl_rules *rules, enum acl_resource type,
 
 /* ---- the source ---- */
 
-static bool has_nul(struct kstr text) { return text.len > 0 && memchr(text.s, 0, (size_t)text.len); }
-
 /* The texts are in `scratch`. A NUL would cut one short, and make the rule another one. */
 static void add_source_rule(struct plan *plan, struct acl_rule rule, struct kstr resource,
                             struct kstr principal, struct kstr host) {
     struct arena *scratch = &plan->work->scratch;
-    if (has_nul(resource) || has_nul(principal) || has_nul(host)) rule.pattern = ACL_UNKNOWN;
+    if (kstr_has_nul(resource) || kstr_has_nul(principal) || kstr_has_nul(host)) rule.pattern = ACL_UNKNOWN;
 
     rule.resource = work_text(scratch, resource);
     rule.principal = work_text(scratch, principal);

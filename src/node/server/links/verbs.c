@@ -1,6 +1,7 @@
 /* Serves AlterLink: the checks that all verbs share, the simplest verbs, and the answer. The broker that gets
  * a verb carries it out itself, whichever broker drives the link, so no verb depends on the driver being
  * alive. */
+#include "base/match.h"
 #include "kafka/link/verbs.h"
 
 #include <stdio.h>
@@ -225,8 +226,6 @@ static const struct {
     [LINK_VERB_DELETE] = {"delete", verb_delete, false},
 };
 
-static bool has_nul(struct kstr text) { return text.len > 0 && memchr(text.s, 0, (size_t)text.len); }
-
 static bool check_request(struct verb *v) {
     const struct alter_link_request *in = v->in;
     struct work *w = &v->work;
@@ -239,10 +238,10 @@ static bool check_request(struct verb *v) {
                          "'%s' applies to the whole link, and cannot be limited to topics.",
                          verbs[in->verb].name);
 
-    bool nul = has_nul(in->source) || has_nul(in->source_cluster_id) || has_nul(in->topic_pattern) ||
-               has_nul(in->group_pattern);
+    bool nul = kstr_has_nul(in->source) || kstr_has_nul(in->source_cluster_id) ||
+               kstr_has_nul(in->topic_pattern) || kstr_has_nul(in->group_pattern);
     for (int32_t i = 0; i < in->properties_n; i++)
-        nul |= has_nul(in->properties[i].name) || has_nul(in->properties[i].value);
+        nul |= kstr_has_nul(in->properties[i].name) || kstr_has_nul(in->properties[i].value);
     if (nul) return work_fail(w, KERR_INVALID_REQUEST, "A setting contains a NUL character.");
     return in->throttle >= -1 || work_fail(w, KERR_INVALID_REQUEST, "The throttle cannot be negative.");
 }

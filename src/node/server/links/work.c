@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/match.h"
 #include "base/mem.h"
 #include "base/re2.h"
 #include "base/search.h"
@@ -276,15 +277,6 @@ const source_topic *work_source_of(const struct work *w, const struct linked_top
     return comparable && !uuid_equal(id, &source->topic_id) ? NULL : source;
 }
 
-static bool list_has(const char *list, const char *item, size_t len) {
-    while (*list) {
-        size_t n = strcspn(list, ",");
-        if (n == len && !memcmp(list, item, len)) return true;
-        list += n + (list[n] == ',');
-    }
-    return false;
-}
-
 const char *work_source_brokers(struct work *w, const char *earlier) {
     const struct metadata_response *r = w->metadata;
     const char *list = "";
@@ -298,14 +290,14 @@ const char *work_source_brokers(struct work *w, const char *earlier) {
         const char *address = strchr(host, ':')
                                   ? arena_printf(&w->scratch, "[%s]:%d", host, r->brokers[n].port)
                                   : arena_printf(&w->scratch, "%s:%d", host, r->brokers[n].port);
-        has_news |= !list_has(earlier, address, strlen(address));
+        has_news |= !comma_list_has(earlier, address, strlen(address));
         list = arena_printf(&w->scratch, "%s%s%s", list, n ? "," : "", address);
     }
 
     /* A broker that is down now is not listed, but may be the first to come back. */
     while (*earlier && n < REMEMBERED_BROKERS_MAX) {
         size_t len = strcspn(earlier, ",");
-        if (!list_has(list, earlier, len)) {
+        if (!comma_list_has(list, earlier, len)) {
             list = arena_printf(&w->scratch, "%s,%.*s", list, (int)len, earlier);
             n++;
         }

@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/match.h"
 #include "client/diagnosis/held_back.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/acl.h"
@@ -102,12 +103,6 @@ static void *allocate(struct copy *copy, size_t n, size_t size) {
 
 /* ---- the request ---- */
 
-/* names: ended by NULL. */
-static bool is_among(struct kstr name, const char *const *names) {
-    while (*names && !kstr_is(name, *names)) names++;
-    return *names != NULL;
-}
-
 /* A filter that is misspelled, repeated or in the wrong place would copy more than was meant. */
 static bool check_names(struct web_request *q, const struct jvalue *body) {
     static const char *const parameters[] = {"from",  "since",       "until",         "now",  "partition",
@@ -131,14 +126,14 @@ static bool check_names(struct web_request *q, const struct jvalue *body) {
             web_refuse(q, 400, 0, "the query has %s twice; combine conditions in where, with AND", name.s);
             return false;
         }
-        if (is_among(name, parameters)) continue;
+        if (names_have(parameters, name)) continue;
         web_refuse(q, 400, 0, "the query cannot have %s; choose the records by filters and times", name.s);
         return false;
     }
 
     const struct jmember *member;
     for (size_t i = 0; (member = jvalue_member_at(body, i)); i++) {
-        if (is_among(kstr_of(member->name.text), members)) continue;
+        if (names_have(members, kstr_of(member->name.text))) continue;
         web_refuse(q, 400, 0, "the body cannot have \"%.60s\"; filters go into the query", member->name.text);
         return false;
     }

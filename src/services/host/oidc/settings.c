@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/io/net/connect.h"
 #include "base/io/net/http_client.h"
+#include "base/match.h"
 #include "kafka/config/own.h"
 
 static int reject_key(const char *name, const char *advice, struct strbuf *error) {
@@ -53,12 +54,6 @@ static bool parse_redirect_url(struct oidc_settings *settings) {
     return web_url_parse_path(kstr_of(path), &settings->console) && (!*path || path[strlen(path) - 1] == '/');
 }
 
-static bool has_word(const char *list, const char *word) {
-    for (const char *p = list; *(p += strspn(p, " ")); p += strcspn(p, " "))
-        if (strcspn(p, " ") == strlen(word) && !strncmp(p, word, strlen(word))) return true;
-    return false;
-}
-
 int oidc_settings_finish(struct oidc_settings *settings, const char *public_url, struct strbuf *error) {
     if (!settings->is_enabled) return 0;
 
@@ -74,7 +69,7 @@ int oidc_settings_finish(struct oidc_settings *settings, const char *public_url,
                           error);
 
     if (!settings->scopes) settings->scopes = own_default(OWN_REST_OIDC_SCOPES);
-    if (!has_word(settings->scopes, "openid"))
+    if (!words_have(settings->scopes, kstr_of("openid")))
         return reject_key("scopes", "include openid, and separate the scopes by spaces", error);
     if (settings->parameters && (!strchr(settings->parameters, '=') || strpbrk(settings->parameters, " #?")))
         return reject_key("parameters", "expected URL parameters, such as audience=kafka&prompt=consent",

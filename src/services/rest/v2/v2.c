@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "base/match.h"
 #include "services/http/lenient.h"
 
 static const char types[][44] = {
@@ -51,13 +52,6 @@ bool v2_begin(struct web_request *q) {
 
 /* ---- bodies ---- */
 
-static bool has_word(const char *words, const char *word) {
-    size_t n = strlen(word);
-    for (const char *p = words; *(p += strspn(p, " ")); p += strcspn(p, " "))
-        if (strcspn(p, " ") == n && !memcmp(p, word, n)) return true;
-    return false;
-}
-
 bool v2_object(struct web_request *q, const struct jvalue *object, const char *members) {
     if (!jvalue_is(object, J_OBJECT)) {
         web_refuse(q, 400, 0, "expected an object with the fields: %s", members);
@@ -66,7 +60,7 @@ bool v2_object(struct web_request *q, const struct jvalue *object, const char *m
 
     for (size_t i = 0; i < object->len; i++) {
         const char *name = jvalue_member_at(object, i)->name.text;
-        if (has_word(members, name)) continue;
+        if (words_have(members, kstr_of(name))) continue;
         web_refuse(q, 422, 0, "Unrecognized field: %.200s (known: %s)", name, members);
         return false;
     }

@@ -5,8 +5,8 @@
  *
  * The arguments are [user,] object, [column,] privileges. A missing object is an error if it is given by its
  * name, and null if by its OID. */
-#include <strings.h>
 
+#include "base/match.h"
 #include "services/sql/catalog/internal.h"
 
 #define GRANT_OPTION " WITH GRANT OPTION"
@@ -25,19 +25,16 @@ static struct kstr trim_blanks(struct kstr text) {
     return text;
 }
 
-static bool is_word(struct kstr text, const char *word) {
-    return (size_t)text.len == strlen(word) && !strncasecmp(text.s, word, (size_t)text.len);
-}
-
 static int check_privilege(struct sql_call *call, struct kstr privilege, struct rights rights,
                            bool *is_held) {
     int32_t length = privilege.len - (int32_t)strlen(GRANT_OPTION);
     bool asks_to_grant =
-        length > 0 && is_word((struct kstr){privilege.s + length, privilege.len - length}, GRANT_OPTION);
+        length > 0 &&
+        kstr_is_ignoring_case((struct kstr){privilege.s + length, privilege.len - length}, GRANT_OPTION);
     struct kstr name = {privilege.s, asks_to_grant ? length : privilege.len};
 
     for (int i = 0; rights.known[i]; i++) {
-        if (!is_word(name, rights.known[i])) continue;
+        if (!kstr_is_ignoring_case(name, rights.known[i])) continue;
         if ((rights.held >> i & 1) && !asks_to_grant) *is_held = true;
         return 0;
     }

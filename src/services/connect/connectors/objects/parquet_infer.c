@@ -5,12 +5,11 @@
  * row. */
 #include "services/connect/connectors/objects/parquet_infer.h"
 
-#include <strings.h>
-
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/io/objects/store.h"
 #include "base/json/value.h"
+#include "base/match.h"
 #include "services/connect/data/json.h"
 #include "services/sql/tables/members.h"
 
@@ -183,17 +182,13 @@ static struct column *find_column(const struct inference *inference, const struc
     return hashmap_get(&inference->by_name, name->text, name->len);
 }
 
-static bool is_same_but_for_case(struct kstr name, const char *other) {
-    return strlen(other) == (size_t)name.len && !strncasecmp(name.s, other, (size_t)name.len);
-}
-
 static bool may_add_column(const struct inference *inference, struct kstr name) {
-    if (inference->columns.n >= inference->columns_max || is_same_but_for_case(name, WHOLE_COLUMN))
+    if (inference->columns.n >= inference->columns_max || kstr_is_ignoring_case(name, WHOLE_COLUMN))
         return false;
     if (!parquet_is_name(name)) return false;
 
     for (int i = 0; i < inference->columns.n; i++)
-        if (is_same_but_for_case(name, inference->columns.at[i]->name.s)) return false;
+        if (kstr_is_ignoring_case(name, inference->columns.at[i]->name.s)) return false;
     return true;
 }
 

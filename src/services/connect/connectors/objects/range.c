@@ -5,6 +5,7 @@
 
 #include "base/io/objects/store.h"
 #include "base/json/value.h"
+#include "base/match.h"
 #include "base/mem.h"
 #include "kafka/record/compress.h"
 
@@ -88,13 +89,6 @@ char *range_intent_print(const struct range *range) {
     return strbuf_detach(&text);
 }
 
-/* -1: it is none of them. */
-static int find_name(const char *const *names, const struct jvalue *name) {
-    for (int i = 0; names[i]; i++)
-        if (kstr_is(jvalue_kstr(name), names[i])) return i;
-    return -1;
-}
-
 static bool read_starts(const struct jvalue *json, struct range_intent *intent) {
     const struct jvalue *starts = jvalue_get(json, "starts");
     if (!starts || starts->kind != J_ARRAY || starts->len % 2) return false;
@@ -110,8 +104,8 @@ static bool read_starts(const struct jvalue *json, struct range_intent *intent) 
 }
 
 static bool read_intent(const struct jvalue *json, struct range_intent *intent) {
-    int type = find_name(extensions, jvalue_get(json, "type"));
-    int period = find_name(period_names, jvalue_get(json, "period"));
+    int type = names_find(extensions, jvalue_kstr(jvalue_get(json, "type")));
+    int period = names_find(period_names, jvalue_kstr(jvalue_get(json, "period")));
     if (type < 0 || period < 0) return false;
     if (type == OBJECT_CONFLUENT && !read_starts(json, intent)) return false;
 

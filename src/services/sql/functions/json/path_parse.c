@@ -12,8 +12,8 @@
  * functions that return a node return NULL after an error. */
 #include <ctype.h>
 #include <stdlib.h>
-#include <strings.h>
 
+#include "base/match.h"
 #include "base/number.h"
 #include "services/sql/functions/json/path.h"
 
@@ -66,12 +66,8 @@ static struct kstr word_at(const char *at) {
     return (struct kstr){at, (int32_t)strcspn(at, "?%$.[]{}()|&!=<>@#,*:-+/\\\" \t\n\r\f")};
 }
 
-static bool is_keyword(struct kstr word, const char *keyword) {
-    return (size_t)word.len == strlen(keyword) && !strncasecmp(word.s, keyword, (size_t)word.len);
-}
-
 static bool take_keyword(struct parser *parser, const char *keyword) {
-    if (!peek(parser) || !is_keyword(word_at(parser->at), keyword)) return false;
+    if (!peek(parser) || !kstr_is_ignoring_case(word_at(parser->at), keyword)) return false;
     parser->at += strlen(keyword);
     return true;
 }
@@ -196,7 +192,7 @@ static enum sql_path_kind find_method(struct kstr name) {
     };
 
     for (enum sql_path_kind kind = PATH_SIZE; kind <= PATH_DOUBLE; kind++)
-        if (is_keyword(name, names[kind])) return kind;
+        if (kstr_is_ignoring_case(name, names[kind])) return kind;
     return PATH_MEMBER;
 }
 

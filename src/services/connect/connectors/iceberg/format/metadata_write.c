@@ -1,4 +1,5 @@
 /* Does for the built-in catalog what an outside one does with a commit: applies it to the metadata. */
+#include "base/match.h"
 #include "services/connect/connectors/iceberg/format/metadata.h"
 
 void iceberg_metadata_write_first(const struct iceberg_new_table *table, const char *uuid, int64_t time_ms,
@@ -35,11 +36,9 @@ void iceberg_metadata_write_first(const struct iceberg_new_table *table, const c
 /* except: names, and then NULL. */
 static void copy_members(const struct jvalue *object, const char *const *except, struct json *json) {
     const struct jmember *member;
-    for (size_t i = 0; (member = jvalue_member_at(object, i)); i++) {
-        const char *const *name = except;
-        while (*name && strcmp(*name, member->name.text) != 0) name++;
-        if (!*name) json_value(json, member->name.text, &member->value);
-    }
+    for (size_t i = 0; (member = jvalue_member_at(object, i)); i++)
+        if (!names_have(except, kstr_of(member->name.text)))
+            json_value(json, member->name.text, &member->value);
 }
 
 static void copy_items(const struct jvalue *array, uint32_t first, struct json *json) {

@@ -2,6 +2,7 @@
  * readers accept for it: one with a required field, a fixed, or a map whose keys are not strings. */
 #include "services/connect/connectors/iceberg/format/schema.h"
 
+#include "base/match.h"
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/format/field.h"
 #include "services/connect/connectors/parquet/values.h"
@@ -201,11 +202,9 @@ int32_t iceberg_schema_column_id(const struct iceberg_schema *schema, const char
 
 static void write_other_members(const struct jvalue *parsed, const char *const *written, struct json *json) {
     const struct jmember *member;
-    for (size_t i = 0; (member = jvalue_member_at(parsed, i)); i++) {
-        const char *const *name = written;
-        while (*name && strcmp(*name, member->name.text) != 0) name++;
-        if (!*name) json_value(json, member->name.text, &member->value);
-    }
+    for (size_t i = 0; (member = jvalue_member_at(parsed, i)); i++)
+        if (!names_have(written, kstr_of(member->name.text)))
+            json_value(json, member->name.text, &member->value);
 }
 
 static bool holds_json(const struct iceberg_field *field) {
