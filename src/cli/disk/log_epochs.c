@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/search.h"
+#include "base/split.h"
 #include "cli/disk/log.h"
 
 #define CHECKPOINT_NAME "leader-epoch-checkpoint"
@@ -18,19 +19,9 @@
 
 /* ---- one file ---- */
 
-/* Removes the text up to the first `end` from the front, and returns it. */
-static struct kstr take_until(struct kstr *text, char end) {
-    const char *found = memchr(text->s, end, (size_t)text->len);
-    struct kstr taken = {text->s, found ? (int32_t)(found - text->s) : text->len};
-    int32_t used = taken.len + (found != NULL);
-
-    *text = (struct kstr){text->s + used, text->len - used};
-    return taken;
-}
-
 bool log_epoch_parse(struct kstr line, struct log_epoch *entry) {
     int64_t epoch;
-    if (number_parse(take_until(&line, ' '), 0, INT32_MAX, &epoch)) return false;
+    if (number_parse(kstr_take_until(&line, ' '), 0, INT32_MAX, &epoch)) return false;
     entry->epoch = (int32_t)epoch;
     return !number_parse(line, 0, INT64_MAX, &entry->offset);
 }
@@ -45,11 +36,11 @@ static void add_entry(struct log_epochs *list, struct log_epoch entry) {
 
 static bool parse_list(struct kstr text, struct log_epochs *list) {
     int64_t count;
-    if (!kstr_is(take_until(&text, '\n'), "0")) return false;
-    if (number_parse(take_until(&text, '\n'), 0, INT32_MAX, &count)) return false;
+    if (!kstr_is(kstr_take_until(&text, '\n'), "0")) return false;
+    if (number_parse(kstr_take_until(&text, '\n'), 0, INT32_MAX, &count)) return false;
 
     for (struct log_epoch entry; text.len; count--) {
-        if (!log_epoch_parse(take_until(&text, '\n'), &entry)) return false;
+        if (!log_epoch_parse(kstr_take_until(&text, '\n'), &entry)) return false;
         add_entry(list, entry);
     }
     return count == 0;

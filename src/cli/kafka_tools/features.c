@@ -4,6 +4,7 @@
 #include "api/api_versions.h"
 #include "api/update_features.h"
 #include "base/sort.h"
+#include "base/split.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "kafka/features/version.h"
@@ -68,9 +69,7 @@ static bool put(struct update_features_request *q, struct kstr feature, int16_t 
 }
 
 static struct kstr trimmed(const char *from, const char *to) {
-    while (from < to && *from == ' ') from++;
-    while (to > from && to[-1] == ' ') to--;
-    return (struct kstr){from, (int32_t)(to - from)};
+    return kstr_strip((struct kstr){from, (int32_t)(to - from)}, " ");
 }
 
 /* Parses "name=level". */

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/match.h"
 #include "base/prefix.h"
+#include "base/split.h"
 
 static void append(struct sheet_number *number, char c) {
     ASSERT(number->len + 1 < (int)sizeof number->json); /* only the zero before ".5" is not in the cell */
@@ -68,9 +69,7 @@ bool sheet_number_parse(struct kstr text, char mark, struct sheet_number *number
 }
 
 struct kstr sheet_cell_trim(struct kstr text) {
-    while (kstr_skip(&text, " ") || kstr_skip(&text, "\t")) continue;
-    while (text.len && (text.s[text.len - 1] == ' ' || text.s[text.len - 1] == '\t')) text.len--;
-    return text;
+    return kstr_strip(text, " \t");
 }
 
 enum cell_form sheet_cell_form(struct kstr text) {

@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "base/prefix.h"
 #include "base/quantity.h"
+#include "base/split.h"
 #include "base/time/duration.h"
 
 #define DIGITS "0123456789"
@@ -24,13 +25,9 @@ static const struct quantity_unit size_units[] = {{"b byte bytes", 1},
                                                   {"tb", 1000000000000},
                                                   {0}};
 
-/* As for Java's String.trim, and so for brokers: also the CR that a script with CRLF passes on. */
-static bool is_blank(char c) { return (unsigned char)c <= ' '; }
-
 /* Copies the value without the blanks around it. false: it is null, or too long to be a quantity. */
 static bool copy_trimmed(struct kstr value, char text[TEXT_MAX]) {
-    while (value.len > 0 && is_blank(value.s[0])) value = (struct kstr){value.s + 1, value.len - 1};
-    while (value.len > 0 && is_blank(value.s[value.len - 1])) value.len--;
+    value = kstr_trim(value); /* as brokers do: also the CR that a script with CRLF passes on */
     if (value.len <= 0 || value.len >= TEXT_MAX) return false;
 
     memcpy(text, value.s, (size_t)value.len);

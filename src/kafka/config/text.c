@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/host_port.h"
+#include "base/split.h"
 
 void *text_alloc(struct arena *a, size_t n) {
     void *p = arena_alloc(a, n ? n : 1);
@@ -51,10 +52,8 @@ char *text_lower(struct arena *a, const char *s) {
 }
 
 char *text_trim(struct arena *a, const char *s) {
-    size_t n = strlen(s);
-    while (n && (unsigned char)s[n - 1] <= ' ') n--;
-    while (n && (unsigned char)*s <= ' ') s++, n--;
-    return text_copy_n(a, s, n);
+    struct kstr trimmed = kstr_trim(kstr_of(s));
+    return text_copy_n(a, trimmed.s, (size_t)trimmed.len);
 }
 
 struct config_list text_list(struct arena *a, const char *s) {

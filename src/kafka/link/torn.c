@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/number.h"
+#include "base/split.h"
 
 static const char *const role_names[] = {
     [TXN_ROLE_COMMITTED] = "committed", [TXN_ROLE_ABORTED] = "aborted", [TXN_ROLE_BEHIND] = "behind"};
@@ -17,25 +18,18 @@ char *torn_line_print(const struct torn_line *line, char text[TORN_LINE_MAX]) {
     return text;
 }
 
-static struct kstr take_word(struct kstr *text) {
-    const char *space = text->len > 0 ? memchr(text->s, ' ', (size_t)text->len) : NULL;
-    struct kstr word = {text->s, space ? (int32_t)(space - text->s) : text->len};
-    *text = space ? (struct kstr){space + 1, text->len - word.len - 1} : KSTR("");
-    return word;
-}
-
 bool torn_line_parse(struct kstr text, struct torn_line *line) {
-    if (number_parse(take_word(&text), 0, INT64_MAX, &line->producer_id)) return false;
+    if (number_parse(kstr_take_until(&text, ' '), 0, INT64_MAX, &line->producer_id)) return false;
 
-    struct kstr role = take_word(&text);
+    struct kstr role = kstr_take_until(&text, ' ');
     for (line->role = TXN_ROLE_COMMITTED; !kstr_is(role, torn_role_name(line->role)); line->role++)
         if (line->role == TXN_ROLE_BEHIND) return false;
 
     int64_t partition;
-    line->topic = take_word(&text);
-    if (number_parse(take_word(&text), 0, INT32_MAX, &partition)) return false;
+    line->topic = kstr_take_until(&text, ' ');
+    if (number_parse(kstr_take_until(&text, ' '), 0, INT32_MAX, &partition)) return false;
     line->partition = (int32_t)partition;
 
-    return !number_parse(take_word(&text), -1, INT64_MAX, &line->first) &&
-           !number_parse(take_word(&text), -1, INT64_MAX, &line->last);
+    return !number_parse(kstr_take_until(&text, ' '), -1, INT64_MAX, &line->first) &&
+           !number_parse(kstr_take_until(&text, ' '), -1, INT64_MAX, &line->last);
 }

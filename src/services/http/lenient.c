@@ -8,6 +8,7 @@
 #include "base/base64.h"
 #include "base/io/local_zone.h"
 #include "base/number.h"
+#include "base/split.h"
 #include "base/time/parse.h"
 #include "base/utf8.h"
 
@@ -80,17 +81,11 @@ const struct jvalue *lenient_parse(struct kstr text, bool numbers_as_strings, st
 
 /* ---- values ---- */
 
-static struct kstr trim(struct kstr text) {
-    while (text.len > 0 && *text.s && strchr(blanks, *text.s)) text.s++, text.len--;
-    while (text.len > 0 && text.s[text.len - 1] && strchr(blanks, text.s[text.len - 1])) text.len--;
-    return text;
-}
-
 /* Null: it is no string. */
-static struct kstr trimmed_string(const struct jvalue *x) { return trim(jvalue_kstr(x)); }
+static struct kstr trimmed_string(const struct jvalue *x) { return kstr_strip(jvalue_kstr(x), blanks); }
 
 bool lenient_is_name(struct kstr text, const char *name) {
-    text = trim(text);
+    text = kstr_strip(text, blanks);
     return text.len == (int32_t)strlen(name) && !strncasecmp(text.s, name, strlen(name));
 }
 

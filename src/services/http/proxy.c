@@ -5,14 +5,9 @@
 
 #include "base/match.h"
 #include "base/number.h"
+#include "base/split.h"
 
 /* ---- lists in a header ---- */
-
-static struct kstr trim(struct kstr text, const char *characters) {
-    while (text.len && strchr(characters, *text.s)) text = (struct kstr){text.s + 1, text.len - 1};
-    while (text.len && strchr(characters, text.s[text.len - 1])) text.len--;
-    return text;
-}
 
 /* Takes the first item off the list, which is null after the last one. Quotes hide no separator: otherwise a
  * visitor's open quote would swallow what a proxy appends. */
@@ -21,7 +16,7 @@ static struct kstr take_item(struct kstr *list, char separator) {
     struct kstr item = {list->s, end ? (int32_t)(end - list->s) : list->len};
 
     *list = end ? (struct kstr){end + 1, list->len - item.len - 1} : KSTR_NULL;
-    return trim(item, " \t");
+    return kstr_strip(item, " \t");
 }
 
 static bool has_open_quote(struct kstr text) {
@@ -37,7 +32,7 @@ static struct kstr find_parameter(struct kstr element, const char *name) {
 
     while (element.len > 0) {
         struct kstr pair = take_item(&element, ';');
-        if (kstr_is_ignoring_case(take_item(&pair, '='), name) && pair.len > 0) return trim(pair, "\"");
+        if (kstr_is_ignoring_case(take_item(&pair, '='), name) && pair.len > 0) return kstr_strip(pair, "\"");
     }
     return KSTR("");
 }

@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/secret.h"
+#include "base/split.h"
 
 #define CONTAINER_HOST "169.254.170.2"
 #define INSTANCE_ENDPOINT "http://169.254.169.254"
@@ -50,12 +51,6 @@ struct credentials {
     char *pause_error;
 };
 
-static char *trim(char *text) {
-    text += strspn(text, " \t\r\n");
-    for (char *end = text + strlen(text); end > text && strchr(" \t\r\n", end[-1]);) *--end = 0;
-    return text;
-}
-
 /* The caller wipes *text. */
 static int read_token(const char *path, char **text, struct strbuf *error) {
     size_t len;
@@ -84,7 +79,8 @@ static int from_web_identity(struct credentials *credentials, const char *token_
     if (err) return err;
 
     if (!role.session_name) role.session_name = aws_variable("AWS_ROLE_SESSION_NAME");
-    err = sts_assume_role_with_web_identity(&credentials->sts, &role, trim(token), keys, error);
+    err =
+        sts_assume_role_with_web_identity(&credentials->sts, &role, str_strip(token, " \t\r\n"), keys, error);
     wipe_secret_text(token);
     return err;
 }
@@ -141,7 +137,8 @@ static int from_container(struct credentials *credentials, struct access_keys *k
                           "the container's endpoint for credentials must use https, or be on this machine");
     if (!err && token_path) err = read_token(token_path, &token, error);
 
-    const char *login = token ? trim(token) : aws_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
+    const char *login =
+        token ? str_strip(token, " \t\r\n") : aws_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
     struct http_request request = {.url = url, .headers = {{"Authorization", login}}};
     if (!err)
         err = ask_for_keys(credentials, &request, "the answer of the container's endpoint", keys, error);

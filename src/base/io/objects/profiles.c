@@ -10,6 +10,7 @@
 #include "base/io/objects/backend.h"
 #include "base/io/sim/sim.h"
 #include "base/mem.h"
+#include "base/split.h"
 
 enum { FILE_MAX = 16 << 20 }; /* bytes */
 
@@ -30,12 +31,6 @@ struct parser {
     size_t parent_indent;
 };
 
-static char *trim_spaces(char *text) {
-    text += strspn(text, " ");
-    for (char *end = text + strlen(text); end > text && end[-1] == ' ';) *--end = 0;
-    return text;
-}
-
 /* Values go into messages and headers. */
 static void replace_controls(char *line) {
     for (char *c = line; *c; c++) {
@@ -51,7 +46,7 @@ static char *name_after(char *title, const char *word) {
     size_t word_len = strlen(word);
     if (strncmp(title, word, word_len) != 0 || title[word_len] != ' ') return NULL;
 
-    char *name = trim_spaces(title + word_len);
+    char *name = str_strip(title + word_len, " ");
     size_t len = strlen(name);
     if (len < 2 || !strchr("\"'", *name) || name[len - 1] != *name) return name;
     name[len - 1] = 0;
@@ -60,7 +55,7 @@ static char *name_after(char *title, const char *word) {
 
 static void begin_section(struct parser *parser, char *line) {
     line[strcspn(line, "]")] = 0;
-    char *title = trim_spaces(line + 1), *name;
+    char *title = str_strip(line + 1, " "), *name;
     struct aws_entry entry = {parser->context.file, AWS_PROFILE_SECTION, title, "", "", ""};
 
     if (entry.file == AWS_CONFIG_FILE && strcmp(title, "default") != 0) {
@@ -92,9 +87,9 @@ static void add_key(struct parser *parser, char *line, size_t indent) {
 
     struct aws_entry entry = parser->context;
     *equals = 0;
-    entry.key = trim_spaces(line);
+    entry.key = str_strip(line, " ");
     if (strcasecmp(entry.key, "credential_process") != 0) cut_comment(equals + 1);
-    entry.value = trim_spaces(equals + 1);
+    entry.value = str_strip(equals + 1, " ");
 
     if (*entry.value) {
         vec_push(&parser->profiles->entries, entry);

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/match.h"
+#include "base/split.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/own.h"
@@ -81,12 +82,6 @@ void describe_step(struct group_shard *s, const struct group_event *e) {
 
 /* ---- list ---- */
 
-static struct kstr trimmed(struct kstr a) {
-    for (; a.len > 0 && (unsigned char)a.s[0] <= ' '; a.len--) a.s++;
-    while (a.len > 0 && (unsigned char)a.s[a.len - 1] <= ' ') a.len--;
-    return a;
-}
-
 /* The name of a state as filters have it. */
 static const char *filter_name(const struct group_view *g) {
     const char *name = state_name(g);
@@ -97,7 +92,7 @@ static bool is_listed(const struct group_view *g, const struct list_groups_reque
     bool state = q->states_filter_n <= 0, type = q->types_filter_n <= 0;
     if (g->type == GROUP_KIND_NONE) return false;
     for (int32_t i = 0; i < q->states_filter_n && !state; i++)
-        state = kstr_is_ignoring_case(trimmed(q->states_filter[i]), filter_name(g));
+        state = kstr_is_ignoring_case(kstr_trim(q->states_filter[i]), filter_name(g));
     for (int32_t i = 0; i < q->types_filter_n && !type; i++)
         type = kstr_is_ignoring_case(q->types_filter[i], group_kind_names[g->type]);
     return state && type;

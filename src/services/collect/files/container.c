@@ -3,19 +3,10 @@
 #include <stdio.h>
 
 #include "base/json/value.h"
+#include "base/split.h"
 #include "base/time/parse.h"
 
 static bool is_digit(char c) { return c >= '0' && c <= '9'; }
-
-/* Takes a word and its blank off the text. */
-static struct kstr take_word(struct kstr *text) {
-    const char *blank = memchr(text->s, ' ', (size_t)text->len);
-    struct kstr word = {text->s, blank ? (int32_t)(blank - text->s) : text->len};
-    int32_t taken = word.len + (blank != NULL);
-
-    *text = (struct kstr){text->s + taken, text->len - taken};
-    return word;
-}
 
 static bool parse_stream(struct kstr name, struct container_line *out) {
     out->is_stderr = kstr_equal(name, KSTR("stderr"));
@@ -23,11 +14,12 @@ static bool parse_stream(struct kstr name, struct container_line *out) {
 }
 
 bool container_parse_cri(struct kstr line, struct container_line *out) {
-    out->time = take_word(&line);
-    if (out->time.len == 0 || !is_digit(out->time.s[0]) || !parse_stream(take_word(&line), out)) return false;
+    out->time = kstr_take_until(&line, ' ');
+    if (out->time.len == 0 || !is_digit(out->time.s[0]) || !parse_stream(kstr_take_until(&line, ' '), out))
+        return false;
 
     /* Further tags may follow the first, after colons. */
-    struct kstr tags = take_word(&line);
+    struct kstr tags = kstr_take_until(&line, ' ');
     if (tags.len == 0 || (tags.s[0] != 'P' && tags.s[0] != 'F')) return false;
     if (tags.len > 1 && tags.s[1] != ':') return false;
 

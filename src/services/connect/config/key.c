@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/assert.h"
+#include "base/split.h"
 
 const char *connect_settings_get(const struct connect_setting *settings, int n, const char *name) {
     for (int i = n - 1; i >= 0; i--)
@@ -66,8 +67,6 @@ int connect_config_choice(const struct connect_config *config, const char *name)
     return value ? connect_key_choice(connect_key_find(config->keys, name), value) : -1;
 }
 
-static bool is_blank(char c) { return (unsigned char)c <= ' '; }
-
 int connect_config_list(const struct connect_config *config, const char *name, struct arena *arena,
                         const char ***items) {
     const char *text = connect_config_text(config, name);
@@ -80,14 +79,10 @@ int connect_config_list(const struct connect_config *config, const char *name, s
 
     /* Empty items are left out, so a comma at the end does no harm. */
     int n = 0;
-    while (*text) {
-        const char *begin = text, *end = text + strcspn(text, ",");
-        text = *end ? end + 1 : end;
-
-        while (begin < end && is_blank(*begin)) begin++;
-        while (begin < end && is_blank(end[-1])) end--;
-        if (begin == end) continue;
-        list[n] = arena_strndup(arena, begin, (size_t)(end - begin));
+    for (struct kstr rest = kstr_of(text); rest.len;) {
+        struct kstr item = kstr_trim(kstr_take_until(&rest, ','));
+        if (!item.len) continue;
+        list[n] = arena_strndup(arena, item.s, (size_t)item.len);
         if (!list[n++]) return -1;
     }
     *items = list;

@@ -10,6 +10,7 @@
 
 #include "base/json/value.h"
 #include "base/prefix.h"
+#include "base/split.h"
 #include "base/time/date.h"
 #include "client/state/table.h"
 #include "kafka/record/record.h"
@@ -69,14 +70,6 @@ static void show_time(struct reading *r, const char *name, const struct jvalue *
     int64_t ms;
     if (jvalue_integer(member, 1, INT64_C(1) << 47, &ms))
         changes_detail(r->changes, "%s=%s", name, date_utc(ms, date));
-}
-
-/* Cuts *rest at its first slash, and returns the part before it. */
-static struct kstr take_part(struct kstr *rest) {
-    const char *slash = rest->len > 0 ? memchr(rest->s, '/', (size_t)rest->len) : NULL;
-    struct kstr part = slash ? (struct kstr){rest->s, (int32_t)(slash - rest->s)} : *rest;
-    *rest = slash ? (struct kstr){slash + 1, rest->len - part.len - 1} : KSTR("");
-    return part;
 }
 
 /* ---- the registry: data/subjects/records.h ---- */
@@ -250,7 +243,7 @@ static void add_silence(struct reading *r, struct kstr id) {
 }
 
 static void add_rule(struct reading *r, struct kstr rule_and_setting) {
-    struct kstr setting = rule_and_setting, rule = take_part(&setting);
+    struct kstr setting = rule_and_setting, rule = kstr_take_until(&setting, '/');
     changes_add(r->changes, "alert.rule", rule);
     changes_detail(r->changes, "%.*s%s%s%.*s%s", AUDIT_SHOWN(setting), r->value.len < 0 ? " removed" : "=",
                    AUDIT_SHOWN(r->value));
@@ -287,7 +280,7 @@ static const struct topic *find_topic(const struct reading *r, struct kstr id_te
 
 /* TOPIC_ID/PARTITION/…; the value is a time, and then ranges of offsets. Tombstones only tidy up. */
 static enum finding add_replays(struct reading *r) {
-    struct kstr rest = r->key, id = take_part(&rest), partition = take_part(&rest);
+    struct kstr rest = r->key, id = kstr_take_until(&rest, '/'), partition = kstr_take_until(&rest, '/');
     const struct topic *topic = find_topic(r, id);
     const char *blank = r->value.len > 0 ? memchr(r->value.s, ' ', (size_t)r->value.len) : NULL;
     if (!topic || !blank) return FOUND_OTHER;

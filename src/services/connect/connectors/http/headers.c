@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/base64.h"
 #include "base/secret.h"
+#include "base/split.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789!#$%&'*+-.^_`|~"
 
@@ -17,12 +18,6 @@ bool sink_header_is_value(struct kstr value) {
     for (int32_t i = 0; i < value.len; i++)
         if ((unsigned char)value.s[i] < ' ' || value.s[i] == '\x7f') return false;
     return value.len > 0;
-}
-
-static char *trim(char *text) {
-    text += strspn(text, " \t\r\n");
-    for (size_t len = strlen(text); len && strchr(" \t\r\n", text[len - 1]);) text[--len] = 0;
-    return text;
 }
 
 bool sink_headers_has(const struct sink_headers *headers, const char *name) {
@@ -61,7 +56,7 @@ bool sink_header_is_allowed(const char *name) {
 static int add_header(struct sink_headers *headers, char *line, struct connect_error *error) {
     char *colon = strchr(line, ':');
     if (colon) *colon = 0;
-    const char *name = trim(line), *value = colon ? trim(colon + 1) : "";
+    const char *name = str_strip(line, " \t\r\n"), *value = colon ? str_strip(colon + 1, " \t\r\n") : "";
 
     if (!is_name(name) || !sink_header_is_value(kstr_of(value)))
         return connect_fail(error, OE_INVALID, "Header number %d is not 'Name: value' in one line.",
@@ -86,7 +81,7 @@ int sink_headers_parse(struct sink_headers *headers, const char *text, const cha
             *next = 0;
             next += strlen(separator);
         }
-        if (*trim(line) && add_header(headers, line, error)) return OE_INVALID;
+        if (*str_strip(line, " \t\r\n") && add_header(headers, line, error)) return OE_INVALID;
     }
     return 0;
 }
