@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/charset.h"
+#include "base/hex.h"
 #include "base/utf8.h"
 
 bool utf8_is_valid(const void *bytes, size_t n) { return charset_is_utf8(bytes, n); }
@@ -22,10 +23,6 @@ bool text_next_item(const char **list, struct kstr *item) {
     return true;
 }
 
-static int hex(char c) {
-    return c >= '0' && c <= '9' ? c - '0' : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10 : -1;
-}
-
 long unescape(char *text) {
     char *to = text;
     for (char *p = text; *p; p++) {
@@ -40,8 +37,8 @@ long unescape(char *text) {
         case '0': *to++ = 0; break;
         case '\\': *to++ = '\\'; break;
         case 'x':
-            if (hex(p[1]) < 0 || hex(p[2]) < 0) return -1;
-            *to++ = (char)(hex(p[1]) << 4 | hex(p[2]));
+            if (hex_value(p[1]) < 0 || hex_value(p[2]) < 0) return -1;
+            *to++ = (char)(hex_value(p[1]) << 4 | hex_value(p[2]));
             p += 2;
             break;
         default: return -1;

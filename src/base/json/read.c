@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/hex.h"
 #include "base/utf8.h"
 #include "base/json/value.h"
 
@@ -93,18 +94,7 @@ static int read_number(struct reader *r, struct jvalue *out) {
 
 /* The unit of the "\uXXXX" at p, or -1. */
 static int32_t unit_at(const uint8_t *p, const uint8_t *end) {
-    if (end - p < 6 || p[0] != '\\' || p[1] != 'u') return -1;
-    int32_t unit = 0;
-    for (int i = 2; i < 6; i++) {
-        int letter = p[i] | 32;
-        if (p[i] >= '0' && p[i] <= '9')
-            unit = unit * 16 + p[i] - '0';
-        else if (letter >= 'a' && letter <= 'f')
-            unit = unit * 16 + letter - 'a' + 10;
-        else
-            return -1;
-    }
-    return unit;
+    return end - p >= 6 && p[0] == '\\' && p[1] == 'u' ? hex_read((const char *)p + 2, 4) : -1;
 }
 
 /* Replaces a string by a copy without escapes. That is shorter, so there is room for a NUL after it. */

@@ -5,6 +5,7 @@
 
 #include "base/charset.h"
 #include "base/err.h"
+#include "base/hex.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
 #include "base/utf8.h"
@@ -50,11 +51,7 @@ static void skip_to_content(struct reader *r) {
 static int hex4(struct reader *r, uint32_t *code) {
     *code = 0;
     for (int i = 0; i < 4; i++) {
-        char c = r->at < r->end ? *r->at : 0;
-        int digit = c >= '0' && c <= '9'   ? c - '0'
-                    : c >= 'a' && c <= 'f' ? c - 'a' + 10
-                    : c >= 'A' && c <= 'F' ? c - 'A' + 10
-                                           : -1;
+        int digit = r->at < r->end ? hex_value(*r->at) : -1;
         if (digit < 0) {
             strbuf_addf(r->error, "%s:%d: \\u must be followed by four hexadecimal digits", r->path, r->line);
             return OE_MALFORMED;

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/base64.h"
+#include "base/hex.h"
 #include "base/io/local_zone.h"
 #include "base/number.h"
 #include "base/split.h"
@@ -54,10 +55,8 @@ struct kstr lenient_utf8(struct kstr text, struct arena *a) {
 
 /* The code of the \u escape at p; 0: there is none. */
 static unsigned escape_at(const char *p, const char *end) {
-    char digits[5] = {0};
-    if (end - p < ESCAPE || p[0] != '\\' || p[1] != 'u') return 0;
-    memcpy(digits, p + 2, 4);
-    return strspn(digits, "0123456789abcdefABCDEF") == 4 ? (unsigned)strtoul(digits, NULL, 16) : 0;
+    int32_t code = end - p >= ESCAPE && p[0] == '\\' && p[1] == 'u' ? hex_read(p + 2, 4) : -1;
+    return code < 0 ? 0 : (unsigned)code;
 }
 
 void lenient_replace_surrogates(char *json, size_t len) {

@@ -1,10 +1,7 @@
 #include "services/http/target.h"
 
 #include "base/err.h"
-
-static int digit(char c) {
-    return c >= '0' && c <= '9' ? c - '0' : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10 : -1;
-}
+#include "base/hex.h"
 
 static int decode(const char *s, size_t n, bool is_query, struct arena *a, struct kstr *out) {
     char *to = arena_alloc(a, n + 1);
@@ -13,9 +10,9 @@ static int decode(const char *s, size_t n, bool is_query, struct arena *a, struc
     for (size_t i = 0; i < n; i++) {
         char c = s[i] == '+' && is_query ? ' ' : s[i];
         if (c == '%') {
-            int high = i + 2 < n ? digit(s[i + 1]) : -1, low = i + 2 < n ? digit(s[i + 2]) : -1;
-            if (high < 0 || low < 0 || high + low == 0) return OE_MALFORMED;
-            c = (char)(high * 16 + low);
+            int byte = i + 2 < n ? hex_read(s + i + 1, 2) : -1;
+            if (byte <= 0) return OE_MALFORMED;
+            c = (char)byte;
             i += 2;
         }
         to[len++] = c;

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/hex.h"
 #include "base/io/objects/backend.h"
 #include "base/io/objects/folder.h"
 #include "base/io/objects/s3.h"
@@ -35,11 +36,6 @@ static int open_path(const char *path, int retry_ms, struct object_store **out, 
     return err;
 }
 
-static int hex_digit(char c) {
-    if (c >= '0' && c <= '9') return c - '0';
-    return (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : -1;
-}
-
 /* rest: what follows "file:". A "%" that begins no escape stands for itself. */
 static int open_file_url(const char *rest, int retry_ms, struct object_store **out, struct strbuf *error) {
     if (!strncmp(rest, "//", 2)) rest += strncasecmp(rest, "//localhost/", 12) ? 2 : 11;
@@ -49,10 +45,9 @@ static int open_file_url(const char *rest, int retry_ms, struct object_store **o
 
     char *path = xstrdup(rest), *to = path;
     for (; *rest; rest++) {
-        int high = *rest == '%' ? hex_digit(rest[1]) : -1, low = high < 0 ? -1 : hex_digit(rest[2]);
-        bool is_escape = low >= 0 && (high || low);
-        *to++ = is_escape ? (char)(high << 4 | low) : *rest;
-        if (is_escape) rest += 2;
+        int byte = *rest == '%' ? hex_read(rest + 1, 2) : -1;
+        *to++ = byte > 0 ? (char)byte : *rest;
+        if (byte > 0) rest += 2;
     }
     *to = 0;
 

@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "base/charset.h"
+#include "base/hex.h"
 #include "base/json/value.h"
 #include "base/sort.h"
 
@@ -130,11 +131,7 @@ char *point_object_name(const struct point_topic *topic, int32_t partition, cons
 static const char hex_digits[] = "0123456789abcdef";
 
 static char *format_sha256(const uint8_t *sha256, char text[SHA256_TEXT + 1]) {
-    for (size_t i = 0; i < POINT_SHA256; i++) {
-        text[2 * i] = hex_digits[sha256[i] >> 4];
-        text[2 * i + 1] = hex_digits[sha256[i] & 15];
-    }
-    text[SHA256_TEXT] = 0;
+    *hex_write(text, sha256, POINT_SHA256) = 0;
     return text;
 }
 

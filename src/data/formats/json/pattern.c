@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/hex.h"
 
 enum { BYTES_PER_STEP = 16, MOST_KIB = 32 << 10, UNMETERED_TRIES = 1000 };
 
@@ -49,13 +50,7 @@ static size_t rewrite_category(const char *s, struct strbuf *out) {
     return taken;
 }
 
-static long unit_of(const char *s) {
-    char digits[5] = {0};
-    if (s[0] != '\\' || s[1] != 'u') return -1;
-    for (int i = 0; i < 4; i++)
-        if (!isxdigit((uint8_t)(digits[i] = s[2 + i]))) return -1;
-    return strtol(digits, NULL, 16);
-}
+static long unit_of(const char *s) { return s[0] == '\\' && s[1] == 'u' ? hex_read(s + 2, 4) : -1; }
 
 static size_t rewrite_unicode(const char *s, struct strbuf *out) {
     long unit = unit_of(s), low = unit >= 0xd800 && unit < 0xdc00 ? unit_of(s + 6) : -1;

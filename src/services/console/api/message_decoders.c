@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/bytes.h"
+#include "base/hex.h"
 #include "base/real_text.h"
 #include "kafka/wire/message.h"
 
@@ -67,13 +68,8 @@ void message_decoders_free(struct message_decoders *decoders) {
 }
 
 static void print_hex(struct strbuf *out, struct kbytes bytes) {
-    static const char digits[] = "0123456789abcdef";
-
     strbuf_adds(out, "\"");
-    for (int32_t i = 0; i < bytes.len; i++) {
-        char pair[] = {digits[bytes.p[i] >> 4], digits[bytes.p[i] & 15]};
-        strbuf_add(out, pair, sizeof pair);
-    }
+    if (bytes.len > 0) hex_add(out, bytes.p, (size_t)bytes.len);
     strbuf_adds(out, "\"");
 }
 

@@ -6,6 +6,7 @@
 #include <emmintrin.h>
 #endif
 
+#include "base/hex.h"
 #include "base/utf8.h"
 
 #define HOT static inline __attribute__((always_inline))
@@ -43,17 +44,7 @@ HOT const char *find_special(const char *p) {
 }
 
 /* The code unit of the \u escape at p, or -1. */
-static int read_code_unit(const char *p) {
-    if (p[0] != '\\' || p[1] != 'u') return -1;
-
-    int unit = 0;
-    for (int i = 2; i < ESCAPE_BYTES; i++) {
-        unsigned letter = (unsigned)((p[i] | 0x20) - 'a');
-        if (!is_digit(p[i]) && letter >= 6) return -1;
-        unit = unit * 16 + (is_digit(p[i]) ? p[i] - '0' : (int)letter + 10);
-    }
-    return unit;
-}
+static int read_code_unit(const char *p) { return p[0] == '\\' && p[1] == 'u' ? hex_read(p + 2, 4) : -1; }
 
 /* What a backslash and this letter stand for, or 0. */
 static char unescape_letter(char letter) {

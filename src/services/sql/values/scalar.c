@@ -2,11 +2,10 @@
 
 #include <strings.h>
 
+#include "base/hex.h"
 #include "base/utf8.h"
 
 enum { NAME_BYTES_MAX = 63, TOPIC_BYTES_MAX = 249 };
-
-static const char hex_digits[] = "0123456789abcdef";
 
 struct kstr sql_strip_spaces(struct kstr text) {
     while (text.len > 0 && sql_is_space(text.s[text.len - 1])) text.len--;
@@ -86,13 +85,6 @@ int sql_integer_read(uint32_t type, struct kstr text, int64_t *out, struct sql_e
 
 /* ---- bytea and uuid ---- */
 
-/* -1: it is no such digit. */
-static int hex_value(char c) {
-    if (sql_is_digit(c)) return c - '0';
-    int letter = (c | 0x20) - 'a';
-    return letter >= 0 && letter < 6 ? letter + 10 : -1;
-}
-
 /* The byte that \ooo at the beginning of the text stands for, or -1. */
 static int octal_escape(const char *s, int32_t left) {
     if (left < 4 || s[0] != '\\' || s[1] > '3') return -1;
@@ -144,21 +136,9 @@ int sql_bytea_read(struct kstr text, struct arena *arena, struct kstr *out, stru
     return 0;
 }
 
-static void write_hex(const uint8_t *bytes, size_t n, struct strbuf *out) {
-    char *to = strbuf_reserve(out, 2 * n);
-    if (!to) return;
-
-    for (size_t i = 0; i < n; i++) {
-        *to++ = hex_digits[bytes[i] >> 4];
-        *to++ = hex_digits[bytes[i] & 15];
-    }
-    *to = 0;
-    out->len += 2 * n;
-}
-
 void sql_bytea_write(struct kstr bytes, struct strbuf *out) {
     strbuf_adds(out, "\\x");
-    write_hex((const uint8_t *)bytes.s, (size_t)bytes.len, out);
+    hex_add(out, (const uint8_t *)bytes.s, (size_t)bytes.len);
 }
 
 /* It may be in braces, and have a hyphen after any four digits. */
@@ -181,7 +161,7 @@ void sql_uuid_write(const uint8_t uuid[16], struct strbuf *out) {
     static const size_t ends[] = {0, 4, 6, 8, 10, 16};
     for (int group = 0; group < 5; group++) {
         if (group) strbuf_adds(out, "-");
-        write_hex(uuid + ends[group], ends[group + 1] - ends[group], out);
+        hex_add(out, uuid + ends[group], ends[group + 1] - ends[group]);
     }
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/charset.h"
+#include "base/hex.h"
 #include "base/utf8.h"
 #include "services/sql/functions/lists.h"
 #include "services/sql/functions/text/text.h"
@@ -25,14 +26,10 @@ static int find_format(struct sql_call *call, struct kstr name, enum byte_format
 }
 
 static int encode_hex(struct sql_call *call, struct kstr bytes, struct sql_value *result) {
-    static const char digits[] = "0123456789abcdef";
     char *to = sql_string_allocate(call, 2 * (int64_t)bytes.len, result);
     if (!to) return OE_INVALID;
 
-    for (int32_t i = 0; i < bytes.len; i++) {
-        *to++ = digits[(uint8_t)bytes.s[i] >> 4];
-        *to++ = digits[(uint8_t)bytes.s[i] & 15];
-    }
+    hex_write(to, bytes.s, (size_t)bytes.len);
     return 0;
 }
 
