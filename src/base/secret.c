@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/arena.h"
+#include "base/strbuf.h"
 
 enum {
     PAGE = 4096,
@@ -141,4 +142,14 @@ void secret_arena_free(struct arena *a) {
     uint8_t *first = a->first;
     arena_free(a);
     secret_free(first);
+}
+
+void wipe_strbuf(struct strbuf *text) {
+    if (text->s) explicit_bzero(text->s, text->cap);
+    strbuf_free(text);
+}
+
+void wipe_string(char *text) {
+    if (text) explicit_bzero(text, strlen(text));
+    free(text);
 }

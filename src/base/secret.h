@@ -22,4 +22,9 @@ struct arena;
 void secret_arena_init(struct arena *a);
 void secret_arena_free(struct arena *a); /* also one that is all zeros */
 
+/* For secrets in ordinary memory: these wipe it before they free it. */
+struct strbuf;
+void wipe_strbuf(struct strbuf *text);
+void wipe_string(char *text); /* from malloc; NULL is allowed */
+
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/secret.h"
 #include "base/strbuf.h"
 #include "cli/cli.h"
 #include "cli/command.h"
@@ -17,11 +18,6 @@ enum { PEM_MAX = 1 << 20, SENTENCE_MAX = 64 << 10 };
 
 /* ---- the list ---- */
 
-static void wipe(char *s) {
-    if (s) explicit_bzero(s, strlen(s));
-    free(s);
-}
-
 static struct client_setting *find(const struct client_config *f, const char *name) {
     for (int i = 0; i < f->n; i++)
         if (!strcmp(f->at[i].name, name)) return &f->at[i];
@@ -33,7 +29,7 @@ void client_config_set(struct client_config *f, const char *name, const char *va
     if (!value) {
         if (!s) return;
         free(s->name);
-        wipe(s->value);
+        wipe_string(s->value);
         vec_swap_remove(f, (int)(s - f->at));
         return;
     }
@@ -41,7 +37,7 @@ void client_config_set(struct client_config *f, const char *name, const char *va
         vec_push(f, (struct client_setting){.name = xstrdup(name)});
         s = &f->at[f->n - 1];
     }
-    wipe(s->value);
+    wipe_string(s->value);
     s->value = xstrdup(value);
     s->from_file = from_file;
 }
@@ -55,7 +51,7 @@ void client_config_free(struct client_config *f) {
     if (!f) return;
     for (int i = 0; i < f->n; i++) {
         free(f->at[i].name);
-        wipe(f->at[i].value);
+        wipe_string(f->at[i].value);
     }
     vec_free(f);
     free(f);
@@ -90,7 +86,7 @@ static int add(struct client_config *f, const char *name, const char *value, boo
         return cli_fail("%s=%s cannot be read: %s", name, value, strerror(errno));
     if (renamed[i].type) client_config_set(f, renamed[i].type, "PEM", from_file);
     client_config_set(f, renamed[i].ours, text ? (char *)text : value, from_file);
-    wipe((char *)text);
+    wipe_string((char *)text);
     return 0;
 }
 

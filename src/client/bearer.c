@@ -133,11 +133,6 @@ int bearer_read(struct bearer **out, getter *get, const void *from, const struct
     return OE_INVALID;
 }
 
-static void wipe(struct strbuf *b) {
-    if (b->s) explicit_bzero(b->s, b->cap);
-    strbuf_free(b);
-}
-
 void bearer_free(struct bearer *b) {
     if (!b) return;
     free(b->subject);
@@ -147,7 +142,7 @@ void bearer_free(struct bearer *b) {
     free(b->scope);
     assertion_free(b->assertion);
     http_client_free(b->http);
-    wipe(&b->token);
+    wipe_strbuf(&b->token);
     strbuf_free(&b->why);
     mutex_destroy(&b->lock);
     free(b);
@@ -202,7 +197,7 @@ static void write_basic(const struct bearer *b, struct strbuf *out) {
         strbuf_adds(&pair, b->secret);
     strbuf_adds(out, "Basic ");
     base64_add(out, strbuf_str(&pair), pair.len);
-    wipe(&pair);
+    wipe_strbuf(&pair);
 }
 
 static int write_form(const struct bearer *b, struct strbuf *out, struct strbuf *error) {
@@ -222,7 +217,7 @@ static int write_form(const struct bearer *b, struct strbuf *out, struct strbuf 
     if (b->way == BY_ASSERTION) add_encoded(out, b->id);
     if (b->scope) strbuf_adds(out, "&scope=");
     add_encoded(out, b->scope);
-    wipe(&shown);
+    wipe_strbuf(&shown);
     return err;
 }
 
@@ -289,8 +284,8 @@ static int ask_provider(struct bearer *b, struct strbuf *out, int *retry_after_m
     if (!err) err = take_answer(b->url, response.status, &response.body, out, error);
     *retry_after_ms = response.retry_after_ms;
 
-    wipe(&basic);
-    wipe(&form);
+    wipe_strbuf(&basic);
+    wipe_strbuf(&form);
     http_response_free(&response);
     return err;
 }
@@ -311,7 +306,7 @@ static void read_times_of(const char *token, int64_t now, int64_t *begins, int64
     *ends = exp > 0 && exp < 1e12 ? (int64_t)(exp * 1000) : now;
     *begins = iat > 0 && iat < 1e12 ? (int64_t)(iat * 1000) : now;
     arena_free(&arena);
-    wipe(&text);
+    wipe_strbuf(&text);
 }
 
 static int64_t renewal(const struct bearer *b, int64_t now, int64_t begins, int64_t ends) {
@@ -324,7 +319,7 @@ static int64_t renewal(const struct bearer *b, int64_t now, int64_t begins, int6
 
 static void keep(struct bearer *b, struct strbuf *token) {
     int64_t now = clock_wall_ms(), begins;
-    wipe(&b->token);
+    wipe_strbuf(&b->token);
     b->token = *token;
     *token = (struct strbuf){0};
     read_times_of(strbuf_str(&b->token), now, &begins, &b->expires_ms);
@@ -344,7 +339,7 @@ static int renew(struct bearer *b) {
         int retry_after_ms;
         int err = ask_provider(b, &token, &retry_after_ms, &b->why);
         if (!err) keep(b, &token);
-        wipe(&token);
+        wipe_strbuf(&token);
         if (!err) return 0;
 
         b->pause_ms = b->pause_ms ? b->pause_ms * 2 : b->backoff_ms;

@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/io/net/connect.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "cli/client_config.h"
 #include "cli/terminal.h"
 #include "client/security.h"
@@ -41,14 +42,12 @@ static bool take_cluster_login(struct connect_api *api) {
 
     char *login = xasprintf("%s:%s", security->who.user, security->who.password);
     set_login(api, login);
-    explicit_bzero(login, strlen(login));
-    free(login);
+    wipe_string(login);
     return true;
 }
 
 static void forget_login(struct connect_api *api) {
-    if (api->authorization) explicit_bzero(api->authorization, strlen(api->authorization));
-    free(api->authorization);
+    wipe_string(api->authorization);
     api->authorization = NULL;
 }
 

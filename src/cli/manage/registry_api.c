@@ -8,6 +8,7 @@
 #include "base/io/clock.h"
 #include "base/io/net/http_client.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "cli/text.h"
 #include "client/schemas/schema_store.h"
 #include "data/subjects/records.h"
@@ -46,8 +47,7 @@ void registry_api_close(struct registry_api *l) {
     arena_free(&l->results);
     schema_store_free(l->store);
     http_client_free(l->http);
-    if (l->authorization) explicit_bzero(l->authorization, strlen(l->authorization));
-    free(l->authorization);
+    wipe_string(l->authorization);
     admin_end(&l->admin);
 }
 

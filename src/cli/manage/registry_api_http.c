@@ -10,6 +10,7 @@
 
 #include "base/base64.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "cli/client_config.h"
 #include "cli/manage/registry_api.h"
 #include "client/security.h"
@@ -42,8 +43,7 @@ static bool log_in_as_to_cluster(struct registry_api *l) {
         return false;
     char *login = xasprintf("%s:%s", s->who.user, s->who.password);
     log_in(l, login);
-    explicit_bzero(login, strlen(login));
-    free(login);
+    wipe_string(login);
     return true;
 }
 

@@ -30,6 +30,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/random.h"
+#include "base/secret.h"
 #include "base/uuid.h"
 #include "cli/cli.h"
 #include "cli/command.h"
@@ -400,8 +401,7 @@ static const char *node_folder(struct secure *s, const char *option) {
 
 static void end(struct secure *s) {
     for (int i = 0; i < s->names_n; i++) free(s->names[i]);
-    if (s->cluster.password) explicit_bzero(s->cluster.password, strlen(s->cluster.password));
-    free(s->cluster.password);
+    wipe_string(s->cluster.password);
     arena_free(&s->cluster.arena);
     strbuf_free(&s->scram);
     X509_free(s->root);

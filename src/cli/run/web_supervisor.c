@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "base/metrics/web.h"
 #include "base/prefix.h"
+#include "base/secret.h"
 #include "base/strbuf.h"
 #include "cli/run/web_keys.h"
 #include "kafka/config/alerts.h"
@@ -425,8 +426,7 @@ void web_supervisor_stop(struct web_supervisor *s) {
     close(s->figures_fd);
     cond_destroy(&s->changed);
     mutex_destroy(&s->lock);
-    explicit_bzero(s->settings, strlen(s->settings));
-    free(s->settings);
+    wipe_string(s->settings);
     free(s->listeners);
     free(s);
 }

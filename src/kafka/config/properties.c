@@ -205,8 +205,7 @@ int properties_parse(struct properties *p, const char *text, size_t length, cons
         }
     }
 out:
-    if (part.s) explicit_bzero(part.s, part.cap);
-    strbuf_free(&part);
+    wipe_strbuf(&part);
     return err;
 }
 

@@ -101,8 +101,7 @@ static void free_user(struct web_user *u) {
     for (int i = 0; i < SERVICES; i++) client_pool_free(&u->pools[i]);
     client_security_free(u->security);
     oidc_grant_free(u->grant);
-    if (u->password) explicit_bzero(u->password, strlen(u->password));
-    free(u->password);
+    wipe_string(u->password);
     free(u->name);
     free(u->subject);
     free(u);

@@ -84,8 +84,7 @@ static int log_in_by_basic(struct web_request *q, const char *base64, const stru
         err = web_users_by_password(q->users, name, password, caller, &q->user, why);
     }
 
-    if (pair.s) explicit_bzero(pair.s, pair.cap);
-    strbuf_free(&pair);
+    wipe_strbuf(&pair);
     return err;
 }
 

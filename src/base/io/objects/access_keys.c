@@ -1,7 +1,6 @@
 #include "base/io/objects/access_keys.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -10,11 +9,6 @@
 #include "base/json/value.h"
 #include "base/secret.h"
 #include "base/time/parse.h"
-
-void wipe_secret_text(char *text) {
-    if (text) explicit_bzero(text, strlen(text));
-    free(text);
-}
 
 static bool copy_key(char *to, size_t size, const char *key) {
     for (const char *c = key; *c; c++)

@@ -28,7 +28,4 @@ enum access_key_format {
 int access_keys_parse(struct access_keys *keys, const struct strbuf *json, enum access_key_format format,
                       const char *source, struct strbuf *error);
 
-/* Frees a text that held a secret. NULL is allowed. */
-void wipe_secret_text(char *text);
-
 #endif

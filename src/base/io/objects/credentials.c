@@ -81,7 +81,7 @@ static int from_web_identity(struct credentials *credentials, const char *token_
     if (!role.session_name) role.session_name = aws_variable("AWS_ROLE_SESSION_NAME");
     err =
         sts_assume_role_with_web_identity(&credentials->sts, &role, str_strip(token, " \t\r\n"), keys, error);
-    wipe_secret_text(token);
+    wipe_string(token);
     return err;
 }
 
@@ -142,7 +142,7 @@ static int from_container(struct credentials *credentials, struct access_keys *k
     struct http_request request = {.url = url, .headers = {{"Authorization", login}}};
     if (!err)
         err = ask_for_keys(credentials, &request, "the answer of the container's endpoint", keys, error);
-    wipe_secret_text(token);
+    wipe_string(token);
     free(url);
     return err;
 }

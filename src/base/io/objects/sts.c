@@ -9,6 +9,7 @@
 #include "base/io/objects/signature.h"
 #include "base/io/objects/xml.h"
 #include "base/mem.h"
+#include "base/secret.h"
 
 enum { TIMEOUT_MS = 10000 };
 
@@ -80,7 +81,7 @@ static int read_keys(const struct aws_answer *answer, struct access_keys *keys, 
 
     int err = access_keys_set(keys, (struct access_key_texts){texts[0], texts[1], texts[2], texts[3]},
                               "the answer of STS", error);
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) wipe_secret_text(texts[i]);
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) wipe_string(texts[i]);
     return err;
 }
 
@@ -137,7 +138,7 @@ int sts_assume_role(struct sts *sts, const struct s3_role *role, struct access_k
     add_parameter(&form, "ExternalId", role->external_id);
 
     int err = ask_for_keys(sts, role, &form, keys, keys, error);
-    wipe_secret_text(form.s);
+    wipe_string(form.s);
     return err;
 }
 
@@ -148,6 +149,6 @@ int sts_assume_role_with_web_identity(struct sts *sts, const struct s3_role *rol
     add_parameter(&form, "WebIdentityToken", token);
 
     int err = ask_for_keys(sts, role, &form, NULL, keys, error);
-    wipe_secret_text(form.s);
+    wipe_string(form.s);
     return err;
 }

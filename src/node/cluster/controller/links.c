@@ -105,11 +105,6 @@ static struct api_error check_nodes(const struct link_step *s) {
 
 /* ---- a link's value ---- */
 
-static void wipe(struct strbuf *text) {
-    if (text->s) explicit_bzero(text->s, text->cap);
-    strbuf_free(text);
-}
-
 /* Into a buffer that never moves, so that wipe() reaches every copy of the secrets. */
 static void print_link(const struct link_config *link, struct strbuf *text) {
     strbuf_init(text, 2 * LINK_VALUE_MAX);
@@ -135,7 +130,7 @@ static struct api_error write_link(struct link_step *s, const struct link_config
     print_link(link, &text);
     bool fits = strbuf_ok(&text) && text.len <= limit;
     if (fits) add_link_record(s, (struct kstr){text.s, (int32_t)text.len});
-    wipe(&text);
+    wipe_strbuf(&text);
 
     if (fits) return API_OK;
     return (struct api_error){KERR_INVALID_CONFIG,

@@ -45,8 +45,7 @@ void change_set_link(struct work *w, struct alter_mirrors_request *q, const stru
     if (!w->secrets.limit) secret_arena_init(&w->secrets);
     q->link_id = link->id;
     q->value = kstr_of(strbuf_ok(&text) ? work_text(&w->secrets, kstr_of(strbuf_str(&text))) : "");
-    if (text.s) explicit_bzero(text.s, text.cap);
-    strbuf_free(&text);
+    wipe_strbuf(&text);
 }
 
 /* ---- sending ---- */

@@ -106,8 +106,7 @@ const char *verb_properties(struct verb *v) {
 
     bool fits = strbuf_ok(&text) && text.len < LINK_VALUE_MAX;
     const char *properties = fits ? work_text(&w->secrets, (struct kstr){text.s, (int32_t)text.len}) : NULL;
-    if (text.s) explicit_bzero(text.s, text.cap);
-    strbuf_free(&text);
+    wipe_strbuf(&text);
 
     if (!fits)
         work_fail(

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "kafka/security/https.h"
 #include "kafka/security/jvm.h"
 #include "kafka/security/jwt.h"
@@ -149,11 +150,6 @@ const struct oidc_endpoints *oidc_provider_discover(struct oidc_provider *provid
 
 /* ---- tokens ---- */
 
-static void wipe_and_free(struct strbuf *text) {
-    if (text->s) explicit_bzero(text->s, text->cap);
-    strbuf_free(text);
-}
-
 /* RFC 6749, 2.3.1: unlike in plain HTTP, both parts are encoded first. */
 static void add_basic_credentials(const struct oidc_settings *settings, struct strbuf *header) {
     struct strbuf pair;
@@ -164,7 +160,7 @@ static void add_basic_credentials(const struct oidc_settings *settings, struct s
 
     strbuf_adds(header, "Basic ");
     base64_add(header, pair.s, pair.len);
-    wipe_and_free(&pair);
+    wipe_strbuf(&pair);
 }
 
 static int check_token_response(int status, const struct jvalue *answer, struct strbuf *why) {
@@ -189,7 +185,7 @@ int oidc_provider_request_tokens(struct oidc_provider *provider, struct strbuf *
     const struct oidc_settings *settings = provider->settings;
     const struct oidc_endpoints *endpoints = oidc_provider_discover(provider, why);
     if (!endpoints) {
-        wipe_and_free(form);
+        wipe_strbuf(form);
         return OE_CLOSED;
     }
 
@@ -217,8 +213,8 @@ int oidc_provider_request_tokens(struct oidc_provider *provider, struct strbuf *
     }
 
     http_response_free(&response);
-    wipe_and_free(&authorization);
-    wipe_and_free(form);
+    wipe_strbuf(&authorization);
+    wipe_strbuf(form);
     return err;
 }
 

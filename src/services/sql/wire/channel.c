@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/net/connect.h"
+#include "base/secret.h"
 
 enum {
     PIECE = 64 << 10,     /* read at once. Memory grows with what arrives, not with what a header claims */
@@ -20,8 +21,7 @@ void sql_channel_init(struct sql_channel *channel, int fd) {
 }
 
 void sql_channel_free(struct sql_channel *channel) {
-    if (channel->in.s) explicit_bzero(channel->in.s, channel->in.cap);
-    strbuf_free(&channel->in);
+    wipe_strbuf(&channel->in);
     strbuf_free(&channel->out);
 }
 

@@ -5,6 +5,7 @@
 #include "base/io/net/connect.h"
 #include "base/io/net/socket.h"
 #include "base/log.h"
+#include "base/secret.h"
 #include "client/client.h"
 #include "client/security.h"
 #include "services/host/stored_keys.h"
@@ -180,8 +181,7 @@ static int judge_proof(struct web_users *users, struct scram_login *login, struc
     out->mechanism = sasl_mechanism_name(&sasl_scram_256);
     out->has_keys = true;
     err = keep_secret(applicant, (struct kstr){strbuf_str(&keys), (int32_t)keys.len}, out, error);
-    if (keys.s) explicit_bzero(keys.s, keys.cap);
-    strbuf_free(&keys);
+    wipe_strbuf(&keys);
     return err;
 }
 

@@ -86,17 +86,12 @@ int sink_headers_parse(struct sink_headers *headers, const char *text, const cha
     return 0;
 }
 
-static void wipe_and_free(struct strbuf *text) {
-    if (text->s) explicit_bzero(text->s, text->cap);
-    strbuf_free(text);
-}
-
 /* Frees the value. */
 static void set_authorization(struct sink_headers *headers, struct strbuf *value) {
     if (!strbuf_ok(value)) abort();
     secret_free(headers->authorization);
     headers->authorization = secret_copy(value->s);
-    wipe_and_free(value);
+    wipe_strbuf(value);
 
     int i = 0;
     while (i < headers->n && strcasecmp(headers->at[i].name, "Authorization") != 0) i++;
@@ -113,7 +108,7 @@ void sink_headers_set_basic(struct sink_headers *headers, const char *user, cons
     strbuf_init(&value, SIZE_MAX);
     strbuf_adds(&value, "Basic ");
     base64_add(&value, login.s, login.len);
-    wipe_and_free(&login);
+    wipe_strbuf(&login);
     set_authorization(headers, &value);
 }
 

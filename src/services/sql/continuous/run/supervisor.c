@@ -26,6 +26,7 @@
 #include "base/io/process/machine.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "client/security.h"
 #include "kafka/config/sql.h"
 #include "services/host/share.h"
@@ -341,8 +342,7 @@ static int start_with_token(struct sql_supervisor *supervisor, struct run *run, 
                               password.s, .is_token = true};
     int err =
         strbuf_ok(&password) ? start_worker(supervisor, run, body, &login, error) : sql_fail_memory(error);
-    if (password.s) explicit_bzero(password.s, password.cap);
-    strbuf_free(&password);
+    wipe_strbuf(&password);
     return err;
 }
 

@@ -155,7 +155,7 @@ static int renew_token(struct iceberg_client *client, struct connect_error *erro
     if (!err) err = take_token(client, &response, error);
 
     http_response_free(&response);
-    wipe_secret_text(form.s);
+    wipe_string(form.s);
     return err;
 }
 
