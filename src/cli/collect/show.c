@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/io/fs/file.h"
 #include "base/io/fs/file_owner.h"
+#include "base/json/member.h"
 #include "base/json/value.h"
 #include "base/mem.h"
 #include "cli/cli.h"
@@ -77,11 +78,6 @@ static int64_t number_of(const struct jvalue *object, const char *name) {
     return number;
 }
 
-static const char *text_of(const struct jvalue *object, const char *name) {
-    const char *text = jvalue_text(jvalue_get(object, name));
-    return text ? text : "";
-}
-
 static void print_table(const struct jvalue *status, bool is_running) {
     static const char *const headings[] = {"INPUT", "NAME", "-RECORDS", "-BEHIND", "-LOST", "PROBLEM"};
     const struct jvalue *logs = jvalue_get(status, "logs");
@@ -93,21 +89,21 @@ static void print_table(const struct jvalue *status, bool is_running) {
         int64_t behind = number_of(log, "behind_bytes");
         char bytes[24];
 
-        table_add(&table, "%s", text_of(log, "input"));
-        table_add(&table, "%s", text_of(log, "name"));
+        table_add(&table, "%s", jvalue_text_or_empty(log, "input"));
+        table_add(&table, "%s", jvalue_text_or_empty(log, "name"));
         table_add_known(&table, number_of(log, "records"));
         table_add(&table, "%s", behind < 0 ? "-" : format_bytes(bytes, (double)behind));
         table_add_known(&table, number_of(log, "lost"));
-        table_add(&table, "%s", text_of(log, "problem"));
+        table_add(&table, "%s", jvalue_text_or_empty(log, "problem"));
     }
 
     char sent[COUNT_TEXT];
     print_escaped("The agent %s %s to topic %s, as %s.\n",
                   is_running ? "has sent" : "is not running. Its last run sent",
-                  format_count(sent, number_of(status, "sent"), "record"), text_of(status, "topic"),
-                  text_of(status, "id"));
-    if (is_running && *text_of(status, "problem"))
-        print_escaped("It is waiting: %s\n", text_of(status, "problem"));
+                  format_count(sent, number_of(status, "sent"), "record"),
+                  jvalue_text_or_empty(status, "topic"), jvalue_text_or_empty(status, "id"));
+    if (is_running && *jvalue_text_or_empty(status, "problem"))
+        print_escaped("It is waiting: %s\n", jvalue_text_or_empty(status, "problem"));
     putchar('\n');
     table_print(&table);
 }
@@ -115,8 +111,8 @@ static void print_table(const struct jvalue *status, bool is_running) {
 static bool has_problem(const struct jvalue *status) {
     const struct jvalue *logs = jvalue_get(status, "logs");
     for (uint32_t i = 0; i < jvalue_count(logs); i++)
-        if (*text_of(jvalue_item(logs, i), "problem")) return true;
-    return *text_of(status, "problem");
+        if (*jvalue_text_or_empty(jvalue_item(logs, i), "problem")) return true;
+    return *jvalue_text_or_empty(status, "problem");
 }
 
 static int print_status(const char *folder, const char *text, size_t len, bool as_json) {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
+#include "base/json/member.h"
 #include "cli/confirm.h"
 #include "cli/connector/commands.h"
 #include "cli/connector/settings.h"
@@ -22,7 +23,7 @@ enum {
 /* goal NULL: whichever state the connector is meant to be in. */
 static bool has_reached(const struct jvalue *status, const char *goal) {
     const struct jvalue *tasks = jvalue_get(status, "tasks");
-    const char *state = connector_text(jvalue_get(status, "connector"), "state");
+    const char *state = jvalue_text_or_empty(jvalue_get(status, "connector"), "state");
     if (goal && strcmp(state, goal) != 0) return false;
     if (!strcmp(state, "STOPPED")) return !jvalue_count(tasks);
     if (strcmp(state, "RUNNING") != 0 && strcmp(state, "PAUSED") != 0) return false;
@@ -86,7 +87,7 @@ static int report_effect(struct connect_api *api, const char *name, const char *
         return 0;
     }
 
-    const char *host = connector_text(jvalue_get(status, "connector"), "pinned_host");
+    const char *host = jvalue_text_or_empty(jvalue_get(status, "connector"), "pinned_host");
     print_escaped("%d %s%s%s\n", summary.tasks, summary.tasks == 1 ? "task is running" : "tasks are running",
                   *host ? ", using files on the host " : "", host);
     return 0;
@@ -96,7 +97,7 @@ static int report_effect(struct connect_api *api, const char *name, const char *
 
 /* A sink waits for a missing topic without a word. */
 static void note_mistyped_topics(struct connect_api *api, const struct jvalue *config) {
-    char *rest = arena_printf(&api->arena, "%s", connector_text(config, "topics"));
+    char *rest = arena_printf(&api->arena, "%s", jvalue_text_or_empty(config, "topics"));
     for (const char *topic; (topic = strsep(&rest, ", "));)
         if (*topic) cli_note(cli_name_doubt_new(api->admin, NAME_TOPIC, topic));
 }
@@ -121,7 +122,7 @@ int connector_create(struct connect_api *api) {
     if (!created) return connect_api_fail(api);
     connector_print_warnings(created);
     note_mistyped_topics(api, settings.config);
-    return report_effect(api, connector_text(created, "name"), "created", NULL);
+    return report_effect(api, jvalue_text_or_empty(created, "name"), "created", NULL);
 }
 
 int connector_update(struct connect_api *api) {
@@ -182,7 +183,7 @@ int connector_stop(struct connect_api *api) { return change_state(api, "/stop", 
 /* The connector's own state, whatever its tasks do. NULL: see api->why. */
 static const char *ask_state(struct connect_api *api, const char *name) {
     const struct jvalue *status = connect_api_ask_about(api, "GET", name, "/status", NULL);
-    return status ? connector_text(jvalue_get(status, "connector"), "state") : NULL;
+    return status ? jvalue_text_or_empty(jvalue_get(status, "connector"), "state") : NULL;
 }
 
 int connector_restart(struct connect_api *api) {
@@ -245,7 +246,7 @@ int connector_offsets(struct connect_api *api) {
 
     const struct jvalue *status = connect_api_ask_about(api, "GET", name, CONNECTOR_WITH_PROGRESS, NULL);
     if (!status) return connect_api_fail(api);
-    const char *state = connector_text(jvalue_get(status, "connector"), "state");
+    const char *state = jvalue_text_or_empty(jvalue_get(status, "connector"), "state");
     if (!strcmp(state, "RUNNING") || !strcmp(state, "PAUSED"))
         return cli_fail("%s must be stopped first: `ottla connector stop %s`", name,
                         format_shell_word(&api->arena, kstr_of(name)));

@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/io/net/connect.h"
+#include "base/json/member.h"
 #include "base/mem.h"
 #include "base/secret.h"
 #include "cli/client_config.h"
@@ -128,7 +129,7 @@ static const struct jvalue *read_answer(struct connect_api *api, const struct ht
     api->status = response->status;
     if (api->status / 100 == 2 && body) return body;
 
-    const char *message = connector_text(body, "message");
+    const char *message = jvalue_text_or_empty(body, "message");
     if (api->status == UNAUTHORIZED)
         strbuf_addf(&api->why, "%s %s; set $OTTLA_WEB_LOGIN to USER:PASSWORD", api->url,
                     api->authorization ? "rejected the login" : "requires a login");

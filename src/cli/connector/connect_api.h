@@ -52,9 +52,4 @@ const char *connect_api_encode(struct connect_api *api, const char *name);
 /* Prints api->why. Returns CLI_FAILED. */
 int connect_api_fail(const struct connect_api *api);
 
-/* The member if it is a string, otherwise "". */
-static inline const char *connector_text(const struct jvalue *object, const char *key) {
-    return jvalue_text(jvalue_get(object, key)) ?: "";
-}
-
 #endif

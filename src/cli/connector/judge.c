@@ -1,5 +1,6 @@
 /* The connectors as the alerts see them, built from the API's answer. A single evaluation cannot judge a
  * slot. */
+#include "base/json/member.h"
 #include "base/vec.h"
 #include "cli/connector/connector.h"
 #include "cli/connector/status.h"
@@ -9,9 +10,10 @@
 enum { TIMEOUT_MS = 5000 };
 
 static struct connect_status read_status(const struct jvalue *told) {
-    struct connect_status status = {.trace = connector_text(told, "trace"), .progress = CONNECT_NO_PROGRESS};
+    struct connect_status status = {.trace = jvalue_text_or_empty(told, "trace"),
+                                    .progress = CONNECT_NO_PROGRESS};
     for (enum connect_state state = 0; state <= CONNECT_RESTARTING; state++)
-        if (!strcmp(connector_text(told, "state"), connect_state_name(state))) status.state = state;
+        if (!strcmp(jvalue_text_or_empty(told, "state"), connect_state_name(state))) status.state = state;
 
     const struct jvalue *progress = jvalue_get(told, "progress");
     jvalue_integer(jvalue_get(progress, "stalled_ms"), 0, INT64_MAX, &status.progress.stalled_ms);

@@ -11,6 +11,7 @@
 #include "base/io/net/connect.h"
 #include "base/io/net/http_client.h"
 #include "base/io/process/machine.h"
+#include "base/json/member.h"
 #include "base/mem.h"
 #include "cli/connector/connect_api.h"
 #include "cli/text.h"
@@ -105,7 +106,7 @@ static bool serves_cluster(struct search *search, const char *url) {
     api->url = url;
 
     const struct jvalue *root = connect_api_ask(api, "GET", "/", NULL);
-    if (root && kstr_is(search->cluster, connector_text(root, "kafka_cluster_id"))) return true;
+    if (root && kstr_is(search->cluster, jvalue_text_or_empty(root, "kafka_cluster_id"))) return true;
 
     if (root) strbuf_addf(&api->why, "%s serves another cluster", url);
     keep_failure(search, strbuf_str(&api->why));

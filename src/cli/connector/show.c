@@ -1,6 +1,7 @@
 /* The commands that only read: list, describe, offsets and plugins. */
 #include <stdio.h>
 
+#include "base/json/member.h"
 #include "base/time/date.h"
 #include "cli/connector/commands.h"
 #include "cli/connector/status.h"
@@ -103,12 +104,12 @@ int connector_list(struct connect_api *api) {
     for (size_t i = 0; (one = jvalue_member_at(all, i)); i++) {
         const struct jvalue *status = jvalue_get(&one->value, "status");
         const struct jvalue *config = jvalue_get(jvalue_get(&one->value, "info"), "config");
-        const char *class_name = connector_text(config, "connector.class");
+        const char *class_name = jvalue_text_or_empty(config, "connector.class");
         struct connector_summary summary = connector_summarize(status);
 
         listing_begin_row(&list);
         listing_str(&list, "name", jvalue_kstr(&one->name));
-        listing_text(&list, "type", connector_text(status, "type"));
+        listing_text(&list, "type", jvalue_text_or_empty(status, "type"));
 
         table_add(&list.table, "%s", without_package(class_name));
         table_add(&list.table, "%s", summary.state);
@@ -136,7 +137,7 @@ static void print_tasks(const struct jvalue *tasks) {
     for (uint32_t i = 0; i < jvalue_count(tasks); i++) {
         const struct jvalue *task = jvalue_item(tasks, i);
         struct connector_summary summary = connector_summarize_task(task);
-        const char *worker = connector_text(task, "worker_id");
+        const char *worker = jvalue_text_or_empty(task, "worker_id");
 
         add_compact(&t, jvalue_get(task, "id"));
         table_add(&t, "%s", summary.state);
@@ -151,7 +152,7 @@ static void print_tasks(const struct jvalue *tasks) {
     table_print(&t);
 
     for (uint32_t i = 0; i < jvalue_count(tasks); i++) {
-        const char *cause = connector_text(jvalue_item(tasks, i), "trace");
+        const char *cause = jvalue_text_or_empty(jvalue_item(tasks, i), "trace");
         if (*cause) print_escaped("task %u: %s\n", i, cause);
     }
 }
@@ -206,9 +207,9 @@ static void print_schedule(const struct connector_summary *summary, const struct
     else
         printf("late by: %s\n", summary->lag ? "not known until the input is read" : "nothing");
 
-    const char *input = connector_text(config, "input.topic");
+    const char *input = jvalue_text_or_empty(config, "input.topic");
     const char *letters = *input ? arena_printf(arena, "%s.dlq", input)
-                                 : arena_printf(arena, "%s.later.dlq", connector_text(config, "topic"));
+                                 : arena_printf(arena, "%s.later.dlq", jvalue_text_or_empty(config, "topic"));
     printf("dead letters: %lld", (long long)summary->dead_letters);
     if (summary->dead_letters > 0 && letters)
         print_escaped("; their headers say why: `ottla consume %s -e -f json`",
@@ -219,9 +220,9 @@ static void print_schedule(const struct connector_summary *summary, const struct
 static void print_description(const struct jvalue *status, const struct jvalue *config,
                               const struct jvalue *topics, struct arena *arena) {
     const struct jvalue *own = jvalue_get(status, "connector"), *tasks = jvalue_get(status, "tasks");
-    const char *host = connector_text(own, "pinned_host"), *cause = connector_text(own, "trace");
+    const char *host = jvalue_text_or_empty(own, "pinned_host"), *cause = jvalue_text_or_empty(own, "trace");
 
-    print_escaped("%s: %s, %s\n", connector_text(status, "name"), connector_text(status, "type"),
+    print_escaped("%s: %s, %s\n", jvalue_text_or_empty(status, "name"), jvalue_text_or_empty(status, "type"),
                   connector_summarize(status).state);
     if (*cause) print_escaped("%s\n", cause);
     if (*host) print_escaped("uses files on the host %s\n", host);
@@ -297,8 +298,8 @@ static void print_classes(const struct jvalue *plugins) {
     struct table t;
     table_init(&t, headings, 2);
     for (uint32_t i = 0; i < jvalue_count(plugins); i++) {
-        table_add(&t, "%s", connector_text(jvalue_item(plugins, i), "type"));
-        table_add(&t, "%s", connector_text(jvalue_item(plugins, i), "class"));
+        table_add(&t, "%s", jvalue_text_or_empty(jvalue_item(plugins, i), "type"));
+        table_add(&t, "%s", jvalue_text_or_empty(jvalue_item(plugins, i), "class"));
     }
     table_print(&t);
 }
@@ -310,13 +311,13 @@ static void print_keys(const struct jvalue *keys, bool wants_all) {
     table_init(&t, headings, 3);
     for (uint32_t i = 0; i < jvalue_count(keys); i++) {
         const struct jvalue *key = jvalue_item(keys, i);
-        const char *standard = connector_text(key, "default_value");
-        if (!wants_all && !strcmp(connector_text(key, "importance"), "LOW")) continue;
+        const char *standard = jvalue_text_or_empty(key, "default_value");
+        if (!wants_all && !strcmp(jvalue_text_or_empty(key, "importance"), "LOW")) continue;
         if (jvalue_is(jvalue_get(key, "required"), J_TRUE)) standard = "(required)";
 
-        table_add(&t, "%s", connector_text(key, "name"));
+        table_add(&t, "%s", jvalue_text_or_empty(key, "name"));
         table_add(&t, "%s", *standard ? standard : "-");
-        table_add(&t, "%s", connector_text(key, "documentation"));
+        table_add(&t, "%s", jvalue_text_or_empty(key, "documentation"));
     }
     table_print(&t);
 }

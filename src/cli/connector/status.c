@@ -1,5 +1,6 @@
 #include "cli/connector/status.h"
 
+#include "base/json/member.h"
 #include "services/connect/interfaces/task.h"
 
 /* A higher one hides a lower one. A connector is not paused or stopped while a task still runs. */
@@ -22,7 +23,7 @@ static int64_t figure_of(const struct jvalue *task, const char *name) {
 }
 
 struct iceberg_status connector_read_table(const struct jvalue *table) {
-    return (struct iceberg_status){.table = connector_text(table, "table"),
+    return (struct iceberg_status){.table = jvalue_text_or_empty(table, "table"),
                                    .rows = number_in(table, "rows"),
                                    .files = number_in(table, "files"),
                                    .bytes = number_in(table, "bytes"),
@@ -32,8 +33,8 @@ struct iceberg_status connector_read_table(const struct jvalue *table) {
 }
 
 struct connector_summary connector_summarize_task(const struct jvalue *task) {
-    struct connector_summary summary = {.state = connector_text(task, "state"),
-                                        .cause = connector_text(task, "trace"),
+    struct connector_summary summary = {.state = jvalue_text_or_empty(task, "state"),
+                                        .cause = jvalue_text_or_empty(task, "trace"),
                                         .tasks = 1,
                                         .records = figure_of(task, "records"),
                                         .skipped = figure_of(task, "skipped"),

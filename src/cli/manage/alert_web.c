@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/json/member.h"
 #include "base/time/date.h"
 #include "cli/connector/connect_api.h"
 #include "cli/manage/period.h"
@@ -31,9 +32,9 @@ static int print_results(const struct cli *c, const struct jvalue *results) {
     for (const struct jvalue *result = results->items; result < results->items + n; result++) {
         bool is_accepted = jvalue_is(jvalue_get(result, "accepted"), J_TRUE);
         failed += !is_accepted;
-        table_add(&t, "%s", connector_text(result, "kind"));
-        table_add(&t, "%s", connector_text(result, "name"));
-        table_add(&t, "%s%s", is_accepted ? "accepted" : "failed: ", connector_text(result, "failure"));
+        table_add(&t, "%s", jvalue_text_or_empty(result, "kind"));
+        table_add(&t, "%s", jvalue_text_or_empty(result, "name"));
+        table_add(&t, "%s%s", is_accepted ? "accepted" : "failed: ", jvalue_text_or_empty(result, "failure"));
     }
 
     struct json j;
@@ -90,14 +91,14 @@ static void print_history(const struct jvalue *answer) {
 
         table_add(&t, "%s", date_utc(since, date));
         table_add(&t, "%s", has_ended ? format_duration(duration, until - since) : "not resolved");
-        table_add(&t, "%s", connector_text(alert, "severity"));
-        table_add(&t, "%s", connector_text(alert, "rule"));
-        table_add(&t, "%s%s", connector_text(alert, "summary"), is_silenced ? " (silenced)" : "");
+        table_add(&t, "%s", jvalue_text_or_empty(alert, "severity"));
+        table_add(&t, "%s", jvalue_text_or_empty(alert, "rule"));
+        table_add(&t, "%s%s", jvalue_text_or_empty(alert, "summary"), is_silenced ? " (silenced)" : "");
     }
     table_print(&t);
     fflush(stdout);
 
-    const char *notice = connector_text(answer, "notice");
+    const char *notice = jvalue_text_or_empty(answer, "notice");
     if (*notice) fprint_escaped(stderr, "%s\n", notice);
 }
 

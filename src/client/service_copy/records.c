@@ -1,6 +1,7 @@
 #include "client/service_copy/records.h"
 
 #include "base/io/clock.h"
+#include "base/json/member.h"
 #include "base/mem.h"
 #include "base/sort.h"
 #include "client/service_copy/secrets.h"
@@ -12,10 +13,6 @@
 enum { VALUE_MAX = 4 << 20 };
 
 static const char *const target_names[] = {"STARTED", "PAUSED", "STOPPED"}; /* by enum service_state */
-
-static const char *member_text(const struct jvalue *object, const char *name) {
-    return jvalue_text(jvalue_get(object, name));
-}
 
 /* Both allow NULL. */
 static const struct jvalue *value_of(struct service_list *services, const struct state_entry *entry) {
@@ -43,7 +40,7 @@ static void read_hold(struct service_copy *service, const struct jvalue *note) {
         service->hold = (struct service_hold){.is_held = true,
                                               .is_mirrored = jvalue_is(jvalue_get(note, "mirrored"), J_TRUE),
                                               .is_stopped = service->state == SERVICE_STOPPED,
-                                              .link = member_text(note, "link")};
+                                              .link = jvalue_text_at(note, "link")};
         service->state = state;
         return;
     }
@@ -69,7 +66,7 @@ static void load_connector(struct service_list *services, const struct state_tab
     char id[UUID_TEXT];
     struct service_copy *connector =
         services_add(services, SERVICE_CONNECTOR, services_keep(services, kstr_of(name)));
-    connector->origin = member_text(note_of(services, entry), "origin")
+    connector->origin = jvalue_text_at(note_of(services, entry), "origin")
                             ?: services_keep(services, kstr_of(uuid_format(&table->id, id)));
 
     const struct jvalue *properties = jvalue_get(value_of(services, entry), "properties");
@@ -86,7 +83,7 @@ static void load_connector(struct service_list *services, const struct state_tab
 
     const struct state_entry *target = state_table_get(table, TARGET, name);
     const struct jvalue *value = value_of(services, target);
-    const char *state = member_text(value, "state.v2") ?: member_text(value, "state");
+    const char *state = jvalue_text_at(value, "state.v2") ?: jvalue_text_at(value, "state");
     for (enum service_state known = 0; state && known <= SERVICE_STOPPED; known++)
         if (!strcmp(state, target_names[known])) connector->state = known;
     read_hold(connector, note_of(services, target));
@@ -166,7 +163,7 @@ const char *connector_add_settings(struct state_batch *batch, struct service_lis
     begin_object(&value);
     json_open_member(&value, "properties", '{');
     service_each(setting, &connector->settings) {
-        const char *text = setting->value ?: member_text(stored, setting->name) ?: SECRET_MASK;
+        const char *text = setting->value ?: jvalue_text_at(stored, setting->name) ?: SECRET_MASK;
         json_text(&value, setting->name, text);
         lacking = add_if_masked(services, lacking, setting->name, text);
     }
@@ -175,7 +172,7 @@ const char *connector_add_settings(struct state_batch *batch, struct service_lis
 
     /* A connector of local files keeps its host, unless that is one of the other cluster. */
     const char *host =
-        old && !state_table_is_copied(table, old) ? member_text(note_of(services, old), "host") : NULL;
+        old && !state_table_is_copied(table, old) ? jvalue_text_at(note_of(services, old), "host") : NULL;
     begin_object(&note);
     json_text(&note, STATE_NOTE_VERB, old ? "config" : "create");
     json_text(&note, "origin", connector->origin);
@@ -188,7 +185,7 @@ const char *connector_add_settings(struct state_batch *batch, struct service_lis
 /* ---- continuous queries ---- */
 
 const char *query_body_text(struct service_list *services, const char *body, const char *member) {
-    return member_text(services_parse_json(services, kstr_of(body)), member) ?: "";
+    return jvalue_text_at(services_parse_json(services, kstr_of(body)), member) ?: "";
 }
 
 const char *query_body_bind(struct service_list *services, const char *body, const struct uuid *source_id,
@@ -234,16 +231,16 @@ void queries_load(struct service_list *services, const struct state_table *table
         const char *id = state_entry_name(entry, QUERY);
         const struct jvalue *value = id ? value_of(services, entry) : NULL;
         const struct jvalue *body = services_parse_json(services, jvalue_kstr(jvalue_get(value, "body")));
-        const char *name = member_text(body, "name"), *source = member_text(body, "source"),
-                   *target = member_text(body, "target");
-        if (!name || !source || !target || !member_text(body, "owner") || !member_text(value, "body"))
+        const char *name = jvalue_text_at(body, "name"), *source = jvalue_text_at(body, "source"),
+                   *target = jvalue_text_at(body, "target");
+        if (!name || !source || !target || !jvalue_text_at(body, "owner") || !jvalue_text_at(value, "body"))
             continue;
         if (!kstr_is(jvalue_kstr(jvalue_get(body, "id")), id) || (wanted && strcmp(name, wanted) != 0))
             continue;
 
         struct service_copy *query = services_add(services, SERVICE_QUERY, name);
-        query->origin = member_text(body, "id");
-        query->text = query_body_bind(services, member_text(value, "body"), &(struct uuid){0},
+        query->origin = jvalue_text_at(body, "id");
+        query->text = query_body_bind(services, jvalue_text_at(value, "body"), &(struct uuid){0},
                                       (struct query_token){""});
         services_append(services, &query->topics, source);
         if (strcmp(source, target) != 0) services_append(services, &query->topics, target);
@@ -259,17 +256,17 @@ bool query_record_find(struct service_list *services, const struct state_table *
                        struct query_record *record) {
     const struct state_entry *entry = state_table_get(table, QUERY, id);
     const struct jvalue *value = value_of(services, entry);
-    if (!entry || !member_text(value, "body")) return false;
+    if (!entry || !jvalue_text_at(value, "body")) return false;
 
-    *record = (struct query_record){.body = member_text(value, "body"),
-                                    .signature = member_text(value, "signature") ?: "",
+    *record = (struct query_record){.body = jvalue_text_at(value, "body"),
+                                    .signature = jvalue_text_at(value, "signature") ?: "",
                                     .is_copied = state_table_is_copied(table, entry)};
     record->token = query_body_text(services, record->body, "token");
 
     const struct jvalue *successor = value_of(services, state_table_get(table, "token/", id));
     if (!kstr_is(jvalue_kstr(jvalue_get(successor, "follows")), record->token)) successor = NULL;
-    record->latest_token = member_text(successor, "token") ?: record->token;
-    record->latest_signature = member_text(successor, "signature") ?: record->signature;
+    record->latest_token = jvalue_text_at(successor, "token") ?: record->token;
+    record->latest_signature = jvalue_text_at(successor, "signature") ?: record->signature;
     return true;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/json/member.h"
 #include "base/mem.h"
 #include "data/cel/cel.h"
 #include "data/formats/format.h"
@@ -25,28 +26,23 @@ struct conditions {
     struct condition all[];
 };
 
-static const char *text_of(const struct jvalue *rule, const char *key) {
-    const char *s = jvalue_text(jvalue_get(rule, key));
-    return s ? s : "";
-}
-
 static bool applies(const struct jvalue *rule) {
-    const char *mode = text_of(rule, "mode"), *action = text_of(rule, "onFailure");
+    const char *mode = jvalue_text_or_empty(rule, "mode"), *action = jvalue_text_or_empty(rule, "onFailure");
     /* With WRITEREAD there may be two actions, and the first is that of writing. */
     bool harmless = !strcmp(action, "NONE") || !strncmp(action, "NONE,", strlen("NONE,"));
     return !harmless && !jvalue_is(jvalue_get(rule, "disabled"), J_TRUE) && strcmp(mode, "READ") != 0 &&
-           strcmp(text_of(rule, "kind"), "TRANSFORM") != 0;
+           strcmp(jvalue_text_or_empty(rule, "kind"), "TRANSFORM") != 0;
 }
 
 static int add(struct conditions *r, const struct jvalue *rule, int *patterns, struct schema_problem *why) {
-    const char *name = text_of(rule, "name"), *expression = text_of(rule, "expr"),
-               *doc = text_of(rule, "doc");
+    const char *name = jvalue_text_or_empty(rule, "name"), *expression = jvalue_text_or_empty(rule, "expr"),
+               *doc = jvalue_text_or_empty(rule, "doc");
     struct schema_problem problem;
     if (r->count == CONDITIONS_MAX)
         return schema_refuse(why, OE_MALFORMED, "there are more than %d conditions", CONDITIONS_MAX);
-    if (strcmp(text_of(rule, "type"), "CEL") != 0)
+    if (strcmp(jvalue_text_or_empty(rule, "type"), "CEL") != 0)
         return schema_refuse(why, OE_MALFORMED, "rule %s has the type \"%s\", and only CEL is understood",
-                             name, text_of(rule, "type"));
+                             name, jvalue_text_or_empty(rule, "type"));
     struct cel *cel = cel_compile(expression, strlen(expression), patterns, &problem);
     if (!cel) return schema_refuse(why, OE_MALFORMED, "rule %s is not understood: %s", name, problem.text);
     r->all[r->count++] = (struct condition){name, *doc ? doc : expression, cel};

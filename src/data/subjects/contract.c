@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/hashmap.h"
+#include "base/json/member.h"
 #include "base/match.h"
 #include "base/sort.h"
 
@@ -169,11 +170,7 @@ const struct jvalue *contract_load(const char *text, struct arena *memory) {
 
 /* ---- changing: each makes a tree in scratch memory, and reads that ---- */
 
-static const char *text_of(const struct jvalue *object, const char *name) {
-    return jvalue_text(jvalue_get(object, name));
-}
-
-static const char *name_of(const struct jvalue *rule) { return text_of(rule, "name") ?: ""; }
+static const char *name_of(const struct jvalue *rule) { return jvalue_text_at(rule, "name") ?: ""; }
 
 /* Returns whether it is new to the set. */
 static bool add_name(struct hashmap *names, const char *name) {
@@ -230,7 +227,7 @@ bool contract_merge(enum contract_part part, const char **under, const char *ove
 }
 
 const char *contract_property(const struct jvalue *metadata, const char *name) {
-    return text_of(jvalue_get(metadata, "properties"), name);
+    return jvalue_text_at(jvalue_get(metadata, "properties"), name);
 }
 
 bool contract_set_property(const char **metadata, const char *name, const char *value, struct arena *memory) {
@@ -261,15 +258,15 @@ static bool is_rule_name(const char *name) {
 }
 
 static const char *check_rule(const struct jvalue *rule, const char *name, bool migrates) {
-    const char *mode = text_of(rule, "mode");
+    const char *mode = jvalue_text_at(rule, "mode");
     if (!is_rule_name(name))
         return "its name must have 1 to 64 letters, digits, '_' or '-', and begin with a letter or '_'";
-    if (!text_of(rule, "type")) return "it has no type";
+    if (!jvalue_text_at(rule, "type")) return "it has no type";
     if (!words_have(migrates ? MIGRATION_MODES : DATA_MODES, kstr_of(mode)))
         return migrates ? "the mode of a migration rule is UPGRADE, DOWNGRADE or UPDOWN"
                         : "the mode of a domain or encoding rule is WRITE, READ or WRITEREAD";
     for (int i = 0; i < 2; i++) {
-        const char *action = text_of(rule, i ? "onFailure" : "onSuccess"),
+        const char *action = jvalue_text_at(rule, i ? "onFailure" : "onSuccess"),
                    *comma = action ? strchr(action, ',') : NULL;
         if (comma && (strchr(comma + 1, ',') || !words_have(" WRITEREAD UPDOWN ", kstr_of(mode))))
             return "only the modes WRITEREAD and UPDOWN take two actions, and none takes more";
@@ -328,7 +325,7 @@ bool contract_has_rule_of_type(const char *rules, const char *type) {
     for (const struct member *m = rule_set_members; m->name; m++) {
         const struct jvalue *list = jvalue_get(set, m->name);
         for (size_t i = 0; (rule = jvalue_item(list, i)); i++)
-            has |= !strcmp(text_of(rule, "type") ?: "", type);
+            has |= !strcmp(jvalue_text_at(rule, "type") ?: "", type);
     }
 
     arena_free(&scratch);

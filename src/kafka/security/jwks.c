@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json/member.h"
 #include "base/json/value.h"
 #include "base/base64.h"
 #include "base/charset.h"
@@ -88,13 +89,9 @@ struct jwks {
     struct jwk keys[];
 };
 
-static const char *text_of(const struct jvalue *object, const char *name) {
-    return jvalue_text(jvalue_get(object, name));
-}
-
 /* Initializes *bytes with the member's; false: it is missing or malformed. */
 static bool bytes_of(const struct jvalue *object, const char *name, struct strbuf *bytes) {
-    const char *text = text_of(object, name);
+    const char *text = jvalue_text_at(object, name);
     strbuf_init(bytes, NUMBER_MAX);
     return text && !jose_decode(text, strlen(text), bytes) && bytes->len;
 }
@@ -216,7 +213,7 @@ static bool read_certificate(const struct jvalue *object, struct jwk *k) {
 }
 
 static bool is_for_signatures(const struct jvalue *object) {
-    const char *use = text_of(object, "use");
+    const char *use = jvalue_text_at(object, "use");
     const struct jvalue *operations = jvalue_get(object, "key_ops");
     bool verifies = !jvalue_is(operations, J_ARRAY);
     for (size_t i = 0; i < jvalue_count(operations); i++)
@@ -234,12 +231,12 @@ static void jwk_free(struct jwk *k) {
 }
 
 static bool read_jwk(const struct jvalue *object, struct jwk *k) {
-    const char *type = text_of(object, "kty");
-    *k = (struct jwk){.id = copy(text_of(object, "kid")),
-                      .algorithm = copy(text_of(object, "alg")),
-                      .curve = copy(text_of(object, "crv")),
-                      .sha1 = copy(text_of(object, "x5t")),
-                      .sha256 = copy(text_of(object, "x5t#S256"))};
+    const char *type = jvalue_text_at(object, "kty");
+    *k = (struct jwk){.id = copy(jvalue_text_at(object, "kid")),
+                      .algorithm = copy(jvalue_text_at(object, "alg")),
+                      .curve = copy(jvalue_text_at(object, "crv")),
+                      .sha1 = copy(jvalue_text_at(object, "x5t")),
+                      .sha256 = copy(jvalue_text_at(object, "x5t#S256"))};
 
     if (is(type, "RSA")) {
         k->type = KEY_RSA;

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/json/json.h"
+#include "base/json/member.h"
 #include "base/json/value.h"
 #include "base/base64.h"
 #include "base/err.h"
@@ -22,14 +23,10 @@ static const struct jvalue *member(const struct jvalue *object, const char *name
     return jvalue_is(v, J_NULL) ? NULL : v;
 }
 
-static const char *text_of(const struct jvalue *object, const char *name) {
-    return jvalue_text(member(object, name));
-}
-
 /* Are those of the members that it has strings? The names end with NULL. */
 static bool are_texts(const struct jvalue *object, const char *const *names) {
     for (; *names; names++)
-        if (member(object, *names) && !text_of(object, *names)) return false;
+        if (member(object, *names) && !jvalue_text_at(object, *names)) return false;
     return true;
 }
 
@@ -80,7 +77,7 @@ static bool split(const char *token, size_t n, struct parts *p) {
 /* A header can make extensions mandatory (crit). Only b64 is supported, and only with its default. */
 static bool is_understood(const struct jvalue *header) {
     const struct jvalue *critical = member(header, "crit");
-    const char *content = text_of(header, "cty");
+    const char *content = jvalue_text_at(header, "cty");
     bool nested = content && (!strcasecmp(content, "jwt") || !strcasecmp(content, "application/jwt"));
     if (nested || jvalue_is(member(header, "b64"), J_FALSE) || (critical && !jvalue_is(critical, J_ARRAY)))
         return false;
@@ -98,10 +95,10 @@ static int check_signature(const struct parts *p, const char *token, const struc
     if (!are_texts(p->header, texts) || !is_understood(p->header))
         return refuse(why, "its header is malformed, or asks for an extension (crit, b64, cty)");
 
-    struct jwks_hints hints = {.algorithm = text_of(p->header, "alg"),
-                               .id = text_of(p->header, "kid"),
-                               .sha1 = text_of(p->header, "x5t"),
-                               .sha256 = text_of(p->header, "x5t#S256")};
+    struct jwks_hints hints = {.algorithm = jvalue_text_at(p->header, "alg"),
+                               .id = jvalue_text_at(p->header, "kid"),
+                               .sha1 = jvalue_text_at(p->header, "x5t"),
+                               .sha256 = jvalue_text_at(p->header, "x5t#S256")};
     return jwks_verify(keys, &hints, token, p->signed_n, &p->decoded[2], why);
 }
 
@@ -155,7 +152,7 @@ static int check_audience(const struct jwt_rules *r, const struct jvalue *claims
     }
     if (!good) return refuse(why, "its audience (aud) is not one of sasl.oauthbearer.expected.audience");
 
-    const char *issuer = text_of(claims, "iss");
+    const char *issuer = jvalue_text_at(claims, "iss");
     if (r->issuer && (!issuer || strcmp(issuer, r->issuer) != 0))
         return refuse(why, "its issuer (iss) is not sasl.oauthbearer.expected.issuer");
     return 0;
@@ -200,7 +197,7 @@ static char *trimmed(const char *s) {
 }
 
 static int check_unsigned(const struct parts *p, struct strbuf *why) {
-    const char *algorithm = text_of(p->header, "alg");
+    const char *algorithm = jvalue_text_at(p->header, "alg");
     if (algorithm && !strcmp(algorithm, "none") && !p->decoded[2].len) return 0;
     return refuse(why, "it is signed, and this listener accepts only unsigned tokens: "
                        "sasl.oauthbearer.jwks.endpoint.url is not set");
@@ -215,7 +212,7 @@ int jwt_check(const char *token, size_t n, const struct jwt_rules *r, const stru
     if (!err) err = check_times(r, p.claims, now_ms, &out->expires_ms, why);
     if (!err && !r->is_unsigned && !r->any_audience) err = check_audience(r, p.claims, why);
     if (!err) err = r->is_unsigned ? need_scopes(r, p.claims, why) : check_scopes(r, p.claims, why);
-    const char *subject = err ? NULL : text_of(p.claims, r->subject_claim);
+    const char *subject = err ? NULL : jvalue_text_at(p.claims, r->subject_claim);
     if (!err && (!subject || is_blank(subject))) err = refuse(why, "it names no user");
     if (!err) out->subject = r->is_unsigned ? xstrdup(subject) : trimmed(subject);
     parts_free(&p);

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
+#include "base/json/member.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/secret.h"
@@ -35,15 +36,11 @@ struct oidc_grant {
     _Atomic int64_t due_ms, expires_ms;
 };
 
-static const char *text_of(const struct jvalue *object, const char *name) {
-    return jvalue_text(jvalue_get(object, name));
-}
-
 /* Picks the cluster's token from the provider's answer. NULL: see *why. */
 static const char *choose_token(const struct oidc_provider *provider, const struct jvalue *tokens,
                                 struct strbuf *why) {
     const char *name = oidc_provider_settings(provider)->uses_id_token ? "id_token" : "access_token";
-    const char *token = text_of(tokens, name);
+    const char *token = jvalue_text_at(tokens, name);
     if (token && bearer_is_token(token)) return token;
 
     strbuf_addf(why, "the identity provider has sent no usable %s", name);
@@ -68,10 +65,10 @@ static void schedule_refresh(struct oidc_grant *grant, const char *token, const 
 static const char *choose_name(const struct jvalue *claims) {
     static const char *const names[] = {"preferred_username", "email", "name"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        const char *name = text_of(claims, names[i]);
+        const char *name = jvalue_text_at(claims, names[i]);
         if (name && *name) return name;
     }
-    return text_of(claims, "sub");
+    return jvalue_text_at(claims, "sub");
 }
 
 /* Entra ID and Okta give a refresh token only for the scope offline_access. Google refuses that scope, and
@@ -89,7 +86,7 @@ static void warn_of_short_session(const struct oidc_grant *grant) {
 
 int oidc_grant_create(struct oidc_provider *provider, const struct jvalue *tokens, const char *nonce,
                       struct oidc_grant **out, struct strbuf *why) {
-    const char *token = choose_token(provider, tokens, why), *id_token = text_of(tokens, "id_token");
+    const char *token = choose_token(provider, tokens, why), *id_token = jvalue_text_at(tokens, "id_token");
     if (!token) return OE_INVALID;
     if (!id_token) {
         strbuf_adds(why, "the identity provider has sent no id_token");
@@ -111,10 +108,10 @@ int oidc_grant_create(struct oidc_provider *provider, const struct jvalue *token
     mutex_init(&grant->lock);
     grant->provider = provider;
     grant->endpoints = oidc_provider_discover(provider, why); /* known by now */
-    grant->subject = xstrdup(text_of(claims, "sub"));
+    grant->subject = xstrdup(jvalue_text_at(claims, "sub"));
     grant->name = xstrdup(choose_name(claims));
     grant->first_token = secret_copy(token);
-    grant->refresh_token = secret_copy(text_of(tokens, "refresh_token"));
+    grant->refresh_token = secret_copy(jvalue_text_at(tokens, "refresh_token"));
     schedule_refresh(grant, token, tokens, &arena);
     if (!grant->refresh_token) warn_of_short_session(grant);
 
@@ -149,7 +146,7 @@ void oidc_grant_explain_refusal(const struct oidc_grant *grant, struct strbuf *w
     const struct jvalue *claims = jwt_read_claims(grant->first_token, &arena);
     const struct jvalue *audiences = jvalue_get(claims, "aud");
     const char *audience = jvalue_text(jvalue_count(audiences) ? jvalue_item(audiences, 0) : audiences);
-    const char *issuer = text_of(claims, "iss");
+    const char *issuer = jvalue_text_at(claims, "iss");
 
     strbuf_addf(why, ". The cluster does not accept the provider's %s token, ",
                 oidc_provider_settings(grant->provider)->uses_id_token ? "ID" : "access");
@@ -188,7 +185,7 @@ static int check_same_person(const struct oidc_grant *grant, const char *id_toke
                              struct strbuf *why) {
     if (!id_token) return 0;
 
-    const char *subject = text_of(jwt_read_claims(id_token, arena), "sub");
+    const char *subject = jvalue_text_at(jwt_read_claims(id_token, arena), "sub");
     if (subject && !strcmp(subject, grant->subject)) return 0;
 
     strbuf_adds(why, "the new ID token names another subject");
@@ -227,10 +224,10 @@ static int exchange_refresh_token(struct oidc_grant *grant, struct bearer *beare
     if (err) return err;
 
     /* The old one is spent, even if the rest fails. */
-    const char *next = text_of(tokens, "refresh_token");
+    const char *next = jvalue_text_at(tokens, "refresh_token");
     if (next) replace_refresh_token(grant, next);
 
-    err = check_same_person(grant, text_of(tokens, "id_token"), arena, why);
+    err = check_same_person(grant, jvalue_text_at(tokens, "id_token"), arena, why);
     if (err) return err;
     const char *token = choose_token(grant->provider, tokens, why);
     if (!token) return OE_MALFORMED;

@@ -5,6 +5,7 @@
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/json/member.h"
 #include "base/mem.h"
 #include "base/secret.h"
 #include "kafka/security/https.h"
@@ -38,10 +39,6 @@ void oidc_add_parameter(struct strbuf *out, const char *name, const char *value)
 void oidc_provider_begin_url(const struct oidc_provider *provider, const char *endpoint, struct strbuf *url) {
     strbuf_addf(url, "%s%cclient_id=", endpoint, strchr(endpoint, '?') ? '&' : '?');
     add_encoded(url, provider->settings->client_id);
-}
-
-static const char *text_of(const struct jvalue *object, const char *name) {
-    return jvalue_text(jvalue_get(object, name));
 }
 
 /* Is the value this text, or an array that has it? */
@@ -88,13 +85,13 @@ static void free_endpoints(struct oidc_endpoints *endpoints) {
 
 /* NULL: it is missing, or not safe. */
 static char *copy_endpoint(const struct jvalue *document, const char *name) {
-    const char *url = text_of(document, name);
+    const char *url = jvalue_text_at(document, name);
     return oidc_url_is_safe(url) ? xstrdup(url) : NULL;
 }
 
 static struct oidc_endpoints *read_endpoints(const struct jvalue *document, const char *issuer,
                                              struct strbuf *why) {
-    const char *named = text_of(document, "issuer");
+    const char *named = jvalue_text_at(document, "issuer");
     if (!named) {
         strbuf_addf(why, "%s is no OpenID provider; check " CONFIG_OIDC "issuer", issuer);
         return NULL;
@@ -166,7 +163,8 @@ static void add_basic_credentials(const struct oidc_settings *settings, struct s
 static int check_token_response(int status, const struct jvalue *answer, struct strbuf *why) {
     if (status == 200 && jvalue_is(answer, J_OBJECT)) return 0;
 
-    const char *code = text_of(answer, "error"), *description = text_of(answer, "error_description");
+    const char *code = jvalue_text_at(answer, "error"),
+               *description = jvalue_text_at(answer, "error_description");
     bool is_temporary = code && (!strcmp(code, "temporarily_unavailable") || !strcmp(code, "server_error"));
     bool is_refusal = code && !is_temporary && status >= 400 && status <= 403;
     if (!is_refusal) {
@@ -252,7 +250,7 @@ int oidc_provider_verify(struct oidc_provider *provider, const char *id_token, s
     *claims = jwt_read_claims(id_token, arena);
     const struct jvalue *party = jvalue_get(*claims, "azp");
     bool is_for_us = oidc_provider_is_audience(provider, *claims) && (!party || includes(party, client_id));
-    if (!is_for_us || !is_issuer(provider, text_of(*claims, "iss"))) {
+    if (!is_for_us || !is_issuer(provider, jvalue_text_at(*claims, "iss"))) {
         strbuf_addf(why, "the ID token is not one of the issuer %s for the client %s", issuer, client_id);
         return OE_INVALID;
     }

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/json/member.h"
 #include "base/mem.h"
 #include "base/prefix.h"
 #include "base/sort.h"
@@ -130,10 +131,6 @@ static bool read_key(char *rest, struct sql_object *object) {
     return !strcmp(kind, "view") && rest && (!strcmp(schema, "public") || sql_is_user_schema_name(schema));
 }
 
-static const char *text_of(const struct jvalue *object, const char *member) {
-    return jvalue_text(jvalue_get(object, member));
-}
-
 /* Casts trust a modifier to be one that the compiler could have made. */
 static bool is_modifier_of(const struct sql_type_info *type, int32_t modifier) {
     enum { LENGTH_MAX = 10 << 20, PRECISION_MAX = 1000, SECOND_DIGITS_MAX = 6 };
@@ -167,7 +164,8 @@ static bool read_columns(const struct jvalue *list, struct arena *arena, struct 
     for (size_t i = 0; i < jvalue_count(list); i++) {
         const struct jvalue *column = jvalue_item(list, i);
         int64_t type, modifier;
-        if (!text_of(column, "name") || !jvalue_integer(jvalue_get(column, "type"), 1, INT32_MAX, &type) ||
+        if (!jvalue_text_at(column, "name") ||
+            !jvalue_integer(jvalue_get(column, "type"), 1, INT32_MAX, &type) ||
             !sql_type_by_oid((uint32_t)type) ||
             !jvalue_integer(jvalue_get(column, "modifier"), -1, INT32_MAX, &modifier))
             return false;
@@ -176,8 +174,8 @@ static bool read_columns(const struct jvalue *list, struct arena *arena, struct 
              !is_modifier_of(sql_type_by_oid((uint32_t)type), (int32_t)modifier)))
             return false;
 
-        columns[i] = (struct sql_column){text_of(column, "name"), {(uint32_t)type, (int32_t)modifier}};
-        names[i] = text_of(column, "from") ?: columns[i].name;
+        columns[i] = (struct sql_column){jvalue_text_at(column, "name"), {(uint32_t)type, (int32_t)modifier}};
+        names[i] = jvalue_text_at(column, "from") ?: columns[i].name;
     }
     return true;
 }
@@ -194,15 +192,16 @@ static bool read_query(const struct jvalue *root, struct arena *arena, struct sq
     const struct jvalue *list = jvalue_get(root, "reads"), *item;
     struct sql_reference *reads = allocate(arena, jvalue_count(list), sizeof *reads);
     for (size_t i = 0; (item = jvalue_item(list, i)); i++) {
-        reads[view->reads_n++] = (struct sql_reference){text_of(item, "schema"), text_of(item, "name"),
-                                                        jvalue_is(jvalue_get(item, "unqualified"), J_TRUE)};
+        reads[view->reads_n++] =
+            (struct sql_reference){jvalue_text_at(item, "schema"), jvalue_text_at(item, "name"),
+                                   jvalue_is(jvalue_get(item, "unqualified"), J_TRUE)};
         if (!reads[i].schema || !reads[i].name) return false;
         reads[i].columns = read_names(jvalue_get(item, "columns"), arena, &reads[i].columns_n);
     }
 
     view->reads = reads;
     view->topics = read_names(jvalue_get(root, "topics"), arena, &view->topics_n);
-    view->text = text_of(root, "text");
+    view->text = jvalue_text_at(root, "text");
     return view->text != NULL;
 }
 
@@ -231,8 +230,8 @@ void sql_objects_add(struct sql_objects *objects, struct kstr key, struct kstr v
 
     const struct jvalue *root =
         jvalue_load(value.s, (size_t)value.len, (struct jvalue_rules){0}, arena, NULL);
-    object.owner = text_of(root, "owner");
-    object.origin = text_of(root, "origin");
+    object.owner = jvalue_text_at(root, "owner");
+    object.origin = jvalue_text_at(root, "origin");
     if (!object.owner || !object.origin || !read_columns(jvalue_get(root, "columns"), arena, &object)) return;
     if (!jvalue_integer(jvalue_get(root, "changed_ms"), 0, INT64_MAX / 2, &object.changed_ms)) return;
     if (object.kind == SQL_OBJECT_VIEW && !read_query(root, arena, &object)) return;

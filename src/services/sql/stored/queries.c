@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
+#include "base/json/member.h"
 #include "base/mem.h"
 #include "base/sort.h"
 
@@ -16,11 +17,6 @@ enum {
 };
 
 static const struct jvalue_rules rules = {.no_nul = true};
-
-/* NULL: it is missing, or no text. */
-static const char *member_text(const struct jvalue *object, const char *name) {
-    return jvalue_text(jvalue_get(object, name));
-}
 
 /* ---- bodies ---- */
 
@@ -67,12 +63,12 @@ bool sql_body_read(struct kstr text, struct arena *arena, struct sql_body *out) 
                              .has_password = jvalue_is(jvalue_get(tree, "has_password"), J_TRUE)};
 
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
-        const char *value = member_text(tree, texts[i].name);
+        const char *value = jvalue_text_at(tree, texts[i].name);
         if (!value) return false;
         *(const char **)((char *)out + texts[i].at) = value;
     }
 
-    const char *source_id = member_text(tree, "source_id");
+    const char *source_id = jvalue_text_at(tree, "source_id");
     return strlen(out->id) == SQL_ID_SIZE - 1 && strspn(out->id, "0123456789abcdef") == SQL_ID_SIZE - 1 &&
            strlen(out->name) <= SQL_QUERY_NAME_BYTES && source_id &&
            !uuid_parse(source_id, &out->source_id) &&
@@ -98,8 +94,8 @@ static const struct jvalue *load_value(const struct state_entry *entry, struct a
 static void read_failure(struct sql_definition *definition, const struct state_table *table) {
     const struct state_entry *entry = state_table_get(table, FAILURE_KEY, definition->body.id);
     const struct jvalue *value = load_value(entry, &definition->arena);
-    const char *state = member_text(value, "state"), *message = member_text(value, "message");
-    const char *detail = member_text(value, "detail"), *node = member_text(value, "node");
+    const char *state = jvalue_text_at(value, "state"), *message = jvalue_text_at(value, "message");
+    const char *detail = jvalue_text_at(value, "detail"), *node = jvalue_text_at(value, "node");
     struct sql_failure *failure = &definition->failure;
     if (!entry || !state || strlen(state) != sizeof failure->error.state - 1 || !message || !detail || !node)
         return;
@@ -115,7 +111,7 @@ static void read_failure(struct sql_definition *definition, const struct state_t
 }
 
 static bool copy_token_text(const struct jvalue *value, const char *name, char out[SQL_TOKEN_TEXT]) {
-    const char *text = member_text(value, name);
+    const char *text = jvalue_text_at(value, name);
     return text && snprintf(out, SQL_TOKEN_TEXT, "%s", text) < SQL_TOKEN_TEXT;
 }
 
@@ -128,7 +124,7 @@ static void read_grants(struct sql_definition *definition, const struct state_ta
 
     /* A successor counts only for the token that it follows. CREATE OR REPLACE brings another one. */
     const struct jvalue *value = load_value(state_table_get(table, TOKEN_KEY, body->id), &definition->arena);
-    const char *follows = member_text(value, "follows");
+    const char *follows = jvalue_text_at(value, "follows");
     struct sql_grant successor = {0};
     bool has_successor = follows && !strcmp(follows, body->token) &&
                          copy_token_text(value, "token", successor.token) &&
@@ -149,8 +145,8 @@ static struct sql_definition *read_definition(const struct state_entry *entry,
     struct sql_definition *definition = xcalloc(1, sizeof *definition);
     arena_init(&definition->arena, MEMORY_MAX);
     const struct jvalue *value = load_value(entry, &definition->arena);
-    definition->body_text = member_text(value, "body");
-    definition->signature = member_text(value, "signature");
+    definition->body_text = jvalue_text_at(value, "body");
+    definition->signature = jvalue_text_at(value, "signature");
     definition->is_paused = jvalue_is(jvalue_get(value, "paused"), J_TRUE);
     definition->offset = entry->offset;
     definition->changed_ms = entry->timestamp;
