@@ -36,7 +36,7 @@ struct options {
 static int collect_options(const struct jvalue *list, struct options *options, struct sql_error *error) {
     for (uint32_t i = 0; i < jvalue_count(list); i++) {
         const struct jvalue *option = jvalue_get(jvalue_item(list, i), "DefElem");
-        const char *name = tree_text(option, "defname");
+        const char *name = node_text(option, "defname");
 
         int which = 0;
         while (which < OPTIONS_N && strcmp(option_names[which], name)) which++;
@@ -167,7 +167,7 @@ static int force_columns(struct sql_copy *copy, const struct jvalue *option, enu
                          const struct sql_relation *relation, struct sql_error *error) {
     if (!option) return 0;
 
-    const struct jvalue *argument = jvalue_get(option, "arg"), *names = tree_items(argument);
+    const struct jvalue *argument = jvalue_get(option, "arg"), *names = node_items(argument);
     if (force == SQL_FORCE_QUOTE && jvalue_get(argument, "A_Star")) {
         memset(copy->forced, SQL_FORCE_QUOTE, (size_t)copy->columns_n);
         return 0;
@@ -175,7 +175,7 @@ static int force_columns(struct sql_copy *copy, const struct jvalue *option, enu
     if (!names)
         return sql_fail_at(error, tree_location(option), "22023",
                            "argument to option \"%s\" must be a list of column names",
-                           tree_text(option, "defname"));
+                           node_text(option, "defname"));
 
     for (uint32_t i = 0; i < jvalue_count(names); i++) {
         const char *name = sql_tree_string(jvalue_item(names, i));
@@ -192,7 +192,7 @@ static int force_columns(struct sql_copy *copy, const struct jvalue *option, enu
 
 static int read_options(struct sql_copy *copy, const struct sql_relation *relation, struct sql_error *error) {
     const struct jvalue *node = copy->portal->statement.node;
-    struct options options = {.is_from = tree_flag(node, "is_from")};
+    struct options options = {.is_from = node_flag(node, "is_from")};
     if (collect_options(jvalue_get(node, "options"), &options, error) || read_format(copy, &options, error) ||
         read_header(copy, &options, error) || check_combination(copy, &options, error) ||
         read_characters(copy, &options, error))
@@ -264,14 +264,14 @@ static int copy_from(struct sql_copy *copy, struct sql_target *target, struct sq
 
 static int run_copy(struct sql_portal *portal, struct sql_error *error) {
     const struct jvalue *node = portal->statement.node;
-    if (jvalue_get(node, "filename") || tree_flag(node, "is_program")) {
+    if (jvalue_get(node, "filename") || node_flag(node, "is_program")) {
         sql_fail(error, "42501", "permission denied to COPY to or from a file or program of the server");
         return sql_add_hint(error, "Use STDIN or STDOUT. psql's \\copy does that for a file of the client.");
     }
     if (jvalue_get(node, "whereClause"))
         return sql_fail(error, "0A000", "COPY FROM with WHERE is not supported");
 
-    bool is_from = tree_flag(node, "is_from");
+    bool is_from = node_flag(node, "is_from");
     struct sql_target target = {0};
     int searches = 0;
     while (jvalue_get(node, "relation") &&

@@ -33,7 +33,7 @@ static int run_declare(struct sql_portal *portal, struct sql_error *error) {
     cursor->is_holdable = options & HOLD;
     cursor->serial = ++portal->session->portals_made; /* a savepoint may have come since it was bound */
     if (sql_portal_set_values(cursor, portal->parameters.values, error) || sql_portal_start(cursor, error) ||
-        sql_portals_add(cursor, tree_text(portal->statement.node, "portalname"), error))
+        sql_portals_add(cursor, node_text(portal->statement.node, "portalname"), error))
         return OE_INVALID;
 
     /* From now on its name keeps it, so that CLOSE frees it. */
@@ -44,7 +44,7 @@ static int run_declare(struct sql_portal *portal, struct sql_error *error) {
 }
 
 static int run_close(struct sql_portal *portal, struct sql_error *error) {
-    const char *name = tree_text(portal->statement.node, "portalname");
+    const char *name = node_text(portal->statement.node, "portalname");
     if (!name) {
         sql_portals_close_since(portal->session, 0);
         portal->tag = "CLOSE CURSOR ALL";
@@ -76,14 +76,14 @@ static int make_binary(struct sql_portal *portal, struct sql_error *error) {
 /* The cursor need not exist yet when a FETCH is prepared. */
 static int analyze_fetch(struct sql_portal *portal, struct sql_error *error) {
     const struct jvalue *node = portal->statement.node;
-    struct sql_portal *cursor = sql_portals_find(portal->session, tree_text(node, "portalname"));
+    struct sql_portal *cursor = sql_portals_find(portal->session, node_text(node, "portalname"));
     if (!cursor) return 0;
     if (cursor->kind == &sql_fetch_kind || cursor->rows.columns_n < 0)
         return sql_fail(error, "0A000", "FETCH and MOVE are supported only on the portal of a query");
 
     cursor->references++;
     portal->inner = cursor;
-    if (tree_flag(node, "ismove")) return 0;
+    if (node_flag(node, "ismove")) return 0;
     portal->rows = (struct sql_description){cursor->rows.columns, NULL, cursor->rows.columns_n};
     return cursor->is_binary ? make_binary(portal, error) : 0;
 }
@@ -91,13 +91,13 @@ static int analyze_fetch(struct sql_portal *portal, struct sql_error *error) {
 static int plan_fetch(struct sql_portal *cursor, const struct jvalue *node, struct fetch *fetch,
                       struct sql_error *error) {
     int64_t count = tree_integer(node, "howMany");
-    if (tree_text_is(node, "direction", "FETCH_BACKWARD")) count = -count;
+    if (node_text_is(node, "direction", "FETCH_BACKWARD")) count = -count;
 
-    if (tree_text_is(node, "direction", "FETCH_ABSOLUTE")) {
+    if (node_text_is(node, "direction", "FETCH_ABSOLUTE")) {
         const struct sql_value *row;
         if (count < 0 && sql_portal_seek(cursor, INT64_MAX, &row, error)) return OE_INVALID;
         *fetch = (struct fetch){count < 0 ? cursor->position + count : count, 0, 1};
-    } else if (!count || tree_text_is(node, "direction", "FETCH_RELATIVE")) {
+    } else if (!count || node_text_is(node, "direction", "FETCH_RELATIVE")) {
         *fetch = (struct fetch){cursor->position + count, 0, 1};
     } else {
         int64_t step = count < 0 ? -1 : 1;
@@ -128,7 +128,7 @@ static int move_cursor(struct sql_portal *portal, struct sql_error *error) {
     const struct jvalue *node = portal->statement.node;
 
     /* MOVE 0 reports whether the cursor is on a row, also if it could not give that row again. */
-    if (!tree_integer(node, "howMany") && !tree_text_is(node, "direction", "FETCH_ABSOLUTE"))
+    if (!tree_integer(node, "howMany") && !node_text_is(node, "direction", "FETCH_ABSOLUTE"))
         return sql_portal_set_count(portal, "MOVE", cursor->position && cursor->position <= cursor->produced,
                                     error);
 
@@ -141,7 +141,7 @@ static int move_cursor(struct sql_portal *portal, struct sql_error *error) {
 
 static int run_fetch(struct sql_portal *portal, struct sql_error *error) {
     const struct jvalue *node = portal->statement.node;
-    const char *name = tree_text(node, "portalname");
+    const char *name = node_text(node, "portalname");
     if (!portal->inner || portal->inner != sql_portals_find(portal->session, name))
         return fail_unknown(name, error);
 
@@ -149,7 +149,7 @@ static int run_fetch(struct sql_portal *portal, struct sql_error *error) {
     if (!fetch) return sql_fail_memory(error);
     if (sql_portal_start(portal->inner, error) || plan_fetch(portal->inner, node, fetch, error))
         return OE_INVALID;
-    return tree_flag(node, "ismove") ? move_cursor(portal, error) : 0;
+    return node_flag(node, "ismove") ? move_cursor(portal, error) : 0;
 }
 
 const struct sql_statement_kind sql_declare_kind = {"DECLARE CURSOR", analyze_declare, .run = run_declare};

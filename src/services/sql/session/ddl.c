@@ -70,17 +70,17 @@ void sql_ddl_notify(const struct sql_ddl *ddl, const char *format, ...) {
 /* ---- names ---- */
 
 static int check_database(const struct sql_ddl *ddl, const struct jvalue *relation) {
-    const char *database = tree_text(relation, "catalogname");
+    const char *database = node_text(relation, "catalogname");
     if (!database || !strcmp(database, ddl->portal->select->context.database)) return 0;
     return sql_fail(ddl->error, "0A000", "cross-database references are not implemented: \"%s.%s.%s\"",
-                    database, tree_text(relation, "schemaname"), tree_text(relation, "relname"));
+                    database, node_text(relation, "schemaname"), node_text(relation, "relname"));
 }
 
 int sql_ddl_choose_schema(const struct sql_ddl *ddl, const struct jvalue *relation, const char **schema) {
     struct sql_error *error = ddl->error;
-    *schema = tree_text(relation, "schemaname");
+    *schema = node_text(relation, "schemaname");
     if (check_database(ddl, relation)) return OE_INVALID;
-    if (!tree_text_is(relation, "relpersistence", "p")) {
+    if (!node_text_is(relation, "relpersistence", "p")) {
         sql_fail(error, "0A000", "temporary and unlogged relations are not supported");
         return sql_add_hint(error, "Name a query with WITH, or create an ordinary view.");
     }
@@ -96,15 +96,15 @@ int sql_ddl_choose_schema(const struct sql_ddl *ddl, const struct jvalue *relati
 }
 
 int sql_ddl_find(const struct sql_ddl *ddl, const struct jvalue *relation, const struct sql_relation **out) {
-    const char *name = tree_text(relation, "relname");
-    bool wants_view = tree_text_is(ddl->node, "removeType", "OBJECT_VIEW") ||
-                      tree_text_is(ddl->node, "renameType", "OBJECT_VIEW");
+    const char *name = node_text(relation, "relname");
+    bool wants_view = node_text_is(ddl->node, "removeType", "OBJECT_VIEW") ||
+                      node_text_is(ddl->node, "renameType", "OBJECT_VIEW");
     *out = NULL;
     if (check_database(ddl, relation)) return OE_INVALID;
-    if (!sql_catalog_find(ddl->catalog, tree_text(relation, "schemaname"), name, wants_view, out, ddl->error))
+    if (!sql_catalog_find(ddl->catalog, node_text(relation, "schemaname"), name, wants_view, out, ddl->error))
         return 0;
 
-    if (strcmp(ddl->error->state, "42P01") != 0 || !tree_flag(ddl->node, "missing_ok")) return OE_INVALID;
+    if (strcmp(ddl->error->state, "42P01") != 0 || !node_flag(ddl->node, "missing_ok")) return OE_INVALID;
     sql_ddl_notify(ddl, "%s \"%s\" does not exist, skipping", wants_view ? "view" : "table", name);
     return 0;
 }

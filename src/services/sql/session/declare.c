@@ -21,7 +21,7 @@ struct declaration {
 
 static int begin_declaration(struct declaration *table, struct sql_portal *portal, struct sql_error *error) {
     *table =
-        (struct declaration){.topic = tree_text(jvalue_get(portal->statement.node, "relation"), "relname")};
+        (struct declaration){.topic = node_text(jvalue_get(portal->statement.node, "relation"), "relname")};
     if (sql_ddl_begin(&table->ddl, portal, error)) return OE_INVALID;
 
     table->columns = arena_calloc(&portal->arena, SQL_OBJECT_COLUMNS_MAX, sizeof *table->columns);
@@ -44,7 +44,7 @@ static int read_type(const struct jvalue *definition, struct sql_type *type, str
     if (jvalue_get(definition, "collClause") || jvalue_get(definition, "compression"))
         return refuse_constraint(error);
     for (uint32_t i = 0; i < jvalue_count(constraints); i++)
-        if (!tree_text_is(jvalue_get(jvalue_item(constraints, i), "Constraint"), "contype", "CONSTR_NULL"))
+        if (!node_text_is(jvalue_get(jvalue_item(constraints, i), "Constraint"), "contype", "CONSTR_NULL"))
             return refuse_constraint(error);
 
     if (sql_resolve_type(jvalue_get(definition, "typeName"), type, error)) return OE_INVALID;
@@ -73,7 +73,7 @@ static int check_field_name(const char *name, struct sql_error *error) {
 
 static int add_column(struct declaration *table, const struct jvalue *definition) {
     struct sql_error *error = table->ddl.error;
-    struct sql_column column = {tree_text(definition, "colname")};
+    struct sql_column column = {node_text(definition, "colname")};
     if (!definition) return refuse_constraint(error);
     if (check_field_name(column.name, error) || read_type(definition, &column.type, error)) return OE_INVALID;
     if (table->n >= SQL_FIELDS_MAX)
@@ -188,7 +188,7 @@ int sql_ddl_undeclare(const struct sql_ddl *ddl, const struct sql_relation *rela
                        relation->name);
         return sql_ddl_remove(ddl, declared);
     }
-    if (!tree_flag(ddl->node, "missing_ok"))
+    if (!node_flag(ddl->node, "missing_ok"))
         return sql_fail(ddl->error, "42704", "topic \"%s\" has no declared columns", relation->name);
     sql_ddl_notify(ddl, "topic \"%s\" has no declared columns, skipping", relation->name);
     return 0;
@@ -231,7 +231,7 @@ static int run_create_table(struct sql_portal *portal, struct sql_error *error) 
         return OE_INVALID;
 
     if (topic ? find_declared(ddl, topic) : sql_objects_view(ddl->objects, "public", table.topic)) {
-        if (!tree_flag(ddl->node, "if_not_exists"))
+        if (!node_flag(ddl->node, "if_not_exists"))
             return sql_fail(error, "42P07", "relation \"%s\" already exists", table.topic);
         sql_ddl_notify(ddl, "relation \"%s\" already exists, skipping", table.topic);
         return 0;
@@ -254,7 +254,7 @@ static int skip_or_fail(const struct declaration *table, const struct jvalue *co
     struct sql_error *error = table->ddl.error;
     sql_fail(error, exists ? "42701" : "42703", "column \"%s\" of relation \"%s\" %s", name, table->topic,
              exists ? "already exists" : "does not exist");
-    if (!tree_flag(command, "missing_ok")) return OE_INVALID;
+    if (!node_flag(command, "missing_ok")) return OE_INVALID;
 
     sql_ddl_notify(&table->ddl, "%s, skipping", error->message);
     return 0;
@@ -264,17 +264,17 @@ static int skip_or_fail(const struct declaration *table, const struct jvalue *co
 static int apply_command(struct declaration *table, const struct jvalue *command) {
     struct sql_error *error = table->ddl.error;
     const struct jvalue *definition = jvalue_get(jvalue_get(command, "def"), "ColumnDef");
-    bool adds = tree_text_is(command, "subtype", "AT_AddColumn"),
-         drops = tree_text_is(command, "subtype", "AT_DropColumn");
+    bool adds = node_text_is(command, "subtype", "AT_AddColumn"),
+         drops = node_text_is(command, "subtype", "AT_DropColumn");
     bool changes_type =
-        tree_text_is(command, "subtype", "AT_AlterColumnType") && !jvalue_get(definition, "raw_default");
+        node_text_is(command, "subtype", "AT_AlterColumnType") && !jvalue_get(definition, "raw_default");
     if (!adds && !drops && !changes_type) {
         sql_fail(error, "0A000", "this form of ALTER TABLE is not supported");
         return sql_add_hint(error, "Use ADD COLUMN, DROP COLUMN, or ALTER COLUMN ... TYPE without USING. "
                                    "`ottla config` changes a topic's settings.");
     }
 
-    const char *name = adds ? tree_text(definition, "colname") : tree_text(command, "name");
+    const char *name = adds ? node_text(definition, "colname") : node_text(command, "name");
     int i = find_column(table, name);
     bool exists = i >= 0;
     if (check_field_name(name, error)) return OE_INVALID;
@@ -288,8 +288,8 @@ static int apply_command(struct declaration *table, const struct jvalue *command
 
 /* ALTER VIEW, ALTER INDEX and ALTER TYPE have the same kind of tree. */
 static int check_alters_table(const struct jvalue *node, struct sql_error *error) {
-    if (tree_text_is(node, "objtype", "OBJECT_TABLE") ||
-        tree_text_is(node, "objtype", "OBJECT_FOREIGN_TABLE"))
+    if (node_text_is(node, "objtype", "OBJECT_TABLE") ||
+        node_text_is(node, "objtype", "OBJECT_FOREIGN_TABLE"))
         return 0;
 
     sql_fail(error, "0A000", "this form of ALTER is not supported");

@@ -27,7 +27,7 @@ static int add_own_object(struct drop *drop, const struct sql_object *object) {
 static int find_relation(const struct sql_ddl *ddl, const struct jvalue *name,
                          const struct sql_relation **out) {
     static const char *const members[] = {"relname", "schemaname", "catalogname"};
-    const struct jvalue *parts = tree_items(name), *range = NULL;
+    const struct jvalue *parts = node_items(name), *range = NULL;
     size_t n = jvalue_count(parts);
     *out = NULL;
     if (n > sizeof members / sizeof *members)
@@ -54,7 +54,7 @@ static int drop_schema(struct drop *drop, const struct jvalue *node) {
     if (is_built_in)
         return sql_fail(ddl->error, "2BP01",
                         "cannot drop schema %s because it is required by the database system", name);
-    if (!tree_flag(ddl->node, "missing_ok"))
+    if (!node_flag(ddl->node, "missing_ok"))
         return sql_fail(ddl->error, "3F000", "schema \"%s\" does not exist", name);
 
     sql_ddl_notify(ddl, "schema \"%s\" does not exist, skipping", name);
@@ -81,7 +81,7 @@ static int drop_table(struct drop *drop, const struct jvalue *name) {
         sql_fail(ddl->error, "42809", "\"%s\" is not a table", relation->name);
         return sql_add_hint(ddl->error, "Use DROP VIEW to remove a view.");
     }
-    if (tree_text_is(ddl->node, "removeType", "OBJECT_FOREIGN_TABLE"))
+    if (node_text_is(ddl->node, "removeType", "OBJECT_FOREIGN_TABLE"))
         return sql_ddl_undeclare(ddl, relation);
 
     sql_fail(ddl->error, "0A000",
@@ -115,7 +115,7 @@ static int add_dependents(struct drop *drop, const struct sql_object *needed) {
     sql_objects_each(view, ddl->objects) {
         if (!sql_object_depends_on(view, needed) || is_listed(drop, view)) continue;
 
-        if (!tree_text_is(ddl->node, "behavior", "DROP_CASCADE")) {
+        if (!node_text_is(ddl->node, "behavior", "DROP_CASCADE")) {
             sql_fail(ddl->error, "2BP01", "cannot drop %s %s because other objects depend on it", kind,
                      needed->name);
             sql_add_detail(ddl->error, "view %s.%s depends on %s %s", view->schema, view->name, kind,
@@ -141,7 +141,7 @@ static const struct variant {
 static int run_drop(struct sql_portal *portal, struct sql_error *error) {
     const struct jvalue *node = portal->statement.node, *names = jvalue_get(node, "objects");
     const struct variant *variant = variants;
-    while (variant->type && !tree_text_is(node, "removeType", variant->type)) variant++;
+    while (variant->type && !node_text_is(node, "removeType", variant->type)) variant++;
     if (!variant->type) {
         sql_fail(error, "0A000", "DROP of this kind of object is not supported");
         return sql_add_hint(error, "You can drop a VIEW, a SCHEMA, a FOREIGN TABLE and a CONTINUOUS QUERY.");

@@ -16,7 +16,7 @@ struct explain {
 
 static int read_option(struct explain *explain, const struct jvalue *option, struct sql_error *error) {
     static const char *const without_effect[] = {"costs", "buffers", "wal", "settings", "timing", "summary"};
-    const char *name = tree_text(option, "defname");
+    const char *name = node_text(option, "defname");
 
     if (!strcmp(name, "analyze")) return sql_tree_option_flag(option, &explain->analyzes, error);
     if (!strcmp(name, "verbose")) return sql_tree_option_flag(option, &explain->is_verbose, error);
@@ -59,7 +59,7 @@ static int describe_plan(struct sql_portal *explained, bool is_verbose, struct s
     if (explained->kind->explain) return explained->kind->explain(explained, out, error);
     if (explained->kind == &sql_insert_kind)
         strbuf_addf(out, "Insert on %s\n",
-                    tree_text(jvalue_get(explained->statement.node, "relation"), "relname"));
+                    node_text(jvalue_get(explained->statement.node, "relation"), "relname"));
 
     size_t before = out->len;
     if (select->plan.scans_n) {

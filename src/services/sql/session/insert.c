@@ -15,11 +15,11 @@ struct insert {
 /* ---- DEFAULT ---- */
 
 static bool is_default(const struct jvalue *list, uint32_t column) {
-    return jvalue_get(jvalue_item(tree_items(list), column), "SetToDefault");
+    return jvalue_get(jvalue_item(node_items(list), column), "SetToDefault");
 }
 
 static bool has_default(const struct jvalue *list) {
-    for (uint32_t i = 0; i < jvalue_count(tree_items(list)); i++)
+    for (uint32_t i = 0; i < jvalue_count(node_items(list)); i++)
         if (is_default(list, i)) return true;
     return false;
 }
@@ -42,7 +42,7 @@ static const struct jvalue *replace_defaults(const struct jvalue *lists, struct 
     for (uint32_t r = 0; r < lists->len; r++) {
         if (!has_default(&rows[r])) continue;
 
-        const struct jvalue *old = tree_items(&rows[r]);
+        const struct jvalue *old = node_items(&rows[r]);
         struct jvalue *items = arena_memdup(arena, old->items, old->len * sizeof *items);
         for (uint32_t i = 0; items && i < old->len; i++)
             if (is_default(&rows[r], i)) items[i] = *null;

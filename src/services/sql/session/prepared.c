@@ -201,11 +201,11 @@ static int run_prepare(struct sql_portal *portal, struct sql_error *error) {
 
     portal->parameters = (struct sql_parameters){types, NULL, (int)n, true};
     if (sql_portal_analyze_inner(portal, jvalue_get(node, "query"), error)) return OE_INVALID;
-    return sql_prepared_add(portal->inner, tree_text(node, "name"), error);
+    return sql_prepared_add(portal->inner, node_text(node, "name"), error);
 }
 
 static int run_deallocate(struct sql_portal *portal, struct sql_error *error) {
-    const char *name = tree_text(portal->statement.node, "name");
+    const char *name = node_text(portal->statement.node, "name");
     if (!name) {
         sql_prepared_drop_all(portal->session);
         portal->tag = "DEALLOCATE ALL";
@@ -220,7 +220,7 @@ static int run_deallocate(struct sql_portal *portal, struct sql_error *error) {
 /* ---- EXECUTE ---- */
 
 static int analyze_execute(struct sql_portal *portal, struct sql_error *error) {
-    const char *name = tree_text(portal->statement.node, "name");
+    const char *name = node_text(portal->statement.node, "name");
     const struct sql_prepared *prepared = sql_prepared_find(portal->session, name, error);
     if (!prepared) return OE_INVALID;
 
@@ -240,7 +240,7 @@ int sql_prepared_pass_arguments(struct sql_portal *portal, struct sql_error *err
     if (!wanted->n) return 0;
     if (jvalue_count(arguments) != (uint32_t)wanted->n) {
         sql_fail(error, "42601", "wrong number of parameters for prepared statement \"%s\"",
-                 tree_text(portal->statement.node, "name") ?: "");
+                 node_text(portal->statement.node, "name") ?: "");
         return sql_add_detail(error, "Expected %d parameters but got %u.", wanted->n,
                               jvalue_count(arguments));
     }

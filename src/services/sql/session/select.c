@@ -195,8 +195,8 @@ bool sql_select_search_fields(struct sql_portal *portal, int *searches, struct s
 
 int sql_select_find_relation(struct sql_select *select, const struct jvalue *members,
                              const struct sql_relation **out, struct sql_error *error) {
-    const char *database = tree_text(members, "catalogname");
-    const char *schema = tree_text(members, "schemaname"), *name = tree_text(members, "relname");
+    const char *database = node_text(members, "catalogname");
+    const char *schema = node_text(members, "schemaname"), *name = node_text(members, "relname");
     if (database && strcmp(database, select->context.database))
         return sql_fail(error, "0A000", "cross-database references are not implemented: \"%s.%s.%s\"",
                         database, schema, name);

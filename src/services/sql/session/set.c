@@ -9,7 +9,7 @@
 /* That of SET TIME ZONE INTERVAL '+02:00' HOUR TO MINUTE. */
 static int add_interval(struct sql_portal *portal, const struct jvalue *cast, struct strbuf *out,
                         struct sql_error *error) {
-    const char *text = tree_text(jvalue_get(jvalue_get(jvalue_get(cast, "arg"), "A_Const"), "sval"), "sval");
+    const char *text = node_text(jvalue_get(jvalue_get(jvalue_get(cast, "arg"), "A_Const"), "sval"), "sval");
     struct sql_context context = sql_session_context(portal->session);
     struct sql_type type;
     struct sql_value value;
@@ -31,11 +31,11 @@ static int add_argument(struct sql_portal *portal, const struct jvalue *node, bo
     const struct jvalue *constant = jvalue_get(node, "A_Const");
     if (!constant) return sql_fail(error, "42601", "SET takes only constants");
 
-    const char *text = tree_text(jvalue_get(constant, "sval"), "sval");
+    const char *text = node_text(jvalue_get(constant, "sval"), "sval");
     if (jvalue_get(constant, "ival"))
         strbuf_add_int(out, tree_integer(jvalue_get(constant, "ival"), "ival"));
     else if (jvalue_get(constant, "fval"))
-        strbuf_adds(out, tree_text(jvalue_get(constant, "fval"), "fval"));
+        strbuf_adds(out, node_text(jvalue_get(constant, "fval"), "fval"));
     else if (is_name)
         sql_add_identifier(out, kstr_of(text ? text : ""));
     else if (text)
@@ -97,8 +97,8 @@ static int set_transaction(struct sql_portal *portal, const char *what, bool is_
 static int run_set(struct sql_portal *portal, struct sql_error *error) {
     struct sql_session *session = portal->session;
     const struct jvalue *node = portal->statement.node;
-    const char *kind = tree_text(node, "kind"), *name = tree_text(node, "name");
-    bool is_local = tree_flag(node, "is_local");
+    const char *kind = node_text(node, "kind"), *name = node_text(node, "name");
+    bool is_local = node_flag(node, "is_local");
 
     if (!strncmp(kind, "VAR_RESET", 9)) portal->tag = "RESET";
     if (!name) {
@@ -118,12 +118,12 @@ static int run_set(struct sql_portal *portal, struct sql_error *error) {
 /* ---- SHOW ---- */
 
 static bool shows_all(const struct sql_portal *portal) {
-    return tree_text_is(portal->statement.node, "name", "all");
+    return node_text_is(portal->statement.node, "name", "all");
 }
 
 /* NULL after an error. */
 static const struct sql_setting *find_shown(const struct sql_portal *portal, struct sql_error *error) {
-    const char *name = tree_text(portal->statement.node, "name");
+    const char *name = node_text(portal->statement.node, "name");
     const struct sql_setting *setting = sql_settings_find(portal->session->settings, name);
     if (setting) return setting;
 
@@ -167,7 +167,7 @@ static int run_show(struct sql_portal *portal, struct sql_error *error) {
 /* A session has no plans, sequences or temporary tables to discard. */
 static int run_discard(struct sql_portal *portal, struct sql_error *error) {
     struct sql_session *session = portal->session;
-    const char *what = tree_text(portal->statement.node, "target") + strlen("DISCARD_");
+    const char *what = node_text(portal->statement.node, "target") + strlen("DISCARD_");
     const char *tag = arena_printf(&portal->arena, "DISCARD %s", what);
     if (!tag) return sql_fail_memory(error);
 

@@ -93,7 +93,7 @@ const struct sql_statement_kind *sql_statement_kind_of(const struct sql_statemen
 
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         if (strcmp(kinds[i].node, statement->kind)) continue;
-        if (!kinds[i].variant || tree_text_is(statement->node, "kind", kinds[i].variant))
+        if (!kinds[i].variant || node_text_is(statement->node, "kind", kinds[i].variant))
             return kinds[i].kind;
     }
     return &refused_kind;

@@ -186,7 +186,7 @@ static int run_subscribe(struct sql_portal *portal, struct sql_error *error) {
     struct sql_stream *stream = &((struct subscription *)portal->own)->stream;
     stream->query.parameters = portal->parameters.values;
     if (sql_transaction_note_read(portal->session, error) ||
-        sql_stream_seek(stream, tree_text(portal->statement.node, "start"), error))
+        sql_stream_seek(stream, node_text(portal->statement.node, "start"), error))
         return OE_INVALID;
 
     struct sql_error notice;

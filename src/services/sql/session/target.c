@@ -14,7 +14,7 @@ static int add_named_column(struct sql_target *target, const struct jvalue *node
                             struct sql_error *error) {
     const struct sql_relation *relation = target->relation;
     const struct jvalue *members = jvalue_get(node, "ResTarget");
-    const char *name = members ? tree_text(members, "name") : sql_tree_string(node);
+    const char *name = members ? node_text(members, "name") : sql_tree_string(node);
     int32_t location = members ? tree_location(members) : -1;
 
     int index = 0;

@@ -234,11 +234,11 @@ int sql_transaction_set_modes(struct sql_session *session, const struct jvalue *
     for (uint32_t i = 0; i < jvalue_count(modes); i++) {
         const struct jvalue *mode = jvalue_get(jvalue_item(modes, i), "DefElem");
         const struct jvalue *constant = jvalue_get(jvalue_get(mode, "arg"), "A_Const");
-        const char *text = tree_text(jvalue_get(constant, "sval"), "sval");
+        const char *text = node_text(jvalue_get(constant, "sval"), "sval");
         if (!text) text = tree_integer(jvalue_get(constant, "ival"), "ival") ? "on" : "off";
 
         char name[SQL_NAME_SIZE];
-        snprintf(name, sizeof name, "%s%s", prefix, tree_text(mode, "defname"));
+        snprintf(name, sizeof name, "%s%s", prefix, node_text(mode, "defname"));
         if (sql_transaction_set(session, name, text, is_local, error)) return OE_INVALID;
     }
     return 0;
@@ -263,7 +263,7 @@ static int run_begin(struct sql_portal *portal, struct sql_error *error) {
 
 static int run_end(struct sql_portal *portal, bool commits, struct sql_error *error) {
     struct sql_session *session = portal->session;
-    bool chains = tree_flag(portal->statement.node, "chain");
+    bool chains = node_flag(portal->statement.node, "chain");
     if (!has_seen_begin(session)) {
         if (chains) return fail_outside_block(commits ? "COMMIT AND CHAIN" : "ROLLBACK AND CHAIN", error);
         sql_session_warn(session, "25P01", "there is no transaction in progress");
@@ -300,7 +300,7 @@ static int run_savepoint(struct sql_portal *portal, struct sql_error *error) {
         return sql_add_hint(error, "RELEASE those that are no longer needed.");
     }
 
-    push_savepoint(session, tree_text(portal->statement.node, "savepoint_name"));
+    push_savepoint(session, node_text(portal->statement.node, "savepoint_name"));
     return 0;
 }
 
@@ -313,7 +313,7 @@ static int find_savepoint(const struct sql_portal *portal, const char *command, 
     }
 
     char name[SQL_NAME_SIZE];
-    sql_name_cut(tree_text(portal->statement.node, "savepoint_name"), name);
+    sql_name_cut(node_text(portal->statement.node, "savepoint_name"), name);
     int index = transaction->savepoints.n - 1;
     while (index && strcmp(transaction->savepoints.at[index].name, name)) index--;
     if (!index) sql_fail(error, "3B001", "savepoint \"%s\" does not exist", name);

@@ -6,7 +6,7 @@ const char *sql_tree_string(const struct jvalue *node) {
     const struct jvalue *members = jvalue_get(node, "String");
     if (!members) return NULL;
 
-    const char *text = tree_text(members, "sval");
+    const char *text = node_text(members, "sval");
     return text ? text : "";
 }
 
@@ -15,12 +15,12 @@ const char *sql_tree_option_text(const struct jvalue *option) {
     const struct jvalue *integer = jvalue_get(argument, "Integer"),
                         *boolean = jvalue_get(argument, "Boolean");
 
-    if (boolean) return tree_flag(boolean, "boolval") ? "true" : "false";
+    if (boolean) return node_flag(boolean, "boolval") ? "true" : "false";
     if (integer) {
         const struct jvalue *digits = jvalue_get(integer, "ival");
         return digits ? digits->text : "0";
     }
-    if (jvalue_get(argument, "Float")) return tree_text(jvalue_get(argument, "Float"), "fval");
+    if (jvalue_get(argument, "Float")) return node_text(jvalue_get(argument, "Float"), "fval");
     return sql_tree_string(argument);
 }
 
@@ -30,7 +30,7 @@ int sql_tree_option_flag(const struct jvalue *option, bool *out, struct sql_erro
         *out = !strcasecmp(text, "true") || !strcasecmp(text, "on") || !strcmp(text, "1");
         if (*out || !strcasecmp(text, "false") || !strcasecmp(text, "off") || !strcmp(text, "0")) return 0;
     }
-    return sql_fail(error, "42601", "%s requires a Boolean value", tree_text(option, "defname"));
+    return sql_fail(error, "42601", "%s requires a Boolean value", node_text(option, "defname"));
 }
 
 const struct jvalue *sql_tree_with(const struct jvalue *members, const char *name, const struct jvalue *value,

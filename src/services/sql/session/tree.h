@@ -1,24 +1,11 @@
-/* Reading and building libpg_query's tree. A node is an object with one member, {"Kind": {members}}, and a
- * member that is 0, false or empty is left out. Pure. */
+/* What statements need beyond compiler/node.h to read and build libpg_query's tree. Pure. */
 #ifndef OTTLA_SERVICES_SQL_SESSION_TREE_H
 #define OTTLA_SERVICES_SQL_SESSION_TREE_H
 
 #include "services/sql/compiler/compiler.h"
+#include "services/sql/compiler/node.h"
 
 /* ---- reading; `members` may be NULL ---- */
-
-/* NULL: it is left out. */
-static inline const char *tree_text(const struct jvalue *members, const char *name) {
-    return jvalue_text(jvalue_get(members, name));
-}
-
-static inline bool tree_text_is(const struct jvalue *members, const char *name, const char *text) {
-    return kstr_is(jvalue_kstr(jvalue_get(members, name)), text);
-}
-
-static inline bool tree_flag(const struct jvalue *members, const char *name) {
-    return jvalue_is(jvalue_get(members, name), J_TRUE);
-}
 
 static inline int64_t tree_integer(const struct jvalue *members, const char *name) {
     int64_t value = 0;
@@ -27,11 +14,6 @@ static inline int64_t tree_integer(const struct jvalue *members, const char *nam
 
 static inline int32_t tree_location(const struct jvalue *members) {
     return (int32_t)tree_integer(members, "location");
-}
-
-/* The items of a List node. */
-static inline const struct jvalue *tree_items(const struct jvalue *list) {
-    return jvalue_get(jvalue_get(list, "List"), "items");
 }
 
 /* The text of a String node; NULL: it is another. */

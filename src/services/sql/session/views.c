@@ -34,13 +34,13 @@ static int check_new_name(const struct sql_ddl *ddl, const char *schema, const c
 
 static int check_options(const struct sql_ddl *ddl) {
     const struct jvalue *options = jvalue_get(ddl->node, "options");
-    if (!tree_text_is(ddl->node, "withCheckOption", "NO_CHECK_OPTION"))
+    if (!node_text_is(ddl->node, "withCheckOption", "NO_CHECK_OPTION"))
         return sql_fail(ddl->error, "0A000",
                         "WITH CHECK OPTION is not supported, because views are read-only");
 
     for (uint32_t i = 0; i < jvalue_count(options); i++) {
         const struct jvalue *option = jvalue_get(jvalue_item(options, i), "DefElem");
-        bool is_invoker = tree_text_is(option, "defname", "security_invoker");
+        bool is_invoker = node_text_is(option, "defname", "security_invoker");
         if (is_invoker && sql_tree_option_flag(option, &is_invoker, ddl->error)) return OE_INVALID;
         if (is_invoker) continue;
 
@@ -187,7 +187,7 @@ static int check_replacement(const struct sql_ddl *ddl, const struct sql_object 
 
 static int run_create_view(struct sql_portal *portal, struct sql_error *error) {
     const struct jvalue *relation = jvalue_get(portal->statement.node, "view");
-    struct sql_object view = {SQL_OBJECT_VIEW, .name = tree_text(relation, "relname")};
+    struct sql_object view = {SQL_OBJECT_VIEW, .name = node_text(relation, "relname")};
     struct sql_ddl ddl;
     if (sql_ddl_begin(&ddl, portal, error) || check_options(&ddl) || cut_query(&ddl, &view) ||
         compile_query(&ddl) || sql_ddl_choose_schema(&ddl, relation, &view.schema) ||
@@ -195,7 +195,7 @@ static int run_create_view(struct sql_portal *portal, struct sql_error *error) {
         return OE_INVALID;
 
     const struct sql_object *old = sql_objects_view(ddl.objects, view.schema, view.name);
-    int err = old && tree_flag(ddl.node, "replace") ? check_replacement(&ddl, old, &view)
+    int err = old && node_flag(ddl.node, "replace") ? check_replacement(&ddl, old, &view)
                                                     : check_new_name(&ddl, view.schema, view.name);
     if (err || take_references(&ddl, &view)) return OE_INVALID;
     return sql_ddl_put(&ddl, view);
@@ -211,9 +211,9 @@ static int refuse_rename(struct sql_error *error) {
 /* As in PostgreSQL, ALTER TABLE renames a view too. */
 static int run_rename(struct sql_portal *portal, struct sql_error *error) {
     const struct jvalue *node = portal->statement.node;
-    if (tree_text_is(node, "renameType", "OBJECT_VIEW"))
+    if (node_text_is(node, "renameType", "OBJECT_VIEW"))
         portal->tag = "ALTER VIEW";
-    else if (!tree_text_is(node, "renameType", "OBJECT_TABLE"))
+    else if (!node_text_is(node, "renameType", "OBJECT_TABLE"))
         return refuse_rename(error);
 
     struct sql_ddl ddl;
@@ -225,7 +225,7 @@ static int run_rename(struct sql_portal *portal, struct sql_error *error) {
 
     const struct sql_object *old = ((const struct sql_view *)relation)->stored;
     struct sql_object renamed = *old;
-    renamed.name = tree_text(node, "newname");
+    renamed.name = node_text(node, "newname");
     if (sql_ddl_check_owner(&ddl, old) || check_new_name(&ddl, old->schema, renamed.name)) return OE_INVALID;
     return sql_ddl_remove(&ddl, old) ?: sql_ddl_put(&ddl, renamed);
 }
@@ -234,7 +234,7 @@ static int run_rename(struct sql_portal *portal, struct sql_error *error) {
 
 static int run_create_schema(struct sql_portal *portal, struct sql_error *error) {
     const struct jvalue *node = portal->statement.node;
-    const char *name = tree_text(node, "schemaname");
+    const char *name = node_text(node, "schemaname");
     if (jvalue_get(node, "authrole") || jvalue_get(node, "schemaElts")) {
         sql_fail(error, "0A000",
                  "CREATE SCHEMA with AUTHORIZATION or with further statements is not supported");
@@ -246,7 +246,7 @@ static int run_create_schema(struct sql_portal *portal, struct sql_error *error)
     if (sql_ddl_begin(&ddl, portal, error) || check_length(&ddl, name) ||
         sql_catalog_has_schema(ddl.catalog, name, &exists, error))
         return OE_INVALID;
-    if (exists && tree_flag(node, "if_not_exists")) {
+    if (exists && node_flag(node, "if_not_exists")) {
         sql_ddl_notify(&ddl, "schema \"%s\" already exists, skipping", name);
         return 0;
     }
