@@ -3,11 +3,8 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/charset.h"
 #include "base/hex.h"
 #include "base/utf8.h"
-
-bool utf8_is_valid(const void *bytes, size_t n) { return charset_is_utf8(bytes, n); }
 
 struct kstr text_strip(struct kstr text) {
     while (text.len && isspace((unsigned char)text.s[text.len - 1])) text.len--;

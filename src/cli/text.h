@@ -9,8 +9,6 @@
 #include "base/kstr.h"
 #include "base/strbuf.h"
 
-/* Well-formed UTF-8 (no overlong forms, no surrogates)? */
-bool utf8_is_valid(const void *bytes, size_t n);
 /* Without the white space around it. */
 struct kstr text_strip(struct kstr text);
 /* Takes the next item off a list with commas. false: the list has ended; a last comma begins no item. */

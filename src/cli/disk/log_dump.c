@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/charset.h"
 #include "base/json/json.h"
 #include "base/base64.h"
 #include "base/crc32c.h"
@@ -64,7 +65,7 @@ static void end_line(struct dump *d) {
 /* ---- batches ---- */
 
 static void add_bytes(struct dump *d, const char *name, const uint8_t *bytes, int32_t n) {
-    bool text = bytes && utf8_is_valid(bytes, (size_t)n);
+    bool text = bytes && charset_is_utf8(bytes, (size_t)n);
     if (d->c->json) {
         char other[32];
         snprintf(other, sizeof other, "%sBase64", name);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "api/list_groups.h"
+#include "base/charset.h"
 #include "base/time/date.h"
 #include "cli/admin.h"
 #include "cli/connector/connect_api.h"
@@ -21,7 +22,7 @@ enum { EVENTS_SHOWN = 20, REBALANCES_SHOWN = 5, PARTITIONS_SHOWN = 20, SECONDS_T
 static const char *harmless(struct admin *a, const char *text) {
     size_t n = strlen(text);
     unsigned char *copy = (unsigned char *)arena_strndup(&a->arena, text, n);
-    bool is_utf8 = utf8_is_valid(text, n);
+    bool is_utf8 = charset_is_utf8(text, n);
     for (size_t i = 0; copy && i < n; i++) {
         if (is_utf8 && copy[i] == 0xc2 && copy[i + 1] < 0xa0) copy[i] = copy[i + 1] = '?';
         if (copy[i] < ' ' || copy[i] == 0x7f || (copy[i] > 0x7f && !is_utf8)) copy[i] = '?';

@@ -1,5 +1,6 @@
 #include "cli/records/consume_print.h"
 
+#include "base/charset.h"
 #include "base/json/json.h"
 #include "base/kstr.h"
 #include "cli/records/produce.h"
@@ -34,7 +35,7 @@ static void add_json_part(struct json *j, const struct consumed *c, bool is_key)
         json_base64(j, names->base64, part.bytes, part.len);
     } else if (!part.bytes) {
         json_nil(j, names->text);
-    } else if (utf8_is_valid(part.bytes, part.len)) {
+    } else if (charset_is_utf8(part.bytes, part.len)) {
         json_str(j, names->text, (struct kstr){(const char *)part.bytes, (int32_t)part.len});
     } else {
         json_base64(j, names->base64, part.bytes, part.len);
@@ -56,7 +57,7 @@ static void add_bare_part(struct strbuf *out, const struct consumed *c, bool is_
 static void add_header_value(struct json *j, const void *value, size_t n) {
     if (!value) {
         json_nil(j, NULL);
-    } else if (utf8_is_valid(value, n)) {
+    } else if (charset_is_utf8(value, n)) {
         json_str(j, NULL, (struct kstr){value, (int32_t)n});
     } else {
         json_open(j, '{');

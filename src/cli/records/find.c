@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/charset.h"
 #include "base/io/clock.h"
 #include "base/time/date.h"
 #include "base/vec.h"
@@ -66,7 +67,7 @@ static bool fits(void *ctx, int32_t partition, const struct record *r) {
 /* Control characters, and bytes that are no text, become escapes: a record cannot steer the terminal. */
 static void add_plain(struct strbuf *to, const void *bytes, int32_t n) {
     const uint8_t *p = bytes;
-    bool is_text = utf8_is_valid(p, (size_t)n);
+    bool is_text = charset_is_utf8(p, (size_t)n);
     for (int32_t i = 0; i < n; i++) {
         bool is_c1 = (p[i] == 0xc2 && i + 1 < n && p[i + 1] < 0xa0) || (i && p[i - 1] == 0xc2 && p[i] < 0xa0);
         if (p[i] == '\n' || p[i] == '\t')

@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/re2.h"
+#include "base/utf8.h"
 #include "data/cel/cel_tree.h"
 #include "data/formats/format.h"
 
@@ -122,14 +123,6 @@ static struct cel_node *number(struct parser *p) {
     return in_name(*p->at) ? refuse(p, "a malformed number") : constant(p, v);
 }
 
-static char *put_utf8(char *to, uint32_t c) {
-    static const uint8_t first[] = {0, 0xc0, 0xe0, 0xf0};
-    int more = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
-    *to++ = (char)(first[more] | c >> 6 * more);
-    while (more--) *to++ = (char)(0x80 | (c >> 6 * more & 0x3f));
-    return to;
-}
-
 /* After the backslash. An escape is never shorter than what it stands for. NULL: it is none. */
 static char *unescape(struct parser *p, char *to) {
     static const char letters[] = "abfnrtv\\?\"'`", meanings[] = "\a\b\f\n\r\t\v\\?\"'`";
@@ -139,12 +132,12 @@ static char *unescape(struct parser *p, char *to) {
     size_t n = octal ? 3 : c == 'x' || c == 'X' ? 2 : c == 'u' ? 4 : c == 'U' ? 8 : 0;
     if (!letter && !n) return NULL;
     p->at += !octal;
-    if (letter) return put_utf8(to, (uint32_t)meanings[letter - letters]);
+    if (letter) return to + utf8_put((uint32_t)meanings[letter - letters], to);
     if (strspn(p->at, octal ? "01234567" : "0123456789abcdefABCDEF") < n) return NULL;
     memcpy(digits, p->at, n);
     p->at += n;
     unsigned long code = strtoul(digits, NULL, octal ? 8 : 16);
-    return code > 0x10ffff || (code >= 0xd800 && code < 0xe000) ? NULL : put_utf8(to, (uint32_t)code);
+    return code > 0x10ffff || (code >= 0xd800 && code < 0xe000) ? NULL : to + utf8_put((uint32_t)code, to);
 }
 
 static struct cel_node *string(struct parser *p, bool raw) {

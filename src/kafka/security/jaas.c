@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
+#include "base/utf8.h"
 
 struct option {
     struct option *next;
@@ -69,14 +70,6 @@ static void skip(struct tokens *t) {
     }
 }
 
-static void add_character(struct strbuf *b, unsigned c) {
-    char two[2] = {(char)(0xc0 | c >> 6), (char)(0x80 | (c & 0x3f))}, one = (char)c;
-    if (c < 0x80)
-        strbuf_add(b, &one, 1);
-    else
-        strbuf_add(b, two, 2);
-}
-
 static void read_escape(struct tokens *t) {
     static const char letters[] = "abfnrtv", meant[] = "\a\b\f\n\r\t\v";
     char c = *t->at++;
@@ -85,7 +78,8 @@ static void read_escape(struct tokens *t) {
         unsigned v = (unsigned)(c - '0');
         for (int most = c <= '3' ? 2 : 1; most > 0 && *t->at >= '0' && *t->at <= '7'; most--)
             v = v * 8 + (unsigned)(*t->at++ - '0');
-        add_character(&t->text, v);
+        char bytes[4];
+        strbuf_add(&t->text, bytes, utf8_put(v, bytes));
     } else {
         strbuf_add(&t->text, letter ? meant + (letter - letters) : &c, 1);
     }

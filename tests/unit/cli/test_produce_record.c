@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "base/base64.h"
+#include "base/charset.h"
 #include "base/err.h"
 #include "cli/records/produce.h"
 #include "cli/text.h"
@@ -124,14 +125,14 @@ static void json_refused(void **state) {
 }
 
 static void utf8(void **state) {
-    assert_true(utf8_is_valid("aé€😀", 1 + 2 + 3 + 4));
-    assert_true(utf8_is_valid("", 0));
-    assert_false(utf8_is_valid("\xc3", 1));     /* cut */
-    assert_false(utf8_is_valid("\x80", 1));     /* begins in the middle of a character */
-    assert_false(utf8_is_valid("\xc0\x80", 2)); /* an overlong form */
-    assert_false(utf8_is_valid("\xe0\x80\x80", 3));
-    assert_false(utf8_is_valid("\xed\xa0\x80", 3));     /* a surrogate */
-    assert_false(utf8_is_valid("\xf4\x90\x80\x80", 4)); /* beyond U+10FFFF */
+    assert_true(charset_is_utf8("aé€😀", 1 + 2 + 3 + 4));
+    assert_true(charset_is_utf8("", 0));
+    assert_false(charset_is_utf8("\xc3", 1));     /* cut */
+    assert_false(charset_is_utf8("\x80", 1));     /* begins in the middle of a character */
+    assert_false(charset_is_utf8("\xc0\x80", 2)); /* an overlong form */
+    assert_false(charset_is_utf8("\xe0\x80\x80", 3));
+    assert_false(charset_is_utf8("\xed\xa0\x80", 3));     /* a surrogate */
+    assert_false(charset_is_utf8("\xf4\x90\x80\x80", 4)); /* beyond U+10FFFF */
 }
 
 static void base64(void **state) {

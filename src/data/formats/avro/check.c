@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "base/bytes.h"
+#include "base/charset.h"
 #include "base/err.h"
 #include "data/formats/avro/program.h"
 
@@ -69,7 +70,7 @@ static const uint8_t *skip_bytes(struct checker *c, const uint8_t *at, bool text
     if (!(at = read_number(c, at, &zigzag))) return NULL;
     if (zigzag & 1) return wrong(c, "a length is negative");
     const uint8_t *next = skip(c, at, zigzag >> 1);
-    if (next && text && !program_is_text(at, next)) return wrong(c, "a string is not UTF-8");
+    if (next && text && !charset_is_utf8(at, (size_t)(next - at))) return wrong(c, "a string is not UTF-8");
     return next;
 }
 

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
-#include "base/utf8.h"
+#include "base/charset.h"
 
 enum code { END, BOOLEAN, INT, LONG, SKIP, BYTES, STRING, ENUM, OPTIONAL, UNION, JUMP, BLOCK, NEXT };
 
@@ -129,16 +129,6 @@ static inline uint64_t word_at(const uint8_t *p) {
     return word;
 }
 
-bool program_is_text(const uint8_t *at, const uint8_t *end) {
-    for (size_t n; at < end; at += n) {
-        if (*at < 0x80)
-            n = end - at >= 8 && !(word_at(at) & HIGH_BITS) ? 8 : 1;
-        else if (!(n = utf8_sequence(at, (size_t)(end - at))))
-            return false;
-    }
-    return true;
-}
-
 /* Checks the n bytes before `stop`. A short text is read together with the bytes before it, from `begin`
  * on. */
 static inline bool is_text(const uint8_t *begin, const uint8_t *stop, size_t n) {
@@ -150,7 +140,7 @@ static inline bool is_text(const uint8_t *begin, const uint8_t *stop, size_t n) 
         for (size_t i = 24; i < n; i += 16) bits |= word_at(at + i - 16) | word_at(at + i - 8);
     } else if (stop - begin >= 8)
         bits = word_at(stop - 8) & ~(UINT64_MAX >> 8 * n);
-    return !unlikely(bits & HIGH_BITS) || program_is_text(at, stop);
+    return !unlikely(bits & HIGH_BITS) || charset_is_utf8(at, (size_t)(stop - at));
 }
 
 /* A length, count or index of more than one byte. Returns its bytes; 0 if it is negative or broken. */

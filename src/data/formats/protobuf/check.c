@@ -2,6 +2,7 @@
  * fields included, with two exceptions that no serializer writes: a known field with the wrong wire type
  * (they take it for an unknown one), and a message whose required fields are spread over several
  * occurrences. */
+#include "base/charset.h"
 #include "base/err.h"
 #include "data/formats/protobuf/scalar.h"
 #include "data/formats/protobuf/steps.h"
@@ -85,7 +86,7 @@ static const uint8_t *check_message(struct checker *c, const struct pb_message *
             return refuse(c, m, f, start, "is invalid or cut short");
         } else if (f->message) {
             if (!check_message(c, f->message, d.bytes, at, 0, depth + 1)) return NULL;
-        } else if (f->checks_utf8 && !pb_is_utf8(d.bytes, at)) {
+        } else if (f->checks_utf8 && !charset_is_utf8(d.bytes, (size_t)(at - d.bytes))) {
             return refuse(c, m, f, start, "is not valid UTF-8");
         } else if (f->is_required && pb_is_unknown_constant(f, d.n)) {
             continue;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/base64.h"
+#include "base/charset.h"
 #include "base/err.h"
 #include "base/json/decimal.h"
 #include "data/formats/protobuf/scalar.h"
@@ -107,7 +108,7 @@ static bool read_scalar(struct encoder *e, const struct pb_field *f, const struc
     switch (f->type) {
     case PB_STRING:
         if ((fits = v->kind == J_STRING)) *d = datum_of(v);
-        fits = fits && (!d->n || pb_is_utf8(d->bytes, d->bytes + d->n));
+        fits = fits && (!d->n || charset_is_utf8(d->bytes, d->n));
         break;
     case PB_BOOL:
         d->n = v->kind == J_TRUE || !strcmp(text_of(e, v), "true");

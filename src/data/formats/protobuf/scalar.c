@@ -11,6 +11,7 @@
 #include <strings.h>
 
 #include "base/real_text.h"
+#include "base/utf8.h"
 
 enum pb_wire pb_wire_of(enum pb_type type) {
     switch (type) {

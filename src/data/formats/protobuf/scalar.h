@@ -2,7 +2,6 @@
 #ifndef OTTLA_DATA_FORMATS_PROTOBUF_SCALAR_H
 #define OTTLA_DATA_FORMATS_PROTOBUF_SCALAR_H
 
-#include "base/utf8.h"
 #include "data/formats/protobuf/model.h"
 #include "data/formats/protobuf/wire.h"
 
@@ -43,16 +42,5 @@ void pb_literal_write(struct pb_build *b, const struct pb_field *f, struct pb_da
 void pb_escape(struct strbuf *out, const char *text, size_t len, bool keep_utf8);
 /* The reverse. false: an escape is invalid. */
 bool pb_unescape(struct strbuf *out, const char *text, size_t len);
-
-static inline bool pb_is_utf8(const uint8_t *at, const uint8_t *end) {
-    while (at < end) {
-        size_t n = end - at >= 8 && !(get_u64(at) & 0x8080808080808080) ? 8
-                   : *at < 0x80                                         ? 1
-                                : utf8_sequence(at, (size_t)(end - at));
-        if (!n) return false;
-        at += n;
-    }
-    return true;
-}
 
 #endif

@@ -11,6 +11,7 @@
 #include "services/sql/session/select.h"
 #include "services/sql/tables/tables.h"
 #include "services/sql/values/json/untyped.h"
+#include "services/sql/values/scalar.h"
 
 enum { END = -1, HELD_MAX = 512 << 20 };
 enum line_end { UNSEEN, NEWLINE, RETURN, RETURN_NEWLINE };
@@ -241,7 +242,7 @@ static int split_line(struct copy_reader *reader) {
         reader->fields[i] = is_null ? KSTR_NULL : field;
         bool is_header = copy->header && reader->line_number == 1;
         if (reader->seen && !is_null && !is_header) reader->seen[i] |= classify_field(written);
-        if (sql_session_check_text(reader->fields[i], reader->error)) return OE_INVALID;
+        if (sql_check_encoding(reader->fields[i], reader->error)) return OE_INVALID;
     }
     return splitter.at < splitter.end ? fail_format(reader, "extra data after last expected column") : 0;
 }

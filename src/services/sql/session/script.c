@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "services/sql/continuous/grammar.h"
 #include "services/sql/session/state.h"
+#include "services/sql/values/scalar.h"
 
 enum { SCRIPT_MAX = 512 << 20 }; /* bytes of the text and its trees */
 
@@ -15,7 +16,7 @@ int sql_script_parse(const char *text, struct sql_script **out, struct sql_error
     arena_init(&script->arena, SCRIPT_MAX);
 
     script->text = arena_strndup(&script->arena, text, strlen(text));
-    int rc = script->text ? sql_session_check_text(kstr_of(text), error) : sql_fail_memory(error);
+    int rc = script->text ? sql_check_encoding(kstr_of(text), error) : sql_fail_memory(error);
     if (!rc) rc = sql_parse_extended(script->text, &script->arena, &script->statements, &script->n, error);
     if (rc) {
         sql_script_release(script);

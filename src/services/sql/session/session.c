@@ -7,12 +7,12 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "base/utf8.h"
 #include "services/sql/session/prepared.h"
 #include "services/sql/session/setting_list.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/tables/tables.h"
 #include "services/sql/tables/warnings.h"
+#include "services/sql/values/scalar.h"
 
 enum { TAG_SIZE = 64, ATTEMPTS_MAX = 8 };
 
@@ -81,18 +81,6 @@ void sql_session_warn(struct sql_session *session, const char *state, const char
     struct sql_error warning;
     sql_fail(&warning, state, "%s", message);
     sql_session_notify(session, "WARNING", &warning);
-}
-
-int sql_session_check_text(struct kstr text, struct sql_error *error) {
-    const unsigned char *bytes = (const unsigned char *)text.s;
-
-    for (int32_t i = 0; i < text.len;) {
-        size_t len = bytes[i] < 0x80 ? bytes[i] != 0 : utf8_sequence(bytes + i, (size_t)(text.len - i));
-        if (!len)
-            return sql_fail(error, "22021", "invalid byte sequence for encoding \"UTF8\": 0x%02x", bytes[i]);
-        i += (int32_t)len;
-    }
-    return 0;
 }
 
 /* ---- stretches of work ---- */
@@ -418,7 +406,7 @@ static int read_parameters(struct sql_portal *portal, const struct sql_binding *
         if (bytes.len < 0) continue;
 
         enum sql_format format = format_at(binding->parameter_formats, binding->parameter_formats_n, i);
-        if (format == SQL_FORMAT_TEXT && sql_session_check_text(bytes, error)) return OE_INVALID;
+        if (format == SQL_FORMAT_TEXT && sql_check_encoding(bytes, error)) return OE_INVALID;
         bytes.s = arena_strndup(&portal->arena, bytes.len ? bytes.s : "", (size_t)bytes.len);
         if (!bytes.s) return sql_fail_memory(error);
 

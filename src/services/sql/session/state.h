@@ -61,7 +61,5 @@ int sql_session_set_deadline(struct sql_session *session, struct sql_error *erro
 /* severity: "NOTICE" or "WARNING". */
 void sql_session_notify(struct sql_session *session, const char *severity, const struct sql_error *notice);
 void sql_session_warn(struct sql_session *session, const char *state, const char *message);
-/* 22021 unless it is UTF-8 without a NUL. */
-int sql_session_check_text(struct kstr text, struct sql_error *error);
 
 #endif
