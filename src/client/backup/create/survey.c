@@ -23,6 +23,7 @@
 #include "client/service_copy/config_scan.h"
 #include "client/service_copy/renamed.h"
 #include "client/state/topic.h"
+#include "kafka/config/topic_name.h"
 #include "kafka/link/copied_configs.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
@@ -117,7 +118,7 @@ static int note_topics(struct backup *backup, const struct backup_selection *sel
         if (!listed->is_internal) omissions_warn_of_topic(backup, selection, name);
         if (!backup_selects(selection, name) || skip_if_being_restored(backup, &read_only, name)) continue;
         if (listed->error_code) return admin_reject(admin, name, listed->error_code, KSTR_NULL);
-        if (!point_topic_name_is_legal(name) || listed->partitions_n < 1)
+        if (!topic_name_valid(name, strlen(name)) || listed->partitions_n < 1)
             return backup_fail(backup, "the cluster lists a topic '%s' that cannot exist", name);
 
         struct point_topic topic = {.name = point_keep(point, listed->name), .id = listed->topic_id};

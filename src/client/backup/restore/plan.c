@@ -9,6 +9,7 @@
 #include "client/backup/omissions.h"
 #include "client/backup/shrinkage.h"
 #include "client/state/append.h"
+#include "kafka/config/topic_name.h"
 #include "kafka/link/state.h"
 #include "kafka/record/batch.h"
 
@@ -79,7 +80,7 @@ static int check_names(struct backup *backup, const struct plan *plan) {
     for (int i = 0; i < plan->topics.n; i++) names[i] = plan->topics.at[i].name;
     sort_values(names, plan->topics.n);
     for (int i = 0; i < plan->topics.n; i++) {
-        if (!point_topic_name_is_legal(names[i]) || !strncmp(names[i], "__", 2))
+        if (!topic_name_valid(names[i], strlen(names[i])) || !strncmp(names[i], "__", 2))
             return backup_fail(backup, "'%s' cannot be the name of a restored topic", names[i]);
         if (i && !strcmp(names[i], names[i - 1]))
             return backup_fail(backup, "two topics would be restored as '%s'", names[i]);

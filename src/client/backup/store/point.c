@@ -11,6 +11,7 @@
 #include "base/hex.h"
 #include "base/json/value.h"
 #include "base/sort.h"
+#include "kafka/config/topic_name.h"
 
 #define SEAL_BEGIN "{\"sha256\":\""
 
@@ -20,7 +21,6 @@ enum {
     SHA256_TEXT = 2 * POINT_SHA256,
     SEAL_AT = sizeof SEAL_BEGIN - 1,
     SEALED_AT = SEAL_AT + SHA256_TEXT, /* where the bytes begin that the seal covers */
-    TOPIC_NAME_MAX = 249,
     BATCH_MIN = 61,
 };
 
@@ -88,12 +88,6 @@ const char *point_topic_config(const struct point_topic *topic, const char *name
 
 bool point_names_have(const struct point_names *names, const char *name) {
     return sorted_find_value(names->at, names->n, name) != NULL;
-}
-
-bool point_topic_name_is_legal(const char *name) {
-    size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
-    return len > 0 && len <= TOPIC_NAME_MAX && !name[len] && strcmp(name, ".") != 0 &&
-           strcmp(name, "..") != 0;
 }
 
 int64_t point_partition_bytes(const struct point_partition *partition) {
@@ -450,7 +444,7 @@ static struct point_topic read_topic(struct parser *parser, const struct jvalue 
     struct point_topic topic = {0};
     topic.name = read_text(parser, jvalue_get(value, "name"));
     topic.id = read_id(parser, jvalue_get(value, "id"));
-    require(parser, point_topic_name_is_legal(topic.name) && strncmp(topic.name, "__", 2) != 0,
+    require(parser, topic_name_valid(topic.name, strlen(topic.name)) && strncmp(topic.name, "__", 2) != 0,
             "a topic has an illegal name");
 
     const struct jvalue *configs = read_member(parser, value, "configs", J_OBJECT);
@@ -527,7 +521,7 @@ static struct point_names read_names(struct parser *parser, const struct jvalue 
     ASSERT(names.at);
     each_item(item, parser, object, key) {
         const char *name = read_text(parser, item);
-        require(parser, point_topic_name_is_legal(name), "a topic has an illegal name");
+        require(parser, topic_name_valid(name, strlen(name)), "a topic has an illegal name");
         require(parser, !names.n || strcmp(names.at[names.n - 1], name) < 0, "its topics are not in order");
         names.at[names.n++] = name;
     }

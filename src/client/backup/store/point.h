@@ -143,7 +143,6 @@ struct point_topic *point_find_topic(const struct point *point, const char *name
 const char *point_topic_config(const struct point_topic *topic, const char *name);
 
 bool point_names_have(const struct point_names *names, const char *name);
-bool point_topic_name_is_legal(const char *name);
 int64_t point_partition_bytes(const struct point_partition *partition);
 struct point_totals point_totals(const struct point *point);
 /* Returns `name`. */

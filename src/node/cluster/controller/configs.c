@@ -6,13 +6,13 @@
 #include "base/id_list.h"
 #include "base/match.h"
 #include "base/search.h"
+#include "kafka/config/topic_name.h"
 #include "kafka/features/version.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/tier_finding.h"
 #include "node/cluster/controller/letter_rights.h"
 #include "node/cluster/controller/state.h"
 #include "node/cluster/controller/tiered_topics.h"
-#include "node/cluster/image/topic_name.h"
 #include "records/metadata.h"
 
 #include <errno.h>

@@ -10,12 +10,12 @@
 #include "base/assert.h"
 #include "base/hashmap.h"
 #include "base/sort.h"
+#include "kafka/config/topic_name.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/placement.h"
 #include "node/cluster/controller/state.h"
 #include "node/cluster/controller/tiered_topics.h"
 #include "node/cluster/image/links.h"
-#include "node/cluster/image/topic_name.h"
 #include "records/metadata.h"
 
 #include <stdlib.h>

@@ -25,6 +25,7 @@
  * exception is a topic with more partitions than a batch can hold. For it the order of the records keeps
  * every step safe: a topic that stops taking writes gets its key first, and one that starts gets it last. If
  * the controller dies in between, a mirror is still a mirror, and ending it again takes one more era. */
+#include "kafka/config/topic_name.h"
 #include "node/cluster/controller/links.h"
 
 #include "base/strbuf.h"
@@ -33,7 +34,6 @@
 #include "kafka/link/operations.h"
 #include "node/cluster/controller/tiered_topics.h"
 #include "node/cluster/image/snapshot.h"
-#include "node/cluster/image/topic_name.h"
 
 #include <stdio.h>
 

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "kafka/config/topic_name.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/tier_finding.h"
-#include "node/cluster/image/topic_name.h"
 
 enum { PREFIX_LEN = sizeof DECISIONS_KEY_PREFIX - 1, ID_LEN = UUID_TEXT - 1 };
 enum { OF_MS = 1 << DECIDED_RETENTION_MS, OF_BYTES = 1 << DECIDED_RETENTION_BYTES };

@@ -7,8 +7,8 @@
 #include "base/java/re2j.h"
 #include "base/log.h"
 #include "base/re2.h"
+#include "kafka/config/topic_name.h"
 #include "node/cluster/image/image.h"
-#include "node/cluster/image/topic_name.h"
 #include "node/coordinator/group/own.h"
 
 static const struct re2j_use for_topics = {

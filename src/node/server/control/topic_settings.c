@@ -7,9 +7,9 @@
 #include "base/mem.h"
 #include "kafka/config/config.h"
 #include "kafka/config/topic_config.h"
+#include "kafka/config/topic_name.h"
 #include "kafka/remote/record.h"
 #include "node/cluster/image/image.h"
-#include "node/cluster/image/topic_name.h"
 
 bool topic_may_be_tiered(const char *topic) {
     return !topic_name_is_internal(topic, strlen(topic)) && strcmp(topic, REMOTE_METADATA_TOPIC) != 0;

@@ -1,11 +1,11 @@
 /* AddPartitionsToTxn: of one transaction, from a client (up to version 3); of many, from brokers, which may
  * also only ask (from version 4). A partition that does not exist fails its whole transaction.
  * KafkaApis.handleAddPartitionsToTxnRequest. */
+#include "kafka/config/topic_name.h"
 #include "node/server/handlers/handlers.h"
 
 #include "api/add_partitions_to_txn.h"
 #include "node/cluster/image/image.h"
-#include "node/cluster/image/topic_name.h"
 #include "node/coordinator/txn/shard.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/network/security/rights.h"

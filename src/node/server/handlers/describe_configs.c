@@ -4,6 +4,7 @@
  *
  * A client may ask for 100,000 topics, each with dozens of rows. So the handler only finds out what cannot be
  * described; the rows of a resource are built when it is its turn to be written, and forgotten after it. */
+#include "kafka/config/topic_name.h"
 #include "node/server/handlers/handlers.h"
 
 #include <string.h>
@@ -14,7 +15,6 @@
 #include "base/log.h"
 #include "kafka/config/describe.h"
 #include "kafka/config/text.h"
-#include "node/cluster/image/topic_name.h"
 #include "node/server/control/dynamic_config.h"
 #include "node/server/network/security/access.h"
 #include "node/server/node.h"

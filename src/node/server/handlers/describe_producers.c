@@ -1,5 +1,6 @@
 /* DescribeProducers: what a partition remembers of its producers. KafkaApis.handleDescribeProducersRequest.
  */
+#include "kafka/config/topic_name.h"
 #include "node/server/handlers/handlers.h"
 
 #include <stdlib.h>
@@ -9,7 +10,6 @@
 #include "base/io/relay.h"
 #include "base/vec.h"
 #include "node/cluster/image/image.h"
-#include "node/cluster/image/topic_name.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/replica/role.h"

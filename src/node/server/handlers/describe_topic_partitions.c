@@ -1,6 +1,7 @@
 /* DescribeTopicPartitions (KIP-966): topics in order of names, a page at a time; the cursor names where the
  * next page begins. DescribeTopicPartitionsRequestHandler, KRaftMetadataCache.describeTopicResponse. */
 #include "base/sort.h"
+#include "kafka/config/topic_name.h"
 #include "node/server/handlers/handlers.h"
 
 #include <string.h>
@@ -9,7 +10,6 @@
 #include "base/io/loop_turns.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
-#include "node/cluster/image/topic_name.h"
 #include "node/server/network/net.h"
 #include "node/server/network/security/access.h"
 

@@ -2,6 +2,7 @@
  * client and auto.create.topics.enable allow it; this answer still says UNKNOWN_TOPIC_OR_PARTITION, as the
  * reference's does, and the client asks again. KafkaApis.handleTopicMetadataRequest, KRaftMetadataCache,
  * DefaultAutoTopicCreationManager. */
+#include "kafka/config/topic_name.h"
 #include "node/server/handlers/handlers.h"
 
 #include <string.h>
@@ -12,7 +13,6 @@
 #include "base/io/loop_turns.h"
 #include "client/state/topic.h"
 #include "kafka/security/own_names.h"
-#include "node/cluster/image/topic_name.h"
 #include "node/server/control/auto_create.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/network/connection.h"

@@ -1,13 +1,13 @@
 /* StreamsGroupHeartbeat: KafkaApis.handleStreamsGroupHeartbeat. The coordinator reports which internal topics
  * are missing. They are created in the background; the next heartbeats find them, or return the reason why
  * they could not be created. */
+#include "kafka/config/topic_name.h"
 #include "node/server/handlers/handlers.h"
 
 #include "api/streams_group_heartbeat.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/strbuf.h"
-#include "node/cluster/image/topic_name.h"
 #include "node/coordinator/group/streams/streams_result.h"
 #include "node/coordinator/group/streams/topology.h"
 #include "node/server/control/auto_create.h"

@@ -11,8 +11,8 @@
 #include "kafka/config/config.h"
 #include "kafka/config/group_config.h"
 #include "kafka/config/topic_config.h"
+#include "kafka/config/topic_name.h"
 #include "node/cluster/image/image.h"
-#include "node/cluster/image/topic_name.h"
 #include "node/server/control/topic_settings.h"
 #include "node/server/node.h"
 

@@ -4,13 +4,14 @@
 #include "base/java/regex.h"
 #include "base/utf8.h"
 #include "kafka/config/text.h"
+#include "kafka/config/topic_name.h"
 #include "services/connect/config/reporter.h"
 #include "services/connect/connectors/scheduler/settings.h"
 #include "services/connect/plugins/find.h"
 #include "services/connect/plugins/lists.h"
 #include "services/connect/plugins/unknown.h"
 
-enum { TOPIC_NAME_BYTES = 249, MESSAGE_MAX = 2 << 10 };
+enum { MESSAGE_MAX = 2 << 10 };
 
 #define DEAD_LETTERS "errors.deadletterqueue.topic.name"
 
@@ -106,15 +107,10 @@ static void check_stage(struct connect_check *check, const struct connect_sectio
 
 /* ---- topics ---- */
 
-static bool is_topic_name(const char *name) {
-    size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
-    return len && len <= TOPIC_NAME_BYTES && !name[len] && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
-}
-
 static void check_topic_names(struct connect_check *check, const struct connect_section *section,
                               const char *name, struct config_list topics) {
     for (int32_t i = 0; i < topics.n; i++) {
-        if (!*topics.items[i] || is_topic_name(topics.items[i])) continue;
+        if (!*topics.items[i] || topic_name_valid(topics.items[i], strlen(topics.items[i]))) continue;
         refuse_value(check, section, name,
                      "A topic's name must have 1 to 249 of the characters a-z A-Z 0-9 . _ -");
         return;
@@ -167,7 +163,7 @@ static void check_report_topics(struct connect_check *check, const char *connect
         const char *topic = connect_reporter_topic(&own, kind, connector, &check->arena), *why = NULL;
         if (!*topic) continue;
 
-        if (!is_topic_name(topic))
+        if (!topic_name_valid(topic, strlen(topic)))
             why = "is not a valid name for a topic";
         else if (!connect_policy_may_write(check->policy, topic))
             why = "holds the cluster's state";
@@ -229,11 +225,12 @@ static void check_scheduler_topics(struct connect_check *check) {
     const struct connect_section *own = connect_layout_section(&check->layout, SECTION_CONNECTOR, NULL);
     struct connect_config config = connect_section_config(own);
     struct scheduler_settings settings = scheduler_settings_read(&config, &check->arena);
-    if (!is_topic_name(settings.topics[SCHEDULER_TARGET])) return;
+    if (!topic_name_valid(settings.topics[SCHEDULER_TARGET], strlen(settings.topics[SCHEDULER_TARGET])))
+        return;
 
     for (enum scheduler_topic i = 0; i < SCHEDULER_TARGET; i++) {
         const char *topic = settings.topics[i], *why = NULL;
-        if (!is_topic_name(topic))
+        if (!topic_name_valid(topic, strlen(topic)))
             why = "is not a valid name for a topic";
         else if (!connect_policy_may_write(check->policy, topic))
             why = "holds the cluster's state";

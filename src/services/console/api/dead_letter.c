@@ -1,11 +1,10 @@
 #include "services/console/api/dead_letter.h"
 
-#include <ctype.h>
-
 #include "base/bytes.h"
 #include "base/number.h"
+#include "kafka/config/topic_name.h"
 
-enum { PREFIXES_MAX = 5, TOPIC_LEN_MAX = 249 };
+enum { PREFIXES_MAX = 5 };
 
 /* Names of headers. */
 static const struct dead_letter_format {
@@ -94,15 +93,6 @@ static int64_t read_number(const struct dead_letter_format *format, struct kstr 
     return value.len == sizeof(int64_t) ? get_i64(value.s) : -1;
 }
 
-/* The console puts the name on buttons and into URLs, where other text could pass for what it is not. */
-static bool is_topic_name(struct kstr name) {
-    for (int32_t i = 0; i < name.len; i++) {
-        unsigned char c = (unsigned char)name.s[i];
-        if (!isalnum(c) && c != '.' && c != '_' && c != '-') return false;
-    }
-    return name.len > 0 && name.len <= TOPIC_LEN_MAX && !kstr_is(name, ".") && !kstr_is(name, "..");
-}
-
 bool dead_letter_read(const struct record *r, struct dead_letter *out) {
     const struct dead_letter_format *format = last_format(r);
     if (!format) return false;
@@ -119,7 +109,8 @@ bool dead_letter_read(const struct record *r, struct dead_letter *out) {
         .lacks_content = last_header(r, "ottla.dlq.omitted").len >= 0 ||
                          (format->may_lack_content && !r->key && !r->value),
     };
-    return is_topic_name(out->topic);
+    /* The console puts the name on buttons and into URLs, where other text could pass for what it is not. */
+    return out->topic.len > 0 && topic_name_valid(out->topic.s, (size_t)out->topic.len);
 }
 
 bool dead_letter_owns_header(const struct dead_letter *letter, const struct record_header *header) {

@@ -1,4 +1,4 @@
-#include "node/cluster/image/topic_name.h"
+#include "kafka/config/topic_name.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* Names of topics: what is legal, and which belong to the coordinators
  * (org.apache.kafka.common.internals.Topic). */
-#ifndef OTTLA_NODE_CLUSTER_IMAGE_TOPIC_NAME_H
-#define OTTLA_NODE_CLUSTER_IMAGE_TOPIC_NAME_H
+#ifndef OTTLA_KAFKA_CONFIG_TOPIC_NAME_H
+#define OTTLA_KAFKA_CONFIG_TOPIC_NAME_H
 
 #include <stdbool.h>
 #include <stddef.h>
