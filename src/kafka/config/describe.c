@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/strbuf.h"
 #include "kafka/config/group_config.h"
+#include "kafka/config/internal.h"
 #include "kafka/config/repair.h"
 #include "kafka/config/text.h"
 #include "kafka/config/topic_config.h"
@@ -200,12 +201,6 @@ static void add_override_row(struct maker *m, const struct config_def *def, cons
     row->synonyms_n = rest.synonyms_n;
 }
 
-static const char *pair_get(const struct config_pair *pairs, int32_t n, const char *name) {
-    for (int32_t i = n - 1; i >= 0; i--)
-        if (!strcmp(pairs[i].name, name)) return pairs[i].value;
-    return NULL;
-}
-
 static struct config_value own_default(struct maker *m, const struct config_def *def) {
     struct config_value v;
     strbuf_reset(&m->ignored);
@@ -233,7 +228,7 @@ int config_describe_topic(const struct config *c, const struct config_pair *over
     begin(&m, c, TCFG_COUNT);
     for (int id = 0; id < TCFG_COUNT; id++) {
         const struct config_def *def = topic_config_def((enum tcfg_id)id);
-        const char *raw = pair_get(overrides, n, def->name);
+        const char *raw = config_pairs_get(overrides, n, def->name);
         if (!raw && (def->internal || plain)) continue;
         add_override_row(&m, def, raw, topic_config_default(c, (enum tcfg_id)id, &m.arena), SOURCE_TOPIC,
                          def->same_n ? config_def(def->same[0].id)->name : NULL);
@@ -248,7 +243,7 @@ int config_describe_group(const struct config *c, const struct config_pair *over
     begin(&m, c, GCFG_COUNT);
     for (int id = 0; id < GCFG_COUNT; id++) {
         const struct config_def *def = group_config_def((enum gcfg_id)id);
-        const char *raw = pair_get(overrides, n, def->name);
+        const char *raw = config_pairs_get(overrides, n, def->name);
         const char *broker_key = def->same_n ? config_def(def->same[0].id)->name : NULL;
         if (def->internal && !raw && !(broker_key && config_raw(c, broker_key))) continue;
 
@@ -272,7 +267,7 @@ int config_describe_client_metrics(const struct config_pair *overrides, int32_t 
     begin(&m, NULL, MCFG_COUNT);
     for (int id = 0; id < MCFG_COUNT; id++) {
         const struct config_def *def = client_metrics_def((enum mcfg_id)id);
-        add_override_row(&m, def, pair_get(overrides, n, def->name), own_default(&m, def),
+        add_override_row(&m, def, config_pairs_get(overrides, n, def->name), own_default(&m, def),
                          SOURCE_CLIENT_METRICS, NULL);
     }
     return finish(&m, a, to);
@@ -305,7 +300,7 @@ int config_describe_new_topic(const struct config *c, const struct config_pair *
     begin(&m, c, TCFG_COUNT);
     for (int id = 0; id < TCFG_COUNT; id++) {
         const struct config_def *def = topic_config_def((enum tcfg_id)id);
-        const char *raw = pair_get(overrides, n, def->name);
+        const char *raw = config_pairs_get(overrides, n, def->name);
         if (def->internal && !raw) continue;
         struct config_row *row = add_row(&m, def->name, def->type);
         row->source = SOURCE_TOPIC;

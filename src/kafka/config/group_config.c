@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/strbuf.h"
 #include "kafka/config/client_match.h"
+#include "kafka/config/internal.h"
 #include "kafka/config/text.h"
 
 enum { SENTENCE_MAX = 1 << 20, NO_KEY = -1 };
@@ -50,12 +51,6 @@ static const struct bound bounds[] = {
 };
 enum { BOUNDS = sizeof bounds / sizeof *bounds };
 
-static const char *pair_get(const struct config_pair *pairs, int32_t n, const char *name) {
-    for (int32_t i = n - 1; i >= 0; i--)
-        if (!strcmp(pairs[i].name, name)) return pairs[i].value;
-    return NULL;
-}
-
 struct config_value group_config_inherited(const struct config *c, enum gcfg_id id) {
     const struct config_def *def = group_config_def(id);
     ASSERT(def->same_n);
@@ -66,7 +61,7 @@ struct config_value group_config_inherited(const struct config *c, enum gcfg_id 
 static int parse_key(const struct config *c, enum gcfg_id id, const struct config_pair *pairs, int32_t n,
                      struct arena *a, struct config_value *v, struct strbuf *error) {
     const struct config_def *def = group_config_def(id);
-    const char *raw = pair_get(pairs, n, def->name);
+    const char *raw = config_pairs_get(pairs, n, def->name);
     if (raw || !def->same_n) return config_value_parse(def, raw, a, v, error);
     *v = group_config_inherited(c, id);
     return 0;
@@ -128,7 +123,7 @@ void group_config_resolve(const struct config *c, const struct config_pair *over
         ASSERT(!err);
     }
     for (int i = 0; i < BOUNDS; i++)
-        if (pair_get(overrides, n, group_config_def(bounds[i].id)->name))
+        if (config_pairs_get(overrides, n, group_config_def(bounds[i].id)->name))
             clamp(c, &bounds[i], &values[bounds[i].id]);
     fill(g, values);
     strbuf_free(&error);
@@ -159,7 +154,7 @@ static int check_bound(const struct config *c, const struct bound *b, const stru
 static int check_tags(const struct config_pair *overrides, int32_t n, const struct config_value *values,
                       struct arena *a, struct strbuf *error) {
     const enum gcfg_id id = GCFG_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS;
-    const char *name = group_config_def(id)->name, *raw = pair_get(overrides, n, name);
+    const char *name = group_config_def(id)->name, *raw = config_pairs_get(overrides, n, name);
     if (!raw || text_list(a, text_trim(a, raw)).n == values[id].list.n) return 0;
 
     strbuf_addf(error, "%s must not contain duplicate tag keys.", name);
@@ -209,7 +204,7 @@ int group_config_validate(const struct config *c, const struct config_pair *over
         err = parse_key(c, (enum gcfg_id)id, overrides, n, &a, &values[id], error);
     if (!err) err = check_tags(overrides, n, values, &a, error);
     for (int i = 0; !err && i < BOUNDS; i++)
-        if (pair_get(overrides, n, group_config_def(bounds[i].id)->name))
+        if (config_pairs_get(overrides, n, group_config_def(bounds[i].id)->name))
             err = check_bound(c, &bounds[i], &values[bounds[i].id], error);
     if (!err) err = check_assignor(values[GCFG_STREAMS_ASSIGNOR_NAME].s, error);
     if (!err) err = check_sessions(values, error);
@@ -225,7 +220,7 @@ void client_metrics_resolve(const struct config_pair *overrides, int32_t n, stru
     strbuf_init(&error, SENTENCE_MAX);
     for (int id = 0; id < MCFG_COUNT; id++) {
         const struct config_def *def = client_metrics_def((enum mcfg_id)id);
-        if (config_value_parse(def, pair_get(overrides, n, def->name), a, &v[id], &error))
+        if (config_value_parse(def, config_pairs_get(overrides, n, def->name), a, &v[id], &error))
             config_value_parse(def, NULL, a, &v[id], &error);
     }
     strbuf_free(&error);
@@ -246,7 +241,7 @@ int client_metrics_validate(const struct config_pair *overrides, int32_t n, stru
     arena_init(&a, SIZE_MAX);
     for (int id = 0; !err && id < MCFG_COUNT; id++) {
         const struct config_def *def = client_metrics_def((enum mcfg_id)id);
-        err = config_value_parse(def, pair_get(overrides, n, def->name), &a, &v[id], error);
+        err = config_value_parse(def, config_pairs_get(overrides, n, def->name), &a, &v[id], error);
     }
     if (!err && (v[MCFG_INTERVAL_MS].i < 100 || v[MCFG_INTERVAL_MS].i > 3600000)) {
         strbuf_addf(error,

@@ -2,6 +2,8 @@
 #ifndef OTTLA_KAFKA_CONFIG_INTERNAL_H
 #define OTTLA_KAFKA_CONFIG_INTERNAL_H
 
+#include <string.h>
+
 #include "base/arena.h"
 #include "kafka/config/config.h"
 
@@ -48,5 +50,12 @@ struct config_layer config_layer_override(struct arena *a, struct config_layer u
 /* The layer with one more or changed pair. */
 struct config_layer config_layer_set(struct arena *a, struct config_layer layer, const char *name,
                                      const char *value);
+
+/* The value of the last pair with this name, or NULL. */
+static inline const char *config_pairs_get(const struct config_pair *pairs, int32_t n, const char *name) {
+    for (int32_t i = n - 1; i >= 0; i--)
+        if (!strcmp(pairs[i].name, name)) return pairs[i].value;
+    return NULL;
+}
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/match.h"
 #include "base/strbuf.h"
+#include "kafka/config/internal.h"
 #include "kafka/config/remote.h"
 #include "kafka/config/own.h"
 #include "kafka/config/repair.h"
@@ -32,15 +33,9 @@ struct config_value topic_config_default(const struct config *c, enum tcfg_id id
     return v;
 }
 
-static const char *pair_get(const struct config_pair *pairs, int32_t n, const char *name) {
-    for (int32_t i = n - 1; i >= 0; i--)
-        if (!strcmp(pairs[i].name, name)) return pairs[i].value;
-    return NULL;
-}
-
 static int parse_key(const struct config *c, enum tcfg_id id, const struct config_pair *pairs, int32_t n,
                      struct arena *a, struct config_value *v, struct strbuf *error) {
-    const char *raw = pair_get(pairs, n, topic_config_def(id)->name);
+    const char *raw = config_pairs_get(pairs, n, topic_config_def(id)->name);
     if (raw) return config_value_parse(topic_config_def(id), raw, a, v, error);
     *v = topic_config_default(c, id, a);
     return 0;
@@ -258,7 +253,7 @@ static int validate_together(const struct config *c, const struct config_value *
     for (int i = 0; i < RECORD_PARTS; i++)
         if (validate_strategies(v, part_keys[i].strategy, error)) return OE_INVALID;
     if (v[TCFG_REMOTE_STORAGE_ENABLE].b) return validate_remote(c, v, error);
-    const char *was = pair_get(old, old_n, "remote.storage.enable");
+    const char *was = config_pairs_get(old, old_n, "remote.storage.enable");
     if (config_is_true(was) && !v[TCFG_REMOTE_LOG_DELETE_ON_DISABLE].b) {
         strbuf_adds(error, "It is invalid to disable remote storage without deleting remote data. If you "
                            "want to keep the remote "

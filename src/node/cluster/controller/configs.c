@@ -6,6 +6,7 @@
 #include "base/id_list.h"
 #include "base/match.h"
 #include "base/search.h"
+#include "kafka/config/remote.h"
 #include "kafka/config/topic_name.h"
 #include "kafka/features/version.h"
 #include "kafka/link/state.h"
@@ -215,8 +216,7 @@ static struct api_error key_allowed_with_links(struct edit *e, const struct conf
                                 "%s cannot be set or deleted. Links are managed with `ottla link`.",
                                 r->name.s);
 
-    bool tiers =
-        e->type == CONFIG_TOPIC && kstr_is(r->name, TIERING_KEY) && config_enables_tiering(r->value.s);
+    bool tiers = e->type == CONFIG_TOPIC && kstr_is(r->name, TIERING_KEY) && config_is_true(r->value.s);
     if (tiers &&
         mirror_state_refuses_writes(mirror_config_parse(config_set_get(e->before, MIRROR_KEY)).state))
         return tiered_topics_check_mirrors(e->c->image, e->x->arena);

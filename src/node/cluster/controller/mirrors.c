@@ -25,6 +25,7 @@
  * exception is a topic with more partitions than a batch can hold. For it the order of the records keeps
  * every step safe: a topic that stops taking writes gets its key first, and one that starts gets it last. If
  * the controller dies in between, a mirror is still a mirror, and ending it again takes one more era. */
+#include "kafka/config/remote.h"
 #include "kafka/config/topic_name.h"
 #include "node/cluster/controller/links.h"
 
@@ -236,7 +237,7 @@ static struct api_error check_can_become_mirror(const struct topic_step *t) {
     bool held_for_link = t->mirror.state == MIRROR_READ_ONLY && kstr_is(t->s->request->link, t->mirror.link);
     if (mirror_state_refuses_writes(t->mirror.state) && !held_for_link)
         return refuse(t, KERR_POLICY_VIOLATION, "belongs to another link or to a restore");
-    if (config_enables_tiering(image_config(t->s->c->image, CONFIG_TOPIC, t->topic->name, TIERING_KEY)))
+    if (config_is_true(image_config(t->s->c->image, CONFIG_TOPIC, t->topic->name, TIERING_KEY)))
         return tiered_topics_check_mirrors(t->s->c->image, t->s->x->arena);
     return API_OK;
 }
@@ -279,7 +280,7 @@ static struct api_error write_configs(struct topic_step *t, bool creating) {
     if (api_failed(e)) return e;
 
     const struct config_set set = {.entries = after, .n = after_n};
-    bool is_tiered = config_enables_tiering(config_set_get(&set, TIERING_KEY));
+    bool is_tiered = config_is_true(config_set_get(&set, TIERING_KEY));
     return creating && is_tiered ? tiered_topics_check_mirrors(t->s->c->image, a) : API_OK;
 }
 
@@ -351,7 +352,7 @@ static struct api_error set_configs(struct topic_step *t) {
 static bool is_asked_by_tiering(const struct topic_step *t) {
     const struct alter_mirrors_request *q = t->s->request;
     return t->topic && q->link.len == 0 && uuid_equal(&q->link_id, &t->topic->id) &&
-           config_enables_tiering(image_config(t->s->c->image, CONFIG_TOPIC, t->topic->name, TIERING_KEY));
+           config_is_true(image_config(t->s->c->image, CONFIG_TOPIC, t->topic->name, TIERING_KEY));
 }
 
 static struct api_error raise_epochs(struct topic_step *t) {

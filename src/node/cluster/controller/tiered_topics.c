@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "kafka/config/remote.h"
 #include "kafka/wire/tier_finding.h"
 #include "records/metadata.h"
 
@@ -109,7 +110,7 @@ struct api_error tiered_topics_choose_topic_id(struct controller *c, const struc
                                   RECOVERY_KEY " needs ALTER on the cluster."};
     if (!stored_topic_parse(kstr_of(folder), name, id) || directory_is_reserved(id))
         return refuse_recovery(x, "expects the topic's folder in the store: NAME-TOPICID");
-    if (!config_enables_tiering(config_set_get(keys, TIERING_KEY)))
+    if (!config_is_true(config_set_get(keys, TIERING_KEY)))
         return refuse_recovery(x, "needs " TIERING_KEY "=true");
 
     /* The image does not show the ids that the request's earlier topics have got. */

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
+#include "kafka/config/remote.h"
 #include "kafka/config/topic_name.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/tier_finding.h"
@@ -21,11 +21,6 @@ static const struct {
     {"retention.bytes", "log.retention.bytes", OF_BYTES},
     {"cleanup.policy", "log.cleanup.policy", OF_MS | OF_BYTES},
 };
-
-bool config_enables_tiering(const char *value) {
-    while (value && *value && (unsigned char)*value <= ' ') value++;
-    return value && !strncasecmp(value, "true", 4);
-}
 
 bool config_key_has_decisions(struct kstr key) {
     return key.len >= PREFIX_LEN && !memcmp(key.s, DECISIONS_KEY_PREFIX, PREFIX_LEN);
@@ -72,8 +67,8 @@ static bool has_changed(const struct config_set *before, const struct config_set
 unsigned decisions_in_change(enum config_resource type, const struct config_set *before,
                              const struct config_set *after) {
     if (type == CONFIG_TOPIC) {
-        bool was_tiered = config_enables_tiering(config_set_get(before, TIERING_KEY));
-        bool is_tiered = config_enables_tiering(config_set_get(after, TIERING_KEY));
+        bool was_tiered = config_is_true(config_set_get(before, TIERING_KEY));
+        bool is_tiered = config_is_true(config_set_get(after, TIERING_KEY));
         if (was_tiered != is_tiered) return 1u << (is_tiered ? DECIDED_ON : DECIDED_OFF);
         if (!is_tiered) return 0;
     }
@@ -88,8 +83,8 @@ unsigned decisions_in_change(enum config_resource type, const struct config_set 
 
 /* A topic whose tiering is off may still have objects. */
 unsigned decisions_in_deletion(const struct config_set *keys) {
-    bool may_have_objects = config_enables_tiering(config_set_get(keys, TIERING_KEY)) ||
-                            config_enables_tiering(config_set_get(keys, "remote.log.delete.on.disable"));
+    bool may_have_objects = config_is_true(config_set_get(keys, TIERING_KEY)) ||
+                            config_is_true(config_set_get(keys, "remote.log.delete.on.disable"));
     return may_have_objects ? 1u << DECIDED_OFF : 0;
 }
 

@@ -22,9 +22,6 @@
  * cut off. Otherwise they could be served in the place of the source's. The feature is never finalized. */
 #define TIERED_MIRRORS_FEATURE "ottla.tiered.mirrors"
 
-/* Is this value of TIERING_KEY (NULL: none) true? */
-bool config_enables_tiering(const char *value);
-
 bool config_key_has_decisions(struct kstr key);
 /* Is it one of the two keys, or one of a link? They are no settings: no client may change or see them. */
 bool config_key_is_reserved(struct kstr key);
