@@ -3,12 +3,12 @@
  * The login is $OTTLA_REGISTRY_LOGIN, or basic.auth.user.info of the client's settings. Without either, the
  * cluster's user and password are sent, since `ottla web` wants those; but only after the registry has asked
  * for a login, and never in the clear to another machine. */
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/base64.h"
+#include "base/io/net/http_client.h"
 #include "base/mem.h"
 #include "base/secret.h"
 #include "cli/client_config.h"
@@ -74,8 +74,7 @@ int registry_api_open_http(struct registry_api *l) {
 
 static void add_escaped(struct strbuf *url, const char *before, const char *text) {
     strbuf_adds(url, before);
-    for (const unsigned char *p = (const unsigned char *)text; *p; p++)
-        strbuf_addf(url, isalnum(*p) || strchr("-_.~", *p) ? "%c" : "%%%02X", *p);
+    url_add_encoded(url, text, strlen(text), "");
 }
 
 static void add_path(struct strbuf *url, const struct schema_request *q) {

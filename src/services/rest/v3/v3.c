@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/io/net/http_client.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
@@ -10,17 +11,6 @@
 enum { PATH_MAX_BYTES = 64 << 10 };
 
 /* ---- addresses ---- */
-
-static void add_encoded(struct strbuf *b, struct kstr s) {
-    for (int32_t i = 0; i < s.len; i++) {
-        unsigned char c = (unsigned char)s.s[i];
-        bool plain = (c >= '0' && c <= '9') || ((c | 32) >= 'a' && (c | 32) <= 'z') || strchr("-._~", c);
-        if (plain && c)
-            strbuf_add(b, &c, 1);
-        else
-            strbuf_addf(b, "%%%02X", c);
-    }
-}
 
 const char *v3_path(struct web_request *q, const char *format, ...) {
     struct strbuf b;
@@ -33,7 +23,11 @@ const char *v3_path(struct web_request *q, const char *format, ...) {
         p += n;
         if (!*p) break;
         switch (*++p) {
-        case 'S': add_encoded(&b, *va_arg(args, const struct kstr *)); break;
+        case 'S': {
+            const struct kstr *text = va_arg(args, const struct kstr *);
+            if (text->len > 0) url_add_encoded(&b, text->s, (size_t)text->len, "");
+            break;
+        }
         case 'R': {
             const struct kstr *raw = va_arg(args, const struct kstr *);
             strbuf_add(&b, raw->s, (size_t)raw->len);
