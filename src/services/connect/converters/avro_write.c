@@ -2,9 +2,9 @@
  * Confluent's AvroData, so that a connector that is taken over finds its schemas registered already. */
 #include <math.h>
 
-#include "base/bytes.h"
 #include "base/number.h"
 #include "base/vec.h"
+#include "data/formats/avro/container.h"
 #include "services/connect/converters/mapping.h"
 #include "services/connect/data/json.h"
 #include "services/connect/data/typed_json.h"
@@ -262,11 +262,6 @@ static int write_schema(const struct mapping *mapping, const struct connect_sche
 
 /* ---- values ---- */
 
-static void add_long(struct strbuf *out, int64_t number) {
-    uint8_t bytes[VARLONG_MAX];
-    strbuf_add(out, bytes, (size_t)put_varlong(bytes, number));
-}
-
 static int write_datum(const struct mapping *mapping, struct connect_data data, struct strbuf *out);
 
 /* A map is written as an array of its entries is. */
@@ -274,7 +269,7 @@ static int write_items(const struct mapping *mapping, const struct connect_data 
     enum connect_type type = data->value.type;
     int32_t n = data->value.n;
 
-    if (type != CONNECT_STRUCT && n) add_long(out, type == CONNECT_MAP ? n / 2 : n);
+    if (type != CONNECT_STRUCT && n) avro_add_long(out, type == CONNECT_MAP ? n / 2 : n);
     for (int32_t i = 0; i < n; i++) {
         int err = write_datum(mapping, connect_data_item(data, i), out);
         if (err)
@@ -282,7 +277,7 @@ static int write_items(const struct mapping *mapping, const struct connect_data 
                        ? connect_fail_within(mapping->error, err, data->schema->fields[i].name)
                        : err;
     }
-    if (type != CONNECT_STRUCT) add_long(out, 0);
+    if (type != CONNECT_STRUCT) avro_add_long(out, 0);
     return 0;
 }
 
@@ -297,7 +292,7 @@ static int write_union(const struct mapping *mapping, const struct connect_data 
 
     struct connect_schema required = *data->schema->fields[chosen].schema;
     required.is_optional = false;
-    add_long(out, chosen + data->schema->is_optional);
+    avro_add_long(out, chosen + data->schema->is_optional);
     return write_datum(mapping, (struct connect_data){&required, data->value.items[chosen]}, out);
 }
 
@@ -307,7 +302,8 @@ static int write_datum(const struct mapping *mapping, struct connect_data data, 
     if (err) return err;
 
     if (value->type == CONNECT_STRUCT && is_union(data.schema)) return write_union(mapping, &data, out);
-    if (data.schema->is_optional) add_long(out, null_branch(data.schema) ^ (value->type != CONNECT_NULL));
+    if (data.schema->is_optional)
+        avro_add_long(out, null_branch(data.schema) ^ (value->type != CONNECT_NULL));
     if (connect_type_has_items(value->type)) return write_items(mapping, &data, out);
 
     switch (value->type) {
@@ -318,13 +314,13 @@ static int write_datum(const struct mapping *mapping, struct connect_data data, 
     case CONNECT_STRING:
     case CONNECT_BYTES:
         if (!fixed_size_of(data.schema))
-            add_long(out, value->text.len);
+            avro_add_long(out, value->text.len);
         else if (value->text.len != fixed_size_of(data.schema))
             return connect_fail(mapping->error, OE_MALFORMED, "A value of %s must have %d bytes.",
                                 data.schema->name, fixed_size_of(data.schema));
         strbuf_add(out, value->text.s, (size_t)value->text.len);
         break;
-    default: add_long(out, value->integer);
+    default: avro_add_long(out, value->integer);
     }
     return 0;
 }

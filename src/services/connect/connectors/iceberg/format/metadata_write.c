@@ -1,6 +1,6 @@
 /* Does for the built-in catalog what an outside one does with a commit: applies it to the metadata. */
-#include "base/match.h"
 #include "services/connect/connectors/iceberg/format/metadata.h"
+#include "services/connect/connectors/iceberg/format/schema.h"
 
 void iceberg_metadata_write_first(const struct iceberg_new_table *table, const char *uuid, int64_t time_ms,
                                   struct json *json) {
@@ -33,14 +33,6 @@ void iceberg_metadata_write_first(const struct iceberg_new_table *table, const c
     json_close(json, '}');
 }
 
-/* except: names, and then NULL. */
-static void copy_members(const struct jvalue *object, const char *const *except, struct json *json) {
-    const struct jmember *member;
-    for (size_t i = 0; (member = jvalue_member_at(object, i)); i++)
-        if (!names_have(except, kstr_of(member->name.text)))
-            json_value(json, member->name.text, &member->value);
-}
-
 static void copy_items(const struct jvalue *array, uint32_t first, struct json *json) {
     for (uint32_t i = first; i < jvalue_count(array); i++) json_value(json, NULL, &array->items[i]);
 }
@@ -60,13 +52,14 @@ static void write_refs(const struct iceberg_metadata *base, int64_t head_id, str
     const struct jvalue *refs = jvalue_get(base->json, "refs");
     json_int(json, "current-snapshot-id", head_id);
     json_open_member(json, "refs", '{');
-    copy_members(refs, (const char *[]){"main", NULL}, json);
+    iceberg_write_other_members(refs, (const char *[]){"main", NULL}, json);
 
     if (head_id != ICEBERG_NO_SNAPSHOT) {
         json_open_member(json, "main", '{');
         json_int(json, "snapshot-id", head_id);
         json_text(json, "type", "branch");
-        copy_members(jvalue_get(refs, "main"), (const char *[]){"snapshot-id", "type", NULL}, json);
+        iceberg_write_other_members(jvalue_get(refs, "main"), (const char *[]){"snapshot-id", "type", NULL},
+                                    json);
         json_close(json, '}');
     }
     json_close(json, '}');
@@ -139,12 +132,13 @@ void iceberg_metadata_write_next(const struct iceberg_metadata *base, const stru
     ASSERT(!base->current || !is_expired(update, base->current->json));
 
     json_open(json, '{');
-    copy_members(base->json, rewritten, json);
+    iceberg_write_other_members(base->json, rewritten, json);
     json_int(json, "last-sequence-number", base->last_sequence + (update->snapshot != NULL));
     json_int(json, "last-updated-ms", update->time_ms);
 
     json_open_member(json, "properties", '{');
-    copy_members(jvalue_get(base->json, "properties"), (const char *[]){update->property.name, NULL}, json);
+    iceberg_write_other_members(jvalue_get(base->json, "properties"),
+                                (const char *[]){update->property.name, NULL}, json);
     if (update->property.name) json_text(json, update->property.name, update->property.value);
     json_close(json, '}');
 

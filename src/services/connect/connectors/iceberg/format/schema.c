@@ -200,7 +200,7 @@ int32_t iceberg_schema_column_id(const struct iceberg_schema *schema, const char
 
 /* ---- writing ---- */
 
-static void write_other_members(const struct jvalue *parsed, const char *const *written, struct json *json) {
+void iceberg_write_other_members(const struct jvalue *parsed, const char *const *written, struct json *json) {
     const struct jmember *member;
     for (size_t i = 0; (member = jvalue_member_at(parsed, i)); i++)
         if (!names_have(written, kstr_of(member->name.text)))
@@ -231,7 +231,8 @@ static void write_nested_type(const struct iceberg_field *field, struct json *js
         json_text(json, "name", child->name.s);
         write_field(child, &member_role, json);
         if (!child->json && holds_json(child)) json_text(json, "doc", JSON_DOC);
-        write_other_members(child->json, (const char *[]){"name", "id", "required", "type", NULL}, json);
+        iceberg_write_other_members(child->json, (const char *[]){"name", "id", "required", "type", NULL},
+                                    json);
         json_close(json, '}');
     }
     json_close(json, ']');
@@ -257,6 +258,7 @@ void iceberg_schema_write(const struct iceberg_schema *schema, int32_t schema_id
     json_open(json, '{');
     json_int(json, "schema-id", schema_id);
     write_nested_type(schema->root, json);
-    write_other_members(schema->root->json, (const char *[]){"schema-id", "type", "fields", NULL}, json);
+    iceberg_write_other_members(schema->root->json, (const char *[]){"schema-id", "type", "fields", NULL},
+                                json);
     json_close(json, '}');
 }

@@ -30,4 +30,7 @@ int32_t iceberg_schema_column_id(const struct iceberg_schema *schema, const char
 /* Writes it as one value, with all that other engines have put into it. */
 void iceberg_schema_write(const struct iceberg_schema *schema, int32_t schema_id, struct json *json);
 
+/* Writes the members of an object, except those in `written`, which ends with NULL. */
+void iceberg_write_other_members(const struct jvalue *parsed, const char *const *written, struct json *json);
+
 #endif
