@@ -3,6 +3,7 @@
 #include "api/describe_cluster.h"
 #include "api/elect_leaders.h"
 #include "api/incremental_alter_configs.h"
+#include "api/metadata.h"
 #include "api/unregister_broker.h"
 #include "base/id_list.h"
 #include "client/admin/configs.h"
@@ -101,4 +102,10 @@ int brokers_elect(struct admin *a, struct move_to *v, int32_t n, int64_t *electe
     int status = admin_done(a, admin_send_controller(a, API_ELECT_LEADERS, &q, &r));
     if (!status && r.error_code) status = admin_reject(a, "elect", r.error_code, KSTR_NULL);
     return status ? status : count_elected(a, &r, elected);
+}
+
+bool broker_is_listed(const struct metadata_response *metadata, int32_t id) {
+    for (int32_t i = 0; i < metadata->brokers_n; i++)
+        if (metadata->brokers[i].node_id == id) return true;
+    return false;
 }

@@ -26,4 +26,8 @@ int broker_unregister(struct admin *a, int32_t id, bool force);
  * has not failed. */
 int brokers_elect(struct admin *a, struct move_to *v, int32_t n, int64_t *elected);
 
+struct metadata_response;
+/* Is the broker in the response? It lists only those that the controller has not fenced. */
+bool broker_is_listed(const struct metadata_response *metadata, int32_t id);
+
 #endif

@@ -7,6 +7,7 @@
 #include "api/offset_fetch.h"
 #include "base/log.h"
 #include "base/number.h"
+#include "client/admin/groups/reset.h"
 #include "client/consumer/uplink.h"
 #include "client/fetch/leaders.h"
 #include "kafka/wire/kerr.h"
@@ -293,17 +294,9 @@ int16_t positions_resolve(struct positions *p, struct admin *a, const char *grou
 
 /* ---- committing ---- */
 
-static int16_t commit_error(const void *response) {
-    const struct offset_commit_response *r = response;
-    for (int32_t t = 0; t < r->topics_n; t++)
-        for (int32_t i = 0; i < r->topics[t].partitions_n; i++)
-            if (r->topics[t].partitions[i].error_code) return r->topics[t].partitions[i].error_code;
-    return 0;
-}
-
 /* A partition that does not exist is no reason to try again. */
 static int16_t coordinator_error(const void *response) {
-    int16_t code = commit_error(response);
+    int16_t code = group_commit_error(response);
     return code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : code;
 }
 
@@ -363,7 +356,7 @@ static int16_t commit_list(struct admin *a, const struct committer *who, const s
                                                         .request = &request,
                                                         .response = &r,
                                                         .error = coordinator_error});
-    return code ? code : commit_error(&r);
+    return code ? code : group_commit_error(&r);
 }
 
 int16_t positions_commit_list(struct admin *a, const struct committer *who, const struct position *v,

@@ -5,6 +5,7 @@
 
 #include "base/id_list.h"
 #include "base/io/clock.h"
+#include "client/admin/brokers.h"
 #include "client/admin/damage.h"
 #include "client/admin/read_only.h"
 #include "client/diagnosis/explain.h"
@@ -35,18 +36,12 @@ static const struct {
     {"down", "it is not running, or has lost contact with the controller"},
 };
 
-static bool is_up(const struct metadata_response *m, int32_t id) {
-    for (int32_t i = 0; i < m->brokers_n; i++)
-        if (m->brokers[i].node_id == id) return true;
-    return false;
-}
-
 /* ---- the cause for one replica ---- */
 
 /* An event without a partition is about several; that some have caught up says nothing of this one. */
 static void find_cause(const struct events *all, const struct metadata_response *m, const PARTITION *p,
                        struct absent_replica *r) {
-    bool up = is_up(m, r->broker);
+    bool up = broker_is_listed(m, r->broker);
     for (const struct node_event *e = all->v + all->n; e != all->v;) {
         const struct describe_causes_response_event *is = &(--e)->is;
         if (is->broker != r->broker) continue;
@@ -69,7 +64,7 @@ static void find_cause(const struct events *all, const struct metadata_response 
 static bool blame_damage(const struct cluster_damage *damage, const struct metadata_response *m,
                          const PARTITION *p, struct absent_replica *r) {
     bool can_fetch =
-        is_up(m, r->broker) && !id_list_has(p->offline_replicas, p->offline_replicas_n, r->broker);
+        broker_is_listed(m, r->broker) && !id_list_has(p->offline_replicas, p->offline_replicas_n, r->broker);
     if (damage_unrepaired(damage, r->broker, r->topic, r->partition))
         r->cause = KSTR("damaged");
     else if (can_fetch && damage_unrepaired(damage, p->leader_id, r->topic, r->partition))
@@ -129,7 +124,7 @@ static void tell_alike(struct admin *a, struct explanation *x, const struct meta
     }
     bool was_away =
         kstr_is(r->cause, "shut-down") || kstr_is(r->cause, "fenced") || kstr_is(r->cause, "restarted");
-    bool up = is_up(m, r->broker);
+    bool up = broker_is_listed(m, r->broker);
     int64_t now = clock_wall_ms();
     if (r->left_ms >= 0)
         snprintf(ago, sizeof ago, " (%s ago)",

@@ -6,6 +6,7 @@
 #include "api/list_offsets.h"
 #include "base/err.h"
 #include "base/id_list.h"
+#include "client/admin/brokers.h"
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
@@ -77,12 +78,6 @@ static int find_partition(struct admin *a, const struct replica_logs *of, struct
     return 0;
 }
 
-static bool is_listed(const struct metadata_response *meta, int32_t broker) {
-    for (int32_t i = 0; i < meta->brokers_n; i++)
-        if (meta->brokers[i].node_id == broker) return true;
-    return false;
-}
-
 /* Metadata does not list eligible replicas (KIP-966). A cluster that lacks this request has none. */
 static void mark_eligible(struct admin *a, struct replica_logs *of) {
     struct describe_topic_partitions_request request = {
@@ -120,7 +115,8 @@ int replica_logs_ask(struct admin *a, struct kstr topic, int32_t partition, stru
         int32_t broker = p->replica_nodes[out->n];
         struct log_summary *log = &out->logs[out->n];
         log->state = SUMMARY_UNAVAILABLE;
-        out->replies[out->n] = is_listed(&meta, broker) ? ask_replica(a, out, broker, log) : REPLICA_DOWN;
+        out->replies[out->n] =
+            broker_is_listed(&meta, broker) ? ask_replica(a, out, broker, log) : REPLICA_DOWN;
         log->broker = broker;
         log->was_eligible = id_list_has(p->isr_nodes, p->isr_nodes_n, broker);
     }

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/sort.h"
 #include "base/vec.h"
+#include "client/admin/brokers.h"
 #include "client/node_access.h"
 #include "client/pipeline.h"
 #include "kafka/record/batch.h"
@@ -160,13 +161,6 @@ static int16_t find_partition(const struct view *view, const struct leader *lead
     return (*partition)->partition_index == leader->partition ? 0 : KERR_UNKNOWN_SERVER_ERROR;
 }
 
-/* A broker lists only those that the controller has not fenced. */
-static bool lists_broker(const struct view *view, int32_t broker) {
-    for (int32_t i = 0; i < view->metadata.brokers_n; i++)
-        if (view->metadata.brokers[i].node_id == broker) return true;
-    return false;
-}
-
 static void prefer_broker(struct admin *admin, int32_t broker) {
     client_prefer_node(admin->client, broker);
     /* This also renews the client's list of brokers, which may name one that the cluster has fenced. */
@@ -199,7 +193,7 @@ static void take_answer(struct survey *survey, int32_t broker, const struct view
 
         /* A follower may not have heard of a new topic yet. But if it takes the leader for fenced, then it is
          * the leader that has missed the topic's deletion. */
-        bool agrees = knows_partition || lists_broker(view, leader->node);
+        bool agrees = knows_partition || broker_is_listed(&view->metadata, leader->node);
         if (agrees && has_follower(leader, broker)) leader->witness = broker;
     }
 }
@@ -415,7 +409,7 @@ void leaders_avoid_cut_off_broker(struct admin *admin) {
         standings[i].has_answered =
             ask_broker(&none, first.metadata.brokers[i].node_id, FULL_WAIT_MS, &other);
         for (int32_t k = 0; standings[i].has_answered && k < n; k++) {
-            if (!lists_broker(&other, first.metadata.brokers[k].node_id))
+            if (!broker_is_listed(&other.metadata, first.metadata.brokers[k].node_id))
                 standings[k].is_fenced = is_one_fenced = true;
         }
         arena_free(&other.arena);

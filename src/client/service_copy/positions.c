@@ -16,6 +16,7 @@
 #include "base/io/clock.h"
 #include "base/sort.h"
 #include "client/admin/groups/coordinators.h"
+#include "client/admin/groups/reset.h"
 #include "client/admin/groups/shares.h"
 #include "client/service_copy/secrets.h"
 #include "kafka/security/own_names.h"
@@ -263,15 +264,6 @@ static int write_source_offsets(struct service_cluster *cluster, struct service_
     return service_cluster_write(cluster, STATE_CONNECT_OFFSETS, &batch);
 }
 
-static int16_t commit_error(const void *answer) {
-    const struct offset_commit_response *response = answer;
-    for (int32_t i = 0; i < response->topics_n; i++)
-        for (int32_t k = 0; k < response->topics[i].partitions_n; k++)
-            if (response->topics[i].partitions[k].error_code)
-                return response->topics[i].partitions[k].error_code;
-    return 0;
-}
-
 static int send_commits(struct service_cluster *cluster, const struct group_view *group) {
     struct offset_commit_request request;
     struct offset_commit_response response;
@@ -299,10 +291,10 @@ static int send_commits(struct service_cluster *cluster, const struct group_view
                                                               .request = &request,
                                                               .response = &response,
                                                               .arena = &cluster->admin.arena,
-                                                              .error = commit_error}))
+                                                              .error = group_commit_error}))
             return ADMIN_FAILED;
 
-        int16_t code = commit_error(&response);
+        int16_t code = group_commit_error(&response);
         bool has_members = code == KERR_UNKNOWN_MEMBER_ID || code == KERR_REBALANCE_IN_PROGRESS;
         if (has_members && clock_mono_ms() < until_ms) continue;
         if (has_members) return admin_fail(&cluster->admin, "the group '%s' has members here", group->name.s);

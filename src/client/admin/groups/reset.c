@@ -134,3 +134,11 @@ int reset_execute(struct admin *a, const struct group_view *g, const struct grou
         return admin_fail(a, "%s has active members; stop them first", g->name.s);
     return admin_reject(a, g->name.s, code, KSTR_NULL);
 }
+
+int16_t group_commit_error(const void *response) {
+    const struct offset_commit_response *r = response;
+    for (int32_t t = 0; t < r->topics_n; t++)
+        for (int32_t i = 0; i < r->topics[t].partitions_n; i++)
+            if (r->topics[t].partitions[i].error_code) return r->topics[t].partitions[i].error_code;
+    return 0;
+}

@@ -34,4 +34,7 @@ int reset_execute(struct admin *a, const struct group_view *g, const struct grou
  * or ADMIN_FAILED. */
 int group_commit(struct admin *a, const struct group_view *g, const int64_t *to, int16_t *code);
 
+/* The first error of a partition in an OffsetCommit response, or 0. */
+int16_t group_commit_error(const void *response);
+
 #endif

@@ -6,6 +6,7 @@
 #include "api/offset_commit.h"
 #include "base/sort.h"
 #include "client/admin/groups/groups.h"
+#include "client/admin/groups/reset.h"
 #include "kafka/wire/kerr.h"
 
 enum { COMMIT_BY_NAME = 9 };
@@ -49,11 +50,7 @@ static int check_groups(struct backup *backup, const struct plan *plan, int64_t 
 
 static int16_t offset_commit_error(const void *answer) {
     const struct offset_commit_response *response = answer;
-    for (int i = 0; i < response->topics_n; i++)
-        for (int k = 0; k < response->topics[i].partitions_n; k++)
-            if (response->topics[i].partitions[k].error_code)
-                return response->topics[i].partitions[k].error_code;
-    return response->topics_n ? 0 : KERR_UNKNOWN_SERVER_ERROR;
+    return response->topics_n ? group_commit_error(response) : KERR_UNKNOWN_SERVER_ERROR;
 }
 
 /* The request is in the worker's arena. */
