@@ -11,6 +11,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "cli/text.h"
+#include "client/text/words.h"
 
 enum { PROGRESS_MS = 100 };
 
@@ -44,6 +45,11 @@ void table_add(struct table *t, const char *format, ...) {
 void table_adds(struct table *t, struct kstr s) {
     if (s.len < 0) s = KSTR("-");
     add_cell(t, s.len ? s.s : "", (size_t)s.len);
+}
+
+void table_add_duration(struct table *t, int64_t ms) {
+    char text[DURATION_TEXT];
+    table_add(t, "%s", format_duration(text, ms));
 }
 
 void table_add_known(struct table *t, int64_t number) {
@@ -105,6 +111,19 @@ void json_print_if(bool is_wanted, struct json *j) {
 }
 
 /* ---- both ---- */
+
+void output_count(bool json, const char *key, const char *text, int64_t n) {
+    struct json j;
+    if (!json) {
+        printf(text, (long long)n, n == 1 ? "" : "s");
+        return;
+    }
+    json_init(&j);
+    json_open(&j, '{');
+    json_int(&j, key, n);
+    json_close(&j, '}');
+    json_print(&j);
+}
 
 void output_print(bool json, struct json *j, struct table *t) {
     json_print_if(json, j);

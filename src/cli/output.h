@@ -23,6 +23,7 @@ void table_init(struct table *t, const char *const *headings, int columns);
 void table_add(struct table *t, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void table_adds(struct table *t, struct kstr s);
 void table_add_known(struct table *t, int64_t number); /* a negative one is unknown: "-" */
+void table_add_duration(struct table *t, int64_t ms);
 /* Prints to stdout and frees. */
 void table_print(struct table *t);
 void table_free(struct table *t);
@@ -34,6 +35,8 @@ void json_print_if(bool is_wanted, struct json *j);
 
 /* For results that exist in both forms: prints the one that the user wants, and frees both. */
 void output_print(bool json, struct json *j, struct table *t);
+/* Prints {key: n}, or else `text`: a format that gets n as a long long, and the "s" of a plural. */
+void output_count(bool json, const char *key, const char *text, int64_t n);
 
 /* The same for a list: a table, or a JSON array with an object for each row. A value that is spelled
  * differently in the two goes to `table` and `json` directly. */

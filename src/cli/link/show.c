@@ -33,11 +33,6 @@ static int ask(struct admin *a, const char *name, bool with_partitions,
     return answer->error_code ? admin_refused("links", answer->error_code, answer->error_message) : 0;
 }
 
-static void add_duration(struct table *t, int64_t ms) {
-    char text[DURATION_TEXT];
-    table_add(t, "%s", format_duration(text, ms));
-}
-
 /* ---- list ---- */
 
 static void add_link_row(struct table *t, const link_view *link) {
@@ -47,7 +42,7 @@ static void add_link_row(struct table *t, const link_view *link) {
     table_adds(t, link->source);
     table_add(t, "%d", sum.mirrors);
     table_add_known(t, sum.lag_records);
-    add_duration(t, sum.lag_ms);
+    table_add_duration(t, sum.lag_ms);
 
     char count[COUNT_TEXT];
     if (link->error.len > 0)
@@ -127,7 +122,7 @@ static void print_topics(const link_view *link) {
         table_adds(&t, topic->name);
         table_adds(&t, topic->state);
         table_add_known(&t, topic->lag_records);
-        add_duration(&t, topic->lag_ms);
+        table_add_duration(&t, topic->lag_ms);
         table_adds(&t, topic->reason.len > 0 ? topic->reason : KSTR_NULL);
     }
     putchar('\n');
@@ -149,7 +144,7 @@ static void print_partitions(const link_view *link) {
             table_add_known(&t, partition->end_offset);
             table_add_known(&t, partition->source_end_offset);
             table_add_known(&t, partition->lag_records);
-            add_duration(&t, partition->lag_ms);
+            table_add_duration(&t, partition->lag_ms);
             table_adds(&t, partition->problem.len > 0 ? partition->problem : KSTR_NULL);
         }
     }

@@ -1,5 +1,4 @@
 /* ottla cluster leaders|elect: how many partitions each broker leads, and leader elections (KIP-460). */
-#include <stdio.h>
 
 #include "base/sort.h"
 #include "cli/manage/cluster.h"
@@ -76,19 +75,6 @@ int cluster_leaders(struct cli *c, struct admin *a) {
 
 /* ---- elect ---- */
 
-static void show_elected(const struct cli *c, int64_t elected) {
-    struct json j;
-    if (!c->json) {
-        printf("%lld leader%s elected\n", (long long)elected, elected == 1 ? "" : "s");
-        return;
-    }
-    json_init(&j);
-    json_open(&j, '{');
-    json_int(&j, "elected", elected);
-    json_close(&j, '}');
-    json_print(&j);
-}
-
 int cluster_elect(struct cli *c) {
     struct admin a;
     int64_t elected = -1;
@@ -105,7 +91,7 @@ int cluster_elect(struct cli *c) {
 
     if (!status && unclean) status = cluster_elect_unclean(c, &a, v, c->args_n);
     if (!status && !unclean) status = brokers_elect(&a, v, c->args_n, &elected);
-    if (elected >= 0) show_elected(c, elected);
+    if (elected >= 0) output_count(c->json, "elected", "%lld leader%s elected\n", elected);
     admin_end(&a);
     return status;
 }

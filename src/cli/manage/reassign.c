@@ -23,19 +23,6 @@ static int parse_all(struct cli *c, struct admin *a, bool replicas, struct move_
 
 /* ---- apply, watch, throttle, cancel ---- */
 
-static void print_count(const struct cli *c, const char *what, const char *text, int64_t n) {
-    struct json j;
-    if (!c->json) {
-        printf(text, (long long)n, n == 1 ? "" : "s");
-        return;
-    }
-    json_init(&j);
-    json_open(&j, '{');
-    json_int(&j, what, n);
-    json_close(&j, '}');
-    json_print(&j);
-}
-
 /* Parses a rate; "off" is 0. 0 or an exit status. */
 static int parse_rate(struct cli *c, const char *text, int64_t *bytes) {
     *bytes = 0;
@@ -62,7 +49,7 @@ static int reassign_apply(struct cli *c, struct admin *a) {
         if (!status && rate && !bytes) status = moves_limit(a, 0);
         if (!status && watches) status = moves_watch(a, v, c->args_n, &moved);
     }
-    if (!status && c->json) print_count(c, "begun", "", c->args_n);
+    if (!status && c->json) output_count(c->json, "begun", "", c->args_n);
     return status;
 }
 
@@ -70,7 +57,7 @@ static int reassign_cancel(struct cli *c, struct admin *a) {
     struct move_to *v = NULL;
     int status = parse_all(c, a, false, &v);
     if (!status) status = moves_begin(a, v, c->args_n, false, 0);
-    if (!status && c->json) print_count(c, "cancelled", "", c->args_n);
+    if (!status && c->json) output_count(c->json, "cancelled", "", c->args_n);
     return status;
 }
 
@@ -78,9 +65,9 @@ static int reassign_watch(struct cli *c, struct admin *a) {
     int32_t moved = 0;
     int status = moves_watch(a, NULL, -1, &moved);
     if (!status && moved)
-        print_count(c, "moved", "%lld partition%s moved\n", moved);
+        output_count(c->json, "moved", "%lld partition%s moved\n", moved);
     else if (!status)
-        print_count(c, "moved", "nothing is moving\n", 0);
+        output_count(c->json, "moved", "nothing is moving\n", 0);
     return status;
 }
 
@@ -92,7 +79,7 @@ static int reassign_throttle(struct cli *c, struct admin *a) {
     if (!status && bytes > 0 && !going.topics_n)
         status = cli_fail("nothing is moving; to limit a new move, use `ottla reassign apply --throttle`");
     if (!status) status = moves_limit(a, bytes);
-    if (!status && c->json) print_count(c, "bytesPerSecond", "", bytes);
+    if (!status && c->json) output_count(c->json, "bytesPerSecond", "", bytes);
     return status;
 }
 

@@ -88,11 +88,6 @@ static void print_rebalances(const struct cli *c, struct admin *a, const struct 
 
 /* ---- groups ---- */
 
-static void add_duration(struct table *t, int64_t ms) {
-    char text[DURATION_TEXT];
-    table_add(t, "%s", format_duration(text, ms));
-}
-
 /* If there are many partitions, those with the same cause as the group come first. */
 static void print_partitions(const struct cli *c, struct admin *a, const struct group_lag *l) {
     static const char *const headings[] = {"TOPIC",    "-PARTITION", "-COMMITTED", "-LAG",
@@ -113,8 +108,8 @@ static void print_partitions(const struct cli *c, struct admin *a, const struct 
             table_add(&t, "%d", p->partition);
             table_add_known(&t, p->committed);
             table_add_known(&t, l->partitions[i].records);
-            add_duration(&t, l->partitions[i].age_ms);
-            add_duration(&t, l->partitions[i].offset < 0 ? -1 : l->partitions[i].still_ms);
+            table_add_duration(&t, l->partitions[i].age_ms);
+            table_add_duration(&t, l->partitions[i].offset < 0 ? -1 : l->partitions[i].still_ms);
             table_add(&t, "%s", cause ? lag_cause_names[cause] : "-");
             table_add(&t, "%s",
                       p->member < 0 ? "-" : harmless(a, admin_cstr(a, l->view.members[p->member].client)));
@@ -147,7 +142,7 @@ static void add_group(struct admin *a, const struct group_lag *l, struct table *
     table_add(t, "%s", harmless(a, admin_cstr(a, l->view.name)));
     table_add(t, "%d", l->view.members_n);
     table_add_known(t, lag_records(l));
-    add_duration(t, lag_records(l) < 0 ? -1 : l->verdict.age_ms);
+    table_add_duration(t, lag_records(l) < 0 ? -1 : l->verdict.age_ms);
     table_add(t, "%s", lag_cause_names[l->verdict.cause]);
     table_add(t, "%s", harmless(a, lag_sentence(a, l)));
     json_open(j, '{');
