@@ -690,13 +690,6 @@ static bool begin_context(struct fetch *f, const struct fetch_request *in) {
     return f->watch ? gather_parts(f) : list_parts(f);
 }
 
-static void reject_session(struct request *r, int16_t error) {
-    struct fetch_response *out = request_alloc(r, sizeof *out);
-    fetch_response_init(out);
-    out->error_code = error;
-    request_finish(r, out);
-}
-
 /* FetchRequest.getErrorResponse: before version 13 each partition repeats the error. */
 static void reject_fetch(struct request *r, const struct fetch_request *in, int16_t error) {
     struct fetch_response *out = request_alloc(r, sizeof *out);
@@ -789,7 +782,7 @@ void handle_fetch(struct request *r, const struct fetch_request *in) {
         return;
     }
     if (f->context.error) {
-        reject_session(r, f->context.error);
+        fetch_reject_whole(r, f->context.error);
         return;
     }
 

@@ -281,7 +281,7 @@ static void wait_for_records(struct follower_request *q) {
     if (follower_session_wait(q->session, q->wait, how)) fetch_wait_signal(q->wait);
 }
 
-static void reject_fetch(struct request *r, int16_t error) {
+void fetch_reject_whole(struct request *r, int16_t error) {
     struct fetch_response *out = request_alloc(r, sizeof *out);
     fetch_response_init(out);
     out->error_code = error;
@@ -330,7 +330,7 @@ void follower_fetch(struct request *r, const struct fetch_request *in) {
     if (locks_logs) loop_return(r->net->loop, left);
 
     if (!q->session)
-        reject_fetch(r, error);
+        fetch_reject_whole(r, error);
     else if (read_partitions(q) || in->max_wait_ms <= 0 || !q->session->n)
         send_response(q);
     else
