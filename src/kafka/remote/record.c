@@ -100,12 +100,7 @@ int remote_record_encode(const struct remote_segment *segment, struct writer *w)
 /* NULL: it cannot be a part of an object's name. */
 static const char *copy_name(struct arena *arena, struct kstr name, int32_t most) {
     if (name.len <= 0 || name.len > most || memchr(name.s, 0, (size_t)name.len)) return NULL;
-
-    char *text = arena_alloc(arena, (size_t)name.len + 1);
-    if (!text) return NULL;
-    memcpy(text, name.s, (size_t)name.len);
-    text[name.len] = 0;
-    return text;
+    return arena_strndup(arena, name.s, (size_t)name.len);
 }
 
 static int read_names(struct remote_segment *s, struct kstr topic, struct kbytes custom,

@@ -85,10 +85,7 @@ static void write_value(struct json *j, const struct field *f, const void *at, i
     }
     case FIELD_RECORDS: {
         const struct krecords *r = at;
-        if (r->len < 0)
-            json_nil(j, NULL);
-        else
-            json_int(j, NULL, r->len);
+        json_int_or_nil(j, NULL, r->len);
         break;
     }
     case FIELD_STRUCT: write_struct(j, f->of, at, version); break;

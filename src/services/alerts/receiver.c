@@ -139,8 +139,7 @@ static void add_pairs(struct json *j, const char *key, struct pairs (*of)(const 
             if (common.values[i] && (!other.values[i] || strcmp(common.values[i], other.values[i]) != 0))
                 common.values[i] = NULL;
     }
-    json_key(j, key);
-    json_open(j, '{');
+    json_open_member(j, key, '{');
     for (int i = 0; i < PAIRS; i++)
         if (common.values[i]) json_text(j, common.names[i], common.values[i]);
     json_close(j, '}');

@@ -138,9 +138,6 @@ void audit_write(struct json *j, const struct audit_view *view) {
     json_close(j, ']');
 
     json_bool(j, "more", view->has_more);
-    if (view->kept_since_ms < 0)
-        json_nil(j, "kept_since");
-    else
-        json_int(j, "kept_since", view->kept_since_ms);
+    json_int_or_nil(j, "kept_since", view->kept_since_ms);
     json_close(j, '}');
 }

@@ -128,8 +128,7 @@ static void add_rule(struct json *j, const struct verdict *v) {
     }
 
     json_text(j, "by", "rule");
-    json_key(j, "rule");
-    json_open(j, '{');
+    json_open_member(j, "rule", '{');
     json_text(j, "permission", acl_permission_name(r->permission));
     json_text(j, "operation", acl_operation_name(r->operation));
     add_field(j, "principal", kstr_of(r->principal));
