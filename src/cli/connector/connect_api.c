@@ -6,7 +6,9 @@
 
 #include "base/base64.h"
 #include "base/io/net/connect.h"
+#include "base/json/member.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "cli/client_config.h"
 #include "cli/terminal.h"
 #include "client/security.h"
@@ -41,14 +43,12 @@ static bool take_cluster_login(struct connect_api *api) {
 
     char *login = xasprintf("%s:%s", security->who.user, security->who.password);
     set_login(api, login);
-    explicit_bzero(login, strlen(login));
-    free(login);
+    wipe_string(login);
     return true;
 }
 
 static void forget_login(struct connect_api *api) {
-    if (api->authorization) explicit_bzero(api->authorization, strlen(api->authorization));
-    free(api->authorization);
+    wipe_string(api->authorization);
     api->authorization = NULL;
 }
 
@@ -129,7 +129,7 @@ static const struct jvalue *read_answer(struct connect_api *api, const struct ht
     api->status = response->status;
     if (api->status / 100 == 2 && body) return body;
 
-    const char *message = connector_text(body, "message");
+    const char *message = jvalue_text_or_empty(body, "message");
     if (api->status == UNAUTHORIZED)
         strbuf_addf(&api->why, "%s %s; set $OTTLA_WEB_LOGIN to USER:PASSWORD", api->url,
                     api->authorization ? "rejected the login" : "requires a login");

@@ -3,9 +3,10 @@
 
 #include "api/api_versions.h"
 #include "api/update_features.h"
+#include "base/sort.h"
+#include "base/split.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
-#include "client/admin/sort.h"
 #include "kafka/features/version.h"
 
 enum { CALL_MS = 60000, UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3, LEVEL_TEXT = 24 };
@@ -68,9 +69,7 @@ static bool put(struct update_features_request *q, struct kstr feature, int16_t 
 }
 
 static struct kstr trimmed(const char *from, const char *to) {
-    while (from < to && *from == ' ') from++;
-    while (to > from && to[-1] == ' ') to--;
-    return (struct kstr){from, (int32_t)(to - from)};
+    return kstr_strip((struct kstr){from, (int32_t)(to - from)}, " ");
 }
 
 /* Parses "name=level". */

@@ -4,9 +4,9 @@
 
 #include "base/id_list.h"
 #include "base/io/clock.h"
+#include "base/sort.h"
 #include "client/admin/brokers.h"
 #include "client/admin/offsets.h"
-#include "client/admin/sort.h"
 
 typedef struct metadata_response_metadata_response_partition partition_metadata;
 typedef struct describe_log_dirs_response_describe_log_dirs_result log_directory;
@@ -15,8 +15,7 @@ typedef struct describe_log_dirs_response_describe_log_dirs_partition log_descri
 enum { OFFSETS_AT_ONCE = 5000 }; /* partitions between two renewals of the lock */
 
 int32_t snapshot_find_broker(const struct snapshot *s, int32_t id) {
-    const struct snapshot_broker *found =
-        bsearch(&id, s->brokers, (size_t)s->layout.brokers_n, sizeof *found, id_list_compare);
+    const struct snapshot_broker *found = sorted_find(s->brokers, s->layout.brokers_n, id, id);
     return found ? (int32_t)(found - s->brokers) : -1;
 }
 

@@ -10,10 +10,12 @@
 #include "client/fetch/leaders.h"
 
 #include "base/err.h"
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "base/vec.h"
-#include "client/admin/sort.h"
+#include "client/admin/brokers.h"
 #include "client/node_access.h"
 #include "client/pipeline.h"
 #include "kafka/record/batch.h"
@@ -34,12 +36,6 @@ enum {
 typedef struct metadata_response_metadata_response_topic described_topic;
 typedef struct metadata_response_metadata_response_partition described_partition;
 
-static bool contains(const int32_t *ids, int n, int32_t id) {
-    for (int i = 0; i < n; i++)
-        if (ids[i] == id) return true;
-    return false;
-}
-
 /* ---- one partition ---- */
 
 struct leader leader_unknown(struct kstr topic, struct uuid topic_id, int32_t partition) {
@@ -47,7 +43,7 @@ struct leader leader_unknown(struct kstr topic, struct uuid topic_id, int32_t pa
 }
 
 static bool has_follower(const struct leader *leader, int32_t broker) {
-    return contains(leader->followers, leader->followers_n, broker);
+    return id_list_has(leader->followers, leader->followers_n, broker);
 }
 
 static bool lacks_witness(const struct leader *leader) {
@@ -65,11 +61,11 @@ static void take_over(struct leader *leader, const described_topic *topic,
     leader->has_successor = false;
     for (int32_t i = 0; i < partition->replica_nodes_n && leader->followers_n < LEADER_FOLLOWERS_MAX; i++) {
         int32_t replica = partition->replica_nodes[i];
-        bool is_offline = contains(partition->offline_replicas, partition->offline_replicas_n, replica);
+        bool is_offline = id_list_has(partition->offline_replicas, partition->offline_replicas_n, replica);
         if (replica == leader->node || is_offline) continue;
 
         leader->followers[leader->followers_n++] = replica;
-        leader->has_successor |= contains(partition->isr_nodes, partition->isr_nodes_n, replica);
+        leader->has_successor |= id_list_has(partition->isr_nodes, partition->isr_nodes_n, replica);
     }
     if (!has_follower(leader, leader->witness)) leader->witness = -1;
 }
@@ -148,17 +144,12 @@ static bool ask_broker(const struct leaders *leaders, int32_t broker, int timeou
     return !err;
 }
 
-static int compare_with_topic(const void *name, const void *topic) {
-    return kstr_compare(*(const struct kstr *)name, ((const described_topic *)topic)->name);
-}
-
 /* 0, or Kafka's error code. A topic with another id counts as unknown. */
 static int16_t find_partition(const struct view *view, const struct leader *leader,
                               const described_topic **topic, const described_partition **partition) {
     const struct metadata_response *metadata = &view->metadata;
     if (metadata->topics_n <= 0) return KERR_UNKNOWN_SERVER_ERROR;
-    const described_topic *found = bsearch(&leader->topic, metadata->topics, (size_t)metadata->topics_n,
-                                           sizeof *found, compare_with_topic);
+    const described_topic *found = sorted_find(metadata->topics, metadata->topics_n, name, leader->topic);
     if (!found) return KERR_UNKNOWN_SERVER_ERROR;
     if (found->error_code) return found->error_code;
 
@@ -168,13 +159,6 @@ static int16_t find_partition(const struct view *view, const struct leader *lead
     *topic = found;
     *partition = &found->partitions[leader->partition];
     return (*partition)->partition_index == leader->partition ? 0 : KERR_UNKNOWN_SERVER_ERROR;
-}
-
-/* A broker lists only those that the controller has not fenced. */
-static bool lists_broker(const struct view *view, int32_t broker) {
-    for (int32_t i = 0; i < view->metadata.brokers_n; i++)
-        if (view->metadata.brokers[i].node_id == broker) return true;
-    return false;
 }
 
 static void prefer_broker(struct admin *admin, int32_t broker) {
@@ -209,7 +193,7 @@ static void take_answer(struct survey *survey, int32_t broker, const struct view
 
         /* A follower may not have heard of a new topic yet. But if it takes the leader for fenced, then it is
          * the leader that has missed the topic's deletion. */
-        bool agrees = knows_partition || lists_broker(view, leader->node);
+        bool agrees = knows_partition || broker_is_listed(&view->metadata, leader->node);
         if (agrees && has_follower(leader, broker)) leader->witness = broker;
     }
 }
@@ -230,7 +214,7 @@ static void ask_connected_followers_at_once(struct survey *survey) {
     for (const struct leader *leader = leaders->at; leader < leaders->at + leaders->n; leader++) {
         for (int i = 0; i < leader->followers_n && n < AT_ONCE_MAX; i++) {
             int32_t broker = leader->followers[i];
-            if (contains(brokers, n, broker) || !client_node_connection(client, broker)) continue;
+            if (id_list_has(brokers, n, broker) || !client_node_connection(client, broker)) continue;
             if (!is_known_silent(leaders, broker)) brokers[n++] = broker;
         }
     }
@@ -266,7 +250,7 @@ static void ask_followers(struct survey *survey, bool only_if_needed, int timeou
         asked_before = survey->asked.n;
         for (const struct leader *leader = leaders->at; leader < leaders->at + leaders->n; leader++) {
             for (int i = 0; i < leader->followers_n && (!only_if_needed || lacks_witness(leader)); i++) {
-                if (!contains(survey->asked.at, survey->asked.n, leader->followers[i]))
+                if (!id_list_has(survey->asked.at, survey->asked.n, leader->followers[i]))
                     ask_follower(survey, leader->followers[i], timeout_ms);
             }
         }
@@ -311,7 +295,7 @@ static bool do_witnesses_agree(struct leaders *leaders) {
     for (struct leader *leader = leaders->at; agree && leader < leaders->at + leaders->n; leader++) {
         bool is_recent = leader->surveyed_ms && now <= leader->surveyed_ms + SURVEY_MS;
         agree = is_recent && leader->node >= 0 && !leader->is_unconfirmed;
-        if (leader->witness >= 0 && !contains(witnesses.at, witnesses.n, leader->witness))
+        if (leader->witness >= 0 && !id_list_has(witnesses.at, witnesses.n, leader->witness))
             vec_push(&witnesses, leader->witness);
         leader->witness = -1;
     }
@@ -425,7 +409,7 @@ void leaders_avoid_cut_off_broker(struct admin *admin) {
         standings[i].has_answered =
             ask_broker(&none, first.metadata.brokers[i].node_id, FULL_WAIT_MS, &other);
         for (int32_t k = 0; standings[i].has_answered && k < n; k++) {
-            if (!lists_broker(&other, first.metadata.brokers[k].node_id))
+            if (!broker_is_listed(&other.metadata, first.metadata.brokers[k].node_id))
                 standings[k].is_fenced = is_one_fenced = true;
         }
         arena_free(&other.arena);

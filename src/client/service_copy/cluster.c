@@ -7,8 +7,8 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "client/admin/send.h"
-#include "client/admin/sort.h"
 #include "client/admin/why.h"
 #include "client/service_copy/renamed.h"
 #include "client/state/topic.h"
@@ -164,14 +164,8 @@ void service_cluster_keep_names(struct service_cluster *cluster, const char *con
     }
 }
 
-static int compare_with_topic(const void *name, const void *topic) {
-    return strcmp(name, ((const struct service_topic *)topic)->name);
-}
-
 struct service_topic *service_cluster_topic(const struct service_cluster *cluster, const char *name) {
-    if (!cluster->topics.n) return NULL;
-    return bsearch(name, cluster->topics.at, (size_t)cluster->topics.n, sizeof *cluster->topics.at,
-                   compare_with_topic);
+    return sorted_find(cluster->topics.at, cluster->topics.n, name, name);
 }
 
 bool service_cluster_is_application_topic(const struct service_cluster *cluster, const char *name) {

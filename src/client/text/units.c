@@ -5,7 +5,9 @@
 #include <strings.h>
 
 #include "base/arena.h"
+#include "base/prefix.h"
 #include "base/quantity.h"
+#include "base/split.h"
 #include "base/time/duration.h"
 
 #define DIGITS "0123456789"
@@ -23,18 +25,9 @@ static const struct quantity_unit size_units[] = {{"b byte bytes", 1},
                                                   {"tb", 1000000000000},
                                                   {0}};
 
-static bool ends_with(struct kstr text, const char *suffix) {
-    int32_t n = (int32_t)strlen(suffix);
-    return text.len >= n && !memcmp(text.s + text.len - n, suffix, (size_t)n);
-}
-
-/* As for Java's String.trim, and so for brokers: also the CR that a script with CRLF passes on. */
-static bool is_blank(char c) { return (unsigned char)c <= ' '; }
-
 /* Copies the value without the blanks around it. false: it is null, or too long to be a quantity. */
 static bool copy_trimmed(struct kstr value, char text[TEXT_MAX]) {
-    while (value.len > 0 && is_blank(value.s[0])) value = (struct kstr){value.s + 1, value.len - 1};
-    while (value.len > 0 && is_blank(value.s[value.len - 1])) value.len--;
+    value = kstr_trim(value); /* as brokers do: also the CR that a script with CRLF passes on */
     if (value.len <= 0 || value.len >= TEXT_MAX) return false;
 
     memcpy(text, value.s, (size_t)value.len);
@@ -44,10 +37,10 @@ static bool copy_trimmed(struct kstr value, char text[TEXT_MAX]) {
 
 struct kstr units_resolve(struct arena *arena, struct kstr key, struct kstr value) {
     char text[TEXT_MAX];
-    bool is_time = ends_with(key, ".ms");
-    if (!(is_time || ends_with(key, ".bytes")) || !copy_trimmed(value, text)) return value;
+    bool is_time = kstr_ends_with(key, ".ms");
+    if (!(is_time || kstr_ends_with(key, ".bytes")) || !copy_trimmed(value, text)) return value;
 
-    bool is_retention = ends_with(key, "retention.ms") || ends_with(key, "retention.bytes");
+    bool is_retention = kstr_ends_with(key, "retention.ms") || kstr_ends_with(key, "retention.bytes");
     if (is_retention && (!strcasecmp(text, "forever") || !strcasecmp(text, "unlimited"))) return KSTR("-1");
 
     int64_t number;

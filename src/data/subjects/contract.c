@@ -3,10 +3,12 @@
 #include "data/subjects/contract.h"
 
 #include <float.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/hashmap.h"
+#include "base/json/member.h"
+#include "base/match.h"
+#include "base/sort.h"
 
 enum shape { TEXT, FLAG, SET, MAP, MAP_OF_SETS, RULES };
 enum { RULE_NAME_MAX = 64, TEXT_MAX = 128 << 20 };
@@ -40,18 +42,6 @@ static const struct member rule_members[] = {{"name", TEXT},
                                              {"onFailure", TEXT},
                                              {"disabled", FLAG},
                                              {0}};
-
-static bool is_among(const char *word, const char *values) {
-    size_t n = strlen(word);
-    if (!n || strchr(word, ' ')) return false;
-    for (const char *p = values; (p = strstr(p, word)); p++)
-        if (p[-1] == ' ' && p[n] == ' ') return true;
-    return false;
-}
-
-static int by_text(const void *a, const void *b) {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
 
 /* ---- reading: each writes x in the one form, or returns false ---- */
 
@@ -95,7 +85,7 @@ static bool write_set(struct writer *w, const struct jvalue *x) {
 
     for (uint32_t i = 0; i < x->len; i++)
         if (!(texts[i] = contract_scalar_text(&x->items[i], DBL_DIG, &w->scratch))) return false;
-    qsort(texts, x->len, sizeof *texts, by_text);
+    sort_values(texts, x->len);
 
     json_open(&w->json, '[');
     for (uint32_t i = 0; i < x->len; i++)
@@ -123,7 +113,9 @@ static bool write_member(struct writer *w, const struct jvalue *x, const struct 
     case MAP: return write_map(w, x, write_text);
     case MAP_OF_SETS: return write_map(w, x, write_set);
     case RULES: return write_rules(w, x);
-    default: return (!m->values || (x->kind == J_STRING && is_among(x->text, m->values))) && write_text(w, x);
+    default:
+        return (!m->values || (x->kind == J_STRING && words_have(m->values, kstr_of(x->text)))) &&
+               write_text(w, x);
     }
 }
 
@@ -178,11 +170,7 @@ const struct jvalue *contract_load(const char *text, struct arena *memory) {
 
 /* ---- changing: each makes a tree in scratch memory, and reads that ---- */
 
-static const char *text_of(const struct jvalue *object, const char *name) {
-    return jvalue_text(jvalue_get(object, name));
-}
-
-static const char *name_of(const struct jvalue *rule) { return text_of(rule, "name") ?: ""; }
+static const char *name_of(const struct jvalue *rule) { return jvalue_text_at(rule, "name") ?: ""; }
 
 /* Returns whether it is new to the set. */
 static bool add_name(struct hashmap *names, const char *name) {
@@ -239,7 +227,7 @@ bool contract_merge(enum contract_part part, const char **under, const char *ove
 }
 
 const char *contract_property(const struct jvalue *metadata, const char *name) {
-    return text_of(jvalue_get(metadata, "properties"), name);
+    return jvalue_text_at(jvalue_get(metadata, "properties"), name);
 }
 
 bool contract_set_property(const char **metadata, const char *name, const char *value, struct arena *memory) {
@@ -270,17 +258,17 @@ static bool is_rule_name(const char *name) {
 }
 
 static const char *check_rule(const struct jvalue *rule, const char *name, bool migrates) {
-    const char *mode = text_of(rule, "mode");
+    const char *mode = jvalue_text_at(rule, "mode");
     if (!is_rule_name(name))
         return "its name must have 1 to 64 letters, digits, '_' or '-', and begin with a letter or '_'";
-    if (!text_of(rule, "type")) return "it has no type";
-    if (!is_among(mode, migrates ? MIGRATION_MODES : DATA_MODES))
+    if (!jvalue_text_at(rule, "type")) return "it has no type";
+    if (!words_have(migrates ? MIGRATION_MODES : DATA_MODES, kstr_of(mode)))
         return migrates ? "the mode of a migration rule is UPGRADE, DOWNGRADE or UPDOWN"
                         : "the mode of a domain or encoding rule is WRITE, READ or WRITEREAD";
     for (int i = 0; i < 2; i++) {
-        const char *action = text_of(rule, i ? "onFailure" : "onSuccess"),
+        const char *action = jvalue_text_at(rule, i ? "onFailure" : "onSuccess"),
                    *comma = action ? strchr(action, ',') : NULL;
-        if (comma && (strchr(comma + 1, ',') || !is_among(mode, " WRITEREAD UPDOWN ")))
+        if (comma && (strchr(comma + 1, ',') || !words_have(" WRITEREAD UPDOWN ", kstr_of(mode))))
             return "only the modes WRITEREAD and UPDOWN take two actions, and none takes more";
     }
     return NULL;
@@ -337,7 +325,7 @@ bool contract_has_rule_of_type(const char *rules, const char *type) {
     for (const struct member *m = rule_set_members; m->name; m++) {
         const struct jvalue *list = jvalue_get(set, m->name);
         for (size_t i = 0; (rule = jvalue_item(list, i)); i++)
-            has |= !strcmp(text_of(rule, "type") ?: "", type);
+            has |= !strcmp(jvalue_text_at(rule, "type") ?: "", type);
     }
 
     arena_free(&scratch);

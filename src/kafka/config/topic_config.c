@@ -6,7 +6,9 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/match.h"
 #include "base/strbuf.h"
+#include "kafka/config/internal.h"
 #include "kafka/config/remote.h"
 #include "kafka/config/own.h"
 #include "kafka/config/repair.h"
@@ -31,15 +33,9 @@ struct config_value topic_config_default(const struct config *c, enum tcfg_id id
     return v;
 }
 
-static const char *pair_get(const struct config_pair *pairs, int32_t n, const char *name) {
-    for (int32_t i = n - 1; i >= 0; i--)
-        if (!strcmp(pairs[i].name, name)) return pairs[i].value;
-    return NULL;
-}
-
 static int parse_key(const struct config *c, enum tcfg_id id, const struct config_pair *pairs, int32_t n,
                      struct arena *a, struct config_value *v, struct strbuf *error) {
-    const char *raw = pair_get(pairs, n, topic_config_def(id)->name);
+    const char *raw = config_pairs_get(pairs, n, topic_config_def(id)->name);
     if (raw) return config_value_parse(topic_config_def(id), raw, a, v, error);
     *v = topic_config_default(c, id, a);
     return 0;
@@ -67,20 +63,14 @@ static const struct {
      {TCFG_CONFLUENT_VALUE_SUBJECT_NAME_STRATEGY, TCFG_REDPANDA_VALUE_SUBJECT_NAME_STRATEGY}},
 };
 
-/* -1: none of them. */
-static int place_among(const char *name, const char *const *names) {
-    for (int i = 0; names[i]; i++)
-        if (!strcmp(name, names[i])) return i;
-    return -1;
-}
-
 /* -1: it is not set, or names no strategy. */
 static int strategy_of(const struct config_value *v) {
     static const char package[] = "io.confluent.kafka.serializers.subject.";
     static const char *const names[] = {"TopicNameStrategy", "RecordNameStrategy", "TopicRecordNameStrategy",
                                         NULL};
     if (v->is_null) return -1;
-    return place_among(strncmp(v->s, package, strlen(package)) ? v->s : v->s + strlen(package), names);
+    return names_find(names,
+                      kstr_of(strncmp(v->s, package, strlen(package)) ? v->s : v->s + strlen(package)));
 }
 
 static struct validation_config validation_of(const struct config_value *v) {
@@ -88,7 +78,7 @@ static struct validation_config validation_of(const struct config_value *v) {
     for (int i = 0; i < RECORD_PARTS; i++) {
         struct part_validation *p = &c.of[i];
         enum tcfg_id level = part_keys[i].level;
-        p->level = (enum validation_level)place_among(v[level].s, topic_config_def(level)->choices);
+        p->level = (enum validation_level)names_find(topic_config_def(level)->choices, kstr_of(v[level].s));
         p->needs_id = p->level == VALIDATE_ID;
         for (int k = 0; k < VENDORS; k++) {
             int strategy = strategy_of(&v[part_keys[i].strategy[k]]);
@@ -263,7 +253,7 @@ static int validate_together(const struct config *c, const struct config_value *
     for (int i = 0; i < RECORD_PARTS; i++)
         if (validate_strategies(v, part_keys[i].strategy, error)) return OE_INVALID;
     if (v[TCFG_REMOTE_STORAGE_ENABLE].b) return validate_remote(c, v, error);
-    const char *was = pair_get(old, old_n, "remote.storage.enable");
+    const char *was = config_pairs_get(old, old_n, "remote.storage.enable");
     if (config_is_true(was) && !v[TCFG_REMOTE_LOG_DELETE_ON_DISABLE].b) {
         strbuf_adds(error, "It is invalid to disable remote storage without deleting remote data. If you "
                            "want to keep the remote "

@@ -10,6 +10,7 @@
  *
  * Joining too much is the smaller fault: two transactions are then kept or given up together. */
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kafka/link/txn_cut.h"
 
 enum {
@@ -35,8 +36,6 @@ struct matching {
     int stamp;
 };
 
-static int compare_numbers(int64_t a, int64_t b) { return (a > b) - (a < b); }
-
 /* A producer's open parts come last. */
 static int compare_parts(const void *left, const void *right) {
     const struct txn_part *a = left, *b = right;
@@ -46,11 +45,6 @@ static int compare_parts(const void *left, const void *right) {
     if (!order) order = compare_numbers(a->marker.time_ms, b->marker.time_ms);
     if (!order) order = compare_numbers(a->log, b->log);
     return order ? order : compare_numbers(a->marker_offset, b->marker_offset);
-}
-
-static int compare_gaps(const void *left, const void *right) {
-    const struct gap *a = left, *b = right;
-    return a->width != b->width ? compare_numbers(a->width, b->width) : a->at - b->at;
 }
 
 /* ---- version 2 ---- */
@@ -145,7 +139,7 @@ static void split_epoch(struct matching *m, struct range all) {
         if (width > 0) vec_push(&gaps, (struct gap){width, i});
     }
 
-    if (gaps.n) qsort(gaps.at, (size_t)gaps.n, sizeof *gaps.at, compare_gaps);
+    sort_by_two(gaps.at, gaps.n, width, at);
     vec_each (gap, &gaps) join_at(m, all, gap->at);
     vec_free(&gaps);
 }

@@ -6,8 +6,10 @@
 #include <strings.h>
 
 #include "base/base64.h"
+#include "base/hex.h"
 #include "base/io/local_zone.h"
 #include "base/number.h"
+#include "base/split.h"
 #include "base/time/parse.h"
 #include "base/utf8.h"
 
@@ -53,10 +55,8 @@ struct kstr lenient_utf8(struct kstr text, struct arena *a) {
 
 /* The code of the \u escape at p; 0: there is none. */
 static unsigned escape_at(const char *p, const char *end) {
-    char digits[5] = {0};
-    if (end - p < ESCAPE || p[0] != '\\' || p[1] != 'u') return 0;
-    memcpy(digits, p + 2, 4);
-    return strspn(digits, "0123456789abcdefABCDEF") == 4 ? (unsigned)strtoul(digits, NULL, 16) : 0;
+    int32_t code = end - p >= ESCAPE && p[0] == '\\' && p[1] == 'u' ? hex_read(p + 2, 4) : -1;
+    return code < 0 ? 0 : (unsigned)code;
 }
 
 void lenient_replace_surrogates(char *json, size_t len) {
@@ -80,17 +80,11 @@ const struct jvalue *lenient_parse(struct kstr text, bool numbers_as_strings, st
 
 /* ---- values ---- */
 
-static struct kstr trim(struct kstr text) {
-    while (text.len > 0 && *text.s && strchr(blanks, *text.s)) text.s++, text.len--;
-    while (text.len > 0 && text.s[text.len - 1] && strchr(blanks, text.s[text.len - 1])) text.len--;
-    return text;
-}
-
 /* Null: it is no string. */
-static struct kstr trimmed_string(const struct jvalue *x) { return trim(jvalue_kstr(x)); }
+static struct kstr trimmed_string(const struct jvalue *x) { return kstr_strip(jvalue_kstr(x), blanks); }
 
 bool lenient_is_name(struct kstr text, const char *name) {
-    text = trim(text);
+    text = kstr_strip(text, blanks);
     return text.len == (int32_t)strlen(name) && !strncasecmp(text.s, name, strlen(name));
 }
 

@@ -3,15 +3,11 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/match.h"
 #include "base/number.h"
+#include "base/split.h"
 
 /* ---- lists in a header ---- */
-
-static struct kstr trim(struct kstr text, const char *characters) {
-    while (text.len && strchr(characters, *text.s)) text = (struct kstr){text.s + 1, text.len - 1};
-    while (text.len && strchr(characters, text.s[text.len - 1])) text.len--;
-    return text;
-}
 
 /* Takes the first item off the list, which is null after the last one. Quotes hide no separator: otherwise a
  * visitor's open quote would swallow what a proxy appends. */
@@ -20,11 +16,7 @@ static struct kstr take_item(struct kstr *list, char separator) {
     struct kstr item = {list->s, end ? (int32_t)(end - list->s) : list->len};
 
     *list = end ? (struct kstr){end + 1, list->len - item.len - 1} : KSTR_NULL;
-    return trim(item, " \t");
-}
-
-static bool is_word(struct kstr text, const char *word) {
-    return (size_t)text.len == strlen(word) && !strncasecmp(text.s, word, (size_t)text.len);
+    return kstr_strip(item, " \t");
 }
 
 static bool has_open_quote(struct kstr text) {
@@ -40,7 +32,7 @@ static struct kstr find_parameter(struct kstr element, const char *name) {
 
     while (element.len > 0) {
         struct kstr pair = take_item(&element, ';');
-        if (is_word(take_item(&pair, '='), name) && pair.len > 0) return trim(pair, "\"");
+        if (kstr_is_ignoring_case(take_item(&pair, '='), name) && pair.len > 0) return kstr_strip(pair, "\"");
     }
     return KSTR("");
 }
@@ -124,8 +116,8 @@ static const struct web_url *find_configured(const struct proxy_settings *settin
 }
 
 void proxy_find_public_url(const struct proxy_headers *headers, bool is_host_known, struct web_url *url) {
-    if (is_word(headers->scheme, "https")) url->is_https = true;
-    if (is_word(headers->scheme, "http")) url->is_https = false;
+    if (kstr_is_ignoring_case(headers->scheme, "https")) url->is_https = true;
+    if (kstr_is_ignoring_case(headers->scheme, "http")) url->is_https = false;
     if (is_host_known) web_url_parse_authority(headers->host, url);
     if (headers->prefix.len) web_url_parse_path(headers->prefix, url);
 

@@ -23,6 +23,8 @@
 #include "base/io/fs/file_modes.h"
 #include "base/io/objects/backend.h"
 #include "base/mem.h"
+#include "base/prefix.h"
+#include "base/sort.h"
 
 #define PARTIAL ".partial"
 
@@ -455,10 +457,6 @@ struct level {
     VEC(char *) names;
 };
 
-static bool begins_with(const char *text, const char *prefix) {
-    return !strncmp(text, prefix, strlen(prefix));
-}
-
 static void add_name(void *argument, const char *last_part, bool is_dir) {
     struct level *level = argument;
     const struct object_page *page = level->page;
@@ -466,15 +464,11 @@ static void add_name(void *argument, const char *last_part, bool is_dir) {
 
     char *name = xasprintf("%s%s%s", level->folder, last_part, is_dir ? "/" : "");
     bool is_new = !page->token || strcmp(name, page->token) > 0 ||
-                  (is_dir && page->depth == OBJECT_LIST_ALL && begins_with(page->token, name));
-    if (is_new && begins_with(name, page->prefix) && strlen(name) <= OBJECT_NAME_MAX)
+                  (is_dir && page->depth == OBJECT_LIST_ALL && str_begins_with(page->token, name));
+    if (is_new && str_begins_with(name, page->prefix) && strlen(name) <= OBJECT_NAME_MAX)
         vec_push(&level->names, name);
     else
         free(name);
-}
-
-static int compare_names(const void *a, const void *b) {
-    return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 static int add_object(struct folder_store *folder, struct object_page *page, const char *name,
@@ -497,7 +491,7 @@ static int walk(struct folder_store *folder, struct object_page *page, const cha
     if (err) err = err == OE_NOTFOUND ? fail_absent(folder, path, error) : fail_read(err, path, error);
     if (!err && folder->guard) err = judge_folder(folder, path, error);
     if (err == OE_NOTFOUND) err = 0;
-    if (level.names.n) qsort(level.names.at, (size_t)level.names.n, sizeof *level.names.at, compare_names);
+    sort_values(level.names.at, level.names.n);
 
     for (int i = 0; !err && i < level.names.n && page->entries.n < PAGE_ENTRIES; i++) {
         const char *name = level.names.at[i];

@@ -4,7 +4,9 @@
 #include "api/describe_client_quotas.h"
 #include "api/list_groups.h"
 #include "api/offset_commit.h"
+#include "base/sort.h"
 #include "client/admin/groups/groups.h"
+#include "client/admin/groups/reset.h"
 #include "kafka/wire/kerr.h"
 
 enum { COMMIT_BY_NAME = 9 };
@@ -25,10 +27,6 @@ static bool restores_group(const struct plan *plan, const struct point_group *gr
     return false;
 }
 
-static int compare_with_listed(const void *name, const void *listed) {
-    return kstr_compare(kstr_of(name), ((const struct list_groups_response_listed_group *)listed)->group_id);
-}
-
 static int check_groups(struct backup *backup, const struct plan *plan, int64_t *count) {
     struct list_groups_response_listed_group *listed;
     int32_t listed_n;
@@ -39,8 +37,7 @@ static int check_groups(struct backup *backup, const struct plan *plan, int64_t 
         ++*count;
 
         const struct list_groups_response_listed_group *found =
-            listed_n ? bsearch(group->name, listed, (size_t)listed_n, sizeof *listed, compare_with_listed)
-                     : NULL;
+            sorted_find(listed, listed_n, group_id, kstr_of(group->name));
         if (found && kstr_is(found->protocol_type, "share"))
             return backup_fail(backup, "'%s' is a share group here: delete it, or add `--without groups`",
                                group->name);
@@ -53,11 +50,7 @@ static int check_groups(struct backup *backup, const struct plan *plan, int64_t 
 
 static int16_t offset_commit_error(const void *answer) {
     const struct offset_commit_response *response = answer;
-    for (int i = 0; i < response->topics_n; i++)
-        for (int k = 0; k < response->topics[i].partitions_n; k++)
-            if (response->topics[i].partitions[k].error_code)
-                return response->topics[i].partitions[k].error_code;
-    return response->topics_n ? 0 : KERR_UNKNOWN_SERVER_ERROR;
+    return response->topics_n ? group_commit_error(response) : KERR_UNKNOWN_SERVER_ERROR;
 }
 
 /* The request is in the worker's arena. */

@@ -8,7 +8,10 @@
 
 #include "base/base64.h"
 #include "base/charset.h"
+#include "base/hex.h"
 #include "base/json/value.h"
+#include "base/sort.h"
+#include "kafka/config/topic_name.h"
 
 #define SEAL_BEGIN "{\"sha256\":\""
 
@@ -18,7 +21,6 @@ enum {
     SHA256_TEXT = 2 * POINT_SHA256,
     SEAL_AT = sizeof SEAL_BEGIN - 1,
     SEALED_AT = SEAL_AT + SHA256_TEXT, /* where the bytes begin that the seal covers */
-    TOPIC_NAME_MAX = 249,
     BATCH_MIN = 61,
 };
 
@@ -73,14 +75,8 @@ void point_remove_topic(struct point *point, int index) {
     memmove(topic, topic + 1, (size_t)(point->topics.n - index) * sizeof *topic);
 }
 
-static int compare_with_topic(const void *name, const void *topic) {
-    return strcmp(name, ((const struct point_topic *)topic)->name);
-}
-
 struct point_topic *point_find_topic(const struct point *point, const char *name) {
-    if (!point->topics.n) return NULL;
-    return bsearch(name, point->topics.at, (size_t)point->topics.n, sizeof *point->topics.at,
-                   compare_with_topic);
+    return sorted_find(point->topics.at, point->topics.n, name, name);
 }
 
 const char *point_topic_config(const struct point_topic *topic, const char *name) {
@@ -90,18 +86,8 @@ const char *point_topic_config(const struct point_topic *topic, const char *name
     return NULL;
 }
 
-static int compare_with_name(const void *name, const void *item) {
-    return strcmp(name, *(const char *const *)item);
-}
-
 bool point_names_have(const struct point_names *names, const char *name) {
-    return names->n && bsearch(name, names->at, (size_t)names->n, sizeof *names->at, compare_with_name);
-}
-
-bool point_topic_name_is_legal(const char *name) {
-    size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
-    return len > 0 && len <= TOPIC_NAME_MAX && !name[len] && strcmp(name, ".") != 0 &&
-           strcmp(name, "..") != 0;
+    return sorted_find_value(names->at, names->n, name) != NULL;
 }
 
 int64_t point_partition_bytes(const struct point_partition *partition) {
@@ -139,11 +125,7 @@ char *point_object_name(const struct point_topic *topic, int32_t partition, cons
 static const char hex_digits[] = "0123456789abcdef";
 
 static char *format_sha256(const uint8_t *sha256, char text[SHA256_TEXT + 1]) {
-    for (size_t i = 0; i < POINT_SHA256; i++) {
-        text[2 * i] = hex_digits[sha256[i] >> 4];
-        text[2 * i + 1] = hex_digits[sha256[i] & 15];
-    }
-    text[SHA256_TEXT] = 0;
+    *hex_write(text, sha256, POINT_SHA256) = 0;
     return text;
 }
 
@@ -462,7 +444,7 @@ static struct point_topic read_topic(struct parser *parser, const struct jvalue 
     struct point_topic topic = {0};
     topic.name = read_text(parser, jvalue_get(value, "name"));
     topic.id = read_id(parser, jvalue_get(value, "id"));
-    require(parser, point_topic_name_is_legal(topic.name) && strncmp(topic.name, "__", 2) != 0,
+    require(parser, topic_name_valid(topic.name, strlen(topic.name)) && strncmp(topic.name, "__", 2) != 0,
             "a topic has an illegal name");
 
     const struct jvalue *configs = read_member(parser, value, "configs", J_OBJECT);
@@ -539,7 +521,7 @@ static struct point_names read_names(struct parser *parser, const struct jvalue 
     ASSERT(names.at);
     each_item(item, parser, object, key) {
         const char *name = read_text(parser, item);
-        require(parser, point_topic_name_is_legal(name), "a topic has an illegal name");
+        require(parser, topic_name_valid(name, strlen(name)), "a topic has an illegal name");
         require(parser, !names.n || strcmp(names.at[names.n - 1], name) < 0, "its topics are not in order");
         names.at[names.n++] = name;
     }

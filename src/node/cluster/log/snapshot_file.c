@@ -8,6 +8,8 @@
 #include "base/io/fs/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/prefix.h"
+#include "base/sort.h"
 #include "base/vec.h"
 #include "kafka/record/batch.h"
 #include "node/cluster/image/snapshot.h"
@@ -40,16 +42,11 @@ static bool digits(const char *s, int n, int64_t *v) {
     return true;
 }
 
-static bool ends_with(const char *name, const char *end) {
-    size_t n = strlen(name), m = strlen(end);
-    return n >= m && strcmp(name + n - m, end) == 0;
-}
-
 static void see_name(void *to, const char *name, bool is_dir) {
     struct listing *l = to;
     int64_t offset, epoch;
     if (is_dir) return;
-    if (ends_with(name, part) || ends_with(name, deleted)) {
+    if (str_ends_with(name, part) || str_ends_with(name, deleted)) {
         vec_push(&l->parts, xstrdup(name));
         return;
     }
@@ -57,12 +54,6 @@ static void see_name(void *to, const char *name, bool is_dir) {
     if (!digits(name, 20, &offset) || name[20] != '-' || !digits(name + 21, 10, &epoch) || epoch > INT32_MAX)
         return;
     vec_push(&l->ids, (struct snapshot_id){offset, (int32_t)epoch});
-}
-
-static int by_offset(const void *a, const void *b) {
-    const struct snapshot_id *x = a, *y = b;
-    if (x->offset != y->offset) return x->offset < y->offset ? -1 : 1;
-    return (x->epoch > y->epoch) - (x->epoch < y->epoch);
 }
 
 int snapshot_list(struct fs *fs, const char *dir, struct snapshot_id **ids, int32_t *n) {
@@ -75,7 +66,7 @@ int snapshot_list(struct fs *fs, const char *dir, struct snapshot_id **ids, int3
         free(l.parts.at[i]);
     }
     vec_free(&l.parts);
-    if (l.ids.n) qsort(l.ids.at, (size_t)l.ids.n, sizeof *l.ids.at, by_offset);
+    sort_by_two(l.ids.at, l.ids.n, offset, epoch);
     *ids = l.ids.at;
     *n = l.ids.n;
     return err == OE_NOTFOUND ? 0 : err;
@@ -178,7 +169,7 @@ static int write_content(struct writing *out, const struct snapshot_content *c) 
 
 int snapshot_write(struct fs *fs, const char *dir, const char *name, int32_t epoch,
                    const struct snapshot_content *c, int64_t now_ms, bool durable) {
-    ASSERT(ends_with(name, suffix));
+    ASSERT(str_ends_with(name, suffix));
     char *path = xasprintf("%s/%s", dir, name), *temporary = xasprintf("%s.part", path);
 
     struct writing out = {.epoch = epoch, .now_ms = now_ms};

@@ -5,10 +5,12 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/match.h"
 #include "base/mem.h"
 #include "base/re2.h"
 #include "base/search.h"
 #include "base/secret.h"
+#include "base/sort.h"
 #include "client/security.h"
 #include "node/server/links/carrier.h"
 #include "node/server/links/connect_topics.h"
@@ -275,20 +277,6 @@ const source_topic *work_source_of(const struct work *w, const struct linked_top
     return comparable && !uuid_equal(id, &source->topic_id) ? NULL : source;
 }
 
-static bool list_has(const char *list, const char *item, size_t len) {
-    while (*list) {
-        size_t n = strcspn(list, ",");
-        if (n == len && !memcmp(list, item, len)) return true;
-        list += n + (list[n] == ',');
-    }
-    return false;
-}
-
-static int compare_broker_ids(const void *a, const void *b) {
-    const struct metadata_response_metadata_response_broker *x = a, *y = b;
-    return (x->node_id > y->node_id) - (x->node_id < y->node_id);
-}
-
 const char *work_source_brokers(struct work *w, const char *earlier) {
     const struct metadata_response *r = w->metadata;
     const char *list = "";
@@ -296,20 +284,20 @@ const char *work_source_brokers(struct work *w, const char *earlier) {
     int n = 0;
 
     /* Apache Kafka shuffles them. */
-    qsort(r->brokers, (size_t)r->brokers_n, sizeof *r->brokers, compare_broker_ids);
+    sort_by(r->brokers, r->brokers_n, node_id);
     for (; n < r->brokers_n && n < REMEMBERED_BROKERS_MAX; n++) {
         const char *host = work_text(&w->scratch, r->brokers[n].host);
         const char *address = strchr(host, ':')
                                   ? arena_printf(&w->scratch, "[%s]:%d", host, r->brokers[n].port)
                                   : arena_printf(&w->scratch, "%s:%d", host, r->brokers[n].port);
-        has_news |= !list_has(earlier, address, strlen(address));
+        has_news |= !comma_list_has(earlier, address, strlen(address));
         list = arena_printf(&w->scratch, "%s%s%s", list, n ? "," : "", address);
     }
 
     /* A broker that is down now is not listed, but may be the first to come back. */
     while (*earlier && n < REMEMBERED_BROKERS_MAX) {
         size_t len = strcspn(earlier, ",");
-        if (!list_has(list, earlier, len)) {
+        if (!comma_list_has(list, earlier, len)) {
             list = arena_printf(&w->scratch, "%s,%.*s", list, (int)len, earlier);
             n++;
         }

@@ -5,7 +5,9 @@
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/json/member.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "kafka/security/https.h"
 #include "kafka/security/jvm.h"
 #include "kafka/security/jwt.h"
@@ -37,10 +39,6 @@ void oidc_add_parameter(struct strbuf *out, const char *name, const char *value)
 void oidc_provider_begin_url(const struct oidc_provider *provider, const char *endpoint, struct strbuf *url) {
     strbuf_addf(url, "%s%cclient_id=", endpoint, strchr(endpoint, '?') ? '&' : '?');
     add_encoded(url, provider->settings->client_id);
-}
-
-static const char *text_of(const struct jvalue *object, const char *name) {
-    return jvalue_text(jvalue_get(object, name));
 }
 
 /* Is the value this text, or an array that has it? */
@@ -87,13 +85,13 @@ static void free_endpoints(struct oidc_endpoints *endpoints) {
 
 /* NULL: it is missing, or not safe. */
 static char *copy_endpoint(const struct jvalue *document, const char *name) {
-    const char *url = text_of(document, name);
+    const char *url = jvalue_text_at(document, name);
     return oidc_url_is_safe(url) ? xstrdup(url) : NULL;
 }
 
 static struct oidc_endpoints *read_endpoints(const struct jvalue *document, const char *issuer,
                                              struct strbuf *why) {
-    const char *named = text_of(document, "issuer");
+    const char *named = jvalue_text_at(document, "issuer");
     if (!named) {
         strbuf_addf(why, "%s is no OpenID provider; check " CONFIG_OIDC "issuer", issuer);
         return NULL;
@@ -149,11 +147,6 @@ const struct oidc_endpoints *oidc_provider_discover(struct oidc_provider *provid
 
 /* ---- tokens ---- */
 
-static void wipe_and_free(struct strbuf *text) {
-    if (text->s) explicit_bzero(text->s, text->cap);
-    strbuf_free(text);
-}
-
 /* RFC 6749, 2.3.1: unlike in plain HTTP, both parts are encoded first. */
 static void add_basic_credentials(const struct oidc_settings *settings, struct strbuf *header) {
     struct strbuf pair;
@@ -164,13 +157,14 @@ static void add_basic_credentials(const struct oidc_settings *settings, struct s
 
     strbuf_adds(header, "Basic ");
     base64_add(header, pair.s, pair.len);
-    wipe_and_free(&pair);
+    wipe_strbuf(&pair);
 }
 
 static int check_token_response(int status, const struct jvalue *answer, struct strbuf *why) {
     if (status == 200 && jvalue_is(answer, J_OBJECT)) return 0;
 
-    const char *code = text_of(answer, "error"), *description = text_of(answer, "error_description");
+    const char *code = jvalue_text_at(answer, "error"),
+               *description = jvalue_text_at(answer, "error_description");
     bool is_temporary = code && (!strcmp(code, "temporarily_unavailable") || !strcmp(code, "server_error"));
     bool is_refusal = code && !is_temporary && status >= 400 && status <= 403;
     if (!is_refusal) {
@@ -189,7 +183,7 @@ int oidc_provider_request_tokens(struct oidc_provider *provider, struct strbuf *
     const struct oidc_settings *settings = provider->settings;
     const struct oidc_endpoints *endpoints = oidc_provider_discover(provider, why);
     if (!endpoints) {
-        wipe_and_free(form);
+        wipe_strbuf(form);
         return OE_CLOSED;
     }
 
@@ -217,8 +211,8 @@ int oidc_provider_request_tokens(struct oidc_provider *provider, struct strbuf *
     }
 
     http_response_free(&response);
-    wipe_and_free(&authorization);
-    wipe_and_free(form);
+    wipe_strbuf(&authorization);
+    wipe_strbuf(form);
     return err;
 }
 
@@ -256,7 +250,7 @@ int oidc_provider_verify(struct oidc_provider *provider, const char *id_token, s
     *claims = jwt_read_claims(id_token, arena);
     const struct jvalue *party = jvalue_get(*claims, "azp");
     bool is_for_us = oidc_provider_is_audience(provider, *claims) && (!party || includes(party, client_id));
-    if (!is_for_us || !is_issuer(provider, text_of(*claims, "iss"))) {
+    if (!is_for_us || !is_issuer(provider, jvalue_text_at(*claims, "iss"))) {
         strbuf_addf(why, "the ID token is not one of the issuer %s for the client %s", issuer, client_id);
         return OE_INVALID;
     }
