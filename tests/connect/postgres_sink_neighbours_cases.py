@@ -41,6 +41,13 @@ def check_what_others_leave_in_the_session(node, database, pooler):
     equal(database.rows("table public.visits order by id"), [["1", "2024-01-02 03:00:00", None], ["2", "2024-01-02 03:00:00", "2"]], "the copy")
     equal(pooler.rows("table visits union all table staging.visits"), [], "the application's tables")
 
+    # A new connection cannot tell that search path from one that the pooler sets for all its clients.
+    Sink(node, pooler, "unclear", UPSERT, {"collection.name.format": "visits"}).send(row(3))
+    trace = node.wait_failed("unclear")
+    check("currentSchema" in trace, trace)
+    Sink(node, pooler, "qualified", UPSERT, {"collection.name.format": "public.visits"}).write(deleted(1))
+    equal(database.rows("select id from public.visits"), [["2"]], "the copy, by its whole name")
+
 
 @case(seconds=300, needs=())
 def behind_pgbouncer():
@@ -102,12 +109,34 @@ def check_the_user_decides_about_moved_rows(node, database):
     equal(database.rows("table routed"), [["2"]], "rows that are the parent's")
 
 
+def check_a_trigger_alone_needs_no_further_right(node, database):
+    database.rows("""create table audited (id int primary key, secret text); insert into audited values (1), (2);
+                     create trigger audit after insert on audited execute function route();
+                     create user narrow; grant select (id), delete, truncate on audited to narrow""")
+    sink = Sink(node, database, "audited", UPSERT, TRUNCATES, {"connection.username": "narrow"})
+    sink.write(deleted(1))
+    equal(database.rows("select id from audited"), [["2"]], "rows")
+    sink.write(TRUNCATE)
+    equal(database.rows("table audited"), [], "rows after the truncate")
+
+
+def check_the_chunks_of_a_hypertable_are_reached(node, database):
+    """With a stand-in for TimescaleDB's catalog."""
+    database.rows("""create schema _timescaledb_catalog; create table _timescaledb_catalog.hypertable (schema_name name, table_name name);
+                     insert into _timescaledb_catalog.hypertable values ('public', 'Readings');
+                     create table "Readings" (id int); create table chunk () inherits ("Readings"); insert into chunk values (1), (2)""")
+    Sink(node, database, "Readings", UPSERT, {"quote.identifiers": "true"}).write(deleted(1))
+    equal(database.rows("table chunk"), [["2"]], "rows")
+
+
 @case(seconds=300, needs=())
 def child_tables():
     with Postgres(fsync="off") as database, ConnectNode() as node:
         check_a_child_keeps_its_rows(node, database)
         check_partitions_and_views_are_reached(node, database)
         check_the_user_decides_about_moved_rows(node, database)
+        check_a_trigger_alone_needs_no_further_right(node, database)
+        check_the_chunks_of_a_hypertable_are_reached(node, database)
 
 
 if __name__ == "__main__":

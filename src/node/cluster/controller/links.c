@@ -105,7 +105,7 @@ static struct api_error check_nodes(const struct link_step *s) {
 
 /* ---- a link's value ---- */
 
-/* Into a buffer that never moves, so that wipe() reaches every copy of the secrets. */
+/* Into a buffer that never moves, so that wipe_strbuf() reaches every copy of the secrets. */
 static void print_link(const struct link_config *link, struct strbuf *text) {
     strbuf_init(text, 2 * LINK_VALUE_MAX);
     strbuf_reserve(text, 2 * LINK_VALUE_MAX - 1);

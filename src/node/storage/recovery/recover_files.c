@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/vec.h"
 #include "kafka/record/batch.h"
+#include "node/storage/recovery/recovery.h"
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/keys/key_internal.h"
 
@@ -214,11 +215,13 @@ static int continues_beyond(struct log *l, const struct segment *s, int64_t offs
     for (int64_t end = s->base; !*continues && (err = scan_next(&scan, &batch, &size, &position)) > 0;) {
         *continues = end >= offset && batch_base_offset(batch) == end;
         end = batch_last_offset(batch) + 1;
+        if (recovery_is_cancelled(l)) break;
     }
 
     scan_end(&scan);
     file_unref(file);
-    return err > 0 || err == OE_CORRUPT ? 0 : err; /* damage is judged later */
+    if (recovery_is_cancelled(l)) return OE_OFFLINE;
+    return err == OE_NOMEM ? err : 0; /* damage and bad sectors are judged later */
 }
 
 /* An empty segment that the checksums do not know is rare, so reading the one before it costs little. */

@@ -157,6 +157,15 @@ int postgres_query(struct postgres *db, const char *sql, const char *const *para
     return postgres_finish(db, result, error);
 }
 
+int postgres_finds_row(struct postgres *db, const char *sql, const char *parameter, bool *is_found,
+                       struct connect_error *error) {
+    struct pg_result *result;
+    int rc = postgres_query(db, sql, &parameter, parameter != NULL, &result, error);
+    *is_found = !rc && db->pq.ntuples(result) > 0;
+    db->pq.clear(result);
+    return rc;
+}
+
 int64_t postgres_number(const struct postgres *db, const struct pg_result *result, int row, int column) {
     return strtoll(postgres_text(db, result, row, column), NULL, 10);
 }

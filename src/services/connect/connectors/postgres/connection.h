@@ -76,6 +76,10 @@ static inline int postgres_run(struct postgres *db, const char *sql, struct conn
     return postgres_query(db, sql, NULL, 0, NULL, error);
 }
 
+/* Runs a query with one parameter, or with none if that is NULL. *is_found is false after an error. */
+int postgres_finds_row(struct postgres *db, const char *sql, const char *parameter, bool *is_found,
+                       struct connect_error *error);
+
 /* Returns the text of one cell of a result; "" for null. */
 static inline const char *postgres_text(const struct postgres *db, const struct pg_result *result, int row,
                                         int column) {

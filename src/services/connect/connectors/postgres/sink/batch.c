@@ -353,6 +353,12 @@ static void inherit_values(struct pgsink_row *row, const struct pgsink_row *earl
     }
 }
 
+/* The commit then checks that the table is still as it was described. */
+static void note_table(struct pgsink_batch *batch, struct pgsink_table *table) {
+    if (!table->is_in_transaction) vec_push(&batch->tables, table);
+    table->is_in_transaction = true;
+}
+
 static void append_row(struct pgsink_batch *batch, struct pgsink_row *row) {
     if (batch->last)
         batch->last->next = row;
@@ -361,10 +367,8 @@ static void append_row(struct pgsink_batch *batch, struct pgsink_row *row) {
     batch->last = row;
     if (row->shape->action == PGSINK_WRITE) batch->has_writes = true;
 
-    struct pgsink_table *table = row->shape->table;
-    table->pending_row = row;
-    if (!table->is_in_transaction) vec_push(&batch->tables, table);
-    table->is_in_transaction = true;
+    row->shape->table->pending_row = row;
+    note_table(batch, row->shape->table);
 }
 
 /* OE_EXISTS: what waits must be sent first. */
@@ -417,9 +421,10 @@ int pgsink_batch_begin(struct pgsink_batch *batch, struct connect_error *error) 
     return pgsink_transaction_begin(batch->db, batch->settings, error);
 }
 
-int pgsink_batch_truncate(struct pgsink_batch *batch, const struct pgsink_table *table,
+int pgsink_batch_truncate(struct pgsink_batch *batch, struct pgsink_table *table,
                           struct connect_error *error) {
     ASSERT(batch->has_begun);
+    note_table(batch, table);
 
     int rc = send_pending(batch, error);
     return rc ? rc : pgsink_send_truncate(batch->db, batch->settings, table, &batch->arena, error);

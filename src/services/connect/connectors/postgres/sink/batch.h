@@ -32,7 +32,7 @@ int pgsink_batch_begin(struct pgsink_batch *batch, struct connect_error *error);
  * Whatever sends rows has the errors of statement.h. */
 int pgsink_batch_add(struct pgsink_batch *batch, struct pgsink_table *table,
                      const struct pgsink_change *change, bool *is_intact, struct connect_error *error);
-int pgsink_batch_truncate(struct pgsink_batch *batch, const struct pgsink_table *table,
+int pgsink_batch_truncate(struct pgsink_batch *batch, struct pgsink_table *table,
                           struct connect_error *error);
 
 /* Sends the rest, and commits unless one of the tables is not as it was described: then *is_stale is true. */

@@ -127,6 +127,7 @@ static int add_split_table_name(const struct reading *reading, struct kstr forma
                             "table.name.format, or shorten the topic with the transformation RegexRouter.",
                             whole);
     if (dots == 2) rest++;
+    reading->change->names_schema = dots > 0;
 
     for (;; strbuf_adds(&reading->change->table, ".")) {
         struct pgsink_name name = {0};
@@ -141,7 +142,8 @@ static int read_table_name(const struct reading *reading) {
     if (reading->settings->splits_topic && strchr(reading->record->topic, '.'))
         return add_split_table_name(reading, reading->settings->table_format);
 
-    if (reading->settings->schema_format.len) {
+    reading->change->names_schema = reading->settings->schema_format.len > 0;
+    if (reading->change->names_schema) {
         int rc = add_table_name(reading, reading->settings->schema_format);
         if (rc) return rc;
         strbuf_adds(&reading->change->table, ".");

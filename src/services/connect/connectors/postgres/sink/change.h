@@ -29,6 +29,7 @@ struct pgsink_change {
     enum pgsink_action action;
     bool is_envelope; /* the record is Debezium's change event */
     bool is_skipped_truncate;
+    bool names_schema;
     uint64_t spelling;   /* a hash of the table's name before capitals and dots were replaced */
     struct strbuf table; /* quoted for SQL, perhaps with a schema */
     /* Those of the key come first, and may come again as fields of the value. A delete has only the key. */

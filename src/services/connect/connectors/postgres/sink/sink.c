@@ -33,6 +33,7 @@ struct sink {
     struct sink_task *task;
     struct pgsink_settings settings;
     struct postgres db;
+    bool has_unclear_path; /* somebody has set the session's search path, and the URL has none */
     struct pgsink_tables tables;
     struct pgsink_change change;
     struct pgsink_change later; /* the change from a later record, which may replace `change` */
@@ -61,6 +62,13 @@ static int open_connection(struct sink *sink, struct connect_error *error) {
     struct connect_task *task = &sink->task->task;
     int rc = postgres_connect(&sink->db, &sink->settings.target, task->guards, &task->is_stopping, error);
 
+    /* That may be a pooler's connect_query, which means us, or another of the pooler's clients. */
+    sink->has_unclear_path = false;
+    if (!rc && !sink->settings.search_path)
+        rc = postgres_finds_row(&sink->db,
+                                "SELECT FROM pg_settings WHERE name = 'search_path' AND setting <> reset_val",
+                                NULL, &sink->has_unclear_path, error);
+
     /* An empty transaction reports a wrong search path before the first record arrives. */
     if (!rc) rc = pgsink_transaction_begin(&sink->db, &sink->settings, error);
     if (!rc) rc = postgres_run(&sink->db, "ROLLBACK", error);
@@ -86,6 +94,12 @@ static const struct pgsink_field *find_new_field(const struct sink *sink, const 
  * NULL if there is nothing to do. */
 static int find_table(struct sink *sink, struct pgsink_table **table, struct connect_error *error) {
     const char *name = strbuf_str(&sink->change.table);
+    if (sink->has_unclear_path && !sink->change.names_schema)
+        return connect_fail(error, OE_INVALID,
+                            "The schema of the table %s is unclear: a pooler, or another of its clients, has "
+                            "changed the session's search_path. Add currentSchema=NAME to connection.url.",
+                            name);
+
     int rc = pgsink_batch_begin(&sink->batch, error);
     if (!rc) rc = pgsink_tables_find(&sink->tables, &sink->db, name, table, error);
     if (rc) return rc;

@@ -22,8 +22,13 @@ enum { TEXT_OID = 25, TEXT_ARRAY_OID = 1009, BINARY_FORMAT = 1, STATEMENT_BYTES_
  * PostgreSQL had partitions, a trigger or a rule moved each new row into such a child. The catalog does not
  * show what a trigger does, so the user has to decide as soon as it makes a difference. */
 
-static bool are_children_undecided(const struct pgsink_settings *settings, const struct pgsink_table *table) {
-    return settings->children == PGSINK_CHILDREN_AUTO && table->placement == PGSINK_ROWS_MAY_MOVE;
+/* It asks only the catalog, because the role may have no right to read the table. */
+static int has_undecided_children(struct postgres *db, const struct pgsink_settings *settings,
+                                  const struct pgsink_table *table, bool *has, struct connect_error *error) {
+    *has = false;
+    if (settings->children != PGSINK_CHILDREN_AUTO || table->placement != PGSINK_ROWS_MAY_MOVE) return 0;
+    return postgres_finds_row(db, "SELECT FROM pg_inherits WHERE inhparent = $1::regclass LIMIT 1",
+                              table->name, has, error);
 }
 
 /* What precedes the table's name in a statement that finds rows. */
@@ -32,12 +37,9 @@ static const char *scope_of(const struct pgsink_settings *settings, const struct
     return has_children ? "" : "ONLY ";
 }
 
-/* Follows "FROM table t WHERE ...", and leaves one row of a child, if there is any. The first condition is
- * evaluated once, and spares a table without children the search. */
+/* Ends a WHERE about the table t, so that it leaves one row of a child, if there is any. */
 static void add_child_condition(struct strbuf *sql, const struct pgsink_table *table) {
-    strbuf_adds(sql, " (SELECT relhassubclass FROM pg_class WHERE oid = ");
-    postgres_add_text(sql, kstr_of(table->name));
-    strbuf_adds(sql, "::regclass) AND t.tableoid <> ");
+    strbuf_adds(sql, " t.tableoid <> ");
     postgres_add_text(sql, kstr_of(table->name));
     strbuf_adds(sql, "::regclass LIMIT 1");
 }
@@ -296,9 +298,11 @@ static int send_rows(struct postgres *db, const struct pgsink_settings *settings
     struct strbuf sql;
     strbuf_init(&sql, STATEMENT_BYTES_MAX);
 
-    int rc = 0;
-    bool has_rows = false;
-    if (are_children_undecided(settings, shape->table) && finds_rows(settings, shape)) {
+    bool has_children = false, has_rows = false;
+    int rc = finds_rows(settings, shape)
+                 ? has_undecided_children(db, settings, shape->table, &has_children, error)
+                 : 0;
+    if (has_children) {
         add_relation(&sql, shape, n);
         strbuf_addf(&sql, " SELECT FROM r, %s t", shape->table->name);
         add_key_condition(&sql, shape);
@@ -400,17 +404,17 @@ int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings
 
 int pgsink_send_truncate(struct postgres *db, const struct pgsink_settings *settings,
                          const struct pgsink_table *table, struct arena *arena, struct connect_error *error) {
-    int rc = 0;
-    if (are_children_undecided(settings, table)) {
+    bool has_children, has_rows = false;
+    int rc = has_undecided_children(db, settings, table, &has_children, error);
+    if (has_children) {
         struct strbuf sql;
-        struct pg_result *result = NULL;
         strbuf_init(&sql, STATEMENT_BYTES_MAX);
         strbuf_addf(&sql, "SELECT FROM %s t WHERE", table->name);
         add_child_condition(&sql, table);
 
-        rc = strbuf_ok(&sql) ? postgres_query(db, sql.s, NULL, 0, &result, error) : connect_fail_size(error);
-        if (!rc && db->pq.ntuples(result) > 0) rc = fail_children(table, error);
-        db->pq.clear(result);
+        rc = strbuf_ok(&sql) ? postgres_finds_row(db, sql.s, NULL, &has_rows, error)
+                             : connect_fail_size(error);
+        if (has_rows) rc = fail_children(table, error);
         strbuf_free(&sql);
     }
     if (rc) return rc;

@@ -24,6 +24,7 @@ enum {
     ABOUT_CASCADES,
     ABOUT_MOVES_ROWS,
     ABOUT_MAY_MOVE_ROWS,
+    ABOUT_HAS_TIMESCALE,
     ABOUT_NAME,
     ABOUT_TYPE,
     ABOUT_CAST,
@@ -50,11 +51,12 @@ static const char describe_query[] =
     " nspname IN ('pg_catalog', 'information_schema'),"
     " EXISTS (SELECT FROM pg_constraint"
     "  WHERE confrelid = to_regclass($1) AND confdeltype IN ('c', 'n', 'd')),"
-    " relkind NOT IN ('r', 'f') OR EXISTS (SELECT FROM pg_inherits JOIN pg_class k ON k.oid = inhrelid"
-    "  WHERE inhparent = c.oid AND k.relnamespace = to_regnamespace('_timescaledb_internal')),"
-    /* The bits 1 and 4 of tgtype mean FOR EACH ROW and INSERT. */
-    " relhasrules OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal"
-    "  AND tgtype & 5 = 5) OR EXISTS (SELECT FROM pg_extension WHERE extname = 'timescaledb'),"
+    " relkind NOT IN ('r', 'f'),"
+    /* The bit 4 of tgtype means INSERT. */
+    " relhasrules OR EXISTS (SELECT FROM pg_trigger"
+    "  WHERE tgrelid = c.oid AND NOT tgisinternal AND tgtype & 4 = 4),"
+    " EXISTS (SELECT FROM pg_class"
+    "  WHERE relname = 'hypertable' AND relnamespace = to_regnamespace('_timescaledb_catalog')),"
     " attname, typname, format_type(type, -1), modifier, is_array, typdelim,"
     " attgenerated <> '', attidentity = 'a',"
     " atthasdef OR attidentity <> '' OR is_domain OR relkind NOT IN ('r', 'p'),"
@@ -138,6 +140,17 @@ static struct pgsink_table *read_table(const struct postgres *db, const struct p
     return NULL;
 }
 
+/* The chunks of TimescaleDB's tables inherit from them. */
+static int recognize_hypertable(struct pgsink_table *table, struct postgres *db,
+                                struct connect_error *error) {
+    bool is_hypertable;
+    int rc = postgres_finds_row(
+        db, "SELECT FROM _timescaledb_catalog.hypertable WHERE format('%I.%I', schema_name, table_name) = $1",
+        table->name, &is_hypertable, error);
+    if (is_hypertable) table->placement = PGSINK_ROWS_MOVE;
+    return rc;
+}
+
 int pgsink_tables_find(struct pgsink_tables *tables, struct postgres *db, const char *name,
                        struct pgsink_table **table, struct connect_error *error) {
     *table = hashmap_get(&tables->by_name, name, strlen(name));
@@ -155,11 +168,19 @@ int pgsink_tables_find(struct pgsink_tables *tables, struct postgres *db, const 
     }
 
     *table = read_table(db, result, name, tables->by_name.seed);
-    if (*table)
-        hashmap_put(&tables->by_name, (*table)->asked_name, strlen(name), *table);
-    else
+    if (!*table) {
         rc = connect_fail(error, OE_INVALID, "The description of the table %s does not fit into memory.",
                           name);
+        goto out;
+    }
+
+    if (postgres_bool(db, result, 0, ABOUT_HAS_TIMESCALE)) rc = recognize_hypertable(*table, db, error);
+    if (rc) {
+        table_free(*table);
+        *table = NULL;
+        goto out;
+    }
+    hashmap_put(&tables->by_name, (*table)->asked_name, strlen(name), *table);
 out:
     db->pq.clear(result);
     return rc;
