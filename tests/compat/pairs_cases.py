@@ -298,6 +298,7 @@ def taken_over(peer):
     wait_for(lambda: peer.must("EndTxn", 3, transactionalId="open", **open_one, committed=True)["errorCode"] == 0, "the end")
     wait_for(lambda: read(0)["lastStableOffset"] == read(0)["highWatermark"], "its markers")
     wait_for(lambda: committed(True)["topics"][0]["partitions"][0]["errorCode"] == 0, "its offsets")
+    wait_for(lambda: not peer.must("ListTransactions", 1, stateFilters=["PrepareCommit"])["transactionStates"], "its coordinator to note that")
     yield "the transaction's offsets", committed(True)
     yield "Fetch at last", read(1)
     yield "DescribeProducers at last", peer.call("DescribeProducers", 0, topics=[{"name": ONE, "partitionIndexes": [0]}])
