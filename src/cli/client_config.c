@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/mem.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
@@ -195,4 +196,12 @@ int client_config_of(struct cli *c, struct client_config **out) {
     }
     *out = c->client_config;
     return status;
+}
+
+char *basic_authorization(const char *login) {
+    struct strbuf header;
+    strbuf_init(&header, SIZE_MAX / 2);
+    strbuf_adds(&header, "Basic ");
+    base64_add(&header, login, strlen(login));
+    return strbuf_detach(&header);
 }

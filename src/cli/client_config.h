@@ -35,4 +35,7 @@ struct suggestion client_config_look_up(const char *name);
 /* A value or NULL; takes a struct client_config, as client_security_read wants it. */
 const char *client_config_get(const void *f, const char *name);
 
+/* The value of an Authorization header for "user:password". The caller frees it. Any thread. */
+char *basic_authorization(const char *login);
+
 #endif

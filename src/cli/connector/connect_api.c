@@ -4,7 +4,6 @@
 
 #include <stdlib.h>
 
-#include "base/base64.h"
 #include "base/io/net/connect.h"
 #include "base/json/member.h"
 #include "base/mem.h"
@@ -18,15 +17,6 @@
 enum { BODY_MAX = 64 << 20, WHY_MAX = 1 << 20, NOTE_MAX = 4096, UNAUTHORIZED = 401, NOT_FOUND = 404 };
 
 /* ---- logging in ---- */
-
-/* login: "user:password" */
-static void set_login(struct connect_api *api, const char *login) {
-    struct strbuf header;
-    strbuf_init(&header, SIZE_MAX / 2);
-    strbuf_adds(&header, "Basic ");
-    base64_add(&header, login, strlen(login));
-    api->authorization = strbuf_detach(&header);
-}
 
 static bool is_confidential(const char *url) {
     int port;
@@ -42,7 +32,7 @@ static bool take_cluster_login(struct connect_api *api) {
     if (!is_confidential(api->url)) return false;
 
     char *login = xasprintf("%s:%s", security->who.user, security->who.password);
-    set_login(api, login);
+    api->authorization = basic_authorization(login);
     wipe_string(login);
     return true;
 }
@@ -150,7 +140,7 @@ const struct jvalue *connect_api_ask(struct connect_api *api, const char *method
     /* The search for a web process goes from one address to the next, so this is decided for each. */
     const char *login = getenv("OTTLA_WEB_LOGIN");
     if (!is_confidential(api->url)) forget_login(api);
-    if (login && *login && !api->authorization) set_login(api, login);
+    if (login && *login && !api->authorization) api->authorization = basic_authorization(login);
 
     struct strbuf text;
     strbuf_init(&text, SIZE_MAX / 2);

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/base64.h"
 #include "base/io/net/http_client.h"
 #include "base/mem.h"
 #include "base/secret.h"
@@ -27,22 +26,13 @@ static bool is_local(const char *url) {
     return false;
 }
 
-/* login: "user:password" */
-static void log_in(struct registry_api *l, const char *login) {
-    struct strbuf b;
-    strbuf_init(&b, SIZE_MAX / 2);
-    strbuf_adds(&b, "Basic ");
-    base64_add(&b, login, strlen(login));
-    l->authorization = strbuf_detach(&b);
-}
-
 static bool log_in_as_to_cluster(struct registry_api *l) {
     const struct client_security *s = l->admin.security;
     if (l->authorization || !s || !s->who.user || !s->who.password ||
         !(url_is_https(l->url) || is_local(l->url)))
         return false;
     char *login = xasprintf("%s:%s", s->who.user, s->who.password);
-    log_in(l, login);
+    l->authorization = basic_authorization(login);
     wipe_string(login);
     return true;
 }
@@ -66,7 +56,7 @@ int registry_api_open_http(struct registry_api *l) {
         return cli_wrong_usage("--registry: put USER:PASSWORD in $OTTLA_REGISTRY_LOGIN, not in the URL");
     const char *login = getenv("OTTLA_REGISTRY_LOGIN");
     if (!login || !*login) login = client_config_get(l->c->client_config, "basic.auth.user.info");
-    if (login) log_in(l, login);
+    if (login) l->authorization = basic_authorization(login);
 
     l->http = http_client_create(NULL);
     return url_is_https(l->url) ? open_tls(l) : 0;

@@ -55,6 +55,16 @@ static int call(struct share_consumer *c, const struct client_call *call) {
     return err ? fail(c, err, client_why(c->client)) : 0;
 }
 
+static int call_node(struct share_consumer *c, int32_t node, int16_t key, const void *request,
+                     void *response) {
+    return call(c, &(struct client_call){.key = key,
+                                         .target = CLIENT_NODE,
+                                         .node = node,
+                                         .request = request,
+                                         .response = response,
+                                         .arena = &c->calls});
+}
+
 void share_open(struct share_consumer *c, struct client *client, const char *group, const char *topic) {
     struct random random;
     *c = (struct share_consumer){
@@ -273,12 +283,7 @@ static int fetch(struct share_consumer *c, struct share_node *n, int64_t wait_ms
     for (int32_t i = 0; i < n->partitions_n; i++) t.partitions[i].partition_index = n->partitions[i];
     q.topics = &t;
     q.topics_n = n->epoch ? 0 : 1;
-    int err = call(c, &(struct client_call){.key = API_SHARE_FETCH,
-                                            .target = CLIENT_NODE,
-                                            .node = n->id,
-                                            .request = &q,
-                                            .response = &a,
-                                            .arena = &c->calls});
+    int err = call_node(c, n->id, API_SHARE_FETCH, &q, &a);
     if (err) return err;
     n->epoch = a.error_code ? 0 : n->epoch == INT32_MAX ? 1 : n->epoch + 1;
     if (a.error_code && !client_retriable(a.error_code) && a.error_code != KERR_SHARE_SESSION_NOT_FOUND &&
@@ -378,12 +383,7 @@ static int acknowledge(struct share_consumer *c, struct share_node *n, int32_t e
     q.share_session_epoch = epoch;
     q.topics = &t;
     q.topics_n = t.partitions_n ? 1 : 0;
-    int err = call(c, &(struct client_call){.key = API_SHARE_ACKNOWLEDGE,
-                                            .target = CLIENT_NODE,
-                                            .node = n->id,
-                                            .request = &q,
-                                            .response = &a,
-                                            .arena = &c->calls});
+    int err = call_node(c, n->id, API_SHARE_ACKNOWLEDGE, &q, &a);
     if (err) return err;
     n->epoch = a.error_code ? 0 : n->epoch == INT32_MAX ? 1 : n->epoch + 1;
     for (int32_t i = 0; i < t.partitions_n; i++) settle(c, t.partitions[i].partition_index, a.error_code);

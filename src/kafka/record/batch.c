@@ -9,8 +9,6 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 
-enum { RECORD_PREFIX_MAX = 5 + 1 + 10 + 10 + 5 + 5 + 5 };
-
 int32_t sequence_add(int32_t sequence, int32_t n) {
     if (sequence > INT32_MAX - n) return n - (INT32_MAX - sequence) - 1;
     return sequence + n;

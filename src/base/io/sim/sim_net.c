@@ -48,7 +48,7 @@ struct end {
     int boot, tries;
     uint8_t *in;
     size_t in_from, in_to, in_cap;
-    bool connected, fin_in, fin_out, reset;
+    bool connected, fin_in, reset;
     struct piece *out, **out_last;
     size_t flying; /* bytes sent that have not arrived */
     int64_t last_at;

@@ -6,21 +6,13 @@
 
 #include "node/cluster/image/image.h"
 #include "node/replica/replica.h"
-#include "node/replica/replicas.h"
 #include "node/server/network/request.h"
 #include "node/server/node.h"
-#include "node/server/partitions/partitions.h"
-
-static struct replica *find(struct node *n, const struct uuid *id, struct kstr topic, int32_t partition) {
-    enum replica_missing why;
-    if (id) return replicas_find_by_id(n->partitions->replicas, id, partition, &why);
-    return topic.len > 0 ? replicas_find(n->partitions->replicas, topic.s, (size_t)topic.len, partition, &why)
-                         : NULL;
-}
+#include "node/server/partitions/lookup.h"
 
 void current_leader(struct request *r, const struct uuid *id, struct kstr topic, int32_t partition,
                     int32_t *leader, int32_t *epoch) {
-    struct replica *p = find(r->node, id, topic, partition);
+    struct replica *p = lookup_to_count(r->node, id, topic, partition);
     *leader = *epoch = -1;
     if (p && !replica_recovers(p)) {        /* it knows of a change a moment before everyone does */
         *leader = replica_led_by(p, epoch); /* the burst may hold its lock, or another's */

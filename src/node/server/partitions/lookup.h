@@ -22,8 +22,8 @@ struct replica *lookup_by_name(struct node *n, struct kstr topic, int32_t partit
 struct replica *lookup_by_id(struct node *n, const struct uuid *id, int32_t partition, int16_t *error);
 /* Does the metadata place a replica of the partition on this node? By id if that is not NULL. */
 bool lookup_is_ours(struct node *n, const struct uuid *id, struct kstr topic, int32_t partition);
-/* For its counters only, because its log may not be ready: by the id, or without one by the name. NULL: it is
- * not here. */
+/* Only for its counters and its leader, because its log may not be ready: by the id, or without one by the
+ * name. NULL: it is not here. */
 struct replica *lookup_to_count(struct node *n, const struct uuid *id, struct kstr topic, int32_t partition);
 /* The name of the topic with that id, if this node has that partition of it; valid until the end of the
  * burst. Unlike the metadata, this takes no reference that other loops take too. */

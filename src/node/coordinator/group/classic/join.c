@@ -13,7 +13,6 @@
 
 enum { NEEDS_MEMBER_ID_VERSION = 4, SKIP_ASSIGNMENT_VERSION = 9 };
 enum { NEW_MEMBER_TIMEOUT_MS = 5 * 60 * 1000 };
-enum { MEMBER_ID_SUFFIX = 1 + 36 }; /* "-" and a UUID */
 
 static void reply_error(struct group_shard *s, const struct group_event *e, int16_t error,
                         struct kstr member_id) {
