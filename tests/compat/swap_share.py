@@ -47,7 +47,7 @@ def there(peer):
 def part(answer):
     found = answer["results"][0]["partitions"][0]
     check(found["errorCode"] == 0, f"{found}")
-    return {k: v for k, v in found.items() if k != "leaderEpoch"}
+    return {k: v for k, v in found.items() if k not in ("leaderEpoch", "logPosition")}  # only ottla has the second
 
 
 def held(answer):
