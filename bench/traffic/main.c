@@ -5,7 +5,7 @@
  *           [-b batch.size] [-l linger.ms] [-k] [-X NAME=VALUE]...
  *
  * -k spreads the records as keys would. -X takes a client's settings for TLS. The topic must exist, and
- * nobody else may write to it. It prints "ready", and then answers each line of its input with a line of JSON:
+ * nobody else may write to it. It prints "ready", and answers each line of its input with a line of JSON:
  *
  *   rate N    From now on N records a second are due. The figures start again.
  *   status    How far the groups are behind the records that are due.

@@ -94,8 +94,8 @@ def invented_words(path: str, text: str) -> Iterator[Problem]:
 
 def awkward_wording(path: str, text: str) -> Iterator[Problem]:
     for pattern, advice in SOURCE_WORDING:
-        for found in pattern.finditer(text):
-            yield Problem(path, text.count("\n", 0, found.start()) + 1, advice)
+        for match in pattern.finditer(text):
+            yield Problem(path, text.count("\n", 0, match.start()) + 1, advice)
 
     for comment in COMMENT.finditer(text):
         for pattern, advice in COMMENT_WORDING if comment[1] else ():

@@ -16,9 +16,9 @@
 
 enum { TEXT_OID = 25, TEXT_ARRAY_OID = 1009, BINARY_FORMAT = 1, STATEMENT_BYTES_MAX = 16 << 20 };
 
-/* ---- child tables ----
- *
- * A table that inherits from ours is usually another table's copy, and its rows must stay. But before
+/* ---- child tables ---- */
+
+/* A table that inherits from ours is usually another table's copy, and its rows must stay. But before
  * PostgreSQL had partitions, a trigger or a rule moved each new row into such a child. The catalog does not
  * show what a trigger does, so the user has to decide as soon as it makes a difference. */
 
