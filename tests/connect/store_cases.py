@@ -68,9 +68,11 @@ class Story:
         self.kept["statuses while running"] = self.statuses()
 
         [letter] = self.connect.wait_records("dead", 1)
-        equal(letter["timestamp"], self.connect.records("lines")[2]["timestamp"], "the dead letter's timestamp")
-        wordings = ("__connect.errors.exception.message", "__connect.errors.exception.stacktrace")
-        headers = [[name, bool(value) if name in wordings else value] for name, value in letter["headers"].items()]
+        broken = self.connect.records("lines")[2]  # its offset is higher if the source had to abort a transaction
+        equal(letter["timestamp"], broken["timestamp"], "the dead letter's timestamp")
+        equal(letter["headers"]["__connect.errors.offset"], str(broken["offset"]), "the offset in the dead letter")
+        varying = ("__connect.errors.offset", "__connect.errors.exception.message", "__connect.errors.exception.stacktrace")
+        headers = [[name, bool(value) if name in varying else value] for name, value in letter["headers"].items()]
         self.kept["dead letter"] = [letter["key"], letter["value"], headers]
 
     def manage_source(self):
