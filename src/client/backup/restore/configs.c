@@ -272,7 +272,11 @@ int restore_configs_choose(struct backup *backup, struct plan *plan) {
     take_settings(backup, plan);
     pin_defaults(backup, plan);
     warn_of_renamed_subjects(backup, plan);
-    return fit_tiering(backup, plan);
+    int status = fit_tiering(backup, plan);
+
+    point_each (topic, &plan->topics)
+        for (int i = 0; i < topic->logs_n; i++) topic->logs[i].is_tiered = has_word(topic, TIERED, "true");
+    return status;
 }
 
 /* ---- retention ---- */

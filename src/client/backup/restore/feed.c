@@ -125,13 +125,23 @@ static void feed_markers(struct backup_worker *worker, void *arg, int index) {
     }
 }
 
+/* Once the restore has ended, local retention keeps what is on the disk, and a full disk would stay full. So
+ * the leader holds an empty feed back until its disk has room, or all of the log is uploaded. */
+static void await_room(struct backup_worker *worker, void *arg, int index) {
+    struct plan_log *log = &((struct plan_log *)arg)[index];
+    if (log->is_tiered && log->pieces.n) send_batches(worker, log, NULL, 0, log->fed_end, (struct kbytes){0});
+    worker->backup->done++;
+}
+
 int feed_records(struct backup *backup, const struct plan *plan) {
     int status =
         backup_run_tasks(backup, "restoring", plan->logs_n, feed_empty_log, plan->logs, plan->logs_n);
     if (!status) status = plan_run_pieces(backup, plan, "restoring", feed_piece, NULL);
-    return status
-               ? status
-               : backup_run_tasks(backup, "finishing", plan->logs_n, feed_markers, plan->logs, plan->logs_n);
+    if (!status)
+        status = backup_run_tasks(backup, "finishing", plan->logs_n, feed_markers, plan->logs, plan->logs_n);
+    if (!status)
+        status = backup_run_tasks(backup, "finishing", plan->logs_n, await_room, plan->logs, plan->logs_n);
+    return status;
 }
 
 /* A leader that knows the epoch of the new era also knows that the topic is no mirror any more. */

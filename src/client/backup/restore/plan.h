@@ -43,6 +43,7 @@ struct plan_log {
     struct time_cut cut; /* the cut by time among the batches that only `next` has */
     int64_t start, end;
     int32_t last_epoch, leader_epoch; /* the epoch of the last batch; the highest that a client may know */
+    bool is_tiered;                   /* in the target */
     VEC(struct plan_piece) pieces;
     VEC(struct txn_marker) markers; /* commit markers, which are appended from `end` on (torn.h) */
     /* The worker that feeds the next piece owns the following. */

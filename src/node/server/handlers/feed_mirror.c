@@ -7,7 +7,8 @@
  * and its followers have the log start.
  *
  * A tiered partition answers THROTTLING_QUOTA_EXCEEDED while too many of its closed segments are still on the
- * disk. The restore then waits, and repeats the request. */
+ * disk. The restore then waits, and repeats the request. On a disk that is nearly full, a request without
+ * records waits for the active segment too. */
 #include "node/server/handlers/handlers.h"
 
 #include "api/feed_mirror.h"
@@ -93,23 +94,24 @@ static void await_replicas(struct feeding *feeding, struct replica *p, struct fe
 
 /* With the log's lock held. Segments within an open transaction do not count: they cannot be uploaded before
  * its marker has been fed. */
-static int64_t upload_backlog(const struct log *log) {
+static int64_t upload_backlog(const struct log *log, bool counts_active) {
     struct local_segment segment;
     int64_t bytes = 0, stable = log_last_stable_offset(log);
     for (int64_t at = log_local_start_offset(log); log_local_segment(log, at, &segment); at = segment.end) {
-        if (segment.active || segment.end > stable) break;
+        if ((segment.active && !counts_active) || segment.end > stable) break;
         bytes += segment.size;
+        if (segment.active) break;
     }
     return bytes;
 }
 
 /* With the log's lock held, and the log open. Also starts a round of tiering if there is work for it. */
-static bool hold_for_uploads(struct replica *p) {
+static bool hold_for_uploads(struct replica *p, bool has_records) {
     const struct log_config *config = log_config(p->log);
     if (!config->remote_storage || config->remote_copy_disable) return false;
 
-    int64_t backlog = upload_backlog(p->log);
     bool lacks_room = logdir_is_nearly_full(log_dir(p->log));
+    int64_t backlog = upload_backlog(p->log, lacks_room && !has_records);
     if (backlog || lacks_room) p->store.wants_job = true;
 
     if (lacks_room) return backlog > 0;
@@ -134,7 +136,7 @@ static int16_t append(struct feeding *feeding, struct replica *p,
                                .len = in->records.len > 0 ? (size_t)in->records.len : 0,
                                .history = in->history};
     int err = mirror_position(p, now_ms, &position);
-    if (!err && hold_for_uploads(p))
+    if (!err && hold_for_uploads(p, feed.len > 0))
         return refuse(slot, KERR_THROTTLING_QUOTA_EXCEEDED, "earlier segments wait for their upload");
     if (!err) err = mirror_append(p, &feed, now_ms, &fed);
     if (!err) feeding->start_moved |= log_start_offset(p->log) != position.start;
