@@ -56,7 +56,9 @@ def an_archive_that_is_larger_than_the_disk():
 
 @case(seconds=600, needs=())
 def followers_free_their_disks_too_and_old_points_can_be_tiered():
-    with cluster() as source, tiering_cluster(2) as target, folder_backup() as backup:
+    """Slow uploads make the restore outlast several rounds of the follower, which deletes only while the topic is being restored."""
+    slow = {"remote.log.manager.copy.max.bytes.per.second": 2 * MIB}
+    with cluster() as source, tiering_cluster(2, **slow) as target, folder_backup() as backup:
         source.create("archive", segment_bytes=MIB)
         source.create("users", cleanup_policy="compact")
         fill(source, "archive", 40)
