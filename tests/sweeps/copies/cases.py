@@ -1,13 +1,15 @@
-"""The proof that the sweep's judge can fail."""
+"""The proof that the sweep's judge can fail, and a race that few of its seeds meet."""
 
 import contextlib
 import copy
 import dataclasses
 import tempfile
 
+from lib.backups import Cluster, folder_backup
 from lib.case import case, equal, main
 from sweeps.copies.batches import Record
-from sweeps.copies.dump import ACL, COMMIT, SCHEMAS, Dump, dump
+from sweeps.copies.dump import ACL, COMMIT, SCHEMAS, Dump, dump, read_share_positions
+from sweeps.copies.groups import move_share_group
 from sweeps.copies.history import now_ms
 from sweeps.copies.judge import Claim, Moment, judge
 from sweeps.copies.past import Transaction
@@ -103,6 +105,32 @@ def the_judge_finds_wrong_answers():
     equal(symptoms(some_topics, without_schemas), {"a value's schema is missing"}, "the differences without the schemas")
     earlier = dataclasses.replace(claim, until=Moment(first, log_of(truth, COMPACTED).records[3].time - 1))
     equal(symptoms(earlier, truth), {"records from after --until are there"}, "the differences at an earlier time")
+
+
+@case(seconds=300, needs=())
+def a_new_topic_does_not_get_the_share_positions_of_its_predecessor():
+    """The topic is created again just after the backup has read the share group's position."""
+    with tempfile.TemporaryDirectory(prefix="sweep-ottla-") as folder, contextlib.ExitStack() as stack:
+        world = World(Trial(Dice(1), folder), stack, set())
+        site, target, backup = world.start_site("main"), world.start_site("target"), stack.enter_context(folder_backup())
+        source = Cluster(site.address)
+
+        def create_topics(*names):
+            for name in names:
+                source.create(name)
+                source.produce(name, b"1", b"2", b"3")
+
+        def create_again():
+            source.delete("jobs")
+            create_topics("jobs")
+
+        create_topics("jobs", "kept")
+        for name in "jobs", "kept":
+            move_share_group(site, "workers", (name, 0), 2)
+        with site.gate.interrupting("DescribeConfigs", 0, create_again):
+            backup.run("create", "-b", site.gate.address)
+        backup.run("restore", "-b", target.address)
+        equal({place: offset for place, (offset, _) in read_share_positions(target, "workers").items() if offset >= 0}, {("kept", 0): 2}, "positions")
 
 
 if __name__ == "__main__":

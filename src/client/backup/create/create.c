@@ -1,6 +1,7 @@
 /* A run: leave a marker, read the last point, survey the cluster and save the records (in rounds, see
  * save.h), and write the new point. Nothing counts before that last step. */
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/time/date.h"
 #include "client/admin/read_only.h"
 #include "client/backup/create/offline.h"
@@ -125,30 +126,49 @@ static int check_against_base(struct creation *creation) {
     return report_missing_topics(backup, &creation->options->selection, base, point);
 }
 
-/* *digest changes with the names, the ids and the partition counts of the selected topics. */
-static int digest_topics(struct backup *backup, const struct backup_selection *selection, uint64_t *digest) {
+struct listed_topic {
+    char *name;
+    uint64_t hash; /* changes with its name, its id and its partition count */
+};
+struct listed_topics {
+    VEC_OF(struct listed_topic);
+};
+
+static int list_topics(struct backup *backup, struct listed_topics *topics) {
     struct admin *admin = &backup->main.admin;
     struct metadata_response response;
     if (admin_metadata(admin, NULL, 0, &response)) return BACKUP_FAILED;
 
-    *digest = 0;
     for (typeof(response.topics) topic = response.topics; topic < response.topics + response.topics_n;
          topic++) {
-        const char *name = admin_cstr(admin, topic->name);
+        char *name = xstrdup(admin_cstr(admin, topic->name));
         uint64_t seed = hash_bytes(&topic->topic_id, sizeof topic->topic_id, (uint64_t)topic->partitions_n);
+        vec_push(topics, (struct listed_topic){name, hash_bytes(name, strlen(name), seed)});
+    }
+    arena_reset(&admin->arena);
+    return 0;
+}
 
-        if (backup_selects(selection, name))
-            *digest += hash_bytes(name, strlen(name), seed);
-        else if (!strcmp(name, BACKUP_SCHEMAS_TOPIC) && !(selection->without & BACKUP_SCHEMAS) &&
-                 !point_names_have(&selection->offline, name))
+static void free_topics(struct listed_topics *topics) {
+    vec_each (topic, topics) free(topic->name);
+    vec_free(topics);
+}
+
+static uint64_t digest_topics(struct backup *backup, const struct backup_selection *selection,
+                              struct listed_topics *topics) {
+    uint64_t digest = 0;
+    vec_each (topic, topics) {
+        if (backup_selects(selection, topic->name))
+            digest += topic->hash;
+        else if (!strcmp(topic->name, BACKUP_SCHEMAS_TOPIC) && !(selection->without & BACKUP_SCHEMAS) &&
+                 !point_names_have(&selection->offline, topic->name))
             backup_warn(
                 backup,
                 "--topics leaves out %s, without which records that have a schema cannot be decoded: add "
                 "it to --topics, or confirm this with `--without schemas`",
-                name);
+                topic->name);
     }
-    arena_reset(&admin->arena);
-    return 0;
+    return digest;
 }
 
 /* *digest changes with the running brokers and the coordinators. A survey may fail because of such a change,
@@ -203,12 +223,22 @@ static int survey_once(struct creation *creation, bool is_last, bool *is_outdate
     point_init(&creation->point);
     creation->leaders.n = 0;
 
-    uint64_t before, after, coordinators_before, coordinators_after;
+    uint64_t coordinators_before, coordinators_after;
     if (digest_coordinators(backup, &coordinators_before)) return BACKUP_FAILED;
-    if (read_services_and_outage(creation)) return BACKUP_FAILED;
-    if (digest_topics(backup, selection, &before)) return BACKUP_FAILED;
-    int status = survey_cluster(backup, selection, &creation->base, &creation->point, &creation->leaders);
-    if (digest_topics(backup, selection, &after)) return BACKUP_FAILED;
+
+    /* The services have positions in topics, which they know only by name. So the topics are listed first,
+     * although the services have yet to decide which ones count. */
+    struct listed_topics topics = {0};
+    int status = list_topics(backup, &topics);
+    if (!status) status = read_services_and_outage(creation);
+    uint64_t before = status ? 0 : digest_topics(backup, selection, &topics);
+    free_topics(&topics);
+    if (status) return BACKUP_FAILED;
+
+    status = survey_cluster(backup, selection, &creation->base, &creation->point, &creation->leaders);
+    if (list_topics(backup, &topics)) return BACKUP_FAILED;
+    uint64_t after = digest_topics(backup, selection, &topics);
+    free_topics(&topics);
     if (digest_coordinators(backup, &coordinators_after)) return BACKUP_FAILED;
 
     bool have_moved = coordinators_after != coordinators_before;
