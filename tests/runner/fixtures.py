@@ -69,7 +69,8 @@ class Fixtures:
         return self.setup(name)
 
     def start(self, name, kind):
-        return self.begin(name, Broker(kind, extra=NO_RETENTION))
+        # A shared broker outlives the ten minutes after which it would delete some case's empty group.
+        return self.begin(name, Broker(kind, extra={**NO_RETENTION, "offsets.retention.check.interval.ms": 24 * 3600 * 1000}))
 
     def begin(self, name, server):
         if name in self.brokers:
