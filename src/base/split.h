@@ -23,9 +23,9 @@ static inline struct kstr kstr_trim(struct kstr text) {
 
 /* Without these characters at both ends. */
 static inline struct kstr kstr_strip(struct kstr text, const char *characters) {
-    size_t n = strlen(characters);
-    for (; text.len > 0 && memchr(characters, text.s[0], n); text.len--) text.s++;
-    while (text.len > 0 && memchr(characters, text.s[text.len - 1], n)) text.len--;
+    /* strchr would find a NUL in any string. */
+    for (; text.len > 0 && text.s[0] && strchr(characters, text.s[0]); text.len--) text.s++;
+    while (text.len > 0 && text.s[text.len - 1] && strchr(characters, text.s[text.len - 1])) text.len--;
     return text;
 }
 
