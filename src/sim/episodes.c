@@ -150,6 +150,7 @@ static bool has_leaders(struct cluster *c) {
     for (int t = 0; t < WATCH_TOPICS; t++)
         for (int32_t i = 0; i < HISTORY_PARTITIONS; i++) {
             const struct partition *p = cluster_partition(c, watch_topics[t], i);
+            if (p && p->leader < 0 && p->adding_n) continue;
             if (p && (p->leader < 0 || !cluster_has_in_isr(c, watch_topics[t], i, p->leader - 1)))
                 return false;
         }

@@ -16,7 +16,8 @@
  *  F3. A lookup by time has the same answer on all replicas.
  *  F4. Each replica in sync has the last committed value of each key of a compacted topic, no deleted key,
  *      and no aborted value. No transaction that has ended holds its last stable offset back.
- *  F5. If all nodes end at once, and one stays down, every partition has a leader within seconds. */
+ *  F5. If all nodes end at once, and one stays down, every partition has a leader within seconds. One that
+ *      is gaining a replica may wait: that replica counts among the replicas of R-163, but has no records. */
 #ifndef OTTLA_SIM_EPISODES_H
 #define OTTLA_SIM_EPISODES_H
 
