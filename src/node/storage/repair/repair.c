@@ -684,6 +684,14 @@ static int put_lost_aside(const struct repair *r, int64_t now_ms) {
     return err;
 }
 
+/* With the lock. The repaired records may supersede ones that are still here, as in an older version of the
+ * file. The cleaner must see their keys again, or it would drop a tombstone and keep the deleted value. */
+static void mark_as_dirty(struct log *l, int64_t from) {
+    if (!l->config->cleanup_compact || l->clean_point <= from) return;
+    logdir_set_clean_point(l, from > l->start ? from : l->start);
+    l->dir->stale = true;
+}
+
 int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     struct log *l = r->log;
     if ((!r->batches.len && !is_last_piece(r)) || !strbuf_ok(&r->batches)) return OE_AGAIN;
@@ -692,6 +700,7 @@ int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     log_lock(l);
     log_keep_lock(l, KEEP_TO_REPAIR);
     int err = find_range(r) < 0 || put_lost_aside(r, now_ms) ? OE_AGAIN : write_piece(r, now_ms);
+    if (!err && r->has_records) mark_as_dirty(l, r->first);
     if (!err) log_check(l);
     log_unlock(l);
     if (!err) err = sync_piece(r);

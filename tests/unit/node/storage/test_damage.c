@@ -18,6 +18,7 @@
 #include "kafka/record/control.h"
 #include "node/storage/repair/aside.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/log_internal.h"
 #include "node/storage/repair/verify.h"
 #include "ticking.h"
 
@@ -569,6 +570,29 @@ static void a_raised_offset_of_an_old_message_does_not_condemn_the_next(void **s
     copy_repair(c, NULL);
     assert_string_equal(copy_losses(c), "2-2");
     copy_destroy(c);
+}
+
+/* They may supersede records that the cleaner has not removed here. */
+static void repaired_records_are_cleaned_again(void **state) {
+    struct copy *intact = filled(), *c = filled();
+    copy_stop(c, STOP_CLEAN);
+    flip(c, SEGMENT + 1, BATCH_HEADER + 5, 0);
+    c->config.cleanup_compact = true;
+    copy_start(c);
+    log_lock(c->l);
+    logdir_set_clean_point(c->l, 2 * SEGMENT);
+    log_unlock(c->l);
+
+    assert_int_equal(log_verify_from(c->l, 0), 0);
+    copy_repair(c, intact);
+    assert_string_equal(copy_read(c), ALL);
+    assert_int_equal(c->l->clean_point, SEGMENT + 1);
+
+    copy_stop(c, STOP_CLEAN);
+    copy_start(c);
+    assert_int_equal(c->l->clean_point, SEGMENT + 1);
+    copy_destroy(c);
+    copy_destroy(intact);
 }
 
 /* Its topic was compacted once. The gap came from the leader, and lies between two segments. */
@@ -1162,6 +1186,7 @@ int main(void) {
         cmocka_unit_test(a_repaired_record_does_not_make_its_transaction_look_ended),
         cmocka_unit_test(an_interrupted_recovery_forgets_no_abort),
         cmocka_unit_test(an_epoch_below_the_log_start_is_not_believed),
+        cmocka_unit_test(repaired_records_are_cleaned_again),
         cmocka_unit_test(a_damaged_marker_does_not_join_two_transactions),
         cmocka_unit_test(a_destroyed_marker_is_written_again),
         cmocka_unit_test(the_last_transaction_stays_committed_without_its_marker),
