@@ -109,6 +109,20 @@ static void end_copy(const struct route *w, struct move *v) {
     v->future = NULL;
 }
 
+/* The log is opened anew from the copy. That can raise its last stable offset, so readers look again. */
+static void finish_move(struct route *w, bool eager, int64_t now) {
+    struct move *v = w->first;
+    struct log *l = v->replica->log;
+    w->result = log_move_finish(l, v->future, eager, now);
+    w->done = !w->result;
+    if (!w->done) return;
+
+    v->future = NULL; /* here, because a stop does not deliver the result any more */
+    log_lock(l);
+    replica_wake(v->replica);
+    log_unlock(l);
+}
+
 static void copy_some(struct route *w) {
     struct move *v = w->first;
     int64_t now = clock_wall_ms();
@@ -116,10 +130,8 @@ static void copy_some(struct route *w) {
     w->waits = !v->future || replica_recovers(v->replica);
     if (w->waits) return;
     if (log_is_offline(l)) {
-        w->result = log_move_finish(l, v->future, false, now);
+        finish_move(w, false, now);
         if (w->result == OE_AGAIN) w->result = OE_OFFLINE;
-        w->done = !w->result;
-        if (w->done) v->future = NULL;
         return;
     }
     log_lock(l);
@@ -127,9 +139,7 @@ static void copy_some(struct route *w) {
     log_unlock(l);
     if (!w->result) w->result = log_move_some(l, v->future, SLICE, w->codec, now, &w->moved);
     if (w->result || w->moved || !w->may_finish) return;
-    w->result = log_move_finish(l, v->future, v->tries > EAGER_AFTER, now);
-    w->done = !w->result;
-    if (w->done) v->future = NULL; /* here, because a stop does not deliver the result any more */
+    finish_move(w, v->tries > EAGER_AFTER, now);
     if (w->result == OE_AGAIN) w->result = 0;
 }
 
