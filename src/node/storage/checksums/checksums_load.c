@@ -76,8 +76,12 @@ void checksums_take_offsets(struct log *l, const struct checksum_file *file) {
         l->start = offsets->start;
         l->start_inside = true;
     }
-    if (offsets->clean_point > l->clean_point) logdir_set_clean_point(l, offsets->clean_point);
     if (offsets->recovery_point > l->recovery_point) l->recovery_point = offsets->recovery_point;
+
+    /* A repair lowers the clean point, and saves it only here. Without compaction the higher one stays,
+     * because it is then all that explains the gaps below it. */
+    bool may_fall = l->config->cleanup_compact && offsets->clean_point >= 0;
+    if (offsets->clean_point > l->clean_point || may_fall) logdir_set_clean_point(l, offsets->clean_point);
 
     l->unchecked_end = offsets->unchecked_end;
     if (log_needs_check(l)) logdir_tell_damage(l->dir);

@@ -636,6 +636,14 @@ static int leave_journal(struct log *l, struct segment *s) {
     return err ? err : journal_forget(l, s->base, log_segment_end(l, s));
 }
 
+/* The repaired records may supersede ones that are still here, as in an older version of the file.
+ * The cleaner must see their keys again, or it would drop a tombstone and keep the deleted value. */
+static void mark_as_dirty(struct log *l, int64_t from) {
+    if (!l->config->cleanup_compact || l->clean_point <= from) return;
+    logdir_set_clean_point(l, from > l->start ? from : l->start);
+    l->dir->stale = true;
+}
+
 static int write_piece(struct repair *r, int64_t now_ms) {
     struct log *l = r->log;
     int index = find_range(r);
@@ -647,9 +655,10 @@ static int write_piece(struct repair *r, int64_t now_ms) {
     if (!err && repair_loses_uncommitted(r)) err = damage_make_incomplete(l, r->range.segment);
     if (err) return err;
 
-    /* segment_begin_repair saves that. Of bytes that are missing, nobody knows the size. */
+    /* segment_begin_repair saves both. Of bytes that are missing, nobody knows the size. */
     bool may_differ = r->batches.len + bytes_left(r) != r->range.size || !r->range.size;
     if (r->compacted && r->has_copy && may_differ && r->next > l->unchecked_end) l->unchecked_end = r->next;
+    if (r->has_records) mark_as_dirty(l, r->first);
 
     struct segment *s = log_floor(l, r->range.segment);
     if ((err = leave_journal(l, s)) || (err = segment_begin_repair(l, s, &r->range))) return err;
@@ -684,14 +693,6 @@ static int put_lost_aside(const struct repair *r, int64_t now_ms) {
     return err;
 }
 
-/* With the lock. The repaired records may supersede ones that are still here, as in an older version of the
- * file. The cleaner must see their keys again, or it would drop a tombstone and keep the deleted value. */
-static void mark_as_dirty(struct log *l, int64_t from) {
-    if (!l->config->cleanup_compact || l->clean_point <= from) return;
-    logdir_set_clean_point(l, from > l->start ? from : l->start);
-    l->dir->stale = true;
-}
-
 int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     struct log *l = r->log;
     if ((!r->batches.len && !is_last_piece(r)) || !strbuf_ok(&r->batches)) return OE_AGAIN;
@@ -700,7 +701,6 @@ int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     log_lock(l);
     log_keep_lock(l, KEEP_TO_REPAIR);
     int err = find_range(r) < 0 || put_lost_aside(r, now_ms) ? OE_AGAIN : write_piece(r, now_ms);
-    if (!err && r->has_records) mark_as_dirty(l, r->first);
     if (!err) log_check(l);
     log_unlock(l);
     if (!err) err = sync_piece(r);

@@ -574,24 +574,28 @@ static void a_raised_offset_of_an_old_message_does_not_condemn_the_next(void **s
 
 /* They may supersede records that the cleaner has not removed here. */
 static void repaired_records_are_cleaned_again(void **state) {
-    struct copy *intact = filled(), *c = filled();
-    copy_stop(c, STOP_CLEAN);
-    flip(c, SEGMENT + 1, BATCH_HEADER + 5, 0);
-    c->config.cleanup_compact = true;
-    copy_start(c);
-    log_lock(c->l);
-    logdir_set_clean_point(c->l, 2 * SEGMENT);
-    log_unlock(c->l);
+    struct copy *intact = filled();
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
+        struct copy *c = filled();
+        log_lock(c->l);
+        logdir_set_clean_point(c->l, 2 * SEGMENT);
+        log_unlock(c->l);
+        copy_stop(c, STOP_CLEAN); /* so the manifest has that point */
+        flip(c, SEGMENT + 1, BATCH_HEADER + 5, 0);
+        c->config.cleanup_compact = true;
+        copy_start(c);
+        assert_int_equal(c->l->clean_point, 2 * SEGMENT);
 
-    assert_int_equal(log_verify_from(c->l, 0), 0);
-    copy_repair(c, intact);
-    assert_string_equal(copy_read(c), ALL);
-    assert_int_equal(c->l->clean_point, SEGMENT + 1);
+        assert_int_equal(log_verify_from(c->l, 0), 0);
+        copy_repair(c, intact);
+        assert_int_equal(c->l->clean_point, SEGMENT + 1);
 
-    copy_stop(c, STOP_CLEAN);
-    copy_start(c);
-    assert_int_equal(c->l->clean_point, SEGMENT + 1);
-    copy_destroy(c);
+        copy_stop(c, how);
+        copy_start(c);
+        assert_string_equal(copy_read(c), ALL);
+        assert_int_equal(c->l->clean_point, SEGMENT + 1);
+        copy_destroy(c);
+    }
     copy_destroy(intact);
 }
 
