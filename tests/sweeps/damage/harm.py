@@ -93,6 +93,23 @@ def flip_bit(path, data, dice, place, random, log_start):
     return f"bit {bit} of byte {position} of {len(data)} flips" + ("" if field == "any" else f" ({field})")
 
 
+def offsets_with_other_epoch(before, after):
+    """The offsets of the batches whose leader epoch differs between two versions of a segment."""
+    epoch, offsets = slice(12, 16), []
+    for position, (fields, raw) in zip(batch_positions(before), records.headers_of(before)):
+        if raw[epoch] != after[position:][epoch]:
+            offsets += range(fields["baseOffset"], fields["baseOffset"] + fields["lastOffsetDelta"] + 1)
+    return offsets
+
+
+def recovery_point(folder):
+    """What the checkpoint file says of the log in this folder. 0 if it says nothing."""
+    checkpoint = folder.parent / "recovery-point-offset-checkpoint"
+    text = checkpoint.read_text(errors="replace") if checkpoint.exists() else ""
+    found = re.search(rf"^{re.escape(topic_of(folder))} 0 (\d+)$", text, re.MULTILINE)
+    return int(found[1]) if found else 0
+
+
 def zero_block(path, data, random):
     size = random.choice([16, 512, 4096])
     position = random.randrange(len(data)) // size * size
@@ -169,11 +186,11 @@ def hide_write(path, before, read_back):
 
 class Harm:
     """Damages the files of one node. older: earlier copies of its `disks`. logs: what clients were told, by topic.
-    places and kinds: of what was damaged."""
+    places and kinds: of what was damaged. unproven_epochs: the logs and offsets beyond a recovery point whose epoch has flipped."""
 
     def __init__(self, trial, node, older, logs):
         self.trial, self.dice, self.node, self.older, self.logs = trial, trial.dice, node, older, logs
-        self.places, self.kinds = set(), set()
+        self.places, self.kinds, self.unproven_epochs = set(), set(), []
 
     def strike(self, name="first"):
         """One file; or one kind of file in each partition; or another kind in each. Each partition has two intact replicas still,
@@ -214,9 +231,12 @@ class Harm:
         if path.is_dir():
             return harm_folder(path, harm, older)
 
-        before = path.stat()
+        before, data = path.stat(), path.read_bytes()
         log = self.logs.get(topic_of(path.parent))
         text = harm_file(path, harm, older, self.dice, draw, log.start if log else 0)
+        if text and log and harm == "flip" and path.suffix == ".log":
+            point = recovery_point(path.parent)
+            self.unproven_epochs += [(log, at) for at in offsets_with_other_epoch(data, path.read_bytes()) if at >= point]
         if text and harm in ("flip", "zero"):
             hide_write(path, before, read_back=self.dice.stream(f"read {draw}").random() < 0.5)
         return text

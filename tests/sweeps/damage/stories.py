@@ -128,6 +128,12 @@ def damage(stage):
         harm.strike()
     stage.judge.suspects = {(victim, name) for name in stage.logs if harm.places & {name, "top"}}
 
+    # After a power cut, a batch beyond the recovery point is the only source for its epoch (src/node/storage/README.md). If all nodes
+    # have lost power, the victim may win the election with a flipped one. The batch's records must still be there.
+    if halts_all and how == "cut" and not stage.is_flushed:
+        for log, offset in harm.unproven_epochs:
+            log.epochs.pop(offset, None)
+
     # Nothing shows that a whole directory is old. Together with a voter that is behind, it would be a majority for old metadata.
     waits = [behind] if behind and "top/" in harm.kinds else []
     # A node that was the last to halt, or any node after a power cut without flushes, may have records that the others lack.
