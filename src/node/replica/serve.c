@@ -12,6 +12,7 @@
 #include "node/replica/internal.h"
 #include "node/replica/role.h"
 #include "node/replica/unclean.h"
+#include "node/storage/repair/damage.h"
 
 static int16_t error_of(int err) {
     switch (err) {
@@ -101,6 +102,16 @@ static int16_t serve_comparison(struct replica *p, const struct serve_request *q
     return error_of(replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice));
 }
 
+static int read_records(struct replica *p, const struct serve_request *q, struct serve_answer *a) {
+    int64_t offset = q->from.offset, end = log_end_offset(p->log);
+    if (q->caller_verifies) {
+        int err = log_read_verified(p->log, offset, q->max_bytes, end, q->min_one, NULL, &a->slice);
+        a->unverified = err == OE_UNVERIFIED;
+        if (!err || a->unverified) return 0;
+    }
+    return replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice);
+}
+
 static int16_t serve_partition(struct replica *p, const struct serve_request *q, struct serve_answer *a) {
     struct log *log = p->log;
     int16_t error = replica_check_leader(p, q->leader_epoch < 0 ? -1 : q->leader_epoch);
@@ -136,7 +147,7 @@ static int16_t serve_partition(struct replica *p, const struct serve_request *q,
     if (a->tells_purges && was_mirror && leading_counts_on(p, q->from.id)) a->purges.end = 0;
 
     int err = q->max_bytes || q->min_one ? add_history(p, q, a) : 0;
-    return error_of(err ? err : replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice));
+    return error_of(err ? err : read_records(p, q, a));
 }
 
 void serve_follower(struct replica *p, const struct serve_request *q, struct serve_answer *a) {

@@ -12,8 +12,9 @@ struct serve_request {
     uint64_t last_tag;
     struct arena *arena; /* for the history in the answer; NULL: the request's version has no room for one */
     uint32_t max_bytes;
-    bool min_one; /* one batch even if it is larger */
-    bool heard;   /* the leader has recorded `from` already: the same request is evaluated again */
+    bool min_one;         /* one batch even if it is larger */
+    bool heard;           /* the leader has recorded `from` already: the same request is evaluated again */
+    bool caller_verifies; /* old records are not verified under the lock: see `unverified` */
     int64_t wall_ms;
 };
 
@@ -24,6 +25,7 @@ struct serve_answer {
     int64_t diverging_end;
     bool more;              /* there are records at the offset */
     struct log_slice slice; /* the records to send */
+    bool unverified;        /* the slice is empty, because the records at its offset must be verified first */
     struct kbytes history;  /* for those records, if the follower lacks some of it */
     bool tells_purges;      /* the follower lacks records that a cleaner may have purged */
     struct purges purges;   /* as they were when the slice was read */

@@ -26,6 +26,7 @@
 #include "node/server/partitions/current_leader.h"
 #include "node/server/partitions/fetch/follower_session.h"
 #include "node/server/partitions/partitions.h"
+#include "node/storage/repair/damage.h"
 
 enum { FIRST_VERSION_WITH_LEADERS = 16, SHORT_WAIT_MS = 10, IDLE_TICKS = 8 };
 
@@ -46,6 +47,16 @@ struct follower_request {
 
 /* ---- reading ---- */
 
+static void serve_locked(struct followed *f, struct serve_request *request) {
+    request->heard = !f->asked;
+    replica_lock_to_read(f->replica);
+    serve_follower(f->replica, request, &f->found);
+    log_unlock(f->replica->log);
+
+    /* The follower's offset matched, so the leader has recorded it. Later reads must not do that again. */
+    if (!f->found.error && f->found.diverging_epoch < 0) f->asked = false;
+}
+
 static void read_replica(struct follower_request *q, struct followed *f, int64_t limit, bool min_one) {
     struct loop *loop = q->request->net->loop;
     struct serve_request request = {.from = {.id = q->session->broker,
@@ -59,15 +70,15 @@ static void read_replica(struct follower_request *q, struct followed *f, int64_t
                                     .arena = &q->request->arena,
                                     .max_bytes = limit > 0 ? (uint32_t)limit : 0,
                                     .min_one = min_one,
-                                    .heard = !f->asked,
+                                    .caller_verifies = true,
                                     .wall_ms = loop_wall(loop)};
+    serve_locked(f, &request);
+    if (f->found.error || !f->found.unverified) return;
 
-    replica_lock_to_read(f->replica);
-    serve_follower(f->replica, &request, &f->found);
-    log_unlock(f->replica->log);
-
-    /* The follower's offset matched, so the leader has recorded it. Later reads must not do that again. */
-    if (!f->found.error && f->found.diverging_epoch < 0) f->asked = false;
+    /* The follower is catching up. Verifying under the lock would hold up the partition's producers. */
+    log_verify_if_cached(f->replica->log, f->found.slice.offset, request.max_bytes);
+    request.caller_verifies = false;
+    serve_locked(f, &request);
 }
 
 /* The follower may have newer metadata than this node. When that arrives, waiting fetches read again. */
