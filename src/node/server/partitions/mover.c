@@ -109,7 +109,7 @@ static void end_copy(const struct route *w, struct move *v) {
     v->future = NULL;
 }
 
-/* The log is opened anew from the copy. That can raise its last stable offset, so readers look again. */
+/* The log is opened again from the copy. That can raise its last stable offset, so readers look again. */
 static void finish_move(struct route *w, bool eager, int64_t now) {
     struct move *v = w->first;
     struct log *l = v->replica->log;
