@@ -9,7 +9,7 @@ import signal
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 from lib import bound, certificates
@@ -38,7 +38,8 @@ class Load:
         self.wait_in_sync()
 
         command = [options.build / "bench" / "traffic", *self.access, "-t", TOPIC, "-n", str(partitions), "-s", str(RECORD_BYTES),
-                   "-l", str(options.linger_ms), "-b", str(options.batch_bytes), *(["-k"] if options.keys else [])]  # fmt: skip
+                   "-l", str(options.linger_ms), "-b", str(options.batch_bytes), "-c", str(options.producers), "-m", str(options.members),
+                   *(["-k"] if options.keys else [])]  # fmt: skip
         self.clients = bound.popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         check(self.clients.stdout.readline() == "ready\n", "the clients did not start")
 
@@ -167,8 +168,9 @@ class Load:
 
 
 @contextlib.contextmanager
-def running_load(system: str, partitions: int, options: argparse.Namespace) -> Iterator[Load]:
-    with tempfile.TemporaryDirectory(prefix="ottla-capacity-", dir=options.dir) as folder:
+def running_load(system: str, partitions: int, options: argparse.Namespace, prefix: Sequence[str] = ()) -> Iterator[Load]:
+    """prefix: words to put before each node's command."""
+    with tempfile.TemporaryDirectory(prefix="ottla-capacity-", dir=options.dir) as folder, contextlib.ExitStack() as stack:
         needed_gib = options.disk_gib * 1.6 + options.backlog_gib
         check(shutil.disk_usage(folder).free > needed_gib * 2**30, f"{folder} needs {needed_gib:.0f} GiB. Lower --disk-gib, or pass --dir")
 
@@ -180,7 +182,14 @@ def running_load(system: str, partitions: int, options: argparse.Namespace) -> I
             **dict(setting.split("=", 1) for setting in options.override),
         }
         authority = certificates.Authority(folder)
-        with Cluster(system, authority, settings, options.before, options.heap) as cluster:
+        cluster = Cluster(system, authority, settings, options.before, options.heap)
+        cluster.prefixes = {node.id: list(prefix) for node in cluster.all}
+        if options.memory_mib:
+            cluster.limit_memory(options.memory_mib, stack)
+        if options.delay_ms:
+            cluster.delay_replication(options.delay_ms, options.build / "bench" / "delay", stack)
+
+        with cluster:
             cluster.complete(seconds=300)
             with contextlib.closing(Load(cluster, authority, partitions, options)) as load:
                 yield load

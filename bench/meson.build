@@ -9,6 +9,10 @@ coordinate = executable('coordinate', ['coordinate.c', 'exchange.c', 'transactio
 # The clients of bench/capacity.
 traffic = executable('traffic', ['traffic/main.c', 'traffic/leaders.c', 'traffic/producer.c', 'traffic/consumer.c', 'exchange.c', 'target.c',
   'figures.c'], generated, include_directories: [inc, include_directories('..')], link_with: libottla, dependencies: deps)
+# A long line between its nodes.
+delay = executable('delay', 'delay.c', generated, include_directories: inc, link_with: libottla, dependencies: deps)
+# What bench/loops preloads into them.
+shared_module('lock_times', 'lock_times.c', name_prefix: '', override_options: ['b_sanitize=none'])
 # The planner of `ottla cluster balance`, for a large cluster.
 executable('balance', 'balance.c', generated, include_directories: inc, link_with: libottla, dependencies: deps)
 # A thousand simulated brokers and their controllers. ThreadSanitizer does not follow a switch of stacks.
@@ -20,4 +24,4 @@ endif
 test('load and floor', python, args: [files('test_bench.py'), load, floor], suite: 'bench', timeout: 120)
 test('coordinate', python, args: [files('test_coordinate.py'), coordinate, ottla], suite: 'bench', timeout: 120)
 test('load by TLS', python, args: [files('test_secured.py'), load, floor, ottla], suite: 'bench', timeout: 120)
-test('capacity', python, args: [files('test_capacity.py'), traffic, load, ottla], suite: 'bench', timeout: 600)
+test('capacity', python, args: [files('test_capacity.py'), traffic, load, ottla], depends: delay, suite: 'bench', timeout: 600)

@@ -23,3 +23,12 @@ def thread_times(pid: int) -> dict[int, tuple[str, float]]:
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has just ended
             threads[int(thread)] = read_name_and_time(f"/proc/{pid}/task/{thread}")
     return threads
+
+
+def thread_run_times(pid: int) -> dict[tuple[int, str], float]:
+    """Seconds by thread id and name. These are exact, whereas thread_times counts ticks of the clock."""
+    threads = {}
+    for thread, (name, _) in thread_times(pid).items():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{pid}/task/{thread}/schedstat", encoding="ascii") as f:
+            threads[thread, name] = int(f.read().split()[0]) / 1e9
+    return threads

@@ -16,7 +16,8 @@ from lib.case import check, equal  # noqa: E402
 from three_nodes import TOPIC  # noqa: E402
 
 OPTIONS = argparse.Namespace(build=Path(sys.argv[1]).resolve().parent.parent, dir=None, disk_gib=1, backlog_gib=0.01, linger_ms=5,
-                             batch_bytes=16384, keys=True, override=[], before=None, heap="1g")  # fmt: skip
+                             batch_bytes=16384, keys=True, override=[], before=None, heap="1g", producers=4, members=2, memory_mib=None,
+                             delay_ms=1)  # fmt: skip
 
 with running_load("ottla", 6, OPTIONS) as load:
     figures = load.ask("flood 3000")

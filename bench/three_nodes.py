@@ -1,6 +1,7 @@
 """Three nodes of ottla or of Apache Kafka on this machine, with TLS on every connection, and what they use."""
 
 import collections
+import contextlib
 import os
 import re
 import subprocess
@@ -8,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from lib import bound, certificates
-from lib.broker import ottla_binary, reference
+from lib.broker import free_port, ottla_binary, reference
 from lib.nodes import BOTH, Node, Nodes
 from processes import processor_time, thread_times
 
@@ -24,10 +25,11 @@ KAFKA_JVM = ["-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccup
 
 class Cluster(Nodes):
     """Starts the nodes as an operator would: without the tests' checks of memory, and with both of the JVM's compilers.
-    before: the program of the system "before"."""
+    before: the program of the system "before". prefixes: by node id, the words that come before its command."""
 
     def __init__(self, system: str, authority: certificates.Authority, settings: Result, before: str | None = None, heap: str = "1g"):
         self.system, self.before, self.heap = system, before, heap
+        self.prefixes: dict[int, list[str]] = collections.defaultdict(list)
         self.settings = {
             **authority.settings(authority.sign("/CN=broker")),
             "listener.security.protocol.map": "CONTROLLER:SSL,PLAINTEXT:SSL",
@@ -49,7 +51,35 @@ class Cluster(Nodes):
         else:
             command = [self.before if self.system == "before" else ottla_binary(), "server", node.properties]
         with open(node.log, "ab") as log:
-            node.process = bound.popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            node.process = bound.popen([*self.prefixes[node.id], *command], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def limit_memory(self, mib: int, stack: contextlib.ExitStack) -> None:
+        """Before the start: gives each node a cgroup, whose limit includes its page cache. `stack` removes them after the nodes' end."""
+        own = re.search(r"^\d+:memory:(.*)$", Path("/proc/self/cgroup").read_text(), re.MULTILINE)
+        for node in self.all:
+            if not own:  # with cgroup v2, only a group without processes may limit its children
+                scope = ["systemd-run", "--quiet", "--scope", *(["--user"] if os.getuid() else [])]
+                self.prefixes[node.id] += [*scope, f"--property=MemoryMax={mib}M", "--property=MemorySwapMax=0"]
+                continue
+
+            group = Path(f"/sys/fs/cgroup/memory{own[1]}", f"ottla-{os.getpid()}-{node.id}")
+            group.mkdir()
+            stack.callback(group.rmdir)
+            (group / "memory.limit_in_bytes").write_text(str(mib << 20))
+            self.prefixes[node.id] += ["sh", "-c", 'echo $$ > "$0" && exec "$@"', str(group / "cgroup.procs")]
+
+    def delay_replication(self, ms: float, program: Path, stack: contextlib.ExitStack) -> None:
+        """Before the start: brokers reach each other through bench/delay, with this delay in each direction. `stack` ends those."""
+        for node in self.all:
+            port = free_port()
+            line = stack.enter_context(bound.popen([program, str(round(ms * 1000)), str(port)], stdout=subprocess.PIPE, text=True))
+            stack.callback(line.kill)
+            direct = f"PLAINTEXT://{node.bootstrap},CONTROLLER://{node.controller}"
+            with open(node.properties, "a", encoding="utf-8") as properties:
+                print(f"listeners={direct},BROKERS://127.0.0.1:{port}",
+                      f"advertised.listeners={direct},BROKERS://127.0.0.1:{int(line.stdout.readline())}",
+                      "listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:SSL,BROKERS:SSL",
+                      "inter.broker.listener.name=BROKERS", sep="\n", file=properties)  # fmt: skip
 
     def __enter__(self) -> "Cluster":
         for node in self.all:
