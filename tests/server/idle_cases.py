@@ -1,9 +1,10 @@
-"""Followers with nothing to fetch (R-253, R-254). An idle fetch waits longer than any case does, so a case fails
-if something has to wait for the end of one."""
+"""Followers with nothing to fetch (R-253, R-254), or with nothing until their flush is over. An idle fetch waits longer
+than any case does, so a case fails if something has to wait for the end of one."""
 
 import select
 import time
 
+from dashboards_cases import observed, up, values
 from lib import wire
 from lib.case import case, check, equal, main, wait_for
 from lib.nodes import BOTH, Nodes
@@ -44,11 +45,11 @@ class Follower:
         self.send(offset=0)
         self.receive()
 
-    def send(self, offset=None):
+    def send(self, offset=None, **fields):
         named = [{"topicId": self.topic_id, "partitions": [{"fetchOffset": offset, "logStartOffset": 0, "partitionMaxBytes": 1000}]}]
         state = {"replicaId": self.broker, "replicaEpoch": -1}
         self.connection.send("Fetch", 15, replicaState=state, maxWaitMs=WAIT_MS, minBytes=1, sessionId=self.session,
-                             sessionEpoch=self.epoch, topics=[] if offset is None else named)  # fmt: skip
+                             sessionEpoch=self.epoch, topics=[] if offset is None else named, **fields)  # fmt: skip
 
     def receive(self):
         """The partitions that the answer names."""
@@ -110,6 +111,39 @@ def a_follower_does_not_sit_out_its_idle_fetch():
         one.ask("AlterPartitionReassignments", 0, topics=order)
         one.ask("ElectLeaders", 2, electionType=0, topicPartitions=[{"topic": "led-by-one", "partitions": [0]}])
         produce(two, "led-by-one")
+
+
+@case(needs=())
+def a_follower_hears_that_its_empty_session_has_ended():
+    """Otherwise its next fetch would fail with FETCH_SESSION_ID_NOT_FOUND."""
+    with Nodes(BOTH, "broker", **SETTINGS) as nodes:
+        nodes[2].freeze()
+        topic_id = create(nodes[1], "t", [1, 2])
+        wait_for(lambda: nodes[1].leads("t", [0]), "the leader")
+        follower = Follower(nodes, 2, topic_id, wakes=False)
+        check(follower.session, "there is no session")
+
+        follower.send(forgottenTopicsData=[{"topicId": topic_id, "partitions": [0]}])
+        follower.receive()
+        equal(follower.session, 0, "the session's id")
+
+
+@case(needs=())
+def a_flushed_write_costs_one_fetch():
+    writes = 20
+    cluster, ports = observed(BOTH, "broker", **{**SETTINGS, "replica_fetch_wait_max_ms": LONG})
+    with cluster as nodes:
+        create(nodes[1], "t", [2, 1], [{"name": "flush.messages", "value": "1"}])
+
+        def count(name, **labels):
+            return sum(values(up(ports[1:]), f"kafka_network_requestmetrics_{name}_total", request="Fetch", **labels))
+
+        produce(nodes[2], "t")
+        before = count("requests")
+        for _ in range(writes):
+            produce(nodes[2], "t")
+        equal(count("errors", error="FETCH_SESSION_ID_NOT_FOUND"), 0, "lost sessions")
+        equal(count("requests") - before, writes, "fetches")
 
 
 if __name__ == "__main__":

@@ -7,6 +7,9 @@
  * session's number, so that a partition can tell whether the leader's session has it. The answer about a
  * partition counts only if the partition has not changed since the request was sent.
  *
+ * A partition that waits for its flush must not be in a fetch, so the next request takes it out of the
+ * session. If that would leave nothing to fetch, the request waits for the flush, and the session stays.
+ *
  * A leader that is ottla lets an idle fetch wait for seconds. In return, the follower ends that wait with a
  * WakeFetch as soon as it has something to ask (R-253). Apache Kafka does not offer that request, and never
  * gets it. Reference: FetchSessionHandler, RemoteLeaderEndPoint, AbstractFetcherThread. */
@@ -450,13 +453,20 @@ static void wake_if_needed(struct leader_connection *l) {
     if (l->urgent_change || l->resetting_n || l->asking_n || registered_again) send_wake(l);
 }
 
+static bool has_request(const struct leader_connection *l) {
+    if (l->resetting_n || l->asking_n || l->fetching_n) return true;
+
+    /* Forgetting the last partition ends the session. One that is being flushed is about to return. */
+    return l->gone.count && !l->flushing_n;
+}
+
 void leader_connection_send(struct leader_connection *l) {
     if (l->waits || !l->channel) return;
     if (l->in_flight) {
         wake_if_needed(l);
         return;
     }
-    if (!l->resetting_n && !l->asking_n && !l->fetching_n && !l->gone.count) return;
+    if (!has_request(l)) return;
 
     arena_init(&l->arena, SIZE_MAX / 2);
     if (l->asking_n) { /* first, because a reset forgets what the one before has found */

@@ -208,7 +208,7 @@ static void send_response(struct follower_request *q) {
 
     stop_waiting(q);
     bool ok = fill_response(q, out);
-    out->session_id = q->session->id;
+    out->session_id = q->session->n ? q->session->id : 0; /* a session ends with its last partition */
     follower_session_settle(q->session, ok);
     follower_session_end(q->session);
 
