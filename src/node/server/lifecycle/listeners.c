@@ -27,9 +27,16 @@ static bool listens_for_controllers(const struct config *c) {
 
 /* ---- loops ---- */
 
-static int loops_wanted(const struct config *c) {
-    if (config_raw(c, "num.network.threads")) return (int)config_int(c, CFG_NUM_NETWORK_THREADS);
-    return machine_cores() > 2 ? machine_cores() - 1 : 1;
+/* A loop does the work of both Kafka's network threads and its I/O threads. So a configuration that sizes
+ * both pools allows their sum. num.network.threads alone is taken as it is. */
+static int loops_wanted(const struct config *c, int cores) {
+    if (!config_raw(c, "num.network.threads")) return cores > 2 ? cores - 1 : 1;
+
+    int64_t threads = config_int(c, CFG_NUM_NETWORK_THREADS);
+    if (!config_raw(c, "num.io.threads")) return (int)threads;
+
+    threads += config_int(c, CFG_NUM_IO_THREADS);
+    return threads < cores ? (int)threads : cores;
 }
 
 void node_create_loops(struct node *n) {
@@ -37,23 +44,23 @@ void node_create_loops(struct node *n) {
     bool has_controller_loop = listens_for_controllers(n->config);
 
     net->relays = relay_watch_create();
-    net->nets_used = loops_wanted(n->config);
+    net->nets_used = loops_wanted(n->config, machine_cores());
     net->nets_n = (net->nets_used > machine_cores() ? net->nets_used : machine_cores()) + has_controller_loop;
     net->nets = xcalloc((size_t)net->nets_n, sizeof(struct net *));
     for (int i = 0; i < net->nets_n; i++) net->nets[i] = net_create(n, i);
     net->accept_net = net->nets[has_controller_loop ? net->nets_n - 1 : 0];
 }
 
-/* More loops than cores, or than were configured at the start, would gain nothing; num.network.threads may
+/* More loops than cores, or than were configured at the start, would gain nothing; their number may
  * change below that bound. */
 void node_resize_loops(struct node *n, const struct config *config) {
     struct network *net = n->network;
     bool has_controller_loop = net->accept_net != net->nets[0];
-    int wanted = loops_wanted(config), most = net->nets_n - has_controller_loop;
+    int wanted = loops_wanted(config, machine_cores()), most = net->nets_n - has_controller_loop;
     int used = wanted < most ? wanted : most;
     if (atomic_exchange(&net->nets_used, used) == used) return;
 
-    LOG_INFO("server", "num.network.threads=%d: %d network loops take connections", wanted, used);
+    LOG_INFO("server", "%d network loops take connections (num.network.threads, num.io.threads)", used);
     for (int i = used; i < net->nets_n; i++)
         if (net->nets[i] != net->accept_net) net_retire(net->nets[i]);
 }

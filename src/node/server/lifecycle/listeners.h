@@ -8,7 +8,7 @@ struct strbuf;
 
 /* Creates the loops, without starting their threads. */
 void node_create_loops(struct node *n);
-/* Control thread: applies num.network.threads. */
+/* Control thread: applies num.network.threads and num.io.threads. */
 void node_resize_loops(struct node *n, const struct config *config);
 
 /* These return 0, or an error with one line in *error. The listeners are bound, but accept nothing yet. */
