@@ -2,7 +2,7 @@
  * durable.
  *
  *   a journaled log   soon, so that a trim of the journal has little to wait for
- *   any other log     only while the machine has many dirty pages, and the oldest bytes first
+ *   any other log     only while the machine or the container has many dirty pages; the oldest bytes first
  *
  * So a burst stays in the page cache, where it is quickest. A writer that continues keeps the disk busy
  * before Linux has to throttle it, and a roll, a stop or a start after a kill has a limited amount to wait

@@ -3,8 +3,6 @@
 #include <limits.h>
 #include <pthread.h>
 #include <sched.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -13,7 +11,6 @@
 #include "base/io/sim/sim.h"
 
 enum { SIM_CORES = 2, SIM_MEMORY = 1 << 30 };
-#define MOST_DIRTY_BYTES (INT64_C(2) << 30) /* a few seconds of a disk's time */
 
 static struct cgroup_limits limits;
 static void read_limits(void) { cgroup_read("", &limits); }
@@ -49,24 +46,8 @@ int machine_threads(void) {
                                                                                  : ours;
 }
 
-static void read_counter(const char *line, const char *name, long long *value) {
-    if (!strncmp(line, name, strlen(name))) *value = strtoll(line + strlen(name), NULL, 10);
-}
-
 bool machine_has_many_dirty_pages(void) {
-    FILE *counters = simulated() ? NULL : fopen("/proc/vmstat", "re");
-    if (!counters) return false;
-
-    char line[128];
-    long long dirty = 0, threshold = -1;
-    while (threshold < 0 && fgets(line, sizeof line, counters)) {
-        read_counter(line, "nr_dirty ", &dirty);
-        read_counter(line, "nr_dirty_background_threshold ", &threshold);
-    }
-    fclose(counters);
-
-    /* Linux begins at its threshold, and throttles writers soon after. Half of it leaves time to catch up. */
-    return (threshold >= 0 && dirty > threshold / 2) || dirty * sysconf(_SC_PAGESIZE) > MOST_DIRTY_BYTES;
+    return !simulated() && cgroup_has_many_dirty_pages("", our_limits());
 }
 
 void machine_name(char name[MACHINE_NAME]) {

@@ -12,8 +12,9 @@ int64_t machine_memory(void);
 int machine_cores(void);
 /* How many threads and processes there may be, this one's and those of its relatives together. */
 int machine_threads(void);
-/* Does the page cache hold so much unwritten data that writers should begin to write theirs back? This is
- * about the whole machine. It reads a file of /proc, and is false without one, and in a simulation. */
+/* Does the page cache hold so much unwritten data that writers should begin to write theirs back? Both the
+ * machine and a container with a memory limit can be the reason. It reads files of /proc and of the cgroup,
+ * and is false without /proc, and in a simulation. */
 bool machine_has_many_dirty_pages(void);
 /* The host name. */
 enum { MACHINE_NAME = 256 };

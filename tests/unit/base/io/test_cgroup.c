@@ -1,5 +1,5 @@
-/* A container's limits, as /proc and /sys/fs/cgroup show them in both versions; each case is a small tree of
- * files. */
+/* A container's limits and dirty pages, as /proc and /sys/fs/cgroup show them in both versions; each case is
+ * a small tree of files. */
 #include <limits.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,11 +16,13 @@
 
 enum { FILES = 8, MB = 1 << 20 };
 
+struct sample {
+    const char *path, *text;
+};
+
 struct story {
     const char *name;
-    struct {
-        const char *path, *text;
-    } files[FILES];
+    struct sample files[FILES];
     int64_t memory;
     int cores;
     int threads; /* 0: no limit */
@@ -74,6 +76,13 @@ static const struct story stories[] = {
       {"/sys/fs/cgroup/memory/pod/memory.limit_in_bytes", "67108864\n"}},
      64 * MB,
      INT_MAX},
+    {"version 1, a container within a limited group that it cannot see",
+     {{"/proc/self/cgroup", "11:memory:/pod/inner\n"},
+      {"/proc/self/mountinfo", V1_MOUNTS("/pod/inner")},
+      {"/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n"},
+      {"/sys/fs/cgroup/memory/memory.stat", "cache 0\nhierarchical_memory_limit 67108864\n"}},
+     64 * MB,
+     INT_MAX},
     {"version 1, a limit on threads",
      {{"/proc/self/cgroup", "5:pids:/unit\n"},
       {"/proc/self/mountinfo", "37 32 0:31 / /sys/fs/cgroup/pids ro - cgroup cgroup rw,pids\n"},
@@ -97,20 +106,148 @@ static void write_below(const char *root, const char *path, const char *text) {
     fclose(f);
 }
 
+static void write_tree(char *root, const struct sample files[FILES]) {
+    assert_non_null(mkdtemp(root));
+    for (int k = 0; k < FILES && files[k].path; k++) write_below(root, files[k].path, files[k].text);
+}
+
+static void remove_tree(const char *root) {
+    char command[64];
+    snprintf(command, sizeof command, "rm -r %s", root);
+    assert_int_equal(system(command), 0);
+}
+
 static void the_least_limit_counts(void **state) {
     for (size_t i = 0; i < sizeof stories / sizeof *stories; i++) {
         const struct story *s = &stories[i];
-        char root[] = "/tmp/ottla-test-cgroup-XXXXXX", command[64];
+        char root[] = "/tmp/ottla-test-cgroup-XXXXXX";
         struct cgroup_limits l;
-        assert_non_null(mkdtemp(root));
-        for (int k = 0; k < FILES && s->files[k].path; k++)
-            write_below(root, s->files[k].path, s->files[k].text);
+        write_tree(root, s->files);
         cgroup_read(root, &l);
-        snprintf(command, sizeof command, "rm -r %s", root);
-        assert_int_equal(system(command), 0);
+        remove_tree(root);
         if (l.memory != s->memory || l.cores != s->cores || l.threads != (s->threads ? s->threads : INT_MAX))
             fail_msg("%s: %lld bytes, %d cores, %d threads", s->name, (long long)l.memory, l.cores,
                      l.threads);
+    }
+}
+
+/* ---- dirty pages ---- */
+
+/* Linux's threshold is a tenth of the memory that the page cache could take, so a twentieth is many. */
+#define VMSTAT(dirty)                                                                                        \
+    "nr_free_pages 60000000\nnr_zone_active_file 1\nnr_inactive_file 30000000\nnr_active_file 10000000\n"    \
+    "nr_dirty " dirty "\nnr_dirty_threshold 20000000\nnr_dirty_background_threshold 10000000\n"
+#define GROUPS "/sys/fs/cgroup"
+#define V2_GROUP(name)                                                                                       \
+    {"/proc/self/cgroup", "0::" name "\n"}, { "/proc/self/mountinfo", V2_MOUNT }
+
+/* Each group has 100,000,000 bytes of page cache. */
+static const struct {
+    const char *name;
+    struct sample files[FILES];
+    const char *stat_path;
+    long long most; /* dirty bytes that are not many yet */
+} containers[] = {
+    {"version 2, a container that sees its group as the root",
+     {V2_GROUP("/"), {GROUPS "/memory.max", "500000000\n"}, {GROUPS "/memory.current", "200000000\n"}},
+     GROUPS "/memory.stat",
+     20000000},
+    {"version 2, above memory.high",
+     {V2_GROUP("/a"),
+      {GROUPS "/a/memory.max", "500000000\n"},
+      {GROUPS "/a/memory.high", "190000000\n"},
+      {GROUPS "/a/memory.current", "200000000\n"}},
+     GROUPS "/a/memory.stat",
+     5000000},
+    {"version 2, neighbours use most of a larger limit above",
+     {V2_GROUP("/pod/a"),
+      {GROUPS "/pod/a/memory.max", "500000000\n"},
+      {GROUPS "/pod/a/memory.current", "200000000\n"},
+      {GROUPS "/pod/memory.max", "900000000\n"},
+      {GROUPS "/pod/memory.current", "800000000\n"},
+      {GROUPS "/pod/memory.stat", "file_dirty 600000000\n"}},
+     GROUPS "/pod/a/memory.stat",
+     10000000},
+    {"version 2, a group without the memory controller",
+     {V2_GROUP("/pod/a/inner"),
+      {GROUPS "/pod/a/memory.max", "max\n"},
+      {GROUPS "/pod/memory.max", "500000000\n"},
+      {GROUPS "/pod/memory.current", "200000000\n"}},
+     GROUPS "/pod/a/memory.stat",
+     20000000},
+    {"version 2, so large that the disk's time decides",
+     {V2_GROUP("/"), {GROUPS "/memory.max", "100000000000\n"}, {GROUPS "/memory.current", "200000000\n"}},
+     GROUPS "/memory.stat",
+     2LL << 30},
+    {"version 1 beside version 2, a group within a limited one",
+     {{"/proc/self/cgroup", "11:memory:/pod/a\n0::/\n"},
+      {"/proc/self/mountinfo", V1_MOUNTS("/") V2_MOUNT},
+      {GROUPS "/memory/pod/a/memory.limit_in_bytes", "9223372036854771712\n"},
+      {GROUPS "/memory/pod/a/memory.usage_in_bytes", "200000000\n"},
+      {GROUPS "/memory/pod/memory.limit_in_bytes", "500000000\n"},
+      {GROUPS "/memory/pod/memory.usage_in_bytes", "400000000\n"}},
+     GROUPS "/memory/pod/a/memory.stat",
+     10000000},
+    {"version 1, within a limited group that it cannot see",
+     {{"/proc/self/cgroup", "11:memory:/pod/a\n"},
+      {"/proc/self/mountinfo", V1_MOUNTS("/pod/a")},
+      {GROUPS "/memory/memory.limit_in_bytes", "9223372036854771712\n"},
+      {GROUPS "/memory/memory.usage_in_bytes", "200000000\n"}},
+     GROUPS "/memory/memory.stat",
+     20000000},
+};
+
+static bool has_many(const char *root, const char *vmstat) {
+    struct cgroup_limits l;
+    write_below(root, "/proc/vmstat", vmstat);
+    cgroup_read(root, &l);
+    return cgroup_has_many_dirty_pages(root, &l);
+}
+
+static void write_stat(const char *root, const char *path, long long dirty) {
+    char text[256];
+    if (strstr(path, "/memory/"))
+        snprintf(text, sizeof text,
+                 "dirty 0\nactive_file 0\nhierarchical_memory_limit 500000000\ntotal_dirty %lld\n"
+                 "total_inactive_file 70000000\ntotal_active_file 30000000\n",
+                 dirty);
+    else
+        snprintf(text, sizeof text, "file 1\nfile_dirty %lld\ninactive_file 70000000\nactive_file 30000000\n",
+                 dirty);
+    write_below(root, path, text);
+}
+
+static void a_container_has_a_threshold_of_its_own(void **state) {
+    for (size_t i = 0; i < sizeof containers / sizeof *containers; i++) {
+        char root[] = "/tmp/ottla-test-cgroup-XXXXXX";
+        write_tree(root, containers[i].files);
+
+        /* The host has gigabytes of dirty pages, but is below its own threshold until the last line. */
+        write_stat(root, containers[i].stat_path, containers[i].most + 1);
+        bool above = has_many(root, VMSTAT("1000000"));
+        write_stat(root, containers[i].stat_path, containers[i].most - 1);
+        bool below = has_many(root, VMSTAT("1000000"));
+        bool on_full_host = has_many(root, VMSTAT("5000001"));
+
+        remove_tree(root);
+        if (!above || below || !on_full_host)
+            fail_msg("%s: above %d, below %d, on a full host %d", containers[i].name, above, below,
+                     on_full_host);
+    }
+}
+
+static void without_a_limit_or_figures_the_host_decides(void **state) {
+    static const struct sample trees[][FILES] = {
+        {V2_GROUP("/a"), {GROUPS "/a/memory.max", "max\n"}, {GROUPS "/a/memory.stat", "file_dirty 4096\n"}},
+        {V2_GROUP("/a"), {GROUPS "/a/memory.max", "500000000\n"}},
+    };
+    for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) {
+        char root[] = "/tmp/ottla-test-cgroup-XXXXXX";
+        write_tree(root, trees[i]);
+        bool few = has_many(root, VMSTAT("1000")), gigabytes = has_many(root, VMSTAT("1000000"));
+        remove_tree(root);
+        assert_false(few);
+        assert_true(gigabytes);
     }
 }
 
@@ -122,6 +259,8 @@ static void the_machine_has_something(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_least_limit_counts),
+        cmocka_unit_test(a_container_has_a_threshold_of_its_own),
+        cmocka_unit_test(without_a_limit_or_figures_the_host_decides),
         cmocka_unit_test(the_machine_has_something),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
