@@ -256,7 +256,7 @@ static void answer(struct kraft *k, const struct raft_action *a, struct followin
     if (p.read_offset >= 0 && !p.error) {
         int32_t most = room_for(k, p.max_bytes);
         err = p.api == RAFT_FETCH_SNAPSHOT ? read_piece(k, &p, most, &bytes, &len)
-                                           : kraft_read(k, p.read_offset, k->end, most, &bytes, &len);
+                                           : kraft_serve(k, p.read_offset, most, &bytes, &len);
     }
     if (err) p.error = KERR_UNKNOWN_SERVER_ERROR;
     if (err && p.api == RAFT_FETCH)
@@ -353,6 +353,7 @@ static void run(struct kraft *k, struct following *next) {
     if (now > k->core_ms) k->core_ms = now; /* the core's time never goes back */
     next->event.stalled_ms = stall_until(k, now);
     k->stalled_ms += next->event.stalled_ms;
+    kraft_expire_served(k);
 
     while (next->more && !k->failed) {
         struct following f = *next;

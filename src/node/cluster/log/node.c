@@ -339,6 +339,7 @@ static void free_node(struct kraft *k) {
     free((char *)k->o.listener);
     free((struct raft_peer *)k->o.bootstrap);
     vec_free(&k->epochs);
+    kraft_drop_served(k);
     promises_close(&k->promises_file);
     free(k->dir);
     free(k->why);

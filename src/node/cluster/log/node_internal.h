@@ -4,6 +4,7 @@
  *   drive.c     carries out the Raft core's actions on log, quorum-state and peers
  *   apply.c     turns committed records into the image; appends for an active controller
  *   load.c      from disk to an image; reading the log
+ *   serve.c     reads the log once for all nodes that fetch it
  *   order.c     the offsets and epochs of the log's batches
  *   forks.c     the epochs' tags, and a leader that lacks this node's records
  *   vouch.c     what a starting node can vouch for
@@ -39,6 +40,18 @@ struct epoch_begin {
     int32_t epoch;
 };
 
+/* Where one of the batches that serve.c keeps begins, or the last one ends. */
+struct served_mark {
+    int64_t offset;
+    int32_t position;
+};
+
+struct served {
+    VEC(uint8_t) bytes;
+    VEC(struct served_mark) marks; /* one more than there are batches, or none */
+    int64_t until_ms;              /* in the core's time */
+};
+
 struct kraft {
     struct kraft_options o;
     struct logdir *logdir;
@@ -69,6 +82,8 @@ struct kraft {
     int64_t fetched_end; /* the offset after them */
     struct log_history fetched_history;
     bool is_forked; /* kraft_is_forked */
+
+    struct served served; /* serve.c */
 
     /* retain.c */
     bool writes_snapshot;        /* a worker does */
@@ -224,6 +239,12 @@ int kraft_replay_step(struct kraft *k, int64_t *end, struct image_delta **out, c
 /* Reads whole batches from this offset on, below `end`, at least one, and checks their CRC. free() *bytes,
  * which is NULL if there are none. */
 int kraft_read(struct kraft *k, int64_t offset, int64_t end, int32_t max_bytes, uint8_t **bytes, size_t *len);
+
+/* serve.c. As kraft_read up to the log end, for another node's fetch. */
+int kraft_serve(struct kraft *k, int64_t offset, int32_t max_bytes, uint8_t **bytes, size_t *len);
+/* Frees the batches that were kept for further fetches: if their time is over, or in any case. */
+void kraft_expire_served(struct kraft *k);
+void kraft_drop_served(struct kraft *k);
 
 /* install.c */
 int kraft_take_piece(struct kraft *k, const struct raft_action *a);

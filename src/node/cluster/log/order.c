@@ -26,6 +26,7 @@ bool kraft_batch_continues(const uint8_t *batch, size_t size, struct raft_end en
 }
 
 void kraft_reset_end(struct kraft *k, struct snapshot_id id) {
+    kraft_drop_served(k);
     k->epochs.n = 0;
     vec_push(&k->epochs, (struct epoch_begin){id.offset, id.epoch});
     k->end = id.offset;
@@ -42,6 +43,7 @@ void kraft_advance_end(struct kraft *k, const uint8_t *batch) {
 
 void kraft_lower_end(struct kraft *k, int64_t end) {
     ASSERT(end >= k->epochs.at[0].offset && end <= k->end);
+    kraft_drop_served(k);
     while (k->epochs.n > 1 && k->epochs.at[k->epochs.n - 1].offset >= end) k->epochs.n--;
     k->end = end;
     k->last_epoch = k->epochs.at[k->epochs.n - 1].epoch;
