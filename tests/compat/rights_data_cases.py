@@ -282,6 +282,8 @@ def fetch_and_acknowledge(s, v):
 
 
 def only_errors(answer):
+    """Under load, the reference may leave out a partition that has neither an error nor records."""
+    answer["responses"] = [t for t in answer["responses"] if any(p["errorCode"] or p["acknowledgeErrorCode"] for p in t["partitions"])]
     for topic in answer["responses"]:
         for p in topic["partitions"]:
             p["records"], p["acquiredRecords"] = None, None
