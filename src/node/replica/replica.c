@@ -197,8 +197,14 @@ static void wake(struct waiter *first) {
     for (struct waiter *w = first; w; w = w->next) w->wake(w);
 }
 
-void replica_wake(struct replica *p) {
+/* The count comes first, so that a waiter that is woken sees it. */
+static void wake_consumers(struct replica *p) {
+    atomic_fetch_add(&p->wakes, 1);
     wake(p->waiters);
+}
+
+void replica_wake(struct replica *p) {
+    wake_consumers(p);
     wake(p->end_waiters);
 }
 
@@ -391,7 +397,7 @@ void replica_move_mark(struct replica *p) {
     p->watermark_held_ms = to < log_end_offset(log) ? now : 0;
 
     if (p->commits.first) waits_reached(&p->commits, to, leading_is_enough(p, least_isr(p)) ? 0 : OE_TOO_FEW);
-    wake(p->waiters);
+    wake_consumers(p);
 }
 
 void replica_advance(struct replica *p) {

@@ -125,6 +125,7 @@ struct replica {
     /* since when the high watermark has been behind the log end, by offset_times_now; 0: it is not behind */
     int64_t watermark_held_ms;
     struct waiter *waiters, *end_waiters;
+    _Atomic uint32_t wakes; /* how often `waiters` were woken, even if there were none; wraps around */
     /* ordered by offset: one for the high watermark, one for this node's disk */
     struct commit_waits commits, flushes;
     struct job flush_job, recover_job;

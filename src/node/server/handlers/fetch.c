@@ -481,8 +481,15 @@ static int64_t wait_until(const struct fetch *f) {
     return read->remote.bytes || until > f->deadline ? until : f->deadline;
 }
 
+/* A wait's first signal only covers the time since the read, in which usually nothing has happened. Watches
+ * and followers are also woken for reasons that the replicas do not count. */
+static bool may_have_news(const struct fetch *f) {
+    return f->watch || f->read.replica_id != CONSUMER || !fetch_read_is_still_at_end(&f->read);
+}
+
 static void on_signal(struct request *r, bool expired) {
     struct fetch *f = r->state;
+    if (!expired && !may_have_news(f)) return;
     if (f->watch && !gather_parts(f)) {
         fail_for_memory(f);
         return;

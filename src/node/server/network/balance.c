@@ -9,7 +9,7 @@
  * In a simulation work takes no time, so connections move at random. */
 #include "node/server/network/balance.h"
 
-#include "base/io/clock.h"
+#include "base/io/loop_turns.h"
 #include "base/io/sim/sim_host.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"
@@ -110,7 +110,7 @@ void balance_end_period(struct net *n, int32_t load) {
     if (overloaded)
         for (struct connection *c = n->newest; was_active(c, since_ms); c = c->older) c->busy_ns = 0;
     b->times_connections = overloaded;
-    b->busy_ms = 0;
+    b->busy_before_ns = loop_busy_ns(n->loop);
 }
 
 void balance_count(struct net *n) {
@@ -121,11 +121,10 @@ void balance_count(struct net *n) {
         return;
     }
 
-    /* Most iterations add 0 and some 1: in effect, the loop is sampled once a millisecond. */
-    int64_t now_ms = clock_mono_ms();
-    b->busy_ms += now_ms - loop_now(n->loop);
-
-    int64_t period_ms = now_ms - atomic_load_explicit(&b->began_ms, memory_order_relaxed);
+    int64_t period_ms = loop_now(n->loop) - atomic_load_explicit(&b->began_ms, memory_order_relaxed);
     if (period_ms < PERIOD_MS) return;
-    balance_end_period(n, b->busy_ms < period_ms ? (int32_t)(b->busy_ms * FULL_LOAD / period_ms) : FULL_LOAD);
+
+    /* This iteration has not ended yet, so it counts for the next period. */
+    int64_t busy_ms = (loop_busy_ns(n->loop) - b->busy_before_ns) / 1000000;
+    balance_end_period(n, busy_ms < period_ms ? (int32_t)(busy_ms * FULL_LOAD / period_ms) : FULL_LOAD);
 }

@@ -20,7 +20,7 @@ struct network;
 enum { FULL_LOAD = 1000000 }; /* the load of a loop that never waits */
 
 struct balance {
-    int64_t busy_ms;          /* in this period */
+    int64_t busy_before_ns;   /* loop_busy_ns when this period began */
     _Atomic int64_t began_ms; /* when this period began; monotonic */
     _Atomic int32_t load;     /* in the last period, corrected for the connections that have moved since */
     bool times_connections;   /* in this period: connection.busy_ns counts */

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/ahead.h"
 #include "base/io/fs/file.h"
 #include "base/io/net/socket.h"
 #include "base/io/thread.h"
@@ -280,6 +281,7 @@ static void read_replica(struct fetch_read *f, struct fetched *p, uint32_t limit
 
     while (lock_log(f, p)) {
         if (p->watched) fetch_watch_attach(p->watched, p->replica);
+        p->wakes = atomic_load(&p->replica->wakes);
         p->unverified = false;
         p->error = read_locked(f, p, limit, min_one);
         if (f->client.key && !p->error)
@@ -340,12 +342,22 @@ void fetch_read(struct fetch_read *f) {
     int64_t left = f->max_bytes;
     bool min_one = true;
 
-    f->read_ms = offset_times_now();
+    f->read_ms = loop_now(f->request->net->loop) + clock_ahead_ms();
     f->bytes = 0;
     f->remote = (struct fetch_remote){0};
     f->at_once = false;
     f->cold = NULL;
     for (int32_t i = 0; i < f->parts_n && !f->cold; i++) read_part(f, &f->parts[i], &left, &min_one);
+}
+
+bool fetch_read_is_still_at_end(const struct fetch_read *f) {
+    for (int32_t i = 0; i < f->parts_n; i++) {
+        const struct fetched *p = &f->parts[i];
+        int64_t end = f->read_committed ? p->last_stable : p->high_watermark;
+        if (!p->replica || p->error || p->item->fetch_offset != end) return false;
+        if (p->wakes != atomic_load(&p->replica->wakes)) return false;
+    }
+    return true;
 }
 
 void fetch_read_drop(struct fetch_read *f) {

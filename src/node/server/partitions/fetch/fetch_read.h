@@ -40,6 +40,7 @@ struct fetched {
     bool remote;           /* it was read from remote storage, or is waited for there */
     bool restoring;        /* this request has met it in a restore */
     int32_t preferred;     /* the replica to read from instead; −1: this one */
+    uint32_t wakes;        /* the replica's, when it was read */
 };
 
 struct fetch_read {
@@ -49,7 +50,7 @@ struct fetch_read {
     int32_t replica_id; /* ≥ 0: a broker; −1: a consumer */
     int64_t replica_epoch;
     struct fetching_client client;
-    int64_t read_ms;  /* when it was read, by offset_times_now; private */
+    int64_t read_ms;  /* when it was read, as offset_times_now counts; private */
     struct kstr rack; /* the rack of a consumer that may be sent to another replica; else empty */
     /* The request's listener, by which the client must reach the other replica. Kept with rack: the
      * connection may end meanwhile. */
@@ -80,6 +81,9 @@ void fetch_read_identify(struct fetch_read *f);
  * (this_thread.hurries), it ends at the first part that is not in the page cache. Each time all parts are
  * read again; fetch_read_drop comes first. */
 void fetch_read(struct fetch_read *f);
+/* For a consumer: has fetch_read found every part at its end, and has no replica woken its waiters since?
+ * Any thread; it takes no lock. */
+bool fetch_read_is_still_at_end(const struct fetch_read *f);
 /* Gives back the slices. */
 void fetch_read_drop(struct fetch_read *f);
 void fetched_failed(struct fetched *p, int16_t error);
