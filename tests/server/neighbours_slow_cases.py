@@ -27,11 +27,13 @@ SLOW_DISK = """
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/timerfd.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #define REAL(name) ((typeof(name) *)dlsym(RTLD_NEXT, #name))
@@ -87,6 +89,19 @@ int sync_file_range(int fd, off64_t at, off64_t n, unsigned how) {
     if (how != SYNC_FILE_RANGE_WAIT_AFTER || !stall("fail", fd)) return REAL(sync_file_range)(fd, at, n, how);
     errno = EINVAL;
     return -1;
+}
+
+static __thread int started; /* threads, since this one's last write */
+
+int pthread_create(pthread_t *thread, const pthread_attr_t *how, void *(*run)(void *), void *arg) {
+    started++;
+    return REAL(pthread_create)(thread, how, run, arg);
+}
+
+ssize_t pwritev64(int fd, const struct iovec *parts, int n, off64_t at) {
+    if (parts->iov_len > 100000) note("started-before-write", started);
+    started = 0;
+    return REAL(pwritev64)(fd, parts, n, at);
 }
 
 int timerfd_settime(int fd, int how, const struct itimerspec *to, struct itimerspec *old) {
@@ -195,6 +210,37 @@ def only_many_dirty_pages_start_the_write_back() -> None:
         write_piece()
         oldest_first = [str(16 * MB * piece) for piece in range(4)]
         wait_for(lambda: written_back.read_text().split() == oldest_first, "the write-back of all pieces", TIMEOUT)
+
+
+@case(seconds=200, needs=())
+def only_long_batches_hand_the_loop_over() -> None:
+    """A loop without a spare thread must start one for that."""
+    with node() as (broker, c):
+        create(c, "t", max_message_bytes=8 * MB)
+        await_produce(c, "t")
+        started = Path(broker.folder, "started-before-write")
+        started.touch()
+
+        def has_spare_thread() -> bool:
+            try:
+                names = [name.read_text().strip() for name in Path(f"/proc/{broker.process.pid}/task").glob("*/comm")]
+            except OSError:  # a thread has just ended
+                return True
+            return "net-help" in names or names.count("net-0") > 1  # a new thread has its starter's name at first
+
+        def hands_over(records: bytes) -> bool:
+            equal(produce(c, "t"), 0, "a small write")
+            wait_for(lambda: not has_spare_thread(), "the loop's spare threads to end", TIMEOUT)
+            equal(error_of(c.call("Produce", 9, **produce_fields("t", records))), 0, "a large write")
+            return started.read_text().split()[-1] != "0"
+
+        # Now and then a loop is also handed over because another thread holds the log's lock.
+        plain = batch([bytes(1000)] * 1000)
+        check(not all(hands_over(plain) for _ in range(5)), "an uncompressed batch of 1 MB hands the loop over")
+
+        check(hands_over(batch([os.urandom(200_000)], codec="gzip")), "a large compressed batch keeps the loop")
+        check(hands_over(batch([b""] * 50_000)), "a batch of many records keeps the loop")
+        check(hands_over(batch([bytes(4 * MB)])), "an uncompressed batch of 4 MiB keeps the loop")
 
 
 @case(seconds=200, needs=())

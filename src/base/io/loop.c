@@ -43,7 +43,7 @@
 
 enum { EVENTS = 256, YIELDING = 32 };
 enum { OFTEN_WAITS = 16, OFTEN_MS = 64 }; /* so many waits within that time are worth the alarm */
-enum { STALL_NS = 1000000, MINUTE_MS = 60000 };
+enum { MINUTE_MS = 60000 };
 
 _Static_assert(LOOP_READ == (int)EPOLLIN && LOOP_WRITE == (int)EPOLLOUT, "epoll's bits");
 _Static_assert(LOOP_HANGUP == ((int)EPOLLERR | (int)EPOLLHUP), "epoll's bits");
@@ -77,7 +77,7 @@ struct loop {
     bool is_end_due;     /* a callback has returned since `end` was last called */
     struct callback *running;
     uint64_t callbacks;
-    int64_t woke_ns;
+    int64_t woke_ns, ended_ns; /* when the last iteration began and, if `shared`, ended */
     _Atomic int64_t busy_ns;
     struct {
         _Atomic int64_t minute, ns;
@@ -264,7 +264,7 @@ static int wait_ms(struct loop *l) {
     const struct heap_node *n = heap_min(&l->timers);
     if (!n || l->alarm_at <= n->key) return -1;
 
-    int64_t left = n->key - clock_mono_ms();
+    int64_t left = n->key - (l->shared ? l->ended_ns / 1000000 : clock_mono_ms());
     if (left <= 0) return 0;
     if (left > 3600000) return 3600000;
     return set_alarm(l, n->key, left) ? -1 : (int)left;
@@ -272,8 +272,8 @@ static int wait_ms(struct loop *l) {
 
 static void measure_stall(struct loop *l) {
     int64_t now_ns = clock_mono_ns(), ns = now_ns - l->woke_ns, minute = now_ns / 1000000 / MINUTE_MS;
+    l->ended_ns = now_ns;
     atomic_store_explicit(&l->busy_ns, l->busy_ns + ns, memory_order_relaxed);
-    if (ns >= STALL_NS) relay_note_stall(&l->relay, now_ns);
 
     typeof(*l->longest_stalls) *longest = &l->longest_stalls[minute % 2];
     if (longest->minute == minute && longest->ns >= ns) return;

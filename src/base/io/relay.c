@@ -6,8 +6,10 @@
  * loop that is left when its alarm is due has been left for at least that long. A leave changes `turns` and
  * then reads `renew_ns`; the watch clears `renew_ns` and then reads `turns`. So one of them sees the other.
  *
- * A short grace period costs a quiet loop a system call and a wake-up for each request. So it is little only
- * for a while after a stall: a disk that has made one write to the page cache wait will do so again.
+ * A short grace period costs a quiet loop a system call and a wake-up for each request. So it is short only
+ * for a while after a stall: a disk that has made one write to the page cache wait will do so again. Only a
+ * thread that has left the loop can stall. A loop that is merely busy, or has lost its processor to the
+ * client that it has just answered, gains nothing from the alarm.
  *
  * The alarm is a timerfd: putting it off costs far less than waking a thread. In a simulation the watch
  * wakes at the time that it knows, and finds that the alarm was put off.
@@ -30,7 +32,7 @@
 #include "base/mem.h"
 
 enum { STACK = 64 << 10, SIM_TAKEN = 16, EVENTS = 64 };
-enum { GRACE_NS = 10000000, SHORT_GRACE_NS = 500000, SECOND_NS = 1000000000 };
+enum { GRACE_NS = 10000000, SHORT_GRACE_NS = 500000, STALL_NS = 1000000, SECOND_NS = 1000000000 };
 
 struct relay_watch {
     struct mutex lock;
@@ -120,7 +122,24 @@ static bool has_stalled_lately(const struct relay *r, int64_t now_ns) {
     return stalled_ns && now_ns - stalled_ns < SECOND_NS;
 }
 
-void relay_note_stall(struct relay *r, int64_t now_ns) { atomic_store(&r->stalled_ns, now_ns); }
+void relay_check_stall(int64_t due_ns) {
+    struct relay *r = this_thread.relay;
+    if (!r || !this_thread.left) return;
+    if (!relay_waits_for_thread() && atomic_load(&r->overdue) != this_thread.left) return; /* handed over */
+
+    int64_t now_ns = clock_mono_ns();
+    if (now_ns - due_ns >= STALL_NS) atomic_store(&r->stalled_ns, now_ns);
+}
+
+/* With the relay's lock. A short grace period may end during ordinary work, so then the thread itself judges
+ * whether it has stalled. */
+static void note_overdue(struct relay *r, int64_t now_ns) {
+    uint32_t left = atomic_load(&r->turns);
+    if (!(left & 1)) return;
+
+    atomic_store(&r->overdue, left);
+    if (!has_stalled_lately(r, now_ns)) atomic_store(&r->stalled_ns, now_ns);
+}
 
 /* With the relay's lock. */
 static void set_alarm(struct relay *r, int64_t now_ns) {
@@ -141,6 +160,7 @@ static int64_t check_loop(struct relay *r) {
     if (now_ns >= r->alarm_ns) {
         r->alarm_ns = INT64_MAX;
         atomic_store(&r->renew_ns, 0);
+        note_overdue(r, now_ns);
         take_over(r);
         if (atomic_load(&r->turns) & 1) set_alarm(r, now_ns); /* no thread may be added now */
     }

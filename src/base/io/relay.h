@@ -50,7 +50,9 @@ struct relay {
     _Atomic uint32_t turns;     /* odd: the thread that has the loop has left it */
     _Atomic int wanted;         /* threads that wait for it */
     _Atomic int64_t renew_ns;   /* a leave from this time on puts the alarm off; 0: it is not set */
-    _Atomic int64_t stalled_ns; /* when the loop has last stalled; 0: never */
+    _Atomic int64_t left_ns;    /* when the loop was last left */
+    _Atomic int64_t stalled_ns; /* when a thread that had left it was last held up; 0: never */
+    _Atomic uint32_t overdue;   /* `turns` when the watch last took the loop over */
     int alarm_fd;               /* -1: none */
     struct relay_watch *watch;
     struct relay_ops ops;
@@ -88,7 +90,10 @@ static inline uint32_t relay_leave(struct relay *r) {
     uint32_t left = atomic_load_explicit(&r->turns, memory_order_relaxed) + 1;
     atomic_store(&r->turns, left);
     this_thread.left = left;
-    if (simulated() || clock_mono_ns() >= atomic_load(&r->renew_ns)) relay_set_alarm(r);
+
+    int64_t now_ns = clock_mono_ns();
+    atomic_store_explicit(&r->left_ns, now_ns, memory_order_relaxed);
+    if (simulated() || now_ns >= atomic_load(&r->renew_ns)) relay_set_alarm(r);
     return left;
 }
 static inline void relay_return(struct relay *r, uint32_t left) {
@@ -105,8 +110,15 @@ static inline bool relay_waits_for_thread(void) {
  * continues to run that loop. This costs two wake-ups, so it is worth it from about 0.3 ms on. The functions
  * of base/io/fs/file.h call it when they need the disk. */
 void relay_hand_over(void);
-/* The thread that has the loop: the loop has just kept its descriptors waiting. */
-void relay_note_stall(struct relay *r, int64_t now_ns);
+
+/* A thread that has just left a loop: when it did so, by clock_mono_ns. 0: threads take no turns there. */
+static inline int64_t relay_left_ns(void) {
+    const struct relay *r = this_thread.relay;
+    return r ? atomic_load_explicit(&r->left_ns, memory_order_relaxed) : 0;
+}
+/* The same thread, before it returns: its work should have been done by due_ns. If it is late, and has not
+ * handed the loop over, the watch steps in sooner during the next second. */
+void relay_check_stall(int64_t due_ns);
 
 /* Call between two callbacks when `wanted` is set: gives the loop to a thread that waits for it. The first
  * thread has it again when this returns. Any other thread gets false. */

@@ -483,14 +483,18 @@ static void advance_timestamps(uint8_t *b, size_t n, uint64_t ms) {
     put_u32(b + BATCH_AT_CRC, crc32c(0, b + BATCH_AT_ATTRIBUTES, n - BATCH_AT_ATTRIBUTES));
 }
 
-/* Roughly what checking and writing the batch takes. Text is assumed to have shrunk to a fifth. */
-static int64_t estimate_ns(const struct replica *replica, const uint8_t *batch, size_t n, bool is_checked) {
-    enum { WRITE_NS = 3000, PLAIN_KIB_NS = 600, DECOMPRESS_KIB_NS = 5000, COMPRESS_KIB_NS = 30000 };
-    int codec = (int)batch_compression(batch), target = replica->topic->config->compression;
+/* Notes roughly what checking and writing the batch takes. Text is assumed to have shrunk to a fifth. */
+static void estimate_cost(struct append_task *t, const uint8_t *batch, size_t n, bool is_checked) {
+    enum { WRITE_NS = 3000, RECORD_NS = 10 };
+    enum { COPY_KIB_NS = 600, DECOMPRESS_KIB_NS = 4400, COMPRESS_KIB_NS = 30000 };
+    int codec = (int)batch_compression(batch), target = t->replica->topic->config->compression;
 
-    int64_t kib_ns = is_checked || codec == COMPRESSION_NONE ? PLAIN_KIB_NS : DECOMPRESS_KIB_NS;
+    int64_t kib_ns = is_checked || codec == COMPRESSION_NONE ? 0 : DECOMPRESS_KIB_NS;
     if (target > COMPRESSION_NONE && target != codec) kib_ns += COMPRESS_KIB_NS;
-    return WRITE_NS + (int64_t)n * kib_ns / 1024;
+    int64_t records = is_checked || batch_count(batch) < 0 ? 0 : batch_count(batch);
+
+    t->copy_ns = (int64_t)n * COPY_KIB_NS / 1024;
+    t->cost_ns = WRITE_NS + t->copy_ns + records * RECORD_NS + (int64_t)n * kib_ns / 1024;
 }
 
 /* So that the partition's other producers and its consumers do not wait meanwhile. */
@@ -525,7 +529,7 @@ static void queue_batch(struct produce *p, struct replica *replica, uint8_t *byt
 
     slot->task = (struct append_task){
         .replica = replica, .append = append_batch, .written = on_written, .done = on_done};
-    slot->task.cost_ns = estimate_ns(replica, bytes, n, slot->checked);
+    estimate_cost(&slot->task, bytes, n, slot->checked);
     if (slot->task.cost_ns >= UNLOCKED_NS && !slot->checked && !slot->unchecked)
         slot->task.prepare = check_unlocked;
     slot->bytes = bytes;

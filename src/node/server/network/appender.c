@@ -14,7 +14,12 @@
 #include "node/storage/log.h"
 #include "node/storage/log_lock.h"
 
-enum { WRITTEN_TOGETHER = 64, LONG_NS = 400 * 1000 };
+enum { WRITTEN_TOGETHER = 64 };
+
+/* Work from this length on hands the loop over. Copying has a higher limit, above the largest request of a
+ * producer with default settings: it is quick only while the bytes are in the processor's cache, and another
+ * thread that receives the next request would push them out. */
+enum { LONG_NS = 400 * 1000, LONG_COPY_NS = 2000 * 1000 };
 
 void appender_init(struct appender *a, struct net *n) { *a = (struct appender){.net = n, .last = &a->first}; }
 
@@ -70,18 +75,23 @@ static struct append_task *append_to_one_replica(const struct appender *a, struc
     return t;
 }
 
-static void prepare_tasks(struct append_task *first) {
-    int64_t cost_ns = 0;
-    for (const struct append_task *t = first; t; t = t->next) cost_ns += t->cost_ns;
+/* Returns the cost of all tasks, in nanoseconds. */
+static int64_t prepare_tasks(struct append_task *first) {
+    int64_t cost_ns = 0, copy_ns = 0;
+    for (const struct append_task *t = first; t; t = t->next) {
+        cost_ns += t->cost_ns;
+        copy_ns += t->copy_ns;
+    }
 
     /* The thread that continues with the loop may need this very processor. */
-    bool is_long = cost_ns >= LONG_NS;
+    bool is_long = cost_ns - copy_ns >= LONG_NS || copy_ns >= LONG_COPY_NS;
     uint64_t slice = is_long ? time_slice_set(TIME_SLICE_LONG) : 0;
     if (is_long) relay_hand_over();
 
     for (struct append_task *t = first; t; t = t->next)
         if (t->prepare) t->prepare(t);
     if (is_long) time_slice_set(slice);
+    return cost_ns;
 }
 
 void appender_flush(struct appender *a) {
@@ -91,8 +101,10 @@ void appender_flush(struct appender *a) {
 
     a->is_alone = !first->next && loop_has_one_event(a->net->loop);
     uint32_t left = loop_leave(a->net->loop);
-    prepare_tasks(first);
+    int64_t left_ns = relay_left_ns();
+    int64_t cost_ns = prepare_tasks(first);
     for (struct append_task *t = first; t;) t = append_to_one_replica(a, t);
+    relay_check_stall(left_ns + 2 * cost_ns); /* twice, because the cost is a rough estimate */
     loop_return(a->net->loop, left);
 
     for (struct append_task *t = first, *next; t; t = next) {

@@ -17,7 +17,8 @@ struct replica;
 struct append_task {
     struct append_task *next;
     struct replica *replica;
-    int64_t cost_ns; /* the processor time that it will probably take */
+    /* The processor time that it will probably take, and how much of that is for checksumming and copying. */
+    int64_t cost_ns, copy_ns;
     /* Does what needs no lock. Called first, off the loop; may be NULL. */
     void (*prepare)(struct append_task *t);
     /* Queues the batch with log_append. False: it was refused, and the owner knows why. */

@@ -210,6 +210,39 @@ static void a_stall_is_measured(void **state) {
     assert_true(stall_ns >= 5000000);
 }
 
+/* ---- what shortens the alarm ---- */
+
+enum { LATE_NS = 5000000, HOUR_MS = 3600000 };
+
+static bool has_stalled;
+
+static void look_for_stall(void) { has_stalled = this_thread.relay->stalled_ns != 0; }
+
+static void end_late(const char *path) {
+    relay_check_stall(relay_left_ns() - LATE_NS);
+    look_for_stall();
+}
+
+static void end_in_time(const char *path) {
+    relay_check_stall(relay_left_ns() + HOUR_MS * INT64_C(1000000));
+    look_for_stall();
+}
+
+static void hand_over_and_end_late(const char *path) {
+    relay_hand_over();
+    end_late(path);
+}
+
+static void only_an_unforeseen_wait_is_a_stall(void **state) {
+    hands_over(end_late, NULL, NULL);
+    assert_true(has_stalled);
+
+    hands_over(end_in_time, NULL, NULL);
+    assert_false(has_stalled);
+    hands_over(hand_over_and_end_late, NULL, NULL);
+    assert_false(has_stalled);
+}
+
 /* ---- frequent handovers ---- */
 
 static struct relay_watch *begin_story(struct story *s) {
@@ -298,6 +331,47 @@ static void earlier_callbacks_end_while_a_later_one_is_away(void **state) {
     end_story(&s, watch);
 }
 
+static void stop_and_look(struct mail *m) {
+    look_for_stall();
+    loop_stop(the_story->loop);
+}
+
+static void keep_the_loop(struct mail *m) {
+    clock_sleep_ms(5);
+    post(1, stop_and_look); /* for the next iteration */
+}
+
+static void a_long_iteration_is_no_stall(void **state) {
+    struct story s;
+    struct relay_watch *watch = begin_story(&s);
+    post(0, keep_the_loop);
+    loop_run(s.loop);
+
+    assert_false(has_stalled);
+    end_story(&s, watch);
+}
+
+static void wait_for_takeover(struct mail *m) {
+    struct story *s = the_story;
+    post(1, release_one);
+    uint32_t left = loop_leave(s->loop);
+    while (sem_wait(&s->go_on)) continue;
+    loop_return(s->loop, left);
+    stop_and_look(m);
+}
+
+static void a_takeover_by_the_watch_is_a_stall(void **state) {
+    struct story s;
+    struct relay_watch *watch = begin_story(&s);
+    relay_watch_start(watch);
+    post(0, wait_for_takeover);
+    loop_run(s.loop);
+
+    assert_true(has_stalled);
+    relay_watch_stop(watch);
+    end_story(&s, watch);
+}
+
 static void outlast_the_alarm(const char *path) { clock_sleep_ms(200); }
 
 /* A thread that took over then would still use the loop when it is destroyed. */
@@ -322,6 +396,9 @@ int main(void) {
                                        cmocka_unit_test(timers_fire_after_a_takeover),
                                        cmocka_unit_test(what_needs_the_disk_hands_the_loop_over),
                                        cmocka_unit_test(a_stall_is_measured),
+                                       cmocka_unit_test(only_an_unforeseen_wait_is_a_stall),
+                                       cmocka_unit_test(a_long_iteration_is_no_stall),
+                                       cmocka_unit_test(a_takeover_by_the_watch_is_a_stall),
                                        cmocka_unit_test(timers_and_mail_come_before_new_events),
                                        cmocka_unit_test(earlier_callbacks_end_while_a_later_one_is_away),
                                        cmocka_unit_test(nobody_takes_over_during_the_last_mail)};
