@@ -1,5 +1,5 @@
 """What a Produce and a Fetch cost their network loop, counted by Valgrind's callgrind, and compared with request_costs.json.
-`RECORD=1 tests/run server/costs_slow` writes that file anew.
+`RECORD=1 tests/run server/costs_slow` writes that file again.
 
 The counts depend neither on the machine nor on its load:
 
@@ -7,7 +7,7 @@ The counts depend neither on the machine nor on its load:
 - Only ottla's own instructions count. Those of a library depend on its version and on the processor, so its calls are counted instead.
 - Now and then an iteration also runs a timer, or adds to an index. So the median of many iterations is taken.
 - What happens every so many milliseconds would be in most iterations on a slow machine, so it is left out (PERIODIC, SETTINGS). So are
-  iterations in which another thread takes over.
+  iterations in which another thread takes over, and no alarm makes one do so (NO_ALARM).
 """
 
 import collections
@@ -25,7 +25,7 @@ from pathlib import Path
 
 from lib import bound, wire
 from lib.broker import Broker, free_port, ottla_binary
-from lib.case import Skip, Timeout, case, check, equal, main, wait_for
+from lib.case import Skip, Timeout, case, check, equal, main, run, wait_for
 from lib.records import batch
 
 RECORDED = Path(__file__).with_name("request_costs.json")
@@ -45,6 +45,17 @@ SETTINGS = {
     "broker.session.timeout.ms": TIMEOUT * 1000,
     "initial.broker.registration.timeout.ms": TIMEOUT * 1000,
 }
+# The relay's alarm is the only timer below 50 ms.
+NO_ALARM = """
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <sys/timerfd.h>
+
+int timerfd_settime(int fd, int how, const struct itimerspec *to, struct itimerspec *old) {
+    if (!to->it_value.tv_sec && to->it_value.tv_nsec < 50000000) return 0;
+    return ((typeof(timerfd_settime) *)dlsym(RTLD_NEXT, __func__))(fd, how, to, old);
+}
+"""
 
 # An iteration counts for a request if it calls exactly these of all MARKS.
 REQUESTS = {
@@ -188,7 +199,10 @@ def take_samples(settings: dict[str, str]) -> Samples:
     with contextlib.closing(broker), open(broker.log, "wb") as log:
         broker.format()
         samples = Samples(broker.folder)
-        command = [*CALLGRIND, f"--callgrind-out-file={samples.prefix}", ottla_binary(), "server", broker.properties]
+        library = f"{broker.folder}/no-alarm.so"
+        run(["cc", "-shared", "-fPIC", "-x", "c", "-o", library, "-"], stdin=NO_ALARM.encode())
+
+        command = ["env", f"LD_PRELOAD={library}", *CALLGRIND, f"--callgrind-out-file={samples.prefix}", ottla_binary(), "server", broker.properties]
         broker.process = bound.popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         wait_for(lambda: not broker.alive() or broker.registered(), "the node to start", TIMEOUT, pause=0.2)
         check(broker.alive(), lambda: f"the node has ended:\n{broker.log_tail()}")
@@ -242,7 +256,8 @@ def requests_cost_what_is_recorded() -> None:
     if not shutil.which("valgrind"):
         raise Skip("valgrind is not installed")
     if build != recorded["build"]:
-        raise Skip(f"the counts are those of {recorded['build']}, and this build has {build}")
+        print(f"The counts are those of {recorded['build']}. This build has {build}.")
+        raise Skip("the recorded counts are those of another compiler, optimization or architecture")
 
     # Valgrind's own descriptors lie just below the limit, which is a billion in some containers.
     most = min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], 1 << 16)

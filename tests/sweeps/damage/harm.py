@@ -103,7 +103,7 @@ def offsets_with_other_epoch(before, after):
 
 
 def recovery_point(folder):
-    """What the checkpoint file says of the log in this folder. 0 if it says nothing."""
+    """What the checkpoint file says of the log in this folder. 0 if it says nothing. The node may know a higher one."""
     checkpoint = folder.parent / "recovery-point-offset-checkpoint"
     text = checkpoint.read_text(errors="replace") if checkpoint.exists() else ""
     found = re.search(rf"^{re.escape(topic_of(folder))} 0 (\d+)$", text, re.MULTILINE)
@@ -186,11 +186,11 @@ def hide_write(path, before, read_back):
 
 class Harm:
     """Damages the files of one node. older: earlier copies of its `disks`. logs: what clients were told, by topic.
-    places and kinds: of what was damaged. unproven_epochs: the logs and offsets beyond a recovery point whose epoch has flipped."""
+    places and kinds: of what was damaged. flipped_epochs: the log, folder and offset of each record whose epoch has flipped."""
 
     def __init__(self, trial, node, older, logs):
         self.trial, self.dice, self.node, self.older, self.logs = trial, trial.dice, node, older, logs
-        self.places, self.kinds, self.unproven_epochs = set(), set(), []
+        self.places, self.kinds, self.flipped_epochs = set(), set(), []
 
     def strike(self, name="first"):
         """One file; or one kind of file in each partition; or another kind in each. Each partition has two intact replicas still,
@@ -235,8 +235,7 @@ class Harm:
         log = self.logs.get(topic_of(path.parent))
         text = harm_file(path, harm, older, self.dice, draw, log.start if log else 0)
         if text and log and harm == "flip" and path.suffix == ".log":
-            point = recovery_point(path.parent)
-            self.unproven_epochs += [(log, at) for at in offsets_with_other_epoch(data, path.read_bytes()) if at >= point]
+            self.flipped_epochs += [(log, path.parent, at) for at in offsets_with_other_epoch(data, path.read_bytes())]
         if text and harm in ("flip", "zero"):
             hide_write(path, before, read_back=self.dice.stream(f"read {draw}").random() < 0.5)
         return text

@@ -10,7 +10,7 @@ import time
 from lib.case import run
 from sweeps.damage import history
 from sweeps.damage.cluster import copy_tree
-from sweeps.damage.harm import Harm
+from sweeps.damage.harm import Harm, recovery_point
 from sweeps.damage.supervisor import serve
 
 ORDERS = ["".join(order) for order in itertools.permutations("123")]
@@ -131,8 +131,9 @@ def damage(stage):
     # After a power cut, a batch beyond the recovery point is the only source for its epoch (src/node/storage/README.md). If all nodes
     # have lost power, the victim may win the election with a flipped one. The batch's records must still be there.
     if halts_all and how == "cut" and not stage.is_flushed:
-        for log, offset in harm.unproven_epochs:
-            log.epochs.pop(offset, None)
+        for log, folder, offset in harm.flipped_epochs:
+            if offset >= recovery_point(folder):
+                log.epochs.pop(offset, None)
 
     # Nothing shows that a whole directory is old. Together with a voter that is behind, it would be a majority for old metadata.
     waits = [behind] if behind and "top/" in harm.kinds else []

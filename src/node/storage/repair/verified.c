@@ -336,8 +336,9 @@ void log_verify_if_cached(struct log *l, int64_t offset, uint32_t max_bytes) {
         this_thread.hurries = false;
 
         /* The batches before the first byte that is not cached count. Damage is left to log_verify_slice. */
+        bool has_passed = !err || (err == OE_AGAIN && r.span.to > r.span.from);
         log_lock_to_read(l);
-        if ((!err || err == OE_AGAIN) && !r.damage.n && !r.contradicted) end_run(l, &r);
+        if (has_passed && !r.damage.n && !r.contradicted) end_run(l, &r);
         log_unlock(l);
     }
     segment_view_close(&r.view);
@@ -351,7 +352,9 @@ static bool verify_cached(struct log *l, int64_t offset, uint32_t max_bytes) {
     ASSERT(log_is_locked(l) && l->open);
 
     this_thread.hurries = true;
-    bool is_intact = !begin_run(l, offset, max_bytes, &r) && !read_run(&r) && !r.damage.n && !r.contradicted;
+    bool is_cached =
+        !begin_run(l, offset, max_bytes, &r) && (!r.until || file_is_cached(r.view.file, r.until - 1, 1));
+    bool is_intact = is_cached && !read_run(&r) && !r.damage.n && !r.contradicted;
     this_thread.hurries = hurried;
 
     if (is_intact) end_run(l, &r);
