@@ -29,8 +29,8 @@ static int receive_oldest(void *ctx) {
     struct client_connection *connection = find_connection(p);
     if (!connection) return p->err;
 
-    int err =
-        client_receive(connection, p->responses[p->received], p->arena, clock_mono_ms() + p->timeout_ms);
+    void *response = p->responses[p->received % PIPELINE_DEPTH];
+    int err = client_receive(connection, response, p->arena, clock_mono_ms() + p->timeout_ms);
     if (err)
         pipeline_fail(p, err, connection->why);
     else
@@ -48,8 +48,8 @@ static void connect_node(struct pipeline *p) {
 }
 
 void pipeline_send(struct pipeline *p, int16_t key, int16_t at_most, const void *request, void *response) {
-    ASSERT(p->sent < PIPELINE_DEPTH);
-    p->responses[p->sent++] = response;
+    ASSERT(p->sent - p->received < PIPELINE_DEPTH);
+    p->responses[p->sent++ % PIPELINE_DEPTH] = response;
     if (p->sent == 1) connect_node(p);
 
     struct client_connection *connection = p->err ? NULL : find_connection(p);
@@ -66,6 +66,10 @@ void pipeline_send(struct pipeline *p, int16_t key, int16_t at_most, const void 
         connection->client_id = usual_id;
     }
     if (err) pipeline_fail(p, err, connection->why);
+}
+
+void pipeline_receive(struct pipeline *p) {
+    if (!p->err && p->received < p->sent) receive_oldest(p);
 }
 
 void pipeline_finish(struct pipeline *p) {

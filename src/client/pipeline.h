@@ -21,12 +21,14 @@ struct pipeline {
     int written;        /* how many of the requests, from the first on, may have reached the node */
     int err;            /* the first failure, an error of client_do */
     const char *why;    /* describes that failure for a human; may be NULL */
-    void *responses[PIPELINE_DEPTH];
+    void *responses[PIPELINE_DEPTH]; /* a ring */
 };
 
-/* Call it at most PIPELINE_DEPTH times. The request may be freed afterwards; `response` is filled by this or
- * a later call. at_most: the highest version to use. */
+/* At most PIPELINE_DEPTH requests may be without a response. The request may be freed afterwards; `response`
+ * is filled by this or a later call. at_most: the highest version to use. */
 void pipeline_send(struct pipeline *p, int16_t key, int16_t at_most, const void *request, void *response);
+/* Waits for the oldest response that is still due, if there is one. */
+void pipeline_receive(struct pipeline *p);
 /* Waits for the remaining responses. */
 void pipeline_finish(struct pipeline *p);
 

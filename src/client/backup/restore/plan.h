@@ -32,6 +32,7 @@ struct plan_piece {
     int64_t first_ms;      /* the timestamp of its first batch; -1: none */
     struct time_cut *cut;  /* only while until.c reads the pieces */
     struct kbytes history; /* the log's history, from the point that has the object */
+    uint8_t *batches;      /* in a worker's buffer, while they wait to be fed; under the backup's lock */
 };
 
 struct plan_log {
@@ -46,10 +47,11 @@ struct plan_log {
     bool is_tiered;                   /* in the target */
     VEC(struct plan_piece) pieces;
     VEC(struct txn_marker) markers; /* commit markers, which are appended from `end` on (torn.h) */
-    /* The worker that feeds the next piece owns the following. */
+    /* The worker that feeds the log owns the following. */
     struct leader leader; /* in the target */
-    int fed;              /* pieces; under the backup's lock */
-    int64_t fed_end;
+    bool has_feeder;      /* under the backup's lock */
+    int fed;              /* pieces that are committed; under the backup's lock */
+    int64_t fed_end;      /* the offset after what is committed */
 };
 
 struct plan_topic {
