@@ -253,22 +253,32 @@ static bool write_text(struct vector_writer *writer, uint64_t row, struct kstr t
 }
 
 /* The items of all rows follow each other in one more vector. */
-static bool write_array(struct vector_writer *writer, uint64_t row, const struct sql_value *value,
-                        struct sql_error *error) {
+static bool write_arrays(struct vector_writer *writer, uint64_t row, const struct sql_value *values, int n,
+                         struct sql_error *error) {
     struct duck_vector *vector;
-    uint64_t before, n = (uint64_t)value->array.n;
-    if (duck.vector_get_child(writer->vector, 0, &vector, NULL) ||
-        duck.vector_get_size(vector, &before, NULL))
-        return false;
-    ((struct duck_list_entry *)writer->data)[row] = (struct duck_list_entry){before, n};
+    uint64_t at, count = 0;
+    for (int i = 0; i < n; i++) count += values[i].is_null ? 0 : (uint64_t)values[i].array.n;
 
     struct vector_writer items;
-    return !vector_writer_open(&items, vector, writer->item_type, before, before + n, error) &&
-           !vector_write(&items, before, value->array.items, value->array.n, error);
+    if (duck.vector_get_child(writer->vector, 0, &vector, NULL) || duck.vector_get_size(vector, &at, NULL) ||
+        vector_writer_open(&items, vector, writer->item_type, at, at + count, error))
+        return false;
+
+    for (const struct sql_value *value = values; value < values + n; value++, row++) {
+        if (value->is_null) {
+            if (!write_null(writer, row)) return false;
+            continue;
+        }
+
+        ((struct duck_list_entry *)writer->data)[row] =
+            (struct duck_list_entry){at, (uint64_t)value->array.n};
+        if (vector_write(&items, at, value->array.items, value->array.n, error)) return false;
+        at += (uint64_t)value->array.n;
+    }
+    return true;
 }
 
-static inline bool write_value(struct vector_writer *writer, uint64_t row, const struct sql_value *value,
-                               struct sql_error *error) {
+static inline bool write_value(struct vector_writer *writer, uint64_t row, const struct sql_value *value) {
     void *data = writer->data;
     switch (writer->storage) {
     case SQL_STORE_BOOL: ((uint8_t *)data)[row] = value->boolean; break;
@@ -290,16 +300,18 @@ static inline bool write_value(struct vector_writer *writer, uint64_t row, const
         break;
     case SQL_STORE_TEXT:
     case SQL_STORE_BYTES: return write_text(writer, row, value->text);
-    case SQL_STORE_ARRAY: return write_array(writer, row, value, error);
+    case SQL_STORE_ARRAY: ASSERT(!"write_arrays takes these");
     }
     return true;
 }
 
 int vector_write(struct vector_writer *writer, uint64_t row, const struct sql_value *values, int n,
                  struct sql_error *error) {
+    if (writer->storage == SQL_STORE_ARRAY)
+        return !n || write_arrays(writer, row, values, n, error) ? 0 : sql_fail_memory(error);
+
     for (int i = 0; i < n; i++, row++) {
-        bool is_written =
-            values[i].is_null ? write_null(writer, row) : write_value(writer, row, &values[i], error);
+        bool is_written = values[i].is_null ? write_null(writer, row) : write_value(writer, row, &values[i]);
         if (!is_written) return sql_fail_memory(error);
     }
     return 0;
