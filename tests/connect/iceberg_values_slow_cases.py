@@ -18,6 +18,7 @@ SCHEMAS = {"value.converter.schemas.enable": "true"}
 OWN = ["_kafka_partition", "_kafka_offset", "_kafka_timestamp", "_kafka_key", "_kafka_headers", "_json"]
 MOMENT = datetime.datetime(2026, 1, 1, 10, 0, 0, 123456, datetime.timezone.utc)
 FILES_MERGED = 10
+NESTED = {"schema": struct(inner=struct(x="int32")), "payload": {"inner": {"x": 1}}}
 
 
 class Table:
@@ -119,7 +120,7 @@ def plain_json_and_its_misfits():
 
 @case(seconds=300, needs=())
 def flat_and_nested_files_have_the_same_values():
-    """DuckDB parses a file's lines only if they have nested values, such as a header. Otherwise ottla does."""
+    """DuckDB parses a file's lines only if they have nested values other than headers. Otherwise ottla does."""
     columns = {
         "n": ("int64", [-2**63, 2**63 - 1, 10**18 - 1]), "i": ("int32", [-2**31, 2**31 - 1]), "b": ("boolean", [True, False]),
         "x": ("double", [-0.0, 5e-324, 1.7976931348623157e308, 0.1 + 0.2, 1e22, 123456.789, "NaN", "Infinity", "-Infinity"]),
@@ -132,10 +133,10 @@ def flat_and_nested_files_have_the_same_values():
     payloads = [{name: value} for name, (_, values) in columns.items() for value in values]
     with ConnectNode() as node:
         table = Table(node, SCHEMAS)
-        for headers in [], [("h", b"")]:
-            table.send(*((None, {"schema": schema, "payload": payload}, headers) for payload in payloads))
+        table.send_typed(schema, *payloads)
+        table.send(*({"schema": schema, "payload": payload} for payload in payloads), NESTED)
 
-        cells = table.cells()
+        cells = table.cells()[:-1]
         equal([list(row) for row in cells], [list(payload) for payload in payloads] * 2, "the columns that have values")
         equal(repr(cells[: len(payloads)]), repr(cells[len(payloads) :]), "the values")
 

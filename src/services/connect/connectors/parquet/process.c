@@ -25,6 +25,7 @@ enum {
     TEXT_MAX = 256 << 20, /* bytes of a statement or a result */
     STOP_CHECK_MS = 250,
     ENGINE_BASE_BYTES = 256 << 20, /* the fixed part of DuckDB's own limit, which also grows with the rows */
+    LITTLE_BYTES = 96 << 20,
     HEADROOM_BYTES = 768 << 20,
     PROCESS_BASE_BYTES = 512 << 20, /* address space, besides what DuckDB counts */
 };
@@ -32,6 +33,7 @@ enum {
 struct request {
     int64_t input_bytes;
     size_t len;
+    enum parquet_memory memory;
     bool wants_result;
     bool has_lines; /* a struct flat_lines follows the statement */
 };
@@ -52,6 +54,12 @@ struct parquet_process {
 };
 
 static int64_t engine_bytes(int64_t input_bytes) { return ENGINE_BASE_BYTES + 4 * input_bytes; }
+
+static bool lacks_memory(const struct sql_error *failure) { return !strncmp(failure->state, "53200", 5); }
+
+static bool is_of_disk(const struct sql_error *failure) {
+    return !strncmp(failure->state, "53100", 5) || !strncmp(failure->state, "58030", 5);
+}
 
 void parquet_quote(const char *text, char quote, struct strbuf *out) {
     strbuf_add(out, &quote, 1);
@@ -126,12 +134,46 @@ static int open_engine(const char *folder, const struct private_dir *spill, int6
     return sql_engine_run(*engine, "USE scratch", NULL, error);
 }
 
+/* *current: the limit that the engine has. */
+static int limit_memory(struct sql_engine *engine, enum parquet_memory wanted, int64_t input_bytes,
+                        enum parquet_memory *current, struct sql_error *error) {
+    if (wanted == *current) return 0;
+
+    int64_t bytes = engine_bytes(input_bytes);
+    if (wanted == PARQUET_MEMORY_AMPLE) bytes += HEADROOM_BYTES;
+    if (wanted == PARQUET_MEMORY_LITTLE) bytes = input_bytes > LITTLE_BYTES ? input_bytes : LITTLE_BYTES;
+
+    char statement[64];
+    snprintf(statement, sizeof statement, "SET max_memory = '%" PRId64 "B'", bytes);
+    int err = sql_engine_run(engine, statement, NULL, error);
+    if (!err) *current = wanted;
+    return err;
+}
+
+static int run_statement(struct sql_engine *engine, const struct request *request,
+                         const struct flat_lines *lines, const char *statement, enum parquet_memory *current,
+                         struct strbuf *result, struct sql_error *error) {
+    for (enum parquet_memory memory = request->memory;; memory = PARQUET_MEMORY_USUAL) {
+        strbuf_reset(result);
+        int err = limit_memory(engine, memory, request->input_bytes, current, error);
+        if (!err && request->has_lines)
+            err = flat_lines_query(engine, lines, statement, result, error);
+        else if (!err)
+            err = sql_engine_run(engine, statement, request->wants_result ? result : NULL, error);
+
+        /* A statement that fails has changed no table, and its next attempt overwrites its file. */
+        if (!err || memory != PARQUET_MEMORY_LITTLE || !(lacks_memory(error) || is_of_disk(error)))
+            return err;
+    }
+}
+
 int parquet_process_run(void) {
     child_begin("ottla-parquet");
     child_forget_variable("KAFKA_OPTS");
 
     const struct parquet_process parent = {.data = CHILD_DATA_FD};
     struct sql_engine *engine = NULL;
+    enum parquet_memory memory = PARQUET_MEMORY_USUAL;
     struct private_dir spill = {0};
     struct strbuf statement, result;
     strbuf_init(&statement, TEXT_MAX);
@@ -150,11 +192,9 @@ int parquet_process_run(void) {
         strbuf_reset(&result);
         if (!engine && !response.err)
             response.err = open_engine(folder, &spill, request.input_bytes, &engine, &response.error);
-        if (!response.err && request.has_lines)
-            response.err = flat_lines_query(engine, &lines, statement.s, &result, &response.error);
-        else if (!response.err)
+        if (!response.err)
             response.err =
-                sql_engine_run(engine, statement.s, request.wants_result ? &result : NULL, &response.error);
+                run_statement(engine, &request, &lines, statement.s, &memory, &result, &response.error);
 
         response.len = result.len;
         if (!send_bytes(&parent, &response, sizeof response) || !send_bytes(&parent, result.s, result.len))
@@ -197,26 +237,26 @@ int parquet_process_start(struct connect_task *task, const char *folder, int64_t
 }
 
 static int fail_statement(const struct sql_error *failure, struct connect_error *error) {
-    bool is_of_disk = !strncmp(failure->state, "53100", 5) || !strncmp(failure->state, "58030", 5);
-    bool is_of_memory = !strncmp(failure->state, "53200", 5);
-    return connect_fail(error, is_of_disk ? OE_AGAIN : OE_INVALID, "Parquet cannot be written: %.*s.%s%s%.*s",
-                        (int)sizeof failure->message, failure->message,
-                        is_of_memory ? " Lower file.max.bytes." : "", *failure->detail ? " " : "",
-                        (int)sizeof failure->detail, failure->detail);
+    return connect_fail(error, is_of_disk(failure) ? OE_AGAIN : OE_INVALID,
+                        "Parquet cannot be written: %.*s.%s%s%.*s", (int)sizeof failure->message,
+                        failure->message, lacks_memory(failure) ? " Lower file.max.bytes." : "",
+                        *failure->detail ? " " : "", (int)sizeof failure->detail, failure->detail);
 }
 
 int parquet_process_query(struct parquet_process *process, const char *statement, struct strbuf *result,
                           struct connect_error *error) {
-    return parquet_process_query_lines(process, NULL, statement, result, error);
+    return parquet_process_query_with(process, PARQUET_MEMORY_USUAL, NULL, statement, result, error);
 }
 
-int parquet_process_query_lines(struct parquet_process *process, const struct flat_lines *lines,
-                                const char *statement, struct strbuf *result, struct connect_error *error) {
+int parquet_process_query_with(struct parquet_process *process, enum parquet_memory memory,
+                               const struct flat_lines *lines, const char *statement, struct strbuf *result,
+                               struct connect_error *error) {
     ASSERT(process->pid && (result || !lines));
     struct request request;
     memset(&request, 0, sizeof request); /* its padding is sent too */
     request.input_bytes = process->input_bytes;
     request.len = strlen(statement);
+    request.memory = memory;
     request.wants_result = result != NULL;
     request.has_lines = lines != NULL;
 
@@ -235,14 +275,6 @@ int parquet_process_query_lines(struct parquet_process *process, const struct fl
     child_reap(process->pid, ending);
     process->pid = 0;
     return connect_fail(error, OE_AGAIN, "The process that writes Parquet has ended with %s.", ending);
-}
-
-int parquet_process_set_headroom(struct parquet_process *process, bool has_headroom,
-                                 struct connect_error *error) {
-    char statement[64];
-    snprintf(statement, sizeof statement, "SET max_memory = '%" PRId64 "B'",
-             engine_bytes(process->input_bytes) + (has_headroom ? HEADROOM_BYTES : 0));
-    return parquet_process_query(process, statement, NULL, error);
 }
 
 void parquet_process_stop(struct parquet_process *process) {

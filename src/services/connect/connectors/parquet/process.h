@@ -10,6 +10,16 @@
 struct flat_lines;
 struct parquet_process;
 
+/* Joins and sorts take all the memory that they may before they spill. A copy takes only what its rows need,
+ * but cannot spill those. */
+enum parquet_memory {
+    PARQUET_MEMORY_USUAL,
+    /* For joins and sorts. If it is too little, as for very large keys, or the disk has no room to spill,
+     * the statement runs again with the usual limit. */
+    PARQUET_MEMORY_LITTLE,
+    PARQUET_MEMORY_AMPLE, /* for a copy of rows */
+};
+
 /* With this option, `ottla web` calls parquet_process_run. */
 #define PARQUET_PROCESS_OPTION "parquet-writer"
 
@@ -26,13 +36,11 @@ int parquet_process_start(struct connect_task *task, const char *folder, int64_t
  * process can only be stopped. */
 int parquet_process_query(struct parquet_process *process, const char *statement, struct strbuf *result,
                           struct connect_error *error);
-/* The same for a statement that reads these lines (flat_lines.h), and has a result. NULL: it reads none. */
-int parquet_process_query_lines(struct parquet_process *process, const struct flat_lines *lines,
-                                const char *statement, struct strbuf *result, struct connect_error *error);
-/* Raises the memory limit, or lowers it again. Joins and sorts take what they may before they spill. A copy
- * takes only what its rows need, but cannot spill those. */
-int parquet_process_set_headroom(struct parquet_process *process, bool has_headroom,
-                                 struct connect_error *error);
+/* The same with another memory limit than the usual one. lines: those that the statement reads
+ * (flat_lines.h), and then it must have a result; or NULL. */
+int parquet_process_query_with(struct parquet_process *process, enum parquet_memory memory,
+                               const struct flat_lines *lines, const char *statement, struct strbuf *result,
+                               struct connect_error *error);
 /* NULL is allowed. */
 void parquet_process_stop(struct parquet_process *process);
 

@@ -93,6 +93,14 @@ int parquet_check_timestamp(const struct connect_record *record, struct connect_
 
 /* ---- text for DuckDB ---- */
 
+/* Do these eight bytes need no escape? */
+static bool are_plain(const char *bytes) {
+    typedef int8_t block __attribute__((vector_size(8)));
+    block b;
+    memcpy(&b, bytes, sizeof b);
+    return !(uint64_t)((b < ' ') | (b == 0x7f) | (b == '"') | (b == '\\'));
+}
+
 void parquet_write_bytes(struct kstr bytes, struct strbuf *out) {
     static const char digits[] = "0123456789ABCDEF";
     size_t n = bytes.len > 0 ? (size_t)bytes.len : 0;
@@ -100,7 +108,10 @@ void parquet_write_bytes(struct kstr bytes, struct strbuf *out) {
     if (!to) return;
 
     *to++ = '"';
-    for (size_t i = 0; i < n; i++) {
+    size_t i = 0;
+    for (; n - i >= 8 && are_plain(bytes.s + i); i += 8) to = mempcpy(to, bytes.s + i, 8);
+
+    for (; i < n; i++) {
         uint8_t byte = (uint8_t)bytes.s[i];
         if (byte >= ' ' && byte < 0x7f && byte != '"' && byte != '\\') {
             *to++ = (char)byte;

@@ -220,21 +220,44 @@ static int choose_inputs(struct merge *merge) {
     return err;
 }
 
-/* inputs: their numbers, as a list for DuckDB. */
+/* Gives a condition for the inputs' deleted rows. It looks them up in a string with one bit for each row,
+ * because a join would take tens of bytes for each delete. inputs: their numbers, as a list for DuckDB. */
+static int mark_deleted_rows(struct merge *merge, const char *inputs, const char **condition) {
+    struct iceberg_workspace *workspace = merge->table->workspace;
+    const char *starts = "0"; /* each input's first bit, and then the end */
+    int64_t end = 0;
+    vec_each (index, &merge->inputs) {
+        if (__builtin_add_overflow(end, merge->partition.data[*index].rows, &end)) end = INT64_MAX;
+        starts = arena_printf(&workspace->arena, "%s, %" PRId64, starts, end);
+    }
+
+    /* A file may have more rows than its manifest says. Those must not get the next file's bits. */
+    const char *bit =
+        arena_printf(&workspace->arena, "([%s][file_index::INT + 1] + file_row_number)", starts);
+    const char *is_in_file = arena_printf(
+        &workspace->arena, "file_row_number >= 0 AND %s < [%s][file_index::INT + 2]", bit, starts);
+    *condition =
+        arena_printf(&workspace->arena, "CASE WHEN %s THEN get_bit(getvariable('deleted'), %s::INT) = 1 END",
+                     is_in_file, bit);
+
+    return iceberg_workspace_run(workspace, NULL, merge->error,
+                                 "SET VARIABLE deleted = (SELECT bitstring_agg(%s, 0, %" PRId64
+                                 ") FROM (SELECT list_position(%s, file) - 1 "
+                                 "AS file_index, pos AS file_row_number FROM deletes) WHERE %s)",
+                                 bit, end, inputs, is_in_file);
+}
+
 static int write_data(struct merge *merge, const char *inputs) {
     struct iceberg_workspace *workspace = merge->table->workspace;
     int64_t rows = 0;
     vec_each (index, &merge->inputs) rows += merge->partition.data[*index].rows - merge->deleted_rows[*index];
 
     const char *deleted = NULL;
-    if (merge->partition.deletes_n)
-        deleted = arena_printf(
-            &workspace->arena,
-            "SELECT list_position(%s, file) - 1 AS input, pos FROM deletes WHERE list_contains(%s, file)",
-            inputs, inputs);
+    int err = merge->partition.deletes_n ? mark_deleted_rows(merge, inputs, &deleted) : 0;
 
     struct iceberg_data_file file = iceberg_begin_data_file(merge->table, merge->schema);
-    int err = iceberg_data_file_merge(workspace->process, &file, merge->input_paths.at, merge->input_paths.n,
+    if (!err)
+        err = iceberg_data_file_merge(workspace->process, &file, merge->input_paths.at, merge->input_paths.n,
                                       deleted, merge->error);
     if (!err && file.rows != rows)
         err = connect_fail(merge->error, OE_INVALID,

@@ -57,12 +57,13 @@ static void write_field_ids(const struct iceberg_field *parent, struct strbuf *o
 /* ---- writing ---- */
 
 /* Runs a statement that gives JSON. lines: those that it reads, or NULL. */
-static int query_json(struct parquet_process *process, const struct flat_lines *lines,
-                      const struct strbuf *statement, struct arena *arena, const struct jvalue **out,
-                      struct connect_error *error) {
+static int query_json(struct parquet_process *process, enum parquet_memory memory,
+                      const struct flat_lines *lines, const struct strbuf *statement, struct arena *arena,
+                      const struct jvalue **out, struct connect_error *error) {
     struct strbuf result = {.limit = TEXT_MAX};
-    int err =
-        strbuf_ok(statement) ? parquet_process_query_lines(process, lines, statement->s, &result, error) : 0;
+    int err = 0;
+    if (strbuf_ok(statement))
+        err = parquet_process_query_with(process, memory, lines, statement->s, &result, error);
     *out = err ? NULL : jvalue_load(result.s, result.len, (struct jvalue_rules){0}, arena, NULL);
     if (!err && !*out) err = connect_fail(error, OE_AGAIN, "Cannot read the description of a Parquet file.");
 
@@ -93,9 +94,7 @@ static int finish_copy(struct parquet_process *process, const struct flat_lines 
     struct arena arena;
     const struct jvalue *written = NULL;
     arena_init(&arena, SIZE_MAX);
-    int err = parquet_process_set_headroom(process, true, error);
-    if (!err) err = query_json(process, lines, statement, &arena, &written, error);
-    if (!err) err = parquet_process_set_headroom(process, false, error);
+    int err = query_json(process, PARQUET_MEMORY_AMPLE, lines, statement, &arena, &written, error);
     strbuf_free(statement);
 
     if (!err && !jvalue_integer(jvalue_item(written, 0), 0, INT64_MAX, &file->rows))
@@ -150,24 +149,54 @@ static uint32_t flat_type_of(enum iceberg_type type) {
     }
 }
 
-/* false: they have nested values, or too many members. */
-static bool describe_flat_lines(const struct iceberg_field *root, const char *path,
-                                struct flat_lines *lines) {
-    for (int i = 0; i < root->children.n; i++) {
-        const struct iceberg_field *field = root->children.at[i];
-        if (!field->has_cells) continue;
-        if (iceberg_type_is_nested(field->type) || lines->members_n == FLAT_LINES_MEMBERS_MAX) return false;
+/* false: there are too many. */
+static bool add_flat_member(struct flat_lines *lines, int id, uint32_t type) {
+    if (lines->members_n == FLAT_LINES_MEMBERS_MAX) return false;
 
-        struct flat_member *member = &lines->members[lines->members_n++];
-        snprintf(member->name, sizeof member->name, "%d", field->id);
-        member->type = flat_type_of(field->type);
+    struct flat_member *member = &lines->members[lines->members_n++];
+    snprintf(member->name, sizeof member->name, "%d", id);
+    member->type = type;
+    return true;
+}
+
+/* Another engine may have added fields to a header, or reordered them. */
+static bool are_plain_headers(const struct iceberg_schema *schema, const struct iceberg_field *field) {
+    if (field != schema->own[OWN_HEADERS]) return false;
+
+    const struct iceberg_field *header = field->children.at[0];
+    return header->children.n == 2 && header->children.at[0]->type == ICEBERG_STRING;
+}
+
+/* false: they have nested values other than headers, or too many members. */
+static bool describe_flat_lines(const struct iceberg_schema *schema, const char *path,
+                                struct flat_lines *lines) {
+    for (int i = 0; i < schema->root->children.n; i++) {
+        const struct iceberg_field *field = schema->root->children.at[i];
+        if (!field->has_cells) continue;
+
+        bool is_added = false;
+        if (!iceberg_type_is_nested(field->type))
+            is_added = add_flat_member(lines, field->id, flat_type_of(field->type));
+        else if (are_plain_headers(schema, field))
+            is_added = add_flat_member(lines, field->id, FLAT_HEADER_KEYS) &&
+                       add_flat_member(lines, field->id, FLAT_HEADER_VALUES);
+        if (!is_added) return false;
     }
     return snprintf(lines->path, sizeof lines->path, "%s", path) < (int)sizeof lines->path;
 }
 
 static void write_flat_reader(const struct flat_lines *lines, struct strbuf *out) {
-    for (int i = 0; i < lines->members_n; i++)
-        strbuf_addf(out, "%s c%d AS \"%s\"", i ? "," : "(SELECT", i, lines->members[i].name);
+    for (int i = 0; i < lines->members_n; i++) {
+        const struct flat_member *member = &lines->members[i];
+        if (member->type == FLAT_HEADER_VALUES) continue;
+
+        strbuf_adds(out, i ? ", " : "(SELECT ");
+        if (member->type == FLAT_HEADER_KEYS)
+            strbuf_addf(out, "list_zip(c%d, c%d)", i, i + 1);
+        else
+            strbuf_addf(out, "c%d", i);
+        strbuf_addf(out, " AS \"%s\"", member->name);
+    }
     strbuf_adds(out, " FROM " FLAT_LINES_TABLE ")");
 }
 
@@ -183,7 +212,7 @@ int iceberg_data_file_write(struct parquet_process *process, struct iceberg_data
 
     strbuf_adds(&statement, " FROM ");
     struct flat_lines lines = {0};
-    bool is_flat = describe_flat_lines(root, lines_path, &lines);
+    bool is_flat = describe_flat_lines(file->schema, lines_path, &lines);
     if (is_flat)
         write_flat_reader(&lines, &statement);
     else
@@ -282,7 +311,7 @@ int iceberg_data_file_can_merge(struct parquet_process *process, const struct ic
     struct arena arena;
     const struct jvalue *file;
     arena_init(&arena, SIZE_MAX);
-    int err = query_json(process, NULL, &statement, &arena, &file, error);
+    int err = query_json(process, PARQUET_MEMORY_USUAL, NULL, &statement, &arena, &file, error);
     strbuf_free(&statement);
 
     struct comparison comparison = {jvalue_item(file, 0)};
@@ -314,11 +343,6 @@ int iceberg_data_file_merge(struct parquet_process *process, struct iceberg_data
     }
     strbuf_adds(&statement, "})");
 
-    /* DuckDB could turn an anti-join around, and would then hold all rows in memory. */
-    if (deleted)
-        strbuf_addf(&statement,
-                    " WHERE (file_row_number * %d + file_index::BIGINT IN (SELECT d.pos::BIGINT * %d + "
-                    "d.input::BIGINT FROM (%s) d)) IS NOT TRUE",
-                    n, n, deleted);
+    if (deleted) strbuf_addf(&statement, " WHERE (%s) IS NOT TRUE", deleted);
     return finish_copy(process, NULL, file, merged_groups, &statement, error);
 }

@@ -33,8 +33,8 @@ int iceberg_data_file_write(struct parquet_process *process, struct iceberg_data
  * written it, or have renamed or dropped columns since. */
 int iceberg_data_file_can_merge(struct parquet_process *process, const struct iceberg_schema *schema,
                                 const char *path, bool *can_merge, struct connect_error *error);
-/* From n such files, which may have earlier schemas. deleted: NULL, or a query for the rows to leave out,
- * with the columns `input`, an index of `paths`, and `pos`. Both count from 0, and rows may repeat. */
+/* From n such files, which may have earlier schemas. deleted: NULL, or a condition for the rows to leave
+ * out. It may use file_index, an index of `paths`, and file_row_number. Both count from 0. */
 int iceberg_data_file_merge(struct parquet_process *process, struct iceberg_data_file *file,
                             const char *const *paths, int n, const char *deleted,
                             struct connect_error *error);

@@ -351,11 +351,18 @@ static int write_headers(const struct connect_record *record, struct strbuf *out
         strbuf_adds(out, i ? ",{\"key\":" : "{\"key\":");
         json_quote(out, header->name.s, header->name.len > 0 ? (size_t)header->name.len : 0, ESCAPES_DEFAULT);
 
-        if (header->data.value.type != CONNECT_NULL) {
-            strbuf_reset(&text);
-            err = output_write_text(&header->data, &text, error);
+        const struct connect_data *data = &header->data;
+        if (data->value.type != CONNECT_NULL) {
+            /* Most are their own text, and need no copy. */
+            struct kstr bytes = data->value.text;
+            bool is_logical = data->schema && data->schema->logical;
+            if (data->value.type != CONNECT_STRING && (data->value.type != CONNECT_BYTES || is_logical)) {
+                strbuf_reset(&text);
+                err = output_write_text(data, &text, error);
+                bytes = (struct kstr){text.s, (int32_t)text.len};
+            }
             strbuf_adds(out, ",\"value\":");
-            parquet_write_bytes((struct kstr){text.s, (int32_t)text.len}, out);
+            parquet_write_bytes(bytes, out);
         }
         strbuf_adds(out, "}");
     }

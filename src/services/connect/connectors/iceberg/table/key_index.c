@@ -62,7 +62,7 @@ static int replace_part(struct iceberg_workspace *workspace, char **path, const 
                         struct connect_error *error) {
     char *new_path = iceberg_workspace_lasting_path(workspace);
     int err = iceberg_workspace_run(workspace, NULL, error,
-                                    "COPY (%s) TO %s (FORMAT parquet, DICTIONARY_SIZE_LIMIT 256)", query,
+                                    "COPY (%s) TO %s (FORMAT parquet, DICTIONARY_SIZE_LIMIT 0)", query,
                                     iceberg_workspace_quote(workspace, new_path));
     remove_part(path);
     *path = new_path;
@@ -105,8 +105,9 @@ static const char *select_overlaid(struct iceberg_workspace *workspace, const ch
 }
 
 static const char *select_all(const struct iceberg_key_index *index, struct iceberg_workspace *workspace) {
-    return select_overlaid(workspace, read_part(workspace, index->base_path),
-                           read_part(workspace, index->recent_path));
+    const char *base = read_part(workspace, index->base_path);
+    return index->recent_rows ? select_overlaid(workspace, base, read_part(workspace, index->recent_path))
+                              : base;
 }
 
 /* A condition. A tombstone is kept while an older value of its key may still come from another partition:
@@ -366,8 +367,8 @@ int iceberg_key_index_follow_upserts(struct iceberg_key_index *index, const stru
     if (err) return finish_change(index, table, err);
 
     int64_t table_rows = iceberg_snapshot_count(table->metadata->current, "total-records");
-    index->recent_rows += upserts->keys;
-    if (index->recent_rows > RECENT_ROWS && index->recent_rows > table_rows / RECENT_SHARE) {
+    int64_t recent_rows = index->recent_rows + upserts->keys;
+    if (recent_rows > RECENT_ROWS && recent_rows > table_rows / RECENT_SHARE) {
         const char *all = select_overlaid(workspace, select_all(index, workspace), "changes");
         const char *kept = arena_printf(&workspace->arena, "FROM %s WHERE pos IS NOT NULL OR %s", all,
                                         is_kept_tombstone(index, workspace));
@@ -375,6 +376,7 @@ int iceberg_key_index_follow_upserts(struct iceberg_key_index *index, const stru
     } else {
         const char *recent = select_overlaid(workspace, read_part(workspace, index->recent_path), "changes");
         err = replace_part(workspace, &index->recent_path, recent, error);
+        index->recent_rows = recent_rows;
     }
     return finish_change(index, table, err);
 }

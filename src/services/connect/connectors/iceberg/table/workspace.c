@@ -110,6 +110,22 @@ int iceberg_workspace_append(struct iceberg_workspace *workspace, struct strbuf 
     return err ? fail_files(err, error) : 0;
 }
 
+int iceberg_workspace_read(const char *path, int64_t at, size_t len, struct strbuf *content,
+                           struct connect_error *error) {
+    strbuf_reset(content);
+    char *room = strbuf_reserve(content, len);
+    struct file *file = NULL;
+    int64_t result = room ? fs_open(fs_real(), path, FS_READ, &file) : OE_NOMEM;
+    if (!result) result = file_pread(file, room, len, at);
+    file_unref(file);
+
+    if (result != (int64_t)len)
+        return connect_fail(error, OE_AGAIN, "Cannot read a temporary file in $TMPDIR or /var/tmp: %s.",
+                            oerr_text(result < 0 ? (int)result : OE_CORRUPT));
+    content->len = len;
+    return 0;
+}
+
 bool iceberg_workspace_is_short_of_space(const struct iceberg_workspace *workspace) {
     enum { FREE_BYTES_LEAST = 1 << 30 };
     return private_dir_is_crowding(&workspace->dir, FREE_BYTES_LEAST);
@@ -152,7 +168,8 @@ int iceberg_workspace_run(struct iceberg_workspace *workspace, const struct jval
     va_end(arguments);
 
     struct strbuf text = {.limit = SIZE_MAX};
-    int err = parquet_process_query(workspace->process, statement, result ? &text : NULL, error);
+    int err = parquet_process_query_with(workspace->process, PARQUET_MEMORY_LITTLE, NULL, statement,
+                                         result ? &text : NULL, error);
     if (!err && result) {
         *result = jvalue_load(strbuf_str(&text), text.len, (struct jvalue_rules){0}, &workspace->arena, NULL);
         if (!*result)

@@ -43,6 +43,9 @@ int iceberg_workspace_save(struct iceberg_workspace *workspace, struct strbuf *c
  * the file. It needs no job. */
 int iceberg_workspace_append(struct iceberg_workspace *workspace, struct strbuf *content, char **path,
                              int64_t at, struct connect_error *error);
+/* Overwrites the content with these bytes of a lasting file. */
+int iceberg_workspace_read(const char *path, int64_t at, size_t len, struct strbuf *content,
+                           struct connect_error *error);
 
 /* Should what can wait in memory stay there, to leave room for the jobs' files? */
 bool iceberg_workspace_is_short_of_space(const struct iceberg_workspace *workspace);
@@ -51,7 +54,7 @@ bool iceberg_workspace_is_short_of_space(const struct iceberg_workspace *workspa
 const char *iceberg_workspace_quote(struct iceberg_workspace *workspace, const char *text);
 /* A list of n of them. */
 const char *iceberg_workspace_quote_all(struct iceberg_workspace *workspace, const char *const *texts, int n);
-/* Runs a statement. If `result` is not NULL, it must give one VARCHAR with JSON. */
+/* Runs a statement with little memory. If `result` is not NULL, it must give one VARCHAR with JSON. */
 int iceberg_workspace_run(struct iceberg_workspace *workspace, const struct jvalue **result,
                           struct connect_error *error, const char *format, ...)
     __attribute__((format(printf, 4, 5)));

@@ -11,6 +11,7 @@ enum {
     SAVE_BYTES = 256 << 10, /* bytes of lines saved at a time, so that the same memory is reused */
     FILE_BYTES = 4096,      /* what a file costs besides its lines, mostly for its entry in a manifest */
     KEY_MAX = 8 << 20,      /* bytes, for upserts: DuckDB limits a tombstone's line */
+    SLOTS_PER_KEY_MAX = 4,  /* in the table that finds a batch's replaced rows */
 };
 
 struct pending_file {
@@ -29,6 +30,11 @@ struct keyed_row {
     uint32_t is_replaced : 1;
 };
 
+struct key_slot {
+    uint32_t hash;
+    int32_t row; /* 1 + its index; 0: the slot is free */
+};
+
 void iceberg_batch_init(struct iceberg_batch *batch, struct iceberg_workspace *workspace,
                         struct iceberg_schema *schema, enum object_period period, bool upserts) {
     ASSERT(!upserts || period == PERIOD_NONE);
@@ -42,6 +48,7 @@ static void drop_lines(struct pending_file *file) {
     if (file->path) fs_unlink(fs_real(), file->path);
     free(file->path);
     file->path = NULL;
+    file->saved_bytes = 0;
     strbuf_free(&file->lines);
 }
 
@@ -119,6 +126,20 @@ static int save_lines_early(struct iceberg_batch *batch, struct pending_file *fi
     return batch->stays_in_memory ? 0 : save_lines(batch, file, error);
 }
 
+static int note_key(struct iceberg_batch *batch, const struct iceberg_row *row, size_t line_len,
+                    struct connect_error *error) {
+    const struct connect_record *record = row->record;
+    struct kbytes key = {
+        (const uint8_t *)arena_strndup(&batch->keys, (const char *)row->key.p, (size_t)row->key.len),
+        row->key.len};
+    if (!key.p) return fail_memory(error);
+
+    vec_push(&batch->keyed_rows,
+             (struct keyed_row){key, record->timestamp, record->origin.partition, line_len & INT32_MAX});
+    batch->bytes += (size_t)key.len + sizeof(struct keyed_row) + SLOTS_PER_KEY_MAX * sizeof(struct key_slot);
+    return 0;
+}
+
 int iceberg_batch_add(struct iceberg_batch *batch, struct iceberg_row *row, struct connect_error *error) {
     const struct connect_record *record = row->record;
     row->is_upsert = batch->upserts;
@@ -138,69 +159,116 @@ int iceberg_batch_add(struct iceberg_batch *batch, struct iceberg_row *row, stru
     size_t len = file->lines.len - start;
     if (len > file->longest_line) file->longest_line = len;
     batch->bytes += len;
-    if (!batch->upserts) return file->lines.len >= SAVE_BYTES ? save_lines_early(batch, file, error) : 0;
-
-    /* These lines stay in memory, because later rows may replace them. */
-    struct kbytes key = {
-        (const uint8_t *)arena_strndup(&batch->keys, (const char *)row->key.p, (size_t)row->key.len),
-        row->key.len};
-    if (!key.p) return fail_memory(error);
-    vec_push(&batch->keyed_rows,
-             (struct keyed_row){key, record->timestamp, record->origin.partition, len & INT32_MAX});
-    batch->bytes += (size_t)key.len + sizeof(struct keyed_row) + 2 * sizeof(struct hashmap_entry);
-    return 0;
+    if (batch->upserts) err = note_key(batch, row, len, error);
+    return !err && file->lines.len >= SAVE_BYTES ? save_lines_early(batch, file, error) : err;
 }
 
 void iceberg_batch_truncate(struct iceberg_batch *batch) {
     ASSERT(batch->upserts);
-    find_file(batch, -1)->lines.len = 0;
+    drop_lines(find_file(batch, -1));
     batch->keyed_rows.n = 0;
     batch->truncates = true;
-    batch->bytes += FILE_BYTES; /* for the delete file; the dropped rows' memory is not returned */
+    batch->bytes += FILE_BYTES; /* for the delete file; the dropped keys' memory is not returned */
 }
 
 /* ---- writing ---- */
 
-/* By the rule of table/key_index.c. Returns the number of keys. */
+/* The slot with this key, or the free one where it belongs. */
+static struct key_slot *find_slot(const struct iceberg_batch *batch, struct key_slot *slots, size_t mask,
+                                  struct kbytes key, uint32_t hash) {
+    for (size_t i = hash;; i++) {
+        struct key_slot *slot = &slots[i & mask];
+        if (!slot->row) return slot;
+        if (slot->hash != hash) continue;
+
+        struct kbytes known = batch->keyed_rows.at[slot->row - 1].key;
+        if (known.len == key.len && !memcmp(known.p, key.p, (size_t)key.len)) return slot;
+    }
+}
+
+/* By the rule of table/key_index.c. Returns the number of keys. A struct hashmap would take four times the
+ * memory, and most of the time for growing. */
 static int64_t mark_replaced_rows(struct iceberg_batch *batch) {
-    struct hashmap latest;
-    hashmap_init(&latest, clock_entropy());
+    size_t slots_n = 1;
+    while (slots_n < (size_t)batch->keyed_rows.n * SLOTS_PER_KEY_MAX / 2) slots_n *= 2;
+    struct key_slot *slots = xcalloc(slots_n, sizeof *slots);
+    uint64_t seed = clock_entropy();
+    int64_t keys = 0;
 
-    vec_each (row, &batch->keyed_rows) {
-        struct keyed_row *known = hashmap_put(&latest, row->key.p, (size_t)row->key.len, row);
-        if (!known) continue;
+    for (int i = 0; i < batch->keyed_rows.n; i++) {
+        struct keyed_row *row = &batch->keyed_rows.at[i];
+        uint32_t hash = (uint32_t)hash_bytes(row->key.p, (size_t)row->key.len, seed);
+        struct key_slot *slot = find_slot(batch, slots, slots_n - 1, row->key, hash);
+        struct keyed_row *known = slot->row ? &batch->keyed_rows.at[slot->row - 1] : NULL;
 
-        if (known->partition != row->partition && row->timestamp >= 0 && known->timestamp > row->timestamp) {
-            hashmap_put(&latest, known->key.p, (size_t)known->key.len, known);
+        if (!known) {
+            keys++;
+        } else if (known->partition != row->partition && row->timestamp >= 0 &&
+                   known->timestamp > row->timestamp) {
             row->is_replaced = true;
         } else {
             known->is_replaced = true;
         }
+        if (!row->is_replaced) *slot = (struct key_slot){hash, i + 1};
     }
 
-    int64_t keys = (int64_t)latest.count;
-    hashmap_free(&latest);
+    free(slots);
     return keys;
+}
+
+/* The lines are those of the rows from `row` on. Returns the row after them. */
+static const struct keyed_row *drop_replaced_lines(struct strbuf *lines, const struct keyed_row *row) {
+    size_t from = 0, to = 0;
+    for (; from < lines->len; from += row++->line_len) {
+        if (row->is_replaced) continue;
+        if (to < from) memmove(lines->s + to, lines->s + from, row->line_len);
+        to += row->line_len;
+    }
+
+    ASSERT(from == lines->len);
+    lines->len = to;
+    return row;
+}
+
+/* Copies the saved lines that stay into a new file, a part at a time. Moves *row past the saved ones. */
+static int drop_replaced_saved_lines(struct iceberg_batch *batch, const struct keyed_row **row,
+                                     struct connect_error *error) {
+    struct pending_file *file = batch->last_file, kept = {.lines.limit = OBJECT_SIZE_MAX};
+    int err = 0;
+
+    for (int64_t at = 0, len; !err && at < file->saved_bytes; at += len) {
+        len = 0;
+        for (const struct keyed_row *next = *row; len < SAVE_BYTES && at + len < file->saved_bytes; next++)
+            len += next->line_len;
+
+        err = iceberg_workspace_read(file->path, at, (size_t)len, &kept.lines, error);
+        if (!err) *row = drop_replaced_lines(&kept.lines, *row);
+        if (!err && kept.lines.len) err = save_lines(batch, &kept, error);
+    }
+
+    struct pending_file old = {.path = file->path, .lines = kept.lines};
+    file->path = kept.path;
+    file->saved_bytes = kept.saved_bytes;
+    drop_lines(&old);
+    return err;
 }
 
 static int keep_latest_rows(struct iceberg_batch *batch, struct iceberg_workspace *workspace,
                             struct iceberg_upserts *upserts, struct connect_error *error) {
-    struct strbuf *lines = &batch->last_file->lines, tombstones = {.limit = SIZE_MAX};
-    size_t from = 0, to = 0;
     upserts->keys = mark_replaced_rows(batch);
     upserts->truncates = batch->truncates;
 
-    vec_each (row, &batch->keyed_rows) {
-        if (!row->is_replaced && row->line_len) {
-            if (to < from) memmove(lines->s + to, lines->s + from, row->line_len);
-            to += row->line_len;
-        } else if (!row->is_replaced) {
-            iceberg_tombstone_write(row->key, row->partition, row->timestamp, &tombstones);
-        }
-        from += row->line_len;
+    if (upserts->keys < batch->keyed_rows.n) {
+        const struct keyed_row *row = batch->keyed_rows.at;
+        int err = drop_replaced_saved_lines(batch, &row, error);
+        if (err) return err;
+        drop_replaced_lines(&batch->last_file->lines, row);
     }
-    ASSERT(from == lines->len);
-    lines->len = to;
+
+    struct strbuf tombstones = {.limit = SIZE_MAX};
+    vec_each (row, &batch->keyed_rows)
+        if (!row->is_replaced && !row->line_len)
+            iceberg_tombstone_write(row->key, row->partition, row->timestamp, &tombstones);
 
     vec_free(&batch->keyed_rows);
     arena_reset(&batch->keys);

@@ -35,11 +35,28 @@ static const char *find_text(struct kstr text, const char *wanted) {
     return memmem(text.s, (size_t)text.len, wanted, strlen(wanted));
 }
 
+/* Most records have no word of Debezium's, and memmem takes long to say so. So this first looks for the
+ * word's second and last but one characters, at 16 places at once. */
+static inline bool has_text(struct kstr text, const char *wanted) {
+    typedef char block __attribute__((vector_size(16)));
+    int32_t len = (int32_t)strlen(wanted), places = text.len - len + 1;
+    if (places < (int32_t)sizeof(block)) return find_text(text, wanted);
+
+    block found = {0}, first, last;
+    for (int32_t i = 0; i < places; i += (int32_t)sizeof(block)) {
+        const char *at = text.s + (i + (int32_t)sizeof(block) < places ? i : places - (int32_t)sizeof(block));
+        memcpy(&first, at + 1, sizeof first);
+        memcpy(&last, at + len - 2, sizeof last);
+        found |= (block)((first == wanted[1]) & (last == wanted[len - 2]));
+    }
+    return memcmp(&found, &(block){0}, sizeof found) != 0 && find_text(text, wanted);
+}
+
 /* Parses plain JSON only if it may be Debezium's, so that other records keep their fast path. */
 static int expose_members(struct connect_data *data, struct arena *arena, struct connect_error *error) {
     if (data->value.type != CONNECT_JSON) return 0;
     struct kstr text = data->value.text;
-    if (!find_text(text, "\"connector\"") && !find_text(text, "\"__deleted\"")) return 0;
+    if (!has_text(text, "\"connector\"") && !has_text(text, "\"__deleted\"")) return 0;
 
     struct jvalue json;
     if (jvalue_parse(text.s, (size_t)text.len, arena, &json, NULL)) return connect_fail_size(error);
