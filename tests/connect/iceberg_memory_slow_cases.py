@@ -1,12 +1,15 @@
 """What keeps IcebergSink's memory and time low: rows wait in files, joins spill early, and headers need no tree of JSON."""
 
+import contextlib
 import glob
 import os
 import tempfile
+from unittest import mock
 
 from lib import lake
 from lib.case import case, check, equal, main, wait_for
 from lib.connect import TIMEOUT, ConnectNode
+from lib.disks import Disk
 from lib.lake_tables import MAINTAINED, UPSERTS, Topic, check_unique_keys, summary, wait_metadata
 from lib.sinks import struct
 
@@ -15,6 +18,13 @@ from iceberg_values_slow_cases import NESTED, SCHEMAS, Table
 
 FLAT = {"schema": struct(n="int32"), "payload": {"n": 1}}
 LITTLE = f"SET max_memory = '{96 << 20}B'"
+
+
+@contextlib.contextmanager
+def traced_node(spill_mib):
+    """Its $TMPDIR has this much room, however full the machine's disk is."""
+    with Disk(spill_mib, tmpfs=True) as disk, mock.patch.dict(os.environ, TMPDIR=disk.at, OTTLA_SQL_TRACE="1"), ConnectNode() as node:
+        yield node
 
 
 def statements(node):
@@ -52,8 +62,7 @@ def upserts_wait_in_a_file_and_replace_each_other_there():
 
 @case(seconds=300, needs=())
 def commits_and_merges_join_only_with_little_memory():
-    os.environ["OTTLA_SQL_TRACE"] = "1"
-    with ConnectNode() as node:
+    with traced_node(spill_mib=8000) as node:
         topic = Topic(node.bootstrap)
         node.create("lake", lake.sink(node, "t", UPSERTS | MAINTAINED))
         for keys in "abc", "ac":
@@ -71,10 +80,23 @@ def commits_and_merges_join_only_with_little_memory():
         equal(limits, {LITTLE}, "the limits for joins")
 
 
+@case(seconds=300, needs=())
+def joins_keep_their_memory_if_the_disk_has_little_room():
+    with traced_node(spill_mib=300) as node:
+        topic = Topic(node.bootstrap)
+        node.create("lake", lake.sink(node, "t", UPSERTS))
+        for keys in "abc", "ac":
+            topic.write(keys)
+            catch_up(node, topic)
+        topic.check_rows(read(node), upserts=True)
+
+        check(any(" JOIN " in statement for statement in statements(node)), "no join has run")
+        check(LITTLE not in statements(node), "a join was made to spill")
+
+
 @case(seconds=400, needs=())
 def the_key_index_gets_more_memory_only_if_it_needs_it():
-    os.environ["OTTLA_SQL_TRACE"] = "1"
-    with ConnectNode() as node:
+    with traced_node(spill_mib=8000) as node:
         topic = Topic(node.bootstrap)
         node.create("lake", lake.sink(node, "t", UPSERTS))
 

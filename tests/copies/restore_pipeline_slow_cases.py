@@ -184,8 +184,8 @@ def the_leader_changes_between_requests_in_flight():
     topic, errors = "moved.large", []
 
     def moved(requests, broker):
-        responses = exchange(broker, requests[:2])
         old, *others = target.nodes.in_sync(target.nodes[1], topic, 3)[0]["replicaNodes"]
+        responses = exchange(broker, requests[:2])
         asked = [{"name": topic, "partitions": [{"partitionIndex": 0, "replicas": [*others, old]}]}]
         target.insist("AlterPartitionReassignments", 0, timeoutMs=30000, topics=asked)
         target.ask("ElectLeaders", 2, electionType=0, topicPartitions=[{"topic": topic, "partitions": [0]}], timeoutMs=30000)

@@ -107,12 +107,15 @@ void private_dir_sweep(const char *base, const char *name) {
     if (!reserve(&dir, base, name)) private_dir_release(&dir);
 }
 
-bool private_dir_is_crowding(const struct private_dir *dir, int64_t free_bytes) {
+int64_t private_dir_room(const struct private_dir *dir, int64_t free_bytes) {
     int64_t total, usable;
-    if (!dir->path[0] || disk_space(dir->path, &total, &usable)) return false;
+    if (!dir->path[0] || disk_space(dir->path, &total, &usable)) return INT64_MAX;
     if (!free_bytes) free_bytes = total / 10 < FREE_BYTES_MAX ? total / 10 : FREE_BYTES_MAX;
+    return usable - free_bytes;
+}
 
-    DIR *entries = usable < free_bytes ? opendir(dir->path) : NULL;
+bool private_dir_is_crowding(const struct private_dir *dir, int64_t free_bytes) {
+    DIR *entries = private_dir_room(dir, free_bytes) < 0 ? opendir(dir->path) : NULL;
     if (!entries) return false;
 
     bool has_data = false;

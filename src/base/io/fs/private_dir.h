@@ -23,6 +23,8 @@ void private_dir_release(struct private_dir *dir);
 /* Does it have a file that is not empty, while its file system has less than so many bytes free? 0 stands for
  * a tenth of that file system, and at most 16 GiB. An empty path is allowed. */
 bool private_dir_is_crowding(const struct private_dir *dir, int64_t free_bytes);
+/* How many more bytes it can take before that is so; negative: none. INT64_MAX: it is not known. */
+int64_t private_dir_room(const struct private_dir *dir, int64_t free_bytes);
 /* Removes the folders of processes that have died. base: their $TMPDIR; NULL: ours. */
 void private_dir_sweep(const char *base, const char *name);
 

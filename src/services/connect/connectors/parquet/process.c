@@ -162,8 +162,7 @@ static int run_statement(struct sql_engine *engine, const struct request *reques
             err = sql_engine_run(engine, statement, request->wants_result ? result : NULL, error);
 
         /* A statement that fails has changed no table, and its next attempt overwrites its file. */
-        if (!err || memory != PARQUET_MEMORY_LITTLE || !(lacks_memory(error) || is_of_disk(error)))
-            return err;
+        if (!err || memory != PARQUET_MEMORY_LITTLE || !lacks_memory(error)) return err;
     }
 }
 
@@ -188,6 +187,11 @@ int parquet_process_run(void) {
            receive_text(&parent, request.len, &statement)) {
         struct flat_lines lines;
         if (request.has_lines && !receive_bytes(&parent, &lines, sizeof lines)) break;
+
+        /* What would fit into the usual memory must not fail because the disk has no room for it. */
+        if (request.memory == PARQUET_MEMORY_LITTLE &&
+            private_dir_room(&spill, 0) < 2 * engine_bytes(request.input_bytes))
+            request.memory = PARQUET_MEMORY_USUAL;
 
         strbuf_reset(&result);
         if (!engine && !response.err)

@@ -14,8 +14,8 @@ struct parquet_process;
  * but cannot spill those. */
 enum parquet_memory {
     PARQUET_MEMORY_USUAL,
-    /* For joins and sorts. If it is too little, as for very large keys, or the disk has no room to spill,
-     * the statement runs again with the usual limit. */
+    /* For joins and sorts. If it is too little, as for very large keys, the statement runs again with the
+     * usual limit. It gets that at once if the disk has little room to spill. */
     PARQUET_MEMORY_LITTLE,
     PARQUET_MEMORY_AMPLE, /* for a copy of rows */
 };

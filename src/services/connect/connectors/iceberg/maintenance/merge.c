@@ -15,7 +15,8 @@
 
 enum {
     FILES_LEAST = 10,
-    FILES_MAX = 200, /* the most files of each kind in one step */
+    ROWS_MAX = 500000000, /* in one step; DuckDB's strings of bits end at twice that (mark_deleted_rows) */
+    FILES_MAX = 200,      /* the most files of each kind in one step */
     TIERS = 3,
     DELETED_SHARE = 3,
     TARGET_BYTES = 128 << 20,
@@ -203,7 +204,7 @@ static int download_input(struct merge *merge, int index) {
 
 static int choose_inputs(struct merge *merge) {
     int tier = find_crowded_tier(merge), err = 0;
-    int64_t bytes = 0;
+    int64_t bytes = 0, rows = 0;
 
     for (int i = 0, tried = 0; !err && i < merge->partition.data_n && tried < FILES_MAX; i++) {
         const struct iceberg_file *file = &merge->partition.data[i];
@@ -213,7 +214,9 @@ static int choose_inputs(struct merge *merge) {
         /* A file that is small by itself needs a second one, or the step would change nothing. */
         bool has_enough = tried > 1 || bytes >= merge->target_bytes / 2;
         if (tried && has_enough && bytes + file->bytes > merge->target_bytes) break;
+        if (tried > 1 && file->rows > ROWS_MAX - rows) break;
         bytes += file->bytes;
+        if (file->rows <= ROWS_MAX - rows) rows += file->rows;
         tried++;
         err = download_input(merge, i);
     }
