@@ -1,7 +1,7 @@
 /* Preloaded into a node by bench/loops. Adds up the CPU time for which each mutex is held.
  *
- * It counts the holder's CPU time, so a holder that loses its processor adds nothing. Reading that clock takes
- * a system call. Therefore only one hold in SAMPLE is measured, and the clock's own cost is subtracted.
+ * It counts the holder's CPU time, so a holder that loses its processor adds nothing. Reading that clock
+ * takes a system call. So only one hold in SAMPLE is measured, and the clock's own cost is subtracted.
  *
  * The sums are in the file $LOCK_TIMES/PID, as an array of struct sum. */
 #include <dlfcn.h>

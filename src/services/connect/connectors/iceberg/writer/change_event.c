@@ -49,7 +49,10 @@ static inline bool has_text(struct kstr text, const char *wanted) {
         memcpy(&last, at + len - 2, sizeof last);
         found |= (block)((first == wanted[1]) & (last == wanted[len - 2]));
     }
-    return memcmp(&found, &(block){0}, sizeof found) != 0 && find_text(text, wanted);
+
+    uint64_t halves[2];
+    memcpy(halves, &found, sizeof halves);
+    return (halves[0] | halves[1]) && find_text(text, wanted);
 }
 
 /* Parses plain JSON only if it may be Debezium's, so that other records keep their fast path. */
