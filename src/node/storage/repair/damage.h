@@ -60,8 +60,8 @@ int log_read_verified(struct log *l, int64_t offset, uint32_t max_bytes, int64_t
  * [locked] */
 int log_verify_and_read(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
                         struct arena *aborted_to, struct log_slice *s);
-/* Verifies what such a read would return, and more for a quick reader. Notes any damage. Blocks, but does not
- * hold the lock while it reads. 0 or an error of the log. [free] */
+/* Verifies what such a read would return, and notes any damage. Blocks, but does not hold the lock while it
+ * reads. 0 or an error of the log. [free] */
 int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes);
 /* The same as far as the bytes are in the page cache and intact. The next read shows whether that was enough.
  * A thread that has left its loop gives the loop away if there are many of them. [free] */

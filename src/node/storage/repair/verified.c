@@ -6,7 +6,8 @@
  *   written    everything from `fresh_from` on. A reader that keeps up pays one comparison
  *   verified   a few spans, one for each reader of older records
  *
- * A reader that is quick gets longer and longer spans, so that most of its fetches find theirs verified. */
+ * Nothing is verified ahead of a reader. Runs of 4 MiB save an eighth of its CPU time, but they keep a
+ * processor from the loops for so long that other clients' 99th percentile triples. */
 #include <string.h>
 
 #include "base/assert.h"
@@ -22,7 +23,6 @@ enum {
     AGE_MS = TRUST_MS / 4,  /* see log_age_writes */
     SPANS = 32,             /* readers at different places of one log; more of them only verify more often */
     LEAST_BYTES = 64 << 10, /* that are verified at once */
-    AHEAD_BYTES = 4 << 20,  /* the most that is verified ahead of a reader */
     LONG_RUN_BYTES = 768 << 10, /* verifying them takes longer than handing a loop to another thread */
     SUSPECT_BYTES = 4 << 20     /* after a suspect offset: more than readers fetch at once */
 };
@@ -78,23 +78,6 @@ bool segment_is_verified(struct log *l, const struct segment *s, uint32_t from, 
     for (int i = v ? v->count - 1 : -1; i >= 0 && now_ms < v->spans[i].verified_ms + TRUST_MS; i--)
         if (v->spans[i].segment == s->base && v->spans[i].from <= from && to <= v->spans[i].to) return true;
     return false;
-}
-
-/* How far to verify for a reader at this position; 0: no further than it has asked. If it has used up a span
- * within AGE_MS, it will use up twice as much before that expires. */
-static uint64_t find_end_ahead(const struct log *l, const struct segment *s, uint32_t position) {
-    const struct verified *v = l->open->verified;
-    int64_t now_ms = clock_mono_ms();
-
-    for (int i = v ? v->count - 1 : -1; i >= 0 && now_ms < v->spans[i].verified_ms + AGE_MS; i--) {
-        const struct span *last = &v->spans[i];
-        if (last->segment != s->base || position <= last->from || position > last->to) continue;
-
-        uint64_t bytes = 2 * (uint64_t)(position - last->from);
-        uint64_t end = position + (bytes < AHEAD_BYTES ? bytes : AHEAD_BYTES);
-        return end < first_fresh_byte(l, s) ? end : first_fresh_byte(l, s);
-    }
-    return 0;
 }
 
 static void remove_span(struct verified *v, int i) {
@@ -223,7 +206,6 @@ int segment_verify_up_to(struct log *l, struct segment *s, int64_t offset) {
 }
 
 struct verification_run {
-    bool may_run_ahead; /* it may verify more than was asked for */
     struct segment_view view;
     struct span span; /* from: where the verifier begins */
     int64_t next;     /* the first offset there */
@@ -245,8 +227,6 @@ static int begin_run(struct log *l, int64_t offset, uint32_t bytes, struct verif
     /* Without a batch for the offset, all the rest is of interest. */
     uint64_t until =
         found > 0 ? (uint64_t)place.position + (place.size > bytes ? place.size : bytes) : s->size;
-    uint64_t ahead = found > 0 && r->may_run_ahead ? find_end_ahead(l, s, place.position) : 0;
-    if (ahead > until) until = ahead;
     r->until = until < s->size ? (uint32_t)until : s->size;
     if (found >= 0 && place.walked_from < r->span.from) {
         r->span.from = 0;
@@ -288,7 +268,7 @@ static void end_run(struct log *l, struct verification_run *r) {
 
 /* With the lock, which it releases while it reads. Afterwards it may have the lock only on loan. */
 static int verify(struct log *l, int64_t offset, uint32_t bytes) {
-    struct verification_run r = {.may_run_ahead = true};
+    struct verification_run r = {.damage = {0}};
     int err = l->deleted ? OE_OFFLINE : log_open(l, l->last_used);
     if (err) return err;
 
@@ -320,7 +300,7 @@ int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes) {
 }
 
 void log_verify_if_cached(struct log *l, int64_t offset, uint32_t max_bytes) {
-    struct verification_run r = {.may_run_ahead = true};
+    struct verification_run r = {.damage = {0}};
     ASSERT(!this_thread.hurries);
 
     log_lock_to_read(l);

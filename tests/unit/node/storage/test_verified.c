@@ -1,4 +1,4 @@
-/* How much is verified for readers of old records. The cases run in a simulation, for its clock. */
+/* What counts as verified for a follower that reads old records. The cases run in a simulation, for its clock. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,7 +14,7 @@
 #include "copies.h"
 #include "node/storage/repair/damage.h"
 
-enum { PER_FETCH = 512, FETCH_BYTES = PER_FETCH * BATCH_BYTES, FETCHES = 32, BATCHES = FETCHES * PER_FETCH };
+enum { PER_FETCH = 512, FETCH_BYTES = PER_FETCH * BATCH_BYTES, FETCHES = 10, BATCHES = FETCHES * PER_FETCH };
 
 struct play {
     struct sim *sim;
@@ -53,48 +53,19 @@ static int try_fetch(struct copy *c, int64_t offset) {
     return err;
 }
 
-/* Reads up to the offset `end`. Returns how many fetches had to verify first. */
-static int read_up_to(struct copy *c, int64_t end, int64_t pause_ms) {
-    int verifications = 0;
-    for (int64_t offset = 0; offset < end; offset += PER_FETCH) {
-        clock_sleep_ms(pause_ms);
-        if (!try_fetch(c, offset)) continue;
-
-        verifications++;
-        assert_int_equal(log_verify_slice(c->l, offset, FETCH_BYTES), 0);
-        assert_int_equal(try_fetch(c, offset), 0);
-    }
-    return verifications;
-}
-
 static void damage_batch(struct copy *c, int64_t offset) {
     sim_disk_flip(c->disk, copy_path(0, ".log"), offset * BATCH_BYTES + BATCH_BYTES - 5, 0);
 }
 
-/* Spans of 1, 2, 4, 8 and 16 fetches, and the rest. */
-static void quick_reader(struct copy *c) { assert_int_equal(read_up_to(c, BATCHES, 1), 6); }
-static void a_quick_reader_seldom_waits_for_a_verification(void **state) { play(quick_reader); }
-
-static void slow_reader(struct copy *c) { assert_int_equal(read_up_to(c, BATCHES, 300), FETCHES); }
-static void nothing_is_verified_ahead_of_a_slow_reader(void **state) { play(slow_reader); }
-
 static void reader_that_pauses(struct copy *c) {
-    read_up_to(c, 4 * PER_FETCH, 1);
-    assert_int_equal(try_fetch(c, 4 * PER_FETCH), 0);
+    assert_int_equal(try_fetch(c, 0), OE_UNVERIFIED);
+    log_verify_if_cached(c->l, 0, FETCH_BYTES);
+    assert_int_equal(try_fetch(c, 0), 0);
 
     clock_sleep_ms(1001);
-    assert_int_equal(try_fetch(c, 4 * PER_FETCH), OE_UNVERIFIED);
+    assert_int_equal(try_fetch(c, 0), OE_UNVERIFIED);
 }
-static void what_was_verified_ahead_expires_too(void **state) { play(reader_that_pauses); }
-
-static void damage_ahead(struct copy *c) {
-    damage_batch(c, 5 * PER_FETCH);
-    read_up_to(c, 4 * PER_FETCH, 1);
-
-    assert_int_equal(try_fetch(c, 4 * PER_FETCH), 0);
-    assert_int_equal(try_fetch(c, 5 * PER_FETCH), OE_CORRUPT);
-}
-static void damage_ahead_stops_the_reader_only_there(void **state) { play(damage_ahead); }
+static void a_verification_expires_after_a_second(void **state) { play(reader_that_pauses); }
 
 static void from_the_cache(struct copy *c) {
     damage_batch(c, 9 * PER_FETCH + 1);
@@ -108,10 +79,7 @@ static void cached_records_count_as_verified_only_if_intact(void **state) { play
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_quick_reader_seldom_waits_for_a_verification),
-        cmocka_unit_test(nothing_is_verified_ahead_of_a_slow_reader),
-        cmocka_unit_test(what_was_verified_ahead_expires_too),
-        cmocka_unit_test(damage_ahead_stops_the_reader_only_there),
+        cmocka_unit_test(a_verification_expires_after_a_second),
         cmocka_unit_test(cached_records_count_as_verified_only_if_intact),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
