@@ -108,8 +108,14 @@ void private_dir_sweep(const char *base, const char *name) {
 }
 
 int64_t private_dir_room(const struct private_dir *dir, int64_t free_bytes) {
+    const char *slash = strrchr(dir->path, '/');
+    if (!slash) return INT64_MAX;
+
+    char parent[PRIVATE_DIR_PATH]; /* the folder itself may not exist yet */
     int64_t total, usable;
-    if (!dir->path[0] || disk_space(dir->path, &total, &usable)) return INT64_MAX;
+    snprintf(parent, sizeof parent, "%.*s", (int)(slash - dir->path), dir->path);
+    if (disk_space(parent, &total, &usable)) return INT64_MAX;
+
     if (!free_bytes) free_bytes = total / 10 < FREE_BYTES_MAX ? total / 10 : FREE_BYTES_MAX;
     return usable - free_bytes;
 }
