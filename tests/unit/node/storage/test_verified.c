@@ -1,4 +1,4 @@
-/* What counts as verified for a follower that reads old records. The cases run in a simulation, for its clock. */
+/* What counts as verified for a follower that reads old records. A simulation supplies the clock. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
