@@ -100,7 +100,6 @@ def kgo_group_simple():
 
 @case(seconds=120, needs=["kgo", "broker"])
 def kgo_kip848():
-    """The first test finds out whether the broker supports KIP-848, and the second checks the result."""
     passed = suite("^(Test848RegexBrokerResolves|TestGroupSimple)$", 110)
     for name in ("Test848RegexBrokerResolves", "TestGroupSimple/848"):
         check(name in passed, f"{name} did not run")
