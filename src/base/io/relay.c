@@ -47,8 +47,10 @@ struct relay_watch {
 /* Takes the result of creating a descriptor. True: there may be one now. */
 static bool must_retry(int fd) { return fd < 0 && descriptors_are_out(errno) && descriptors_wait(); }
 
-static void add_descriptor(struct relay_watch *w, int fd) {
-    int err = epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, fd, &(struct epoll_event){.events = EPOLLIN | EPOLLET});
+/* r: whose alarm it is, or NULL. */
+static void add_descriptor(struct relay_watch *w, int fd, struct relay *r) {
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.ptr = r};
+    int err = epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, fd, &event);
     ASSERT(err == 0);
 }
 
@@ -57,7 +59,7 @@ void relay_init(struct relay *r, const struct relay_ops *ops, struct relay_watch
     if (watch->epoll_fd >= 0) {
         do r->alarm_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
         while (must_retry(r->alarm_fd));
-        add_descriptor(watch, r->alarm_fd);
+        add_descriptor(watch, r->alarm_fd, r);
     }
 
     mutex_init(&r->lock);
@@ -171,18 +173,29 @@ static int64_t check_loop(struct relay *r) {
 }
 
 /* With the lock, which it releases meanwhile. */
-static void wait_for_alarm(struct relay_watch *w, int64_t due_ns) {
+static void check_due_loops(struct relay_watch *w) {
     struct epoll_event events[EVENTS];
 
-    if (w->epoll_fd >= 0) {
-        mutex_unlock(&w->lock);
-        epoll_wait(w->epoll_fd, events, EVENTS, -1);
-        mutex_lock(&w->lock);
-    } else if (due_ns == INT64_MAX) {
-        cond_wait(&w->wake, &w->lock);
-    } else {
-        cond_wait_until(&w->wake, &w->lock, due_ns);
+    mutex_unlock(&w->lock);
+    int n = epoll_wait(w->epoll_fd, events, EVENTS, -1);
+    mutex_lock(&w->lock);
+
+    for (int i = 0; i < n; i++)
+        if (events[i].data.ptr) check_loop(events[i].data.ptr);
+}
+
+/* The same in a simulation, which has no timerfd. */
+static void check_all_loops(struct relay_watch *w) {
+    int64_t first_ns = INT64_MAX;
+    for (struct relay *r = w->first; r; r = r->next) {
+        int64_t due_ns = check_loop(r);
+        if (due_ns < first_ns) first_ns = due_ns;
     }
+
+    if (first_ns == INT64_MAX)
+        cond_wait(&w->wake, &w->lock);
+    else
+        cond_wait_until(&w->wake, &w->lock, first_ns);
 }
 
 static void *run(void *arg) {
@@ -191,12 +204,10 @@ static void *run(void *arg) {
     mutex_lock(&w->lock);
 
     while (!w->stopping) {
-        int64_t first_ns = INT64_MAX;
-        for (struct relay *r = w->first; r; r = r->next) {
-            int64_t due_ns = check_loop(r);
-            if (due_ns < first_ns) first_ns = due_ns;
-        }
-        wait_for_alarm(w, first_ns);
+        if (w->epoll_fd >= 0)
+            check_due_loops(w);
+        else
+            check_all_loops(w);
     }
 
     mutex_unlock(&w->lock);
@@ -214,7 +225,7 @@ struct relay_watch *relay_watch_create(void) {
     while (must_retry(w->epoll_fd));
     do w->stop_fd = eventfd(0, EFD_CLOEXEC);
     while (must_retry(w->stop_fd));
-    add_descriptor(w, w->stop_fd);
+    add_descriptor(w, w->stop_fd, NULL);
     return w;
 }
 
