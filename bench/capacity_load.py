@@ -15,6 +15,7 @@ from pathlib import Path
 from lib import bound, certificates
 from lib.broker import ottla_binary, reference
 from lib.case import check, equal, run, wait_for
+from page_cache import fill_page_cache
 from three_nodes import REPLICAS, TOPIC, Cluster, Result, Sample, usage_between
 
 RECORD_BYTES = 1024
@@ -80,17 +81,6 @@ class Load:
             highest = max(highest, records_per_round / (time.monotonic() - round_began))
         return highest
 
-    def fill_page_cache(self) -> None:
-        """Reads the holes of a file, so that each new page must displace another, as on a broker that has run for days."""
-        path = Path(self.cluster.folder, "holes")
-        memory = dict(line.split()[:2] for line in Path("/proc/meminfo").read_text().splitlines())
-        with open(path, "ab+") as file, open(os.devnull, "wb") as nowhere:
-            at = file.tell()
-            end = at + int(memory["MemFree:"]) * 1024
-            file.truncate(end)
-            while at < end:
-                at += os.sendfile(nowhere.fileno(), file.fileno(), at, end - at)
-
     # ---- one rate ----
 
     def keep_up_for(self, seconds: float) -> None:
@@ -100,7 +90,7 @@ class Load:
 
     def measure(self, rate: int) -> Result:
         if self.options.fill_cache:
-            self.fill_page_cache()
+            fill_page_cache(self.cluster.folder)
         begin, began = Sample(self.cluster, self.clients.pid, self.partitions), time.monotonic()
         self.ask(f"rate {rate}")
         self.keep_up_for(self.options.seconds)

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from everyday_nodes import LONG_S, Node, in_background, shell
 from lib.case import Failure, processor_seconds, wait_for
+from page_cache import fill_page_cache
 
 RATE = 1000  # records a second in the stream
 PROMPT_CHORES = {"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 200, "log.segment.delete.delay.ms": 0,
@@ -153,6 +154,8 @@ class Neighbour(Row):
     def measure(self, number: int) -> Result:
         self.topic = f"round{number}"
         command = self.begin_round()
+        if self.args.fill_cache:
+            fill_page_cache(self.node.folder)
         before = self.progress()
         with in_background(f"sleep 0.1; {command}"):  # the stream starts first
             latency = self.stream("quiet")["p99_ms"]
