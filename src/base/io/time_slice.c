@@ -15,13 +15,10 @@ struct scheduling {
     uint64_t runtime_ns, deadline_ns, period_ns;
 };
 
-uint64_t time_slice_set(uint64_t ns) {
+void time_slice_set(uint64_t ns) {
     struct scheduling s = {0};
-    if (simulated() || syscall(SYS_sched_getattr, 0, &s, sizeof s, 0) || s.policy != SCHED_OTHER)
-        return TIME_SLICE_DEFAULT;
+    if (simulated() || syscall(SYS_sched_getattr, 0, &s, sizeof s, 0) || s.policy != SCHED_OTHER) return;
 
-    uint64_t before = s.runtime_ns;
     s.runtime_ns = ns;
     syscall(SYS_sched_setattr, 0, &s, 0);
-    return before;
 }

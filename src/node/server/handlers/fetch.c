@@ -28,7 +28,6 @@
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/io/relay.h"
-#include "base/io/time_slice.h"
 #include "base/mem.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
@@ -546,9 +545,7 @@ static void read_on_worker(struct job *j) {
     struct fetch *f = container_of(j, struct fetch, job);
     f->read.waits_for = f->disks++ < MOST_DISKS ? j->lane : NULL;
     f->read.on_worker = true;
-    uint64_t slice = time_slice_set(TIME_SLICE_LONG);
     fetch_read(&f->read);
-    time_slice_set(slice);
     f->read.on_worker = false;
     f->read.heard |= !f->read.cold;
 }

@@ -5,7 +5,6 @@
 #include "base/err.h"
 #include "base/io/loop.h"
 #include "base/io/relay.h"
-#include "base/io/time_slice.h"
 #include "node/replica/replica.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
@@ -83,14 +82,10 @@ static int64_t prepare_tasks(struct append_task *first) {
         copy_ns += t->copy_ns;
     }
 
-    /* The thread that continues with the loop may need this very processor. */
-    bool is_long = cost_ns - copy_ns >= LONG_NS || copy_ns >= LONG_COPY_NS;
-    uint64_t slice = is_long ? time_slice_set(TIME_SLICE_LONG) : 0;
-    if (is_long) relay_hand_over();
+    if (cost_ns - copy_ns >= LONG_NS || copy_ns >= LONG_COPY_NS) relay_hand_over();
 
     for (struct append_task *t = first; t; t = t->next)
         if (t->prepare) t->prepare(t);
-    if (is_long) time_slice_set(slice);
     return cost_ns;
 }
 

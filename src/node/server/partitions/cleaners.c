@@ -10,7 +10,6 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
-#include "base/io/time_slice.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"
@@ -145,9 +144,7 @@ static void clean(struct cleaner *k, struct clean_pick *p, int *err) {
     snprintf(name, sizeof name, "%s", log_name(p->log));
     int64_t delay = p->max_delay_ms, begun = clock_mono_ms();
     k->replica = find_replica(k->owner->node, p->log);
-    uint64_t slice = time_slice_set(TIME_SLICE_LONG);
     *err = cleaner_clean(p, &o, &s);
-    time_slice_set(slice);
     if (k->replica) replica_unref(k->replica);
     int64_t took = clock_mono_ms() - begun;
     record_cleaning(k, &s, took, delay, *err);
