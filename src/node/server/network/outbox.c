@@ -17,7 +17,7 @@
 #include "node/server/network/net.h"
 #include "node/server/node.h"
 
-enum { PIECE = 1 << 20, SMALL_SLICE = 8 << 10, GATHERED = 32 << 10 };
+enum { PIECE = 1 << 20, SMALL_SLICE = 8 << 10, GATHERED = 64 << 10 };
 
 struct outpiece {
     struct outpiece *next;
@@ -232,9 +232,11 @@ static int gather_bytes(struct outbox *o, struct gathered *g, const uint8_t *byt
     return 0;
 }
 
-/* While the socket is full, a slice stays in its file, where it takes no memory. */
+/* TLS copies every slice anyway. While the socket is full, a slice stays in its file, where it takes no
+ * memory. */
 static bool is_worth_copying(const struct outbox *o, const struct splice *s) {
-    return s->len <= SMALL_SLICE && !s->old && !o->first && (size_t)s->len <= o->turn;
+    int64_t largest = o->connection->stream.tls ? GATHERED : SMALL_SLICE;
+    return s->len <= largest && !s->old && !o->first && (size_t)s->len <= o->turn;
 }
 
 static int gather_slice(struct outbox *o, struct gathered *g, const struct splice *s) {

@@ -2,9 +2,10 @@
  *
  * One turn sends at most PIECE bytes of files, however fast the client reads, so that the loop's other
  * connections are served. Small slices of recent records are copied, so that they leave in one send() with
- * the bytes around them: sendfile() costs more than the copy, and makes a packet of each. Old records
- * (krecords.old) may have to come from the disk. They are sent if the page cache has them; otherwise a worker
- * reads them first, and the connection waits for that, not the loop.
+ * the bytes around them: sendfile() costs more than the copy, and makes a packet of each. With TLS, which
+ * copies them anyway, so are larger ones. Old records (krecords.old) may have to come from the disk. They are
+ * sent if the page cache has them; otherwise a worker reads them first, and the connection waits for that,
+ * not the loop.
  *
  * Thread of the connection's loop, with the connection entered. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_OUTBOX_H
