@@ -226,11 +226,11 @@ def describe_build() -> str:
     program = Path(ottla_binary()).resolve()
     split = Path(f"{program}.debug")
     for path in filter(Path.exists, (program, split)):
-        if found := re.search(rb"GNU C17 (\d+)[^\0]* -fno-strict-aliasing[^\0]*", path.read_bytes()):
-            options = found[0].decode().split()
-            levels = [option for option in options if option.startswith("-O")]
-            special = [option for option in options if option.startswith(("-fsanitize", "-flto", "-fprofile", "-march=x86-64-"))]
-            return " ".join(["GCC", found[1].decode(), *levels[-1:], *special, "on", platform.machine()])
+        if found := re.findall(rb"GNU C17 (\d+)([^\0]* -fno-strict-aliasing[^\0]*)", path.read_bytes()):
+            version, options = (part.decode() for part in max(found, key=lambda one: len(one[1])))  # the release adds some
+            levels = [option for option in options.split() if option.startswith("-O")]
+            special = [option for option in options.split() if option.startswith(("-fsanitize", "-flto", "-fprofile", "-march=x86-64-"))]
+            return " ".join(["GCC", version, *levels[-1:], *special, "on", platform.machine()])
     return "another compiler, or no debug information"
 
 

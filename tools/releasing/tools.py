@@ -13,9 +13,9 @@ def fail(why: str) -> NoReturn:
     sys.exit(f"{os.path.relpath(sys.argv[0], ROOT)}: {why}")
 
 
-def command(*words: str, stdin: str = "", **variables: str) -> str:
+def command(*words: str, stdin: str = "", folder: str | None = None, **variables: str) -> str:
     """Returns what it prints, or fails with the last lines of that."""
-    got = subprocess.run(words, input=stdin, capture_output=True, text=True, check=False, env={**os.environ, **variables})
+    got = subprocess.run(words, input=stdin, capture_output=True, text=True, check=False, cwd=folder, env={**os.environ, **variables})
     if got.returncode:
         last = "\n".join((got.stdout + got.stderr).splitlines()[-20:])
         fail(f"{' '.join(words[:3])}: {last}")
