@@ -6,8 +6,8 @@
 
 enum {
     SMALL_MACHINE_THREADS = 8, /* a thread that waits for a disk needs no core */
-    CORES_PER_SPARE_ROUTE = 4, /* the network loops have more to do than the fetchers */
-    SPARE_ROUTES_MAX = 4,      /* more connections to a leader mean smaller fetches */
+    CORES_PER_SPARE_ROUTE = 2, /* with three replicas, fetchers have half as much to do as the loops */
+    SPARE_ROUTES_MAX = 8,      /* more connections to a leader mean smaller fetches */
 };
 
 static int larger(int a, int b) { return a > b ? a : b; }

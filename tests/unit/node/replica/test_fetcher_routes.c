@@ -6,7 +6,7 @@
 
 #include "node/replica/routes.h"
 
-enum { PARTITIONS = 12 /* per leader and directory */ };
+enum { PARTITIONS = 24 /* per leader and directory */ };
 
 static const struct logdir *dir_at(int i) {
     static const int64_t dirs[16];
@@ -42,7 +42,8 @@ static void the_setting_counts_for_each_leader(void **state) {
 }
 
 static void spare_cores_are_used(void **state) {
-    check_spread((struct routes){.cores = 32, .dirs = 1, .brokers = 2, .per_leader = 1}, 8, 8);
+    check_spread((struct routes){.cores = 16, .dirs = 1, .brokers = 2, .per_leader = 1}, 8, 8);
+    check_spread((struct routes){.cores = 64, .dirs = 1, .brokers = 2, .per_leader = 1}, 16, 16);
     check_spread((struct routes){.cores = 32, .dirs = 1, .brokers = 99, .per_leader = 1}, 99, 32);
 }
 
