@@ -39,6 +39,7 @@
 
 /* Within this file: the disk had no room, and the log is as it was. Callers get OE_NOSPC. */
 enum { UNDONE = OE_AGAIN };
+enum { NEARLY_FULL_PERCENT = 97 }; /* of a segment */
 
 /* ---- the log's directory ---- */
 
@@ -458,6 +459,10 @@ static int write_queue(struct log *l, int64_t now_ms) {
     for (int i = 0; i < o->queued; i++) index_batches(l, s, o->queue[i].iov_base, o->queue[i].iov_len);
     ASSERT(s->size == size_before + bytes && o->next_offset > l->end);
     keep_last_write(o, size_before);
+
+    /* The roll will add to the checksum file, and producers wait for that. */
+    int64_t nearly_full = (int64_t)log_segment_limit(l) * NEARLY_FULL_PERCENT / 100;
+    if (size_before < nearly_full && s->size >= nearly_full) checksums_prefetch(l);
 
     /* Only now does the log end move. */
     l->size += bytes;

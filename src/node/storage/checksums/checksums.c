@@ -142,6 +142,20 @@ static int append_entries(struct log *l, struct strbuf *entries) {
     return 0;
 }
 
+void checksums_prefetch(const struct log *l) {
+    char path[LOG_PATH];
+    struct file *file = NULL;
+    int64_t size = l->open->checksums.size;
+    bool hurried = this_thread.hurries;
+    identity_checksums_path(l, path);
+
+    /* A read that must not wait still starts the disk's work. */
+    this_thread.hurries = true;
+    if (size && !fs_open(log_fs(l), path, FS_READ, &file)) file_is_cached(file, size - 1, 1);
+    this_thread.hurries = hurried;
+    file_unref(file);
+}
+
 bool checksums_file_is_replaced(const struct log *l) {
     char path[LOG_PATH];
     struct fs_stat st;

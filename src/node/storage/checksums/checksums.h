@@ -52,6 +52,9 @@ void checksums_touch(struct log *l, struct segment *s);
 int checksums_save(struct log *l);
 /* The same, and waits for the disk. */
 int checksums_save_durably(struct log *l);
+/* Starts reading the file's last page, and does not wait. If that page has left the cache, the next save
+ * would wait for the disk. */
+void checksums_prefetch(const struct log *l);
 /* Has somebody removed or replaced the file since it was last written? */
 bool checksums_file_is_replaced(const struct log *l);
 /* Would the file have all leader epochs after a power cut, provided that it had them when the log was
