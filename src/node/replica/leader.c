@@ -71,7 +71,7 @@ static void reset_follower(struct follower *f, int64_t now_ms) {
     f->end = f->log_start = f->leader_end = f->cut_to = -1;
     f->broker_epoch = EPOCH_NOT_HEARD;
     f->heard = f->start_is_current = f->had_no_more = false;
-    f->fetched_ms = NEVER;
+    f->fetched_ms = f->began_ms = NEVER;
     f->caught_up_ms = f->in_isr ? now_ms : NEVER;
 }
 
@@ -314,10 +314,17 @@ static bool is_caught_up(const struct replica *p, const struct follower *f, int6
     return f->caught_up_ms != NEVER && now_ms - f->caught_up_ms <= p->all->ops.lag_max_ms;
 }
 
+/* For one outside the ISR. That it was caught up before a restart says nothing: it may have an empty disk now,
+ * and producers would wait until it has copied everything. */
+static bool is_about_to_join(const struct replica *p, const struct follower *f, int64_t now_ms) {
+    int64_t end = log_end_offset(p->log);
+    return is_caught_up(p, f, end, now_ms) && (f->end == end || f->caught_up_ms >= f->began_ms);
+}
+
 int64_t leading_least_end(const struct replica *p, int64_t end) {
     const struct leading *l = p->leading;
-    int64_t log_end = log_end_offset(p->log), now_ms = NEVER;
-    ASSERT(end <= log_end);
+    int64_t now_ms = NEVER;
+    ASSERT(end <= log_end_offset(p->log));
     if (!replica_enough_in_sync(p)) return -1;
 
     for (int32_t i = 0; i < l->n; i++) {
@@ -328,7 +335,7 @@ int64_t leading_least_end(const struct replica *p, int64_t end) {
          * watermark (Partition.maybeIncrementLeaderHW). */
         if (!f->in_isr && !f->joining) {
             if (now_ms == NEVER) now_ms = replicas_now(p->all);
-            if (!is_caught_up(p, f, log_end, now_ms) || !is_eligible(f)) continue;
+            if (!is_about_to_join(p, f, now_ms) || !is_eligible(f)) continue;
         }
         end = f->end;
     }
@@ -376,6 +383,11 @@ void leading_await_low(struct replica *p, struct commit_waiter *w) {
 bool leading_has_in_sync(const struct replica *p, int32_t id) {
     const struct follower *f = find_follower(p->leading, id);
     return f && f->in_isr;
+}
+
+bool leading_waits_for(const struct replica *p, int32_t id, int64_t now_ms) {
+    const struct follower *f = p->leads && p->leading ? find_follower(p->leading, id) : NULL;
+    return f && (f->in_isr || f->joining || is_about_to_join(p, f, now_ms));
 }
 
 bool leading_counts_on(const struct replica *p, int32_t id) {
@@ -578,6 +590,7 @@ int leading_knows(const struct replica *p, const struct follower_fetch *fetch) {
 /* Under steady writes a follower never fetches at the log end. If it has reached the log end of its previous
  * fetch, it was caught up at the time of that fetch (Replica.updateFetchStateOrThrow). */
 static void record_fetch(struct follower *f, const struct follower_fetch *fetch, int64_t log_end) {
+    if (fetch->broker_epoch != f->broker_epoch || fetch->offset < f->end) f->began_ms = fetch->now_ms;
     if (fetch->offset > f->end)
         f->delay_ms = fetch->now_ms - (f->passed_ms > f->caught_up_ms ? f->passed_ms : f->caught_up_ms);
 

@@ -29,6 +29,7 @@ struct follower {
     int64_t leader_end;     /* our log end at its last fetch */
     int64_t fetched_ms;     /* the time of that fetch */
     int64_t caught_up_ms;   /* when it last had everything that we had at that time */
+    int64_t began_ms;       /* of the first fetch since its broker has restarted, or its log got shorter */
     int64_t passed_ms;      /* when an append last left it behind */
     int64_t delay_ms;       /* how long it took to confirm its newest records */
     int64_t broker_epoch;   /* the broker epoch that its last fetch named */
@@ -116,6 +117,8 @@ void leading_start_moved_back(struct replica *p);
 bool leading_start_is_replicated(const struct replica *p);
 /* Is that broker's replica in the ISR? Throttles do not hold back replicas in sync. */
 bool leading_has_in_sync(const struct replica *p, int32_t id);
+/* May the high watermark wait for that broker's replica? Also false if this one does not lead. */
+bool leading_waits_for(const struct replica *p, int32_t id, int64_t now_ms);
 /* Is that broker's replica in the ISR or the ELR? Then the high watermark has never passed it. */
 bool leading_counts_on(const struct replica *p, int32_t id);
 

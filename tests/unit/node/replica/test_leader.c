@@ -584,6 +584,38 @@ static void who_cannot_join_holds_nothing_back_for_long(void **state) { /* R-230
     assert_int_equal(one.err, 0);
 }
 
+static void hear_from(struct world *w, int32_t id, int64_t offset) {
+    struct replica *p = replica_at(w, 1);
+    log_lock(p->log);
+    leading_heard(p, &(struct follower_fetch){id, w->broker_epochs[id - 1], offset, 0, ++w->now_ms});
+    log_unlock(p->log);
+}
+
+static void who_has_restarted_holds_nothing_back_until_it_has_caught_up(void **state) { /* */
+    struct world *w = *state;
+    struct wait one, two;
+    begin(w, 3);
+    append_some(w, 1, 1);
+    catch_up(w);
+    change_partition(w, -2, all, 2);
+    if (isr_change(w)) answer_isr_change(w, KERR_INELIGIBLE_REPLICA);
+
+    register_broker(w, 3, false);
+    hear_from(w, 3, 0); /* its disk is empty */
+    produce(w, &one);
+    fetch_by(w, 2, NULL);
+    fetch_by(w, 2, NULL);
+    assert_int_equal(one.told, 1);
+
+    hear_from(w, 3, 1); /* the log end of its previous fetch */
+    produce(w, &two);
+    fetch_by(w, 2, NULL);
+    fetch_by(w, 2, NULL);
+    assert_int_equal(two.told, 0);
+    hear_from(w, 3, two.w.offset);
+    assert_int_equal(two.told, 1);
+}
+
 static void who_waits_for_the_disk_hears_that_another_leads(void **state) { /* */
     struct world *w = *state;
     struct wait one = {.w.committed = on_committed};
@@ -953,6 +985,7 @@ int main(void) {
         TEST(moved_away_the_log_goes),
         TEST(a_partition_that_was_alone_gets_followers),
         TEST(who_cannot_join_holds_nothing_back_for_long),
+        TEST(who_has_restarted_holds_nothing_back_until_it_has_caught_up),
         TEST(who_waits_for_the_disk_hears_that_another_leads),
         TEST(an_epoch_without_records_outlives_an_idle_log),
         TEST(an_idle_log_stays_closed),

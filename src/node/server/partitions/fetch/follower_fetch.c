@@ -29,6 +29,7 @@
 #include "node/storage/repair/damage.h"
 
 enum { FIRST_VERSION_WITH_LEADERS = 16, SHORT_WAIT_MS = 10, IDLE_TICKS = 8 };
+enum { VERIFICATIONS = 16, SLOW_VERIFICATION_MS = 1000 };
 
 struct follower_request {
     struct request *request;
@@ -40,6 +41,7 @@ struct follower_request {
     int64_t idle_until_ms; /* its deadline while there is nothing to say; 0: there is no such deadline */
     bool wakeable, woken;  /* by the follower */
     int64_t bytes;         /* how many the last read has returned */
+    int64_t in_sync_bytes; /* of these */
     bool full;             /* the answer has all partitions */
     bool at_once; /* an error, a diverging epoch, a segment's end, or a high watermark for consumers there: no
                      waiting */
@@ -47,38 +49,72 @@ struct follower_request {
 
 /* ---- reading ---- */
 
-static void serve_locked(struct followed *f, struct serve_request *request) {
-    request->heard = !f->asked;
+/* What a response still has room for. */
+struct room {
+    int64_t bytes;
+    int64_t catch_up_bytes; /* of these, for partitions that are not in sync */
+    int verifications;      /* how many more of those partitions may wait for a worker */
+    bool min_one;           /* it has no records yet, so it takes one batch of any size */
+};
+
+static bool has_room_to_catch_up(const struct room *room) {
+    return (room->catch_up_bytes > 0 || room->min_one) && room->verifications > 0;
+}
+
+static void serve_locked(struct followed *f, const struct room *room, struct serve_request *request) {
     replica_lock_to_read(f->replica);
+    f->catches_up = !leading_waits_for(f->replica, request->from.id, request->from.now_ms);
+
+    int64_t limit = f->max_bytes < room->bytes ? f->max_bytes : room->bytes;
+    if (f->catches_up && limit > room->catch_up_bytes) limit = room->catch_up_bytes;
+    bool has_room = !f->catches_up || has_room_to_catch_up(room);
+    request->max_bytes = has_room && limit > 0 ? (uint32_t)limit : 0;
+    request->min_one = has_room && room->min_one;
+    request->heard = !f->asked;
+
     serve_follower(f->replica, request, &f->found);
+    if (f->catches_up) /* this very fetch may have ended that */
+        f->catches_up = !leading_waits_for(f->replica, request->from.id, request->from.now_ms);
     log_unlock(f->replica->log);
 
     /* The follower's offset matched, so the leader has recorded it. Later reads must not do that again. */
     if (!f->found.error && f->found.diverging_epoch < 0) f->asked = false;
 }
 
-static void read_replica(struct follower_request *q, struct followed *f, int64_t limit, bool min_one) {
+static void read_replica(struct follower_request *q, struct followed *f, struct room *room) {
     struct loop *loop = q->request->net->loop;
+    int64_t now_ms = loop_now(loop), verifies_since_ms = f->verifies_since_ms ?: now_ms;
     struct serve_request request = {.from = {.id = q->session->broker,
                                              .broker_epoch = q->session->broker_epoch,
                                              .offset = f->offset,
                                              .log_start = f->log_start,
-                                             .now_ms = loop_now(loop)},
+                                             .now_ms = now_ms},
                                     .leader_epoch = f->leader_epoch,
                                     .last_epoch = f->last_epoch,
                                     .last_tag = f->last_tag,
                                     .arena = &q->request->arena,
-                                    .max_bytes = limit > 0 ? (uint32_t)limit : 0,
-                                    .min_one = min_one,
                                     .caller_verifies = true,
                                     .wall_ms = loop_wall(loop)};
-    serve_locked(f, &request);
+    f->verifies_since_ms = 0;
+    serve_locked(f, room, &request);
+
+    /* It comes first in a later response. Until then, verifying its batch or looking further is in vain. */
+    if (f->catches_up && !request.min_one && f->found.slice.first_batch_len > request.max_bytes) {
+        room->catch_up_bytes = 0;
+        return;
+    }
     if (f->found.error || !f->found.unverified) return;
 
     /* The follower is catching up. Verifying under the lock would hold up the partition's producers. */
     log_verify_if_cached(f->replica->log, f->found.slice.offset, request.max_bytes);
     request.caller_verifies = false;
-    serve_locked(f, &request);
+    serve_locked(f, room, &request);
+    if (f->found.error || f->found.slice.len || !f->catches_up) return;
+
+    /* A worker reads them from the disk. If all partitions began at once, their verifications would expire
+     * before their turn. One on a disk that hangs must not stop the others. */
+    f->verifies_since_ms = verifies_since_ms;
+    if (now_ms - verifies_since_ms < SLOW_VERIFICATION_MS) room->verifications--;
 }
 
 /* The follower may have newer metadata than this node. When that arrives, waiting fetches read again. */
@@ -87,13 +123,20 @@ static bool may_be_behind(int16_t error) {
            error == KERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-/* *left: the bytes that the answer still has room for. *min_one: it has no records yet. */
-static void read_partition(struct follower_request *q, struct followed *f, int64_t *left, bool *min_one) {
+/* Has it nothing to say but records for which there is no room? Then it is not even locked. */
+static bool awaits_its_turn(const struct followed *f, const struct room *room) {
+    const struct serve_answer *a = &f->found;
+    bool has_only_records = a->more && !a->error && a->diverging_epoch < 0 && !f->asked;
+    return f->catches_up && has_only_records && !has_room_to_catch_up(room);
+}
+
+static void read_partition(struct follower_request *q, struct followed *f, struct room *room) {
     struct serve_answer *a = &f->found;
+    if (awaits_its_turn(f, room)) return;
 
     if (!f->replica || a->error) followed_find(f); /* the replica may be gone, and another in its place */
     if (f->replica)
-        read_replica(q, f, f->max_bytes < *left ? f->max_bytes : *left, *min_one);
+        read_replica(q, f, room);
     else
         a->high_watermark = a->last_stable = a->log_start = -1;
 
@@ -104,30 +147,43 @@ static void read_partition(struct follower_request *q, struct followed *f, int64
     if (error_is_urgent || a->diverging_epoch >= 0 || a->slice.segment_ends || mark_is_urgent)
         q->at_once = true;
 
+    if (a->more && !f->catches_up)
+        catch_up_limit_note_writes(&q->session->catch_up, loop_now(q->request->net->loop));
+
     if (a->slice.len) {
-        *min_one = false;
-        *left -= a->slice.len;
+        room->min_one = false;
+        room->bytes -= a->slice.len;
+        if (f->catches_up)
+            room->catch_up_bytes -= a->slice.len;
+        else
+            q->in_sync_bytes += a->slice.len;
         q->bytes += a->slice.len;
     }
 }
 
 /* True: the request is to be answered now. */
 static bool read_partitions(struct follower_request *q) {
-    int64_t left = q->max_bytes;
-    bool min_one = true;
-    q->bytes = 0;
+    struct loop *loop = q->request->net->loop;
+    int64_t allowed = catch_up_limit_bytes(&q->session->catch_up, q->max_bytes, loop_now(loop));
+    struct room room = {
+        .bytes = q->max_bytes,
+        .catch_up_bytes = allowed,
+        .verifications = VERIFICATIONS,
+        .min_one = true,
+    };
+    q->bytes = q->in_sync_bytes = 0;
     q->at_once = false;
 
     bool hurry = follower_session_gather(q->session);
     if (q->session->active) {
-        struct loop *loop = q->request->net->loop;
         uint32_t away = loop_leave(loop);
-        for (struct followed *f = q->session->active; f; f = f->next_active)
-            read_partition(q, f, &left, &min_one);
+        for (struct followed *f = q->session->active; f; f = f->next_active) read_partition(q, f, &room);
         loop_return(loop, away);
     }
 
-    return hurry || q->at_once || q->bytes >= q->min_bytes;
+    /* However many bytes the follower waits for, it would get no more. */
+    bool is_limited = room.catch_up_bytes < allowed && !has_room_to_catch_up(&room);
+    return hurry || q->at_once || q->bytes >= q->min_bytes || is_limited;
 }
 
 /* ---- answering ---- */
@@ -220,6 +276,7 @@ static void send_response(struct follower_request *q) {
     stop_waiting(q);
     bool ok = fill_response(q, out);
     out->session_id = q->session->n ? q->session->id : 0; /* a session ends with its last partition */
+    catch_up_limit_note_response(&q->session->catch_up, q->in_sync_bytes, loop_now(r->net->loop));
     follower_session_settle(q->session, ok);
     follower_session_end(q->session);
 
@@ -340,9 +397,13 @@ void follower_fetch(struct request *r, const struct fetch_request *in) {
                                         in->replica_state.replica_epoch, now, &q->full, &error);
     if (locks_logs) loop_return(r->net->loop, left);
 
-    if (!q->session)
+    if (!q->session) {
         fetch_reject_whole(r, error);
-    else if (read_partitions(q) || in->max_wait_ms <= 0 || !q->session->n)
+        return;
+    }
+
+    catch_up_limit_note_request(&q->session->catch_up, now);
+    if (read_partitions(q) || in->max_wait_ms <= 0 || !q->session->n)
         send_response(q);
     else
         wait_for_records(q);

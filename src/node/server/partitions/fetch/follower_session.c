@@ -91,7 +91,11 @@ static void activate(struct followed *f) {
 bool follower_session_gather(struct follower_session *s) {
     mutex_lock(&s->due.lock);
     bool hurry = s->hurry;
-    for (struct due_entry *e; (e = due_list_take(&s->due));) activate(container_of(e, struct followed, due));
+    for (struct due_entry *e; (e = due_list_take(&s->due));) {
+        struct followed *f = container_of(e, struct followed, due);
+        f->catches_up = false; /* the next evaluation decides, and must not be skipped */
+        activate(f);
+    }
     mutex_unlock(&s->due.lock);
     return hurry;
 }

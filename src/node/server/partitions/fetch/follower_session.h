@@ -21,6 +21,7 @@
 #include "base/uuid.h"
 #include "node/replica/replica.h"
 #include "node/replica/serve.h"
+#include "node/server/partitions/fetch/catch_up_limit.h"
 #include "node/server/partitions/fetch/due_list.h"
 
 struct fetch_request;
@@ -46,8 +47,10 @@ struct followed {
     struct followed *next_active; /* links the partitions that the request looks at */
     struct due_entry due;
     bool active;
-    bool gone;  /* the follower no longer fetches it */
-    bool asked; /* the request names it, so it has news for the leader */
+    bool gone;                 /* the follower no longer fetches it */
+    bool asked;                /* the request names it, so it has news for the leader */
+    bool catches_up;           /* at the last evaluation, no producer waited for this follower */
+    int64_t verifies_since_ms; /* when a worker was asked for its next records; 0: it waits for none */
     struct follower_session *session;
     struct replica *replica;       /* a reference; NULL: this node has no replica */
     struct waiter at_end, at_mark; /* its entries in the replica */
@@ -77,6 +80,7 @@ struct follower_session {
     struct due_list due; /* its lock also protects the next two */
     bool hurry;          /* the waiting request must end */
     enum follower_wait how;
+    struct catch_up_limit catch_up;
     struct job job; /* frees it */
 };
 
