@@ -22,7 +22,7 @@ from lib.certificates import Authority
 from lib.http_mock import HttpMock, response, server_context
 from lib.realm import REALM, Realm
 from lib.sasl import Guarded
-from shared import COMPILE_SECONDS, check_licences, job, release, sql_command
+from shared import COMPILE_SECONDS, alone, check_licences, job, release, sql_command
 
 GLIBC = {"libc.so.6", "libm.so.6", "libpthread.so.0", "libdl.so.2"}
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -115,6 +115,24 @@ def bare(root: str) -> str:
 def nothing_but_a_c_library() -> None:
     with tempfile.TemporaryDirectory() as root:
         works(enter(bare(root)))
+
+
+@case(seconds=COMPILE_SECONDS, needs=())
+def with_a_profile() -> None:
+    """As it is published. The same profile gives the same bytes."""
+    machine = os.uname().machine
+    with tempfile.TemporaryDirectory() as folder:
+        program = pathlib.Path(folder, f"ottla-{machine}")
+        tool = [os.path.join(ROOT, "tools", "release"), "--build", os.environ["BUILD"], "--into", folder, "--without-sql"]
+        with alone(f"release-{machine}"):
+            run(tool, seconds=COMPILE_SECONDS)
+            if not os.path.exists(profile := f"{program}.profile.tar.gz"):
+                raise Skip("only GCC compiles the release with a profile")
+            first = program.read_bytes()
+            run([*tool, "--profile", profile], seconds=COMPILE_SECONDS)
+
+        check(program.read_bytes() == first, "the second release differs")
+        works([], str(program))
 
 
 @case(seconds=300, needs=())

@@ -34,14 +34,15 @@ def alone(what: str) -> Iterator[None]:
 
 
 def release(machine: str = os.uname().machine) -> str:
-    """The program of `make release`, made again if the build or what makes it is newer."""
+    """The program of `make release`, made again if the build or what makes it is newer. It needs no profile, which takes minutes
+    here, and has a case of its own."""
     program = os.path.join(os.environ["BUILD"], "release", f"ottla-{machine}")
     tool = os.path.join(ROOT, "tools", "release")
     with alone(f"release-{machine}"):
         if older(program, os.environ["OTTLA"], tool, os.path.join(ROOT, "tools", "sql-libraries"),
                  *glob.glob(os.path.join(ROOT, "tools", "releasing", "*.*"))):
             gently = ["nice"] if machine != os.uname().machine else []  # it compiles everything, beside other tests
-            run([*gently, tool, "--build", os.environ["BUILD"], "--machine", machine], seconds=COMPILE_SECONDS)
+            run([*gently, tool, "--build", os.environ["BUILD"], "--machine", machine, "--without-profile"], seconds=COMPILE_SECONDS)
     return program
 
 

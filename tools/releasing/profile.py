@@ -4,7 +4,6 @@ A small request mostly waits for the processor's caches. With a profile, the com
 aside. So these files are compiled with counters, a cluster of such nodes serves a load for a few seconds, and the files are compiled again.
 They keep all flags of the build, and functions that the load did not reach are optimized as usual."""
 import concurrent.futures
-import glob
 import json
 import os
 import re
@@ -12,7 +11,7 @@ import shlex
 import shutil
 import subprocess
 
-from .tools import Tools, command, fail
+from .tools import ROOT, Tools, command, fail, pack
 
 # Not the checks of single records: the load has too few kinds of them.
 REQUEST_PATH = re.compile(r"""/(
@@ -41,7 +40,10 @@ STOP_S = 120
 def request_path_commands(build: str) -> list[list[str]]:
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as f:
         entries = [entry for entry in json.load(f) if entry["output"].startswith("libottla.") and REQUEST_PATH.search(f"/{entry['file']}")]
-    return [[word for word in shlex.split(entry["command"]) if os.path.basename(word) != "ccache"] for entry in entries]
+
+    # The build's precompiled header was made with other flags.
+    source_of = {"prelude.h": os.path.join(ROOT, "src", "base", "prelude.h")}
+    return [[source_of.get(word, word) for word in shlex.split(entry["command"]) if os.path.basename(word) != "ccache"] for entry in entries]
 
 
 def compile_request_path(build: str, folder: str, flags: list[str]) -> list[str]:
@@ -80,25 +82,35 @@ def serve_loads(program: str, client: str, nodes: int) -> None:
         cluster.wait(STOP_S)
 
 
-def optimize(tools: Tools, build: str) -> list[str]:
-    """Returns objects that replace some of the build's. They are kept until the build or this file changes."""
-    if "__clang__" in command(request_path_commands(build)[0][0], "-dM", "-E", "-x", "c", "-"):
-        return []  # its profiles need other tools
-
-    folder, client = os.path.join(tools.folder, "profile"), os.path.join(build, "ottla")
-    done = os.path.join(folder, "done")
-    if os.path.exists(done) and os.path.getmtime(done) > max(map(os.path.getmtime, (client, __file__))):
-        return sorted(glob.glob(f"{glob.escape(folder)}/*.o"))
-
-    shutil.rmtree(folder, ignore_errors=True)
-    os.makedirs(folder)
+def record(tools: Tools, build: str, folder: str) -> None:
     program = os.path.join(folder, "ottla")
     link_counting_program(tools, build, compile_request_path(build, folder, COUNT), program)
     for nodes in 1, 3:
-        serve_loads(program, client, nodes)
+        serve_loads(program, os.path.join(build, "ottla"), nodes)
 
-    objects = compile_request_path(build, folder, USE)
-    if ".text.hot" not in tools.run("readelf", "-SW", *(path for path in objects if path.endswith("_handlers_produce.c.o"))):
-        fail(f"the profile shows no Produce requests; see {program}.log, or pass --without-profile")
-    tools.write(done, "")
-    return sorted(objects)
+
+def optimize(tools: Tools, build: str, archive: str, recorded: str | None) -> list[str]:
+    """Returns objects that replace some of the build's, and writes their profile to `archive`. recorded: such an archive, to be used
+    instead of a new profile. The objects are kept until the build or this file changes."""
+    if "__clang__" in command(request_path_commands(build)[0][0], "-dM", "-E", "-x", "c", "-"):
+        return []  # its profiles need other tools
+
+    command("ninja", "-C", build, "ottla")  # objects of two versions of the source must not meet
+    folder = os.path.join(tools.folder, "profile")
+    done, changed = os.path.join(folder, "done"), max(map(os.path.getmtime, (os.path.join(build, "ottla"), __file__)))
+    if recorded or not os.path.exists(done) or os.path.getmtime(done) <= changed:
+        shutil.rmtree(folder, ignore_errors=True)
+        os.makedirs(folder)
+        if recorded:
+            command("tar", "-xf", recorded, "-C", folder)
+        else:
+            record(tools, build, folder)
+
+        produce = next(path for path in compile_request_path(build, folder, USE) if path.endswith("_handlers_produce.c.o"))
+        if ".text.hot" not in tools.run("readelf", "-SW", produce):
+            fail(f"the profile in {folder} shows no Produce requests; --without-profile makes a release without one")
+        tools.write(done, "")
+
+    names = sorted(os.listdir(folder))
+    pack(folder, [name for name in names if name.endswith(".gcda")], archive)
+    return [os.path.join(folder, name) for name in names if name.endswith(".o")]
