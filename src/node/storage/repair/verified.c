@@ -241,6 +241,7 @@ static int read_run(struct verification_run *r) {
     struct stretch found;
     int step = VERIFY_BATCH;
     verifier_start(&v, r->view.file, &r->view.limits, r->span.from, r->next);
+    v.stops_at = r->until;
 
     /* At the end of the file one more step sees whether records are missing. */
     while (step > VERIFY_END && (v.position < r->until || v.position == v.limits.size)) {

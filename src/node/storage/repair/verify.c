@@ -74,6 +74,7 @@ static int64_t view(struct verifier *v, uint32_t at, uint32_t wanted, const uint
     if (at < v->window_at || at + wanted > v->window_at + v->window_size) {
         uint32_t from = v->in_blocks ? at - at % BLOCK : at;
         uint32_t n = (uint32_t)least(v->window_cap, v->limits.size - from);
+        if (at + wanted <= v->stops_at) n = (uint32_t)least(n, v->stops_at - from);
         v->window_size = 0;
         int64_t got = file_pread(v->file, v->window, n, from);
         if (got == OE_IO && v->tolerant) got = read_around_errors(v, from, n);
@@ -120,6 +121,8 @@ static int read_header(struct verifier *v, uint32_t position, struct candidate *
 static int has_right_crc(struct verifier *v, const struct candidate *c) {
     uint32_t crc = 0, end = c->position + c->size;
     uint32_t at = c->position + (c->legacy ? LEGACY_AT_MAGIC : BATCH_AT_ATTRIBUTES);
+    if (c->position < v->stops_at && v->stops_at < end) v->stops_at = end;
+
     while (at < end) {
         const uint8_t *bytes;
         int64_t n = view(v, at, 1, &bytes);

@@ -80,7 +80,8 @@ struct verifier {
     struct range_verdict range;
     uint8_t *window;
     uint32_t window_at, window_size, window_cap;
-    bool in_blocks; /* verifier_read_blocks */
+    uint32_t stops_at; /* the caller may set it: it wants only the batches that begin before this position */
+    bool in_blocks;    /* verifier_read_blocks */
     uint8_t head[VERIFY_HEAD];
 };
 

@@ -38,7 +38,7 @@ static void the_setting_counts_for_each_leader(void **state) {
     check_spread((struct routes){.cores = 1, .dirs = 1, .brokers = 2, .per_leader = 1}, 2, 2);
     check_spread((struct routes){.cores = 2, .dirs = 1, .brokers = 2, .per_leader = 6}, 12, 12);
     check_spread((struct routes){.cores = 2, .dirs = 12, .brokers = 2, .per_leader = 1}, 24, 24);
-    check_spread((struct routes){.cores = 2, .dirs = 1, .brokers = 1, .per_leader = INT32_MAX}, 12, 12);
+    check_spread((struct routes){.cores = 2, .dirs = 1, .brokers = 1, .per_leader = INT32_MAX}, 24, 24);
 }
 
 static void spare_cores_are_used(void **state) {
