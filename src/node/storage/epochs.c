@@ -40,6 +40,16 @@ bool epochs_assign(struct epochs *e, int32_t epoch, int64_t offset) {
         const struct epoch_start *last = &e->at[e->n - 1];
         if (last->epoch == epoch && last->offset <= offset) return last->offset == offset;
     }
+
+    /* A former leader that has written nothing may get more records of the epoch before its own. That epoch
+     * keeps its start. */
+    int begun = lower_bound(i, e->n, e->at[i].offset < offset);
+    if (begun && e->at[begun - 1].epoch == epoch) {
+        e->n = begun;
+        touch(e, offset);
+        return false;
+    }
+
     int64_t from = offset;
     while (e->n && (e->at[e->n - 1].epoch >= epoch || e->at[e->n - 1].offset >= offset))
         if (e->at[--e->n].offset < from) from = e->at[e->n].offset;
