@@ -415,8 +415,17 @@ static bool coordinators_are_ready(struct work *w) {
            work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE, "Some groups of the source have no coordinator.");
 }
 
+/* It rises whenever groups of the source change their coordinator. 0: the link cannot see that. */
+static int64_t sum_coordinator_epochs(const struct work *w) {
+    const source_topic *offsets = work_source_topic(w, KSTR(SOURCE_OFFSETS_TOPIC));
+    int64_t sum = 0;
+    for (int32_t i = 0; offsets && i < offsets->partitions_n; i++) sum += offsets->partitions[i].leader_epoch;
+    return sum;
+}
+
 static bool read_commits(struct verb *v) {
     struct work *w = &v->work;
+    int64_t epochs = 0;
 
     for (int64_t first_ms = clock_mono_ms(), began = INT64_MAX;;) {
         /* A coordinator may apply a marker a moment after it is in the log. If the link may not see that log,
@@ -425,9 +434,14 @@ static bool read_commits(struct verb *v) {
         bool stable = !sees_markers || clock_mono_ms() - first_ms < GRACE_MS;
 
         /* A group that changes its coordinator meanwhile may be in no broker's list, so the reading then
-         * begins again. Otherwise a slow one may take several rounds of this loop. */
+         * begins again. Otherwise a slow one may take several rounds of this loop, and what a broker has
+         * answered in an earlier round counts. Where such changes are hidden, any error may be one. */
         bool is_ready = coordinators_are_ready(w);
-        if (is_ready && began == INT64_MAX) began = clock_mono_ms();
+        bool may_have_moved =
+            sees_markers ? sum_coordinator_epochs(w) != epochs : groups_have_failed(w->groups);
+        if (is_ready && (began == INT64_MAX || may_have_moved)) began = clock_mono_ms();
+        epochs = sum_coordinator_epochs(w);
+
         bool is_read = is_ready && groups_read(w, work_timeout(w, GROUPS_MS), stable) >= began;
         if (is_read && coordinators_are_ready(w)) break;
         if (is_read || !is_ready) began = INT64_MAX;

@@ -470,6 +470,12 @@ int64_t groups_read(struct work *w, int wait_ms, bool stable) {
     return groups->complete_ms;
 }
 
+bool groups_have_failed(const struct source_groups *groups) {
+    for (int i = 0; groups && i < groups->readers.n; i++)
+        if (groups->readers.at[i]->listed && groups->readers.at[i]->problem[0]) return true;
+    return false;
+}
+
 void groups_forget_ages(struct source_groups *groups) {
     if (!groups) return;
     hashmap_each (struct source_group, g, &groups->by_id)

@@ -194,6 +194,8 @@ int64_t groups_read(struct work *w, int wait_ms, bool stable);
 void groups_free(struct source_groups *groups);
 /* Forgets when each commit that was read has last changed. NULL is allowed. */
 void groups_forget_ages(struct source_groups *groups);
+/* Has the last pass at some broker ended with an error? NULL is allowed. */
+bool groups_have_failed(const struct source_groups *groups);
 
 struct commits_outcome {
     int32_t busy_groups; /* left alone, because they have members here */
