@@ -53,8 +53,8 @@ def a_backlog_leaves_room_for_partitions_in_sync():
             write(nodes[1], [(b"awaited", b"1")], acks=1)
 
             ids = {topic["name"]: topic["topicId"] for topic in nodes[1].ask("Metadata", 12, topics=None)["topics"]}
-            topics = [{"topicId": ids[name], "partitions": [{"partition": index, "fetchOffset": 0, "partitionMaxBytes": 1 << 20} for index in indexes]}
-                      for name, indexes in (("backlog", partitions), ("t", [0]))]  # fmt: skip
+            asked = [{"partition": index, "fetchOffset": 0, "partitionMaxBytes": 1 << 20} for index in partitions]
+            topics = [{"topicId": ids["backlog"], "partitions": asked}, {"topicId": ids["t"], "partitions": asked[:1]}]
             session = {"sessionId": 0, "sessionEpoch": 0}
 
             def is_limited():

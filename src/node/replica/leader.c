@@ -314,8 +314,8 @@ static bool is_caught_up(const struct replica *p, const struct follower *f, int6
     return f->caught_up_ms != NEVER && now_ms - f->caught_up_ms <= p->all->ops.lag_max_ms;
 }
 
-/* For one outside the ISR. That it was caught up before a restart says nothing: it may have an empty disk now,
- * and producers would wait until it has copied everything. */
+/* For one outside the ISR. That it was caught up before a restart says nothing: it may have an empty disk
+ * now, and producers would wait until it has copied everything. */
 static bool is_about_to_join(const struct replica *p, const struct follower *f, int64_t now_ms) {
     int64_t end = log_end_offset(p->log);
     return is_caught_up(p, f, end, now_ms) && (f->end == end || f->caught_up_ms >= f->began_ms);

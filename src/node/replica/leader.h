@@ -29,7 +29,7 @@ struct follower {
     int64_t leader_end;     /* our log end at its last fetch */
     int64_t fetched_ms;     /* the time of that fetch */
     int64_t caught_up_ms;   /* when it last had everything that we had at that time */
-    int64_t began_ms;       /* of the first fetch since its broker has restarted, or its log got shorter */
+    int64_t began_ms;       /* its first fetch since its broker has restarted, or its log got shorter */
     int64_t passed_ms;      /* when an append last left it behind */
     int64_t delay_ms;       /* how long it took to confirm its newest records */
     int64_t broker_epoch;   /* the broker epoch that its last fetch named */

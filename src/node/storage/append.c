@@ -39,7 +39,7 @@
 
 /* Within this file: the disk had no room, and the log is as it was. Callers get OE_NOSPC. */
 enum { UNDONE = OE_AGAIN };
-enum { NEARLY_FULL_PERCENT = 97 }; /* of a segment */
+enum { NEARLY_FULL_PERCENT = 97 }; /* a segment will soon roll */
 
 /* ---- the log's directory ---- */
 

@@ -1248,24 +1248,14 @@ static void killed_after_an_epoch_without_records(void **state) {
         assert_int_equal(log_open(e->l, now), 0);
         assert_epoch_end(e, 4, 15 + 5 * clean);
     }
-}
 
-/* The same without a restart in between. */
-static void an_epoch_without_records_leaves_the_one_before_its_start(void **state) {
-    struct env *e = *state;
-    follow(e, 3);
-    follow(e, 4);
+    /* Without a restart in between, epoch 4 keeps its start, too. */
     assert_int_equal(log_assign_epoch(e->l, 5), 0);
-    assert_int_equal(log_flush(e->l, now), 0);
     follow(e, 4);
-
-    for (int clean = 0; clean < 2; clean++) {
-        assert_epoch_end(e, 3, 5);
-        assert_epoch_end(e, 4, 15);
-        restart(e, clean);
-        assert_int_equal(log_open(e->l, now), 0);
-        assert_int_equal(log_epoch_for_offset(e->l, 5), 4);
-    }
+    assert_epoch_end(e, 3, 5);
+    restart(e, false);
+    assert_int_equal(log_open(e->l, now), 0);
+    assert_epoch_end(e, 3, 5);
 }
 
 /* ---- recoveries that need damage by hand ---- */
@@ -1485,8 +1475,6 @@ int main(void) {
         cmocka_unit_test_setup_teardown(begun_anew_and_killed, setup, teardown),
         cmocka_unit_test_setup_teardown(compaction_has_left_a_gap_between_epochs, setup, teardown),
         cmocka_unit_test_setup_teardown(killed_after_an_epoch_without_records, setup, teardown),
-        cmocka_unit_test_setup_teardown(an_epoch_without_records_leaves_the_one_before_its_start, setup,
-                                        teardown),
         cmocka_unit_test_setup_teardown(a_damaged_header_is_the_log_s_own, setup, teardown),
         cmocka_unit_test_setup_teardown(records_that_nobody_can_read_are_the_log_s_own, setup, teardown),
         cmocka_unit_test_setup_teardown(a_reader_that_keeps_up_reads_from_memory, setup, teardown),

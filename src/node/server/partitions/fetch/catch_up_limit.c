@@ -2,7 +2,7 @@
 
 enum {
     LEAST_BYTES = 1 << 20,
-    BYTES_PER_MS = 100000, /* of the round trip */
+    BYTES_PER_MS = 100000, /* for each ms that a round trip takes */
     APPLIES_MS = 1000,     /* after the last write */
 };
 

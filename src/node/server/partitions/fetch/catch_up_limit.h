@@ -16,7 +16,7 @@
 /* All zero at first. */
 struct catch_up_limit {
     int64_t applies_until_ms;
-    int64_t answered_ms;   /* of the last response; 0: there was none */
+    int64_t answered_ms;   /* when the last response left; 0: there was none */
     int64_t round_trip_ms; /* from that response to the next request */
     int64_t in_sync_bytes; /* in that response */
 };

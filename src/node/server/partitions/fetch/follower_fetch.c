@@ -41,7 +41,7 @@ struct follower_request {
     int64_t idle_until_ms; /* its deadline while there is nothing to say; 0: there is no such deadline */
     bool wakeable, woken;  /* by the follower */
     int64_t bytes;         /* how many the last read has returned */
-    int64_t in_sync_bytes; /* of these */
+    int64_t in_sync_bytes; /* those of them that producers wait for */
     bool full;             /* the answer has all partitions */
     bool at_once; /* an error, a diverging epoch, a segment's end, or a high watermark for consumers there: no
                      waiting */
@@ -52,7 +52,7 @@ struct follower_request {
 /* What a response still has room for. */
 struct room {
     int64_t bytes;
-    int64_t catch_up_bytes; /* of these, for partitions that are not in sync */
+    int64_t catch_up_bytes; /* the part for partitions that are not in sync */
     int verifications;      /* how many more of those partitions may wait for a worker */
     bool min_one;           /* it has no records yet, so it takes one batch of any size */
 };
