@@ -3,7 +3,7 @@
  * away. A slice changes no thread's share of the processor time.
  *
  * Beside first writes to many partitions, short slices cut a quiet stream's 99th percentile to a fifth
- * (bench/everyday). Long slices or a lower priority for bulk work gain nothing there.
+ * (bench/everyday). Beside a reader of old data, long slices or a lower priority for it gain nothing.
  *
  * Linux before 6.12 ignores slices, and so does a simulation. A scheduling policy or nice value that an
  * operator has set stays. */

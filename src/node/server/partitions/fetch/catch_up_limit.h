@@ -3,8 +3,8 @@
  * One connection carries both kinds of partitions, and producers with acks=all wait for those in sync. If a
  * backlog filled every response, their records would wait for its turn, which takes seconds. So while they
  * get records, a response has only as much of the backlog as passes in a few milliseconds. A follower that
- * takes longer for a response, because it is distant or its disk is slow, gets more: the limit does not hold
- * a connection below 100 MB/s, or the follower might never catch up.
+ * takes longer for a response, because it is distant or its disk is slow, gets more, or it might never
+ * catch up: as much as makes 100 MB/s, but at most seven eighths of a response.
  *
  * It belongs to a session. Times are monotonic. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_FETCH_CATCH_UP_LIMIT_H
