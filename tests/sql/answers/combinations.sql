@@ -103,3 +103,11 @@ select count(*) from (select id, quantity from orders where quantity <> 0 group 
 select quantity, 10 / quantity from orders group by 1 having quantity > 0 and count(*) > 1;
 select count(*) from generate_series(1, 300) where floor(random() * 2) in (0, 1) and floor(random() * 2) = any ('{0,1}');
 select array_agg(n), max(t), count(t) from (values (9, 'a'), (8, null), (7.5, 'c'), (6, 'd'), (5, 'e'), (4, 'f'), (3, 'g'), (2, 'h'), (1, 'i'), (0, 'j'), (null, 'k'), (11, 'l'), (12, 'm'), (13, 'n'), (14, 'o'), (15, 'p'), (16, 'q')) v (n, t);
+
+-- Sets follow DISTINCT ON, unless it has no ORDER BY, or something sorts or groups by one.
+select distinct on (customer) customer, jsonb_array_elements(tags) from orders where customer < 6 order by customer, _offset desc;
+select distinct on (customer) customer, jsonb_array_elements(tags) from orders where customer < 6 order by customer, _offset desc limit 3 offset 1;
+select distinct on (customer) customer, jsonb_array_elements(tags) from orders where customer < 6 order by customer, _offset desc, 2;
+select distinct on (n) n, generate_series(n, 3) from (values (1), (2)) v (n);
+select distinct on (n) n, generate_series(n, 3) from (values (1), (2)) v (n) group by n, unnest(array[7]) order by n;
+select distinct on (paid) paid, count(*), generate_series(1, rank() over (order by paid)) from orders group by paid order by paid;

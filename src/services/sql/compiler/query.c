@@ -1,7 +1,7 @@
 /* Prints an analyzed SELECT, as layers from the inside out. A layer that has nothing to do is left out.
  *
  *   FROM and WHERE, groups, HAVING, windows, sets, the values that are sorted, their sort keys,
- *   and last the select list with DISTINCT, ORDER BY and LIMIT. */
+ *   DISTINCT, the sets that follow it, and last the select list with ORDER BY and LIMIT. */
 #include "services/sql/compiler/guess.h"
 #include "services/sql/compiler/mixed.h"
 
@@ -52,7 +52,7 @@ static void scatter_exprs(struct select *select, struct exprs all) {
 }
 
 static struct expr *compute(struct compiler *c, struct layer *layer, struct expr *e) {
-    if (e->type.oid == SQL_UNKNOWN) return e;
+    if (e->type.oid == SQL_UNKNOWN || (e->flags & HAS_SET)) return e;
 
     struct expr *computed;
     if (e->kind == EXPR_ROW) {
@@ -66,7 +66,7 @@ static struct expr *compute(struct compiler *c, struct layer *layer, struct expr
     return computed;
 }
 
-/* Leaves only columns in the SELECT, and sort keys in its order and its DISTINCT. */
+/* Leaves only columns and sets in the SELECT, and sort keys in its order and its DISTINCT. */
 static void compute_keys(struct compiler *c, struct select *select, struct layer *layer) {
     struct exprs all = gather_exprs(c, select);
     for (int i = 0; i < all.n; i++) all.at[i] = compute(c, layer, all.at[i]);
@@ -253,6 +253,17 @@ static const char *print_where(struct compiler *c, const struct expr *where) {
 
 /* ---- the layers ---- */
 
+/* PostgreSQL expands the select list's sets after ORDER BY, unless it sorts or groups by one. That shows only
+ * with DISTINCT ON, which then keeps all items of the row that it chooses. */
+static bool expands_sets_last(const struct select *select) {
+    if (!select->is_distinct_on || !jvalue_get(select->fields, "sortClause")) return false;
+
+    unsigned flags = 0; /* the order includes the expressions of DISTINCT ON */
+    for (int i = 0; i < select->order.n; i++) flags |= select->order.at[i].expr->flags;
+    for (int i = 0; i < select->group.n; i++) flags |= select->group.at[i]->flags;
+    return !(flags & HAS_SET);
+}
+
 /* Adds the layers up to the sets. Returns the order that the rows have by then, if they have one. */
 static struct sort_keys compute_rows(struct compiler *c, struct select *select, struct layer *layer,
                                      bool is_grouped) {
@@ -274,16 +285,22 @@ static struct sort_keys compute_rows(struct compiler *c, struct select *select, 
     bool keeps_order = (is_ordered || select->order.n) && (select->is_distinct_on || !select->distinct.n);
     for (int i = 0; keeps_order && !is_grouped && i < scope->from->order.n; i++)
         PUSH(c, order, scope->from->order.at[i]);
-    layer_expand_sets(c, layer, all, keeps_order ? &order : NULL);
+    if (!expands_sets_last(select)) layer_expand_sets(c, layer, all, keeps_order ? &order : NULL);
 
     scatter_exprs(select, all);
     return order;
 }
 
-static void keep_distinct(struct compiler *c, const struct select *select, struct layer *layer) {
+/* Also expands the sets that are left. */
+static void keep_distinct(struct compiler *c, struct select *select, struct layer *layer) {
     const char *order = select->is_distinct_on ? print_order(c, select->order) : "";
     layer->from = compile_format(c, "(SELECT DISTINCT ON (%s) * FROM %s%s)", print_exprs(c, select->distinct),
                                  layer->from, order);
+
+    struct exprs targets = {0};
+    for (int i = 0; i < select->targets.n; i++) PUSH(c, targets, select->targets.at[i].expr);
+    layer_expand_sets(c, layer, targets, &select->order);
+    for (int i = 0; i < targets.n; i++) select->targets.at[i].expr = targets.at[i];
 }
 
 struct query query_of_select(struct compiler *c, struct select *select) {
