@@ -241,6 +241,51 @@ def protobuf_fields_go_by_number():
 
 
 @case(needs=())
+def avro_is_resolved_at_every_depth():
+    """Also where the official readers would cut a value or fail, which the sweep `values` cannot judge."""
+
+    def version(*members):
+        return record(("after", ["null", {"type": "array", "items": record(*members, name="Row")}]), ("last", members[-1][1]))
+
+    def color(*symbols):
+        return {"type": "enum", "name": "Color", "symbols": symbols, "default": symbols[0]}
+
+    far = 253402300800000  # the year 10000, in ms
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        old = register(service, "t-value", version(
+            ("was", "float"), ("gone", "int"), ("color", color("OTHER", "RED")), ("raw", "bytes"),
+            ("price", logical("bytes", "decimal", precision=4, scale=2)), ("at", logical("long", "timestamp-millis"))))  # fmt: skip
+        row = struct.pack("<f", 0.1) + varint(1) + varint(1) + sized(b"\xff") + sized(b"\x7d") + varint(NOON_MS)
+        write(service, "t", [framed(old, varint(1) + varint(1) + row + b"\0" + varint(far))])
+
+        register(service, "t-value", version(
+            ("status", "string", {"default": "active"}), ("now", ["null", "double"], {"aliases": ["was"]}), ("color", color("OTHER")),
+            ("raw", "string"), ("price", logical("bytes", "decimal", precision=6, scale=3)),
+            ("at", logical("long", "timestamp-micros"))))  # fmt: skip
+        ((after, last, value),) = c.rows("select after -> 0, last, _value from t")
+        equal(json.loads(after), {"status": "active", "now": 0.10000000149011612, "color": "OTHER", "raw": "\\xff", "price": 1.25,
+                                  "at": "2024-02-29T12:00:00.250Z"}, "the nested record")  # fmt: skip
+        equal(last, "10000-01-01 00:00:00+00", "a time that is a number in another unit")
+        check('"was":0.1,"gone":1,"color":"RED"' in value, f"_value is not as it was written: {value}")
+
+
+@case(needs=())
+def protobuf_is_resolved_at_every_depth():
+    """The second record has no message indexes, as kafkajs writes it."""
+    text = 'syntax = "proto3"; message R {{ repeated Item items = 1; }} message Item {{ {} }} enum Color {{ NONE = 0; {} = 1; }}'
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        old = register(service, "t-value", text.format("string sku = 1; int64 count = 2; Color color = 3; bool gone = 4;", "RED"), "PROTOBUF")
+        data = tagged(1, tagged(1, b"tea") + tagged(2, 2**40) + tagged(3, 1) + tagged(4, 1))
+        write(service, "t", [framed(old, b"\0" + data), framed(old, data)])
+
+        register(service, "t-value", text.format("string code = 1; int32 count = 2; Color color = 3; string sku = 5;", "CRIMSON"), "PROTOBUF")
+        item = {"code": "tea", "count": 2**40, "color": "CRIMSON", "sku": ""}
+        equal([json.loads(items) for (items,) in c.rows("select items from t")], [[item]] * 2, "the nested messages")
+
+
+@case(needs=())
 def json_schema():
     members = [
         ("n", {"type": "integer"}, "int8", 5, "5"),

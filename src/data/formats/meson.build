@@ -1,4 +1,4 @@
-sources += files('fields.c', 'framing.c', 'outline.c', 'schema.c', 'tags.c')
+sources += files('fields.c', 'framing.c', 'outline.c', 'resolver.c', 'schema.c', 'tags.c')
 subdir('avro')
 subdir('json')
 subdir('protobuf')

@@ -6,6 +6,7 @@ from decimal import Decimal
 from lib import pgwire
 from sweeps.values import drawing, drifting
 from sweeps.values.judge import Sent, names_one_of, parse, projected, to_json
+from sweeps.values.versions.story import select_older_versions
 from sweeps.values.world import HOUR_MS, Failed, literal, must, now_ms, objects_of, quoted, warnings_of
 
 
@@ -25,6 +26,10 @@ def check_aggregates(world, connection, sent):
 def select(world):
     """One session has met only the first version when the others arrive. Another is new."""
     world.start()
+    if world.dice.chance("nested-changes", 4):
+        select_older_versions(world)
+        return
+
     history, early = world.draw_history(), world.session()
     world.create("source", world.dice.pick("partitions", [1, 3]))
     world.send("source", history, 0)

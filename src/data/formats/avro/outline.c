@@ -38,8 +38,10 @@ static const struct avro_type *without_null(const struct avro_type *t, bool *tak
 }
 
 /* A default is written in the terms of the underlying types. To show it like any other value, an empty record
- * with only this field is encoded, and the field decoded. NULL: it cannot be used. */
-static const char *show_default(const struct avro_member *field, struct arena *arena) {
+ * with only this field is encoded, and the field decoded. */
+const char *avro_show_default(const struct avro_member *field, struct arena *arena) {
+    if (!field->notes->default_value) return NULL;
+
     struct avro_member only = *field;
     only.sorted = 0;
     struct avro_type record = {
@@ -81,7 +83,7 @@ int avro_outline(const struct schema *s, int most, struct arena *arena, struct s
             .precision = t->precision,
             .scale = t->scale,
             .takes_null = takes_null,
-            .absent = member->notes->default_value ? show_default(member, arena) : NULL,
+            .absent = avro_show_default(member, arena),
             .aliases = member->notes->aliases,
             .aliases_n = member->notes->alias_count,
         };

@@ -3,7 +3,9 @@
  *
  * A reader's union gets no second try: each of the writer's types goes to the branch that a decoder would
  * pick. So any conflict decides the whole, and a pair of named types is compared once, however often it is
- * used and even while it is being compared. */
+ * used and even while it is being compared.
+ *
+ * The same rules match types for data/formats/resolver.h, at the end of this file. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -85,6 +87,11 @@ static bool has_alias(struct resolver *r, const struct avro_type *reader, const 
     for (uint32_t i = 0; i < reader->notes->alias_count; i++)
         if (!strcmp(reader->notes->aliases[i], writer->name)) return true;
     return false;
+}
+
+static bool has_same_name(struct resolver *r, const struct avro_type *reader,
+                          const struct avro_type *writer) {
+    return !strcmp(reader->short_name, writer->short_name) || has_alias(r, reader, writer);
 }
 
 static bool promotes(enum avro_kind from, enum avro_kind to) {
@@ -187,7 +194,7 @@ static bool resolve_named(struct resolver *r, const struct avro_type *reader,
     if (pair) return !pair->failed;
     if (!(pair = arena_memdup(&r->arena, &key, sizeof key))) return give_up(r);
     hashmap_put(&r->pairs, pair->types, sizeof pair->types, pair);
-    bool ok = !strcmp(reader->short_name, writer->short_name) || has_alias(r, reader, writer) ||
+    bool ok = has_same_name(r, reader, writer) ||
               conflict(r, "NAME_MISMATCH", "/name",
                        "has the name %s in the %s schema and %s in the %s one, which needs an alias for it",
                        writer->name, r->writer, reader->name, r->reader);
@@ -253,4 +260,76 @@ bool avro_reads(const struct schema *reader, const struct schema *writer, const 
     arena_free(&r.arena);
     hashmap_free(&r.pairs);
     return !r.conflicts;
+}
+
+/* ---- matching types, to decode ---- */
+
+/* NULL: there is none. */
+static const struct avro_type *find_reading_type(const struct avro_type *writer,
+                                                 const struct avro_type *reader) {
+    struct resolver r = {.to = &(struct schema_conflicts){0}, .steps = INT64_MAX};
+    if (reader->kind == AVRO_UNION) {
+        const struct avro_member *branch = pick_branch(&r, reader, writer);
+        if (!branch) return NULL;
+        reader = branch->type;
+    }
+
+    if (reader->kind != writer->kind) return promotes(writer->kind, reader->kind) ? reader : NULL;
+    if (reader->kind == AVRO_FIXED && reader->count != writer->count) return NULL;
+    return !avro_named(reader) || has_same_name(&r, reader, writer) ? reader : NULL;
+}
+
+/* Gives the writer's field of this name to the reader's. false: there is none, or it is taken. */
+static bool claim_field(struct avro_match *match, const struct avro_type *writer, const char *name,
+                        const struct avro_member *field) {
+    const struct avro_member *written = avro_find(writer, name, strlen(name));
+    if (!written || match->fields[written - writer->members]) return false;
+    match->fields[written - writer->members] = field;
+    return true;
+}
+
+/* An alias renames the writer's field. So aliases come first: another field may have taken the old name. */
+static void match_fields(struct schema_resolver *resolver, struct avro_match *match,
+                         const struct avro_type *writer) {
+    const struct avro_type *reader = match->reader;
+    match->fields =
+        (const struct avro_member **)resolver_alloc(resolver, (writer->count + 1) * sizeof(void *));
+    match->defaults = (const char **)resolver_alloc(resolver, (reader->count + 1) * sizeof(char *));
+    bool *is_written = resolver_alloc(resolver, reader->count + 1);
+    if (resolver->is_full) return;
+
+    for (uint32_t i = 0; i < reader->count; i++) {
+        const struct avro_member *field = &reader->members[i];
+        if (avro_find(writer, field->name, field->name_len)) continue;
+        for (uint32_t k = 0; k < field->notes->alias_count && !is_written[i]; k++)
+            is_written[i] = claim_field(match, writer, field->notes->aliases[k], field);
+    }
+
+    for (uint32_t i = 0; i < reader->count; i++) {
+        const struct avro_member *field = &reader->members[i];
+        if (!is_written[i] && !claim_field(match, writer, field->name, field))
+            match->defaults[i] = avro_show_default(field, &resolver->arena);
+    }
+}
+
+const struct avro_match *avro_match(struct schema_resolver *resolver, const struct avro_type *writer,
+                                    const struct avro_type *reader) {
+    bool is_new;
+    struct avro_match *match = resolver_match(resolver, writer, reader, sizeof *match, &is_new);
+    if (!match || !is_new) return match;
+
+    match->reader = find_reading_type(writer, reader);
+    if (match->reader && writer->kind == AVRO_RECORD) match_fields(resolver, match, writer);
+    return resolver->is_full ? NULL : match;
+}
+
+bool avro_resolves(const struct schema_resolver *resolver) {
+    const struct avro_type *writer = avro_of(resolver->writer)->root.type;
+    const struct avro_type *reader = avro_of(resolver->reader)->root.type;
+    if (writer->kind != AVRO_UNION) return find_reading_type(writer, reader);
+
+    for (const struct avro_member *branch = writer->members; branch < writer->members + writer->count;
+         branch++)
+        if (branch->kind == AVRO_RECORD && find_reading_type(branch->type, reader)) return true;
+    return false;
 }

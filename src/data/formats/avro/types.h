@@ -10,6 +10,7 @@
 
 #include "base/arena.h"
 #include "data/formats/format.h"
+#include "data/formats/resolver.h"
 
 enum avro_kind {
     AVRO_NULL,
@@ -150,6 +151,19 @@ const uint8_t *avro_decode_plain(const struct avro_type *t, const uint8_t *at, c
 /* As schema_decode with JSON_PLAIN, but bytes are base64, and not a character for each byte. */
 int avro_decode_with_base64(const struct schema *s, const struct schema_data *data, struct strbuf *out,
                             struct schema_problem *why);
+
+/* How a reader's type reads a writer's that is no union. */
+struct avro_match {
+    const struct avro_type *reader;    /* the type or its branch; NULL: none can read it */
+    const struct avro_member **fields; /* by the writer's field: the reader's, or NULL */
+    const char **defaults;             /* by the reader's field: its JSON if the writer lacks it, or NULL */
+};
+
+/* It lives with the resolver. NULL: that is full. */
+const struct avro_match *avro_match(struct schema_resolver *resolver, const struct avro_type *writer,
+                                    const struct avro_type *reader);
+/* A field's default as JSON_PLAIN, in the arena. NULL: it has none that can be used. */
+const char *avro_show_default(const struct avro_member *field, struct arena *arena);
 
 /* 0 if the field's default is a value of its type. loosely: as Java judges it, for which any string is a
  * symbol, or a fixed value. *steps is the work that may still be done. OE_MALFORMED, OE_LIMIT, OE_NOMEM. */

@@ -24,6 +24,7 @@ struct decoder {
     int64_t fields; /* that may still be looked at; an item, which takes memory, counts as several */
     int depth;
     struct schema_problem *why;
+    struct schema_resolver *resolver; /* NULL: the data is shown as it was written */
 };
 
 static int put_message(struct decoder *d, const struct pb_message *m, struct pb_items parts);
@@ -45,6 +46,8 @@ static void put_scalar(struct decoder *d, const struct pb_field *f, struct pb_da
     double x = pb_is_real(f->type) ? pb_real_from_wire(f->type, v.n) : 0;
     if (f->type == PB_STRING)
         put_string(d, v);
+    else if (f->is_read_as_string)
+        resolver_put_text(&d->json, v.bytes, v.n);
     else if (f->type == PB_BYTES)
         json_base64(&d->json, NULL, v.bytes, v.n);
     else if (c)
@@ -78,7 +81,8 @@ static int check_size(struct decoder *d) {
 
 static int gather(struct decoder *d, const struct pb_message *m, struct pb_items parts,
                   struct pb_items *items) {
-    int err = pb_gather(d->file, m, parts, items);
+    const struct pb_file *with_extensions = d->resolver ? pb_file_of(d->resolver->reader) : d->file;
+    int err = pb_gather(with_extensions, m, parts, items);
     d->fields -= 1 + m->fields.count + ITEM_COST * (int64_t)items->count;
     if (err)
         return schema_refuse(
@@ -186,6 +190,10 @@ static int put_any(struct decoder *d, const struct pb_message *any, struct pb_it
     d->fields -= d->file->reach.count;
     int err = m ? pb_check(d->file, m, payload.value, d->why) : 0;
     if (err) return err;
+
+    const struct pb_message *read = d->resolver ? pb_type_of_url(pb_file_of(d->resolver->reader), url) : NULL;
+    if (m && read) m = pb_match(d->resolver, m, read);
+
     json_open(&d->json, '{');
     if (url.n || payload.value.n) {
         json_key(&d->json, "@type");
@@ -237,18 +245,30 @@ static int put_message(struct decoder *d, const struct pb_message *m, struct pb_
     return err;
 }
 
+/* The data is checked as a `written`, and shown as a `shown`. */
+static int decode_root(struct decoder *d, const struct pb_message *written, const struct pb_message *shown,
+                       struct pb_datum data, struct strbuf *out) {
+    d->json.out = *out;
+    d->fields = FIELDS_MAX;
+    d->out_max = out->len + OUTPUT_SPARE + OUTPUT_FOR_EACH_BYTE * data.n;
+
+    int err = pb_check(d->file, written, data, d->why);
+    if (!err) err = put_message(d, shown, (struct pb_items){&(struct pb_item){.value = data}, 1});
+    *out = d->json.out;
+    return err ? err : check_size(d);
+}
+
 int pb_decode(const struct pb_file *file, const struct pb_message *m, struct pb_datum data,
               enum json_style style, const struct field_set *wanted, struct strbuf *out,
               struct schema_problem *why) {
-    struct decoder d = {.file = file,
-                        .plain = style == JSON_PLAIN,
-                        .wanted = wanted,
-                        .json = {*out},
-                        .why = why,
-                        .fields = FIELDS_MAX,
-                        .out_max = out->len + OUTPUT_SPARE + OUTPUT_FOR_EACH_BYTE * data.n};
-    int err = pb_check(file, m, data, why);
-    if (!err) err = put_message(&d, m, (struct pb_items){&(struct pb_item){.value = data}, 1});
-    *out = d.json.out;
-    return err ? err : check_size(&d);
+    return decode_root(&(struct decoder){file, style == JSON_PLAIN, wanted, .why = why}, m, m, data, out);
+}
+
+int pb_decode_resolved(struct schema_resolver *resolver, const struct schema_data *data,
+                       const struct field_set *wanted, struct strbuf *out, struct schema_problem *why) {
+    struct decoder d = {pb_file_of(resolver->writer), true, wanted, .why = why, .resolver = resolver};
+    const struct pb_message *written = pb_find_message(d.file, &resolver->written);
+    const struct pb_message *read = pb_find_message(pb_file_of(resolver->reader), &resolver->read);
+    return decode_root(&d, written, pb_match(resolver, written, read),
+                       (struct pb_datum){data->bytes, data->len}, out);
 }

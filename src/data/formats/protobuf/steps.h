@@ -6,6 +6,7 @@
 #include "data/formats/format.h"
 #include "data/formats/protobuf/model.h"
 #include "data/formats/protobuf/wire.h"
+#include "data/formats/resolver.h"
 
 /* One of these two fills in what the file says. */
 void pb_parse_text(struct pb_build *b, const char *text, size_t len);
@@ -36,5 +37,9 @@ int pb_decode(const struct pb_file *file, const struct pb_message *m, struct pb_
               struct schema_problem *why);
 int pb_encode(const struct pb_file *file, const struct pb_message *m, const struct schema_data *json,
               struct strbuf *out, struct schema_problem *why);
+
+/* A message by which pb_decode shows the writer's data as the reader sees it. It lives with the resolver. */
+const struct pb_message *pb_match(struct schema_resolver *resolver, const struct pb_message *writer,
+                                  const struct pb_message *reader);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "client/schemas/schema_codec.h"
 #include "data/formats/framing.h"
+#include "data/formats/resolver.h"
 #include "services/sql/tables/bytes.h"
 #include "services/sql/tables/cell.h"
 #include "services/sql/tables/plain_json.h"
@@ -24,9 +25,9 @@ struct resolution {
     struct message_indexes message;
     struct field_set wanted;
     struct sql_picker picker;
-    /* by slot */
-    struct sql_cell_form *forms;
-    struct sql_token *defaults;
+    struct sql_cell_form *forms; /* by slot */
+    bool is_resolved;            /* the schema is another version of the table's */
+    struct schema_resolver resolver;
     struct arena arena;
 };
 
@@ -70,9 +71,7 @@ static bool begin_resolution(const struct sql_decoder *decoder, struct resolutio
     *resolution = (struct resolution){0};
     arena_init(&resolution->arena, MEMORY_MAX);
     resolution->forms = arena_calloc(&resolution->arena, (size_t)decoder->slots_n, sizeof *resolution->forms);
-    resolution->defaults =
-        arena_calloc(&resolution->arena, (size_t)decoder->slots_n, sizeof *resolution->defaults);
-    if (!resolution->forms || !resolution->defaults) return false;
+    if (!resolution->forms) return false;
 
     for (int slot = 0; slot < decoder->slots_n; slot++)
         resolution->forms[slot] = form_of(decoder->layout, decoder->fields[slot]);
@@ -81,6 +80,7 @@ static bool begin_resolution(const struct sql_decoder *decoder, struct resolutio
 
 static void free_resolution(struct resolution *resolution) {
     schema_release(resolution->schema);
+    schema_resolver_free(&resolution->resolver);
     vec_free(&resolution->wanted);
     arena_free(&resolution->arena);
 }
@@ -91,62 +91,34 @@ static const struct schema_field *find_named(const struct schema_field *fields, 
     return NULL;
 }
 
-/* The writer's field in another version of the table's record. Protobuf knows only numbers. In Avro a name
- * counts first, and then an alias that the table does not have as a name. */
-static const struct schema_field *find_written(const struct sql_layout *layout,
-                                               const struct schema_field *field,
-                                               const struct schema_outline *writer) {
-    const struct schema_field *named = find_named(writer->fields, writer->fields_n, field->name);
-    if (named && !field->number) return named;
-
-    for (int i = 0; i < writer->fields_n; i++) {
-        const struct schema_field *written = &writer->fields[i];
-        if (field->number && written->number == field->number) return written;
-        for (uint32_t k = 0; k < field->aliases_n; k++)
-            if (kstr_is(written->name, field->aliases[k]) &&
-                !find_named(layout->fields, layout->fields_n, written->name))
-                return written;
-    }
-    return NULL;
-}
-
-static bool set_default(struct resolution *resolution, int slot, const char *json) {
-    const char *padded = sql_copy_padded(&resolution->arena, json, strlen(json));
-    return padded && sql_token_read(padded, strlen(json), &resolution->defaults[slot]);
+/* In a topic with several types of records, the others share only names with the table's. */
+static void use_written_kind(struct sql_cell_form *form, const struct schema_field *written) {
+    form->written = written->kind;
+    if (written->kind >= OUTLINE_TIME && written->kind <= OUTLINE_LOCAL_TIMESTAMP)
+        form->scale = written->scale;
 }
 
 /* false: there is no memory. */
 static bool resolve_fields(const struct sql_decoder *decoder, struct resolution *resolution) {
-    const struct sql_layout *layout = decoder->layout;
-    struct schema_outline writer;
-    if (schema_outline(resolution->schema, &resolution->message, WRITTEN_FIELDS_MAX, &resolution->arena,
-                       &writer))
+    const struct sql_subject *table = &decoder->layout->value;
+    resolution->resolver =
+        (struct schema_resolver){resolution->schema, table->schema, resolution->message, table->message};
+    if (decoder->slots_n && resolution->schema != table->schema)
+        resolution->is_resolved = schema_resolver_init(&resolution->resolver);
+
+    struct schema_outline writer = {0};
+    if (!resolution->is_resolved && schema_outline(resolution->schema, &resolution->message,
+                                                   WRITTEN_FIELDS_MAX, &resolution->arena, &writer))
         return false;
 
-    /* In a topic with several types of records, the others share only names with the table's. */
-    bool is_same = sql_is_same_record(resolution->schema, &resolution->message, layout->value.schema,
-                                      &layout->value.message);
-
     for (int slot = 0; slot < decoder->slots_n; slot++) {
-        const struct schema_field *field = &layout->fields[decoder->fields[slot]];
-        const struct schema_field *written = is_same
-                                                 ? find_written(layout, field, &writer)
-                                                 : find_named(writer.fields, writer.fields_n, field->name);
-        if (!written && is_same && field->absent && !set_default(resolution, slot, field->absent))
-            return false;
-        if (!written && is_same && field->number) continue;
-
-        /* The outline does not look into a union of records, so the name is tried all the same. */
-        struct kstr name = written ? written->name : field->name;
+        struct kstr name = decoder->layout->fields[decoder->fields[slot]].name;
         field_set_add(&resolution->wanted, name.s, (size_t)name.len);
         sql_picker_add(&resolution->picker, name, slot);
-        if (!written) continue;
 
-        resolution->forms[slot].written = written->kind;
-        if (written->kind >= OUTLINE_TIME && written->kind <= OUTLINE_LOCAL_TIMESTAMP)
-            resolution->forms[slot].scale = written->scale;
+        const struct schema_field *written = find_named(writer.fields, writer.fields_n, name);
+        if (written) use_written_kind(&resolution->forms[slot], written);
     }
-    resolution->wanted.all = decoder->wants_value;
     return true;
 }
 
@@ -157,8 +129,8 @@ static bool is_resolution_of(const struct resolution *resolution, const struct s
 }
 
 /* Valid until the next call. NULL: there is no memory. */
-static const struct resolution *find_resolution(struct sql_decoder *decoder, const struct schema *schema,
-                                                const struct message_indexes *message) {
+static struct resolution *find_resolution(struct sql_decoder *decoder, const struct schema *schema,
+                                          const struct message_indexes *message) {
     for (int i = decoder->resolutions_n; i--;)
         if (is_resolution_of(&decoder->resolutions[i], schema, message)) return &decoder->resolutions[i];
 
@@ -186,6 +158,7 @@ static bool look_up_schema(struct schema_codec *codec, const struct schema_query
                                                  ? registry_by_guid(registry, query->guid, NULL)
                                                  : registry_by_id(registry, query->id, query->subject);
     if (version && registry_parse(registry, version, &out->parsed, why)) out->parsed = NULL;
+    out->id = query->id; /* stays 0 if a header has named the schema */
     return true;
 }
 
@@ -257,17 +230,54 @@ unsigned sql_decoder_needs(const struct sql_decoder *decoder) { return decoder->
 
 /* ---- values with a schema ---- */
 
-/* A record's value, ready for members.h. */
+/* A record's value, ready for members.h. Both texts are padded. */
 struct value {
-    struct kstr text; /* padded; null: a tombstone */
+    struct kstr text;     /* as it was written; null: a tombstone */
+    struct kstr resolved; /* with the table's fields, if it has another version of the table's schema */
     const struct resolution *resolution;
     bool is_schema_known; /* although it may not decode the value */
 };
 
-static int keep_json(struct kstr json, const struct resolution *resolution, struct arena *arena,
-                     struct value *out, struct sql_error *error) {
-    *out = (struct value){{sql_copy_padded(arena, json.s, (size_t)json.len), json.len}, resolution, true};
-    return out->text.s && resolution ? 0 : sql_fail_memory(error);
+static int keep_json(struct kstr json, struct arena *arena, struct kstr *out, struct sql_error *error) {
+    *out = (struct kstr){sql_copy_padded(arena, json.s, (size_t)json.len), json.len};
+    return out->s ? 0 : sql_fail_memory(error);
+}
+
+/* err: that of a function that has decoded into decoder->json. OE_NOTFOUND: the data breaks its schema. */
+static int keep_decoded(struct sql_decoder *decoder, int err, const struct schema_problem *why,
+                        struct arena *arena, struct kstr *out, struct sql_error *error) {
+    struct kstr json = {decoder->json.s, (int32_t)decoder->json.len};
+    if (!err) return keep_json(json, arena, out, error);
+    if (err == OE_MALFORMED) return OE_NOTFOUND;
+    return sql_fail(error, "54000", "a record of topic \"%s\" cannot be decoded: %s",
+                    decoder->table->topic->name, why->text);
+}
+
+/* Decodes only what the columns need. Leaves *out as it is after an error, which is as of keep_decoded. */
+static int decode_data(struct sql_decoder *decoder, const struct schema *schema,
+                       const struct schema_data *data, struct arena *arena, struct value *out,
+                       struct sql_error *error) {
+    static const struct field_set all = {.all = true};
+    struct resolution *resolution = find_resolution(decoder, schema, data->message);
+    if (!resolution) return sql_fail_memory(error);
+
+    struct value value = {out->text, .resolution = resolution, .is_schema_known = true};
+    struct schema_problem why;
+    int err = 0;
+    if (decoder->wants_value || !resolution->is_resolved) {
+        strbuf_reset(&decoder->json);
+        err = schema_decode_fields(schema, data, decoder->wants_value ? &all : &resolution->wanted,
+                                   &decoder->json, &why);
+        err = keep_decoded(decoder, err, &why, arena, &value.text, error);
+    }
+    if (!err && resolution->is_resolved) {
+        strbuf_reset(&decoder->json);
+        err = schema_decode_resolved(&resolution->resolver, data, &resolution->wanted, &decoder->json, &why);
+        err = keep_decoded(decoder, err, &why, arena, &value.resolved, error);
+    }
+
+    if (!err) *out = value;
+    return err;
 }
 
 /* The usual case: an id in front of the data. OE_NOTFOUND: it is another. */
@@ -290,16 +300,21 @@ static int decode_framed(struct sql_decoder *decoder, const struct record *recor
     struct schema_data data;
     struct schema_problem why;
     if (framing_read(schema, record->value, len, &message, &data, &why)) return OE_NOTFOUND;
-    const struct resolution *resolution = find_resolution(decoder, schema, &message);
-    if (!resolution) return sql_fail_memory(error);
+    return decode_data(decoder, schema, &data, arena, out, error);
+}
 
-    strbuf_reset(&decoder->json);
-    int err = schema_decode_fields(schema, &data, &resolution->wanted, &decoder->json, &why);
-    if (err == OE_MALFORMED) return OE_NOTFOUND;
-    if (err)
-        return sql_fail(error, "54000", "a record of topic \"%s\" cannot be decoded: %s", topic, why.text);
-    return keep_json((struct kstr){decoder->json.s, (int32_t)decoder->json.len}, resolution, arena, out,
-                     error);
+/* Where the codec has found a value's data: apart from a prefix in a header, after a whole prefix, or after
+ * an id that Protobuf's message indexes do not follow. */
+static struct schema_data find_data(const struct record *record, const struct decoded *decoded) {
+    struct schema_data data = {&decoded->message, record->value, (size_t)record->value_len}, framed;
+    if (!decoded->schema.id) return data;
+
+    struct message_indexes message;
+    struct schema_problem why;
+    bool is_framed = !framing_read(decoded->schema.parsed, data.bytes, data.len, &message, &framed, &why) &&
+                     !schema_check(decoded->schema.parsed, &framed, &why);
+    size_t prefix = is_framed ? data.len - framed.len : FRAMING_ID_BYTES;
+    return (struct schema_data){data.message, data.bytes + prefix, data.len - prefix};
 }
 
 /* Leaves *out as it is if no schema decodes the value. */
@@ -315,9 +330,11 @@ static int decode_value(struct sql_decoder *decoder, const struct record *record
     if (decoded.json.len < 0) return 0;
 
     const struct schema *schema = decoded.schema.parsed;
-    const struct resolution *resolution = &decoder->plain;
-    if (schema->type != SCHEMA_JSON) resolution = find_resolution(decoder, schema, &decoded.message);
-    return keep_json(decoded.json, resolution, arena, out, error);
+    if (schema->type == SCHEMA_JSON) return keep_json(decoded.json, arena, &out->text, error);
+
+    struct schema_data data = find_data(record, &decoded);
+    err = decode_data(decoder, schema, &data, arena, out, error);
+    return err == OE_NOTFOUND ? 0 : err;
 }
 
 /* ---- our own columns; false: the arena is full ---- */
@@ -539,8 +556,7 @@ static int check_schema_known(const struct sql_decoder *decoder, const struct va
 
 /* false: the value is no JSON object, and all fields are null. */
 static inline bool pick_fields(struct sql_decoder *decoder, const struct value *value, struct kstr text) {
-    for (int slot = 0; slot < decoder->slots_n; slot++)
-        decoder->tokens[slot] = value->resolution->defaults[slot];
+    for (int slot = 0; slot < decoder->slots_n; slot++) decoder->tokens[slot] = (struct sql_token){0};
 
     if (text.s && sql_members_pick(text.s, (size_t)text.len, &value->resolution->picker, decoder->tokens))
         return true;
@@ -551,7 +567,7 @@ static inline bool pick_fields(struct sql_decoder *decoder, const struct value *
 /* Fills the slots. A repaired or unwrapped text stays here, because _value shows a record as it was sent. */
 static int find_fields(struct sql_decoder *decoder, const struct value *value, struct arena *arena,
                        struct sql_error *error) {
-    struct kstr text = {value->text.s, value->text.len};
+    struct kstr text = value->resolved.s ? value->resolved : value->text;
     bool is_object = pick_fields(decoder, value, text);
     if (!text.s) return 0;
 
@@ -576,7 +592,7 @@ static int find_fields(struct sql_decoder *decoder, const struct value *value, s
 int sql_decoder_add_row(struct sql_decoder *decoder, const struct record *record, int32_t partition,
                         struct sql_rows *rows, struct sql_error *error) {
     const struct sql_layout *layout = decoder->layout;
-    struct value value = {{(const char *)record->value, record->value_len}, &decoder->plain};
+    struct value value = {{(const char *)record->value, record->value_len}, .resolution = &decoder->plain};
     if (layout->value.schema && record->value && decoder->needs & SQL_KEEP_VALUE &&
         decode_value(decoder, record, rows->arena, &value, error))
         return OE_INVALID;

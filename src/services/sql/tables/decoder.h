@@ -3,9 +3,9 @@
  * A value that is no JSON object, or that breaks its schema, is a row whose fields are NULL. Without a
  * schema, a field that does not fit its column is converted or NULL. All these go to the session's warnings.
  *
- * With a schema, a value whose own schema is not known is an error. An older schema is resolved by
- * Protobuf's numbers, or by names and then Avro's aliases; a field that its schema lacks has the newest
- * schema's default. Keys and values with a schema are shown as JSON, all others as bytes.h says.
+ * With a schema, a value whose own schema is not known is an error. The fields of an older version are
+ * resolved against the table's schema (data/formats/resolver.h), while _value stays as it was written.
+ * Keys and values with a schema are shown as JSON, all others as bytes.h says.
  *
  * One thread at a time; it does not block. */
 #ifndef OTTLA_SERVICES_SQL_TABLES_DECODER_H

@@ -165,18 +165,6 @@ static bool add_schema_columns(struct building *building) {
 
 /* ---- schemas ---- */
 
-bool sql_is_same_record(const struct schema *a, const struct message_indexes *in_a, const struct schema *b,
-                        const struct message_indexes *in_b) {
-    struct strbuf first, second;
-    strbuf_init(&first, RECORD_NAME_MAX);
-    strbuf_init(&second, RECORD_NAME_MAX);
-    bool is_same = a->type == b->type && schema_name(a, in_a, &first) && schema_name(b, in_b, &second) &&
-                   !strcmp(strbuf_str(&first), strbuf_str(&second));
-    strbuf_free(&first);
-    strbuf_free(&second);
-    return is_same;
-}
-
 /* A schema that cannot be parsed, such as one of another format, counts as none. */
 static void find_subject(const struct registry *registry, const char *name, struct sql_subject *subject) {
     const struct registry_version *newest = registry_version(registry, name, VERSION_LATEST, false);

@@ -65,8 +65,4 @@ int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample,
                      const struct sql_error *registry_error, struct arena *arena, struct sql_error *error);
 void sql_layout_free(struct sql_layout *layout);
 
-/* Do both schemas describe the same record or message? */
-bool sql_is_same_record(const struct schema *a, const struct message_indexes *in_a, const struct schema *b,
-                        const struct message_indexes *in_b);
-
 #endif
