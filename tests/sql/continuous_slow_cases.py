@@ -8,14 +8,14 @@ import sys
 import time
 from unittest import mock
 
-from lib import pgwire, sql
+from lib import pgwire, sql, wire
 from lib.broker import NO_RETENTION, Broker
 from lib.case import ROOT, case, check, equal, main, wait_for
 from lib.subjects import Registry
 from lib.why import why
 
 from front import send_query
-from queries import BROKER, WEB, now, shown, wait_for_rows, wait_until
+from queries import BROKER, WEB, now, shown, wait_for_rows, wait_until, workers_of
 from topics import expect, lines, stored, write, write_many
 
 FOREVER = [{"name": "retention.ms", "value": "-1"}]
@@ -256,6 +256,65 @@ def skewed_clocks():
             time.sleep(1)
         wait_for_total(c, "q", 37)
         equal(shown(c, "q", "late_records"), "1", "the late records")
+
+
+def delete_before(service, offset):
+    with wire.Connection(service.bootstrap) as connection:
+        asked = {"name": "t", "partitions": [{"partitionIndex": 0, "offset": offset}]}
+        equal(wire.errors_in(connection.call("DeleteRecords", 2, topics=[asked], timeoutMs=20000)), {0}, "DeleteRecords")
+
+
+@case(needs=(), seconds=180)
+def deleted_records_of_open_windows_are_counted():
+    with sql.alone(*WEB, **BROKER) as service, service.connect() as c:
+        service.create("t")
+        began = now()
+        for minutes in (-60, 30, 40, 30, 40, 50):
+            write(service, "t", [{}], now=began + minutes * 60_000)
+        for name in ("running", "paused"):
+            start(service, c, name, PER_SECOND)
+            wait_until(c, name, "records_in, records_out", "6|1")
+
+        # The first deletion takes a part of two windows.
+        c.rows("alter continuous query paused pause")
+        for offset, deleted in ((3, 2), (5, 4)):
+            delete_before(service, offset)
+            wait_until(c, "running", "state, odd_records", f"running|{deleted}")
+        c.rows("alter continuous query paused resume")
+        warning = "records were deleted from the topic while their windows still needed them: 4. The first in partition 0 is at offset 1."
+        for name in ("running", "paused"):
+            wait_until(c, name, f"state, records_in, left(warning, {len(warning)})", f"running|6|{warning}")
+
+        # Nothing is known about a record that a query has never read.
+        c.rows("alter continuous query paused pause")
+        wait_until(c, "paused", "state", "paused")
+        wait_for(lambda: len(workers_of(service.process)) == 1, "the paused query's worker to end")
+        write(service, "t", [{}])
+        wait_until(c, "running", "records_out", "2")
+        delete_before(service, 7)
+        c.rows("alter continuous query paused resume")
+        wait_until(c, "paused", "state, left(error, 5)", "failed|72000")
+        wait_until(c, "running", "state, odd_records", "running|5")
+
+
+@case(needs=(), seconds=180)
+def a_window_that_has_lost_records_is_not_computed_again():
+    with sql.alone(*WEB, **BROKER) as service, service.connect() as c:
+        service.create("t")
+        earlier = now() - 3600_000
+        for stamp in (now() + 3000_000, earlier, earlier):
+            write(service, "t", [{}], now=stamp)
+        start(service, c, "q", PER_SECOND, "with (start = 'earliest', recompute = '4 hours')")
+        wait_until(c, "q", "records_out", "1")
+
+        # The window is intact after the first deletion, but not after the second.
+        for offset, counts in ((1, "1|1|2"), (2, "2|2|2")):
+            delete_before(service, offset)
+            wait_until(c, "q", "odd_records", str(offset))
+            write(service, "t", [{}], now=earlier)
+            wait_until(c, "q", "odd_records, late_records, records_out", counts)
+        wait_for_rows(c, "q", 2)
+        expect(c, "select count from q", "2", "3")
 
 
 def event(minute, **more):

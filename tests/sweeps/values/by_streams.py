@@ -4,13 +4,14 @@ import dataclasses
 import json
 import time
 
-from sweeps.copies.sites import TIMEOUT, Stuck, happens
+from sweeps.copies.sites import TIMEOUT, Stuck, happens, wait_for
 from sweeps.values import drawing
 from sweeps.values.judge import parse, projected
 from sweeps.values.world import HOUR_MS, Failed, must, now_ms, objects_of, quoted
 
 OUTAGE_SECONDS = 9  # longer than a window and the default grace
 PROMPT_MS = 2500  # half of the default grace
+SEGMENT_BYTES = 1 << 20
 
 
 def wait_for_query(connection, is_done):
@@ -95,9 +96,9 @@ def continuous(world):
     world.judge(shape, sent, map(object_in, written), said)
 
 
-def send_event(world, number, stamp):
-    """The number -1 is not judged."""
-    world.append("source", number % 2, [b'{"id": %d, "ms": %d}' % (number, stamp)], stamp)
+def send_event(world, number, stamp, padding=0):
+    """A negative number is not judged. Returns the offset."""
+    return world.append("source", number % 2, [b'{"id": %d, "ms": %d%s}' % (number, stamp, b" " * padding)], stamp)
 
 
 class Producers:
@@ -120,10 +121,45 @@ class Producers:
             time.sleep(0.1)
 
 
+def roll_segments(world):
+    """Returns where the new segment of each partition begins."""
+    return [[send_event(world, number, now_ms(), SEGMENT_BYTES * 2 // 3) for _ in range(2)][1] for number in (-2, -1)]
+
+
+def wait_for_windows(world, connection, until_ms):
+    """Windows close in order, so all are closed once a later one is."""
+
+    def has_closed_all(_):
+        send_event(world, -1, now_ms())
+        return any(parse(record.value)["start"] > until_ms // 1000 for record in world.read("target"))
+
+    wait_for_query(connection, has_closed_all)
+
+
+def shrink_topic(world, connection, starts, is_paused, waiting):
+    """Retention by size deletes all records before `starts`. The windows of all but `waiting` of them have closed."""
+    if is_paused:
+        must(connection, "alter continuous query counter pause")
+        wait_for_query(connection, lambda row: row["state"] == "paused")
+    setting = {"name": "retention.bytes", "configOperation": 0, "value": "1"}
+    world.site.insist("IncrementalAlterConfigs", 1, resources=[{"resourceType": 2, "resourceName": "source", "configs": [setting]}])
+    places = [("source", 0), ("source", 1)]
+    wait_for(lambda: [world.site.offsets(places, -2)[place] for place in places] == starts, "retention")
+    world.trial.step(f"retention has deleted {waiting} records whose windows are open")
+    if is_paused:
+        must(connection, "alter continuous query counter resume")
+
+    wait_for_windows(world, connection, now_ms())
+    row = wait_for_query(connection, bool)
+    if row["odd_records"] != waiting or (waiting and "at offset" not in row["warning"]):
+        world.trial.find("deleted records are not reported", f"{waiting} records", f"{row['odd_records']}: {row['warning']}")
+
+
 def windows(world):
-    """With default options. Producers go on during an outage, and deliver afterwards. One has a wrong clock."""
-    world.start()
-    world.create("source", 2)
+    """With default options. Producers go on during an outage, and deliver afterwards. One has a wrong clock. In the end, retention may
+    delete what they have sent."""
+    world.start({"log.retention.check.interval.ms": 300, "log.initial.task.delay.ms": 0})
+    world.create("source", 2, {"segment.bytes": SEGMENT_BYTES})
     world.create("target")
     send_event(world, -1, now_ms() - HOUR_MS)
     seconds = world.dice.pick("window-seconds", [1, 2])
@@ -134,7 +170,7 @@ def windows(world):
                      f"select extract(epoch from w)::int8 as start, jsonb_agg(id) as ids from source, {window} w group by w")  # fmt: skip
     wait_for_query(connection, lambda row: row["state"] == "running")
 
-    skew_ms = world.dice.pick("skew-ms", [0, 2000, HOUR_MS // 2, -HOUR_MS // 2])
+    skew_ms = world.dice.pick("skew-ms", [0, 2000, 50 * 60_000, 50 * 60_000, -HOUR_MS // 2])
     producers.send_for_a_while(skew_ms)
     if (how := world.dice.pick("outage", ["none", "stop", "kill", "freeze", "freeze"])) != "none":
         began = now_ms()
@@ -147,16 +183,11 @@ def windows(world):
             producers.send(stamp, back)
     producers.send_for_a_while(skew_ms)
 
-    # Windows close in order, so all are closed once a later one is.
+    starts = roll_segments(world)
     end = now_ms() + 3000
     wanted = {(stamp // 1000 - i, number) for number, stamp in enumerate(producers.stamps) if stamp < end for i in range(seconds)}
-
-    def has_closed_all(_):
-        send_event(world, -1, now_ms())
-        return any(parse(record.value)["start"] > end // 1000 for record in world.read("target"))
-
     connection = world.session()
-    wait_for_query(connection, has_closed_all)
+    wait_for_windows(world, connection, end)
     late = wait_for_query(connection, bool)["late_records"]
     found = [(row["start"], number) for row in map(object_in, world.read("target")) for number in row["ids"] if number >= 0]
 
@@ -167,3 +198,6 @@ def windows(world):
         world.trial.find("records miss their windows", window, f"{sorted(missing & producers.prompt)} of {len(producers.stamps)}")
     if len(missing) > late:
         world.trial.find("late records are not counted", window, f"{sorted(missing)} are missing, and {late} are late")
+
+    if (retention := world.dice.pick("retention", ["none", "running", "running", "paused"])) != "none":
+        shrink_topic(world, connection, starts, retention == "paused", sum(stamp >= end for stamp in producers.stamps))

@@ -47,6 +47,15 @@ static inline bool sql_has_no_windows(struct sql_streaming windows) {
     return windows.from_us >= windows.to_us;
 }
 
+/* ---- retention.c; only with windows ---- */
+
+/* Before the first pass: begins a replay in each partition that has lost records of its windows. */
+void sql_attempt_note_deletions(struct sql_attempt *attempt);
+/* After a step: brings each place's `held` up to date, and reports the records that are gone. */
+void sql_stream_count_held(struct sql_stream *stream);
+/* After a step has failed: have records that it needed been deleted since it began? */
+bool sql_attempt_was_overtaken(const struct sql_attempt *attempt);
+
 /* ---- field_times.c ---- */
 
 /* For windows on a field: notes the time of each record in the attempt's ranges, or after an error of

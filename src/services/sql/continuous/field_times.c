@@ -68,7 +68,7 @@ static void name_bad_record(struct sql_attempt *attempt, struct sql_engine *engi
     }
 }
 
-/* A record whose window outlasts the topic's retention would stop the query when it is deleted. */
+/* A record whose window outlasts the topic's retention would be deleted before that closes. */
 static void note_record(struct sql_attempt *attempt, const struct timed_record *record) {
     struct sql_stream *stream = attempt->stream;
     int64_t ahead_ms = record->us / 1000 - attempt->step.context.statement_us / 1000;

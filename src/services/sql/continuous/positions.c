@@ -200,6 +200,10 @@ static const char *print_mark(const struct sql_stream *stream, const struct sql_
         counts = arena_printf(arena, "%s lookup_partition=%" PRId64, counts, joined->partition);
     if (!counts || !stream->has_windows) return counts;
 
+    counts = arena_printf(arena, "%s held=%" PRId64 " held_closed=%" PRId64 " recount=%d", counts,
+                          place->held.records, place->held.in_closed, place->held.is_outdated);
+    if (!counts) return NULL;
+
     struct sql_delay_mark delay = sql_delay_save(&stream->delay);
     return arena_printf(
         arena,
@@ -248,6 +252,12 @@ void sql_mark_read(struct kstr metadata, int32_t partition, struct sql_mark *mar
     read_number(metadata, "origin", -INT64_MAX, INT64_MAX, &mark->origin_us);
     read_number(metadata, "kept", -INT64_MAX, INT64_MAX, &mark->kept_us);
     read_number(metadata, "open", -INT64_MAX, INT64_MAX, &mark->open_us);
+
+    int64_t is_outdated = 0;
+    read_natural(metadata, "held", &mark->held.records);
+    read_natural(metadata, "held_closed", &mark->held.in_closed);
+    read_natural(metadata, "recount", &is_outdated);
+    mark->held.is_outdated = is_outdated;
 
     read_natural(metadata, "contact", &mark->delay.contact_us);
     read_number(metadata, "hold", -INT64_MAX / 2, INT64_MAX / 2, &mark->delay.hold.at_us);
@@ -319,6 +329,7 @@ static struct reader_position restore_position(struct kstr metadata, int64_t see
 static void restore_place(struct sql_stream *stream, const struct position *position) {
     struct sql_mark mark = {
         .origin_us = stream->origin_us, .kept_us = stream->kept_us, .open_us = stream->open_us};
+    mark.held.in_closed = INT64_MAX / 2; /* if an earlier release has not counted them, any may be missing */
     sql_mark_read(position->metadata, position->partition, &mark);
 
     struct sql_place *place = sql_stream_place(stream, position->partition);
@@ -330,6 +341,7 @@ static void restore_place(struct sql_stream *stream, const struct position *posi
     place->watch = position->watch;
     place->stored_ms = position->watch.touched_ms;
     place->counts = mark.counts;
+    place->held = mark.held;
 
     stream->origin_us = mark.origin_us;
     if (mark.kept_us > stream->kept_us) stream->kept_us = mark.kept_us;

@@ -32,6 +32,7 @@ int sql_stream_restore(struct sql_stream *stream, const char *group, const struc
 struct sql_mark {
     int64_t seen, checked;
     struct sql_counts counts;
+    struct sql_held held;
     int64_t origin_us, kept_us, open_us;
     struct sql_delay_mark delay;
 };

@@ -18,6 +18,9 @@ const struct sql_problem_words sql_problem_words[SQL_PROBLEMS] = {
     [SQL_TRUNCATED] =
         {"truncated", "records that the query had read no longer exist, because their log was cut",
          "The target keeps their rows. The query has read the records that took their offsets."},
+    [SQL_DELETED] =
+        {"deleted", "records were deleted from the topic while their windows still needed them",
+         "Windows that were open lack them. Check the producers' clocks, and the topic's retention."},
 };
 
 /* Whoever may use a query's group can write its counts, so a sum may be too large. */

@@ -12,6 +12,7 @@ enum sql_problem {
     SQL_NO_TIME,
     SQL_LOST_DELETE,
     SQL_TRUNCATED,
+    SQL_DELETED,
     SQL_PROBLEMS
 };
 

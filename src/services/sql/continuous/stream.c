@@ -247,7 +247,7 @@ static int read_ahead(struct sql_attempt *attempt, int32_t partition, int64_t sh
     const struct sql_table *table = attempt->table;
     struct sql_place *place = &attempt->stream->places.at[partition];
     int64_t from = place->next, end = table->topic->partitions[partition].end;
-    int64_t to = attempt->is_replay ? place->seen : end;
+    int64_t to = attempt->is_replay ? place->seen - place->known : end;
 
     struct pass pass = {attempt, place, partition};
     struct sql_reader reader = {
@@ -264,8 +264,12 @@ static int read_ahead(struct sql_attempt *attempt, int32_t partition, int64_t sh
     if (place->seen < place->next) place->seen = place->next;
     place->has_changed |= place->next > from;
     if (place->next - from > attempt->largest) attempt->largest = place->next - from;
-    attempt->has_more |= place->next < end;
     attempt->ranges[partition] = (struct sql_offset_range){partition, from, place->next};
+    if (place->next + place->known >= place->seen) {
+        place->next = place->seen;
+        place->known = 0;
+    }
+    attempt->has_more |= place->next < end;
     return 0;
 }
 
@@ -298,7 +302,8 @@ static int read_with_windows(struct sql_attempt *attempt, struct sql_error *erro
     note_contact(stream);
 
     bool is_busy = sql_stream_would_close(stream, stream->watermark_us);
-    vec_each (place, &stream->places) attempt->is_replay |= place->next < place->seen;
+    vec_each (place, &stream->places)
+        attempt->is_replay |= place->next < place->seen || place->held.is_outdated;
     attempt->has_more = is_busy || attempt->is_replay;
 
     int64_t share = is_busy ? 0 : SQL_STEP_OFFSETS / attempt->owned + 1;
@@ -461,14 +466,16 @@ static bool waits_after_outage(struct sql_stream *stream) {
 
 static void advance(struct sql_attempt *attempt, int64_t rows) {
     struct sql_stream *stream = attempt->stream;
-    if (stream->has_windows) sql_stream_close_windows(stream, attempt->step.windows.to_us);
+    if (stream->has_windows && !attempt->is_replay)
+        sql_stream_close_windows(stream, attempt->step.windows.to_us);
+    if (stream->has_windows) sql_stream_count_held(stream);
     if (waits_after_outage(stream)) stream->places.at[0].has_changed = true;
 
     vec_each (place, &stream->places) {
         if (!place->is_owned) continue;
         sql_panes_forget(&place->panes, stream->kept_us);
         struct sql_range kept = sql_panes_between(&place->panes, stream->kept_us, SQL_TIMESTAMP_INFINITY);
-        int64_t needed = kept.to ? kept.from : place->next;
+        int64_t needed = kept.to && kept.from < place->next ? kept.from : place->next;
 
         place->has_changed |= rows || needed != place->needed;
         place->needed = needed;
@@ -480,6 +487,7 @@ static void advance(struct sql_attempt *attempt, int64_t rows) {
 static int try_step(struct sql_attempt *attempt, struct sql_error *error) {
     struct sql_stream *stream = attempt->stream;
     if (find_topic(attempt, error)) return OE_INVALID;
+    if (stream->has_windows) sql_attempt_note_deletions(attempt);
 
     /* A copy of the places can undo the first pass, as long as that has left their panes alone. */
     size_t size = (size_t)stream->places.n * sizeof *stream->places.at;
@@ -505,6 +513,8 @@ static int take_step(struct sql_stream *stream, struct sql_output *output, struc
         struct sql_attempt attempt = {stream, output};
         sql_step_open(&attempt.step, &stream->query);
         int err = try_step(&attempt, error);
+        bool was_overtaken = err && stream->has_windows && attempt.ranges && !strcmp(error->state, "72000") &&
+                             sql_attempt_was_overtaken(&attempt);
         sql_step_close(&attempt.step);
 
         if (!err) {
@@ -516,6 +526,7 @@ static int take_step(struct sql_stream *stream, struct sql_output *output, struc
         }
 
         output->discard(output);
+        if (was_overtaken) continue;
         if (!strcmp(error->state, SQL_STATE_WIDENED) && ++widenings < WIDENINGS_MAX) continue;
         if (!depends_on_records(error) || attempt.largest <= 1) return err;
         stream->share = (attempt.largest + 7) / 8;

@@ -33,6 +33,13 @@ struct sql_counts {
     struct sql_tally problems[SQL_PROBLEMS];
 };
 
+/* How many records of a partition its windows need. After a deletion, the difference has been lost. */
+struct sql_held {
+    int64_t records;
+    int64_t in_closed; /* those of them that have a closed window, which may be computed again */
+    bool is_outdated;  /* records have been deleted, and a replay is counting what is left */
+};
+
 /* How far a stream has come in one partition: needed <= next. */
 struct sql_place {
     bool is_owned;
@@ -48,6 +55,8 @@ struct sql_place {
 
     /* With windows. */
     struct sql_panes panes;
+    struct sql_held held;
+    int64_t known; /* how many offsets before `seen` the panes still know, so that a replay skips them */
     int64_t complete_us; /* all that was written before this time has been read; 0: not known */
     int64_t awaited_offset, awaited_us; /* that will hold for this time when `next` has come to this offset */
 

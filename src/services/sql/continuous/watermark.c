@@ -38,7 +38,8 @@ static void note_arrival(struct sql_attempt *attempt, int32_t partition, int64_t
 void sql_attempt_note_time(struct sql_attempt *attempt, int32_t partition, int64_t offset, int64_t us) {
     struct sql_stream *stream = attempt->stream;
     struct sql_span span = sql_windows_at(&stream->windows, us);
-    note_arrival(attempt, partition, us);
+    bool has_arrived_before = attempt->is_replay && stream->places.at[partition].complete_us;
+    if (!has_arrived_before) note_arrival(attempt, partition, us);
 
     /* A record is late if one of its windows has closed without it. */
     bool is_kept = span.last_us >= stream->kept_us;
@@ -158,6 +159,8 @@ bool sql_stream_would_close(struct sql_stream *stream, int64_t watermark_us) {
 void sql_attempt_choose_windows(struct sql_attempt *attempt) {
     struct sql_stream *stream = attempt->stream;
     attempt->largest = 0;
+    if (attempt->is_replay) return;
+
     if (!sql_has_no_windows(stream->stale)) {
         attempt->step.windows = stream->stale;
         attempt->has_more = true;

@@ -122,7 +122,11 @@ void sql_panes_add(struct sql_panes *panes, struct sql_span span, int64_t offset
     struct sql_pane *pane = &panes->at[i < panes->n ? i : panes->n - 1];
     if (span.first_us < pane->span.first_us) pane->span.first_us = span.first_us;
     if (span.last_us > pane->span.last_us) pane->span.last_us = span.last_us;
+    if (offset < pane->offsets.from) pane->offsets.from = offset;
+    if (offset < pane->offsets.to) return;
+
     pane->offsets.to = offset + 1;
+    pane->records++;
 }
 
 struct sql_range sql_panes_between(const struct sql_panes *panes, int64_t from_us, int64_t to_us) {
@@ -142,4 +146,17 @@ void sql_panes_forget(struct sql_panes *panes, int64_t us) {
 
     panes->n -= gone;
     memmove(panes->at, panes->at + gone, (size_t)panes->n * sizeof *panes->at);
+}
+
+int64_t sql_panes_remove_before(struct sql_panes *panes, int64_t offset) {
+    int64_t end = offset;
+    int kept = 0;
+    vec_each (pane, panes) {
+        if (pane->offsets.from >= offset)
+            panes->at[kept++] = *pane;
+        else if (pane->offsets.to > end)
+            end = pane->offsets.to;
+    }
+    panes->n = kept;
+    return end;
 }

@@ -33,6 +33,7 @@ bool sql_windows_match(const struct sql_windows *windows, const struct sql_windo
 struct sql_pane {
     struct sql_span span;
     struct sql_range offsets;
+    int64_t records;
 };
 
 /* By their last windows. {0} has none. */
@@ -40,7 +41,8 @@ struct sql_panes {
     VEC_OF(struct sql_pane);
 };
 
-/* Offsets come in ascending order. Beyond `most` panes, a record widens a neighbour. */
+/* A pane's offsets come in ascending order; one that it has passed is not counted again. Beyond `most` panes,
+ * a record widens a neighbour. */
 void sql_panes_add(struct sql_panes *panes, struct sql_span span, int64_t offset, int most);
 /* The index of the first one whose last window is at least this; `n` if there is none. */
 int sql_panes_find(const struct sql_panes *panes, int64_t us);
@@ -48,5 +50,7 @@ int sql_panes_find(const struct sql_panes *panes, int64_t us);
 struct sql_range sql_panes_between(const struct sql_panes *panes, int64_t from_us, int64_t to_us);
 /* Forgets the records that have only windows before this one. */
 void sql_panes_forget(struct sql_panes *panes, int64_t us);
+/* Removes those that have a record before this offset. Returns where their offsets end, and at least it. */
+int64_t sql_panes_remove_before(struct sql_panes *panes, int64_t offset);
 
 #endif
