@@ -111,6 +111,21 @@ def topics_of_a_source():
 
 
 @case(seconds=300, needs=())
+def a_record_that_fits_only_with_compression():
+    line = "abc " * 5000
+    with ConnectNode() as node:
+        node.web.create("t", configs=[{"name": "max.message.bytes", "value": "10000"}])
+        append(node.path("a"), line)
+        node.create("in", {"connector.class": "FileStreamSource", "file": node.path("a"), "topic": "t", **STRINGS})
+        trace = node.wait_failed("in")
+        for advice in ("ottla config set topic t max.message.bytes=", "producer.override.compression.type=zstd"):
+            check(advice in trace, f"the trace lacks {advice!r}: {trace}")
+
+        node.change("in", {"producer.override.compression.type": "zstd"})
+        equal(values(node.wait_records("t", 1)), [line], "the compressed line")
+
+
+@case(seconds=300, needs=())
 def a_target_that_is_away():
     """Another web process shows the cause and the lag. Nothing becomes a dead letter."""
     status = [503]

@@ -55,7 +55,8 @@ struct producer_write {
     bool keeps_batches_whole;
     /* What the cluster has just said about this one topic. NULL: the producer uses what it knows, or asks. */
     const struct metadata_response *metadata;
-    size_t batch_bytes; /* where batches are cut; 0: at PRODUCER_BATCH_BYTES */
+    size_t batch_bytes; /* where batches are cut, before compression; 0: at PRODUCER_BATCH_BYTES */
+    enum compression compression;
     /* A record that is too large or invalid, and is certainly not stored, only gets its own error. It is no
      * error of the write, and the transaction can be committed without it. */
     bool tolerates_refusals;

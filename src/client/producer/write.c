@@ -190,7 +190,9 @@ static void fill_window(struct job *job, struct queue *queue) {
 static int encode_batch(const struct job *job, const struct queue *queue, const struct batch *batch,
                         struct batch_builder *builder, struct krecords *bytes) {
     struct batch_options options = BATCH_OPTIONS_NONE;
-    if (batch->records[0] == queue->compressed) options.compression = COMPRESSION_GZIP;
+    options.compression = job->write->compression;
+    if (batch->records[0] == queue->compressed && !options.compression)
+        options.compression = COMPRESSION_GZIP;
     if (job->producer->id != NO_PRODUCER_ID) {
         options.producer_id = job->producer->id;
         options.producer_epoch = partition_of(job, queue)->epoch;

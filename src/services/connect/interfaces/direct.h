@@ -4,12 +4,14 @@
 #ifndef OTTLA_SERVICES_CONNECT_INTERFACES_DIRECT_H
 #define OTTLA_SERVICES_CONNECT_INTERFACES_DIRECT_H
 
+#include "kafka/record/compress.h"
 #include "services/connect/interfaces/task.h"
 
 struct direct_task {
     struct connect_task *task;
-    struct admin *admin;       /* the source may reset its arena */
-    struct producer *producer; /* has fenced the task's former owners; NULL in a gauge */
+    struct admin *admin;          /* the source may reset its arena */
+    struct producer *producer;    /* has fenced the task's former owners; NULL in a gauge */
+    enum compression compression; /* for the records that it writes */
     /* For what the source must remember from one attempt to the next. It is zero when the task starts. */
     struct uuid *memo;
 

@@ -48,8 +48,8 @@
      "none: a bad record fails the task. all: it is skipped, and counted.", "none,all"}, \
     {"errors.log.enable", CONNECT_KEY_BOOLEAN, 0, "false", "Log each bad record's cause."}, \
     {"errors.log.include.messages", CONNECT_KEY_BOOLEAN, 0, "false", "Also log which record failed."}, \
-    {"producer.override.compression.type", CONNECT_KEY_STRING, CONNECT_IGNORED, "none", \
-     "Ignored: set the topic's compression.type instead.", "none,gzip,snappy,lz4,zstd"}, \
+    {"producer.override.compression.type", CONNECT_KEY_STRING, 0, "none", \
+     "Compresses the records that the task writes.", "none,gzip,snappy,lz4,zstd"}, \
     {"producer.override.acks", CONNECT_KEY_STRING, CONNECT_IGNORED, "all", \
      "All replicas in sync acknowledge each record.", "all,-1,0,1"}, \
     {"producer.override.enable.idempotence", CONNECT_KEY_BOOLEAN, CONNECT_UNSUPPORTED, "true", \

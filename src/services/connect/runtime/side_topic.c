@@ -34,13 +34,14 @@ static int write_pending(struct connect_side_topic *topic, struct connect_error 
                                                            .arena = &run->admin.arena,
                                                            .request_timeout_ms = CONNECT_CALL_MS,
                                                            .retry_ms = CONNECT_CALL_MS,
+                                                           .compression = connect_topic_compression(run),
                                                            .is_durable = topic->is_durable});
     if (!code) return 0;
 
     int kept = 0;
     for (int i = 0; i < topic->pending.n; i++) {
         struct connect_error why;
-        if (connect_topic_rejects(&topic->pending.at[i], &why))
+        if (connect_topic_rejects(run, topic->name, &topic->pending.at[i], &why))
             return connect_fail(error, OE_INVALID, "The topic %s rejects %s: %s", topic->name,
                                 topic->record_noun, why.message);
         if (topic->pending.at[i].error) topic->pending.at[kept++] = topic->pending.at[i];

@@ -108,7 +108,8 @@ static int handle_rejection(struct connect_source_writer *writer, struct target 
     bool has_left_out = false;
     for (int i = 0; i < target->records.n; i++) {
         struct connect_fault fault;
-        if (!connect_topic_rejects(&target->records.at[i], &fault.error)) continue;
+        if (!connect_topic_rejects(writer->run, target->topic, &target->records.at[i], &fault.error))
+            continue;
 
         blame_producer(writer, &fault);
         if (leave_out(writer, target->indexes.at[i], target->topic, &fault, error)) return OE_INVALID;
@@ -147,12 +148,14 @@ static int send_slice(struct connect_source_writer *writer, struct connect_error
     for (int i = 0; i < writer->filled.n && !err; i++) {
         struct target *target = writer->filled.at[i];
         int16_t code =
-            producer_write(writer->producer, &(struct producer_write){.topic = kstr_of(target->topic),
-                                                                      .records = target->records.at,
-                                                                      .records_n = target->records.n,
-                                                                      .arena = &writer->run->admin.arena,
-                                                                      .request_timeout_ms = CONNECT_CALL_MS,
-                                                                      .retry_ms = RETRY_MS});
+            producer_write(writer->producer,
+                           &(struct producer_write){.topic = kstr_of(target->topic),
+                                                    .records = target->records.at,
+                                                    .records_n = target->records.n,
+                                                    .arena = &writer->run->admin.arena,
+                                                    .request_timeout_ms = CONNECT_CALL_MS,
+                                                    .retry_ms = RETRY_MS,
+                                                    .compression = connect_topic_compression(writer->run)});
         if (code) return handle_rejection(writer, target, code, error);
 
         writer->written_n += target->records.n;

@@ -65,10 +65,23 @@ int connect_topic_ensure(struct connect_run *run, const char *topic, const struc
     return code ? connect_run_fail_cluster(run, code, "find the topic", topic, error) : 0;
 }
 
-bool connect_topic_rejects(const struct producer_record *record, struct connect_error *error) {
+/* The key's choices are in the order of the enum. */
+enum compression connect_topic_compression(const struct connect_run *run) {
+    return (enum compression)connect_config_choice(&run->connector->common,
+                                                   "producer.override.compression.type");
+}
+
+bool connect_topic_rejects(const struct connect_run *run, const char *topic,
+                           const struct producer_record *record, struct connect_error *error) {
     if (record->error == KERR_MESSAGE_TOO_LARGE) {
-        connect_fail(error, OE_MALFORMED, "It has about %zu bytes, more than the topic's max.message.bytes",
-                     producer_record_bytes(record));
+        size_t bytes = producer_record_bytes(record);
+        bool is_compressed = connect_topic_compression(run) != COMPRESSION_NONE;
+        connect_fail(error, OE_MALFORMED,
+                     "It has about %zu bytes, and is larger than the topic's max.message.bytes%s. Run `ottla "
+                     "config set topic %s max.message.bytes=%zu` and restart the task%s",
+                     bytes, is_compressed ? " in spite of compression" : "", topic, 2 * bytes,
+                     is_compressed ? ""
+                                   : ", or try producer.override.compression.type=zstd in the connector");
         return true;
     }
     if (!producer_error_is_invalid_record(record->error)) return false;

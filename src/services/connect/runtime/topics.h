@@ -12,7 +12,10 @@ int connect_topic_check_name(const struct connect_worker *worker, const char *to
 /* Creates the topic if it is missing, and returns when the task's client sees it. */
 int connect_topic_ensure(struct connect_run *run, const char *topic, const struct connect_new_topic *how,
                          struct connect_error *error);
-/* After a write: will its topic never take this record? Then *error says why. */
-bool connect_topic_rejects(const struct producer_record *record, struct connect_error *error);
+/* How the task's records are compressed. */
+enum compression connect_topic_compression(const struct connect_run *run);
+/* After a write: will the topic never take this record? Then *error says why. */
+bool connect_topic_rejects(const struct connect_run *run, const char *topic,
+                           const struct producer_record *record, struct connect_error *error);
 
 #endif

@@ -24,6 +24,7 @@ static int write_to_topic(struct scheduler *scheduler, enum scheduler_topic topi
     write.arena = &scheduler->admin->arena;
     write.request_timeout_ms = CONNECT_CALL_MS;
     write.retry_ms = RETRY_MS;
+    write.compression = scheduler->direct->compression;
 
     int16_t code = producer_write(scheduler->direct->producer, &write);
     return code ? scheduler_fail(scheduler, code, "write to", topic) : 0;
