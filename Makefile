@@ -30,7 +30,7 @@
 #                            or SWEEP=rights (users with the usual grants come in by every way) or SWEEP=copies (backups, links and
 #                            tiering of random histories) or SWEEP=values, postgres or logs (data through SQL, connectors and
 #                            the log agent) or SWEEP=health (health says whether clients suffer) or SWEEP=readers (a log is cut under
-#                            every kind of reader): tests/sweeps
+#                            every kind of reader) or SWEEP=hidden (migrations of hidden columns): tests/sweeps
 #   make soak                one node under everything at once for MINUTES (30), and what must hold then
 #   make fuzz                fuzz each target for SECONDS=60; TARGETS="tests/fuzz/fuzz_messages.c": only these
 #   make reference           write the generated pages of docs/reference again: settings, metrics, commands, routes, alert rules

@@ -3,8 +3,8 @@
 import contextlib
 
 from lib import pgwire
-from lib.case import case, check, equal, main
-from lib.connect import ConnectNode
+from lib.case import case, check, equal, main, wait_for
+from lib.connect import TIMEOUT, ConnectNode
 from lib.grants import previous_release
 from postgres_source.tools import config_of, logical_postgres, start, stop, values_of, wait_streaming
 
@@ -85,18 +85,17 @@ def a_renamed_excluded_column_stops_the_task():
 
 
 @case(seconds=600, needs=())
-def excluded_columns_of_partitions_and_keys():
+def excluded_columns_of_partitions():
     with logical_postgres() as database, ConnectNode() as node:
         partition = "create table cards_{0} partition of cards for values in ({0}); insert into cards values ({0}, 'sesame')".format
         database.rows(f"create table cards (id int primary key, pin text) partition by list (id); {partition(1)}")
-        start(node, database, "one", {"column.exclude.list": ".*pin,cards.typo,.*id"})
-        for words in ("not excluded from the records' keys", "No column matches pattern 2 of column.exclude.list"):
-            equal(node.wait_trace("one", words)["state"], "RUNNING", "the task that warns")
+        start(node, database, "one", {"column.exclude.list": ".*pin,cards.typo"})
+        equal(node.wait_trace("one", "No column matches pattern 2 of column.exclude.list")["state"], "RUNNING", "the task that warns")
 
         stop(node, database, "one")
         database.rows(f"alter table cards rename pin to code; {partition(2)}")
         node.resume("one")
-        check("under the name public.cards.code" in node.wait_failed("one"), "the task's trace lacks the new name")
+        check("under the name public.cards_2.code" in node.wait_failed("one"), "the task's trace lacks the new name")
         equal(node.records("one.public.cards_2"), [], "the records of the new partition")
 
 
@@ -262,9 +261,28 @@ def an_inherited_connector_stops_for_a_rename():
         has_no_secret(node, "later")
 
 
+@case(seconds=1500, needs=())
+def hidden_columns_of_format_4_stay_hidden():
+    with logical_postgres() as database, contextlib.ExitStack() as stack:
+        with previous_release("6bef191a"):
+            node = stack.enter_context(ConnectNode())
+        database.rows(f"{CREATE.format(t='known')}; create table suspected (id int primary key); create table plain (id int primary key)")
+        start(node, database, "one", {"column.exclude.list": ".*pin,public.suspected.pin", "snapshot.after.migration": "false"})
+        migrate_unseen(node, database, "suspected", [ADD, RENAME, "alter table {t} add more int", "insert into plain values (1)"])
+        first_row(node, "plain")
+
+        node.broker.stop()
+        for table, statements in ("suspected", [INSERT]), ("known", [RENAME, INSERT]):
+            database.rows(";".join(statements).format(t=table))
+        node.start()
+        for table in ("suspected", "known"):
+            stop_and_exclude(node, table)
+            has_no_secret(node, table)
+
+
 @case(seconds=600, needs=())
 def an_obsolete_name_stops_only_a_new_connector():
-    create = "create table cards (id int primary key); alter table cards add code text"
+    create = "create table cards (id int primary key); alter table cards add code text, add more int"
     settings = {"column.exclude.list": "public.cards.pin", "snapshot.mode": "no_data"}
     with logical_postgres() as database, contextlib.ExitStack() as stack:
         with previous_release():
@@ -275,10 +293,8 @@ def an_obsolete_name_stops_only_a_new_connector():
         node.wait_records("old.public.cards", 1)
 
         node.broker.stop()
-        database.rows("insert into cards values (2); drop table cards")
+        database.rows("insert into cards values (2)")
         node.start().wait_records("old.public.cards", 2)
-        database.rows(f"{create}; insert into cards values (3)")
-        node.wait_records("old.public.cards", 3)
 
         node.create("one", config_of(database, "one", settings))
         expect_stop(node, "cards")
@@ -410,6 +426,7 @@ def patterns_for_a_root_cover_its_partitions():
     partition = "create table cards_{0} partition of cards for values in ({0}); insert into cards values ({0}, 'sesame', 'sesame')".format
     with logical_postgres() as database, ConnectNode() as node:
         database.rows(f"create table cards (id int primary key, pin text, mail text) partition by list (id); {partition(0)}")
+        database.rows("create table cards_x (id int primary key, pin text); insert into cards_x values (1, 'p')")
         start(node, database, "one", {"table.include.list": "public.cards_.*", "column.exclude.list": "public.cards.pin",
                                       "column.mask.with.3.chars": "public.cards.mail", "snapshot.after.migration": "false"})  # fmt: skip
 
@@ -419,17 +436,17 @@ def patterns_for_a_root_cover_its_partitions():
         for number in range(4):
             equal(first_row(node, f"cards_{number}"), {"id": number, "mail": "***"}, "the row of a partition")
 
-        database.rows("create table cards_x (id int primary key, pin text); insert into cards_x values (1, 'p'); drop table cards_x")
-        equal(first_row(node, "cards_x"), {"id": 1, "pin": "p"}, "the row of a table that cannot have been a partition")
+        equal(first_row(node, "cards_x"), {"id": 1, "pin": "p"}, "the row of a table that is no partition")
 
         stop(node, database, "one")
-        database.rows("update cards_1 set pin = 'sesame!'; drop table cards_1")
+        database.rows("update cards_x set pin = 'q'; drop table cards_x; update cards_1 set pin = 'sesame!'; drop table cards_1")
         database.rows(f"alter table cards rename pin to code; {partition(4)}; drop table cards_4; alter table cards rename code to pin")
         node.resume("one")
         expect_stop(node, "cards_4")
         node.change("one", {"column.exclude.list": "public.cards.pin,public.cards.code"})
         equal(first_row(node, "cards_4"), {"id": 4, "mail": "***"}, "the row with the renamed column")
         equal(values_of(node.wait_records("one.public.cards_1", 2))[1]["after"], {"id": 1, "mail": "***"}, "the row of a known, dropped partition")
+        equal(values_of(node.wait_records("one.public.cards_x", 2))[1]["after"], {"id": 1, "pin": "q"}, "the row of another known, dropped table")
 
         database.rows(f"{partition(5)}; drop table cards")
         equal(first_row(node, "cards_5"), {"id": 5, "mail": "***"}, "the row of a partition that went with its root")
@@ -466,13 +483,131 @@ def a_column_that_is_renamed_into_the_include_list():
 
 
 @case(seconds=600, needs=())
+def a_column_is_filled_by_its_default_and_renamed_unseen():
+    """No row is written under the hidden name, so only the table's second snapshot would have the values."""
+    defaults = {"constant": "default 'sesame'", "volatile": "not null default 'sesame' || random()"}
+    stories = {name: [f"alter table {{t}} add api_token text {default}", "alter table {t} rename api_token to code", "alter table {t} add more int"]
+               for name, default in defaults.items()}  # fmt: skip
+    stories |= {f"{name}_at_once": [";".join(statements)] for name, statements in stories.items()}
+    for version in (15, 18):
+        with logical_postgres(version=version) as database, ConnectNode() as node:
+            database.rows(";".join(f"create table {table} (id int primary key); insert into {table} values (1)" for table in ("plain", *stories)))
+            start(node, database, "one", {"column.exclude.list": ".*token"})
+
+            migrate_unseen(node, database, "plain", [f"alter table {{t}} add {name} text {default}" for name, default in reversed(defaults.items())])
+            equal(list(values_of(node.wait_records("one.public.plain", 2))[1]["after"]), ["id", "volatile", "constant"], "the added columns")
+
+            for table, statements in stories.items():
+                migrate_unseen(node, database, table, statements)
+                stop_and_exclude(node, table)
+                equal(values_of(node.wait_records(f"one.public.{table}", 2))[1]["after"], {"id": 1, "more": None}, f"the row of {table}")
+
+
+@case(seconds=600, needs=())
+def a_rename_that_waits_for_a_standby():
+    """The slot sends the change before the catalog shows the rename."""
+    with logical_postgres(synchronous_standby_names="absent", synchronous_commit="local") as database, ConnectNode() as node:
+        database.rows(CREATE.format(t="cards"))
+        start(node, database, "one", {"column.exclude.list": "public.cards.pin"})
+        with pgwire.Connection(database.port) as application:
+            application.socket.sendall(pgwire.message("Q", f"set synchronous_commit = on; {RENAME}; {INSERT}\0".format(t="cards").encode()))
+            expect_stop(node, "cards")
+
+
+@case(seconds=600, needs=())
+def patterns_for_a_parent_cover_the_tables_that_inherit():
+    child = "create table {0} (own int, primary key (id)) inherits ({1}); insert into {0} values (1, 'sesame', 'sesame')".format
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f"create table people (id int primary key, pin text, mail text); {child('staff', 'people')}; {child('chiefs', 'staff')}")
+        start(node, database, "one", {"column.exclude.list": "public.people.pin", "column.mask.with.3.chars": "public.people.mail"})
+        database.rows(f"{child('guests', 'people')}; {child('gone', 'people')}; drop table gone")
+        database.rows("alter table guests no inherit people; update guests set own = 2")
+        for table in ("staff", "chiefs", "gone"):
+            equal(first_row(node, table), {"id": 1, "mail": "***", "own": None}, f"the row of {table}")
+        check("sesame" not in str(node.wait_records("one.public.guests", 2)), "the hidden values of a former child were sent")
+
+        migrate_unseen(node, database, "people", [RENAME, child("later", "people")])
+        expect_stop(node, "later")
+
+
+@case(seconds=600, needs=())
+def a_hidden_column_in_a_key():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table people (id int, mail text primary key); alter table people replica identity full;"
+                      "insert into people values (1, 'sesame')")  # fmt: skip
+        for key in ("column.exclude.list", "column.mask.with.3.chars"):
+            refusal = node.expect(400, "POST", "/connectors", {"name": "one", "config": config_of(database, "one", {key: ".*mail"})})
+            check("mail of public.people is hidden, but it is a part of the key" in refusal["message"], f"the refusal: {refusal}")
+        equal(node.problems(config_of(database, "one", {"column.exclude.list": ".*mail", "column.safe.list": ".*mail"})), {}, "an approved key")
+
+        # An include list may omit the first key, but no omitted column joins a key later.
+        keyless = "create table {0} (id int, mail text); alter table {0} replica identity full".format
+        database.rows(f"{keyless('masked')}; {keyless('omitted')}; create table orders (number int primary key, id int)")
+        keys = "public.people:id"
+        start(node, database, "one", {"column.mask.with.3.chars": ".*mail", "column.include.list": ".*id,public.(people|masked|new).mail",
+                                      "message.key.columns": keys})  # fmt: skip
+        database.rows("insert into orders values (7, 1)")
+        equal(node.wait_records("one.public.orders", 1)[0]["key"], '{"number":7}', "the key that the include list omits")
+
+        for table in ("masked", "omitted", "new"):
+            database.rows(f"{keyless(table) * (table == 'new')}; create unique index on {table} (mail); insert into {table} values (1, 'sesame')")
+            check(f"mail of public.{table} is hidden" in node.wait_failed("one"), f"the trace at {table}")
+            keys += f";public.{table}:id"
+            node.change("one", {"message.key.columns": keys})
+            has_no_secret(node, table)
+
+
+@case(seconds=600, needs=())
+def a_renamed_column_joins_a_key():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table cards (id int, pin text); alter table cards replica identity full")
+        start(node, database, "one", {"column.exclude.list": "public.cards.pin"})
+        migrate_unseen(node, database, "cards", [RENAME, "create unique index on cards (code)", INSERT])
+        stop_and_exclude(node, "cards")
+        wait_for(lambda: "code of public.cards is hidden" in node.wait_failed("one"), "the stop at the key", TIMEOUT)
+        equal(node.records("one.public.cards"), [], "the records")
+
+
+@case(seconds=600, needs=())
+def a_hidden_name_that_only_another_partition_has_shown():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table cards (id int primary key) partition by list (id); create table cards_0 partition of cards for values in (0)")
+        start(node, database, "one", {"column.exclude.list": ".*pin", "snapshot.after.migration": "false"})
+        migrate_unseen(node, database, "cards", [ADD, "insert into cards values (0, 'sesame')", RENAME, "alter table cards add more int",
+                                                 "create table cards_1 partition of cards for values in (1)", INSERT])  # fmt: skip
+        expect_stop(node, "cards_1")
+
+
+@case(seconds=600, needs=())
+def a_connector_that_has_sent_a_hidden_key_only_warns():
+    with logical_postgres() as database, contextlib.ExitStack() as stack:
+        with previous_release():
+            node = stack.enter_context(ConnectNode())
+        database.rows("create table people (mail text primary key); create table cards (number text primary key, id int)")
+        start(node, database, "one", {"column.exclude.list": "public.people.mail", "snapshot.mode": "no_data"})
+        database.rows("insert into people values ('a')")
+        node.wait_records("one.public.people", 1)
+
+        node.broker.stop()
+        database.rows("insert into people values ('b')")
+        node.start().wait_records("one.public.people", 2)
+        equal(node.wait_trace("one", "mail of public.people is hidden")["state"], "RUNNING", "the upgraded task")
+
+        # This column has been in the keys all the time, so hiding it in the values exposes nothing.
+        node.change("one", {"column.exclude.list": "public.people.mail,public.cards.number"})
+        database.rows("insert into cards values ('c', 1)")
+        equal(first_row(node, "cards"), {"id": 1}, "the row")
+        equal(node.wait_trace("one", "number of public.cards is hidden")["state"], "RUNNING", "the task with a new exclusion")
+
+
+@case(seconds=600, needs=())
 def masks_that_hide_nothing():
     with logical_postgres() as database, ConnectNode() as node:
-        database.rows("create table people (mail text primary key, pin text, age int, photo bytea)")
+        database.rows("create table people (id int primary key, mail text, pin text, age int, photo bytea)")
         check("not text" in str(node.problems(config_of(database, "one", {"column.mask.with.3.chars": ".*age"}))), "a mask for a number")
 
         start(node, database, "one", {"column.mask.hash.MD5.with.salt.NaCl": ".*mail,people.pin", "column.truncate.to.3.chars": ".*photo"})
-        for words in ("not masked in the records' keys", "Pattern 2 of column.mask.hash.MD5 matches no", "Pattern 1 of column.truncate"):
+        for words in ("Pattern 2 of column.mask.hash.MD5 matches no", "Pattern 1 of column.truncate"):
             check("Pattern 1 of column.mask" not in node.wait_trace("one", words)["trace"], "a warning for a pattern that matches")
 
 
@@ -480,9 +615,36 @@ def masks_that_hide_nothing():
 def mistyped_tables():
     with logical_postgres() as database, ConnectNode() as node:
         database.rows("create table items (id int primary key)")
-        start(node, database, "one", {"replica.identity.autoset.values": "items:FULL", "signal.data.collection": "public.signals"})
-        for words in ("matches no captured table", "public.signals is missing"):
+        lists = {"table.include.list": "public.items, public.itmes,items", "schema.include.list": "public,pubilc"}
+        warnings = node.warnings(config_of(database, "one", lists))
+        check("No table matches 'public.itmes', 'items' in" in warnings["table.include.list"][0], f"the validation's warnings: {warnings}")
+
+        start(node, database, "one", {"replica.identity.autoset.values": "items:FULL", "signal.data.collection": "public.signals", **lists})
+        for words in ("matches no captured table", "public.signals is missing", "'public.itmes', 'items' in table.", "matches 'pubilc' in schema."):
             equal(node.wait_trace("one", words)["state"], "RUNNING", "the task that warns")
+
+
+@case(seconds=600, needs=())
+def bytes_that_are_not_utf8():
+    with logical_postgres() as server, ConnectNode() as node:
+        for name, encoding in ("plain", "SQL_ASCII"), ("windows", "WIN1252"):
+            server.rows(f"create database {name} encoding '{encoding}' locale 'C' template template0")
+            with pgwire.Connection(server.port, database=name) as database:
+                database.rows("set client_encoding = utf8; create table people (id int primary key, name text, note text)")
+                database.rows(r"insert into people values (1, 'Zoë', E'\x81')")
+            node.create(name, config_of(server, name, {"database.dbname": name}))
+
+        causes = {"plain": "public.people with id=1 has bytes that are not UTF-8 in its column note", "windows": "a row of public.people"}
+        for name, words in causes.items():
+            check(words in node.wait_failed(name), f"the trace of {name} lacks {words!r}")
+            node.change(name, {"column.exclude.list": "public.people.note"})
+            equal(values_of(node.wait_records(f"{name}.public.people", 1))[0]["after"], {"id": 1, "name": "Zoë"}, f"the row of {name}")
+
+        with pgwire.Connection(server.port, database="plain") as database:
+            database.rows(r"insert into people values (2, E'Ren\xe9e', E'\xff')")
+        node.wait_trace("plain", "public.people with id=2 has bytes that are not UTF-8 in its column name")
+        node.change("plain", {"invalid.utf8.handling.mode": "windows-1252"})
+        equal(values_of(node.wait_records("plain.public.people", 2))[1]["after"], {"id": 2, "name": "Renée"}, "the change in Latin-1")
 
 
 @case(seconds=600, needs=())
@@ -511,7 +673,8 @@ def a_refused_schema_names_the_row_with_nan():
     with logical_postgres() as database, ConnectNode() as node:
         database.rows("create table items (id int, mail text, price numeric(5, 2) not null, primary key (id, mail));"
                       "insert into items values (7, 'sesame', 'NaN')")  # fmt: skip
-        start(node, database, "one", {"value.converter": "io.confluent.connect.avro.AvroConverter", "column.mask.with.3.chars": ".*mail"})
+        start(node, database, "one", {"value.converter": "io.confluent.connect.avro.AvroConverter", "column.mask.with.3.chars": ".*mail",
+                                      "column.safe.list": ".*mail"})  # fmt: skip
 
         # The registry has accepted the optional field, and refuses the required one.
         database.rows("insert into items values (8, '', 1)")

@@ -46,14 +46,14 @@ def grant(broker: Any, user: str, *rules: str) -> None:
 
 
 @contextlib.contextmanager
-def previous_release() -> Iterator[None]:
+def previous_release(commit: str = "68f5cccf") -> Iterator[None]:
     """Meanwhile, nodes, web processes and commands are started with that program."""
     sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
     import released  # pylint: disable=import-outside-toplevel
 
-    released.build("68f5cccf")
+    released.build(commit)
     current = ottla_binary()
-    os.environ["OTTLA"] = released.program("68f5cccf")
+    os.environ["OTTLA"] = released.program(commit)
     try:
         yield
     finally:

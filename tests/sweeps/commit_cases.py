@@ -10,7 +10,7 @@ sys.path.insert(0, os.path.join(ROOT, "tools"))
 import revision  # noqa: E402
 
 MINUTES = float(os.environ.get("SWEEP_MINUTES") or 10)
-SHARES = {"copies": 1, "damage": 5, "health": 0.2, "logs": 1, "postgres": 1, "readers": 1, "rights": 1, "values": 1}  # of that time
+SHARES = {"copies": 1, "damage": 5, "health": 0.2, "hidden": 0.3, "logs": 1, "postgres": 1, "readers": 1, "rights": 1, "values": 1}  # of that time
 
 
 def register(name):

@@ -289,8 +289,10 @@ static int find_parents(struct postgres *db, const struct cdc_settings *settings
 
     struct pg_result *result;
     int rc = cdc_query(db, &result, error,
-                       "SELECT c.oid, nspname, relname FROM pg_partition_ancestors(%u::oid) "
-                       " JOIN pg_class c ON c.oid = relid JOIN pg_namespace n ON n.oid = relnamespace "
+                       "WITH RECURSIVE ancestors (id) AS (SELECT %u::oid"
+                       " UNION SELECT inhparent FROM pg_inherits JOIN ancestors ON inhrelid = id) "
+                       "SELECT c.oid, nspname, relname FROM ancestors"
+                       " JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace "
                        "WHERE c.oid <> %u",
                        table->id, table->id);
     if (rc) return rc;
@@ -366,7 +368,7 @@ int cdc_describe_listed(struct postgres *db, const struct cdc_settings *settings
                         const struct cdc_listed *listed, struct cdc_table *table,
                         struct connect_error *error) {
     struct pg_result *result;
-    int rc = listed->root ? find_parents(db, settings, table, error) : 0;
+    int rc = find_parents(db, settings, table, error);
     if (!rc) rc = query_columns(db, table, listed->columns, &result, error);
     if (rc) return rc;
 

@@ -3,6 +3,7 @@
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "services/connect/connectors/postgres/source/hidden_keys.h"
 #include "services/connect/connectors/postgres/source/masks.h"
 
 enum { NAMES_SHOWN = 8, NAMES_TEXT = 8 << 10 };
@@ -227,6 +228,33 @@ static bool matches_wanted_table(struct regex *pattern, struct cdc_list *list) {
     return false;
 }
 
+/* This is no error, because the table may be created later. */
+static void warn_of_unused_patterns(const struct cdc_check *check, struct cdc_list *list, const char *key,
+                                    const struct cdc_patterns *patterns) {
+    bool names_schemas = patterns == &check->settings->schemas.include;
+    struct strbuf unused;
+    strbuf_init(&unused, NAMES_TEXT);
+
+    for (int i = 0; i < patterns->n; i++) {
+        const struct cdc_patterns one = {patterns->at + i, 1};
+        bool is_used = false;
+        for (int k = 0; k < list->n && !is_used; k++)
+            is_used = cdc_patterns_find(&one, list->at[k].schema, names_schemas ? NULL : list->at[k].name,
+                                        NULL) >= 0;
+        if (is_used) continue;
+
+        struct kstr text = cdc_patterns_text(patterns, i);
+        strbuf_addf(&unused, "%s'%.*s'", unused.len ? ", " : "", text.len, text.s);
+    }
+
+    struct connect_error warning;
+    connect_fail(&warning, 0, "No table matches %s in %s. A pattern must match all of %s.",
+                 strbuf_str(&unused), key, names_schemas ? "a schema's name" : "SCHEMA.TABLE");
+    if (unused.len && check->task) check->task->warn(check->task, "%s", warning.message);
+    if (unused.len && check->problems) connect_warning_add(check->problems, key, "%s", warning.message);
+    strbuf_free(&unused);
+}
+
 static void warn_of_missing_tables(const struct cdc_check *check, struct cdc_list *list) {
     const struct cdc_settings *settings = check->settings;
     struct connect_task *task = check->task;
@@ -246,19 +274,6 @@ static void warn_of_missing_tables(const struct cdc_check *check, struct cdc_lis
 }
 
 /* ---- hidden columns ---- */
-
-static void warn_of_hidden_keys(struct connect_task *task, const struct cdc_table *table,
-                                const struct cdc_settings *settings) {
-    for (int i = 0; i < table->key_n; i++) {
-        const struct cdc_column *column = &table->columns[table->key[i]];
-        bool is_excluded = settings->columns.exclude.n && !column->is_in_value;
-        if (is_excluded || (column->mask && column->mask->kind != CDC_MASK_TRUNCATE))
-            task->warn(task,
-                       "The column %s of %s is not %s the records' keys. Choose another key with "
-                       "message.key.columns.",
-                       column->name, table->qualified_name, is_excluded ? "excluded from" : "masked in");
-    }
-}
 
 static bool matches_hidden_column(struct regex *pattern, struct hashmap *tables) {
     const struct cdc_patterns one = {&pattern, 1};
@@ -330,7 +345,11 @@ static int check_columns(const struct cdc_check *check, const struct cdc_listed 
     if (!rc) rc = cdc_table_shape(table, check->settings, error);
     if (rc) return rc;
 
-    if (check->task) warn_of_hidden_keys(check->task, table, check->settings);
+    /* A connector that has begun also stops before a hidden column joins a key (hidden_keys.h). */
+    const struct cdc_column *hidden = cdc_find_hidden_key(table, check->settings);
+    if (hidden) rc = refuse_or_warn(check, check->is_new, cdc_fail_hidden_key(table, hidden, error), error);
+    if (rc) return rc;
+
     if (table->unsent_column && check->task)
         check->task->warn(check->task,
                           "Records lack the generated column %s of %s, because PostgreSQL does not send it. "
@@ -404,6 +423,11 @@ static int check_keys_and_topics(const struct cdc_check *check, struct cdc_list 
 
 int cdc_check_tables(const struct cdc_check *check, struct cdc_list *list, struct cdc_problem *problem) {
     struct connect_error *error = &problem->error;
+    const struct cdc_settings *settings = check->settings;
+
+    warn_of_unused_patterns(check, list, "table.include.list", &settings->tables.include);
+    warn_of_unused_patterns(check, list, "schema.include.list", &settings->schemas.include);
+    warn_of_unused_patterns(check, list, "snapshot.include.collection.list", &settings->snapshot_tables);
 
     problem->key = "table.include.list";
     int rc = check_published(check, list, error);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/charset.h"
 #include "base/mem.h"
 #include "base/random.h"
 #include "services/connect/connectors/postgres/source/exact.h"
@@ -154,7 +155,8 @@ static void add_row_key(const struct cdc_change *change, struct strbuf *out) {
         int place = table->key[i];
         const struct cdc_column *column = &table->columns[place];
         struct kstr value = change->new_row.values ? new_text(change, place) : change->old_row.values[place];
-        if (!column->is_in_value || column->mask || value.len < 0 || value.len > KEY_BYTES_SHOWN)
+        if (!column->is_in_value || column->mask || value.len < 0 || value.len > KEY_BYTES_SHOWN ||
+            !charset_is_utf8(value.s, (size_t)value.len))
             value = KSTR("...");
         strbuf_addf(out, " %s %s=%.*s", i ? "and" : "with", column->name, value.len, value.s);
     }
@@ -225,6 +227,43 @@ static int read_rows(struct work *w) {
     for (int i = 0; i < table->columns_n; i++) {
         int rc = table->columns[i].is_in_value || table->columns[i].is_in_key ? read_column(w, i) : 0;
         if (rc) return rc;
+    }
+    return 0;
+}
+
+static int fail_encoding(const struct cdc_change *change, const struct cdc_column *column,
+                         struct connect_error *error) {
+    struct strbuf key;
+    strbuf_init(&key, NOTE_TEXT);
+    add_row_key(change, &key);
+
+    int rc =
+        connect_fail(error, OE_INVALID,
+                     "A row of %s%s has bytes that are not UTF-8 in its column %s. To read such values as "
+                     "Latin-1, set invalid.utf8.handling.mode=windows-1252. Or add the column to "
+                     "column.exclude.list.",
+                     change->table->qualified_name, strbuf_str(&key), column->name);
+    strbuf_free(&key);
+    return rc;
+}
+
+/* Makes sure that the row's values are UTF-8, as far as they are sent. */
+static int ensure_utf8(const struct work *w, const struct pgoutput_row *row, struct connect_error *error) {
+    for (int i = 0; row->values && i < row->n; i++) {
+        const struct cdc_column *column = &w->table->columns[i];
+        struct kstr *value = &row->values[i];
+        bool is_sent = column->is_in_value || column->is_in_key;
+        if (!is_sent || value->len <= 0 || charset_is_utf8(value->s, (size_t)value->len)) continue;
+        if (!w->events->settings->falls_back_to_cp1252) return fail_encoding(w->change, column, error);
+
+        struct strbuf converted;
+        strbuf_init(&converted, INT32_MAX);
+        charset_convert(CHARSET_CP1252, value->s, (size_t)value->len, &converted);
+        const char *copy =
+            strbuf_ok(&converted) ? arena_strndup(w->batch->arena, converted.s, converted.len) : NULL;
+        if (copy) *value = (struct kstr){copy, (int32_t)converted.len};
+        strbuf_free(&converted);
+        if (!copy) return cdc_fail_size(w->table, error);
     }
     return 0;
 }
@@ -486,8 +525,12 @@ int cdc_events_add_change(struct cdc_events *events, const struct cdc_change *ch
     if (settings->skips_unchanged && changes_nothing(change)) return 0;
 
     struct work w = {events, change, moment, batch, change->table};
+    int rc = ensure_utf8(&w, &change->new_row, error);
+    if (!rc) rc = ensure_utf8(&w, &change->old_row, error);
+    if (rc) return rc;
+
     if (read_rows(&w)) return cdc_fail_size(change->table, error);
-    int rc = w.variant ? cdc_table_make_schemas(w.variant, &settings->modes, &events->schemas, error) : 0;
+    rc = w.variant ? cdc_table_make_schemas(w.variant, &settings->modes, &events->schemas, error) : 0;
     if (rc) return rc;
 
     if (has_new_key(change)) {

@@ -72,7 +72,7 @@ struct cdc_change {
     struct pgoutput_row old_row, new_row; /* those that the operation has, with a value for each column */
 };
 
-/* Adds up to three records, which borrow from the table and the rows. */
+/* Adds up to three records, which borrow from the table and the rows. It may replace the rows' values. */
 int cdc_events_add_change(struct cdc_events *events, const struct cdc_change *change,
                           const struct cdc_moment *moment, struct source_batch *batch,
                           struct connect_error *error);

@@ -1,4 +1,4 @@
-/* Keeps the hidden columns (hidden_columns.h) among the connector's offsets, each under its own key. */
+/* Keeps the entries of hidden_columns.h, and the columns of each table's key, among the offsets. */
 #include <inttypes.h>
 
 #include "base/json/json.h"
@@ -7,40 +7,48 @@
 #include "services/connect/connectors/postgres/source/events.h"
 #include "services/connect/connectors/postgres/source/hidden_columns.h"
 
-#define PARTITION SOURCE_PRIVATE_PARTITION "\"hidden_column %" PRId64 ".%" PRId64 " %" PRIx64 "\"}"
+#define COLUMN_PARTITION SOURCE_PRIVATE_PARTITION "\"hidden_column %" PRId64 ".%" PRId64 " %" PRIx64 "\"}"
+#define KEY_PARTITION SOURCE_PRIVATE_PARTITION "\"key_columns %" PRId64 "\"}"
 
 enum { JSON_MEMORY = 1 << 20, NUMBER_MAX = 1600 /* PostgreSQL's limit */ };
 
-static void free_names(struct cdc_hidden_column *column) {
-    free(column->schema);
-    free(column->table);
-    free(column->name);
+/* Values of "evidence" from this one on mean a suspicion. */
+enum { EVIDENCE_SUSPECTED = 2, EVIDENCE_OF_PATTERN = 3 };
+
+struct cdc_seen_table *cdc_hidden_find_table(struct cdc_hidden_columns *hidden, int64_t id) {
+    struct cdc_seen_table *seen = hashmap_get(&hidden->tables, &id, sizeof id);
+    if (seen) return seen;
+
+    seen = xcalloc(1, sizeof *seen);
+    seen->id = id;
+    hashmap_put(&hidden->tables, &seen->id, sizeof seen->id, seen);
+    return seen;
 }
 
 /* Any other offset is ignored. */
-static void load_column(struct cdc_hidden_columns *hidden, struct kstr offset, struct arena *arena) {
-    char why[JVALUE_WHY];
-    const struct jvalue *json =
-        jvalue_load(offset.s, (size_t)offset.len, (struct jvalue_rules){.c_strings = true}, arena, why);
+static void load_offset(struct cdc_hidden_columns *hidden, const struct jvalue *json) {
+    struct cdc_hidden_column column = {0};
+    jvalue_integer(jvalue_get(json, "oid"), 0, INT64_MAX, &column.table_id);
+
+    const char *key_columns = jvalue_text(jvalue_get(json, "key_columns"));
+    struct cdc_seen_table *seen = key_columns ? cdc_hidden_find_table(hidden, column.table_id) : NULL;
+    if (seen && !seen->key_columns) seen->key_columns = xstrdup(key_columns);
+
     const char *schema = jvalue_text(jvalue_get(json, "schema"));
     const char *table = jvalue_text(jvalue_get(json, "table"));
     const char *name = jvalue_text(jvalue_get(json, "hidden_column"));
-    int64_t number, evidence = CDC_NAME_SEEN;
-    if (!schema || !table || !name || !jvalue_integer(jvalue_get(json, "number"), 1, NUMBER_MAX, &number))
+    if (!schema || !table || !name ||
+        !jvalue_integer(jvalue_get(json, "number"), 1, NUMBER_MAX, &column.number))
         return;
 
-    jvalue_integer(jvalue_get(json, "evidence"), 0, CDC_NAME_UNSEEN, &evidence);
-    struct cdc_hidden_column column = {.number = number,
-                                       .schema = xstrdup(schema),
-                                       .table = xstrdup(table),
-                                       .name = xstrdup(name),
-                                       .evidence = (enum cdc_evidence)evidence};
-    jvalue_integer(jvalue_get(json, "oid"), 0, INT64_MAX, &column.table_id);
-    jvalue_integer(jvalue_get(json, "root"), 0, INT64_MAX, &column.root_id);
-    jvalue_integer(jvalue_get(json, "root_number"), 0, NUMBER_MAX, &column.root_number);
-    jvalue_integer(jvalue_get(json, "known_lsn"), 0, INT64_MAX, &column.known_lsn);
+    int64_t evidence = 0;
+    jvalue_integer(jvalue_get(json, "evidence"), 0, INT64_MAX, &evidence);
     jvalue_integer(jvalue_get(json, "dropped_lsn"), 0, INT64_MAX, &column.dropped_lsn);
     jvalue_integer(jvalue_get(json, "layout"), 0, INT64_MAX, &column.layout);
+    column.schema = xstrdup(schema);
+    column.table = xstrdup(table);
+    column.name = xstrdup(name);
+    column.is_suspected = evidence >= EVIDENCE_SUSPECTED;
     column.is_inherited = jvalue_is(jvalue_get(json, "is_inherited"), J_TRUE);
     column.is_of_parent = jvalue_is(jvalue_get(json, "is_of_parent"), J_TRUE);
     vec_push(&hidden->all, column);
@@ -50,30 +58,37 @@ void cdc_hidden_load(struct cdc_hidden_columns *hidden, const struct source_offs
     struct arena arena;
     arena_init(&arena, JSON_MEMORY);
     for (int i = 0; i < offsets_n; i++) {
-        if (offsets[i].offset.len > 0) load_column(hidden, offsets[i].offset, &arena);
+        char why[JVALUE_WHY];
+        struct kstr offset = offsets[i].offset;
+        if (offset.len > 0)
+            load_offset(hidden, jvalue_load(offset.s, (size_t)offset.len,
+                                            (struct jvalue_rules){.c_strings = true}, &arena, why));
         arena_reset(&arena);
     }
     arena_free(&arena);
 }
 
 void cdc_hidden_free(struct cdc_hidden_columns *hidden) {
-    vec_each (column, &hidden->all) free_names(column);
+    vec_each (column, &hidden->all) {
+        free(column->schema);
+        free(column->table);
+        free(column->name);
+    }
     vec_free(&hidden->all);
+
+    hashmap_each (struct cdc_seen_table, seen, &hidden->tables) free(seen->key_columns);
+    hashmap_free_with_values(&hidden->tables);
     hashmap_free_with_values(&hidden->seen_versions);
-    hashmap_free_with_values(&hidden->seen_columns);
 }
 
 /* NULL: the arena is full. */
-static const char *write_offset(const struct cdc_hidden_column *column, struct arena *arena) {
+static const char *write_column(const struct cdc_hidden_column *column, struct arena *arena) {
     struct json json = {0};
     strbuf_init(&json.out, JSON_MEMORY);
     json_open(&json, '{');
     json_int(&json, "oid", column->table_id);
     json_int(&json, "number", column->number);
-    json_int(&json, "root", column->root_id);
-    json_int(&json, "root_number", column->root_number);
-    json_int(&json, "evidence", column->evidence);
-    json_int(&json, "known_lsn", column->known_lsn);
+    json_int(&json, "evidence", column->is_suspected ? EVIDENCE_OF_PATTERN : 0);
     json_int(&json, "dropped_lsn", column->dropped_lsn);
     json_int(&json, "layout", column->layout);
     json_bool(&json, "is_inherited", column->is_inherited);
@@ -94,20 +109,36 @@ static uint64_t hash_names(const struct cdc_hidden_column *column) {
     return hash_bytes(column->name, strlen(column->name), hash);
 }
 
+/* false: the arena was too full for one of the two. */
+static bool add_offset(struct source_batch *batch, const char *partition, const char *offset) {
+    if (partition && offset)
+        vec_push(&batch->offsets, (struct source_offset){kstr_of(partition), kstr_of(offset)});
+    return partition && offset;
+}
+
 int cdc_hidden_store(struct cdc_hidden_columns *hidden, struct source_batch *batch,
                      struct connect_error *error) {
     if (!hidden->has_unstored) return 0;
     hidden->has_unstored = false;
 
+    struct arena *arena = batch->arena;
     vec_each (column, &hidden->all) {
         if (!column->is_unstored) continue;
         column->is_unstored = false;
 
         const char *partition =
-            arena_printf(batch->arena, PARTITION, column->table_id, column->number, hash_names(column));
-        const char *offset = write_offset(column, batch->arena);
-        if (!partition || !offset) return cdc_fail_size(NULL, error);
-        vec_push(&batch->offsets, (struct source_offset){kstr_of(partition), kstr_of(offset)});
+            arena_printf(arena, COLUMN_PARTITION, column->table_id, column->number, hash_names(column));
+        if (!add_offset(batch, partition, write_column(column, arena))) return cdc_fail_size(NULL, error);
+    }
+
+    hashmap_each (struct cdc_seen_table, seen, &hidden->tables) {
+        if (!seen->is_unstored) continue;
+        seen->is_unstored = false;
+
+        const char *offset =
+            arena_printf(arena, "{\"oid\":%" PRId64 ",\"key_columns\":\"%s\"}", seen->id, seen->key_columns);
+        if (!add_offset(batch, arena_printf(arena, KEY_PARTITION, seen->id), offset))
+            return cdc_fail_size(NULL, error);
     }
     return 0;
 }

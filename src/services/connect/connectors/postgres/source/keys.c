@@ -27,10 +27,10 @@ const struct connect_key cdc_keys[] = {
     {"column.include.list", CONNECT_KEY_STRING, 0, NULL,
      "Patterns of SCHEMA.TABLE.COLUMN. Values have only these columns; keys keep theirs."},
     {"column.exclude.list", CONNECT_KEY_STRING, 0, NULL,
-     "Patterns of SCHEMA.TABLE.COLUMN that are left out of values; keys keep them."},
+     "Patterns of SCHEMA.TABLE.COLUMN that are left out of values."},
     {"column.safe.list", CONNECT_KEY_STRING, 0, NULL,
-     "Patterns of SCHEMA.TABLE.COLUMN that do not stop the task, even if they may be an excluded or masked "
-     "column under a new name."},
+     "Patterns of SCHEMA.TABLE.COLUMN that may be sent, even if they may be a hidden column under a new "
+     "name. A hidden column that is listed here is sent in keys."},
 
     {"database.sslmode", CONNECT_KEY_STRING, CONNECT_TARGET, "prefer",
      "Whether TLS is used, and how the server's certificate is checked.", POSTGRES_SSL_MODES},
@@ -72,6 +72,10 @@ const struct connect_key cdc_keys[] = {
      "Inserts (c), updates (u), deletes (d) or truncates (t) that are not sent.", "c,u,d,t,none"},
     {"skip.messages.without.change", CONNECT_KEY_BOOLEAN, 0, "false",
      "An update that changes none of the included columns is not sent. It needs REPLICA IDENTITY FULL."},
+    {"invalid.utf8.handling.mode", CONNECT_KEY_STRING, 0, "fail",
+     "For a value that is not UTF-8, as a database in SQL_ASCII may have. windows-1252: it is read in that "
+     "encoding, which includes Latin-1.",
+     "fail,windows-1252"},
     {"provide.transaction.metadata", CONNECT_KEY_BOOLEAN, 0, "false",
      "Changes name their transaction, and the topic PREFIX.transaction has each one's begin and end."},
     {"extended.headers.enabled", CONNECT_KEY_BOOLEAN, 0, "true",

@@ -62,16 +62,35 @@ int cdc_mask_name_length(const struct cdc_mask *mask) {
     return mark ? (int)(mark - mask->key) : (int)strlen(mask->key);
 }
 
-static bool is_hidden(const struct cdc_table *table, const char *column,
-                      const struct cdc_settings *settings) {
-    for (int i = 0; i < settings->masks.n; i++)
-        if (cdc_table_matches(table, &settings->masks.at[i].columns, column)) return true;
-    return cdc_table_matches(table, &settings->columns.exclude, column);
+enum cdc_protection cdc_protection_of_name(const struct cdc_settings *settings, const char *schema,
+                                           const char *table, const char *column) {
+    if (cdc_patterns_find(&settings->columns.exclude, schema, table, column) >= 0) return CDC_HIDDEN;
+
+    enum cdc_protection protection = CDC_UNPROTECTED;
+    for (int i = 0; i < settings->masks.n && protection != CDC_HIDDEN; i++) {
+        const struct cdc_mask *mask = &settings->masks.at[i];
+        if (cdc_patterns_find(&mask->columns, schema, table, column) >= 0)
+            protection = mask->kind == CDC_MASK_TRUNCATE ? CDC_SHORTENED : CDC_HIDDEN;
+    }
+    return protection;
+}
+
+enum cdc_protection cdc_protection_in_table(const struct cdc_table *table,
+                                            const struct cdc_settings *settings, const char *column) {
+    enum cdc_protection most = cdc_protection_of_name(settings, table->schema, table->name, column);
+    for (int i = 0; i < table->parents.n; i++) {
+        const struct cdc_parent *parent = &table->parents.at[i];
+        enum cdc_protection inherited =
+            cdc_protection_of_name(settings, parent->schema, parent->name, column);
+        if (inherited > most) most = inherited;
+    }
+    return most;
 }
 
 int cdc_count_hidden_columns(const struct cdc_table *table, const struct cdc_settings *settings) {
     int hidden = 0;
-    for (int i = 0; i < table->columns_n; i++) hidden += is_hidden(table, table->columns[i].name, settings);
+    for (int i = 0; i < table->columns_n; i++)
+        hidden += cdc_protection_in_table(table, settings, table->columns[i].name) != CDC_UNPROTECTED;
     return hidden;
 }
 

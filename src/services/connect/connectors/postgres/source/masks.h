@@ -9,8 +9,18 @@
 int cdc_mask_parse(struct cdc_mask *mask, struct connect_error *error);
 /* The length of its key without the salt, for messages. */
 int cdc_mask_name_length(const struct cdc_mask *mask);
+
+enum cdc_protection { CDC_UNPROTECTED, CDC_SHORTENED, CDC_HIDDEN };
+
+/* What masks and column.exclude.list do to a column of exactly this name. */
+enum cdc_protection cdc_protection_of_name(const struct cdc_settings *settings, const char *schema,
+                                           const char *table, const char *column);
+/* The most that they do to it under the name of the table, or of one of its parents. */
+enum cdc_protection cdc_protection_in_table(const struct cdc_table *table,
+                                            const struct cdc_settings *settings, const char *column);
 /* How many of the table's columns are masked, shortened, or in column.exclude.list. */
 int cdc_count_hidden_columns(const struct cdc_table *table, const struct cdc_settings *settings);
+
 /* Sets column->mask. OE_INVALID: a column that must be hidden is not text. */
 int cdc_mask_choose(const struct cdc_table *table, struct cdc_column *column,
                     const struct cdc_settings *settings, struct connect_error *error);

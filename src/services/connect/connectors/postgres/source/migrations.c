@@ -102,7 +102,10 @@ static void load_fingerprint(struct cdc_migrations *migrations, const struct sou
     jvalue_integer(jvalue_get(&json, "last_sent"), 0, INT64_MAX, &fingerprint.last_sent);
     jvalue_integer(jvalue_get(&json, "reviewed_xid"), 0, INT64_MAX, &fingerprint.reviewed_xid);
     fingerprint.is_inherited = jvalue_is(jvalue_get(&json, "inherited"), J_TRUE);
-    cdc_hidden_note_seen(migrations->hidden, fingerprint.id, fingerprint.last_column);
+
+    /* A renamed table also has the fingerprint of its old name. */
+    struct cdc_seen_table *seen = cdc_hidden_find_table(migrations->hidden, fingerprint.id);
+    if (fingerprint.last_column > seen->last_column) seen->last_column = fingerprint.last_column;
     keep_fingerprint(migrations, &fingerprint);
 }
 
@@ -475,9 +478,8 @@ static int note_hidden_columns(const struct cdc_migrations *migrations, const st
     struct cdc_table *table = cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
     int rc = cdc_describe_listed(check->db, settings, listed, table, error);
 
-    /* The next change may be in a new partition that has left the tree again, and cannot be traced to it.
-     * A new connector fails before it has a slot, rather than hours later at the table's first row. */
-    bool checks_now = listed->root || !cdc_migrations_knows_past(migrations);
+    /* A new connector fails before it has a slot, rather than hours later at the table's first row. */
+    bool checks_now = listed->is_published && !cdc_migrations_knows_past(migrations);
     enum cdc_hidden_purpose purpose = checks_now ? CDC_HIDDEN_CHECK : CDC_HIDDEN_REMEMBER;
     if (!rc) rc = cdc_hidden_review(migrations->hidden, check->db, table, settings, purpose, error);
     if (!rc) *count = cdc_count_hidden_columns(table, settings);

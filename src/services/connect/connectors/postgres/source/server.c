@@ -23,7 +23,15 @@ static int open_connection(struct cdc_server *server, struct postgres *db,
     if (db->pq.serverVersion(db->conn) < OLDEST_VERSION)
         return connect_fail(error, OE_INVALID, "The connector needs PostgreSQL 12 or newer");
     db->timeout_ms = server->settings->timeout_ms;
-    return postgres_run(db, SESSION, error);
+    rc = postgres_run(db, SESSION, error);
+    if (rc || !target.is_for_replication) return rc;
+
+    /* SQL_ASCII allows any bytes. The server would refuse those that are not UTF-8 without naming their
+     * table, and even in a column that is excluded. events.c checks them instead. */
+    return postgres_run(db,
+                        "SELECT set_config('client_encoding', 'SQL_ASCII', false) "
+                        "WHERE current_setting('server_encoding') = 'SQL_ASCII'",
+                        error);
 }
 
 static const char *blame_login(const struct postgres *db) {

@@ -70,7 +70,17 @@ static int add_patterns(struct cdc_patterns *patterns, struct kstr table, struct
 static int read_patterns(const struct connect_config *config, const char *key, struct cdc_patterns *patterns,
                          struct cdc_problem *problem) {
     problem->key = key;
-    return add_patterns(patterns, KSTR_NULL, kstr_of(connect_config_text(config, key)), &problem->error);
+    patterns->list = connect_config_text(config, key);
+    return add_patterns(patterns, KSTR_NULL, kstr_of(patterns->list), &problem->error);
+}
+
+struct kstr cdc_patterns_text(const struct cdc_patterns *patterns, int index) {
+    ASSERT(patterns->list && index < patterns->n);
+
+    for (struct kstr list = kstr_of(patterns->list);;) {
+        struct kstr pattern = take_item(&list, ',');
+        if (pattern.len && !index--) return pattern;
+    }
 }
 
 static int read_filter(const struct connect_config *config, const char *include, const char *exclude,
@@ -280,6 +290,7 @@ static void read_events(const struct connect_config *config, struct cdc_settings
     settings->sends_transactions = connect_config_bool(config, "provide.transaction.metadata");
     settings->sends_context = connect_config_bool(config, "extended.headers.enabled");
     settings->skips_unchanged = connect_config_bool(config, "skip.messages.without.change");
+    settings->falls_back_to_cp1252 = connect_config_choice(config, "invalid.utf8.handling.mode") == 1;
     settings->adjusts_schema_names = connect_config_choice(config, "schema.name.adjustment.mode") == 1;
     settings->adjusts_field_names = connect_config_choice(config, "field.name.adjustment.mode") == 1 ||
                                     connect_config_bool(config, "sanitize.field.names");

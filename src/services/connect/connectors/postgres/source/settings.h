@@ -20,6 +20,7 @@ struct cdc_problem {
 /* Java's patterns, which match a whole name in any case. */
 struct cdc_patterns {
     VEC_OF(struct regex *);
+    const char *list; /* as it is written, if these are all the patterns of one key; or NULL */
 };
 
 /* At most one of the two has patterns. */
@@ -84,6 +85,7 @@ struct cdc_settings {
 
     char skipped[5]; /* letters of operations */
     bool sends_tombstones, sends_transactions, sends_context, skips_unchanged;
+    bool falls_back_to_cp1252; /* for a value that is not UTF-8 */
     bool adjusts_schema_names, adjusts_field_names;
     struct cdc_modes modes;
 };
@@ -101,6 +103,8 @@ void cdc_settings_free(struct cdc_settings *settings);
  * column may be NULL. */
 int cdc_patterns_find(const struct cdc_patterns *patterns, const char *schema, const char *table,
                       const char *column);
+/* The pattern with this index, as it is written. They must have a `list`. */
+struct kstr cdc_patterns_text(const struct cdc_patterns *patterns, int index);
 /* Is the pattern meant for this table in particular, and not for every table of its schema? */
 bool cdc_hidden_name_is_for(const struct cdc_hidden_name *name, const char *schema, const char *table);
 /* Might it match a column of this table, if that had the right name? In doubt, true. */

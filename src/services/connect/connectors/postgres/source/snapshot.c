@@ -232,6 +232,12 @@ static int advance(struct cdc_snapshot *snapshot, struct source_batch *batch, bo
         snapshot->current++;
         return 0;
     }
+    if (rc == OE_MALFORMED) {
+        const struct connect_error cause = *error;
+        return connect_fail(
+            error, rc, "Cannot read a row of %s. Correct it, or add its column to column.exclude.list. %s",
+            snapshot->steps.at[snapshot->current].table->qualified_name, cause.message);
+    }
 
     *must_wait = !rc && !line.len;
     return rc || *must_wait ? rc : replace_held(snapshot, line, batch, error);

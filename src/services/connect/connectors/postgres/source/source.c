@@ -19,7 +19,7 @@
  * table, defaults, exact and events (records), position (offsets), catalog, checks, publication and server
  * (statements), snapshot, changes and stream (the two phases), migrations and signals (which bring a
  * snapshot back). masks, source_type, identity and heartbeat each serve one optional family of keys.
- * attributes and hidden_columns follow hidden columns through renames. */
+ * attributes, new_columns and hidden_* follow hidden columns through migrations. */
 #include "services/connect/interfaces/source.h"
 
 #include <inttypes.h>
@@ -307,8 +307,6 @@ static int open_source(struct source *source, const struct connect_config *confi
     /* initial_only keeps no fingerprints, so each attempt sees its tables for the first time. */
     if (!has_offset || settings->snapshot_mode == CDC_SNAPSHOT_INITIAL_ONLY)
         source->events.hidden.newest_table = CDC_NEW_CONNECTOR;
-    else
-        source->events.hidden.allows_missing_names = source->migrations.is_inherited;
 
     rc = cdc_server_open(&source->server, settings, task->guards, &task->is_stopping, problem);
     if (!rc) rc = prepare(source, has_offset, problem);
@@ -520,7 +518,8 @@ static void confirm_batch(void *instance) {
 
 /* A slot that is in use is no problem: the connector may be running. */
 static int try_server(struct cdc_server *server, const struct cdc_settings *settings,
-                      const struct connect_guards *guards, struct cdc_problem *problem) {
+                      const struct connect_guards *guards, struct connect_problems *problems,
+                      struct cdc_problem *problem) {
     int rc = cdc_server_open(server, settings, guards, NULL, problem);
     if (rc || settings->snapshot_mode == CDC_SNAPSHOT_INITIAL_ONLY) return rc;
 
@@ -534,7 +533,8 @@ static int try_server(struct cdc_server *server, const struct cdc_settings *sett
 
     /* A table that is locked for the moment says nothing about the configuration. */
     bool will_read = settings->snapshot_mode != CDC_SNAPSHOT_NO_DATA && !slot.exists;
-    struct cdc_check check = {&server->catalog, settings, .is_new = !slot.exists, .will_read = will_read};
+    struct cdc_check check = {&server->catalog, settings, .problems = problems, .is_new = !slot.exists,
+                              .will_read = will_read};
     rc = cdc_publication_prepare(&check, problem);
     return rc == OE_AGAIN && !strcmp(server->catalog.state, "55P03") ? 0 : rc;
 }
@@ -571,7 +571,7 @@ static void validate(const struct connect_config *config, const struct connect_g
 
     int rc = cdc_settings_read(config, &settings, &problem);
     settings.timeout_ms = VALIDATION_MS;
-    if (!rc) rc = try_server(&server, &settings, guards, &problem);
+    if (!rc) rc = try_server(&server, &settings, guards, problems, &problem);
     if (rc)
         connect_problem_add(problems, problem.key, "%s", problem.error.message);
     else

@@ -94,9 +94,16 @@ int64_t cdc_stream_silence_ms(const struct cdc_stream *stream) {
 
 static int explain_end(const struct cdc_stream *stream, int rc, struct connect_error *error) {
     if (rc == OE_SHORT) return connect_fail(error, OE_AGAIN, "PostgreSQL has ended the stream of changes");
-    if (rc != OE_INVALID || strcmp(stream->server->replication.state, "42704")) return rc;
 
-    struct connect_error cause = *error;
+    /* A few encodings, such as WIN1252, allow bytes that mean no character. */
+    const struct connect_error cause = *error;
+    if (rc == OE_MALFORMED)
+        return connect_fail(error, rc,
+                            "%s. PostgreSQL cannot send the next change. Correct its row, and then drop the "
+                            "slot. " CDC_START_AGAIN,
+                            cause.message);
+
+    if (rc != OE_INVALID || strcmp(stream->server->replication.state, "42704")) return rc;
     return connect_fail(error, rc, "%s. " PUBLICATION_ADVICE, cause.message);
 }
 

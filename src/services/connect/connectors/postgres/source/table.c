@@ -188,17 +188,24 @@ static void use_own_key(struct cdc_table *table) {
         if (table->columns[i].is_identity) table->key[table->key_n++] = i;
 }
 
-int cdc_table_shape(struct cdc_table *table, const struct cdc_settings *settings,
-                    struct connect_error *error) {
-    int rc = cdc_table_choose_names(table, settings, error);
-    if (!rc) rc = choose_fields(table, settings, error);
-    if (rc) return rc;
+int cdc_table_choose_key(struct cdc_table *table, const struct cdc_settings *settings,
+                         struct connect_error *error) {
+    if (table->key) return 0;
 
     table->key = arena_calloc(&table->arena, (size_t)table->columns_n, sizeof *table->key);
     if (!table->key) return fail_memory(error);
     table->has_configured_key = use_configured_key(table, &settings->key_columns);
     if (!table->has_configured_key) use_own_key(table);
     for (int i = 0; i < table->key_n; i++) table->columns[table->key[i]].is_in_key = true;
+    return 0;
+}
+
+int cdc_table_shape(struct cdc_table *table, const struct cdc_settings *settings,
+                    struct connect_error *error) {
+    int rc = cdc_table_choose_names(table, settings, error);
+    if (!rc) rc = choose_fields(table, settings, error);
+    if (!rc) rc = cdc_table_choose_key(table, settings, error);
+    if (rc) return rc;
 
     for (int i = 0; i < table->columns_n; i++) {
         struct cdc_column *column = &table->columns[i];

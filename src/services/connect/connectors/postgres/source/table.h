@@ -27,7 +27,7 @@ struct cdc_column {
     bool has_schema_note; /* events.c has noted a value that does not fit */
 };
 
-/* A partitioned table that a table is, was or may have been a partition of, at any level. */
+/* A table inherits from its parents or is their partition, at any level; or it may have been so before. */
 struct cdc_parent {
     uint32_t id; /* 0: today's catalog does not list it under this name */
     char *schema, *name;
@@ -127,6 +127,9 @@ bool cdc_table_includes(const struct cdc_table *table, const struct cdc_settings
 /* Sets the names alone, for which it needs no columns. */
 int cdc_table_choose_names(struct cdc_table *table, const struct cdc_settings *settings,
                            struct connect_error *error);
+/* Once it has its columns: chooses the key, unless that is done. */
+int cdc_table_choose_key(struct cdc_table *table, const struct cdc_settings *settings,
+                         struct connect_error *error);
 /* Once it has its columns: chooses names, fields and the key. */
 int cdc_table_shape(struct cdc_table *table, const struct cdc_settings *settings,
                     struct connect_error *error);

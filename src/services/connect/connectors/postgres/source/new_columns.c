@@ -1,0 +1,92 @@
+#include "services/connect/connectors/postgres/source/new_columns.h"
+
+#include <strings.h>
+
+#include "services/connect/connectors/postgres/source/catalog.h"
+
+/* What a pattern matches in the table today. */
+enum match {
+    MATCHES_NOTHING,
+    MATCHES_NEW_COLUMN, /* which may have taken the name from another */
+    MATCHES_OLD_COLUMN,
+    NAMES_OLD_COLUMN, /* so it has matched no other: two columns never have one name at the same time */
+};
+
+static bool matches_today(const struct cdc_new_columns *columns, const struct cdc_hidden_name *pattern,
+                          int at) {
+    const char *name = columns->attributes->at[at].name;
+    return name && cdc_table_matches(columns->table, &pattern->whole, name);
+}
+
+static enum match find_match(const struct cdc_new_columns *columns, const struct cdc_hidden_name *pattern) {
+    enum match best = MATCHES_NOTHING;
+    for (int at = 0; at < columns->attributes->n; at++) {
+        const struct cdc_attribute *attribute = &columns->attributes->at[at];
+        if (!matches_today(columns, pattern, at)) continue;
+
+        enum match match = MATCHES_NEW_COLUMN;
+        if (at < columns->last_seen || attribute->past == CDC_AS_CREATED || attribute->is_settled)
+            match = strcasecmp(attribute->name, pattern->column) ? MATCHES_OLD_COLUMN : NAMES_OLD_COLUMN;
+        if (match > best) best = match;
+    }
+    return best;
+}
+
+/* Attaching a table alters all its columns. So a new child's parents are judged in its place. */
+static bool is_new_child(const struct cdc_new_columns *columns) {
+    return columns->table->parents.n && !columns->last_seen && columns->history != CDC_TAKEN_OVER;
+}
+
+static bool holds_for_table(const struct cdc_new_columns *columns, const struct cdc_hidden_name *pattern,
+                            bool (*holds)(const struct cdc_hidden_name *, const char *, const char *)) {
+    const struct cdc_table *table = columns->table;
+    for (int i = 0; i < table->parents.n && !is_new_child(columns); i++)
+        if (holds(pattern, table->parents.at[i].schema, table->parents.at[i].name)) return true;
+    return holds(pattern, table->schema, table->name);
+}
+
+/* is_missing: the pattern is meant for this table, and matches no column of the database. */
+static bool is_suspect(const struct cdc_new_columns *columns, int at, enum match match, bool is_missing) {
+    const struct cdc_attribute *attribute = &columns->attributes->at[at];
+    bool is_altered = attribute->past == CDC_ALTERED;
+    if (!is_altered && attribute->past != CDC_UNCLEAR) return false;
+
+    /* The former program has been sending it under this name for a while. */
+    if (columns->history == CDC_TAKEN_OVER && attribute->is_settled) return is_missing && is_altered;
+
+    if (is_missing) return true;
+    if (columns->history == CDC_NOT_HIDDEN_BEFORE || columns->attributes->are_unknown ||
+        is_new_child(columns))
+        return false;
+
+    bool may_lack_changes =
+        columns->history == CDC_TAKEN_OVER || (!columns->last_seen && columns->attributes->is_published_late);
+    return is_altered || may_lack_changes || match == MATCHES_NEW_COLUMN;
+}
+
+int cdc_new_columns_find_suspects(const struct cdc_new_columns *columns, struct postgres *db,
+                                  const struct cdc_hidden_name *pattern, struct cdc_numbers *suspects,
+                                  struct connect_error *error) {
+    const struct cdc_attributes *attributes = columns->attributes;
+    enum match match = find_match(columns, pattern);
+    if (columns->last_seen >= attributes->n || match == NAMES_OLD_COLUMN) return 0;
+
+    /* The pattern may also name this table as it was called before. */
+    bool is_for_table = holds_for_table(columns, pattern, cdc_hidden_name_is_for);
+    bool may_be_renamed = columns->history != CDC_NOT_HIDDEN_BEFORE && !columns->last_seen &&
+                          !attributes->is_table_settled && !attributes->are_unknown;
+    int namesake = may_be_renamed ? cdc_attributes_find(attributes, pattern->column) : 0;
+
+    bool is_used = true;
+    if (match == MATCHES_NOTHING && (is_for_table || namesake)) {
+        int rc = cdc_find_used_patterns(db, &pattern->whole, &is_used, error);
+        if (rc) return rc;
+    }
+    if (namesake && !is_used) vec_push(suspects, namesake);
+
+    if (!holds_for_table(columns, pattern, cdc_hidden_name_may_cover)) return 0;
+    for (int at = columns->last_seen; at < attributes->n; at++)
+        if (!matches_today(columns, pattern, at) && is_suspect(columns, at, match, is_for_table && !is_used))
+            vec_push(suspects, at + 1);
+    return 0;
+}
