@@ -1,6 +1,7 @@
 """IcebergSink with the records that users have: any JSON without a setting, and PostgreSQL's change events with upserts."""
 
 import contextlib
+import datetime
 import json
 
 from lib import lake
@@ -122,6 +123,50 @@ def large_values_and_defaults():
         wait_for(lambda: [task["state"] for task in db.node.status("lake")["tasks"]] == ["RUNNING"], "the task to run again", TIMEOUT)
         db.check_equal("lake")
         equal({row["id"]: row["n"] for row in lake.rows(lake.load(db.node, TABLE, "lake"))}, {1: 5, 2: 5, 3: 5, 4: 6}, "the new column")
+
+
+@case(seconds=400, needs=())
+def another_placeholder():
+    """The source names it in a header. Debezium does not, so its sink needs the setting."""
+    setting = {"unavailable.value.placeholder": "__unchanged__"}
+    with pipeline(setting | {"header.converter": "JsonConverter"}) as db:
+        no_header = {"transforms": "drop", "transforms.drop.type": "DropHeaders", "transforms.drop.headers": "__ottla.placeholder.__unchanged__"}
+        sinks = {"untold": {}, "told": setting | no_header}
+        for name, more in sinks.items():
+            db.add_sink(name, more)
+        db.change("ALTER TABLE t ADD n int, ALTER v SET STORAGE EXTERNAL; UPDATE t SET v = repeat('x', 9000) WHERE id = 1", 1)
+        db.check_equal(*sinks)
+
+        db.change("UPDATE t SET n = 6 WHERE id = 1", 1)
+        for name in sinks:
+            check("REPLICA IDENTITY FULL" in db.node.wait_failed(name), f"the advice of {name}")
+            equal({row["id"]: len(row["v"]) for row in lake.rows(lake.load(db.node, TABLE, name))}, {1: 9000, 2: 1, 3: 1}, "the lengths")
+
+
+@case(seconds=600, needs=())
+def a_column_gets_another_type():
+    moment = datetime.datetime(2026, 1, 1, 10, tzinfo=datetime.timezone.utc)
+    for converter, new_cells in ({}, {"n__string": "5", "at__timestamptz": moment}), (PLAIN_JSON, {"n__string": "5"}):
+        with pipeline(converter) as db:
+            db.change("ALTER TABLE t ADD n int, ADD at timestamp; UPDATE t SET n = 5, at = '2026-01-01 10:00'", 3)
+            db.add_sink("lake")
+            db.check_equal("lake")
+
+            db.server.rows("ALTER TABLE t ALTER n TYPE text, ALTER at TYPE timestamptz USING at AT TIME ZONE 'UTC'; UPDATE t SET v = 'new'")
+            wait_for(lambda: [v for _, v in db.rows("lake")] == ["new"] * 3, "the changed rows", TIMEOUT, 0.2)
+            equal([{name: row.get(name) for name in new_cells} for row in lake.rows(lake.load(db.node, TABLE, "lake"))], [new_cells] * 3, "cells")
+            db.node.broker.wait_for_log("new column n__string")
+
+
+@case(seconds=400, needs=())
+def a_dropped_column_renumbers_protobufs_fields():
+    converter = {"value.converter": "ProtobufConverter"}
+    with pipeline(converter) as db:
+        db.add_sink("lake", converter)
+        db.change("ALTER TABLE t ADD w text; UPDATE t SET w = 'w'", 3)
+        db.change("ALTER TABLE t DROP v; INSERT INTO t VALUES (4, 'new')", 1)
+        row = lake.wait_rows(db.node, TABLE, db.node.records(TOPIC)[-1]["offset"] + 1, "lake", "lake")[-1]
+        equal((row["v"], row["w"]), (None, "new"), "the cells")
 
 
 @case(seconds=600, needs=())

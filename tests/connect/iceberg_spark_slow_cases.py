@@ -145,16 +145,18 @@ def many_rows(node, sql):
 def times_of_day(node, sql):
     start_sink(node, "clock")
     commit(node, "clock", struct(n="int32", at=logical("int64", "io.debezium.time.MicroTime")), {"n": 1, "at": 3723000004})
-    node.wait_trace("clock", "Spark cannot open the table kafka.clock")
+    equal(sql("SELECT n, at FROM ottla.kafka.clock WHERE at > '01:00'"), [(1, "01:02:03.000004")], "the rows")
+
+    # A table that has a time keeps it, and its sink warns.
+    node.change("clock", {"iceberg.namespace": "timed", "iceberg.time-of-day": "time"})
+    lake.wait_position(node, lambda: lake.metadata(node, "clock", "timed"), 1, "clock")
+    node.change("clock", {"iceberg.time-of-day": None})
+    node.wait_trace("clock", "Spark cannot open the table timed.clock")
     try:
-        answer = sql("SELECT n FROM ottla.kafka.clock")
+        answer = sql("SELECT n FROM ottla.timed.clock")
     except Failure as e:
         answer = str(e)
     check("Spark does not support time fields" in answer, f"the warning is out of date: {answer}")
-
-    node.change("clock", {"iceberg.namespace": "cast", "transforms": "c", "transforms.c.type": "Cast$Value", "transforms.c.spec": "at:int64"})
-    lake.wait_position(node, lambda: lake.metadata(node, "clock", "cast"), 1, "clock")
-    equal(sql("SELECT n, at FROM ottla.cast.clock"), [(1, 3723000004)], "the rows after the warning's advice")
     node.delete("clock")
 
 

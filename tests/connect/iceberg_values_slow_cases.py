@@ -15,6 +15,7 @@ from lib.sinks import DEAD_LETTERS, base64_of, logical, struct, unscaled
 from postgres_sink.tools import produce
 
 SCHEMAS = {"value.converter.schemas.enable": "true"}
+PROTOBUF = {"value.converter": "ProtobufConverter", "value.converter.schemas.enable": None}
 OWN = ["_kafka_partition", "_kafka_offset", "_kafka_timestamp", "_kafka_key", "_kafka_headers", "_json"]
 MOMENT = datetime.datetime(2026, 1, 1, 10, 0, 0, 123456, datetime.timezone.utc)
 FILES_MERGED = 10
@@ -39,6 +40,13 @@ class Table:
     def wait(self, more):
         self.sent += more
         lake.wait_position(self.node, self.metadata, self.sent, self.name)
+
+    def change(self, changes):
+        """Returns when the next task has started."""
+        started = f"task 0 of {self.name} starts"
+        before = self.node.broker.wait_for_log(started).count(started)
+        self.node.change(self.name, changes)
+        wait_for(lambda: self.node.broker.wait_for_log(started).count(started) > before, "the next task", TIMEOUT)
 
     def send(self, *values):
         """One batch, and so one file. A tuple is a whole record."""
@@ -170,7 +178,7 @@ def schemas_evolve():
         return {"s": item, "l": [item], "m": {"k": item}, "p": [[1, item]]}
 
     def read(**fields):
-        item = dict.fromkeys(["n", "x", "d", "b", "new"]) | fields
+        item = dict.fromkeys(["n", "x", "d", "b", "new", "d__decimal3"]) | fields
         return {"s": item, "l": [item], "m": [("k", item)], "p": [{"key": 1, "value": item}]}
 
     old = nest(struct(n="int16", x="float", d=decimal(2), b="bytes"))
@@ -185,13 +193,13 @@ def schemas_evolve():
         table.send_typed(new, sent({"n": 2**62, "x": 0.1, "d": unscaled(1250), "new": {"a": "b"}}), sent({"n": 3, "d": unscaled(1251)}))
         table.send_typed(old, sent({"n": 4}))
         cells = table.cells()
-        equal(json.loads(cells[3].pop("_json"))["s"]["d"], 1.251, "the misfit")
         del cells[1]  # pyiceberg shows a null list of structs as an empty one, so Arrow reads that row
         (task,) = table.load().scan(row_filter="_kafka_offset = 1").plan_files()
         nulls = lake.module("pyarrow.parquet").read_table(task.file.file_path, columns=list("slmp"))
         equal(nulls.to_pylist(), [dict.fromkeys("slmp")], "nulls")
         equal(cells, [read(n=1, x=0.10000000149011612, d=Decimal("-0.05"), b=b"\xff\\x00"),
-                      read(n=2**62, x=0.1, d=Decimal("1.25"), new={"a": "b"}), read(n=3), read(n=4)], "the rows")  # fmt: skip
+                      read(n=2**62, x=0.1, d=Decimal("1.25"), d__decimal3=Decimal("1.25"), new={"a": "b"}),
+                      read(n=3, d__decimal3=Decimal("1.251")), read(n=4)], "the rows")  # fmt: skip
         equal([len(lake.rows(table.load(), row_filter=text)) for text in ("s.n = 1", "s.n > 4", "s.n is null")], [1, 1, 1], "filters")
         table.check_merge()
 
@@ -206,7 +214,7 @@ def times():
     shown = [["0001-01-01", "00:00:00", "1969-12-31 23:59:59.999999", "0001-01-01 00:00:00+00:00"],
              ["9999-12-31", "23:59:59.999999", "9999-12-31 23:59:59.999999", "2026-01-01 10:00:00.120000+00:00"], ["None"] * 4]  # fmt: skip
     with ConnectNode() as node:
-        table = Table(node, SCHEMAS)
+        table = Table(node, SCHEMAS | {"iceberg.time-of-day": "time"})
         for value in (first, last, beyond):
             table.send_typed(struct(**kinds, s=struct(**kinds)), {**value, "s": value})
         cells = table.cells()
@@ -279,7 +287,7 @@ def null_stays_null_and_microseconds_stay():
 
         for name, converter, schema, lines, cells in (
             ("avro", "AvroConverter", json.dumps(avro), [json.dumps(exact)], [{"at": MOMENT}]),
-            ("protobuf", "ProtobufConverter", protobuf, [json.dumps(exact), finer], [{"at": MOMENT}, {"_json": finer}]),
+            ("protobuf", "ProtobufConverter", protobuf, [json.dumps(exact), finer], [{"at": MOMENT}, {"at": MOMENT, "_json": finer}]),
             ("json", "JsonSchemaConverter", json.dumps(json_schema), ['{"n":null}'], [{}]),
         ):
             table = Table(node, {"value.converter": converter, "value.converter.schemas.enable": None, **cast}, name)
@@ -287,6 +295,85 @@ def null_stays_null_and_microseconds_stay():
             node.produce(name, lines, "--value-schema", "latest")
             table.wait(len(lines))
             equal(table.cells(), cells, name)
+
+
+@case(seconds=300, needs=())
+def zoned_timestamps():
+    zoned = logical("string", "io.debezium.time.ZonedTimestamp")
+    texts = ["2026-01-01T10:00:00.123456Z", "2026-01-01T11:30:00.123456+01:30", "2026-01-01T10:00:00.123456001Z", "infinity"]
+    with ConnectNode() as node:
+        table = Table(node, SCHEMAS)
+        table.send_typed(struct(old="string"), {"old": texts[0]})  # the column that earlier releases made
+        table.send_typed(struct(old=zoned, new=zoned, s=struct(at=zoned)), *({"old": text, "new": text, "s": {"at": text}} for text in texts))
+
+        equal([table.types()[name] for name in ("old", "new")], ["string", "timestamptz"], "the columns")
+        equal([(row["old"], row.get("new"), row["s"]["at"], "_json" in row) for row in table.cells()[1:]],
+              [(texts[0], MOMENT, MOMENT, False), (texts[1], MOMENT, MOMENT, False), (texts[2], MOMENT, MOMENT, True),
+               ("infinity", None, None, True)], "the rows")  # fmt: skip
+        table.check_merge("new")
+        equal(len(lake.rows_by_daft(table.folder, "t")), table.sent, "the rows that Daft reads in a merged file")
+
+
+def send_protobuf(table, body, *values):
+    imports = "".join(f'import "google/protobuf/{name}.proto"; ' for name in ("timestamp", "struct", "wrappers"))
+    schema = {"schemaType": "PROTOBUF", "schema": f'syntax = "proto3"; {imports} {body}'}
+    table.node.expect(200, "POST", f"/subjects/{table.name}-value/versions", schema)
+    table.node.produce(table.name, map(json.dumps, values), "--value-schema", "latest")
+    table.wait(len(values))
+
+
+@case(seconds=300, needs=())
+def only_a_free_field_is_json():
+    body = """message E { double price = 1; google.protobuf.Timestamp created = 2; google.protobuf.Struct extra = 3; Part part = 4;
+                          google.protobuf.Int64Value n = 5; }
+              message Part { float weight = 1; repeated google.protobuf.Value notes = 2; }"""
+    values = [{"price": 5, "created": "2026-01-01T10:00:00.123456Z", "extra": {"a": [1]}, "part": {"weight": 2, "notes": ["a"]}},
+              {"price": 5.5, "n": 7}]  # fmt: skip
+    with ConnectNode() as node:
+        table = Table(node, PROTOBUF)
+        send_protobuf(table, body, values[0])
+        send_protobuf(table, body, values[1])
+        equal(table.cells(), [{"price": 5, "created": MOMENT, "extra": '{"a":[1]}', "part": {"weight": 2, "notes": ['"a"']}},
+                              {"price": 5.5, "n": {"value": 7}}], "the rows")  # fmt: skip
+
+        # Earlier releases read such records as plain JSON. The columns that they made are still filled.
+        earlier = Table(node, name="earlier")
+        earlier.send(values[0] | {"n": 1})
+        earlier.change(PROTOBUF)
+        send_protobuf(earlier, body, values[0] | {"n": 1}, values[1])
+        first, second, third = earlier.cells()
+        equal(second, first | {"price__double": 5, "n__struct": {"value": 1}, "part": '{"weight":2.0,"notes":["a"]}'}, "the same record again")
+        equal(third, {"price__double": 5.5, "n": 7, "n__struct": {"value": 7}}, "a fraction")
+
+        masks = {"transforms": "mask", "transforms.mask.type": "MaskField$Value", "transforms.mask.fields": "extra"}
+        masked = Table(node, PROTOBUF | masks, "masked")
+        send_protobuf(masked, body, {"extra": {"a": 1}})
+        equal(masked.cells(), [{"price": 0, "extra": '""'}], "a masked free field")
+
+
+@case(seconds=300, needs=())
+def a_field_keeps_its_column():
+    with ConnectNode() as node:
+        table = Table(node, PROTOBUF)
+        send_protobuf(table, "message E { string a = 1; string b = 2; oneof pay { string card = 3; } }", {"a": "1", "b": "2", "card": "3"})
+        table.change({"iceberg.control.commit.interval-ms": 201})  # only the table remembers the numbers
+        send_protobuf(table, "message E { oneof new { string b = 1; } string c = 2; oneof pay { string visa = 3; } string a = 4; }",
+                      {"b": "1", "c": "2", "visa": "3", "a": "4"})  # fmt: skip
+        row = {"a": "1", "b": "2", "pay_0": {"card": "3"}}
+        equal(table.cells(), [row, row | {"a__2": "4"}], "the rows")
+        node.broker.wait_for_log("the field visa is in the column card")
+
+        # Numbers mean nothing to another message, or after a transformation has renamed the field.
+        node.expect(200, "PUT", "/config", {"compatibility": "NONE"})
+        send_protobuf(table, "message Other { string x = 1; }", {"x": "5"})
+        table.change({"transforms": "name", "transforms.name.type": "ReplaceField$Value", "transforms.name.renames": "x:y"})
+        send_protobuf(table, "message Other { string x = 1; }", {"x": "6"})
+        equal(table.cells()[2:], [{"x": "5"}, {"y": "6"}], "the later rows")
+
+        by_name = Table(node, PROTOBUF | {"value.converter.match.fields.by.number": "false"}, "named")
+        send_protobuf(by_name, "message E { string a = 1; string b = 2; }", {"a": "1", "b": "2"})
+        send_protobuf(by_name, "message E { string b = 1; }", {"b": "3"})
+        equal(by_name.cells(), [{"a": "1", "b": "2"}, {"b": "3"}], "without numbers")
 
 
 @case(seconds=300, needs=())

@@ -70,14 +70,21 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         .unwraps_whole = data[1] & 32,
         .has_integer_enums = data[1] & 64,
         .flattens_unions = data[1] & 128,
+        .matches_by_number = true,
     };
     struct connect_error error;
     struct arena arena;
     arena_init(&arena, MEMORY);
-    const struct mapping mapping = {options, connect_schemas_create(), &arena, &error};
+    struct connect_schemas *pool = connect_schemas_create();
 
-    convert(&mapping, format, schema, &(struct schema_data){NULL, end + 1, size - (size_t)(end + 1 - data)});
-    connect_schemas_destroy(mapping.pool);
+    for (int has_columns = 0; has_columns < 2; has_columns++) {
+        const struct connect_pipeline pipeline = {.has_columns = has_columns};
+        const struct mapping mapping = {options, pool,   &pipeline,
+                                        &arena,  &error, &(struct mapping_walk){.steps = 0}};
+        convert(&mapping, format, schema,
+                &(struct schema_data){NULL, end + 1, size - (size_t)(end + 1 - data)});
+    }
+    connect_schemas_destroy(pool);
     arena_free(&arena);
     schema_release(schema);
     return 0;

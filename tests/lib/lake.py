@@ -13,6 +13,7 @@ import importlib
 import json
 import os
 import re
+import subprocess
 import sys
 
 from lib import conda
@@ -21,6 +22,13 @@ from lib.connect import JSON, TIMEOUT
 
 VERSION = "0.12.0"
 REQUIREMENTS = (f"pyiceberg[pyarrow,sql-sqlite,pyiceberg-core]=={VERSION}", "pyarrow==27.0.0")
+DAFT = "daft==0.7.26"
+NO_TELEMETRY = {"DAFT_ANALYTICS_ENABLED": "0", "DO_NOT_TRACK": "1", "SCARF_NO_ANALYTICS": "true", "AWS_EC2_METADATA_DISABLED": "true"}
+DAFT_READER = """
+import daft, json, sys
+from pyiceberg.table import StaticTable
+print(json.dumps(daft.read_iceberg(StaticTable.from_metadata(sys.argv[1])).to_pylist(), default=str))
+"""
 
 
 @functools.cache
@@ -99,6 +107,18 @@ def rows(table, **scan):
     """The rows of a loaded table as dictionaries, by partition and offset. scan: row_filter, snapshot_id and so on."""
     found = table.scan(**scan).to_arrow().to_pylist()
     return sorted(found, key=lambda row: (row.get("_kafka_partition") or 0, row.get("_kafka_offset") or 0))
+
+
+def rows_by_daft(directory, table, namespace="kafka"):
+    """As JSON, in any order. Daft has a Parquet reader of its own. Raises RuntimeError if it fails."""
+    folder = os.path.join(conda.CACHE, DAFT.replace("==", "-"))
+    conda.install_once(folder, [sys.executable, "-m", "venv", folder], [f"{folder}/bin/pip", "install", "-q", DAFT, f"pyiceberg=={VERSION}"])
+
+    command = [f"{folder}/bin/python", "-I", "-c", DAFT_READER, f"file://{versions(directory, table, namespace)[-1]}"]
+    got = subprocess.run(command, env={**os.environ, **NO_TELEMETRY}, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    if got.returncode:
+        raise RuntimeError(got.stderr)
+    return json.loads(got.stdout.splitlines()[-1])
 
 
 def position(current):

@@ -1,9 +1,9 @@
-"""Each sink that the node lists gets the same topic. What it does not deliver must be among its dead letters."""
+"""Each sink that the node lists gets the same topic. What it does not deliver must be among its dead letters.
 
-import base64
+The story's other parts, which are about the columns of tables, are in by_tables.py."""
+
 import dataclasses
 import gzip
-import json
 import os
 import re
 import subprocess
@@ -14,11 +14,10 @@ from lib import lake
 from lib.connect import STRING
 from lib.http_mock import HttpMock, response
 from lib.s3 import S3Mock
-from sweeps.copies.dump import read_commits
-from sweeps.copies.sites import TIMEOUT, Stuck, happens
-from sweeps.values import drawing
-from sweeps.values.judge import AS_CONVERTER, DAY, Either, Plain, Time, Typed, difference, in_milliseconds, judge, parse
-from sweeps.values.world import Failed
+from sweeps.copies.sites import TIMEOUT, happens
+from sweeps.values import by_tables, drawing
+from sweeps.values.judge import AS_CONVERTER, DAY, Either, Plain, Time, in_milliseconds, judge, parse
+from sweeps.values.tables import JsonText, read_lake, value_cells, wait_for_commits
 
 CONVERTERS = {
     "json": {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"},
@@ -37,23 +36,12 @@ class Target(typing.NamedTuple):
     manual: str = ""
 
 
-@dataclasses.dataclass
-class JsonText(Typed):
-    value: object
-
-    def is_shown_by(self, shown):
-        try:
-            return isinstance(shown, str) and not difference(self.value, parse(shown))
-        except ValueError:
-            return False
-
-
 def lines_of(data):
     return [parse(line) for line in data.splitlines()]
 
 
 def has_schemas(world, history):
-    """A converter reads a recursive type as plain JSON."""
+    """For a sink without columns, a converter reads a recursive type as plain JSON."""
     return history.schemas and world.dice.made.get("recursive") != "yes"
 
 
@@ -105,7 +93,17 @@ def fill_in(cells, whole):
         if all(isinstance(cell, dict) and isinstance(pair, list) for cell, pair in zip(cells, whole)):
             whole = [{"key": key, "value": value} for key, value in whole]
         return list(map(fill_in, cells, whole))
-    return whole if cells is None else cells
+    has_nanoseconds = isinstance(whole, str) and re.search(r":\d\d\.\d{9}Z?$", whole)
+    return whole if cells is None or has_nanoseconds else cells
+
+
+def join_siblings(cells):
+    """A field's values of another type are in a column such as price__double."""
+    if isinstance(cells, list):
+        return list(map(join_siblings, cells))
+    if not isinstance(cells, dict):
+        return cells
+    return {name.partition("__")[0]: join_siblings(cells[name]) for name in sorted(cells) if "__" not in name or cells[name] is not None}
 
 
 def to_lake(world, name, history):
@@ -116,22 +114,9 @@ def to_lake(world, name, history):
         config["iceberg.tables.upsert-mode-enabled"] = world.dice.pick("upserts", ["false", "true"])
         config["file.max.bytes"] = world.dice.pick("batch", [1 << 20, 1000])  # small files get merged
 
-    def as_text(value):
-        return base64.b64encode(value).decode() if isinstance(value, bytes) else str(value)
-
-    def fields_of(row):
-        cells = parse(json.dumps({column: cell for column, cell in row.items() if not column.startswith(("_kafka_", "_json"))}, default=as_text))
-        return fill_in(cells, parse(row["_json"] or "null"))
-
     def read():
-        """Arrow reads the table's files, because pyiceberg shows a null list or map of structs as an empty one. No key comes twice."""
-        table, rows = lake.load_from(folder, "source"), []
-        for task in table.scan().plan_files():
-            assert not task.delete_files, "a row has been deleted"
-            file = lake.module("pyarrow.parquet").ParquetFile(task.file.file_path.removeprefix("file://")).read()
-            names = [table.schema().find_field(int(field.metadata[b"PARQUET:field_id"])).name for field in file.schema]
-            rows += file.rename_columns(names).to_pylist(maps_as_pydicts="strict")
-        return list(map(fields_of, rows))
+        rows = read_lake(lake.load_from(folder, "source"))
+        return [fill_in(join_siblings(value_cells(row)), parse(row["_json"] or "null")) for row in rows]
 
     return Target(config, read) if has_schemas(world, history) else Target(config, read, as_inferred)
 
@@ -234,17 +219,6 @@ def add_transformation(world, history):
     return {"transforms": "time"} | {f"transforms.time.{key}": value for key, value in keys.items()}
 
 
-def wait_for_commits(world, name, count):
-    def has_committed():
-        for task in world.api.status(name)["tasks"]:
-            if task["state"] == "FAILED":
-                raise Failed(name, task["trace"])
-        return sum(commit[0] for commit in read_commits(world.site, f"connect-{name}").values()) == count
-
-    if not happens(has_committed, 3 * TIMEOUT):
-        raise Stuck(f"{name} to commit {count} records: {world.api.status(name)}")
-
-
 def judge_sink(world, name, target, records):
     sent, arrived = [target.expect(record) for record in records], target.read()
     refused = {int(letter.key): [text for key, text in letter.headers if "message" in str(key)] for letter in world.read(f"{name}-dead")}
@@ -259,7 +233,7 @@ def judge_sink(world, name, target, records):
     world.judge(name, sent, arrived, warnings(), refused)
 
 
-def sinks(world):
+def all_sinks(world):
     world.start()
     history, targets = world.draw_history(), {}
     common = {"topics": "source", "key.converter": STRING, **CONVERTERS[history.format], **DEAD_LETTERS, **add_transformation(world, history)}
@@ -288,3 +262,8 @@ def sinks(world):
     for name, target in targets.items():
         wait_for_commits(world, name, len(history.records))
         judge_sink(world, name, target, history.records)
+
+
+def sinks(world):
+    parts = {"all-sinks": all_sinks, "listed-types": by_tables.listed_types, "database": by_tables.database}
+    parts[world.dice.pick("part", ["all-sinks", "all-sinks", "listed-types", "listed-types", "listed-types", "database"])](world)

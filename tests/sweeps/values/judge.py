@@ -3,13 +3,13 @@
 A value is None, a bool, a Decimal, a str, a list, a dict, or a Typed. A Typed knows the forms in which a reader may be shown it."""
 
 import base64
+import ctypes
 import dataclasses
 import datetime
 import decimal
 import json
 import math
 import re
-import struct
 from decimal import Decimal
 
 SECOND = 10**9  # ns
@@ -67,7 +67,7 @@ class Real(Typed):
         found = number_in(shown)
         if found is None or found.is_nan():
             return found is not None and math.isnan(self.number)
-        return struct.unpack(self.form, struct.pack(self.form, float(found)))[0] == self.number
+        return (ctypes.c_float(found).value if self.form == "<f" else float(found)) == self.number
 
 
 @dataclasses.dataclass
@@ -86,7 +86,7 @@ class Time(Typed):
     digits: int = 0
 
     def distance(self, shown):
-        if isinstance(shown, Decimal) and self.digits == 9:  # a reader without a type for ns may keep their number
+        if isinstance(shown, Decimal) and shown.is_finite() and self.digits == 9:  # a reader without a type for ns may keep their number
             return abs(int(shown) - self.nanos)
         if not shown or not isinstance(shown, str) or not (found := TIME.fullmatch(shown)):
             return math.inf

@@ -235,8 +235,8 @@ static void decode_as(struct decoder *d, const struct avro_type *writer, const s
 /* ---- whole values ---- */
 
 const uint8_t *avro_decode_plain(const struct avro_type *t, const uint8_t *at, const uint8_t *end,
-                                 struct strbuf *out) {
-    struct decoder d = {at, end, true, {*out, .escapes = ESCAPES_JACKSON}};
+                                 bool has_base64, struct strbuf *out) {
+    struct decoder d = {at, end, true, {*out, .escapes = ESCAPES_JACKSON}, has_base64};
     decode(&d, t);
     *out = d.json.out;
     return d.at;

@@ -41,7 +41,7 @@ static inline struct jvalue take_string(struct tree_reader *r) {
 static bool read_through_json(struct tree_reader *r, const struct avro_type *t, struct jvalue *out) {
     struct strbuf json;
     strbuf_init(&json, FIELDS_TEXT_MAX);
-    r->at = avro_decode_plain(t, r->at, r->end, &json);
+    r->at = avro_decode_plain(t, r->at, r->end, false, &json);
 
     const char *text = strbuf_ok(&json) ? arena_memdup(r->arena, json.s, json.len) : NULL;
     bool ok = text && !jvalue_parse(text, json.len, r->arena, out, NULL);

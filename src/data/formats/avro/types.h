@@ -144,9 +144,9 @@ int avro_encode(const struct schema *s, const struct schema_data *json, struct s
 int avro_check_first(const struct schema *s, const uint8_t *at, size_t *len, struct schema_problem *why);
 /* Where the next value begins, in data that avro_check has accepted. */
 const uint8_t *avro_skip(const struct avro_member *m, const uint8_t *at, const uint8_t *end);
-/* The same, and appends the value as JSON_PLAIN. The caller checks strbuf_ok. */
+/* The same, and appends the value as JSON_PLAIN; its bytes may be base64. The caller checks strbuf_ok. */
 const uint8_t *avro_decode_plain(const struct avro_type *t, const uint8_t *at, const uint8_t *end,
-                                 struct strbuf *out);
+                                 bool has_base64, struct strbuf *out);
 
 /* As schema_decode with JSON_PLAIN, but bytes are base64, and not a character for each byte. */
 int avro_decode_with_base64(const struct schema *s, const struct schema_data *data, struct strbuf *out,

@@ -39,6 +39,20 @@ static bool is_map_entry(const struct mapping *mapping, const struct avro_type *
            kstr_is(jvalue_kstr(jvalue_get(&properties, "connect.internal.type")), "MapEntry");
 }
 
+/* notes: of a field, or of the type that names a union's branch. */
+static void add_aliases(const struct mapping *mapping, const struct avro_notes *notes,
+                        struct connect_field *field) {
+    if (!notes || !notes->alias_count) return;
+
+    struct strbuf names = {.limit = CONNECT_TEXT_MAX};
+    for (uint32_t i = 0; i < notes->alias_count; i++) {
+        const char *dot = mapping->options.has_full_names ? NULL : strrchr(notes->aliases[i], '.');
+        strbuf_addf(&names, "%s%s", i ? " " : "", dot ? dot + 1 : notes->aliases[i]);
+    }
+    mapping_identify(mapping, field, CONNECT_FIELD_ALIASES, strbuf_ok(&names) ? names.s : NULL);
+    strbuf_free(&names);
+}
+
 /* Describes a record's fields, or a union's branches, in `draft`. */
 static bool describe_members(const struct mapping *mapping, const struct avro_type *type, int depth,
                              struct connect_schema *draft) {
@@ -53,11 +67,13 @@ static bool describe_members(const struct mapping *mapping, const struct avro_ty
             continue;
         }
 
-        struct connect_field field = {member->name, describe(mapping, member->type, depth + 1)};
+        struct connect_field field = {
+            member->name, mapping_or_free(mapping, describe(mapping, member->type, depth + 1), depth)};
         if (type->kind == AVRO_UNION) {
             if (!mapping->options.has_full_names) field.name = member->type->short_name;
             field.schema = connect_schema_optional(mapping->pool, field.schema, true);
         }
+        add_aliases(mapping, type->kind == AVRO_UNION ? member->type->notes : member->notes, &field);
         if (!field.schema) return false;
         fields[draft->fields_n++] = field;
     }
@@ -130,7 +146,7 @@ static bool add_metadata(const struct mapping *mapping, const struct avro_type *
 
 static const struct connect_schema *describe(const struct mapping *mapping, const struct avro_type *type,
                                              int depth) {
-    if (depth >= CONNECT_DEPTH_MAX) return NULL; /* as with any recursive type */
+    if (!mapping_enter(mapping, type, depth)) return NULL;
 
     if (type->kind == AVRO_UNION && only_branch(type))
         return connect_schema_optional(mapping->pool, describe(mapping, only_branch(type), depth),
@@ -145,7 +161,7 @@ static const struct connect_schema *describe(const struct mapping *mapping, cons
         is_described = describe_collection(mapping, type, depth, &draft);
     else
         is_described = describe_scalar(mapping, type, &properties, &draft);
-    if (type->kind == AVRO_UNION) draft.name = OWN_NAMESPACE "Union";
+    if (type->kind == AVRO_UNION) draft.name = CONNECT_AVRO_UNION;
 
     const struct connect_schema *schema;
     if (!is_described || !add_metadata(mapping, type, &properties, &draft)) return NULL;
@@ -264,8 +280,13 @@ static double take_real(struct avro_reader *reader, bool is_float) {
 
 static int read_datum(struct avro_reader *reader, const struct avro_type *type,
                       const struct connect_schema *schema, struct connect_value *out) {
-    *out = (struct connect_value){schema->type};
+    if (schema->logical == CONNECT_AS_JSON && type->kind != AVRO_STRING) {
+        struct strbuf json = {.limit = CONNECT_TEXT_MAX};
+        reader->at = avro_decode_plain(type, reader->at, reader->end, true, &json);
+        return mapping_keep_json(reader->mapping, &json, out);
+    }
 
+    *out = (struct connect_value){schema->type};
     switch (type->kind) {
     case AVRO_RECORD: return read_record(reader, type, schema, out);
     case AVRO_UNION: return read_union(reader, type, schema, out);

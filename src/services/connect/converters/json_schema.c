@@ -1,6 +1,6 @@
 /* Connect's data as JSON with a JSON Schema, and back. What JSON Schema has no place for goes into keywords
  * named connect.*, as in Confluent's JsonSchemaData. That drops the members of an object which its schema
- * does not list. Here such a record is read without a schema, so it keeps them. */
+ * does not list. Here such a record is read as plain JSON, so it keeps them. */
 #include "data/formats/json/model.h"
 #include "services/connect/converters/mapping.h"
 #include "services/connect/data/json.h"
@@ -152,6 +152,7 @@ static bool describe_fields(const struct mapping *mapping, const struct node *no
     uint32_t n = node->many[PROPERTIES].n;
     struct connect_field *fields = arena_calloc(mapping->arena, n, sizeof *fields);
     if (!fields || n > PROPERTIES_MAX) return false;
+    if (!n && mapping->pipeline->has_columns) return false; /* it stands for any object */
 
     for (uint32_t i = 0; i < n; i++) {
         const struct jmember *member = jvalue_member_at(properties, i);
@@ -164,6 +165,7 @@ static bool describe_fields(const struct mapping *mapping, const struct node *no
         struct connect_field *field = &fields[index];
         field->name = typed_json_text(&member->name, mapping->arena);
         field->schema = describe(mapping, entries_find(&node->many[PROPERTIES], &member->name), depth + 1);
+        field->schema = mapping_or_free(mapping, field->schema, depth);
         if (!is_from_connect && !is_required(node, &member->name))
             field->schema = connect_schema_optional(mapping->pool, field->schema, true);
         if (!field->name || !field->schema) return false;
@@ -193,9 +195,10 @@ static bool describe_parts(const struct mapping *mapping, const struct node *nod
 
 static const struct connect_schema *describe(const struct mapping *mapping, const struct node *node,
                                              int depth) {
-    if (!node || depth >= CONNECT_DEPTH_MAX) return NULL; /* as with any recursive type */
+    if (!node) return NULL;
 
     node = node_target(node);
+    if (!mapping_enter(mapping, node, depth)) return NULL;
     if (node->combines)
         return connect_schema_optional(mapping->pool, describe(mapping, only_alternative(node), depth + 1),
                                        true);
@@ -231,11 +234,16 @@ static int read_value(const struct mapping *mapping, const struct schema *schema
 
     const struct typed_json_reader reader = {mapping->arena, mapping->error, .has_entries = true,
                                              .refuses_unknown = true,
-                                             .keeps_json_exact = mapping->options.keeps_json_exact};
+                                             .keeps_json_exact = mapping->pipeline->keeps_json_exact};
     struct jvalue json;
-    if (jvalue_parse((const char *)data->bytes, data->len, mapping->arena, &json, NULL) ||
-        typed_json_read(&reader, out->schema, &json, &out->value))
+    if (jvalue_parse((const char *)data->bytes, data->len, mapping->arena, &json, NULL))
         return OE_UNSUPPORTED;
+    if (!typed_json_read(&reader, out->schema, &json, &out->value)) return 0;
+    if (!mapping->options.gives_loose_json || json.kind != J_OBJECT || out->schema->type != CONNECT_STRUCT)
+        return OE_UNSUPPORTED;
+
+    const char *text = (const char *)data->bytes, *brace = memchr(text, '{', data->len);
+    out->value = (struct connect_value){CONNECT_JSON, .text = {brace, (int32_t)(text + data->len - brace)}};
     return 0;
 }
 

@@ -3,24 +3,62 @@
 #include "base/charset.h"
 #include "base/java/jstring.h"
 
+/* A type is described at each of its uses, so a short schema could take very long. */
+enum { WALK_STEPS_MAX = 1000000 };
+
+/* ---- free fields and identities ---- */
+
+bool mapping_enter(const struct mapping *mapping, const void *type, int depth) {
+    struct mapping_walk *walk = mapping->walk;
+    if (depth >= CONNECT_DEPTH_MAX || ++walk->steps > WALK_STEPS_MAX) return false;
+
+    walk->path[depth] = type;
+    int first = 0;
+    while (walk->path[first] != type) first++;
+    if (first < depth) walk->cycle = first;
+    return first == depth;
+}
+
+const struct connect_schema *mapping_or_free(const struct mapping *mapping,
+                                             const struct connect_schema *described, int depth) {
+    struct mapping_walk *walk = mapping->walk;
+    if (described || !mapping->pipeline->has_columns || walk->steps > WALK_STEPS_MAX) return described;
+    if (walk->cycle && walk->cycle <= depth) return NULL;
+
+    walk->cycle = 0;
+    return connect_schema_keep(mapping->pool, &(struct connect_schema){CONNECT_STRING, true, CONNECT_FREE});
+}
+
+int mapping_keep_json(const struct mapping *mapping, struct strbuf *json, struct connect_value *out) {
+    out->type = strcmp(strbuf_str(json), "null") ? CONNECT_STRING : CONNECT_NULL;
+    return connect_keep_text(json, mapping->arena, &out->text, mapping->error);
+}
+
+void mapping_identify(const struct mapping *mapping, struct connect_field *field, const char *parameter,
+                      const char *value) {
+    if (!field->schema || !mapping->pipeline->has_columns) return;
+
+    struct connect_schema draft = *field->schema;
+    struct connect_parameter *all = arena_calloc(mapping->arena, (size_t)draft.parameters_n + 2, sizeof *all);
+    field->schema = NULL;
+    if (!all || !value) return;
+
+    all[0] = (struct connect_parameter){CONNECT_FIELD_NAME, field->name};
+    all[1] = (struct connect_parameter){parameter, value};
+    for (int i = 0; i < draft.parameters_n; i++) all[2 + i] = draft.parameters[i];
+    draft.parameters = all;
+    draft.parameters_n += 2;
+    field->schema = connect_schema_keep(mapping->pool, &draft);
+}
+
+/* ---- values and names ---- */
+
 int mapping_check_data(const struct mapping *mapping, const struct schema *schema,
                        const struct schema_data *data) {
     struct schema_problem why;
 
     if (!schema_check(schema, data, &why)) return 0;
     return connect_fail(mapping->error, OE_MALFORMED, "The data does not fit its schema: %s", why.text);
-}
-
-static int repair_utf8(const struct mapping *mapping, struct kstr *text) {
-    struct strbuf repaired;
-
-    strbuf_init(&repaired, CONNECT_TEXT_MAX);
-    jstring_add(&repaired, text->s, (size_t)text->len);
-    *text = (struct kstr){arena_memdup(mapping->arena, repaired.s, repaired.len), (int32_t)repaired.len};
-
-    int err = text->s && strbuf_ok(&repaired) ? 0 : connect_fail_size(mapping->error);
-    strbuf_free(&repaired);
-    return err;
 }
 
 int mapping_prepare_value(const struct mapping *mapping, struct connect_data *data) {
@@ -33,9 +71,11 @@ int mapping_prepare_value(const struct mapping *mapping, struct connect_data *da
     if (value->type != schema->type || (value->type == CONNECT_STRUCT && value->n != schema->fields_n))
         return connect_fail(mapping->error, OE_MALFORMED, "The value is %s, but its schema says %s.",
                             connect_type_name(value->type), connect_type_name(schema->type));
-    if (value->type == CONNECT_STRING && !charset_is_utf8(value->text.s, (size_t)value->text.len))
-        return repair_utf8(mapping, &value->text);
-    return 0;
+    if (value->type != CONNECT_STRING || charset_is_utf8(value->text.s, (size_t)value->text.len)) return 0;
+
+    struct strbuf repaired = {.limit = CONNECT_TEXT_MAX};
+    jstring_add(&repaired, value->text.s, (size_t)value->text.len);
+    return connect_keep_text(&repaired, mapping->arena, &value->text, mapping->error);
 }
 
 static bool is_digit(char c) { return c >= '0' && c <= '9'; }

@@ -5,8 +5,10 @@
 #include "base/number.h"
 #include "base/search.h"
 #include "base/time/calendar.h"
+#include "data/formats/fields.h"
 #include "data/formats/protobuf/items.h"
 #include "data/formats/protobuf/scalar.h"
+#include "data/formats/protobuf/steps.h"
 #include "services/connect/converters/mapping.h"
 #include "services/connect/data/decimal.h"
 
@@ -138,15 +140,15 @@ static const struct connect_schema *describe_single(const struct mapping *mappin
         return connect_schema_logical(mapping->pool, CONNECT_AS_TIMESTAMP, 0);
 
     const struct pb_field *wrapped = mapping->options.wraps_optional ? wrapped_field(message) : NULL;
-    return wrapped ? describe_scalar(mapping, wrapped, field) : describe_message(mapping, message, depth + 1);
+    if (wrapped) return describe_scalar(mapping, wrapped, field);
+    return mapping_or_free(mapping, describe_message(mapping, message, depth + 1), depth);
 }
 
 static const struct connect_schema *describe_field(const struct mapping *mapping,
                                                    const struct pb_field *field, int depth) {
     struct connect_schema draft = {CONNECT_MAP, true};
-    if (depth >= CONNECT_DEPTH_MAX) return NULL; /* as with any recursive type */
-
     if (is_map(field)) {
+        if (!mapping_enter(mapping, field, depth + 1)) return NULL;
         draft.keys = describe_field(mapping, field->message->fields.at[0], depth + 1);
         draft.items = draft.keys ? describe_field(mapping, field->message->fields.at[1], depth + 1) : NULL;
         return connect_schema_keep(mapping->pool, &draft);
@@ -158,15 +160,28 @@ static const struct connect_schema *describe_field(const struct mapping *mapping
     return connect_schema_keep(mapping->pool, &(struct connect_schema){CONNECT_ARRAY, true, .items = single});
 }
 
-/* Adds a field to `fields`, of which *n are used. */
-static bool add_field(const struct mapping *mapping, const struct pb_field *field, int depth,
-                      struct connect_field *fields, int *n) {
-    fields[*n] = (struct connect_field){field->name, describe_field(mapping, field, depth)};
-    return fields[(*n)++].schema != NULL;
+/* Connect's converters number fields by their order, so a dropped column renumbers the others. These are
+ * the names that they give to the messages for Debezium's structs, and for unnamed ones. */
+static bool has_lasting_numbers(const struct mapping *mapping, const struct pb_message *message) {
+    while (message->parent->parent) message = message->parent;
+    return mapping->options.matches_by_number && strcmp(message->name, "Envelope") != 0 &&
+           strcmp(message->name, "Value") != 0 &&
+           strncmp(message->name, "ConnectDefault", strlen("ConnectDefault")) != 0;
 }
 
-static bool add_oneof(const struct mapping *mapping, const struct pb_oneof *oneof, int depth,
-                      struct connect_field *fields, int *n) {
+/* Adds a field of the message to `fields`, of which *n are used. */
+static bool add_field(const struct mapping *mapping, const struct pb_message *message,
+                      const struct pb_field *field, int depth, struct connect_field *fields, int *n) {
+    struct connect_field *added = &fields[(*n)++];
+    *added = (struct connect_field){field->name, describe_field(mapping, field, depth)};
+    if (has_lasting_numbers(mapping, message))
+        mapping_identify(mapping, added, CONNECT_FIELD_NUMBER,
+                         arena_printf(mapping->arena, "%s#%d", message->full_name, field->number));
+    return added->schema != NULL;
+}
+
+static bool add_oneof(const struct mapping *mapping, const struct pb_message *message,
+                      const struct pb_oneof *oneof, int depth, struct connect_field *fields, int *n) {
     struct arena *arena = mapping->arena;
     struct connect_field *members = arena_calloc(arena, (size_t)oneof->fields.count, sizeof *members);
     struct connect_schema draft = {CONNECT_STRUCT, true,
@@ -176,7 +191,8 @@ static bool add_oneof(const struct mapping *mapping, const struct pb_oneof *oneo
 
     bool is_flat = mapping->options.flattens_unions;
     PB_EACH (const struct pb_field, field, oneof->fields)
-        if (!add_field(mapping, field, depth + 1, is_flat ? fields : members, is_flat ? n : &draft.fields_n))
+        if (!add_field(mapping, message, field, depth, is_flat ? fields : members,
+                       is_flat ? n : &draft.fields_n))
             return false;
     if (is_flat) return true;
 
@@ -184,6 +200,8 @@ static bool add_oneof(const struct mapping *mapping, const struct pb_oneof *oneo
     field->name = mapping->options.numbers_unions ? arena_printf(arena, "%s_%d", oneof->name, oneof->index)
                                                   : oneof->name;
     field->schema = connect_schema_keep(mapping->pool, &draft);
+    if (field->name && has_lasting_numbers(mapping, message))
+        mapping_identify(mapping, field, CONNECT_FIELD_ONEOF, "true");
     return field->name && field->schema;
 }
 
@@ -195,13 +213,17 @@ static const struct connect_schema *describe_message(const struct mapping *mappi
         CONNECT_STRUCT, .name = mapping->options.has_full_names ? message->full_name : message->name,
         .fields = fields};
 
+    /* These are Struct, Value and ListValue, which stand for any JSON. */
+    if (message->special == PB_VALUE || (message->special == PB_WRAPPER && !wrapped_field(message)))
+        return NULL;
+
     /* The values of extensions would be lost. */
-    if (!fields || message->extension_ranges.count) return NULL;
+    if (!fields || message->extension_ranges.count || !mapping_enter(mapping, message, depth)) return NULL;
 
     PB_EACH (const struct pb_oneof, oneof, message->oneofs)
-        if (!add_oneof(mapping, oneof, depth, fields, &draft.fields_n)) return NULL;
+        if (!add_oneof(mapping, message, oneof, depth, fields, &draft.fields_n)) return NULL;
     PB_EACH (const struct pb_field, field, message->fields)
-        if (!field->oneof && !add_field(mapping, field, depth, fields, &draft.fields_n)) return NULL;
+        if (!field->oneof && !add_field(mapping, message, field, depth, fields, &draft.fields_n)) return NULL;
 
     const struct connect_schema *schema;
     return connect_schema_finish(mapping->pool, &draft, &schema, mapping->error) ? NULL : schema;
@@ -307,6 +329,25 @@ static int read_decimal(const struct mapping *mapping, const struct connect_sche
     return err ? connect_fail(mapping->error, OE_MALFORMED,
                               "The decimal does not fit the scale of its field.")
                : 0;
+}
+
+static int read_free(const struct protobuf_reader *reader, const struct pb_message *message,
+                     struct pb_items parts, struct connect_value *out) {
+    /* To merge a message's parts is to join their bytes. */
+    struct strbuf bytes = {.limit = CONNECT_TEXT_MAX}, json = bytes;
+    for (size_t i = 0; i < parts.count; i++) strbuf_add(&bytes, parts.at[i].value.bytes, parts.at[i].value.n);
+
+    struct schema_problem why;
+    struct pb_datum whole = {(const uint8_t *)strbuf_str(&bytes), bytes.len};
+    int err =
+        pb_decode(reader->file, message, whole, JSON_PLAIN, &(struct field_set){.all = true}, &json, &why);
+    json.failed |= bytes.failed;
+    strbuf_free(&bytes);
+    if (!err) return mapping_keep_json(reader->mapping, &json, out);
+
+    strbuf_free(&json);
+    return connect_fail(reader->mapping->error, OE_MALFORMED, "The data does not fit its schema: %s",
+                        why.text);
 }
 
 static int read_message(const struct protobuf_reader *reader, const struct pb_message *message,
@@ -426,6 +467,7 @@ static int read_message(const struct protobuf_reader *reader, const struct pb_me
                         struct connect_value *out) {
     const struct mapping *mapping = reader->mapping;
 
+    if (schema->logical == CONNECT_AS_JSON) return read_free(reader, message, parts, out);
     if (connect_schema_is_time(schema)) return read_time(mapping, schema, parts, out);
     if (schema->logical && !strcmp(message->full_name, "confluent.type.Decimal"))
         return read_decimal(mapping, schema, parts, out);

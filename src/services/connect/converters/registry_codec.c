@@ -337,9 +337,10 @@ static int find_for_reading(struct registry_codec *codec, const char *topic, con
     begin_question(&question, codec);
     int err = name_subject(&question, topic, NULL);
     if (!err) err = look_up_id(&question, key->id, &found);
+    struct mapping describing = codec->mapping;
+    describing.walk = &(struct mapping_walk){0};
     if (!err)
-        found.described =
-            codec->options.format->read_schema(&codec->mapping, found.registered, &key->message);
+        found.described = codec->options.format->read_schema(&describing, found.registered, &key->message);
     end_question(&question);
 
     if (!err) *out = remember(codec, &found);
@@ -359,11 +360,10 @@ static int read_as_json(struct registry_codec *codec, const struct schema *schem
     if (err)
         return connect_fail(mapping->error, OE_MALFORMED, "The data does not fit its schema: %s", why.text);
 
-    struct kstr text = {arena_memdup(mapping->arena, json->s, json->len), (int32_t)json->len};
-    if (!text.s || !strbuf_ok(json)) return connect_fail_size(mapping->error);
-
+    struct kstr text;
     out->schema = NULL;
-    return connect_json_read(text, mapping->arena, &out->value, mapping->error);
+    return connect_keep_text(json, mapping->arena, &text, mapping->error)
+               ?: connect_json_read(text, mapping->arena, &out->value, mapping->error);
 }
 
 int registry_codec_read(void *instance, const char *topic, struct kbytes bytes, struct arena *arena,
@@ -400,7 +400,7 @@ int registry_codec_read(void *instance, const char *topic, struct kbytes bytes, 
 void *registry_codec_start(struct connect_task *task, const struct registry_options *options) {
     struct registry_codec *codec = xcalloc(1, sizeof *codec);
 
-    *codec = (struct registry_codec){task, *options, {options->mapping, task->schemas}};
+    *codec = (struct registry_codec){task, *options, {options->mapping, task->schemas, &task->pipeline}};
     hashmap_init(&codec->known, clock_entropy());
     strbuf_init(&codec->key, KEY_MAX);
     strbuf_init(&codec->bytes, CONNECT_TEXT_MAX);

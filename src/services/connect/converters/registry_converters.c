@@ -124,6 +124,8 @@ static const struct connect_key protobuf_keys[] = {
      "The fields of a oneof are read as fields of its message."},
     {"generate.index.for.unions", CONNECT_KEY_BOOLEAN, 0, "true",
      "The name of a oneof's struct ends with its index."},
+    {"match.fields.by.number", CONNECT_KEY_BOOLEAN, 0, "true",
+     "A renamed field keeps its Iceberg column. Turn it off if the producer numbers fields by their order."},
     {"generate.struct.for.nulls", CONNECT_KEY_BOOLEAN, CONNECT_UNSUPPORTED, "false",
      "A missing message is null."},
     {"optional.for.proto2", CONNECT_KEY_BOOLEAN, CONNECT_UNSUPPORTED, "true",
@@ -144,6 +146,7 @@ static int start_protobuf(struct connect_task *task, const struct connect_config
         .has_integer_enums = connect_config_bool(config, "int.for.enums"),
         .flattens_unions = connect_config_bool(config, "flatten.unions"),
         .numbers_unions = connect_config_bool(config, "generate.index.for.unions"),
+        .matches_by_number = connect_config_bool(config, "match.fields.by.number"),
     };
     *instance = registry_codec_start(task, &options);
     return 0;
@@ -183,7 +186,7 @@ static int start_json_schema(struct connect_task *task, const struct connect_con
         .has_numeric_decimals = connect_config_choice(config, "decimal.format") == 1,
         .allows_additional = connect_config_bool(config, "object.additional.properties"),
         .validates = connect_config_bool(config, "json.fail.invalid.schema"),
-        .keeps_json_exact = task->pipeline.keeps_json_exact,
+        .gives_loose_json = task->pipeline.keeps_json_exact && use.may_give_json,
     };
     *instance = registry_codec_start(task, &options);
     return 0;

@@ -37,6 +37,8 @@ int connect_json_read(struct kstr text, struct arena *arena, struct connect_valu
 /* The same of JSON that is parsed already. */
 int connect_json_read_tree(const struct jvalue *json, struct arena *arena, struct connect_value *out,
                            struct connect_error *error);
+/* Is it the text of a free field (schema.h), and still JSON? A transformation may have masked it. */
+bool connect_json_is_free(const struct connect_data *data);
 /* The nearest double to a number's text, which has no NUL after it. */
 double connect_json_read_real(struct kstr number);
 

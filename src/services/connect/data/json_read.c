@@ -105,3 +105,16 @@ int connect_json_read(struct kstr text, struct arena *arena, struct connect_valu
         return connect_fail(error, OE_MALFORMED, "It cannot be read as JSON: %s.", why);
     return read_value(&json, 0, arena, out, error);
 }
+
+bool connect_json_is_free(const struct connect_data *data) {
+    if (!data->schema || data->schema->logical != CONNECT_AS_JSON || data->value.type != CONNECT_STRING)
+        return false;
+
+    struct kstr text = data->value.text;
+    struct arena arena;
+    struct jvalue json;
+    arena_init(&arena, SIZE_MAX);
+    bool is_json = text.len > 0 && !jvalue_parse(text.s, (size_t)text.len, &arena, &json, NULL);
+    arena_free(&arena);
+    return is_json;
+}

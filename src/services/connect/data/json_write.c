@@ -144,6 +144,9 @@ static bool write_logical(const struct json_writer *writer, const struct connect
         is_written = !connect_decimal_print(value->text, schema->scale, out);
     } else if (schema->logical == CONNECT_AS_DEBEZIUM_DECIMAL) {
         is_written = write_debezium_decimal(value, out);
+    } else if (schema->logical == CONNECT_AS_JSON) {
+        is_written = connect_json_is_free(&(struct connect_data){schema, *value});
+        if (is_written) jvalue_print_source(value->text, 0, out);
     } else if (schema->logical == CONNECT_AS_AVRO_DECIMAL) {
         is_written = connect_avro_bytes_print(schema, value->text, out);
     } else {

@@ -214,6 +214,7 @@ static void recognize_logical_type(struct connect_schema *schema) {
         {CONNECT_AVRO "big-decimal", CONNECT_BYTES, CONNECT_AS_AVRO_DECIMAL},
         {CONNECT_AVRO "uuid", CONNECT_BYTES, CONNECT_AS_AVRO_UUID},
         {CONNECT_AVRO "duration", CONNECT_BYTES, CONNECT_AS_AVRO_DURATION},
+        {CONNECT_FREE, CONNECT_STRING, CONNECT_AS_JSON},
     };
 
     for (size_t i = 0; i < sizeof known / sizeof *known; i++) {
@@ -355,6 +356,12 @@ int connect_schema_find_field(const struct connect_schema *schema, struct kstr n
 const char *connect_schema_avro_type(const struct connect_schema *schema) {
     size_t len = strlen(CONNECT_AVRO);
     return schema && schema->logical && !strncmp(schema->name, CONNECT_AVRO, len) ? schema->name + len : NULL;
+}
+
+const char *connect_field_identity(const char *name, const struct connect_schema *schema,
+                                   const char *parameter) {
+    const char *given_to = connect_schema_parameter(schema, CONNECT_FIELD_NAME);
+    return given_to && !strcmp(given_to, name) ? connect_schema_parameter(schema, parameter) ?: "" : "";
 }
 
 const char *connect_type_name(enum connect_type type) {

@@ -36,6 +36,16 @@ enum connect_type {
 #define CONNECT_TIMESTAMP "org.apache.kafka.connect.data.Timestamp"
 /* Where Kafka has no name for one of Avro's logical types, Avro's own name follows this prefix. */
 #define CONNECT_AVRO "avro."
+#define CONNECT_AVRO_UNION "io.confluent.connect.avro.Union"
+/* A free field is one that Connect's schemas cannot describe, such as Protobuf's Struct. */
+#define CONNECT_FREE "ottla.Free"
+
+/* Parameters that identify a field across the versions of its schema: see connect_field_identity. Converters
+ * add them only for a sink with columns. */
+#define CONNECT_FIELD_NAME "__ottla.field.name"
+#define CONNECT_FIELD_NUMBER "__ottla.field.number" /* Protobuf's, with its message: shop.Order#3 */
+#define CONNECT_FIELD_ONEOF "__ottla.field.oneof"   /* the struct's fields belong to the message around it */
+#define CONNECT_FIELD_ALIASES "__ottla.field.aliases" /* Avro's, with blanks between them */
 
 /* What a value means, by its schema's name. The first four are Kafka's own. */
 enum connect_logical {
@@ -51,6 +61,7 @@ enum connect_logical {
     CONNECT_AS_AVRO_DECIMAL,       /* bytes that hold the unscaled number and the scale */
     CONNECT_AS_AVRO_UUID,          /* 16 bytes */
     CONNECT_AS_AVRO_DURATION,      /* 12 bytes: months, days and ms */
+    CONNECT_AS_JSON,               /* a string with the JSON text of a free field */
 };
 
 /* Limits the nesting of schemas and values; a converter refuses what is deeper. */
@@ -107,6 +118,10 @@ const char *connect_schema_parameter(const struct connect_schema *schema, const 
 int connect_schema_find_field(const struct connect_schema *schema, struct kstr name);        /* or -1 */
 /* Avro's name for its logical type, if that is one with the prefix CONNECT_AVRO; or NULL. */
 const char *connect_schema_avro_type(const struct connect_schema *schema);
+
+/* A parameter CONNECT_FIELD_*. "": the field lacks it, or a transformation has renamed the field. */
+const char *connect_field_identity(const char *name, const struct connect_schema *schema,
+                                   const char *parameter);
 
 /* As in Java's messages: "INT32". */
 const char *connect_type_name(enum connect_type type);

@@ -193,6 +193,12 @@ int typed_json_read(const struct typed_json_reader *reader, const struct connect
         return 0;
     }
     if (jvalue_is_absent(json)) return read_null(reader, schema, out);
+    if (schema->logical == CONNECT_AS_JSON) {
+        struct strbuf text = {.limit = CONNECT_TEXT_MAX};
+        jvalue_print(json, JPRINT_AS_WRITTEN, &text);
+        *out = (struct connect_value){CONNECT_STRING};
+        return connect_keep_text(&text, reader->arena, &out->text, reader->error);
+    }
 
     if (reader->keeps_json_exact && schema->type == CONNECT_FLOAT64 && json->kind == J_NUMBER &&
         double_would_round(reader, json)) {

@@ -14,6 +14,14 @@ struct connect_value *connect_value_open(enum connect_type type, size_t n, struc
     return items;
 }
 
+int connect_keep_text(struct strbuf *text, struct arena *arena, struct kstr *out,
+                      struct connect_error *error) {
+    *out =
+        (struct kstr){strbuf_ok(text) ? arena_memdup(arena, text->s, text->len) : NULL, (int32_t)text->len};
+    strbuf_free(text);
+    return out->s ? 0 : connect_fail_size(error);
+}
+
 int connect_fail_within(struct connect_error *error, int code, const char *field) {
     return connect_fail(error, code, "Field '%s': %s", field, error->message);
 }

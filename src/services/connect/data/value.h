@@ -3,6 +3,7 @@
 #define OTTLA_SERVICES_CONNECT_DATA_VALUE_H
 
 #include "base/arena.h"
+#include "base/strbuf.h"
 #include "services/connect/data/error.h"
 #include "services/connect/data/record.h"
 
@@ -27,6 +28,9 @@ static inline bool connect_schema_is_time(const struct connect_schema *schema) {
 /* Makes *out an array, a map or a struct of n nulls, and returns them. NULL: the arena is full. */
 struct connect_value *connect_value_open(enum connect_type type, size_t n, struct arena *arena,
                                          struct connect_value *out);
+/* Moves the buffer's text into the arena, and frees the buffer. OE_MALFORMED: either is full. */
+int connect_keep_text(struct strbuf *text, struct arena *arena, struct kstr *out,
+                      struct connect_error *error);
 /* Puts a field's name before the message, and returns `code`. */
 int connect_fail_within(struct connect_error *error, int code, const char *field);
 

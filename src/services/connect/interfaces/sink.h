@@ -79,11 +79,14 @@ struct connect_sink {
     /* Does a tombstone delete something in its target? Then the task fails if it may have missed one. May be
      * NULL. */
     bool (*applies_tombstones)(const struct connect_config *config);
+    /* Does it make a column of each field? Then a free field (data/schema.h) arrives as JSON text, and not
+     * its whole record without a schema. May be NULL. */
+    bool (*has_columns)(const struct connect_config *config);
     bool takes_json;     /* it understands CONNECT_JSON, which spares the parsing */
     bool takes_raw_keys; /* keys and headers are bytes, as they are stored: their converters are not used */
     bool keeps_nulls;    /* a null does not become its default, unless replace.null.with.default is set */
     /* JSON loses nothing to its schema: a number that FLOAT64 would round arrives as CONNECT_NUMBER, and a
-     * value with further members arrives without the schema. */
+     * value with further members arrives without the schema, or as CONNECT_JSON beside it. */
     bool keeps_json_exact;
     /* Unless schemas.enable is set, JsonConverter takes JSON both with and without a schema. */
     bool detects_json_schemas;

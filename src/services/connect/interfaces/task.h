@@ -26,7 +26,8 @@ struct connect_pipeline {
     bool keeps_schemas;  /* consumers get the names and parameters of the fields' schemas */
     bool empties_arrays; /* a null array arrives as an empty one */
 
-    bool keeps_nulls, keeps_json_exact, needs_deletes, detects_json_schemas; /* as in struct connect_sink */
+    /* As in struct connect_sink. */
+    bool keeps_nulls, keeps_json_exact, needs_deletes, detects_json_schemas, has_columns;
 };
 
 /* The runtime fills it in. It outlives the plug-ins' instances. */

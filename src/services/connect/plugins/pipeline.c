@@ -41,6 +41,7 @@ struct connect_pipeline connect_pipeline_of(const struct connect_connector *conn
         .keeps_json_exact = connector->sink && connector->sink->keeps_json_exact,
         .needs_deletes = sink && sink->needs_deletes && sink->needs_deletes(&connector->config),
         .detects_json_schemas = sink && sink->detects_json_schemas,
+        .has_columns = sink && sink->has_columns && sink->has_columns(&connector->config),
     };
 
     for (int i = 0; i < connector->stages_n; i++) {

@@ -159,9 +159,14 @@ static void bounds_enclose_their_value(void **state) {
     }
 }
 
-static void the_usual_placeholder_has_its_uuid(void **state) {
-    const struct postgres_placeholder *usual = &postgres_usual_placeholder;
-    assert_true(kstr_equal(usual->uuid, postgres_placeholder_uuid(usual->text, &arena)));
+static void the_usual_placeholder_has_debeziums_forms(void **state) {
+    const struct postgres_placeholder *usual =
+        postgres_placeholder_make(KSTR(POSTGRES_USUAL_PLACEHOLDER), &arena);
+    assert_true(kstr_is(usual->uuid, "b68a35a7-17ad-35b3-af2a-ae46edb4545a"));
+    assert_true(kstr_is(usual->base64, "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="));
+    assert_true(kstr_is(usual->hex, "5f5f646562657a69756d5f756e617661696c61626c655f76616c7565"));
+    assert_true(
+        kstr_is(usual->hstore, quoted("{'__debezium_unavailable_value':'__debezium_unavailable_value'}")));
 }
 
 int main(void) {
@@ -171,7 +176,7 @@ int main(void) {
         cmocka_unit_test(a_timestamp_may_be_missing_but_not_beyond_9999),
         cmocka_unit_test(some_tables_are_refused),
         cmocka_unit_test(bounds_enclose_their_value),
-        cmocka_unit_test(the_usual_placeholder_has_its_uuid),
+        cmocka_unit_test(the_usual_placeholder_has_debeziums_forms),
     };
     arena_init(&arena, SIZE_MAX);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

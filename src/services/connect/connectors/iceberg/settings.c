@@ -7,6 +7,7 @@
 #include "base/number.h"
 #include "services/connect/connectors/iceberg/catalog/rest.h"
 #include "services/connect/connectors/parquet/process.h"
+#include "services/connect/connectors/postgres/placeholder.h"
 
 enum { NAMESPACE_MAX = 128, MAINTENANCE_MS = 600000 };
 
@@ -27,6 +28,10 @@ const struct connect_key iceberg_sink_keys[] = {
      "A new table is partitioned by the day or hour of _kafka_timestamp, in UTC.", "none,day,hour"},
     {"iceberg.tables.upsert-mode-enabled", CONNECT_KEY_BOOLEAN, CONNECT_IMPORTANT, "false",
      "A table has one row for each key, and a tombstone deletes it. Such a table is not partitioned."},
+    {"unavailable.value.placeholder", CONNECT_KEY_STRING, 0, POSTGRES_USUAL_PLACEHOLDER,
+     "What Debezium sends for an unchanged large value. ottla's own source tells the sink by itself."},
+    {"iceberg.time-of-day", CONNECT_KEY_STRING, 0, "string",
+     "The type of a new column for a time of day. Spark cannot open a table with a time.", "string,time"},
     {ICEBERG_PROPERTIES_PREFIX, CONNECT_KEY_STRING, CONNECT_PREFIX | CONNECT_VERBATIM, NULL,
      "The properties of new tables, such as history.expire.max-snapshot-age-ms."},
     {"iceberg.maintenance.interval-ms", CONNECT_KEY_LONG, 0, NULL,
@@ -65,6 +70,7 @@ void iceberg_settings_read(struct iceberg_settings *settings, const struct conne
         .catalog_uri = uri && *uri ? uri : NULL,
         .period = (enum object_period)connect_config_choice(config, "path.period"),
         .upserts = connect_config_bool(config, "iceberg.tables.upsert-mode-enabled"),
+        .has_time_columns = connect_config_choice(config, "iceberg.time-of-day") == 1,
         .commit_ms = connect_config_number(config, "iceberg.control.commit.interval-ms"),
         .maintenance_ms = connect_config_number(config, "iceberg.maintenance.interval-ms"),
         .on_new_topic = (enum iceberg_new_topic)connect_config_choice(config, "iceberg.on-new-topic")};
@@ -126,6 +132,11 @@ void iceberg_settings_review(const struct connect_config *config, struct connect
     if (settings.upserts && connect_config_has(config, "path.period") &&
         connect_config_choice(config, "path.period") != PERIOD_NONE)
         connect_warning_add(problems, "path.period", "Ignored: a table with upserts is not partitioned.");
+
+    const char *placeholder = connect_config_text(config, "unavailable.value.placeholder");
+    if (!*placeholder || connect_name_after(placeholder, "hex:"))
+        connect_problem_add(problems, "unavailable.value.placeholder",
+                            "Give a text that does not begin with hex:.");
 
     for (int i = 0; i < config->settings_n; i++) {
         const struct connect_setting *setting = &config->settings[i];

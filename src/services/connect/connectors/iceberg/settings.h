@@ -16,6 +16,8 @@ struct iceberg_settings {
     const char *catalog_uri;   /* NULL: the built-in catalog */
     enum object_period period; /* for new tables */
     bool upserts;
+    bool has_time_columns; /* a new column for a time of day is a time, and not a string */
+    const struct postgres_placeholder *placeholder; /* set by the sink, which owns it */
     int64_t commit_ms;
     int64_t maintenance_ms; /* 0: none */
     enum iceberg_new_topic { NEW_TOPIC_FAIL, NEW_TOPIC_RESTART, NEW_TOPIC_CONTINUE } on_new_topic;

@@ -9,6 +9,7 @@
 #include "services/connect/connectors/iceberg/catalog/rest.h"
 #include "services/connect/connectors/iceberg/table/workspace.h"
 #include "services/connect/connectors/iceberg/writer/writer.h"
+#include "services/connect/connectors/postgres/placeholder.h"
 
 enum { MAINTENANCE_MS_LEAST = 500, MAINTENANCE_MS_MOST = 20000, SHOW_RETRY_MS = 2000 };
 
@@ -19,6 +20,7 @@ struct writers {
 struct iceberg_sink {
     struct sink_task *task;
     struct iceberg_settings settings;
+    struct arena arena; /* for the settings */
     struct iceberg_workspace workspace;
     struct iceberg_table shared; /* what its tables have in common */
 
@@ -256,6 +258,7 @@ static void stop_sink(void *instance) {
     iceberg_workspace_free(&sink->workspace);
     if (sink->shared.catalog) sink->shared.catalog->close(sink->shared.catalog);
     iceberg_store_close(sink->shared.store);
+    arena_free(&sink->arena);
     free(sink);
 }
 
@@ -270,6 +273,11 @@ static int start_sink(struct sink_task *task, const struct connect_config *confi
     sink->maintained_ms = clock_mono_ms();
     iceberg_settings_read(&sink->settings, config);
     iceberg_workspace_init(&sink->workspace, &task->task);
+
+    arena_init(&sink->arena, SIZE_MAX);
+    struct kstr placeholder = kstr_of(connect_config_text(config, "unavailable.value.placeholder"));
+    sink->settings.placeholder = postgres_placeholder_make(placeholder, &sink->arena);
+    if (!sink->settings.placeholder) abort();
 
     err = iceberg_store_open(&task->task, &sink->settings, &sink->shared.store, error);
     if (!err && sink->settings.catalog_uri)
@@ -286,6 +294,8 @@ static bool has_upserts(const struct connect_config *config) {
     return connect_config_bool(config, "iceberg.tables.upsert-mode-enabled");
 }
 
+static bool has_columns(const struct connect_config *config) { return true; }
+
 const struct connect_sink connect_iceberg_sink = {
     .plugin = {CONNECT_SINK, ICEBERG_SINK_CLASS,
                "Makes each topic an Apache Iceberg table, in a folder or in S3", iceberg_sink_keys,
@@ -294,6 +304,7 @@ const struct connect_sink connect_iceberg_sink = {
     .is_pinned = object_sink_is_pinned,
     .needs_deletes = has_upserts,
     .applies_tombstones = has_upserts,
+    .has_columns = has_columns,
     .takes_json = true,
     .detects_json_schemas = true,
     .takes_raw_keys = true,

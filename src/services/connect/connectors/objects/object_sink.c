@@ -196,6 +196,7 @@ const struct connect_sink connect_object_sink = {
                object_sink_keys, object_sink_validate},
     .task_class = "ottla.connect.ObjectSinkTask",
     .is_pinned = object_sink_is_pinned,
+    .has_columns = object_sink_writes_parquet,
     .takes_json = true,
     .commits_itself = true,
     .start = start_sink,

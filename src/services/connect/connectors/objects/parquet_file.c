@@ -6,6 +6,7 @@
 #include "base/io/fs/private_dir.h"
 #include "base/io/objects/store.h"
 #include "services/connect/connectors/objects/parquet_infer.h"
+#include "services/connect/connectors/parquet/footer.h"
 
 enum { QUERY_MAX = 16 << 20, PATH_TEXT = PRIVATE_DIR_PATH + 16 };
 
@@ -87,6 +88,7 @@ int parquet_file_make(struct range_object *object, const struct parquet_options 
     parquet_process_stop(process);
     arena_free(&arena);
 
+    if (!err) err = parquet_footer_complete(paths.result, error);
     if (!err) err = read_result(paths.result, &object->content, error);
     private_dir_release(&dir);
     return err;

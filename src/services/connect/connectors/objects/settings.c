@@ -63,6 +63,10 @@ static const char *given_text(const struct connect_config *config, const char *n
 
 bool object_sink_is_pinned(const struct connect_config *config) { return given_text(config, "directory"); }
 
+bool object_sink_writes_parquet(const struct connect_config *config) {
+    return connect_config_choice(config, "format.output.type") == TYPE_PARQUET;
+}
+
 static enum object_type read_type(const struct connect_config *config) {
     int type = connect_config_choice(config, "format.output.type");
     bool is_plain = connect_config_choice(config, "file.compression.type") == COMPRESSED_NOT;

@@ -78,5 +78,6 @@ struct s3_settings object_sink_read_s3(const struct connect_config *config);
 void object_sink_read_store(struct object_sink_settings *settings, const struct connect_config *config);
 void object_sink_settings_read(struct object_sink_settings *settings, const struct connect_config *config);
 bool object_sink_is_pinned(const struct connect_config *config);
+bool object_sink_writes_parquet(const struct connect_config *config);
 
 #endif

@@ -1,1 +1,1 @@
-sources += files('flat_lines.c', 'process.c', 'values.c')
+sources += files('flat_lines.c', 'footer.c', 'process.c', 'values.c')

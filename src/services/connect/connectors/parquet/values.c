@@ -28,7 +28,7 @@ static bool fits_decimal(const struct connect_schema *schema) {
 enum parquet_kind parquet_kind_of(const struct connect_schema *schema) {
     if (!schema || schema->logical == CONNECT_AS_DEBEZIUM_DECIMAL) return PARQUET_TEXT;
     if (schema->logical == CONNECT_AS_DECIMAL) return fits_decimal(schema) ? PARQUET_DECIMAL : PARQUET_TEXT;
-    if (schema->logical && schema->type == CONNECT_BYTES) return PARQUET_TEXT;
+    if (schema->logical && !connect_type_is_integer(schema->type)) return PARQUET_TEXT;
     if (schema->logical && schema->scale <= MICROSECOND_DIGITS)
         return PARQUET_TIME; /* nanoseconds stay numbers */
 

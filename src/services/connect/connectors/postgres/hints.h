@@ -11,6 +11,11 @@
  * change the column's default right afterwards. */
 #define POSTGRES_INITIAL_VALUE "__ottla.initial.value"
 
+/* A record with another placeholder than the usual one (placeholder.h) has a header with this prefix and that
+ * placeholder. It is in the name, which no converter changes. It has nothing of a field, so it is also sent
+ * beside any transformation. */
+#define POSTGRES_PLACEHOLDER_HEADER "__ottla.placeholder."
+
 /* A header with this prefix and a field's name has a value that the field cannot express, such as NaN for a
  * decimal. It is either the mark and PostgreSQL's text, or the word for null. The mark keeps header
  * converters from reading the text as a number. Two checksums of the field follow, because a program

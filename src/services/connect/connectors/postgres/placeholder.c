@@ -2,17 +2,10 @@
 
 #include <openssl/evp.h>
 
-#define USUAL "__debezium_unavailable_value"
-#define FORM(literal)                                                                                        \
-    { literal, sizeof(literal) - 1 }
-
-const struct postgres_placeholder postgres_usual_placeholder = {
-    .text = FORM(USUAL),
-    .base64 = FORM("X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="),
-    .hex = FORM("5f5f646562657a69756d5f756e617661696c61626c655f76616c7565"),
-    .hstore = FORM("{\"" USUAL "\":\"" USUAL "\"}"),
-    .uuid = FORM("b68a35a7-17ad-35b3-af2a-ae46edb4545a"),
-};
+#include "base/base64.h"
+#include "base/json/json.h"
+#include "services/connect/connectors/postgres/hints.h"
+#include "services/connect/data/value.h"
 
 struct kstr postgres_placeholder_uuid(struct kstr placeholder, struct arena *arena) {
     uint8_t md5[EVP_MAX_MD_SIZE];
@@ -29,6 +22,37 @@ struct kstr postgres_placeholder_uuid(struct kstr placeholder, struct arena *are
         *at++ = "0123456789abcdef"[md5[i] & 15];
     }
     return kstr_of(arena_strndup(arena, text, sizeof text));
+}
+
+const struct postgres_placeholder *postgres_placeholder_make(struct kstr text, struct arena *arena) {
+    struct strbuf base64 = {.limit = CONNECT_TEXT_MAX}, hex = base64, hstore = base64;
+    base64_add(&base64, text.s, (size_t)text.len);
+    for (int32_t i = 0; i < text.len; i++) strbuf_addf(&hex, "%02x", (uint8_t)text.s[i]);
+    for (int i = 0; i < 2; i++) {
+        strbuf_adds(&hstore, i ? ":" : "{");
+        json_quote(&hstore, text.s, (size_t)text.len, ESCAPES_JACKSON);
+    }
+    strbuf_adds(&hstore, "}");
+
+    struct postgres_placeholder made = {text, .uuid = postgres_placeholder_uuid(text, arena)};
+    struct connect_error ignored;
+    connect_keep_text(&base64, arena, &made.base64, &ignored);
+    connect_keep_text(&hex, arena, &made.hex, &ignored);
+    connect_keep_text(&hstore, arena, &made.hstore, &ignored);
+    return made.base64.s && made.hex.s && made.hstore.s ? arena_memdup(arena, &made, sizeof made) : NULL;
+}
+
+const struct postgres_placeholder *postgres_placeholder_of(const struct connect_record *record,
+                                                           const struct postgres_placeholder *configured,
+                                                           struct arena *arena) {
+    const struct kstr prefix = KSTR(POSTGRES_PLACEHOLDER_HEADER);
+    for (int i = 0; i < record->headers_n; i++) {
+        struct kstr name = record->headers[i].name;
+        if (name.len > prefix.len && !memcmp(name.s, prefix.s, (size_t)prefix.len))
+            return postgres_placeholder_make((struct kstr){name.s + prefix.len, name.len - prefix.len},
+                                             arena);
+    }
+    return configured;
 }
 
 static bool is_placeholder_text(const struct postgres_placeholder *placeholder,

@@ -10,8 +10,15 @@ struct postgres_placeholder {
     struct kstr text, base64, hex, hstore, uuid;
 };
 
-/* With the default of unavailable.value.placeholder. */
-extern const struct postgres_placeholder postgres_usual_placeholder;
+/* The default of unavailable.value.placeholder. */
+#define POSTGRES_USUAL_PLACEHOLDER "__debezium_unavailable_value"
+
+/* The forms borrow the text, and are in the arena. NULL: that is full. */
+const struct postgres_placeholder *postgres_placeholder_make(struct kstr text, struct arena *arena);
+/* The one that the record's source has named (hints.h), made in the same way; or else `configured`. */
+const struct postgres_placeholder *postgres_placeholder_of(const struct connect_record *record,
+                                                           const struct postgres_placeholder *configured,
+                                                           struct arena *arena);
 
 bool postgres_is_placeholder(const struct postgres_placeholder *placeholder,
                              const struct connect_value *value);

@@ -90,7 +90,7 @@ struct iceberg_field *iceberg_field_create(struct kstr name, enum iceberg_type t
     const struct strbuf empty = {.limit = SIZE_MAX};
     struct iceberg_field *field = xmalloc(sizeof *field);
     *field = (struct iceberg_field){
-        id, type, .name = empty, .folded = empty, .stored = empty, .label = empty, .size = 1};
+        id, type, .name = empty, .folded = empty, .stored = empty, .doc = empty, .label = empty, .size = 1};
     hashmap_init(&field->by_name, type == ICEBERG_STRUCT ? clock_entropy() : 0);
 
     strbuf_add(&field->name, name.s, (size_t)name.len);
@@ -127,10 +127,12 @@ void iceberg_field_remove(struct iceberg_field *field) {
     }
 
     vec_free(&field->children);
+    vec_free(&field->links);
     hashmap_free(&field->by_name);
     strbuf_free(&field->name);
     strbuf_free(&field->folded);
     strbuf_free(&field->stored);
+    strbuf_free(&field->doc);
     strbuf_free(&field->label);
     free(field);
 }

@@ -5,6 +5,7 @@
 #include "base/hashmap.h"
 #include "base/vec.h"
 #include "services/connect/connectors/iceberg/format/schema.h"
+#include "services/connect/data/schema.h"
 
 enum iceberg_type {
     ICEBERG_BOOLEAN,
@@ -29,6 +30,16 @@ enum iceberg_type {
 
 extern const struct iceberg_type_names { const char *iceberg, *duckdb; } iceberg_type_names[ICEBERG_TYPES];
 
+/* Where a field of the records' struct goes. */
+struct iceberg_link {
+    const char *name;
+    const struct connect_schema *source; /* NULL: the column is a oneof's, with links into the same struct */
+    int field, member;                   /* its index, and that within its oneof or -1 */
+    struct iceberg_field *column;        /* NULL: it can have none, for the reason `why` */
+    const char *why;
+    bool is_secondary; /* the column has another type, and takes only what fits; its sibling takes all */
+};
+
 struct iceberg_field {
     int32_t id;
     enum iceberg_type type;
@@ -39,12 +50,17 @@ struct iceberg_field {
 
     struct strbuf name, folded; /* the second without case */
     struct strbuf stored;       /* its name in Parquet files */
+    struct strbuf doc;          /* with the tags of rows/matching.h */
     struct strbuf label; /* in a line: a comma, the stored name or a top-level column's id, and a colon */
 
     struct iceberg_field *parent;
     VEC(struct iceberg_field *) children;
     struct hashmap by_name;
     int size; /* 1, and the sizes of its children */
+
+    /* The last adoptions in which a field of the records has got this one, and in which it has got links. */
+    uint64_t taken, linked;
+    VEC(struct iceberg_link) links;
 
     /* Only for the item of a list or a map: how many the lines have, and its size at the first of them. */
     int64_t items_written;
@@ -69,11 +85,13 @@ enum iceberg_own_column {
 struct iceberg_schema {
     struct iceberg_field *root, *own[OWN_COLUMNS];
     int32_t last_id, parsed_last_id;
-    bool has_widened;
-    struct arena arena; /* for the fields' JSON */
+    bool has_altered; /* a field has a wider type or a new tag */
+    bool adds_time_columns;
+    struct arena arena;     /* for the fields' JSON, and the news */
+    VEC(const char *) news; /* clauses about columns, of which the user has not been warned yet */
 
-    const struct connect_schema *adopted; /* the last whose fields have been added */
-    uint64_t structs_written;
+    const struct connect_schema *adopted; /* the last whose fields have been added and linked */
+    uint64_t adoptions, structs_written;
 };
 
 static inline bool iceberg_type_is_nested(enum iceberg_type type) { return type >= ICEBERG_STRUCT; }

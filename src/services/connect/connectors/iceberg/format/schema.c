@@ -122,7 +122,8 @@ static int read_field(struct iceberg_schema *schema, struct iceberg_field *paren
     if (role->required && jvalue_is(jvalue_get(json, role->required), J_TRUE))
         return refuse_field(field, "is required, or has required items. Make it optional", error);
 
-    const char *doc = jvalue_text(jvalue_get(iceberg_field_named(field)->json, "doc")) ?: "";
+    if (role == &member_role) strbuf_adds(&field->doc, jvalue_text(jvalue_get(json, "doc")) ?: "");
+    const char *doc = strbuf_str(&iceberg_field_named(field)->doc);
     if (field->type == ICEBERG_STRING && role != &key_role && !strncmp(doc, JSON_DOC, strlen(JSON_DOC)))
         field->type = ICEBERG_JSON;
     return read_children(schema, field, type, error);
@@ -148,6 +149,7 @@ static struct iceberg_schema *create_empty(int32_t last_id) {
     struct iceberg_schema *schema = xcalloc(1, sizeof *schema);
     schema->root = iceberg_field_create(KSTR(""), ICEBERG_STRUCT, -1);
     schema->last_id = schema->parsed_last_id = last_id;
+    schema->adoptions = 1; /* no field has been taken in it */
     arena_init(&schema->arena, SIZE_MAX);
     return schema;
 }
@@ -183,12 +185,13 @@ int iceberg_schema_parse(const struct jvalue *json, int32_t last_id, struct iceb
 void iceberg_schema_free(struct iceberg_schema *schema) {
     if (!schema) return;
     iceberg_field_remove(schema->root);
+    vec_free(&schema->news);
     arena_free(&schema->arena);
     free(schema);
 }
 
 bool iceberg_schema_has_changed(const struct iceberg_schema *schema) {
-    return schema->has_widened || schema->last_id != schema->parsed_last_id;
+    return schema->has_altered || schema->last_id != schema->parsed_last_id;
 }
 
 int32_t iceberg_schema_last_id(const struct iceberg_schema *schema) { return schema->last_id; }
@@ -213,6 +216,13 @@ static bool holds_json(const struct iceberg_field *field) {
     return field->type == ICEBERG_JSON;
 }
 
+static void write_doc(const struct iceberg_field *field, struct json *json) {
+    const char *mark = !field->json && holds_json(field) ? JSON_DOC : "";
+    char *doc = xasprintf("%s%s%s", mark, *mark && field->doc.len ? " " : "", strbuf_str(&field->doc));
+    if (*doc) json_text(json, "doc", doc);
+    free(doc);
+}
+
 static void write_field(const struct iceberg_field *field, const struct role *role, struct json *json);
 
 static void write_nested_type(const struct iceberg_field *field, struct json *json) {
@@ -230,9 +240,9 @@ static void write_nested_type(const struct iceberg_field *field, struct json *js
         json_open(json, '{');
         json_text(json, "name", child->name.s);
         write_field(child, &member_role, json);
-        if (!child->json && holds_json(child)) json_text(json, "doc", JSON_DOC);
-        iceberg_write_other_members(child->json, (const char *[]){"name", "id", "required", "type", NULL},
-                                    json);
+        write_doc(child, json);
+        iceberg_write_other_members(child->json,
+                                    (const char *[]){"name", "id", "required", "type", "doc", NULL}, json);
         json_close(json, '}');
     }
     json_close(json, ']');

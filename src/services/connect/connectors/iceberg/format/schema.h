@@ -22,7 +22,7 @@ int iceberg_schema_parse(const struct jvalue *json, int32_t last_id, struct iceb
 /* NULL is allowed. */
 void iceberg_schema_free(struct iceberg_schema *schema);
 
-/* Has a column been added or widened since it was parsed? */
+/* Has a column been added or altered since it was parsed? */
 bool iceberg_schema_has_changed(const struct iceberg_schema *schema);
 int32_t iceberg_schema_last_id(const struct iceberg_schema *schema);
 /* The id of a top-level column; -1: there is none. */

@@ -2,10 +2,11 @@
 
 #include <float.h>
 #include <math.h>
+#include <stdio.h>
 
 #include "base/base64.h"
 #include "base/json/decimal.h"
-#include "base/time/calendar.h"
+#include "base/time/parse.h"
 #include "services/connect/connectors/iceberg/rows/evolution.h"
 #include "services/connect/connectors/parquet/values.h"
 #include "services/connect/data/avro_bytes.h"
@@ -13,7 +14,7 @@
 #include "services/connect/data/json.h"
 #include "services/connect/data/time_text.h"
 
-enum { UUID_TEXT = 36 };
+enum { UUID_TEXT = 36, TIME_TEXT_MAX = 48 };
 
 static enum connect_logical logical_of(const struct connect_data *data) {
     return data->schema ? data->schema->logical : CONNECT_AS_IT_IS;
@@ -108,24 +109,49 @@ static bool write_number(struct iceberg_field *field, const struct connect_data 
 
 /* ---- the others ---- */
 
-static bool write_time(const struct iceberg_field *field, const struct connect_data *data,
-                       struct strbuf *out) {
+/* Debezium's times in ISO 8601, all of which name their zone. */
+static bool parse_time(struct kstr text, struct connect_time *out) {
+    char copy[TIME_TEXT_MAX];
+    if (snprintf(copy, sizeof copy, "%.*s", text.len, text.s) != text.len || text.len >= TIME_TEXT_MAX ||
+        time_parse_date(copy, NULL, &out->ms))
+        return false;
+
+    const char *fraction = strchr(copy, '.') ?: ".";
+    size_t digits = strspn(++fraction, "0123456789");
+    out->extra_nanos = 0;
+    for (size_t i = 3; i < 9; i++)
+        out->extra_nanos = 10 * out->extra_nanos + (i < digits ? fraction[i] - '0' : 0);
+    return digits <= 9;
+}
+
+static enum iceberg_fit write_time(const struct iceberg_field *field, const struct connect_data *data,
+                                   struct strbuf *out) {
+    static const struct connect_schema printed[] = {
+        [ICEBERG_DATE] = {CONNECT_INT64, .logical = CONNECT_AS_DATE},
+        [ICEBERG_TIME] = {CONNECT_INT64, .logical = CONNECT_AS_TIME, .scale = 3},
+        [ICEBERG_TIMESTAMP] = {CONNECT_INT64, .logical = CONNECT_AS_DEBEZIUM_TIMESTAMP, .scale = 3},
+        [ICEBERG_TIMESTAMPTZ] = {CONNECT_INT64, .logical = CONNECT_AS_TIMESTAMP, .scale = 3}};
+
     struct connect_time time;
-    if (iceberg_time_type_of(data->schema) != field->type || !connect_time_of(data, &time)) return false;
+    if (iceberg_time_type_of(data->schema) != field->type) return ICEBERG_MISFIT;
+    if (data->value.type == CONNECT_STRING ? !parse_time(data->value.text, &time)
+                                           : !connect_time_of(data, &time))
+        return ICEBERG_MISFIT;
 
-    int64_t day = floor_div(time.ms, CALENDAR_DAY_MS);
-    if (time.extra_nanos % 1000 || day < PARQUET_FIRST_DAY || day > PARQUET_LAST_DAY) return false;
-    if (field->type == ICEBERG_TIME && day) return false;
+    int64_t day = floor_div(time.ms, CALENDAR_DAY_MS), micros = time.extra_nanos / 1000;
+    if (day < PARQUET_FIRST_DAY || day > PARQUET_LAST_DAY || (field->type == ICEBERG_TIME && day))
+        return ICEBERG_MISFIT;
 
-    if (iceberg_field_is_column(field) &&
-        (field->type == ICEBERG_TIMESTAMP || field->type == ICEBERG_TIMESTAMPTZ)) {
-        strbuf_add_int(out, time.ms * 1000 + time.extra_nanos / 1000);
-        return true;
+    if (iceberg_field_is_column(field) && field->type >= ICEBERG_TIMESTAMP) {
+        strbuf_add_int(out, time.ms * 1000 + micros);
+    } else {
+        const struct connect_value value = {CONNECT_INT64, (int32_t)micros * 1000,
+                                            .integer = field->type == ICEBERG_DATE ? day : time.ms};
+        strbuf_adds(out, "\"");
+        connect_time_print_exact(&(struct connect_data){&printed[field->type], value}, out);
+        strbuf_adds(out, "\"");
     }
-    strbuf_adds(out, "\"");
-    bool is_printed = connect_time_print_exact(data, out);
-    strbuf_adds(out, "\"");
-    return is_printed;
+    return time.extra_nanos % 1000 ? ICEBERG_CUT : ICEBERG_FITS;
 }
 
 static bool is_uuid(struct kstr text) {
@@ -142,8 +168,9 @@ static bool write_string(const struct iceberg_field *field, const struct connect
     struct kstr string;
     if (data->value.type == CONNECT_STRING)
         string = data->value.text;
-    else if (data->value.type == CONNECT_BYTES &&
-             connect_avro_bytes_print(data->schema, data->value.text, text))
+    else if (data->value.type == CONNECT_BYTES
+                 ? connect_avro_bytes_print(data->schema, data->value.text, text)
+                 : connect_time_print_exact(data, text))
         string = kstr_of(strbuf_str(text));
     else
         return false;
@@ -187,10 +214,6 @@ static bool write_cell(struct iceberg_field *field, const struct connect_data *d
         if (data->value.type != CONNECT_BOOLEAN) return false;
         strbuf_adds(out, data->value.boolean ? "true" : "false");
         return true;
-    case ICEBERG_DATE:
-    case ICEBERG_TIME:
-    case ICEBERG_TIMESTAMP:
-    case ICEBERG_TIMESTAMPTZ: return write_time(field, data, out);
     case ICEBERG_STRING:
     case ICEBERG_UUID: return write_string(field, data, text, out);
     case ICEBERG_JSON: return write_json(data, text, out);
@@ -199,12 +222,16 @@ static bool write_cell(struct iceberg_field *field, const struct connect_data *d
     }
 }
 
-bool iceberg_cell_write(struct iceberg_field *field, const struct connect_data *data, struct strbuf *out) {
+enum iceberg_fit iceberg_cell_write(struct iceberg_field *field, const struct connect_data *data,
+                                    struct strbuf *out) {
     ASSERT(!iceberg_type_is_nested(field->type));
+    if (field->type >= ICEBERG_DATE && field->type <= ICEBERG_TIMESTAMPTZ)
+        return write_time(field, data, out);
+
     struct strbuf text = {.limit = CONNECT_TEXT_MAX};
     bool fits = write_cell(field, data, &text, out);
 
     out->failed |= text.failed;
     strbuf_free(&text);
-    return fits;
+    return fits ? ICEBERG_FITS : ICEBERG_MISFIT;
 }

@@ -5,10 +5,16 @@
 #include "services/connect/connectors/iceberg/format/field.h"
 #include "services/connect/data/record.h"
 
-/* Appends a value that is not null. false: the field cannot hold it exactly, and a part may have been
- * appended. A long that may_become_double does so here. The caller checks strbuf_ok.
+enum iceberg_fit {
+    ICEBERG_MISFIT, /* the field cannot hold the value, and a part may have been appended */
+    ICEBERG_FITS,
+    ICEBERG_CUT, /* a time has been appended without its digits beyond the microsecond */
+};
+
+/* Appends a value that is not null. A long that may_become_double does so here. The caller checks strbuf_ok.
  *
  * For speed, top-level columns have timestamps as microseconds and bytes as base64. */
-bool iceberg_cell_write(struct iceberg_field *field, const struct connect_data *data, struct strbuf *out);
+enum iceberg_fit iceberg_cell_write(struct iceberg_field *field, const struct connect_data *data,
+                                    struct strbuf *out);
 
 #endif

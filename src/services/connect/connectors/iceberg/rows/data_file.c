@@ -7,6 +7,7 @@
 #include "services/connect/connectors/iceberg/format/field.h"
 #include "services/connect/connectors/iceberg/rows/bounds.h"
 #include "services/connect/connectors/parquet/flat_lines.h"
+#include "services/connect/connectors/parquet/footer.h"
 #include "services/connect/connectors/parquet/values.h"
 
 enum {
@@ -99,6 +100,7 @@ static int finish_copy(struct parquet_process *process, const struct flat_lines 
 
     if (!err && !jvalue_integer(jvalue_item(written, 0), 0, INT64_MAX, &file->rows))
         err = connect_fail(error, OE_INVALID, "DuckDB has not counted the rows of a Parquet file.");
+    if (!err) err = parquet_footer_complete(file->path, error);
     if (!err) iceberg_bounds_read(file, jvalue_item(written, 1));
     arena_free(&arena);
     return err;

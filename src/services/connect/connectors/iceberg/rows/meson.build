@@ -1,1 +1,1 @@
-sources += files('bounds.c', 'cell.c', 'data_file.c', 'evolution.c', 'row.c')
+sources += files('bounds.c', 'cell.c', 'data_file.c', 'evolution.c', 'matching.c', 'row.c')

@@ -28,6 +28,8 @@ struct row_writer {
     struct strbuf *out;
     struct arena arena;
     int64_t item_fields;
+    int misfits;    /* so far, including those that are tried */
+    bool is_trying; /* a sibling has the value, so a misfit loses nothing */
     bool has_placeholder;
     bool has_escapes; /* plain JSON has a backslash somewhere */
 };
@@ -41,10 +43,10 @@ struct struct_writer {
 
 /* ---- misfits ---- */
 
-static void note_misfit(const struct row_writer *writer, struct kstr name, const char *why,
-                        const char *type) {
+static void note_misfit(struct row_writer *writer, struct kstr name, const char *why, const char *type) {
     struct iceberg_row *row = writer->row;
-    if (row->is_misfit) return;
+    writer->misfits++;
+    if (row->is_misfit || writer->is_trying) return;
     row->is_misfit = true;
 
     struct strbuf shown = {.limit = SIZE_MAX};
@@ -53,11 +55,11 @@ static void note_misfit(const struct row_writer *writer, struct kstr name, const
     strbuf_free(&shown);
 }
 
-static bool has_placeholder(const struct connect_value *value) {
-    if (postgres_is_placeholder(&postgres_usual_placeholder, value)) return true;
+static bool has_placeholder(const struct iceberg_row *row, const struct connect_value *value) {
+    if (postgres_is_placeholder(row->placeholder, value)) return true;
 
     for (int32_t i = 0; connect_type_has_items(value->type) && i < value->n; i++)
-        if (has_placeholder(&value->items[i])) return true;
+        if (has_placeholder(row, &value->items[i])) return true;
     return false;
 }
 
@@ -90,11 +92,11 @@ static struct iceberg_field *find_member(struct struct_writer *members, struct k
 
 static void begin_cell(const struct struct_writer *members, struct iceberg_field *field) {
     field->struct_number = members->number;
-    field->has_cells = true;
     field->cell_start = field->cell_end = members->writer->out->len;
 }
 
-static void write_label(const struct iceberg_field *field, struct strbuf *out) {
+static void write_label(struct iceberg_field *field, struct strbuf *out) {
+    field->has_cells = true;
     strbuf_add(out, field->label.s, field->label.len);
 }
 
@@ -117,12 +119,13 @@ static inline char *copy_short(char *to, const char *from, size_t len) {
 }
 
 /* Most cells take this way, so it asks for room only once. */
-static inline void write_cell_text(const struct iceberg_field *field, const char *text, size_t len,
+static inline void write_cell_text(struct iceberg_field *field, const char *text, size_t len,
                                    struct strbuf *out) {
     size_t label_len = field->label.len;
     char *room = strbuf_reserve(out, label_len + len);
     if (!room) return;
 
+    field->has_cells = true;
     out->len += label_len + len;
     *copy_short(copy_short(room, field->label.s, label_len), text, len) = '\0';
 }
@@ -130,17 +133,17 @@ static inline void write_cell_text(const struct iceberg_field *field, const char
 static void write_cell_integer(struct iceberg_field *field, int64_t number, struct strbuf *out) {
     char room[INT64_TEXT], *end = room + sizeof room;
     const char *digits = print_int_before(end, number);
-    field->has_cells = true;
     write_cell_text(field, digits, (size_t)(end - digits), out);
 }
 
-/* field: the one with this name, or NULL. */
+/* For a value without a schema. field: the one with this name, or NULL. */
 static void write_member(const struct struct_writer *members, struct iceberg_field *field, struct kstr name,
                          const struct connect_data *data) {
     struct row_writer *writer = members->writer;
     bool is_null = data->value.type == CONNECT_NULL;
     const char *why = "has a reserved name";
-    if (!field && !is_null) field = iceberg_evolve_member(writer->schema, members->field, name, data, &why);
+    if (!field && !is_null)
+        field = iceberg_evolve_member(writer->schema, members->field, name, &data->value, &why);
     if (!field || field->is_own) {
         if (!is_null) note_misfit(writer, name, why, "");
         return;
@@ -155,9 +158,93 @@ static void write_member(const struct struct_writer *members, struct iceberg_fie
 
     begin_cell(members, field);
     if (is_null) return;
+    int misfits = writer->misfits;
     write_label(field, writer->out);
     write_value(writer, field, data);
     field->cell_end = writer->out->len;
+
+    /* An upsert has replaced a value with null. After a change of the field's type, all of them do that. */
+    if (writer->misfits == misfits || !writer->row->placeholder || iceberg_type_is_nested(field->type))
+        return;
+    struct iceberg_field *sibling = iceberg_evolve_sibling(writer->schema, field, &data->value);
+    if (sibling) write_member(members, sibling, name, data);
+}
+
+static bool parse_json(struct row_writer *writer, struct kstr text, struct connect_value *out) {
+    struct jvalue json;
+    struct connect_error ignored;
+    return !jvalue_parse_with(text.s, (size_t)text.len, (struct jvalue_rules){.unique_names = true},
+                              &writer->arena, &json, NULL) &&
+           !connect_json_read_tree(&json, &writer->arena, out, &ignored);
+}
+
+/* Makes a value of checked JSON. It parses only a scalar, unless the field takes JSON. field may be NULL. */
+static struct connect_data open_json(struct row_writer *writer, const struct iceberg_field *field,
+                                     struct kstr text) {
+    struct connect_data data = {.value = {CONNECT_JSON, .text = text}};
+    if (*text.s != '{' && *text.s != '[' && (!field || field->type != ICEBERG_JSON))
+        writer->out->failed |= !parse_json(writer, text, &data.value);
+    return data;
+}
+
+/* An Avro union counts as its branch, and one of Protobuf's wrappers as its value. */
+static struct connect_data unwrap_data(const struct connect_data *data) {
+    const struct connect_schema *schema = data->schema;
+    bool is_wrapper = schema->fields_n == 1 && !strcmp(schema->fields[0].name, "value");
+    if (data->value.type == CONNECT_STRUCT && (is_wrapper || connect_schema_is(schema, CONNECT_AVRO_UNION)))
+        for (int32_t i = 0; i < data->value.n; i++)
+            if (data->value.items[i].type != CONNECT_NULL) return connect_data_item(data, i);
+    return *data;
+}
+
+/* Leaves the cell out unless the whole value fits. */
+static void try_cell(struct row_writer *writer, struct iceberg_field *field, struct connect_data data) {
+    const struct row_writer before = *writer;
+    size_t start = writer->out->len;
+    writer->is_trying = true;
+    write_label(field, writer->out);
+    write_value(writer, field, &data);
+
+    if (writer->misfits > before.misfits) writer->out->len = start;
+    writer->misfits = before.misfits;
+    writer->is_trying = before.is_trying;
+}
+
+static void write_link(struct row_writer *writer, const struct iceberg_link *link,
+                       struct connect_value value) {
+    const struct connect_data data = {link->source, value};
+    if (!link->column) {
+        note_misfit(writer, kstr_of(link->name), link->why, "");
+    } else if (link->is_secondary) {
+        try_cell(writer, link->column, unwrap_data(&data));
+    } else {
+        write_label(link->column, writer->out);
+        write_value(writer, link->column, &data);
+    }
+}
+
+/* values: the fields of the struct that the links were made for. */
+static void write_links(struct row_writer *writer, struct iceberg_field *field,
+                        const struct connect_value *values) {
+    struct strbuf *out = writer->out;
+    vec_each (link, &field->links) {
+        if (link->source) {
+            struct connect_value value = values[link->field];
+            if (link->member >= 0 && value.type != CONNECT_NULL) value = value.items[link->member];
+            if (value.type != CONNECT_NULL) write_link(writer, link, value);
+            continue;
+        }
+
+        /* A oneof is null if none of its fields is set. */
+        size_t before = out->len;
+        write_label(link->column, out);
+        size_t start = out->len;
+        write_links(writer, link->column, values);
+        if (out->len > start)
+            end_struct(out, start);
+        else
+            out->len = before;
+    }
 }
 
 /* false, and nothing is appended: the value has no fields. */
@@ -165,12 +252,18 @@ static bool write_members(struct row_writer *writer, struct iceberg_field *field
                           const struct connect_data *data) {
     const struct connect_schema *source = data->schema;
     if (!iceberg_has_fields(data)) return false;
-    if (source && (data->value.type != CONNECT_STRUCT || data->value.n != source->fields_n)) return false;
+    if (source) {
+        /* A column of another type may have a struct with the links of an earlier schema. */
+        if (field->linked != writer->schema->adoptions) return false;
+        if (data->value.type != CONNECT_STRUCT || data->value.n != source->fields_n) return false;
+        write_links(writer, field, data->value.items);
+        return true;
+    }
 
     struct struct_writer members = begin_struct(writer, field);
-    for (int32_t i = 0; i < data->value.n; i++) {
-        struct kstr name = source ? kstr_of(source->fields[i].name) : data->value.items[i++].text;
-        struct connect_data item = connect_data_item(data, i);
+    for (int32_t i = 0; i < data->value.n; i += 2) {
+        struct kstr name = data->value.items[i].text;
+        struct connect_data item = connect_data_item(data, i + 1);
         write_member(&members, find_member(&members, name), name, &item);
     }
     return true;
@@ -233,14 +326,6 @@ static bool write_map(struct row_writer *writer, const struct iceberg_field *map
 
 /* ---- values ---- */
 
-static bool parse_json(struct row_writer *writer, struct kstr text, struct connect_value *out) {
-    struct jvalue json;
-    struct connect_error ignored;
-    return !jvalue_parse_with(text.s, (size_t)text.len, (struct jvalue_rules){.unique_names = true},
-                              &writer->arena, &json, NULL) &&
-           !connect_json_read_tree(&json, &writer->arena, out, &ignored);
-}
-
 static bool write_nested(struct row_writer *writer, struct iceberg_field *field, struct connect_data data) {
     if (data.value.type == CONNECT_JSON && !parse_json(writer, data.value.text, &data.value)) return false;
     if (field->type == ICEBERG_LIST) return write_list(writer, field->children.at[0], &data);
@@ -259,12 +344,22 @@ static void write_value(struct row_writer *writer, struct iceberg_field *field,
     int64_t item_fields = writer->item_fields;
 
     if (data->value.type != CONNECT_NULL) {
-        if (iceberg_type_is_nested(field->type) ? write_nested(writer, field, *data)
-                                                : iceberg_cell_write(field, data, out))
-            return;
+        struct connect_data cell = *data;
+        if (connect_json_is_free(data)) cell = open_json(writer, field, cell.value.text);
+
+        enum iceberg_fit fit = ICEBERG_MISFIT;
+        if (!iceberg_type_is_nested(field->type))
+            fit = iceberg_cell_write(field, &cell, out);
+        else if (write_nested(writer, field, cell))
+            fit = ICEBERG_FITS;
+        if (fit == ICEBERG_FITS) return;
 
         note_misfit(writer, kstr_of(iceberg_field_named(field)->name.s),
-                    "has a value that does not fit the type ", iceberg_type_names[field->type].iceberg);
+                    fit == ICEBERG_CUT
+                        ? "has digits beyond the microsecond, which its cell lacks in the type "
+                        : "has a value that does not fit the type ",
+                    iceberg_type_names[field->type].iceberg);
+        if (fit == ICEBERG_CUT) return;
         out->len = start;
         writer->item_fields = item_fields;
     }
@@ -284,19 +379,20 @@ static bool takes_token(const struct iceberg_field *field, const struct sql_toke
 }
 
 static bool token_has_placeholder(struct row_writer *writer, const struct sql_token *token) {
-    if (token->len < postgres_usual_placeholder.text.len) return false;
+    const struct postgres_placeholder *placeholder = writer->row->placeholder;
+    if (token->len < placeholder->text.len && token->len < placeholder->uuid.len) return false;
 
     struct connect_value value = connect_string((struct kstr){token->text + 1, token->len - 2});
     bool is_plain = token->kind == SQL_TOKEN_STRING && !token->is_irregular;
     return (is_plain || parse_json(writer, (struct kstr){token->text, token->len}, &value)) &&
-           has_placeholder(&value);
+           has_placeholder(writer->row, &value);
 }
 
 static void write_token(void *context, struct kstr name, const struct sql_token *token) {
     struct struct_writer *members = context;
     struct row_writer *writer = members->writer;
     struct strbuf *out = writer->out;
-    if (writer->row->is_upsert && token_has_placeholder(writer, token)) writer->has_placeholder = true;
+    if (writer->row->placeholder && token_has_placeholder(writer, token)) writer->has_placeholder = true;
     if (writer->has_placeholder) return;
 
     if (writer->has_escapes && memchr(name.s, '\\', (size_t)name.len)) {
@@ -313,11 +409,9 @@ static void write_token(void *context, struct kstr name, const struct sql_token 
         return;
     }
 
-    struct connect_data data = {.value = {CONNECT_JSON, .text = {token->text, token->len}}};
-    if (token->kind == SQL_TOKEN_NULL)
-        data.value.type = CONNECT_NULL;
-    else if (token->kind != SQL_TOKEN_NESTED && (!field || field->type != ICEBERG_JSON))
-        out->failed |= !parse_json(writer, data.value.text, &data.value);
+    struct connect_data data = {0};
+    if (token->kind != SQL_TOKEN_NULL)
+        data = open_json(writer, field, (struct kstr){token->text, token->len});
     write_member(members, field, name, &data);
 }
 
@@ -328,6 +422,11 @@ static void write_value_columns(struct row_writer *writer, const struct connect_
     if (data->schema) iceberg_evolve(writer->schema, data->schema);
     if (write_members(writer, writer->schema->root, data)) return;
 
+    if (data->schema && !iceberg_has_fields(data)) {
+        write_links(writer, writer->schema->root, &data->value);
+        return;
+    }
+
     struct struct_writer members = begin_struct(writer, writer->schema->root);
     if (data->value.type == CONNECT_JSON && data->value.text.s[0] == '{') {
         size_t len = (size_t)data->value.text.len;
@@ -336,7 +435,7 @@ static void write_value_columns(struct row_writer *writer, const struct connect_
         if (!padded || !sql_members_each_raw(padded, len, write_token, &members)) writer->out->failed = true;
     } else {
         struct kstr name = KSTR(ICEBERG_VALUE_COLUMN);
-        write_member(&members, find_member(&members, name), name, data);
+        write_member(&members, find_member(&members, name), name, &(struct connect_data){NULL, data->value});
     }
 }
 
@@ -381,19 +480,16 @@ static int write_own_columns(struct iceberg_field *const *own, const struct iceb
     if (row->key.len >= 0) {
         const struct connect_data key = {
             .value = {CONNECT_BYTES, .text = {(const char *)row->key.p, row->key.len}}};
-        own[OWN_KEY]->has_cells = true;
         write_label(own[OWN_KEY], out);
         iceberg_cell_write(own[OWN_KEY], &key, out);
     }
     if (row->is_misfit) {
-        own[OWN_JSON]->has_cells = true;
         write_label(own[OWN_JSON], out);
         if (!iceberg_cell_write(own[OWN_JSON], &record->value, out))
             return connect_fail(error, OE_MALFORMED, "The value is too large, or does not match its schema.");
     }
 
     if (!record->headers_n) return 0;
-    own[OWN_HEADERS]->has_cells = true;
     write_label(own[OWN_HEADERS], out);
     return write_headers(record, out, error);
 }
@@ -406,7 +502,7 @@ static int write_line(struct iceberg_schema *schema, struct iceberg_row *row, st
 
     uint64_t memory[ARENA_INLINE / sizeof(uint64_t)];
     struct row_writer writer = {schema, row, out,
-                                .has_placeholder = row->is_upsert && has_placeholder(&value->value)};
+                                .has_placeholder = row->placeholder && has_placeholder(row, &value->value)};
     size_t start = out->len;
     arena_init_with(&writer.arena, memory, sizeof memory, CONNECT_TEXT_MAX);
     if (!writer.has_placeholder) write_value_columns(&writer, value);

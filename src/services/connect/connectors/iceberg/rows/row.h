@@ -8,7 +8,8 @@
 struct iceberg_row {
     const struct connect_record *record;
     struct kbytes key; /* for _kafka_key */
-    bool is_upsert;    /* PostgreSQL's placeholder for an unchanged TOAST value makes it a bad record */
+    /* Only for an upsert: what stands for an unchanged TOAST value, and makes it a bad record. */
+    const struct postgres_placeholder *placeholder;
 
     /* Set by iceberg_row_write, if a part of the value fits no column and _json has the whole. */
     bool is_misfit;

@@ -142,7 +142,7 @@ static int note_key(struct iceberg_batch *batch, const struct iceberg_row *row, 
 
 int iceberg_batch_add(struct iceberg_batch *batch, struct iceberg_row *row, struct connect_error *error) {
     const struct connect_record *record = row->record;
-    row->is_upsert = batch->upserts;
+    ASSERT(batch->upserts == (row->placeholder != NULL));
     int err = read_key(batch, row, error);
     if (err) return err;
 

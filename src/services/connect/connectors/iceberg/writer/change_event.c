@@ -8,6 +8,7 @@
 
 #include "base/crc32c.h"
 #include "services/connect/connectors/postgres/hints.h"
+#include "services/connect/connectors/postgres/placeholder.h"
 #include "services/connect/data/json.h"
 #include "services/connect/data/value.h"
 #include "services/sql/tables/members.h"
@@ -63,6 +64,7 @@ static int expose_members(struct connect_data *data, struct arena *arena, struct
 
     struct jvalue json;
     if (jvalue_parse(text.s, (size_t)text.len, arena, &json, NULL)) return connect_fail_size(error);
+    data->schema = NULL;
     return connect_json_read_tree(&json, arena, &data->value, error);
 }
 
@@ -230,7 +232,9 @@ int iceberg_change_event_apply(struct iceberg_writer *writer, struct iceberg_row
 
     struct connect_record record = *row->record;
     struct iceberg_row unwrapped = {&record, .misfit = row->misfit};
-    int err = apply_record(writer, &unwrapped, &record, &arena, error);
+    unwrapped.placeholder = postgres_placeholder_of(&record, writer->table.settings->placeholder, &arena);
+    int err = unwrapped.placeholder ? apply_record(writer, &unwrapped, &record, &arena, error)
+                                    : connect_fail_size(error);
     row->is_misfit = unwrapped.is_misfit;
 
     arena_free(&arena);

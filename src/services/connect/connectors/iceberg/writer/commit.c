@@ -68,8 +68,8 @@ static void warn_of_time_of_day(struct iceberg_writer *writer, const struct iceb
     writer->has_warned_of_time = true;
     writer->task->task.warn(
         &writer->task->task,
-        "Spark cannot open the table %s.%s, because its field %.100s is a time of day. If you use Spark, "
-        "convert that field with Cast or drop it with ReplaceField, and choose another iceberg.namespace.",
+        "Spark cannot open the table %s.%s, because its field %.100s has the type time. If you use Spark, "
+        "fill a new table: choose another iceberg.namespace.",
         writer->table.settings->namespace, writer->table.name, iceberg_field_named(field)->name.s);
 }
 
@@ -89,7 +89,8 @@ int iceberg_writer_begin_batch(struct iceberg_writer *writer, struct connect_err
                             upserts ? "" : ", or only the day or hour of " ICEBERG_TIMESTAMP_COLUMN);
     }
 
-    warn_of_time_of_day(writer, schema);
+    schema->adds_time_columns = writer->table.settings->has_time_columns;
+    if (!schema->adds_time_columns) warn_of_time_of_day(writer, schema);
     const char *position = stored_position(writer);
     free(writer->base.position);
     writer->base = (struct iceberg_base){position ? xstrdup(position) : NULL, metadata->schema_id,

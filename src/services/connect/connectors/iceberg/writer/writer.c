@@ -4,6 +4,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "services/connect/connectors/iceberg/format/field.h"
 #include "services/connect/connectors/iceberg/writer/change_event.h"
 
 enum { SHOW_READING_MS = 10000 };
@@ -65,6 +66,13 @@ static void count_misfit(struct iceberg_writer *writer, const struct connect_rec
         record->origin.offset, writer->topic, record->origin.partition, reason);
 }
 
+static void warn_of_news(struct iceberg_writer *writer) {
+    struct iceberg_schema *schema = writer->batch.schema;
+    vec_each (sentence, &schema->news)
+        writer->task->task.warn(&writer->task->task, "In the table of %s, %s", writer->topic, *sentence);
+    schema->news.n = 0;
+}
+
 int iceberg_writer_add(struct iceberg_writer *writer, const struct connect_record *record,
                        struct connect_error *error) {
     ASSERT(record->origin.partition < writer->partitions_n);
@@ -82,6 +90,7 @@ int iceberg_writer_add(struct iceberg_writer *writer, const struct connect_recor
         if (err) return err;
         if (writer->table.settings->upserts) iceberg_writer_note_time(writer, record);
         if (row.is_misfit) count_misfit(writer, record, reason.message);
+        warn_of_news(writer);
     }
     iceberg_writer_pass(writer, record);
     return 0;

@@ -271,11 +271,16 @@ static int start_sink(struct sink_task *task, const struct connect_config *confi
     return object_sink_start(task, config, &writer->settings.sink, &writer->base, instance, error);
 }
 
+static bool writes_parquet(const struct connect_config *config) {
+    return strcasestr(connect_config_text(config, "format.class") ?: "", "Parquet");
+}
+
 const struct connect_sink confluent_s3_sink = {
     .plugin = {CONNECT_SINK, "io.confluent.connect.s3.S3SinkConnector",
                "Writes to S3, with the keys of Confluent's sink", confluent_s3_keys, confluent_s3_validate,
                .review = confluent_s3_review},
     .task_class = "io.confluent.connect.s3.S3SinkTask",
+    .has_columns = writes_parquet,
     .commits_itself = true,
     .start = start_sink,
     .assign = object_sink_assign,

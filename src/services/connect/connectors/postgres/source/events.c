@@ -6,6 +6,8 @@
 #include "base/charset.h"
 #include "base/mem.h"
 #include "base/random.h"
+#include "services/connect/connectors/postgres/hints.h"
+#include "services/connect/connectors/postgres/placeholder.h"
 #include "services/connect/connectors/postgres/source/exact.h"
 #include "services/connect/connectors/postgres/source/masks.h"
 
@@ -454,6 +456,27 @@ static int add_exact_headers(const struct work *w, struct connect_record *record
     return rc;
 }
 
+static int add_placeholder_header(const struct work *w, struct connect_record *record) {
+    struct kstr placeholder = w->events->settings->modes.placeholder;
+    if (kstr_is(placeholder, POSTGRES_USUAL_PLACEHOLDER)) return 0;
+
+    bool is_used = false;
+    for (int i = 0; i < w->table->columns_n; i++) is_used |= new_text(w->change, i).len == PGOUTPUT_UNCHANGED;
+    if (!is_used) return 0;
+
+    struct arena *arena = w->batch->arena;
+    struct connect_header *headers = arena_calloc(arena, (size_t)record->headers_n + 1, sizeof *headers);
+    const char *name =
+        arena_printf(arena, POSTGRES_PLACEHOLDER_HEADER "%.*s", placeholder.len, placeholder.s);
+    if (!headers || !name) return OE_LIMIT;
+
+    memcpy(headers, record->headers, (size_t)record->headers_n * sizeof *headers);
+    headers[record->headers_n++] =
+        (struct connect_header){kstr_of(name), {connect_schema_plain(CONNECT_STRING, false), text("used")}};
+    record->headers = headers;
+    return 0;
+}
+
 static void note_sent_row(const struct work *w) {
     struct cdc_events *events = w->events;
     struct cdc_table *table = w->change->table;
@@ -485,6 +508,7 @@ static int add_event(const struct work *w, char operation) {
     if (!rc && operation != w->change->operation) rc = add_key_header(w, operation, &record);
     if (!rc && w->table->may_be_inexact && w->new_values && operation != 'd')
         rc = add_exact_headers(w, &record);
+    if (!rc && w->new_values && operation != 'd') rc = add_placeholder_header(w, &record);
     if (rc) return rc;
     vec_push(&w->batch->records, record);
     if (w->new_values && operation != 'd') note_sent_row(w);
