@@ -340,7 +340,7 @@ def ordinary_migrations_beside_hidden_columns():
     with logical_postgres() as database, ConnectNode() as node:
         for table in ("running", "stopped", "tangled"):
             database.rows(f"create table {table} (id serial primary key, a int, pin text default 'sesame', b int default 1)")
-        database.rows("create table back (id int primary key, a text, pin text)")
+        database.rows("create table back (id int primary key, a text, pin text); create table pair (id int primary key, b text, pin text, rest text)")
         database.rows("create table middle (id int primary key, pin text, note text); create table last (id int primary key, pin text)")
         start(node, database, "one", {"column.exclude.list": ".*pin,public.running.pin2,public.tangled.pin2", "snapshot.after.migration": "false"})
 
@@ -353,10 +353,12 @@ def ordinary_migrations_beside_hidden_columns():
         for migration in of_others:
             database.rows(f"alter table stopped {migration}; insert into stopped default values")
         database.rows("alter table middle drop pin, add more int; insert into middle values (1, 'n', 2)")
+        database.rows("insert into pair values (1, 'b', 'sesame', 'r'); alter table pair drop b, drop pin")
         node.resume("one")
         for table, count in ("running", len(migrations)), ("stopped", len(of_others)):
             check("sesame" not in str(node.wait_records(f"one.public.{table}", count)), f"the hidden value of {table} was sent")
         equal(first_row(node, "middle"), {"id": 1, "note": "n", "more": 2}, "the row after its hidden column was dropped")
+        equal(first_row(node, "pair"), {"id": 1, "b": "b", "rest": "r"}, "the row before its hidden column and a neighbour were dropped")
 
         # The hidden columns are altered too, and their neighbours dropped, so the unread changes prove nothing.
         stop(node, database, "one")
@@ -548,6 +550,8 @@ def a_hidden_column_in_a_key():
                                       "message.key.columns": keys})  # fmt: skip
         database.rows("insert into orders values (7, 1)")
         equal(node.wait_records("one.public.orders", 1)[0]["key"], '{"number":7}', "the key that the include list omits")
+        database.rows("alter table orders drop number, add number bigserial primary key; insert into orders values (2)")
+        wait_for(lambda: '"id":2' in str(node.records("one.public.orders")), "a row with the wider key", TIMEOUT)
 
         for table in ("masked", "omitted", "new"):
             database.rows(f"{keyless(table) * (table == 'new')}; create unique index on {table} (mail); insert into {table} values (1, 'sesame')")
@@ -579,12 +583,28 @@ def a_hidden_name_that_only_another_partition_has_shown():
 
 
 @case(seconds=600, needs=())
+def a_new_partition_that_is_detached_or_whose_hidden_name_is_reused():
+    partition = "create table {t}_1 partition of {t} for values in (1)"
+    stories = {"detached": [RENAME, partition, INSERT, "alter table {t} detach partition {t}_1"],
+               "reused": [RENAME, ADD, partition, INSERT, "alter table {t} drop code"]}  # fmt: skip
+    with logical_postgres() as database, ConnectNode() as node:
+        for table in stories:
+            database.rows(f'{CREATE.format(t=table)} partition by list (id)')
+        start(node, database, "one", {"column.exclude.list": "public.detached.pin,public.reused.pin"})
+        for table, statements in stories.items():
+            migrate_unseen(node, database, table, statements)
+            stop_and_exclude(node, f"{table}_1")
+            has_no_secret(node, f"{table}_1")
+
+
+@case(seconds=600, needs=())
 def a_connector_that_has_sent_a_hidden_key_only_warns():
     with logical_postgres() as database, contextlib.ExitStack() as stack:
         with previous_release():
             node = stack.enter_context(ConnectNode())
         database.rows("create table people (mail text primary key); create table cards (number text primary key, id int)")
-        start(node, database, "one", {"column.exclude.list": "public.people.mail", "snapshot.mode": "no_data"})
+        database.rows("create table visits (mail text primary key) partition by list (mail); create table early partition of visits default")
+        start(node, database, "one", {"column.exclude.list": ".*mail", "table.exclude.list": "public.visits", "snapshot.mode": "no_data"})
         database.rows("insert into people values ('a')")
         node.wait_records("one.public.people", 1)
 
@@ -592,9 +612,11 @@ def a_connector_that_has_sent_a_hidden_key_only_warns():
         database.rows("insert into people values ('b')")
         node.start().wait_records("one.public.people", 2)
         equal(node.wait_trace("one", "mail of public.people is hidden")["state"], "RUNNING", "the upgraded task")
+        database.rows("create table late partition of visits for values in ('l'); insert into visits values ('l')")
+        node.wait_records("one.public.late", 1)
 
         # This column has been in the keys all the time, so hiding it in the values exposes nothing.
-        node.change("one", {"column.exclude.list": "public.people.mail,public.cards.number"})
+        node.change("one", {"column.exclude.list": ".*mail,public.cards.number"})
         database.rows("insert into cards values ('c', 1)")
         equal(first_row(node, "cards"), {"id": 1}, "the row")
         equal(node.wait_trace("one", "number of public.cards is hidden")["state"], "RUNNING", "the task with a new exclusion")

@@ -126,14 +126,25 @@ bool cdc_attributes_may_have_had_name(const struct cdc_attributes *attributes,
     return !namesake || !attributes->at[namesake - 1].is_settled;
 }
 
+/* Do the columns after this place find attributes after this number? */
+static bool leaves_room(const struct cdc_attributes *attributes, const struct cdc_table *table, int place,
+                        int number) {
+    place++;
+    for (int at = number; at < attributes->n && place < table->columns_n; at++)
+        place +=
+            cdc_attributes_may_have_had_name(attributes, &attributes->at[at], table->columns[place].name);
+    return place == table->columns_n;
+}
+
 bool cdc_attributes_may_be(const struct cdc_attributes *attributes, const struct cdc_table *table, int place,
                            int64_t number) {
     ASSERT(place < table->columns_n && number > 0);
     if (!table->change_lsn) return table->columns[place].number == number;
     if (number > attributes->n) return attributes->are_unknown;
-    if (!cdc_attributes_may_have_had_name(attributes, &attributes->at[number - 1],
-                                          table->columns[place].name))
-        return false;
+
+    const struct cdc_attribute *attribute = &attributes->at[number - 1];
+    const char *name = table->columns[place].name;
+    if (attribute->is_settled) return cdc_attributes_may_have_had_name(attributes, attribute, name);
 
     /* Its place is the count of the attributes before it that the change has. */
     int fewest = 0, most = 0;
@@ -141,7 +152,9 @@ bool cdc_attributes_may_be(const struct cdc_attributes *attributes, const struct
         fewest += !attributes->at[at].is_optional;
         most += attributes->at[at].name || !attributes->at[at].is_settled;
     }
-    return fewest <= place && place <= most;
+    if (place < fewest || place > most || !cdc_attributes_may_have_had_name(attributes, attribute, name))
+        return false;
+    return fewest == most || leaves_room(attributes, table, place, (int)number);
 }
 
 /* It does not if the table is dropped, or if a migration still waits for a synchronous standby. */

@@ -229,9 +229,12 @@ static bool may_be_inherited(const struct review *review, const struct review *p
     const char *name = review->table->columns[place].name;
     if (original->name && !strcmp(original->name, name)) return true;
 
-    /* If the child has an entry for that name, its own number says more. */
-    bool has_vanished = review->table->change_lsn && !has_entry(review, entry->name) &&
-                        !has_column(review->table, entry->name) && !has_column(review->table, original->name);
+    /* A child that knows the former name has a number for it, unless another column has taken that name. */
+    int namesake = cdc_attributes_find(&parent->attributes, entry->name);
+    bool knows_name = (has_entry(review, entry->name) || has_column(review->table, entry->name)) &&
+                      (!namesake || namesake == entry->number);
+    bool has_vanished =
+        review->table->change_lsn && !knows_name && !has_column(review->table, original->name);
     return has_vanished && cdc_attributes_may_have_had_name(&parent->attributes, original, name);
 }
 
@@ -318,7 +321,20 @@ static void pass_entry_up(const struct review *child, struct review *parent, str
             keep_entry(parent, at + 1, NULL, entry.name, false);
 }
 
-static int review_parent(const struct review *child, struct cdc_parent about, enum cdc_hidden_purpose purpose,
+/* The child may have left the parent by the time that its changes are checked. */
+static void pass_entry_down(const struct review *parent, struct review *child,
+                            struct cdc_hidden_column entry) {
+    const char *today =
+        entry.number <= parent->attributes.n ? parent->attributes.at[entry.number - 1].name : NULL;
+    int number = today && !child->attributes.are_unknown ? cdc_attributes_find(&child->attributes, today) : 0;
+
+    if (number && entry.is_suspected)
+        keep_entry(child, number, NULL, entry.name, true);
+    else if (number)
+        remember(child, number, entry.name);
+}
+
+static int review_parent(struct review *child, struct cdc_parent about, enum cdc_hidden_purpose purpose,
                          struct connect_error *error) {
     struct review parent = {child->hidden, child->db, child->settings,
                             cdc_table_create(about.id, about.schema, about.name, 'd'), .is_parent = true};
@@ -327,6 +343,7 @@ static int review_parent(const struct review *child, struct cdc_parent about, en
 
     for (int i = 0; !rc && i < child->own.n; i++) pass_entry_up(child, &parent, *own_entry(child, i));
     if (!rc && purpose == CDC_HIDDEN_CHECK) rc = check_entries(child, &parent, error);
+    for (int i = 0; !rc && i < parent.own.n; i++) pass_entry_down(&parent, child, *own_entry(&parent, i));
     end_review(&parent);
     return rc;
 }
@@ -375,8 +392,8 @@ int cdc_hidden_review(struct cdc_hidden_columns *hidden, struct postgres *db, st
 
     if (!rc) rc = cdc_table_choose_key(table, settings, error);
     if (rc) return rc;
-    const struct cdc_column *exposed = cdc_hidden_keys_review(seen, table, settings, purpose, has_sent_keys);
-    hidden->has_unstored |= seen->is_unstored;
+    const struct cdc_column *exposed =
+        cdc_hidden_keys_review(hidden, table, settings, purpose, has_sent_keys);
     return exposed && purpose == CDC_HIDDEN_CHECK ? cdc_fail_hidden_key(table, exposed, error) : 0;
 }
 

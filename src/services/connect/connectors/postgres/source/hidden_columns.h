@@ -30,7 +30,8 @@ struct cdc_hidden_column {
 struct cdc_seen_table {
     int64_t id;
     int64_t last_column; /* the columns up to this number have been reviewed; the fingerprints store it */
-    char *key_columns;   /* those that keys may have (hidden_keys.c); NULL: the key has not been reviewed */
+    char *key_columns;   /* those that keys may have (hidden_keys.c), or NULL */
+    bool is_key_reviewed;
     bool is_unstored;
 };
 

@@ -1,5 +1,6 @@
-/* A table's key_columns has "<NUMBER=HASH>" for each column that has been in its key. The hash of the name
- * identifies the columns of a dropped table, which have no numbers. */
+/* A table's key_columns has "<NUMBER=HASH>" for each column that has been in its key. Either the number or
+ * the hash of the name identifies it. A parent also has the hidden columns of its children's keys, with the
+ * number 0, so that a new partition is treated like the others. */
 #include "services/connect/connectors/postgres/source/hidden_keys.h"
 
 #include <inttypes.h>
@@ -29,38 +30,54 @@ const struct cdc_column *cdc_find_hidden_key(const struct cdc_table *table,
     return NULL;
 }
 
-const struct cdc_column *cdc_hidden_keys_review(struct cdc_seen_table *seen, const struct cdc_table *table,
+static uint64_t hash_name(const char *name) { return hash_bytes(name, strlen(name), 0); }
+
+static bool has_been_in_key(const struct cdc_seen_table *seen, int number, const char *name) {
+    char by_number[16], by_name[24];
+    snprintf(by_number, sizeof by_number, "<%d=", number);
+    snprintf(by_name, sizeof by_name, "=%" PRIx64 ">", hash_name(name));
+    return seen->key_columns &&
+           (strstr(seen->key_columns, by_name) || (number && strstr(seen->key_columns, by_number)));
+}
+
+static void note_key_column(struct cdc_hidden_columns *hidden, int64_t table_id, int number,
+                            const char *name) {
+    struct cdc_seen_table *seen = cdc_hidden_find_table(hidden, table_id);
+    if (has_been_in_key(seen, 0, name)) return;
+
+    char *longer = xasprintf("%s<%d=%" PRIx64 ">", seen->key_columns ?: "", number, hash_name(name));
+    free(seen->key_columns);
+    seen->key_columns = longer;
+    seen->is_unstored = hidden->has_unstored = true;
+}
+
+const struct cdc_column *cdc_hidden_keys_review(struct cdc_hidden_columns *hidden, struct cdc_table *table,
                                                 const struct cdc_settings *settings,
                                                 enum cdc_hidden_purpose purpose, bool has_sent_keys) {
-    bool is_first_key = !seen->key_columns;
-    if (is_first_key) seen->key_columns = xstrdup("");
-    seen->is_unstored |= is_first_key;
+    struct cdc_seen_table *seen = cdc_hidden_find_table(hidden, table->id);
+    bool is_first_key = !seen->is_key_reviewed;
+    if (is_first_key) seen->is_key_reviewed = seen->is_unstored = hidden->has_unstored = true;
 
     const struct cdc_column *exposed = NULL;
     for (int i = 0; i < table->key_n; i++) {
         const struct cdc_column *column = &table->columns[table->key[i]];
-        char number[16], hash[24];
-        snprintf(number, sizeof number, "<%d=", column->number);
-        snprintf(hash, sizeof hash, "=%" PRIx64 ">", hash_bytes(column->name, strlen(column->name), 0));
-        if (strstr(seen->key_columns, column->number ? number : hash)) continue;
+        bool was_sent =
+            (is_first_key && has_sent_keys) || has_been_in_key(seen, column->number, column->name);
+        vec_each (parent, &table->parents)
+            was_sent |= has_been_in_key(cdc_hidden_find_table(hidden, parent->id), 0, column->name);
 
         /* It is usual to leave the key out of column.include.list, because Debezium sends it anyway. */
         bool is_hidden = is_masked_or_excluded(table, settings, column->name);
         bool is_omitted = !is_hidden && !cdc_table_includes(table, settings, column->name);
-        bool is_accepted = (is_first_key && (has_sent_keys || is_omitted)) ||
-                           (is_omitted && table->has_configured_key) ||
-                           is_approved(table, settings, column->name);
-        if (!is_accepted && (is_hidden || is_omitted)) {
-            exposed = column;
-            continue;
-        }
+        bool is_accepted = was_sent || is_approved(table, settings, column->name) ||
+                           (is_omitted && (is_first_key || table->has_configured_key));
+        if (!is_accepted && (is_hidden || is_omitted)) exposed = column;
 
-        /* Until a check has passed, it may still be a hidden column under another name. */
-        if (!is_accepted && purpose != CDC_HIDDEN_CHECK) continue;
-        char *longer = xasprintf("%s<%d%s", seen->key_columns, column->number, hash);
-        free(seen->key_columns);
-        seen->key_columns = longer;
-        seen->is_unstored = true;
+        /* Until a check has passed, any other column may still be a hidden one under a new name. */
+        if (is_accepted || (purpose == CDC_HIDDEN_CHECK && exposed != column))
+            note_key_column(hidden, table->id, column->number, column->name);
+        vec_each (parent, &table->parents)
+            if (parent->id && is_hidden && was_sent) note_key_column(hidden, parent->id, 0, column->name);
     }
     return exposed;
 }

@@ -10,9 +10,9 @@
 /* A column of the key that is masked or excluded, and not approved. */
 const struct cdc_column *cdc_find_hidden_key(const struct cdc_table *table,
                                              const struct cdc_settings *settings);
-/* Notes in `seen` which columns the key may have, and returns one that it may not have.
+/* Notes which columns the key may have, and returns one that it may not have.
  * has_sent_keys: the connector was sending this table before it kept such notes. */
-const struct cdc_column *cdc_hidden_keys_review(struct cdc_seen_table *seen, const struct cdc_table *table,
+const struct cdc_column *cdc_hidden_keys_review(struct cdc_hidden_columns *hidden, struct cdc_table *table,
                                                 const struct cdc_settings *settings,
                                                 enum cdc_hidden_purpose purpose, bool has_sent_keys);
 

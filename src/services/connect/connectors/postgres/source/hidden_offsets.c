@@ -32,7 +32,10 @@ static void load_offset(struct cdc_hidden_columns *hidden, const struct jvalue *
 
     const char *key_columns = jvalue_text(jvalue_get(json, "key_columns"));
     struct cdc_seen_table *seen = key_columns ? cdc_hidden_find_table(hidden, column.table_id) : NULL;
-    if (seen && !seen->key_columns) seen->key_columns = xstrdup(key_columns);
+    if (seen && !seen->key_columns) {
+        seen->key_columns = xstrdup(key_columns);
+        seen->is_key_reviewed = jvalue_is(jvalue_get(json, "reviewed"), J_TRUE);
+    }
 
     const char *schema = jvalue_text(jvalue_get(json, "schema"));
     const char *table = jvalue_text(jvalue_get(json, "table"));
@@ -136,7 +139,8 @@ int cdc_hidden_store(struct cdc_hidden_columns *hidden, struct source_batch *bat
         seen->is_unstored = false;
 
         const char *offset =
-            arena_printf(arena, "{\"oid\":%" PRId64 ",\"key_columns\":\"%s\"}", seen->id, seen->key_columns);
+            arena_printf(arena, "{\"oid\":%" PRId64 ",\"key_columns\":\"%s\",\"reviewed\":%s}", seen->id,
+                         seen->key_columns ?: "", seen->is_key_reviewed ? "true" : "false");
         if (!add_offset(batch, arena_printf(arena, KEY_PARTITION, seen->id), offset))
             return cdc_fail_size(NULL, error);
     }
