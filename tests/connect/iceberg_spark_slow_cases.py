@@ -165,11 +165,11 @@ def evolved_schemas(node, sql):
     old, new = struct(n="int32", x="float", s=struct(a="int32")), struct(more="string", n="int64", x="double", s=struct(b="string", a="int64"))
     first = commit(node, "evolved", old, {"n": -1, "x": 0.5, "s": {"a": 1}})["snapshots"][0]
     commit(node, "evolved", new, {"more": "m", "n": 2**40, "x": 0.1, "s": {"a": 2**41, "b": "b"}}, {"x": "NaN"})
-    commit(node, "evolved", struct(n="string"), {"n": "misfit"})
+    commit(node, "evolved", struct(n="string"), {"n": "text"})
 
-    equal(sql("SELECT n, CAST(x AS string), s, more, _json FROM ottla.kafka.evolved ORDER BY _kafka_offset"),
+    equal(sql("SELECT n, CAST(x AS string), s, more, n__string FROM ottla.kafka.evolved ORDER BY _kafka_offset"),
           [(-1, "0.5", (1, None), None, None), (2**40, "0.1", (2**41, "b"), "m", None), (None, "NaN", None, None, None),
-           (None, None, None, None, '{"n":"misfit"}')], "the rows")  # fmt: skip
+           (None, None, None, None, "text")], "the rows")  # fmt: skip
     check_filters(sql, "evolved", {"n = -1 AND x = 0.5 AND more IS NULL": [0], "s.a = 1 AND s.b IS NULL": [0], "n > 0 AND s.b = 'b' AND x < 0.2": [1],
                                    "x = double('NaN')": [2], "x > 1": [2]})  # fmt: skip
     equal(sql("SELECT min(n), max(n) FROM ottla.kafka.evolved"), [(-1, 2**40)], "the ends of a widened column")
