@@ -35,12 +35,9 @@ struct schema_field {
     struct kstr name;
     enum outline_kind kind;
     int32_t precision, scale; /* for a decimal; precision 0: any */
-    int32_t number;           /* Protobuf's; otherwise 0 */
     bool takes_null;
     const char
         *absent; /* as JSON, what a reader sees if the writer's schema lacks the field; NULL: nothing */
-    const char *const *aliases; /* earlier names */
-    uint32_t aliases_n;
 };
 
 struct schema_outline {

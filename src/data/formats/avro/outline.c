@@ -84,8 +84,6 @@ int avro_outline(const struct schema *s, int most, struct arena *arena, struct s
             .scale = t->scale,
             .takes_null = takes_null,
             .absent = avro_show_default(member, arena),
-            .aliases = member->notes->aliases,
-            .aliases_n = member->notes->alias_count,
         };
     }
     return 0;

@@ -53,7 +53,7 @@ int protobuf_outline(const struct schema *s, const struct message_indexes *messa
         const struct pb_field *f = m->fields.at[out->fields_n];
         out->fields[out->fields_n] = (struct schema_field){.name = kstr_of(f->name),
                                                            .kind = kind_of(f),
-                                                           .number = f->number,
+
                                                            .absent = show_default(f, arena)};
     }
     return 0;
