@@ -88,3 +88,22 @@ select 1 as a union select 2 order by b;
 select (select count(o.id)) from orders o;
 -- refused
 with recursive t (n) as (select 1 union all select n from t) cycle n set seen using path select 1;
+
+-- Subqueries in an aggregate's FILTER.
+select min(id + 1) filter (where (select o.paid order by 1 limit 1)) from orders o;
+select country, every(distinct id > 2) filter (where (customer, 1) in (select id, level from customers)) from orders group by 1;
+
+-- A row's IN is recognized where it is repeated.
+select (o.id, 1) in (select id, level from customers where id <= o.id), count(*) from orders o group by (o.id, 1) in (select id, level from customers where id <= o.id);
+
+-- Each empty grouping set has a total, even if a correlated query finds no rows.
+select n, side.* from (values (1), (99)) v (n), lateral (select level, count(*), grouping(level) from customers where id = n group by grouping sets (rollup (level), ())) side;
+select n, side.* from (values (1), (99)) v (n), lateral (select 1 from customers where id = n group by grouping sets ((), (), ())) side;
+select n, side.* from (values (1), (99)) v (n), lateral (select n, sum(level) from customers where id = n group by grouping sets ((), ()) having count(*) < 9) side;
+
+-- Rows that differ in one column are unequal, whatever is null in another.
+select id, side.* from customers c, lateral (select (3, 3) not in (select null::int, 1 limit 1 + 2) where c.id > 17) side;
+
+-- WITH in a correlated query.
+select id, side.* from latest.customers c, lateral (with q as (select level from customers) select distinct c.id > 2 from q, generate_series(1, 1 + 2)) side;
+select id, side.* from latest.customers c, lateral (with recursive q (n) as (select 1 union select n + 1 from q where n < 3) select distinct c.id > 2 from q, generate_series(1, 1 + 2)) side;

@@ -126,19 +126,27 @@ static struct expr *add_grouping(struct compiler *c, struct grouping *g, const s
     return layer_add(c, &g->output, expr_join(c, e->type, "CAST(coalesce(GROUPING(", ", ", otherwise, keys));
 }
 
+/* The engine takes no correlated subquery in FILTER, nor any in the OVER that DISTINCT becomes. */
+static struct expr *lift_subqueries(struct compiler *c, struct grouping *g, struct expr *e) {
+    return e->flags & HAS_SUBQUERY ? layer_add(c, g->input, e) : e;
+}
+
+static struct expr *add_first_row(struct compiler *c, struct grouping *g, const struct expr *e) {
+    struct exprs partition = {0};
+    for (int i = 0; i < e->arguments.n; i++) PUSH(c, partition, lift_subqueries(c, g, e->arguments.at[i]));
+    for (int i = 0; i < g->keys.n; i++) PUSH(c, partition, g->keys.at[i]);
+    if (e->flags & HAS_SUBQUERY) layer_close(c, g->input);
+    return layer_add(c, g->input,
+                     expr_join(c, e->type, "row_number() OVER (PARTITION BY ", ", ", ") = 1", partition));
+}
+
 static struct expr *add_aggregate(struct compiler *c, struct grouping *g, const struct expr *e) {
     struct exprs arguments = {0};
     for (int i = 0; i < e->arguments.n; i++) {
         struct expr *argument = e->arguments.at[i];
-        if (argument->kind == EXPR_FIRST_ROW) {
-            struct exprs partition =
-                expr_list(c, argument->arguments.at, (size_t)argument->arguments.n * sizeof(struct expr *));
-            for (int k = 0; k < g->keys.n; k++) PUSH(c, partition, g->keys.at[k]);
-            argument =
-                expr_join(c, argument->type, "row_number() OVER (PARTITION BY ", ", ", ") = 1", partition);
-            argument = layer_add(c, g->input, argument);
-        }
-        PUSH(c, arguments, argument);
+        PUSH(c, arguments,
+             argument->kind == EXPR_FIRST_ROW ? add_first_row(c, g, argument)
+                                              : lift_subqueries(c, g, argument));
     }
     return layer_add(c, &g->output, expr_with_arguments(c, e, arguments));
 }
@@ -177,12 +185,31 @@ static struct expr *rewrite(struct compiler *c, struct grouping *g, struct expr 
 
 /* ---- printing ---- */
 
+/* In a correlated subquery without rows, the engine makes one total however many empty sets there are. So it
+ * gets only one, whose row is repeated. Returns the column that says how often; NULL: no row is repeated. */
+static struct expr *count_copies(struct compiler *c, struct grouping *g) {
+    int totals = 0;
+    for (int i = 0; i < g->select->sets.n; i++) totals += !g->select->sets.at[i];
+    if (totals < 2) return NULL;
+
+    struct text is_total = {0};
+    for (int i = 0; i < g->keys.n; i++)
+        compile_append(c, &is_total, " AND coalesce(GROUPING($%d), 1) = 1", i + 1);
+    const char *text =
+        compile_format(c, "CASE WHEN true%s THEN %d ELSE 1 END", text_string(is_total), totals);
+    return layer_add(c, &g->output, expr_make(c, EXPR_TEMPLATE, sql_type_of(SQL_INT4), text, g->keys));
+}
+
 static const char *print_sets(struct compiler *c, const struct grouping *g) {
     if (!g->select->sets.n)
         return g->keys.n ? compile_format(c, " GROUP BY %s", print_exprs(c, g->keys)) : "";
 
     struct text sets = {0};
+    bool has_total = false;
     for (int i = 0; i < g->select->sets.n; i++) {
+        if (has_total && !g->select->sets.at[i]) continue; /* see count_copies */
+        has_total |= !g->select->sets.at[i];
+
         struct exprs keys = {0};
         for (int k = 0; k < g->keys.n; k++)
             if (g->select->sets.at[i] >> k & 1) PUSH(c, keys, g->keys.at[k]);
@@ -225,6 +252,10 @@ void group_rows(struct compiler *c, const struct select *select, struct layer *l
         compile_append(c, &requested, ", %s AS x%d", value, variable->id);
     }
     layer_close(c, layer);
+
+    const struct expr *copies = count_copies(c, &g);
+    if (copies)
+        compile_append(c, &requested, ", unnest(range(x%d)) AS x%d", copies->variable->id, ++c->last_id);
 
     /* The count makes it a grouped query even without keys and aggregates. */
     const char *first = g.keys.n ? "true" : "count(*)";

@@ -183,11 +183,7 @@ static bool needs_row_numbers(struct compiler *c, const struct select *select) {
     bool varies = is_volatile(select->limit) || is_volatile(select->offset);
     if (varies && has_ties(select)) compile_refuse(c, -1, "WITH TIES after a volatile count");
     if (has_ties(select)) return true;
-    if (varies || (!is_computed(select->limit) && !is_computed(select->offset))) return false;
-
-    for (const struct scope *outer = c->scope->parent; outer; outer = outer->parent)
-        if (outer->visible.n) return true;
-    return false;
+    return !varies && (is_computed(select->limit) || is_computed(select->offset)) && scope_sees_outer_rows(c);
 }
 
 /* keys: those that the user has named. */

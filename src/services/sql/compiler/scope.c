@@ -15,6 +15,12 @@ void scope_close(struct compiler *c) {
     compile_leave(c);
 }
 
+bool scope_sees_outer_rows(const struct compiler *c) {
+    for (const struct scope *outer = c->scope->parent; outer; outer = outer->parent)
+        if (outer->visible.n) return true;
+    return false;
+}
+
 struct expr *scope_use(struct compiler *c, const struct expr *column, int32_t location) {
     compile_step(c);
     struct exprs arguments = {0};

@@ -103,8 +103,8 @@ static struct query analyze_level(struct compiler *c, const struct jvalue *field
     }
 
     if (scope->with.len) {
-        query.text = compile_format(c, "WITH %s%s %s", scope->is_recursive ? "RECURSIVE " : "", scope->with.s,
-                                    query.text);
+        const char *recursive = scope->is_recursive || scope->has_moved_recursion ? "RECURSIVE " : "";
+        query.text = compile_format(c, "WITH %s%s %s", recursive, scope->with.s, query.text);
         query.is_union_all = false;
     }
     if (!query.has_stream) stream_forget_columns(query.columns);

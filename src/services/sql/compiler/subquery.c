@@ -60,7 +60,8 @@ struct expr *analyze_row_subquery(struct compiler *c, const struct jvalue *link)
     return expr_row(c, fields);
 }
 
-/* The engine has no IN for several columns of a correlated subquery. */
+/* The engine has no IN for several columns of a correlated subquery. The columns' names are always the same,
+ * or else GROUP BY and DISTINCT ON would not recognize the expression. */
 static struct expr *test_row_in(struct compiler *c, const struct subquery *s, struct exprs keys,
                                 struct exprs columns) {
     struct text list = {0}, equal = {0};
@@ -68,8 +69,8 @@ static struct expr *test_row_in(struct compiler *c, const struct subquery *s, st
         if (keys.at[i]->flags & HAS_VOLATILE)
             compile_refuse(c, keys.at[i]->location, "a volatile function in this place");
 
-        int id = query_add_output(c, &list, columns.at[i])->variable->id;
-        compile_append(c, &equal, "%s$%d = x%d", i ? " AND " : "", i + 1, id);
+        compile_list(c, &list, compile_format(c, "%s AS key%d", print_expr(c, columns.at[i]), i));
+        compile_append(c, &equal, "%s$%d = key%d", i ? " AND " : "", i + 1, i);
     }
 
     const char *rows = expr_argument(c, &keys, select_from(c, s, list.s, sql_type_of(SQL_BOOL)));
@@ -106,7 +107,10 @@ static struct expr *compare_with_rows(struct compiler *c, const struct subquery 
         PUSH(c, columns, expr_key(c, column));
     }
 
-    if (keys.n > 1 && s->references.n) {
+    /* Within a correlated query, the engine may take any subquery for correlated. It then gives null for rows
+     * that differ in one column and have a null in another. */
+    bool may_be_correlated = scope_sees_outer_rows(c) && !(left->flags & HAS_VOLATILE);
+    if (keys.n > 1 && (s->references.n || may_be_correlated)) {
         struct expr *is_in = test_row_in(c, s, keys, columns);
         return is_all ? TEMPLATE(c, SQL_BOOL, "NOT $1", is_in) : is_in;
     }

@@ -164,6 +164,7 @@ struct cte {
     const char *name;
     const struct jvalue *fields;
     struct scope *scope;
+    const struct scope *home; /* whose WITH prints it, once it is done */
     int id;
     enum { CTE_WAITING, CTE_FIRST_TERM, CTE_RECURSIVE_TERM, CTE_DONE } state;
     bool is_recursive, is_referenced;      /* by itself; one with the stream: by anything */
@@ -191,7 +192,7 @@ struct scope {
     bool has_aggregates, has_grouping_sets, has_sorted_window;
 
     struct LIST_OF(struct cte *) ctes;
-    bool is_recursive;
+    bool is_recursive, has_moved_recursion;
     struct text with; /* the CTEs for the engine */
 };
 
@@ -222,6 +223,7 @@ struct compiler {
     struct exprs references;      /* to columns of outer levels */
     int subqueries_open, outer_joins_open;
     int volatile_calls;
+    struct LIST_OF(const struct cte *) cte_uses;
     struct LIST_OF(struct subquery_name) subquery_names;
     /* The latest argument of a JSON function. If that makes an array of rows, one of their JSON will do. */
     const struct jvalue *json_argument;
@@ -464,6 +466,8 @@ struct expr *analyze_row_subquery(struct compiler *c, const struct jvalue *link)
 
 struct scope *scope_open(struct compiler *c);
 void scope_close(struct compiler *c);
+/* Could the present query be correlated? */
+bool scope_sees_outer_rows(const struct compiler *c);
 struct expr *analyze_column(struct compiler *c, const struct jvalue *fields);
 /* NULL: no range of the present level has it. */
 struct expr *scope_find_column(struct compiler *c, const char *name, int32_t location);

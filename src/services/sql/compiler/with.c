@@ -31,6 +31,29 @@ void with_begin_recursive_term(struct compiler *c, struct cte *cte, struct query
     cte->outer_joins_open = c->outer_joins_open;
 }
 
+/* The statement's own scope, or that of a view's query, above which lies one that is never printed. */
+static struct scope *find_outermost(const struct compiler *c) {
+    struct scope *scope = c->scope;
+    while (scope->parent && (!c->view || scope->parent->parent)) scope = scope->parent;
+    return scope;
+}
+
+/* The engine fails to plan some correlated queries that have a WITH of their own. So a CTE that needs nothing
+ * of the queries around it moves to the outermost one. The counts are the compiler's, from before the CTE. */
+static struct scope *find_home(struct compiler *c, const struct cte *cte, int references_n, int cte_uses_n) {
+    struct scope *outermost = find_outermost(c);
+    bool may_move = scope_sees_outer_rows(c);
+    for (int i = references_n; i < c->references.n; i++)
+        may_move &= c->references.at[i]->variable->level > cte->scope->level;
+    for (int i = cte_uses_n; i < c->cte_uses.n; i++) {
+        const struct cte *used = c->cte_uses.at[i];
+        may_move &= used == cte || used->home == outermost || used->scope->level > cte->scope->level;
+    }
+
+    outermost->has_moved_recursion |= may_move && cte->is_recursive;
+    return may_move ? outermost : cte->scope;
+}
+
 static void analyze_cte(struct compiler *c, struct cte *cte) {
     const struct jvalue *select = jvalue_get(jvalue_get(cte->fields, "ctequery"), "SelectStmt");
     int32_t location = node_location(cte->fields);
@@ -39,7 +62,7 @@ static void analyze_cte(struct compiler *c, struct cte *cte) {
         compile_refuse(c, location, "SEARCH or CYCLE");
 
     struct scope *asking = c->scope;
-    int volatile_calls = c->volatile_calls;
+    int volatile_calls = c->volatile_calls, references_n = c->references.n, cte_uses_n = c->cte_uses.n;
     c->scope = cte->scope;
     cte->state = CTE_FIRST_TERM;
     cte->is_recursive = cte->scope->is_recursive && node_text_is(select, "op", "SETOP_UNION") &&
@@ -48,13 +71,16 @@ static void analyze_cte(struct compiler *c, struct cte *cte) {
               cte->is_recursive ? analyze_recursive_query(c, select, cte)
                                 : analyze_query(c, select, UNKNOWNS_ARE_TEXT));
     cte->state = CTE_DONE;
+
+    struct scope *home = find_home(c, cte, references_n, cte_uses_n);
+    cte->home = home;
     c->scope = asking;
 
     /* A query with a volatile function is computed once, whatever is asked for. */
     const char *asked = node_text(cte->fields, "ctematerialized"), *how = "";
     if (same_name(asked, "CTEMaterializeNever")) how = "NOT MATERIALIZED ";
     if (same_name(asked, "CTEMaterializeAlways") || c->volatile_calls > volatile_calls) how = "MATERIALIZED ";
-    compile_list(c, &cte->scope->with,
+    compile_list(c, &home->with,
                  compile_format(c, "w%d AS %s(%s)", cte->id, cte->is_recursive ? "" : how, cte->query.text));
 }
 
@@ -66,7 +92,7 @@ void analyze_with(struct compiler *c, const struct jvalue *with) {
     for (int i = 0; i < node_count(list); i++) {
         struct cte *cte = compile_alloc(c, sizeof *cte);
         const struct jvalue *fields = node_fields(node_at(list, i));
-        *cte = (struct cte){node_text(fields, "ctename"), fields, scope, ++c->last_id};
+        *cte = (struct cte){node_text(fields, "ctename"), fields, scope, .id = ++c->last_id};
         for (int k = 0; k < i; k++) {
             compile_step(c);
             if (same_name(scope->ctes.at[k]->name, cte->name))
@@ -135,6 +161,7 @@ bool with_find(struct compiler *c, const char *name, int32_t location, struct qu
             if (cte->query.has_stream && cte->is_referenced)
                 stream_refuse(c, location, "reading a stream twice");
             cte->is_referenced |= cte->query.has_stream;
+            PUSH(c, c->cte_uses, cte);
             *out = select_from_cte(c, cte);
             return true;
         }
