@@ -1,0 +1,1 @@
+"""Random SELECTs, from PostgreSQL's own synopsis and catalog, and their judge."""
