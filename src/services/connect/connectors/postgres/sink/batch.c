@@ -207,7 +207,7 @@ static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const s
                      struct connect_error *error) {
     ptrdiff_t i = column - row->shape->table->columns;
     uint8_t *cell = &row->shape->cells[i];
-    if (!field->is_key && (*cell == PGSINK_CELL_KEY || column->is_generated)) return 0;
+    if (!field->is_key && *cell == PGSINK_CELL_KEY) return 0;
     if (*cell != PGSINK_CELL_ABSENT) return connect_fail(error, OE_MALFORMED, "two fields have its name");
 
     const struct pgsink_encoding *encoding = &batch->settings->encoding;
@@ -244,6 +244,19 @@ static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const s
     return row->texts[i].s ? 0 : connect_fail_size(error);
 }
 
+/* PostgreSQL computes such a column, so the field is never a reason to refuse its record. But a source that
+ * has another value there has another expression. */
+static void fill_generated_cell(struct pgsink_batch *batch, struct pgsink_row *row,
+                                const struct pgsink_column *column, const struct pgsink_change *change,
+                                const struct pgsink_field *field) {
+    ptrdiff_t i = column - row->shape->table->columns;
+    if (!change->is_envelope || row->shape->cells[i] != PGSINK_CELL_ABSENT) return;
+
+    struct connect_error ignored;
+    bool has_value = !fill_cell(batch, row, column, change, field, &ignored) && row->texts[i].s;
+    row->shape->cells[i] = has_value ? PGSINK_CELL_COMPUTED : PGSINK_CELL_ABSENT;
+}
+
 /* An insert has no old value to keep. So that more rows have one shape, it names all columns that it can. */
 static void complete_insert(struct pgsink_shape *shape) {
     for (int i = 0; i < shape->table->columns_n; i++)
@@ -269,6 +282,11 @@ static struct pgsink_row *make_row(struct pgsink_batch *batch, struct pgsink_tab
     for (int i = 0; i < change->fields.n; i++) {
         const struct pgsink_field *field = &change->fields.at[i];
         const struct pgsink_column *column = pgsink_table_column(table, pgsink_name_text(&field->column));
+        if (column && column->is_generated && !field->is_key) {
+            fill_generated_cell(batch, row, column, change, field);
+            continue;
+        }
+
         struct connect_error cause;
         if (!column || !fill_cell(batch, row, column, change, field, &cause)) continue;
 
@@ -347,7 +365,8 @@ static bool must_send_first(const struct pgsink_batch *batch, const struct pgsin
 static void inherit_values(struct pgsink_row *row, const struct pgsink_row *earlier) {
     for (int i = 0; i < row->shape->table->columns_n; i++) {
         uint8_t *cell = &row->shape->cells[i], before = earlier->shape->cells[i];
-        if (*cell == PGSINK_CELL_VALUE || *cell == PGSINK_CELL_KEY || before == PGSINK_CELL_ABSENT) continue;
+        bool is_lacking = *cell == PGSINK_CELL_ABSENT || *cell == PGSINK_CELL_PLACEHOLDER;
+        if (!is_lacking || before == PGSINK_CELL_ABSENT || before == PGSINK_CELL_COMPUTED) continue;
         *cell = before;
         row->texts[i] = earlier->texts[i];
     }
@@ -357,6 +376,7 @@ static void inherit_values(struct pgsink_row *row, const struct pgsink_row *earl
 static void note_table(struct pgsink_batch *batch, struct pgsink_table *table) {
     if (!table->is_in_transaction) vec_push(&batch->tables, table);
     table->is_in_transaction = true;
+    if (table->is_unlogged) table->findings |= PGSINK_FOUND_UNLOGGED;
 }
 
 static void append_row(struct pgsink_batch *batch, struct pgsink_row *row) {
@@ -395,6 +415,10 @@ static int try_to_add(struct pgsink_batch *batch, struct pgsink_table *table,
         if (!is_delete) inherit_values(row, earlier);
         earlier->is_superseded = true;
     }
+
+    /* A database sends what its own foreign keys do as changes too, and those may have overtaken this one. */
+    if (is_delete && change->is_envelope && table->has_cascading_deletes)
+        table->findings |= PGSINK_FOUND_CASCADE;
 
     if (key.s) hashmap_put(&batch->rows_by_key, key.s, (size_t)key.len, row);
     append_row(batch, row);
@@ -453,7 +477,11 @@ void pgsink_batch_end(struct pgsink_batch *batch) {
     batch->has_begun = false;
 
     forget_pending(batch);
-    vec_each (table, &batch->tables) table[0]->is_in_transaction = false;
+    vec_each (table, &batch->tables) {
+        table[0]->is_in_transaction = false;
+        table[0]->findings = 0;
+        table[0]->differing_column = NULL;
+    }
     batch->tables.n = 0;
     strbuf_free(&batch->text);
     strbuf_init(&batch->text, PENDING_BYTES_MAX);

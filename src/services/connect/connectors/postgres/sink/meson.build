@@ -1,2 +1,2 @@
-sources += files('batch.c', 'change.c', 'evolution.c', 'keys.c', 'rounding.c', 'settings.c', 'sink.c', 'statement.c',
-  'table.c', 'text.c', 'transaction.c', 'types.c', 'url.c', 'warnings.c')
+sources += files('batch.c', 'change.c', 'evolution.c', 'inspection.c', 'keys.c', 'relation.c', 'rounding.c', 'settings.c',
+  'sink.c', 'statement.c', 'table.c', 'text.c', 'transaction.c', 'types.c', 'url.c', 'warnings.c')

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { MONEY_SCALE = 2, TIME_DECIMALS_MAX = 6, EXPONENT_MAX = 1000000, REAL_DIGITS_MAX = 60 };
+enum { TIME_DECIMALS_MAX = 6, EXPONENT_MAX = 1000000, REAL_DIGITS_MAX = 60 };
 
 /* A number's significant digits: those from the first to the last that is not 0. */
 struct digits {
@@ -100,7 +100,7 @@ static const char *find_in_item(const struct pgsink_type *type, const char *item
     case PGSINK_NUMERIC:
         return type->modifier >= 0 && exceeds_scale(item, pgsink_numeric_scale(type->modifier)) ? decimals
                                                                                                 : NULL;
-    case PGSINK_MONEY: return exceeds_scale(item, MONEY_SCALE) ? decimals : NULL;
+    case PGSINK_MONEY: return exceeds_scale(item, type->modifier) ? decimals : NULL;
     case PGSINK_REAL:
     case PGSINK_DOUBLE: return exceeds_float(item, type->kind == PGSINK_REAL) ? "digits" : NULL;
     case PGSINK_DATE: return has_time_of_day(item, len) ? "the time of day" : NULL;

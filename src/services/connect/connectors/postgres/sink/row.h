@@ -9,6 +9,7 @@
 enum pgsink_cell {
     PGSINK_CELL_ABSENT,      /* an existing row keeps its value, and a new one gets the default */
     PGSINK_CELL_PLACEHOLDER, /* an existing row keeps its value, and a new one cannot be made */
+    PGSINK_CELL_COMPUTED,    /* a value for a generated column, which is only compared with PostgreSQL's */
     PGSINK_CELL_VALUE,
     PGSINK_CELL_KEY,
 };
@@ -24,7 +25,7 @@ struct pgsink_row {
     struct pgsink_row *next;
     struct pgsink_shape *shape;
     bool is_superseded;
-    /* For each column that has a value or is a key, with a NUL after it; null for SQL's NULL. */
+    /* For each column that has a value of any kind, with a NUL after it; null for SQL's NULL. */
     struct kstr texts[];
 };
 

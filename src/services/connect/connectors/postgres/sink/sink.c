@@ -243,6 +243,8 @@ static int write_records(struct sink *sink, const struct connect_record *records
 
     bool is_stale = false;
     if (!rc) rc = pgsink_batch_commit(&sink->batch, &is_stale, error);
+    if (!rc && !is_stale)
+        vec_each (table, &sink->batch.tables) pgsink_warn_of_findings(&sink->task->task, *table);
     if (rc == OE_AGAIN || rc == OE_CLOSED) postgres_close(&sink->db);
     pgsink_batch_end(&sink->batch);
 

@@ -1,5 +1,4 @@
-/* Each column travels as one parameter, an array of texts in the binary format, so no value is ever quoted or
- * becomes a part of the statement. The server zips the arrays into the relation r, and casts its columns:
+/* A statement takes its rows from the relation r (relation.h):
  *
  *     WITH r AS (SELECT unnest($1) c0, unnest($2) c1)
  *     INSERT INTO public.t ("id", "name") OVERRIDING SYSTEM VALUE SELECT r.c0::integer, r.c1::text FROM r
@@ -11,10 +10,11 @@
  * missing. */
 #include "services/connect/connectors/postgres/sink/statement.h"
 
-#include "base/bytes.h"
-#include "services/connect/connectors/postgres/sink/transaction.h"
+#include <stdlib.h>
 
-enum { TEXT_OID = 25, TEXT_ARRAY_OID = 1009, BINARY_FORMAT = 1, STATEMENT_BYTES_MAX = 16 << 20 };
+#include "services/connect/connectors/postgres/sink/inspection.h"
+#include "services/connect/connectors/postgres/sink/relation.h"
+#include "services/connect/connectors/postgres/sink/transaction.h"
 
 /* ---- child tables ---- */
 
@@ -29,12 +29,6 @@ static int has_undecided_children(struct postgres *db, const struct pgsink_setti
     if (settings->children != PGSINK_CHILDREN_AUTO || table->placement != PGSINK_ROWS_MAY_MOVE) return 0;
     return postgres_finds_row(db, "SELECT FROM pg_inherits WHERE inhparent = $1::regclass LIMIT 1",
                               table->name, has, error);
-}
-
-/* What precedes the table's name in a statement that finds rows. */
-static const char *scope_of(const struct pgsink_settings *settings, const struct pgsink_table *table) {
-    bool has_children = table->placement == PGSINK_ROWS_MOVE || settings->children == PGSINK_CHILDREN_INCLUDE;
-    return has_children ? "" : "ONLY ";
 }
 
 /* Ends a WHERE about the table t, so that it leaves one row of a child, if there is any. */
@@ -54,47 +48,10 @@ static int fail_children(const struct pgsink_table *table, struct connect_error 
 
 /* ---- the statement ---- */
 
-static bool is_sent(const struct pgsink_shape *shape, int i) {
-    return shape->cells[i] == PGSINK_CELL_VALUE || shape->cells[i] == PGSINK_CELL_KEY;
-}
-
 /* The first column for which the rows have a placeholder, or NULL. */
 static const struct pgsink_column *find_placeholder(const struct pgsink_shape *shape) {
     const uint8_t *cell = memchr(shape->cells, PGSINK_CELL_PLACEHOLDER, (size_t)shape->table->columns_n);
     return cell ? &shape->table->columns[cell - shape->cells] : NULL;
-}
-
-static void add_column_name(struct strbuf *sql, const struct pgsink_shape *shape, int i) {
-    postgres_add_name(sql, kstr_of(shape->table->columns[i].name));
-}
-
-static void add_value(struct strbuf *sql, const struct pgsink_shape *shape, int i) {
-    strbuf_addf(sql, "r.c%d::%s", i, shape->table->columns[i].cast);
-}
-
-static void add_relation(struct strbuf *sql, const struct pgsink_shape *shape, int rows_n) {
-    strbuf_adds(sql, "WITH r AS (SELECT ");
-    int parameters = 0;
-    for (int i = 0; i < shape->table->columns_n; i++) {
-        if (!is_sent(shape, i)) continue;
-        if (parameters++) strbuf_adds(sql, ", ");
-        strbuf_addf(sql, "unnest($%d) c%d", parameters, i);
-    }
-
-    /* Rows that have nothing but defaults. */
-    if (!parameters) strbuf_addf(sql, "generate_series(1, %d)", rows_n);
-    strbuf_adds(sql, ")");
-}
-
-static void add_key_condition(struct strbuf *sql, const struct pgsink_shape *shape) {
-    int keys = 0;
-    for (int i = 0; i < shape->table->columns_n; i++) {
-        if (shape->cells[i] != PGSINK_CELL_KEY) continue;
-        strbuf_adds(sql, keys++ ? " AND t." : " WHERE t.");
-        add_column_name(sql, shape, i);
-        strbuf_adds(sql, " = ");
-        add_value(sql, shape, i);
-    }
 }
 
 static bool is_assigned(const struct pgsink_shape *shape, int i) {
@@ -112,12 +69,12 @@ static void add_assignments(struct strbuf *sql, const struct pgsink_shape *shape
     for (int i = 0; i < shape->table->columns_n; i++) {
         if (!is_assigned(shape, i)) continue;
         strbuf_adds(sql, assignments++ ? ", " : " SET ");
-        add_column_name(sql, shape, i);
+        pgsink_add_column_name(sql, shape, i);
         strbuf_adds(sql, is_on_conflict ? " = excluded." : " = ");
         if (is_on_conflict)
-            add_column_name(sql, shape, i);
+            pgsink_add_column_name(sql, shape, i);
         else
-            add_value(sql, shape, i);
+            pgsink_add_value(sql, shape, i);
     }
 }
 
@@ -125,24 +82,24 @@ static void add_update(struct strbuf *sql, const struct pgsink_shape *shape, con
     strbuf_addf(sql, " UPDATE %s%s t", scope, shape->table->name);
     add_assignments(sql, shape, false);
     strbuf_adds(sql, " FROM r");
-    add_key_condition(sql, shape);
+    pgsink_add_key_condition(sql, shape, "WHERE");
 }
 
 static void add_insert(struct strbuf *sql, const struct pgsink_shape *shape) {
     strbuf_addf(sql, " INSERT INTO %s AS target", shape->table->name);
     int columns = 0;
     for (int i = 0; i < shape->table->columns_n; i++) {
-        if (!is_sent(shape, i)) continue;
+        if (!pgsink_is_written(shape, i)) continue;
         strbuf_adds(sql, columns++ ? ", " : " (");
-        add_column_name(sql, shape, i);
+        pgsink_add_column_name(sql, shape, i);
     }
 
     strbuf_adds(sql, columns ? ") OVERRIDING SYSTEM VALUE SELECT " : " SELECT ");
     columns = 0;
     for (int i = 0; i < shape->table->columns_n; i++) {
-        if (!is_sent(shape, i)) continue;
+        if (!pgsink_is_written(shape, i)) continue;
         if (columns++) strbuf_adds(sql, ", ");
-        add_value(sql, shape, i);
+        pgsink_add_value(sql, shape, i);
     }
     strbuf_adds(sql, " FROM r");
 }
@@ -152,7 +109,7 @@ static void add_on_conflict(struct strbuf *sql, const struct pgsink_shape *shape
     for (int i = 0; i < shape->table->columns_n; i++) {
         if (shape->cells[i] != PGSINK_CELL_KEY) continue;
         strbuf_adds(sql, keys++ ? ", " : " ON CONFLICT (");
-        add_column_name(sql, shape, i);
+        pgsink_add_column_name(sql, shape, i);
     }
 
     strbuf_adds(sql, updates ? ") DO UPDATE" : ") DO NOTHING");
@@ -187,26 +144,19 @@ static void add_upsert(struct strbuf *sql, const struct pgsink_shape *shape, con
         add_insert(sql, shape);
     if (updates_first) {
         strbuf_addf(sql, " WHERE NOT EXISTS (SELECT FROM %s%s t", scope, shape->table->name);
-        add_key_condition(sql, shape);
+        pgsink_add_key_condition(sql, shape, "WHERE");
         strbuf_adds(sql, ")");
     }
     if (!only_updates) add_on_conflict(sql, shape, updates);
 }
 
-static bool has_primary_key(const struct pgsink_shape *shape) {
-    for (int i = 0; i < shape->table->columns_n; i++)
-        if ((shape->cells[i] == PGSINK_CELL_KEY) != shape->table->columns[i].is_in_primary_key) return false;
-    return true;
-}
-
 static void add_statement(struct strbuf *sql, const struct pgsink_settings *settings,
-                          const struct pgsink_shape *shape, int rows_n) {
-    const char *scope = scope_of(settings, shape->table);
-    add_relation(sql, shape, rows_n);
+                          const struct pgsink_shape *shape) {
+    const char *scope = pgsink_scope_of(settings, shape->table);
 
     if (shape->action == PGSINK_DELETE) {
         strbuf_addf(sql, " DELETE FROM %s%s t USING r", scope, shape->table->name);
-        add_key_condition(sql, shape);
+        pgsink_add_key_condition(sql, shape, "WHERE");
     } else if (settings->mode == PGSINK_UPDATE) {
         add_update(sql, shape, scope);
     } else if (settings->mode == PGSINK_UPSERT) {
@@ -214,73 +164,9 @@ static void add_statement(struct strbuf *sql, const struct pgsink_settings *sett
     } else {
         /* A row with the same topic, partition and offset is this record, written before a crash. */
         add_insert(sql, shape);
-        if (settings->key_mode == PGSINK_KEY_KAFKA && has_primary_key(shape))
+        if (settings->key_mode == PGSINK_KEY_KAFKA && pgsink_has_primary_key(shape))
             add_on_conflict(sql, shape, false);
     }
-}
-
-/* ---- its parameters ---- */
-
-static uint8_t *put_number(uint8_t *to, int32_t number) {
-    put_i32(to, number);
-    return to + 4;
-}
-
-/* Null: there is no room. */
-static struct kstr encode_column(const struct pgsink_row *rows, int rows_n, int column, struct arena *arena) {
-    /* The dimensions, flags, the items' type, and the size and first index of the one dimension. */
-    const int32_t header[] = {1, 0, TEXT_OID, rows_n, 1};
-    size_t size = sizeof header;
-    for (const struct pgsink_row *row = rows; row; row = row->next)
-        size += 4 + (row->texts[column].len > 0 ? (size_t)row->texts[column].len : 0);
-
-    uint8_t *array = size <= INT32_MAX ? arena_alloc(arena, size) : NULL, *to = array;
-    if (!array) return KSTR_NULL;
-
-    for (size_t i = 0; i < sizeof header / sizeof *header; i++) to = put_number(to, header[i]);
-    for (const struct pgsink_row *row = rows; row; row = row->next) {
-        struct kstr text = row->texts[column];
-        to = put_number(to, text.len);
-        if (text.len <= 0) continue;
-        memcpy(to, text.s, (size_t)text.len);
-        to += text.len;
-    }
-    return (struct kstr){(const char *)array, (int32_t)size};
-}
-
-/* *has_rows: the statement has returned some. */
-static int send_statement(struct postgres *db, const struct strbuf *sql, const struct pgsink_row *rows,
-                          int rows_n, struct arena *arena, bool *has_rows, struct connect_error *error) {
-    if (!strbuf_ok(sql)) return connect_fail_size(error);
-
-    const struct pgsink_shape *shape = rows->shape;
-    size_t most = (size_t)shape->table->columns_n;
-    uint32_t *types = arena_calloc(arena, most, sizeof *types);
-    const char **values = arena_calloc(arena, most, sizeof *values);
-    int *lengths = arena_calloc(arena, most, sizeof *lengths);
-    int *formats = arena_calloc(arena, most, sizeof *formats);
-    if (!types || !values || !lengths || !formats) return connect_fail_size(error);
-
-    int n = 0;
-    for (int i = 0; i < shape->table->columns_n; i++) {
-        if (!is_sent(shape, i)) continue;
-        struct kstr array = encode_column(rows, rows_n, i, arena);
-        if (!array.s) return connect_fail_size(error);
-
-        types[n] = TEXT_ARRAY_OID;
-        values[n] = array.s;
-        lengths[n] = array.len;
-        formats[n++] = BINARY_FORMAT;
-    }
-
-    if (!db->pq.sendQueryParams(db->conn, sql->s, n, types, values, lengths, formats, 0))
-        return postgres_fail(db, NULL, error);
-
-    struct pg_result *result;
-    int rc = postgres_finish(db, &result, error);
-    *has_rows = !rc && db->pq.ntuples(result) > 0;
-    db->pq.clear(result);
-    return rc;
 }
 
 /* ---- sending ---- */
@@ -290,36 +176,51 @@ static bool finds_rows(const struct pgsink_settings *settings, const struct pgsi
            (settings->mode == PGSINK_UPSERT && upsert_updates_first(shape));
 }
 
-/* Two errors have no message yet. OE_EXISTS: a child table has one of the keys, and it is undecided whose row
- * that is. OE_NOTFOUND: a row with a placeholder is missing. */
-static int send_rows(struct postgres *db, const struct pgsink_settings *settings,
-                     const struct pgsink_row *rows, int n, struct arena *arena, struct connect_error *error) {
-    const struct pgsink_shape *shape = rows->shape;
+/* OE_EXISTS, without a message: a child table has one of the keys, and it is undecided whose row that is. */
+static int check_children(const struct pgsink_relation *relation, struct connect_error *error) {
+    const struct pgsink_shape *shape = relation->rows->shape;
+    bool has_children;
+    int rc = has_undecided_children(relation->db, relation->settings, shape->table, &has_children, error);
+    if (!has_children) return rc;
+
     struct strbuf sql;
-    strbuf_init(&sql, STATEMENT_BYTES_MAX);
+    pgsink_begin_statement(&sql, relation);
+    strbuf_addf(&sql, " SELECT FROM r, %s t", shape->table->name);
+    pgsink_add_key_condition(&sql, shape, "WHERE");
+    strbuf_adds(&sql, " AND");
+    add_child_condition(&sql, shape->table);
 
-    bool has_children = false, has_rows = false;
-    int rc = finds_rows(settings, shape)
-                 ? has_undecided_children(db, settings, shape->table, &has_children, error)
-                 : 0;
-    if (has_children) {
-        add_relation(&sql, shape, n);
-        strbuf_addf(&sql, " SELECT FROM r, %s t", shape->table->name);
-        add_key_condition(&sql, shape);
-        strbuf_adds(&sql, " AND");
-        add_child_condition(&sql, shape->table);
-        rc = send_statement(db, &sql, rows, n, arena, &has_rows, error);
-        if (has_rows) rc = OE_EXISTS;
-        strbuf_reset(&sql);
-    }
-
-    if (!rc) {
-        add_statement(&sql, settings, shape, n);
-        rc = send_statement(db, &sql, rows, n, arena, &has_rows, error);
-        if (has_rows && find_placeholder(shape)) rc = OE_NOTFOUND;
-    }
-    strbuf_free(&sql);
+    struct pg_result *result;
+    rc = pgsink_send_statement(relation, &sql, &result, error);
+    if (!rc && relation->db->pq.ntuples(result) > 0) rc = OE_EXISTS;
+    relation->db->pq.clear(result);
     return rc;
+}
+
+/* Also OE_NOTFOUND, without a message: a row with a placeholder is missing. */
+static int send_rows(const struct pgsink_relation *relation, struct connect_error *error) {
+    const struct pgsink_settings *settings = relation->settings;
+    const struct pgsink_shape *shape = relation->rows->shape;
+    struct postgres *db = relation->db;
+
+    bool is_search = finds_rows(settings, shape);
+    int rc = is_search ? check_children(relation, error) : 0;
+    if (!rc) rc = pgsink_inspect_before(relation, error);
+    if (rc) return rc;
+
+    struct strbuf sql;
+    pgsink_begin_statement(&sql, relation);
+    add_statement(&sql, settings, shape);
+    struct pg_result *result;
+    rc = pgsink_send_statement(relation, &sql, &result, error);
+    if (rc) return rc;
+
+    /* PostgreSQL does not count the rows that an upsert has updated first. */
+    bool is_counted = !is_search || shape->action == PGSINK_DELETE || settings->mode == PGSINK_UPDATE;
+    int64_t changed = is_counted ? strtoll(db->pq.cmdTuples(result), NULL, 10) : relation->n;
+    bool lacks_row = find_placeholder(shape) && db->pq.ntuples(result) > 0;
+    db->pq.clear(result);
+    return lacks_row ? OE_NOTFOUND : pgsink_inspect_after(relation, is_search, changed, error);
 }
 
 /* The readers of tsvector, ltree, hstore and json do not report bad text as an error of data. */
@@ -341,7 +242,7 @@ static const struct pgsink_column *find_unfit_column(struct postgres *db,
         return NULL;
 
     for (int i = 0; i < table->columns_n; i++) {
-        if (!is_sent(row->shape, i) || row->texts[i].len < 0) continue;
+        if (!pgsink_is_written(row->shape, i) || row->texts[i].len < 0) continue;
 
         /* Unlike a cast, this function refuses a string that is too long. */
         const struct pgsink_column *column = &table->columns[i];
@@ -360,7 +261,7 @@ static const struct pgsink_column *find_unfit_column(struct postgres *db,
 static int fail_key(const struct pgsink_shape *shape, const struct connect_error *cause,
                     struct connect_error *error) {
     struct strbuf key;
-    strbuf_init(&key, STATEMENT_BYTES_MAX);
+    strbuf_init(&key, PGSINK_STATEMENT_BYTES_MAX);
     for (int i = 0; i < shape->table->columns_n; i++)
         if (shape->cells[i] == PGSINK_CELL_KEY)
             strbuf_addf(&key, "%s%s", key.len ? ", " : "", shape->table->columns[i].name);
@@ -379,7 +280,7 @@ int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings
     if (shape->action == PGSINK_WRITE && settings->mode == PGSINK_UPDATE && !has_assignments(shape)) return 0;
 
     struct connect_error cause;
-    int rc = send_rows(db, settings, rows, n, arena, &cause);
+    int rc = send_rows(&(struct pgsink_relation){db, settings, rows, n, arena}, &cause);
     if (!rc || rc == OE_CLOSED) return rc;
 
     if (rc == OE_EXISTS) return fail_children(shape->table, error);
@@ -408,7 +309,7 @@ int pgsink_send_truncate(struct postgres *db, const struct pgsink_settings *sett
     int rc = has_undecided_children(db, settings, table, &has_children, error);
     if (has_children) {
         struct strbuf sql;
-        strbuf_init(&sql, STATEMENT_BYTES_MAX);
+        strbuf_init(&sql, PGSINK_STATEMENT_BYTES_MAX);
         strbuf_addf(&sql, "SELECT FROM %s t WHERE", table->name);
         add_child_condition(&sql, table);
 
@@ -419,6 +320,7 @@ int pgsink_send_truncate(struct postgres *db, const struct pgsink_settings *sett
     }
     if (rc) return rc;
 
-    const char *sql = arena_printf(arena, "TRUNCATE TABLE %s%s", scope_of(settings, table), table->name);
+    const char *sql =
+        arena_printf(arena, "TRUNCATE TABLE %s%s", pgsink_scope_of(settings, table), table->name);
     return sql ? postgres_run(db, sql, error) : connect_fail_size(error);
 }

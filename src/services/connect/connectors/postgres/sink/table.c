@@ -13,7 +13,10 @@ enum { TABLE_BYTES_MAX = 4 << 20 };
 #define VERSION_QUERY                                                                                        \
     "SELECT concat_ws(':', min(attrelid::bigint), sum(xmin::text::bigint),"                                  \
     " (SELECT sum(oid::bigint) FROM pg_trigger WHERE tgrelid = to_regclass($1)),"                            \
-    " (SELECT sum(oid::bigint) FROM pg_rewrite WHERE ev_class = to_regclass($1))) "                          \
+    " (SELECT sum(oid::bigint) FROM pg_rewrite WHERE ev_class = to_regclass($1)),"                           \
+    " (SELECT sum(xmin::text::bigint) FROM pg_policy WHERE polrelid = to_regclass($1)),"                     \
+    " (SELECT sum(indexrelid::bigint) FROM pg_index WHERE indrelid = to_regclass($1) AND indisunique),"      \
+    " (SELECT concat(relpersistence, row_security_active(oid)) FROM pg_class WHERE oid = to_regclass($1))) " \
     "FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0"
 
 /* The columns of its result. */
@@ -25,9 +28,15 @@ enum {
     ABOUT_MOVES_ROWS,
     ABOUT_MAY_MOVE_ROWS,
     ABOUT_HAS_TIMESCALE,
+    ABOUT_MAY_INTERCEPT,
+    ABOUT_IS_UNLOGGED,
+    ABOUT_HIDES_ROWS,
+    ABOUT_HAS_LOOSE_KEY,
+    ABOUT_MONEY_SCALE,
     ABOUT_NAME,
     ABOUT_TYPE,
     ABOUT_CAST,
+    ABOUT_STORED_TYPE,
     ABOUT_MODIFIER,
     ABOUT_IS_ARRAY,
     ABOUT_DELIMITER,
@@ -36,6 +45,7 @@ enum {
     ABOUT_HAS_DEFAULT,
     ABOUT_NEEDS_VALUE,
     ABOUT_IS_IN_PRIMARY_KEY,
+    ABOUT_IS_READABLE,
 };
 
 static const char describe_query[] =
@@ -46,10 +56,16 @@ static const char describe_query[] =
     " SELECT number, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod),"
     "  is_array OR typtype <> 'd', is_domain OR typtype = 'd', depth + 1"
     " FROM steps JOIN pg_type t ON t.oid = type"
-    " WHERE typtype = 'd' OR (typinput = 'array_in'::regproc AND NOT is_array)) "
+    " WHERE typtype = 'd' OR (typinput = 'array_in'::regproc AND NOT is_array)), "
+    /* The table and its partitions. */
+    "family AS (SELECT oid, relkind, relpersistence, relhasrules FROM pg_class WHERE oid = to_regclass($1)"
+    " UNION ALL SELECT p.oid, p.relkind, p.relpersistence, p.relhasrules FROM family f"
+    " JOIN pg_inherits ON inhparent = f.oid AND f.relkind = 'p' JOIN pg_class p ON p.oid = inhrelid), "
+    "policies AS (SELECT * FROM pg_policy WHERE polrelid = to_regclass($1)"
+    " AND EXISTS (SELECT FROM unnest(polroles) id WHERE id = 0 OR pg_has_role(id, 'USAGE'))) "
     "SELECT DISTINCT ON (number) format('%I.%I', nspname, relname), (" VERSION_QUERY "),"
     " nspname IN ('pg_catalog', 'information_schema'),"
-    " EXISTS (SELECT FROM pg_constraint"
+    " current_setting('session_replication_role') <> 'replica' AND EXISTS (SELECT FROM pg_constraint"
     "  WHERE confrelid = to_regclass($1) AND confdeltype IN ('c', 'n', 'd')),"
     " relkind NOT IN ('r', 'f'),"
     /* The bit 4 of tgtype means INSERT. */
@@ -57,14 +73,26 @@ static const char describe_query[] =
     "  WHERE tgrelid = c.oid AND NOT tgisinternal AND tgtype & 4 = 4),"
     " EXISTS (SELECT FROM pg_class"
     "  WHERE relname = 'hypertable' AND relnamespace = to_regnamespace('_timescaledb_catalog')),"
-    " attname, typname, format_type(type, -1), modifier, is_array, typdelim,"
+    " EXISTS (SELECT FROM family f WHERE relkind NOT IN ('r', 'p') OR relhasrules"
+    "  OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = f.oid AND NOT tgisinternal)),"
+    " EXISTS (SELECT FROM family WHERE relkind = 'r' AND relpersistence = 'u'),"
+    " row_security_active(c.oid) AND (EXISTS (SELECT FROM policies WHERE NOT polpermissive)"
+    "  OR NOT EXISTS (SELECT FROM policies WHERE polcmd = '*' AND pg_get_expr(polqual, polrelid) = 'true')),"
+    /* OIDs below 16384 are PostgreSQL's own. */
+    " EXISTS (SELECT FROM pg_index, unnest(indclass::oid[], indcollation::oid[]) AS part (class, sorting)"
+    "  WHERE indrelid = to_regclass($1) AND indisunique"
+    "  AND (class >= 16384 OR (SELECT NOT collisdeterministic FROM pg_collation WHERE oid = sorting))),"
+    " scale(0::money::numeric),"
+    " attname, typname, format_type(type, -1), format_type(type, modifier), modifier, is_array, typdelim,"
     " attgenerated <> '', attidentity = 'a',"
     " atthasdef OR attidentity <> '' OR is_domain OR relkind NOT IN ('r', 'p'),"
     " (attnotnull AND NOT atthasdef) OR is_domain OR relchecks > 0 OR relkind <> 'r',"
-    " EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p' AND number = ANY (conkey)) "
+    " EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p' AND number = ANY (conkey)),"
+    " has_column_privilege(c.oid, number, 'SELECT') "
     "FROM steps JOIN pg_type t ON t.oid = type JOIN pg_class c ON c.oid = to_regclass($1)"
     " JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_attribute ON attrelid = c.oid AND attnum = number "
-    "ORDER BY number, depth DESC";
+    /* A temporary table belongs to another client of a pooler. */
+    "WHERE relpersistence <> 't' ORDER BY number, depth DESC";
 
 static void table_free(struct pgsink_table *table) {
     hashmap_free(&table->columns_by_name);
@@ -96,7 +124,10 @@ static bool read_column(struct pgsink_table *table, const struct postgres *db, c
         .has_default = postgres_bool(db, result, row, ABOUT_HAS_DEFAULT),
         .needs_value = postgres_bool(db, result, row, ABOUT_NEEDS_VALUE),
         .is_in_primary_key = postgres_bool(db, result, row, ABOUT_IS_IN_PRIMARY_KEY),
+        .is_readable = postgres_bool(db, result, row, ABOUT_IS_READABLE),
     };
+    if (column->type.kind == PGSINK_MONEY)
+        column->type.modifier = (int32_t)postgres_number(db, result, row, ABOUT_MONEY_SCALE);
 
     /* The text of money depends on the server's locale, and that of numeric does not. A timestamp would
      * ignore the offset in a text; by way of timestamptz it becomes the time in the session's zone, UTC. */
@@ -108,7 +139,9 @@ static bool read_column(struct pgsink_table *table, const struct postgres *db, c
     else
         column->cast =
             arena_printf(&table->arena, "%s%s", postgres_text(db, result, row, ABOUT_CAST), brackets);
-    if (!column->name || !column->cast) return false;
+    column->stored_type =
+        arena_printf(&table->arena, "%s%s", postgres_text(db, result, row, ABOUT_STORED_TYPE), brackets);
+    if (!column->name || !column->cast || !column->stored_type) return false;
 
     hashmap_put(&table->columns_by_name, column->name, strlen(column->name), column);
     return true;
@@ -125,6 +158,10 @@ static struct pgsink_table *read_table(const struct postgres *db, const struct p
     table->name = arena_printf(&table->arena, "%s", postgres_text(db, result, 0, ABOUT_TABLE));
     table->version = arena_printf(&table->arena, "%s", postgres_text(db, result, 0, ABOUT_VERSION));
     table->has_cascading_deletes = postgres_bool(db, result, 0, ABOUT_CASCADES);
+    table->may_intercept = postgres_bool(db, result, 0, ABOUT_MAY_INTERCEPT);
+    table->is_unlogged = postgres_bool(db, result, 0, ABOUT_IS_UNLOGGED);
+    table->hides_rows = postgres_bool(db, result, 0, ABOUT_HIDES_ROWS);
+    table->has_loose_key = postgres_bool(db, result, 0, ABOUT_HAS_LOOSE_KEY);
     if (postgres_bool(db, result, 0, ABOUT_MOVES_ROWS))
         table->placement = PGSINK_ROWS_MOVE;
     else if (postgres_bool(db, result, 0, ABOUT_MAY_MOVE_ROWS))

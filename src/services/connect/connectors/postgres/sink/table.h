@@ -15,12 +15,14 @@ struct pgsink_column {
     /* The type for a cast from text. It has no modifier and is no domain, because a cast cuts a string that
      * is too long for those, where an assignment refuses it. */
     const char *cast;
+    const char *stored_type; /* the same with its modifier */
     bool is_generated;       /* PostgreSQL computes it */
     bool is_always_identity; /* it can be inserted, but not updated */
     bool has_default;        /* or may have one */
     bool needs_value;        /* an INSERT without it may be refused */
     bool is_in_primary_key;
-    bool has_warning; /* for warnings.c */
+    bool is_readable;                     /* by our role */
+    bool has_warning, is_known_to_differ; /* for warnings.c */
 };
 
 /* Where the rows that are inserted into a table end up. */
@@ -30,16 +32,35 @@ enum pgsink_placement {
     PGSINK_ROWS_MOVE,     /* in its partitions, in TimescaleDB's chunks, or in the table behind a view */
 };
 
+/* Why a table may differ from its records. These are bits. */
+enum pgsink_finding {
+    PGSINK_FOUND_MISSING_ROW = 1 << 0,   /* after a write */
+    PGSINK_FOUND_REMAINING_ROW = 1 << 1, /* after a delete */
+    PGSINK_FOUND_SEVERAL_ROWS = 1 << 2,  /* for one key */
+    PGSINK_FOUND_HIDDEN_ROWS = 1 << 3,
+    PGSINK_FOUND_CASCADE = 1 << 4,
+    PGSINK_FOUND_UNLOGGED = 1 << 5,
+};
+
 struct pgsink_table {
     struct arena arena;
     const char *asked_name, *name; /* quoted for SQL; the second has the schema */
-    const char *version;           /* changes with the table, its columns, triggers, rules, and keys to it */
+    const char *version;           /* changes with the table, and with what is described here */
     bool has_cascading_deletes;    /* deleting a row may change other rows */
+    bool may_intercept; /* a trigger, a rule, a view or another server decides what a statement does */
+    bool hides_rows;    /* row-level security may hide some from our role */
+    bool has_loose_key; /* a unique index takes different texts for equal, as with citext */
+    bool is_unlogged;   /* or one of its partitions */
     enum pgsink_placement placement;
 
     struct pgsink_column *columns;
     int columns_n;
     struct hashmap columns_by_name;
+
+    /* What this transaction has found (inspection.h), and what warnings.c has reported of earlier ones. */
+    unsigned findings, reported;
+    struct pgsink_column *differing_column; /* or NULL */
+    bool is_key_differing;                  /* that column is in the records' key */
 
     /* For batch.c */
     bool is_in_transaction;

@@ -26,7 +26,6 @@
 enum {
     DAY_SECONDS = 86400,
     DATE_INFINITY = 2146000000, /* days; PostgreSQL's last date is 2145042905 */
-    MONEY_SCALE = 2,
     BYTES_MAX = 1 << 30,
 };
 
@@ -370,7 +369,7 @@ static int print_numeric_string(const struct pgsink_printer *printer, const stru
 
     /* A schema would have called base64 a decimal. And without a scale, base64 means nothing. */
     enum pgsink_decimals decimals = data->schema ? PGSINK_DECIMALS_TEXT : printer->encoding->decimals;
-    bool has_scale = type->kind == PGSINK_MONEY || type->modifier >= 0;
+    bool has_scale = type->modifier >= 0;
     bool is_text = decimals == PGSINK_DECIMALS_TEXT || (decimals == PGSINK_DECIMALS_UNKNOWN && !has_scale);
     if (special || is_text || !may_be_base64(text)) {
         add_text(printer->out, special ? kstr_of(special) : text);
@@ -378,7 +377,7 @@ static int print_numeric_string(const struct pgsink_printer *printer, const stru
     }
     if (!has_scale) return refuse(printer, "base64 needs a column with the source's scale, numeric(P,S)");
 
-    int32_t scale = type->kind == PGSINK_MONEY ? MONEY_SCALE : pgsink_numeric_scale(type->modifier);
+    int32_t scale = type->kind == PGSINK_MONEY ? type->modifier : pgsink_numeric_scale(type->modifier);
 
     /* Debezium's digits have a point if there is a scale. A flat record may be anybody's, and a word in it
      * must not turn into a number. */

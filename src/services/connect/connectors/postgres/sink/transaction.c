@@ -30,6 +30,10 @@ int pgsink_transaction_begin(struct postgres *db, const struct pgsink_settings *
     postgres_add_local_settings(&sql, db);
     add_search_path(&sql, settings->search_path);
 
+    /* These decide what a text means. The currency is the database's, and not that of another client. */
+    strbuf_adds(&sql, "; SET LOCAL array_nulls = on; SET LOCAL xmloption = content"
+                      "; SET LOCAL lc_monetary TO DEFAULT");
+
     /* A wait for a lock becomes an error, so that the status shows it. Offsets are committed after the rows,
      * so those must be on disk by then. */
     strbuf_adds(&sql, "; SET LOCAL lock_timeout = '10s'; SET LOCAL jit = off"

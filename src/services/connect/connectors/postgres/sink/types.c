@@ -196,6 +196,13 @@ void pgsink_add_column_type(struct strbuf *sql, const struct connect_data *data,
         strbuf_adds(sql, may_have_fraction ? "numeric" : plain_type(type));
         return;
     }
+
+    /* json has no equality, so it cannot be a key. */
+    const struct pgsink_logical *logical = pgsink_logical_of(schema);
+    if (is_key && logical && logical->kind == PGSINK_JSON && !source_type_is(schema, "hstore")) {
+        strbuf_adds(sql, "jsonb");
+        return;
+    }
     if (schema->type != CONNECT_ARRAY) {
         add_item_type(sql, schema);
         return;

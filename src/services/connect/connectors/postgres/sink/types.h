@@ -30,7 +30,7 @@ enum pgsink_kind {
 /* A column's type. A domain counts as its base. */
 struct pgsink_type {
     enum pgsink_kind kind; /* for an array, the kind of its items */
-    int32_t modifier;      /* as in pg_attribute.atttypmod; -1: none */
+    int32_t modifier;      /* as in pg_attribute.atttypmod; -1: none. For money, the currency's decimals */
     bool is_array;
     char delimiter; /* between an array's items */
 };

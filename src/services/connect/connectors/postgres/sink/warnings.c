@@ -1,4 +1,4 @@
-/* Two conversions are too usual to stop the sink:
+/* Beside the findings of inspection.h, these report two conversions that are too usual to stop the sink:
  *
  * 1. A time loses its nanoseconds, for which PostgreSQL has no type.
  * 2. Plain JSON has another kind of value than the one from which the sink has guessed the column's type. So
@@ -76,4 +76,57 @@ void pgsink_warn_of_conversions(struct connect_task *task, const struct pgsink_s
         task->warn(task, "The column %s of %s %s. One such record is in %s-%d at offset %" PRId64 ".",
                    column->name, table->name, what, origin->topic, origin->partition, origin->offset);
     }
+}
+
+/* ---- findings ---- */
+
+static void warn_of_differing_column(struct connect_task *task, const struct pgsink_table *table) {
+    const char *column = table->differing_column->name;
+    if (table->is_key_differing)
+        task->warn(
+            task,
+            "A record has changed a row of %s whose key has another spelling, because the column %s takes "
+            "both for equal. If the source tells them apart, the table loses rows. Give that column "
+            "a type and a collation that compare exactly.",
+            table->name, column);
+    else
+        task->warn(
+            task,
+            "The column %s of %s has another value than the record that was just written. A trigger, a "
+            "rule or GENERATED ALWAYS decides its value, or the row was there before. If that is "
+            "intended, leave the field out of the records.",
+            column, table->name);
+}
+
+void pgsink_warn_of_findings(struct connect_task *task, struct pgsink_table *table) {
+    static const struct {
+        enum pgsink_finding finding;
+        const char *text;
+    } warnings[] = {
+        {PGSINK_FOUND_MISSING_ROW,
+         "lacks the row of a record that was just written. Check its triggers and rules, or the condition of "
+         "the view. If they move rows into tables that inherit from it, set child.tables=include."},
+        {PGSINK_FOUND_REMAINING_ROW,
+         "still has the row of a record that deletes it. Check its triggers, rules and policies."},
+        {PGSINK_FOUND_SEVERAL_ROWS, "has several rows with the key of one record, and an update or a delete "
+                                    "changes them all. Give it a unique index on the records' key."},
+        {PGSINK_FOUND_HIDDEN_ROWS,
+         "had no row for an update or a delete, but row-level security may hide that row. Give the sink's "
+         "role BYPASSRLS, or a policy USING (true) for all commands."},
+        {PGSINK_FOUND_CASCADE,
+         "passes deletes on by a foreign key. That can remove rows that the source still has, because topics "
+         "are not in order with each other, and a changed key arrives as a delete. Drop that foreign key, or "
+         "set session_replication_role = replica for the sink's role."},
+        {PGSINK_FOUND_UNLOGGED, "is unlogged, or has such a partition. A crash of PostgreSQL empties it, and "
+                                "the sink does not write those rows again. Run ALTER TABLE ... SET LOGGED."},
+    };
+
+    for (size_t i = 0; i < sizeof warnings / sizeof *warnings; i++)
+        if (table->findings & ~table->reported & warnings[i].finding)
+            task->warn(task, "The table %s %s", table->name, warnings[i].text);
+    table->reported |= table->findings;
+
+    if (!table->differing_column) return;
+    table->differing_column->is_known_to_differ = true;
+    warn_of_differing_column(task, table);
 }

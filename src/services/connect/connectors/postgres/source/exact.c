@@ -18,8 +18,7 @@ static bool has_unknown_unit(const struct cdc_column *column, const struct cdc_s
 }
 
 bool cdc_column_may_be_inexact(const struct cdc_column *column, const struct cdc_settings *settings) {
-    /* A tombstone has no such header, and must name the same row. */
-    if (!column->is_in_value || column->is_in_key) return false;
+    if (!column->is_in_value && !column->is_in_key) return false;
 
     enum cdc_kind kind = column->type.kind;
     return column->type.is_array || kind == CDC_NUMERIC || kind == CDC_INTERVAL || kind == CDC_BITS ||
@@ -94,8 +93,9 @@ int cdc_add_exact_header(const struct cdc_events *events, const struct cdc_table
     const char *loss = find_loss(&column->type, settings, text);
     if (!loss && (text.len < 0 || !has_unknown_unit(column, settings))) return 0;
 
-    /* The text of money depends on the locale, so a sink cannot use it. */
-    bool is_portable = column->type.kind != CDC_MONEY || text.len < 0;
+    /* The text of money depends on the locale, so a sink cannot use it. Nor can it use that of a key: a
+     * tombstone has no such header, and must name the same row. */
+    bool is_portable = (column->type.kind != CDC_MONEY || text.len < 0) && !column->is_in_key;
     if (is_portable && settings->sends_context && settings->pipeline.keeps_fields)
         return append_header(column->field, make_header_value(&column->type, &settings->modes, text, arena),
                              arena, record);
@@ -103,7 +103,8 @@ int cdc_add_exact_header(const struct cdc_events *events, const struct cdc_table
 
     column->may_be_inexact = false; /* one warning is enough */
     events->task->warn(events->task,
-                       "Values of the column %s of %s arrive changed, because its field cannot express %s.",
-                       column->name, table->qualified_name, loss);
+                       "Values of the column %s of %s arrive changed, because its field cannot express %s.%s",
+                       column->name, table->qualified_name, loss,
+                       column->is_in_key ? " It is in the key, so a copy may take two rows for one." : "");
     return 0;
 }

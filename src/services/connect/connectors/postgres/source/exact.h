@@ -5,7 +5,7 @@
 
 #include "services/connect/connectors/postgres/source/events.h"
 
-/* Can any value of this column need the header? Pure. */
+/* Can any value of this column need the header, or in a key the warning? Pure. */
 bool cdc_column_may_be_inexact(const struct cdc_column *column, const struct cdc_settings *settings);
 
 /* Appends the header to the record, if the column's value needs it. The text is as in a pgoutput_row. The

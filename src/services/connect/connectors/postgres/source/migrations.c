@@ -9,6 +9,7 @@
 #include "base/json/value.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "services/connect/connectors/postgres/source/currency.h"
 #include "services/connect/connectors/postgres/source/masks.h"
 #include "services/connect/connectors/postgres/source/publication.h"
 #include "services/connect/connectors/postgres/source/row_ages.h"
@@ -39,7 +40,8 @@ struct fingerprint {
     int64_t partitions, attached_partitions; /* the latter were tables of their own before */
     bool is_published;
     /* "<NUMBER=HASH>" for the name of each column, also of dropped ones, and for each label of their enums.
-     * If records have no schemas, also for the precision of each time, which decides its unit. */
+     * If records have no schemas, also for the precision of each time, which decides its unit.
+     * For each column that is generated or was altered, also for whether it is generated. */
     char *names;
     bool is_unstored;
 
@@ -241,6 +243,7 @@ struct observed {
     bool has_key, is_key_altered; /* the latter: since the table was created */
     bool shows_ages;              /* the role may read what row_ages.h needs */
     bool is_rewritten;            /* by ALTER TABLE, for all we know */
+    bool is_moved;                /* ALTER TABLE has copied its rows, and altered no column */
 };
 
 struct observations {
@@ -267,7 +270,7 @@ static const char *explain_change(const struct fingerprint *before, const struct
     if (before->id != now->id) return "it was replaced";
     if (!before->is_published) return "it was not published for a while";
 
-    if (table->is_rewritten) return "it was rewritten";
+    if (table->is_rewritten || table->is_moved) return "it was rewritten";
 
     /* VACUUM FULL moves initial values from the catalog into the rows, so no later record announces them. */
     bool may_owe_values = before->last_initial > before->last_sent || now->last_column > before->last_column;
@@ -349,6 +352,13 @@ static void compare_table(struct cdc_migrations *migrations, struct observed *ta
                    "rows with the old keys from each copy, because PostgreSQL sends no deletes for them.",
                    table->listed->schema, table->listed->name);
 
+    if (table->is_moved)
+        task->warn(
+            task,
+            "The table %s.%s was rewritten as by SET LOGGED. If it was unlogged for a while, no deletes "
+            "are sent for that time, so delete those rows from each copy.",
+            table->listed->schema, table->listed->name);
+
     /* Most such changes are harmless, so they do not justify sending the table again. */
     const struct fingerprint *newest = find_fingerprint(migrations, NEWEST_PARTITION);
     if (!before && !cause && now->is_published && newest && now->id > newest->id && table->may_have_old_names)
@@ -410,6 +420,9 @@ static const char tables_query[] =
     "   WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped"
     "   UNION SELECT -attnum, concat_ws(' ', attnum, atttypid, atttypmod) FROM pg_attribute"
     "   WHERE attrelid = c.oid AND NOT $2 AND atttypid = ANY ('{time,timestamp,_time,_timestamp}'::regtype[])"
+    "   UNION SELECT -2000 - attnum, concat('generated ', attnum, attgenerated) FROM pg_attribute"
+    "   WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped"
+    "    AND (attgenerated <> '' OR NOT xmin = birth.xmin)"
     "   UNION SELECT e.oid::bigint, concat(enumtypid, enumlabel) FROM pg_attribute"
     "    JOIN pg_type t ON t.oid = atttypid JOIN pg_enum e ON enumtypid IN (t.oid, typelem, typbasetype)"
     "   WHERE attrelid = c.oid) AS names (number, name)),"
@@ -513,7 +526,9 @@ static int consult_rows(const struct cdc_migrations *migrations, struct observed
 
     if (!before && now->id > newest->id && !table->may_have_moved)
         return cdc_find_row_before_alter(db, table->listed, &table->may_have_old_names, error);
-    if (!table->is_rewritten || !newest->reviewed_xid) return 0;
+    if (!before || before->id != now->id || before->file == now->file || !newest->reviewed_xid) return 0;
+    if (!table->is_rewritten)
+        return cdc_find_copied_row(db, table->listed, newest->reviewed_xid, &table->is_moved, error);
 
     bool has_older_row = false;
     int rc = cdc_find_older_row(db, table->listed, newest->reviewed_xid, &has_older_row, error);
@@ -610,6 +625,7 @@ static int review_catalog(struct cdc_migrations *migrations, struct connect_erro
     int rc = cdc_publication_extend(check, &problem);
     if (!rc) rc = cdc_list_tables(check->db, check->settings, &list, &problem.error);
     if (!rc) rc = cdc_check_tables(check, &list, &problem);
+    if (!rc) rc = cdc_check_currency(check, &list, &problem.error);
     if (!rc) rc = compare_tables(migrations, &list, &problem.error);
     cdc_list_free(check->db, &list);
     if (rc) *error = problem.error;

@@ -29,6 +29,21 @@ int cdc_find_older_row(struct postgres *db, const struct cdc_listed *table, int6
     return find_row(db, table, condition, is_found, error);
 }
 
+/* A new file changes the rows of pg_class for the table and all its indexes. The oldest of them is the most
+ * likely to have stayed as it was then. */
+int cdc_find_copied_row(struct postgres *db, const struct cdc_listed *table, int64_t xid, bool *is_found,
+                        struct connect_error *error) {
+    char condition[CONDITION_TEXT];
+    snprintf(condition, sizeof condition,
+             "EXISTS (SELECT FROM (SELECT xmin, cmin::text::bigint FROM pg_class"
+             "  WHERE oid = ANY (%u::oid || ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = %u))"
+             "  ORDER BY age(xmin) DESC, 2 LIMIT 1) AS file"
+             " WHERE file.xmin = sample.xmin AND sample.cmin::text::bigint <= file.cmin"
+             " AND age(file.xmin) <= age('%u'::xid))",
+             table->id, table->id, (uint32_t)xid);
+    return find_row(db, table, condition, is_found, error);
+}
+
 int cdc_find_row_before_alter(struct postgres *db, const struct cdc_listed *table, bool *is_found,
                               struct connect_error *error) {
     char condition[CONDITION_TEXT];

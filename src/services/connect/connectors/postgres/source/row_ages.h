@@ -10,6 +10,10 @@
  * before the transaction `xid` proves that ALTER TABLE has not rewritten the table since. */
 int cdc_find_older_row(struct postgres *db, const struct cdc_listed *table, int64_t xid, bool *is_found,
                        struct connect_error *error);
+/* Has ALTER TABLE rewritten the table since the transaction `xid`? It writes the rows into a new file first,
+ * and then gives that to the table. TRUNCATE does it the other way round. */
+int cdc_find_copied_row(struct postgres *db, const struct cdc_listed *table, int64_t xid, bool *is_found,
+                        struct connect_error *error);
 /* Was a column, or a label of its enum, altered after one of the rows was written? */
 int cdc_find_row_before_alter(struct postgres *db, const struct cdc_listed *table, bool *is_found,
                               struct connect_error *error);
