@@ -48,6 +48,14 @@ def empty_cluster(programs):
     return archive
 
 
+def locale_path(*names):
+    """For LOCPATH: the system's locales, and these, such as "de_DE". They are compiled once."""
+    folders = [os.path.join(kept_files(), f"locale-{name}") for name in names]
+    for name, folder in zip(names, folders, strict=True):
+        conda.install_once(folder, ["mkdir", folder], ["localedef", "-i", name, "-f", "UTF-8", f"{folder}/{name}.utf8"])
+    return os.pathsep.join([*folders, "/usr/lib/locale"])
+
+
 def is_ready(port):
     with contextlib.suppress(OSError), pgwire.Connection(port, database="postgres") as connection:
         return connection.greeting.status == "I"
@@ -57,8 +65,9 @@ class Postgres:
     """A server that a case may kill and start again. The user and the database are called ottla. Text sorts by bytes, and has
     Unicode's cases. All servers have the same system identifier."""
 
-    def __init__(self, version=VERSION, **settings):
+    def __init__(self, version=VERSION, locales=(), **settings):
         self.programs = find_programs(version)
+        self.environment = os.environ | {"LOCPATH": locale_path(*locales)} if locales else None
         self.port = free_port()
         self.settings = {"port": self.port, "listen_addresses": "127.0.0.1", "unix_socket_directories": "", "timezone": "UTC", **settings}
         self.folder = tempfile.mkdtemp(prefix="postgres-")
@@ -67,7 +76,7 @@ class Postgres:
     def start(self):
         options = [f"--{name}={value}" for name, value in self.settings.items()]
         command = [*AS_NOBODY, f"{self.programs}/postgres", "-D", self.folder, *options]
-        self.process = subprocess.Popen(command, stderr=subprocess.DEVNULL, cwd=self.folder)
+        self.process = subprocess.Popen(command, stderr=subprocess.DEVNULL, cwd=self.folder, env=self.environment)
         wait_for(lambda: is_ready(self.port), "PostgreSQL", seconds=60)
 
     def kill(self):
@@ -110,10 +119,10 @@ def postgres(**settings):
 
 
 class PgBouncer:
-    """A pooler in transaction mode before `database`. All its clients take turns in one session of the server."""
+    """A pooler in transaction mode before `database`. All its clients take turns in one session of `user`."""
 
-    def __init__(self, database):
-        self.database, self.port = database, free_port()
+    def __init__(self, database, user="ottla"):
+        self.database, self.user, self.port = database, user, free_port()
         self.folder = tempfile.mkdtemp(prefix="pgbouncer-")
         self.process = None
 
@@ -128,7 +137,7 @@ class PgBouncer:
 
         settings = pathlib.Path(self.folder, "pgbouncer.ini")
         settings.write_text(
-            f"[databases]\n* = host=127.0.0.1 port={self.database.port} user=ottla\n"
+            f"[databases]\n* = host=127.0.0.1 port={self.database.port} user={self.user}\n"
             f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {self.port}\nunix_socket_dir =\nauth_type = any\n"
             "pool_mode = transaction\ndefault_pool_size = 1\n",
             encoding="ascii",

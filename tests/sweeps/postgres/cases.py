@@ -11,7 +11,8 @@ from sweeps.postgres.sweep import run_case, start_connectors
 from sweeps.postgres.world import CONVERTERS, Over, World
 from sweeps.runner import Trial
 
-USUAL = "version=15 converter=json hazard=none migration=add-column more-migrations=0 stopped=none publication=all_tables partitions=1"
+USUAL = """version=15 converter=json part=migrations hazard=none migration=add-column more-migrations=0 stopped=none publication=all_tables
+           partitions=1 pooler=no settings=usual"""
 FLAG = "migration=add-with-default added=boolean required=yes"
 FOUND = {
     "a_column_with_a_default": [f"{FLAG} creator=sink converter={converter}" for converter in ("json", "avro", "json-schema")],

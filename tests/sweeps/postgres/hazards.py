@@ -116,7 +116,35 @@ def moved_partition(world):
     world.migrate(world.chance.choice(["drop table parts.one", "alter table odd attach partition parts.two for values in (2)"]))
 
 
+def currency_without_cents(world):
+    """PostgreSQL stores money as an integer, and lc_monetary says where its point is."""
+    odd_table(world, "a int primary key, b int, m money", "a int primary key, b int, m money")
+    world.migrate("alter role reader set lc_monetary = 'ja_JP.utf8'; alter role writer set lc_monetary = 'ja_JP.utf8'; update odd set m = 12")
+    if world.pooler:
+        world.migrate("select pg_terminate_backend(pid, 60000) from pg_stat_activity where usename = 'writer'")
+    if world.creator == "operator" and world.dice.chance("digits-given", 5):
+        world.source_config["money.fraction.digits"] = "0"
+    else:
+        world.causes.append(["money.fraction.digits"])
+    yield
+
+
+def read_only_copy(world):
+    world.migrate("alter role writer set default_transaction_read_only = on")
+    world.causes.append(["read-only"])
+    yield
+
+
+def rows_hidden_from_the_source(world):
+    odd_table(world, "a int primary key, b int", "a int primary key, b int")
+    world.migrate("""alter table odd enable row level security; create policy few on odd using (a > 1); create publication whole for all tables;
+                     alter role reader nosuperuser replication; grant pg_read_all_data to reader""")
+    world.source_config |= {"publication.name": "whole", "publication.autocreate.mode": "disabled"}
+    world.causes.append(["row-level security", "odd"])
+    yield
+
+
 HAZARDS = {function.__name__.replace("_", "-"): function for function in (
     none, deferrable_key, unique_with_nulls, generated_key, generated_column, second_connector, late_publication, similar_names, truncate,
-    unlogged_table, key_outside_identity, moved_partition,
+    unlogged_table, key_outside_identity, moved_partition, currency_without_cents, read_only_copy, rows_hidden_from_the_source,
 )}  # fmt: skip

@@ -7,22 +7,26 @@ import time
 from sweeps.postgres.tables import literal, quote
 
 TIMEOUT = float(os.environ.get("TEST_TIMEOUT") or 120)
+STREAMING = "select from pg_stat_replication join pg_replication_slots on pid = active_pid where slot_name = 'debezium' and state = 'streaming'"
+UNDEFINED_TABLE = "42P01"
 COLUMNS = """select attname, format_type(atttypid, -1) from pg_attribute
              where attrelid = {}::regclass and attnum > 0 and not attisdropped order by attnum"""
 
 
 def compare_table(source, copy, table):
     """How the copy differs, or None. A sink may choose other types, so its values are cast to the source's, without rounding."""
+    # Children that only the copy has hold a part of its rows.
+    has_children = source.rows(f"select from pg_class where oid = {literal(quote(table))}::regclass and relkind = 'r' and relhassubclass")
     columns = source.rows(COLUMNS.format(literal(quote(table))))
     casts = [f"{quote(name)}::text::{kind}" for name, kind in columns]
     casts = [f"trim_scale({cast})" if cast.endswith("::numeric") else cast for cast in casts]
     casts = [f"{cast}::text" for cast in casts]  # without the padding of char(n), which does not count
-    select = f"select {', '.join(casts)} from {quote(table)}"
+    select = f"select {', '.join(casts)} from {'only ' if has_children else ''}{quote(table)}"
 
     answer = copy.query(select)
-    if answer.error:
-        return answer.error["M"]
     wanted, got = source.rows(select), answer.rows
+    if answer.error and (wanted or answer.state != UNDEFINED_TABLE):  # a sink creates a table for its first row
+        return answer.error["M"]
     if len(wanted) != len(got):
         return f"{len(got)} rows instead of {len(wanted)}"
 
@@ -33,8 +37,10 @@ def compare_table(source, copy, table):
     return None
 
 
-def differences(source, copy):
-    tables = [name for (name,) in source.rows("select tablename from pg_tables where schemaname = 'public'")]
+def differences(source, copy, by_root=False):
+    """Of the tables in the sessions' current schema. by_root: partitions are sent under the name of their root."""
+    sent = "relkind in ('r', 'p') and not relispartition" if by_root else "relkind = 'r'"
+    tables = [name for (name,) in source.rows(f"select relname from pg_class where relnamespace = current_schema()::regnamespace and {sent}")]
     return {table: found for table in tables if (found := compare_table(source, copy, table))}
 
 
@@ -47,6 +53,11 @@ def wait_until(world, is_done):
         world.look_after_connectors()
         time.sleep(0.25)
     return True
+
+
+def demand_stream(world):
+    if not wait_until(world, lambda: world.source.rows(STREAMING)):
+        world.end("no progress", "source", str(world.node.status("source")))
 
 
 def demand_equal_copy(world):

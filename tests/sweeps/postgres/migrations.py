@@ -1,6 +1,7 @@
 """Migrations. Each is a generator: up to its `yield` it adds to a table that is not created yet, and then it migrates."""
 
-from sweeps.postgres.tables import VALUES, Column, Table, literal, quote
+from sweeps.postgres.tables import Column, Table, literal, quote
+from sweeps.postgres.values import COMMON
 
 WIDENINGS = {"scale": ("numeric(10,2)", "numeric(12,4)"), "any-scale": ("numeric(10,2)", "numeric"), "date": ("date", "timestamp"),
              "timestamp": ("timestamp(3)", "timestamp"), "time": ("time(0)", "time"), "real": ("real", "float8")}  # fmt: skip
@@ -23,14 +24,14 @@ def add(world, table, kind, default, afterwards=""):
 
 def add_column(world, table):
     yield
-    add(world, table, world.chance.choice(list(VALUES)), "")
+    add(world, table, world.chance.choice(list(COMMON)), "")
 
 
 def add_with_default(world, table):
     yield
-    kind = world.dice.pick("added", USUAL_TYPES * 3 + list(VALUES))
+    kind = world.dice.pick("added", USUAL_TYPES * 3 + list(COMMON))
     world.has_incompatible_schema |= kind not in USUAL_TYPES  # Avro gets no default for an array or a struct
-    add(world, table, kind, literal(VALUES[kind][0]))
+    add(world, table, kind, literal(COMMON[kind][0]))
 
 
 def add_and_drop_default(world, table):
@@ -38,7 +39,7 @@ def add_and_drop_default(world, table):
     yield
     kind = world.chance.choice(USUAL_TYPES)
     world.has_incompatible_schema |= world.dice.made["more-migrations"] > 0  # after a rewrite, the catalog has no trace of the default
-    add(world, table, kind, literal(VALUES[kind][0]), "drop default")
+    add(world, table, kind, literal(COMMON[kind][0]), "drop default")
 
 
 def add_with_computed_default(world, table):
@@ -56,7 +57,7 @@ def widen(world, table):
     if wide == "numeric" and world.converter == "plain-json":  # another partition may still have numbers whose scale only the old column knew
         world.causes.append(["the source's scale", column.name])
     world.migrate(statement)
-    world.write(f"update {quote(table.name)} set {quote(column.name)} = {literal(VALUES[wide][0])} where {table.key_is(table.rows[0])}")
+    world.write(f"update {quote(table.name)} set {quote(column.name)} = {literal(COMMON[wide][0])} where {table.key_is(table.rows[0])}")
 
 
 def number_to_text(world, table):

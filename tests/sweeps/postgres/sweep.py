@@ -4,18 +4,20 @@ import contextlib
 
 from lib import postgres
 from lib.broker import release_ports
+from lib.case import check
+from sweeps.postgres import by_table, by_type, exhibits, outside, sessions
 from sweeps.postgres.hazards import HAZARDS
-from sweeps.postgres.judge import demand_equal_copy, wait_until
+from sweeps.postgres.judge import demand_equal_copy, demand_stream
 from sweeps.postgres.migrations import MIGRATIONS
-from sweeps.postgres.world import Over, World
-
-STREAMING = "select from pg_stat_replication join pg_replication_slots on pid = active_pid where slot_name = 'debezium' and state = 'streaming'"
+from sweeps.postgres.world import LOCALES, Over, World
 
 
 @contextlib.contextmanager
 def prepare(_):
+    postgres.locale_path(*LOCALES)
     for version in (15, 18):
-        postgres.empty_cluster(postgres.find_programs(version))
+        missing = outside.find_missing(version)
+        check(not missing, "\n".join([f"The sweep lacks these of PostgreSQL {version}:", *missing]))
     yield None
 
 
@@ -29,12 +31,11 @@ def choose_migrations(world):
 def start_connectors(world):
     world.start("source", world.source_config)
     world.change_rows()
-    if not wait_until(world, lambda: world.source.rows(STREAMING)):
-        world.end("no progress", "source", str(world.node.status("source")))
+    demand_stream(world)
     world.start("sink", world.sink_config)
 
 
-def play(world):
+def play_migrations(world):
     hazard = HAZARDS[world.dice.pick("hazard", [*HAZARDS, *["none"] * 20])](world)
     migrations = choose_migrations(world)
     for story in (hazard, *migrations):
@@ -61,6 +62,16 @@ def play(world):
 
     world.change_rows()
     demand_equal_copy(world)
+
+
+def play(world):
+    part = world.dice.pick("part", ["migrations", "tables", "types"])
+    with sessions.odd_settings(world):
+        if part == "migrations":
+            play_migrations(world)
+        else:
+            chosen = by_table.choose(world) if part == "tables" else by_type.choose(world)
+            exhibits.play(world, chosen)
 
 
 def run_case(_, trial):

@@ -2,26 +2,8 @@
 
 import dataclasses
 
-TYPES = "create type mood as enum ('sad', 'ok', 'very, happy'); create domain price as numeric(7, 3); create type pair as (a int, b text)"
-LARGE = "".join(f"{n * 2654435761 % 2**32:08x}" for n in range(500))  # too large and too random to stay within its row
+from sweeps.postgres.values import COMMON
 
-# Each type with texts of its values. The first is an ordinary one.
-VALUES = {
-    "smallint": ["7", "-32768"], "int": ["1", "0", "2147483647"], "bigint": ["5", "-9223372036854775808", "9007199254740993"],
-    "boolean": ["t", "f"], "real": ["0.1", "-3.4e38", "1.2345678"], "float8": ["0.30000000000000004", "1e-300", "0.5"],
-    "numeric(10,2)": ["19.99", "-0.01", "0", "NaN"], "numeric(12,4)": ["1.2345", "-0.0001"], "price": ["1.5", "-9999.999"],
-    "numeric": ["1.234567", "-12345678901234567890123456789.123456789", "0", "Infinity", "NaN"], "money": ["12.34", "-0.05"],
-    "date": ["2026-02-28", "0044-03-15 BC", "infinity"], "time": ["13:14:15.123456", "24:00"], "time(0)": ["13:14:15", "00:00"],
-    "timetz": ["13:14:15.5+02", "00:00+00"], "timestamp": ["2026-02-28 13:14:15.123456", "1969-12-31 23:59:59.999999", "-infinity"],
-    "timestamp(3)": ["2026-02-28 13:14:15.123", "1900-01-01"], "timestamptz": ["2026-02-28 13:14:15.000001+02", "infinity"],
-    "interval": ["00:00:01.5", "1 year 2 months 3 days", "-1 month +00:00:01"],
-    "text": ["plain words", "", "it's \"so\" \\ {a,b}\t\n é 😀", "NULL", LARGE], "varchar(5)": ["abc", "007"], "char(4)": ["ab", "abcd"],
-    "uuid": ["a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"], "mood": ["ok", "very, happy"], "pair": ['(1,"a b")', "(,)"],
-    "json": ['{"b": 1,  "a": [true]}', "null"], "jsonb": ["{}", '"a"', "[1.10, 1e30]"], "inet": ["10.0.0.1/8", "::1"],
-    "int4range": ["[1,5)", "empty"], "point": ["(1.5,-2)"], "bytea": ["\\x00ff", "\\x"], "bit(12)": ["000000000101"], "varbit": ["101", "0010", ""],
-    "int[]": ["{1,2}", "{}", "[0:1]={5,6}"], "text[]": ["{}", '{"a b","NULL",""}', '[2:2]={"q\\"\\\\"}'], "numeric(10,2)[]": ["{1.50,-2}"],
-    "timestamp[]": ['{"2026-02-28 13:14:15.5"}'], "interval[]": ['{"1 month",00:00:01}'],
-}  # fmt: skip
 NOT_FINITE = ("NaN", "Infinity")  # their fields are null, so in a required column they need another schema
 
 # Each type of key, with its value for the number {n}.
@@ -52,7 +34,7 @@ class Column:
     def random_value(self, chance):
         if not self.is_required and chance.random() < 0.2:
             return "null"
-        return literal(chance.choice([text for text in VALUES[self.kind] if not (self.is_required and text in NOT_FINITE)]))
+        return literal(chance.choice([text for text in COMMON[self.kind] if not (self.is_required and text in NOT_FINITE)]))
 
 
 class Table:
@@ -62,10 +44,10 @@ class Table:
         self.chance, self.name = chance, new_name()
         self.key = [Column(new_name(), chance.choice(list(KEYS)), True) for _ in range(chance.choice([1, 1, 2]))]
         self.identity = chance.choice(["primary key", "primary key", "full", "index"])
-        self.columns = [Column(new_name(), kind, chance.random() < 0.3) for kind in chance.sample(list(VALUES), chance.randint(3, 10))]
+        self.columns = [Column(new_name(), kind, chance.random() < 0.3) for kind in chance.sample(list(COMMON), chance.randint(3, 10))]
         for column in self.columns:
             if chance.random() < 0.3:
-                column.default = literal(VALUES[column.kind][0])
+                column.default = literal(COMMON[column.kind][0])
         self.rows, self.next_row = [], 1
 
     def create(self):

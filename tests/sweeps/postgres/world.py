@@ -5,8 +5,9 @@ import itertools
 from lib import pgwire
 from lib.case import wait_for
 from lib.connect import JSON, TIMEOUT, ConnectNode
-from lib.postgres import Postgres
-from sweeps.postgres.tables import ODD_NAMES, PLAIN_NAMES, TYPES, Table
+from lib.postgres import PgBouncer, Postgres
+from sweeps.postgres.tables import ODD_NAMES, PLAIN_NAMES, Table
+from sweeps.postgres.values import OWN_TYPES
 
 CONVERTERS = {
     "json": {"": JSON, ".schemas.enable": "true"},
@@ -15,6 +16,10 @@ CONVERTERS = {
     "protobuf": {"": "io.confluent.connect.protobuf.ProtobufConverter"},
     "json-schema": {"": "io.confluent.connect.json.JsonSchemaConverter", ".object.additional.properties": "false"},
 }
+LOCALES = ("de_DE", "ja_JP")
+
+# The source's role, and the sink's. That one has the rights of the tables' owner, but is no superuser.
+ROLES = "create role reader login superuser; create role writer login in role ottla"
 
 
 class Over(Exception):
@@ -38,13 +43,24 @@ class World:
         self.has_incompatible_schema = False
         self.repaired = set()  # traces, which a status may still show for a moment
 
-        self.server = stack.enter_context(Postgres(version=self.version, wal_level="logical", fsync="off", autovacuum="off"))
+        self.server = stack.enter_context(Postgres(self.version, LOCALES, wal_level="logical", fsync="off", autovacuum="off"))
         self.source = stack.enter_context(pgwire.Connection(self.server.port))
         self.copy = stack.enter_context(pgwire.Connection(self.server.port, database="postgres"))
         self.node = stack.enter_context(ConnectNode({"group.initial.rebalance.delay.ms": "0"}))
+        self.source.rows(f"{ROLES}; {OWN_TYPES}")
+        self.copy.rows(OWN_TYPES)
+
+        self.pooler = stack.enter_context(PgBouncer(self.server, "writer")) if self.dice.chance("pooler", 3) else None
+        self.sink_port = (self.pooler or self.server).port
         self.source_config, self.sink_config = self.configs()
-        self.source.rows(TYPES)
-        self.copy.rows(TYPES)
+
+    def sink_url(self, path):
+        return f"jdbc:postgresql://127.0.0.1:{self.sink_port}/postgres{path and '?currentSchema=' + path}"
+
+    def beside_sink(self, sql):
+        """Another program of the sink's role. Behind the pooler, it has the sink's session."""
+        with pgwire.Connection(self.sink_port, user="writer", database="postgres") as connection:
+            return connection.rows(sql)
 
     def new_name(self):
         return f"{self.chance.choice(self.names)}_{next(self.numbers):03}"
@@ -56,12 +72,12 @@ class World:
             shared["value.converter.enhanced.protobuf.schema.support"] = "true"
 
         source = {"connector.class": "PostgresConnector", "database.hostname": "127.0.0.1", "database.port": str(self.server.port),
-                  "database.user": "ottla", "database.dbname": "ottla", "topic.prefix": "db",
+                  "database.user": "reader", "database.dbname": "ottla", "topic.prefix": "db",
                   "publication.autocreate.mode": self.dice.pick("publication", ["all_tables", "filtered"]),
                   "topic.creation.default.partitions": self.dice.pick("partitions", ["1", "3"]),
                   "topic.creation.default.replication.factor": "1"}  # fmt: skip
-        sink = {"connector.class": "JdbcSinkConnector", "connection.url": f"jdbc:postgresql://127.0.0.1:{self.server.port}/postgres",
-                "connection.username": "ottla", "topics.regex": r"db\.public\..*", "collection.name.format": "${source.table}",
+        sink = {"connector.class": "JdbcSinkConnector", "connection.url": self.sink_url("public" if self.pooler else ""),
+                "connection.username": "writer", "topics.regex": r"db\.public\..*", "collection.name.format": "${source.table}",
                 "insert.mode": "upsert", "primary.key.mode": "record_key", "delete.enabled": "true", "quote.identifiers": "true",
                 "schema.evolution": "basic" if self.creator == "sink" else "none"}  # fmt: skip
         return source | shared, sink | shared
