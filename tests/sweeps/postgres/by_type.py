@@ -35,20 +35,21 @@ def makes_null_item(kind, text):
     return (kind.endswith("[]") and "{NULL}" in text) or (kind.startswith("numeric") and text in NOT_NUMBERS)
 
 
-def exhibit_of(connection, kind, is_left_to_sink=False, allows_null_items=True):
+def exhibit_of(connection, kind, is_left_to_sink=False, allows_null_items=True, is_key=True):
     is_sortable = can_be_sorted(connection, kind)
+    is_key = is_key and is_sortable
     forms = forms_of(kind, is_sortable)
     ordinary, *others = [f"{literal(text)}::{kind}" for text in VALUES[kind] if allows_null_items or not makes_null_item(kind, text)]
 
     def insert(row, value):
         made = ", ".join(expression for _, expression in forms.values())
-        fits_key = is_sortable and not value.startswith("null") and LARGE not in value
+        fits_key = is_key and not value.startswith("null") and LARGE not in value
         keyed = f"; insert into keyed values ({value}, {row}) on conflict do nothing" * fits_key
         return f"insert into t select {row}, 0, {made} from (select {value}) given (v){keyed}"
 
     types = f"create domain wrapper as {kind}; create type holder as (v {kind})" + f"; create type span as range (subtype = {kind})" * is_sortable
     tables = f"create table t (id int primary key, n int, {', '.join(f'{name} {column}' for name, (column, _) in forms.items())})"
-    tables += f"; create table keyed (k {kind} primary key, n int)" * is_sortable
+    tables += f"; create table keyed (k {kind} primary key, n int)" * is_key
     is_left_to_sink = is_left_to_sink and kind not in NEED_OWN_TABLES
     start = Step(f"{types}; {tables}; {insert(1, ordinary)}", types if is_left_to_sink else f"{types}; {tables}")
 
@@ -57,7 +58,7 @@ def exhibit_of(connection, kind, is_left_to_sink=False, allows_null_items=True):
     if "array_fill" in forms.get("list", ("", ""))[1]:  # PostgreSQL does not log this array again while it stays the same
         changes.append(f"alter table t alter list set storage external; update t set list = array_fill({ordinary}, '{{2100}}') where id = 1")
 
-    later = ["update t set n = 1", "delete from t where id = 2", *["update keyed set n = -n", "delete from keyed where n = -1"] * is_sortable]
+    later = ["update t set n = 1", "delete from t where id = 2", *["update keyed set n = -n", "delete from keyed where n = -1"] * is_key]
     return Exhibit(kind.replace(" ", "-"), start, Step("; ".join(changes)), Step("\n".join(later)), EXTENSION_OF.get(kind, ""),
                    sink_says="SQLSTATE 22P02" * (kind == "money"),  # within a composite it is text, which another lc_monetary refuses
                    source_says="keyed.*cannot express" * kind.startswith(INEXACT_KEYS))  # fmt: skip
@@ -66,4 +67,7 @@ def exhibit_of(connection, kind, is_left_to_sink=False, allows_null_items=True):
 def choose(world):
     """Protobuf cannot express a null in an array, and the source would stop and say so."""
     kinds = choose_page(world, "type", list(VALUES), 10)
-    return [exhibit_of(world.source, kind, world.creator == "sink", world.converter != "protobuf") for kind in kinds]
+
+    # An excuse for the key must not cover the other columns.
+    variants = [(kind, True) for kind in kinds] + [(kind, False) for kind in kinds if kind.startswith(INEXACT_KEYS)]
+    return [exhibit_of(world.source, kind, world.creator == "sink", world.converter != "protobuf", is_key) for kind, is_key in variants]

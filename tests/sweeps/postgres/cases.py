@@ -32,6 +32,19 @@ FOUND = {
                           "hazard=generated-column version=18 storage=virtual"],
     "what_cannot_be_sent": ["hazard=truncate truncates-sent=no", "hazard=truncate truncates-sent=yes", "hazard=unlogged-table",
                             "hazard=moved-partition", "hazard=similar-names"],
+    "tables_that_keep_something_else": [
+        "part=tables interruption=none story=trigger-that-skips-inserts+trigger-that-skips-deletes+trigger-that-stamps+rule-that-skips+"
+        "view-that-filters+partition-with-trigger+identity+generated-otherwise+enable-security+unlogged"],
+    "keys_that_find_other_rows": [
+        "part=tables pooler=yes interruption=none story=citext-key+caseless-key+key-that-is-not-unique+cascade+inherited+temp"],
+    "harmless_tables_get_no_warning": [
+        "part=tables interruption=redelivery story=trigger-that-audits+trigger-for-redundant-updates+policy-for-all+view+generated"],
+    "migrations_that_alter_no_type": ["part=tables interruption=source-stopped story=unlogged-for-a-while+drop-expression-unseen"],
+    "odd_keys": ["part=types creator=sink type=jsonb+interval+timetz+varbit"],
+    "settings_that_change_values": ["part=types creator=sink settings=of-roles setting=array_nulls type=text",
+                                    "part=types creator=sink settings=of-neighbour pooler=yes setting=xmloption type=xml",
+                                    "hazard=currency-without-cents creator=operator digits-given=no",
+                                    "hazard=currency-without-cents creator=operator digits-given=yes"],
 }  # fmt: skip
 
 

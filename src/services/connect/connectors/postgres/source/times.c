@@ -55,13 +55,14 @@ static int64_t scan_clock_us(struct scanner *s) {
 
 /* Moves the time to UTC, if a zone follows it. */
 static void scan_zone(struct scanner *s, struct cdc_time *time) {
+    int64_t offset_us = 0;
     if (skip(s, '+'))
-        time->us -= scan_clock_us(s);
+        offset_us = scan_clock_us(s);
     else if (skip(s, '-'))
-        time->us += scan_clock_us(s);
-    else
-        return;
+        offset_us = -scan_clock_us(s);
+    if (!offset_us) return; /* 24:00 is another value than 00:00 */
 
+    time->us -= offset_us;
     time->days += floor_div(time->us, CDC_DAY_US);
     time->us = floor_mod(time->us, CDC_DAY_US);
 }

@@ -494,6 +494,7 @@ int cdc_value_unchanged(const struct cdc_type *type, const struct cdc_modes *mod
 
     switch (type->kind) {
     case CDC_INT16: return set_numbers_placeholder(&r, CONNECT_INT16, value);
+    case CDC_DATE:
     case CDC_INT32: return set_numbers_placeholder(&r, CONNECT_INT32, value);
     case CDC_INT64: return set_numbers_placeholder(&r, CONNECT_INT64, value);
     case CDC_FLOAT32: return set_numbers_placeholder(&r, CONNECT_FLOAT32, value);
