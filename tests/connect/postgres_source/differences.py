@@ -75,7 +75,8 @@ def generated_columns(d):
 def unknown_types(d):
     """Debezium knows no arrays of intervals, of money or of domains."""
     is_unknown_array = d.our_schema.get("type") == "array" and re.search("MicroDuration|Decimal", str(d.our_schema))
-    return d.theirs == ABSENT and (is_text(d.our_schema) or is_unknown_array or d.field == "wrapped_list")
+    is_of_domain = d.field == "wrapped_list" or (d.field == "list" and name_of(d).startswith("information_schema"))
+    return d.theirs == ABSENT and (is_text(d.our_schema) or is_unknown_array or is_of_domain)
 
 
 @row("has structs or arrays for")

@@ -4,8 +4,9 @@ import contextlib
 
 from sweeps.postgres.tables import literal
 
+# The planner's settings change only the speed, and half of them at once make a query take minutes.
 SETTINGS = """select name, vartype, setting, min_val, array_to_string(enumvals, ',') from pg_settings where context in ('user', 'superuser')
-              and category !~ 'Developer Options|Shared Library Preloading|File Locations' order by name"""
+              and category !~ 'Query Tuning|Developer Options|Shared Library Preloading|File Locations' order by name"""
 CHANGED = "select name, setting from pg_settings where source = 'session' and name <> 'application_name'"  # PgBouncer sets that one
 
 # A boolean gets its other value, an enum each of its values, and a number its minimum, unless they are listed here.
@@ -22,6 +23,7 @@ LEFT_OUT = {
     "transaction_isolation", "transaction_read_only", "transaction_deferrable",  # each transaction takes them from their defaults
     "default_transaction_read_only",  # a hazard
     "dynamic_library_path", "extension_control_path", "createrole_self_grant",  # they are about the server's installation
+    "debug_print_parse", "debug_print_plan", "debug_print_rewritten",  # they too are only slow
     "log_statement_stats",  # it excludes the other statistics
 }  # fmt: skip
 # With these PostgreSQL refuses foreign tables and tables with policies, and the judge would not understand its messages.
