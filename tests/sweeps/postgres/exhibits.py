@@ -13,6 +13,7 @@ from sweeps.postgres.tables import quote
 
 # A sink that loses its search path finds these.
 DECOYS = "create table t (id int primary key, n int, v text); insert into t select id, 0, 'decoy' from generate_series(1, 30) id"
+NEW_COLUMN = "in the new column"  # this warning is true whenever the sink adds one, and excuses nothing
 
 
 @dataclasses.dataclass
@@ -117,7 +118,7 @@ class Judge:
             self.fail(exhibit, "a connector stops without a reason", "")
         elif self.compare(exhibit):
             return False
-        elif any(line.startswith("Warning") for line in self.sink_lines(exhibit)):
+        elif any(line.startswith("Warning") and NEW_COLUMN not in line for line in self.sink_lines(exhibit)):
             self.fail(exhibit, "a sink warns without a reason", "")
         return True
 
@@ -128,6 +129,7 @@ class Judge:
             stopped = self.listen()
             waiting = [exhibit for exhibit in waiting if not self.is_settled(exhibit, exhibit.schema in stopped)]
         for exhibit in waiting:
+            self.world.trial.step(f"the source has said {[line for line in self.said.get('source', ()) if exhibit.schema in line]}")
             self.fail(exhibit, "the copy differs in silence", self.compare(exhibit))
 
 
