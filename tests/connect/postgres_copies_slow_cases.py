@@ -9,10 +9,10 @@ from postgres_source.tools import logical_postgres, start
 PLAIN_VALUES = {"value.converter": JSON, "value.converter.schemas.enable": "false"}
 
 
-def create_sink(node, database, topic):
+def create_sink(node, database, topic, more=None):
     node.create("sink", {"connector.class": "JdbcSinkConnector", "connection.url": f"jdbc:postgresql://127.0.0.1:{database.port}/ottla",
                          "connection.username": "ottla", "topics": topic, "collection.name.format": "copy", **PLAIN_VALUES,
-                         "key.converter": "org.apache.kafka.connect.storage.StringConverter"})  # fmt: skip
+                         "key.converter": "org.apache.kafka.connect.storage.StringConverter", **(more or {})})  # fmt: skip
 
 
 @case(seconds=600, needs=())
@@ -59,6 +59,19 @@ def a_changed_field_wins_over_its_header():
         wait_for(lambda: node.wait_running("sink") and len(database.rows("table copy")) == 2, "both rows", TIMEOUT, 0.1)
         expected = [*database.rows("table items"), ["2", None, "0.00", "{1.11,NULL}", "{0.5}"]]
         equal(database.rows("table copy order by id"), expected, "the copy")
+
+
+@case(seconds=600, needs=())
+def the_sink_learns_the_placeholder_of_its_source():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key, n int, v text); alter table items alter v set storage external;"
+                      "create table copy (like items including all); insert into items values (1, 0, repeat('x', 9000))")  # fmt: skip
+        start(node, database, "one", {"table.include.list": "public.items", "unavailable.value.placeholder": "__unchanged__", **PLAIN_VALUES})
+        database.rows("update items set n = 1")
+        create_sink(node, database, "one.public.items", {"insert.mode": "upsert", "primary.key.mode": "record_value", "primary.key.fields": "id"})
+
+        wait_for(lambda: node.wait_running("sink") and database.rows("select from copy where n = 1"), "the update", TIMEOUT, 0.1)
+        equal(database.rows("select length(v) from copy"), [["9000"]], "the large value")
 
 
 @case(seconds=600, needs=())

@@ -108,7 +108,7 @@ def steady(topics):
     for record in records:
         if "__debezium.context.runId" in record["headers"]:
             record["headers"]["__debezium.context.runId"] = len(record["headers"]["__debezium.context.runId"])
-        record["headers"] = " ".join(f"{name}={value}" for name, value in record["headers"].items() if not name.startswith("__ottla.exact."))
+        record["headers"] = " ".join(f"{name}={value}" for name, value in record["headers"].items() if not name.startswith("__ottla."))
         if record["value"] and "op" in record["value"]["payload"]:
             steady_envelope(record["value"]["payload"], xids, lsns)
             record["value"]["payload"] = shortened(record["value"]["payload"])

@@ -73,8 +73,8 @@ def generated_columns(d):
 
 @row("leaves out columns of unknown types")
 def unknown_types(d):
-    """Debezium knows no arrays of intervals, of money, of points or of domains."""
-    is_unknown_array = d.our_schema.get("type") == "array" and re.search("MicroDuration|Decimal|Point", str(d.our_schema))
+    """Debezium knows no arrays of intervals, of money, of points, of xml or of domains."""
+    is_unknown_array = d.our_schema.get("type") == "array" and re.search("MicroDuration|Decimal|Point|Xml", str(d.our_schema))
     is_of_domain = d.field == "wrapped_list" or (d.field == "list" and re.match("information_schema|lo$", name_of(d)))
     return d.theirs == ABSENT and (is_text(d.our_schema) or is_unknown_array or is_of_domain)
 

@@ -168,6 +168,8 @@ TABLES = {
 
 ALTERATIONS = {
     "add-column": altered("add column if not exists x int", "add y serial", "add z int generated always as identity", sides=SOURCE),
+    "add-column-at-birth": Story(later="create table k (id int primary key); insert into k values (1); alter table k add r float8 default random()",
+                                 sides=SOURCE),
     "add-required-column": altered("add x int not null default 1", "alter x drop default", sides=COPY, copy_says="not-null"),
     "drop-column": with_column("x int default 1", "alter table if exists only t drop column if exists x cascade"),
     "change-type": altered("alter column n set data type bigint", 'alter v type varchar(20) collate "C"'),

@@ -39,7 +39,8 @@ FOUND = {
         "part=tables pooler=yes interruption=none story=citext-key+caseless-key+key-that-is-not-unique+cascade+inherited+temp"],
     "harmless_tables_get_no_warning": [
         "part=tables interruption=redelivery story=trigger-that-audits+trigger-for-redundant-updates+policy-for-all+view+generated"],
-    "migrations_that_alter_no_type": ["part=tables interruption=source-stopped story=unlogged-for-a-while+drop-expression-unseen"],
+    "migrations_that_alter_no_type": [
+        "part=tables interruption=source-stopped story=unlogged-for-a-while+drop-expression-unseen+add-column-at-birth"],
     "odd_keys": ["part=types creator=sink type=jsonb+interval+timetz+varbit"],
     "settings_that_change_values": ["part=types creator=sink settings=of-roles setting=array_nulls type=text",
                                     "part=types creator=sink settings=of-neighbour pooler=yes setting=xmloption type=xml",

@@ -211,7 +211,7 @@ static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const s
     if (*cell != PGSINK_CELL_ABSENT) return connect_fail(error, OE_MALFORMED, "two fields have its name");
 
     const struct pgsink_encoding *encoding = &batch->settings->encoding;
-    if (postgres_is_placeholder(&encoding->placeholder, &field->data.value)) {
+    if (postgres_is_placeholder(batch->placeholder, &field->data.value)) {
         *cell = PGSINK_CELL_PLACEHOLDER;
         if (!field->is_key && may_keep_values(batch->settings, change)) return 0;
         return connect_fail(error, OE_MALFORMED,
@@ -270,7 +270,12 @@ static struct pgsink_row *make_row(struct pgsink_batch *batch, struct pgsink_tab
     size_t columns_n = (size_t)table->columns_n;
     struct pgsink_row *row = arena_alloc(&batch->arena, sizeof *row + columns_n * sizeof *row->texts);
     struct pgsink_shape *shape = arena_calloc(&batch->arena, 1, sizeof *shape + columns_n);
-    if (!row || !shape) {
+
+    /* A sink that cannot keep values goes by its own setting, with which a user lets it store the text. */
+    batch->placeholder = &batch->settings->encoding.placeholder;
+    if (may_keep_values(batch->settings, change))
+        batch->placeholder = postgres_placeholder_of(change->record, batch->placeholder, &batch->arena);
+    if (!row || !shape || !batch->placeholder) {
         connect_fail_size(error);
         return NULL;
     }

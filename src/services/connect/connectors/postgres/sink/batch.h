@@ -16,7 +16,9 @@ struct pgsink_batch {
     struct hashmap rows_by_key; /* the latest for each */
     bool has_writes;
 
-    struct strbuf text; /* scratch */
+    /* For the change that is being added. */
+    const struct postgres_placeholder *placeholder;
+    struct strbuf text;
 };
 
 void pgsink_batch_init(struct pgsink_batch *batch, struct postgres *db,

@@ -524,8 +524,13 @@ static int consult_rows(const struct cdc_migrations *migrations, struct observed
     table->is_rewritten = before && before->file != now->file && before->version != now->version;
     if (!newest || !now->is_published || !table->shows_ages) return 0;
 
-    if (!before && now->id > newest->id && !table->may_have_moved)
-        return cdc_find_row_before_alter(db, table->listed, &table->may_have_old_names, error);
+    if (!before && now->id > newest->id && !table->may_have_moved) {
+        /* The catalog does not show a rewrite by the transaction that created the table. */
+        int rc = 0;
+        if (now->file != now->id && !table->listed->is_partitioned)
+            rc = cdc_find_copied_row(db, table->listed, newest->reviewed_xid, &table->may_have_moved, error);
+        return rc ? rc : cdc_find_row_before_alter(db, table->listed, &table->may_have_old_names, error);
+    }
     if (!before || before->id != now->id || before->file == now->file || !newest->reviewed_xid) return 0;
     if (!table->is_rewritten)
         return cdc_find_copied_row(db, table->listed, newest->reviewed_xid, &table->is_moved, error);
