@@ -41,6 +41,7 @@ FOUND = {
         "part=tables interruption=redelivery story=trigger-that-audits+trigger-for-redundant-updates+policy-for-all+view+generated"],
     "migrations_that_alter_no_type": [
         "part=tables interruption=source-stopped story=unlogged-for-a-while+drop-expression-unseen+add-column-at-birth"],
+    "old_records_for_a_column_with_a_zone": ["part=tables converter=plain-json interruption=redelivery story=add-zone"],
     "odd_keys": ["part=types creator=sink type=jsonb+interval+timetz+varbit"],
     "settings_that_change_values": ["part=types creator=sink settings=of-roles setting=array_nulls type=text",
                                     "part=types creator=sink settings=of-neighbour pooler=yes setting=xmloption type=xml",

@@ -26,8 +26,9 @@ LEFT_OUT = {
     "debug_print_parse", "debug_print_plan", "debug_print_rewritten",  # they too are only slow
     "log_statement_stats",  # it excludes the other statistics
 }  # fmt: skip
-# With these PostgreSQL refuses foreign tables and tables with policies, and the judge would not understand its messages.
-ONLY_FOR_TYPES = {"restrict_nonsystem_relation_kind", "row_security", "lc_messages"}
+# With these PostgreSQL refuses foreign tables and tables with policies, or the judge would not understand the messages. If an error
+# ends the session, the sink cannot ask which column it was about.
+ONLY_FOR_TYPES = {"restrict_nonsystem_relation_kind", "row_security", "lc_messages", "exit_on_error"}
 
 
 def other_values(kind, setting, least, labels):

@@ -22,6 +22,7 @@
 
 /* From here on a timestamp is infinite. Java's driver and Debezium have their own numbers near the ends. */
 #define TIMESTAMP_INFINITY INT64_C(9223372036825200000)
+#define YEAR_10000_MS INT64_C(253402300800000)
 
 enum {
     DAY_SECONDS = 86400,
@@ -183,6 +184,12 @@ static int print_integer(const struct pgsink_printer *printer, const struct pgsi
     if (holds_numbers(printer)) logical = NULL;
     enum pgsink_kind kind = logical ? logical->kind : printer->type.kind;
     int decimals = logical ? logical->decimals : plain_decimals(printer);
+
+    /* Such a number is from a timestamp in microseconds, perhaps from before the column got its zone. */
+    bool is_after_9999 = number >= YEAR_10000_MS && number < TIMESTAMP_INFINITY;
+    if (!logical && kind == PGSINK_TIMESTAMPTZ && printer->is_envelope && is_after_9999)
+        return refuse(printer, "a number for timestamptz counts milliseconds, and this one seems to count "
+                               "microseconds. Give the column the type timestamp");
 
     if (kind == PGSINK_DATE) return print_date(printer, number);
     if (kind == PGSINK_TIME || kind == PGSINK_INTERVAL)
