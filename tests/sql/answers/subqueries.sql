@@ -107,3 +107,6 @@ select id, side.* from customers c, lateral (select (3, 3) not in (select null::
 -- WITH in a correlated query.
 select id, side.* from latest.customers c, lateral (with q as (select level from customers) select distinct c.id > 2 from q, generate_series(1, 1 + 2)) side;
 select id, side.* from latest.customers c, lateral (with recursive q (n) as (select 1 union select n + 1 from q where n < 3) select distinct c.id > 2 from q, generate_series(1, 1 + 2)) side;
+
+-- A lateral subquery that selects only an outer column.
+select count(paid_too) from orders o, lateral (select o.paid paid_too from customers c where o.id < c.id) side;

@@ -105,8 +105,9 @@ static int create_instance(struct sql_engine *engine, const struct sql_engine_li
         /* The instance holds no data, so an internal error need not end more than its statement. */
         {"disable_database_invalidation", "true"},
         /* The first would take two scans with different bounds for the same, since it does not see those. The
-         * second mixes up the columns of a ROLLUP in a correlated subquery. */
-        {"disabled_optimizers", "common_subplan,grouping_sets"},
+         * second mixes up the columns of a ROLLUP in a correlated subquery. The third loses an outer column
+         * that a lateral subquery only passes on. */
+        {"disabled_optimizers", "common_subplan,grouping_sets,projection_pullup"},
         /* As in PostgreSQL. */
         {"integer_division", "true"},
         {"default_null_order", "nulls_last_on_asc_first_on_desc"},
