@@ -286,6 +286,21 @@ def protobuf_is_resolved_at_every_depth():
 
 
 @case(needs=())
+def a_new_schema_hides_no_old_value():
+    text = 'syntax = "proto2"; message R {{ optional State state = 1; }} enum State {{ NEW = 0; {} }}'
+    with sql.alone() as service, service.connect() as c:
+        service.create("p")
+        write(service, "p", [framed(register(service, "p-value", text.format("GONE = 1;"), "PROTOBUF"), b"\0" + tagged(1, 1))])
+        register(service, "p-value", text.format(""), "PROTOBUF")
+        expect(c, "select state from p", "GONE")
+
+        service.create("a")
+        write(service, "a", [framed(register(service, "a-value", record(("name", "string"))), sized(b"tea"))])
+        register(service, "a-value", record(("name", "string"), ("title", "string", {"aliases": ["name"]})))
+        expect(c, "select name from a", "tea")
+
+
+@case(needs=())
 def json_schema():
     members = [
         ("n", {"type": "integer"}, "int8", 5, "5"),

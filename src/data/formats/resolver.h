@@ -3,8 +3,9 @@
  * constants. The reader's fields that the writer lacks have their defaults, and the writer's others are left
  * out.
  *
- * Where a format would fail or cut a value, the value stays as it was written: if the reader's type cannot
- * read the writer's, if an integer's type has become narrower, and if a logical type has another unit.
+ * In some cases a format would fail or cut a value, and here it stays as it was written: if the reader's type
+ * cannot read the writer's, if an integer's type has become narrower, if a logical type has another unit, and
+ * if a Protobuf enum has lost the constant.
  *
  * A resolver remembers how types match, so it belongs to one thread at a time. No I/O. */
 #ifndef OTTLA_DATA_FORMATS_RESOLVER_H

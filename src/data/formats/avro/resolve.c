@@ -288,7 +288,8 @@ static bool claim_field(struct avro_match *match, const struct avro_type *writer
     return true;
 }
 
-/* An alias renames the writer's field. So aliases come first: another field may have taken the old name. */
+/* An alias renames the writer's field. So aliases come first: another field may have taken the old name. But
+ * a field without a default keeps the value of its name, because it could have no other. */
 static void match_fields(struct schema_resolver *resolver, struct avro_match *match,
                          const struct avro_type *writer) {
     const struct avro_type *reader = match->reader;
@@ -301,8 +302,11 @@ static void match_fields(struct schema_resolver *resolver, struct avro_match *ma
     for (uint32_t i = 0; i < reader->count; i++) {
         const struct avro_member *field = &reader->members[i];
         if (avro_find(writer, field->name, field->name_len)) continue;
-        for (uint32_t k = 0; k < field->notes->alias_count && !is_written[i]; k++)
-            is_written[i] = claim_field(match, writer, field->notes->aliases[k], field);
+        for (uint32_t k = 0; k < field->notes->alias_count && !is_written[i]; k++) {
+            const char *alias = field->notes->aliases[k];
+            const struct avro_member *namesake = avro_find(reader, alias, strlen(alias));
+            if (!namesake || namesake->default_fits) is_written[i] = claim_field(match, writer, alias, field);
+        }
     }
 
     for (uint32_t i = 0; i < reader->count; i++) {

@@ -42,7 +42,7 @@ static void put_word(struct decoder *d, const char *word, bool quoted) {
 
 static void put_scalar(struct decoder *d, const struct pb_field *f, struct pb_datum v) {
     char text[PB_NUMBER_TEXT];
-    const struct pb_constant *c = f->enumeration ? pb_find_constant(f->enumeration, (int32_t)v.n) : NULL;
+    const struct pb_constant *c = pb_constant_of(f, v.n);
     double x = pb_is_real(f->type) ? pb_real_from_wire(f->type, v.n) : 0;
     if (f->type == PB_STRING)
         put_string(d, v);

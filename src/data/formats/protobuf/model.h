@@ -123,7 +123,9 @@ struct pb_field {
     /* linked */
     uint8_t wire; /* enum pb_wire of one value */
     bool packed, has_presence, is_required, checks_utf8;
-    bool is_read_as_string; /* bytes, in a message of resolve.c */
+    const struct pb_enum
+        *written_enumeration; /* in a message of resolve.c: it names what the reader's lacks */
+    bool is_read_as_string;   /* bytes, in a message of resolve.c */
     int16_t required_index;
     struct pb_message *message;
     const struct pb_enum *enumeration;

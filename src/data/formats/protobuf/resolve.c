@@ -42,6 +42,7 @@ static void match_scalar(struct pb_field *field, const struct pb_field *reader) 
     if (field->type == PB_BYTES && reader->type == PB_STRING) {
         field->is_read_as_string = true;
     } else if (pb_is_text(field) || has_named_values(field) || has_named_values(reader)) {
+        if (reader->enumeration) field->written_enumeration = field->enumeration;
         field->type = reader->type;
         field->enumeration = reader->enumeration;
     }

@@ -17,9 +17,16 @@ enum pb_wire pb_wire_of(enum pb_type type);
 static inline bool pb_is_real(enum pb_type type) { return type == PB_DOUBLE || type == PB_FLOAT; }
 bool pb_is_64_bits(enum pb_type type); /* for the integer types */
 
+/* NULL: the field is no enum, or has no such constant. */
+static inline const struct pb_constant *pb_constant_of(const struct pb_field *f, uint64_t n) {
+    const struct pb_constant *constant = f->enumeration ? pb_find_constant(f->enumeration, (int32_t)n) : NULL;
+    return !constant && f->written_enumeration ? pb_find_constant(f->written_enumeration, (int32_t)n)
+                                               : constant;
+}
+
 /* Readers treat a number that a closed enum lacks as if the field were not there. */
 static inline bool pb_is_unknown_constant(const struct pb_field *f, uint64_t n) {
-    return f->enumeration && f->enumeration->closed && !pb_find_constant(f->enumeration, (int32_t)n);
+    return f->enumeration && f->enumeration->closed && !pb_constant_of(f, n);
 }
 
 /* Decimal, octal or hexadecimal, as in a .proto file. */
