@@ -252,6 +252,10 @@ static void fill_generated_cell(struct pgsink_batch *batch, struct pgsink_row *r
     ptrdiff_t i = column - row->shape->table->columns;
     if (!change->is_envelope || row->shape->cells[i] != PGSINK_CELL_ABSENT) return;
 
+    /* PostgreSQL would refuse to compare a number with a word. */
+    bool is_number = column->type.kind >= PGSINK_INTEGER && column->type.kind <= PGSINK_DOUBLE;
+    if (is_number && field->data.value.type == CONNECT_STRING) return;
+
     struct connect_error ignored;
     bool has_value = !fill_cell(batch, row, column, change, field, &ignored) && row->texts[i].s;
     row->shape->cells[i] = has_value ? PGSINK_CELL_COMPUTED : PGSINK_CELL_ABSENT;

@@ -16,6 +16,10 @@ enum { TABLE_BYTES_MAX = 4 << 20 };
     " (SELECT sum(oid::bigint) FROM pg_rewrite WHERE ev_class = to_regclass($1)),"                           \
     " (SELECT sum(xmin::text::bigint) FROM pg_policy WHERE polrelid = to_regclass($1)),"                     \
     " (SELECT sum(indexrelid::bigint) FROM pg_index WHERE indrelid = to_regclass($1) AND indisunique),"      \
+    " (SELECT sum((relpersistence = 'u')::int"                                                               \
+    "   + (SELECT count(*) FROM pg_trigger WHERE tgrelid = p.oid AND NOT tgisinternal))"                     \
+    "  FROM pg_inherits JOIN pg_class p ON p.oid = inhrelid"                                                 \
+    "  WHERE inhparent = to_regclass($1) AND relispartition),"                                               \
     " (SELECT concat(relpersistence, row_security_active(oid)) FROM pg_class WHERE oid = to_regclass($1))) " \
     "FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0"
 
