@@ -148,10 +148,12 @@ def connectors_of_each_kind() -> None:
         node.start()
         node.change("table", {"rounding.enabled": "true"})
         create("later", "Scheduler", {"topic": "t"})
+        create("lake", "IcebergSink", {"topics": "t", "directory": node.path("lake")})
         mask = {"column.mask.hash.SHA-256.with.salt.pepper": "public.t.pin"}
         create("masked", "PostgresConnector", {**login, "topic.prefix": "c", "slot.name": "c", **mask})
         del wanted["SinkRounding"]
-        wanted.update(SchedulerHeaders=["later"], SourceSchemas=["all", "masked", "some"], HiddenColumns=["masked", "some"])
+        wanted.update(SchedulerHeaders=["later"], IcebergColumns=["lake"])
+        wanted.update(SourceSchemas=["all", "masked", "some"], HiddenColumns=["masked", "some"])
         equal(found(node), wanted, "the findings after the upgrade")
 
 

@@ -350,6 +350,10 @@ def only_a_free_field_is_json():
         send_protobuf(masked, body, {"extra": {"a": 1}})
         equal(masked.cells(), [{"price": 0, "extra": '""'}], "a masked free field")
 
+        large = Table(node, PROTOBUF, "large")
+        send_protobuf(large, "message E { uint64 hash = 1; google.protobuf.Struct extra = 2; }", {"hash": str(2**63), "extra": {}})
+        equal(large.cells(), [{"hash": str(2**63), "extra": "{}"}], "a record that only JSON holds")
+
 
 @case(seconds=300, needs=())
 def a_field_keeps_its_column():
@@ -374,6 +378,42 @@ def a_field_keeps_its_column():
         send_protobuf(by_name, "message E { string a = 1; string b = 2; }", {"a": "1", "b": "2"})
         send_protobuf(by_name, "message E { string b = 1; }", {"b": "3"})
         equal(by_name.cells(), [{"a": "1", "b": "2"}, {"b": "3"}], "without numbers")
+
+
+@case(seconds=300, needs=())
+def fields_that_are_numbered_by_their_order():
+    def message(names):
+        return "message orders { " + "".join(f"string {name} = {number}; " for number, name in enumerate(names, 1)) + "}"
+
+    with ConnectNode() as node:
+        table = Table(node, PROTOBUF)
+        versions = ("abcd", "acd", "acde", "abcd", "ade")
+        node.expect(200, "PUT", "/config", {"compatibility": "NONE"})
+        for count, names in enumerate(versions):
+            send_protobuf(table, f"{message(names)} message Unused{count} {{}}", {name: name for name in names})
+        equal(table.cells(), [{name: name for name in names} for names in versions], "the rows")
+
+        # A table from before the tags has a column for each name of a renamed field.
+        earlier = Table(node, name="earlier")
+        earlier.send({"price": "1", "total": "2"})
+        earlier.change(PROTOBUF)
+        send_protobuf(earlier, "message E { string price = 5; }", {"price": "3"})
+        send_protobuf(earlier, "message E { string total = 5; }", {"total": "4"})
+        equal(earlier.cells()[1:], [{"price": "3"}, {"total": "4"}], "the rows of the earlier table")
+
+
+@case(seconds=300, needs=())
+def a_record_becomes_a_branch_of_a_union():
+    address = {"type": "record", "name": "Address", "fields": [{"name": "street", "type": "string"}]}
+    with ConnectNode() as node:
+        table = Table(node, {"value.converter": "AvroConverter", "value.converter.schemas.enable": None})
+        for kind, value in (address, {"street": "High"}), ([address, "long"], {"Address": {"street": "Low"}}):
+            schema = {"type": "record", "name": "R", "fields": [{"name": "to", "type": kind}]}
+            node.expect(200, "POST", "/subjects/t-value/versions", {"schema": json.dumps(schema)})
+            node.produce("t", [json.dumps({"to": value})], "--value-schema", "latest")
+            table.wait(1)
+        equal(table.cells()[1]["to__struct"]["Address"], {"street": "Low"}, "the sibling")
+        node.wait_trace("t", "new column to__struct")
 
 
 @case(seconds=300, needs=())

@@ -181,6 +181,8 @@ PREDICATE(is_object_sink) {
     return plugin_of(item) == &connect_object_sink.plugin || plugin_of(item) == &confluent_s3_sink.plugin;
 }
 
+PREDICATE(is_iceberg_sink) { return plugin_of(item) == &connect_iceberg_sink.plugin; }
+
 PREDICATE(is_scheduler) { return plugin_of(item) == &scheduler_source.plugin; }
 
 /* ---- the table ---- */
@@ -274,6 +276,12 @@ const struct upgrade_check upgrade_checks[] = {
      "read its status after the upgrade. Set snapshot.after.migration=true to have migrated tables sent "
      "again"},
     {"SinkTypes", UPGRADE_CONNECTOR, HEALTH_ADVICE, is_typed_sink, TYPES_CHANGE, TYPES_ADVICE},
+    {"IcebergColumns", UPGRADE_CONNECTOR, HEALTH_ADVICE, is_iceberg_sink,
+     "existing columns stay. New ones are timestamptz for zoned timestamps, and strings for times of day. A "
+     "value of another type than its column goes to a sibling column, as do some fields of records that were "
+     "read as JSON because of a free field. Renamed Protobuf fields keep their columns",
+     "set iceberg.time-of-day=time to get time columns. If a producer numbers its Protobuf fields by their "
+     "order, set value.converter.match.fields.by.number=false"},
     {"IdempotencyKey", UPGRADE_CONNECTOR, HEALTH_ADVICE, is_http_sink,
      "the Idempotency-Key of new records ends with a tag, and a request has records of only one leader epoch",
      "adapt a server that takes the key apart"},

@@ -26,6 +26,7 @@ const struct connect_schema *mapping_or_free(const struct mapping *mapping,
     if (walk->cycle && walk->cycle <= depth) return NULL;
 
     walk->cycle = 0;
+    walk->has_free_field = true;
     return connect_schema_keep(mapping->pool, &(struct connect_schema){CONNECT_STRING, true, CONNECT_FREE});
 }
 

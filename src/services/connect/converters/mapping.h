@@ -24,6 +24,7 @@ struct mapping_walk {
     const void *path[CONNECT_DEPTH_MAX]; /* the types that are open, by their depth */
     int cycle; /* the depth of one that has been met within itself; 0: none, or the outermost */
     int64_t steps;
+    bool has_free_field;
 };
 
 struct mapping {

@@ -25,6 +25,7 @@ struct known_schema {
     struct schema *registered;              /* NULL for writing, if it is the record's own */
     struct schema *own;                     /* for writing by another one; otherwise NULL */
     const struct connect_schema *described; /* for reading; NULL: as JSON without a schema */
+    bool has_free_field;
     char key[];
 };
 
@@ -341,6 +342,7 @@ static int find_for_reading(struct registry_codec *codec, const char *topic, con
     describing.walk = &(struct mapping_walk){0};
     if (!err)
         found.described = codec->options.format->read_schema(&describing, found.registered, &key->message);
+    found.has_free_field = describing.walk->has_free_field;
     end_question(&question);
 
     if (!err) *out = remember(codec, &found);
@@ -392,6 +394,9 @@ int registry_codec_read(void *instance, const char *topic, struct kbytes bytes, 
 
     out->schema = known->described;
     err = out->schema ? format->read_value(&codec->mapping, known->registered, &data, out) : OE_UNSUPPORTED;
+
+    /* Sinks without columns read such a schema as JSON, which also holds what exceeds Connect's types. */
+    if (err == OE_MALFORMED && known->has_free_field) err = OE_UNSUPPORTED;
     return err == OE_UNSUPPORTED ? read_as_json(codec, known->registered, &data, out) : err;
 }
 

@@ -1,13 +1,14 @@
 #include "services/connect/connectors/iceberg/rows/matching.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "services/connect/connectors/parquet/values.h"
 
 #define ONEOF_TAG "[Protobuf oneof]"
 
 /* The ways to a column, the surest first. All fields try one before any tries the next. */
-enum way { BY_NUMBER, BY_RECORDED_NAME, BY_NAME, BY_ALIAS, BY_RECORDED_ALIAS, WAYS };
+enum way { BY_NAME_DESPITE_NUMBER, BY_NUMBER, BY_RECORDED_NAME, BY_NAME, BY_ALIAS, BY_RECORDED_ALIAS, WAYS };
 
 /* ---- tags ---- */
 
@@ -92,12 +93,49 @@ static struct iceberg_field *find_by_name(struct iceberg_matching *matching, con
     return column && has_number && has_tag(column, "[field ") ? NULL : column;
 }
 
+static bool is_numbered_by_order(const struct iceberg_matching *matching) {
+    for (int i = 0; i < matching->links.n; i++) {
+        const struct iceberg_link *link = &matching->links.at[i];
+        const char *mark =
+            strrchr(connect_field_identity(link->name, link->source, CONNECT_FIELD_NUMBER), '#');
+        if (!mark || strtol(mark + 1, NULL, 10) != i + 1) return false;
+    }
+    return true;
+}
+
+static bool has_field_for(const struct iceberg_matching *matching, const struct iceberg_field *column) {
+    for (int i = 0; i < matching->links.n; i++) {
+        const char *name = matching->links.at[i].name;
+        if (!strcmp(name, column->name.s) || has_tag(column, make_tag("field", kstr_of(name)).text))
+            return true;
+    }
+    return false;
+}
+
+/* A number proves nothing against a column that is older than the tags. Nor does it if a field was dropped,
+ * and a producer that numbers its fields by their order has moved the next one up. */
+static struct iceberg_field *find_despite_number(struct iceberg_matching *matching,
+                                                 const struct iceberg_link *link, const char *number) {
+    struct iceberg_field *named = find_by_name(matching, link, true);
+    if (!named || !has_tag(named, "[Protobuf ")) return named;
+
+    const struct iceberg_field *numbered = find_tagged(matching, "Protobuf", kstr_of(number));
+    bool has_moved_up =
+        numbered && numbered != named && is_numbered_by_order(matching) && !has_field_for(matching, numbered);
+    return has_moved_up ? named : NULL;
+}
+
 static struct iceberg_field *find_column(struct iceberg_matching *matching, const struct iceberg_link *link,
                                          enum way way) {
     const char *number = connect_field_identity(link->name, link->source, CONNECT_FIELD_NUMBER);
     if (way == BY_NAME) return find_by_name(matching, link, *number);
+    if (way == BY_NAME_DESPITE_NUMBER) return *number ? find_despite_number(matching, link, number) : NULL;
     if (*number) return way == BY_NUMBER ? find_tagged(matching, "Protobuf", kstr_of(number)) : NULL;
-    if (way == BY_RECORDED_NAME) return find_tagged(matching, "field", kstr_of(link->name));
+    if (way == BY_RECORDED_NAME) {
+        /* What a number has decided ends with match.fields.by.number=false. */
+        struct iceberg_field *column = find_tagged(matching, "field", kstr_of(link->name));
+        return column && has_tag(column, "[Protobuf ") ? NULL : column;
+    }
     if (way == BY_RECORDED_ALIAS) return find_tagged(matching, "alias", kstr_of(link->name));
 
     const char *aliases = connect_field_identity(link->name, link->source, CONNECT_FIELD_ALIASES);
