@@ -277,6 +277,7 @@ def hidden_columns_of_format_4_stay_hidden():
         node.start()
         for table in ("suspected", "known"):
             stop_and_exclude(node, table)
+        for table in ("suspected", "known"):
             has_no_secret(node, table)
 
 
