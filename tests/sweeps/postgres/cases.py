@@ -132,7 +132,10 @@ def the_judge_finds_differences():
         for harm in ("delete from t where id = 2", "insert into t values (2)", "update t set id = 3 - id", "alter table t drop i", "drop table t",
                      "alter table t alter n type numeric using n + 0.001", "update t set i = '30 days' where id = 1"):  # fmt: skip
             world.copy.rows(f"begin; {harm}")
-            equal(list(differences(world.source, world.copy)), ["t"], harm)
+            for has_schemas in (True, False):
+                world.copy.rows("savepoint s")
+                equal(list(differences(world.source, world.copy, has_schemas=has_schemas)), ["t"], harm)
+                world.copy.rows("rollback to s")
             world.copy.rows("rollback")
 
 

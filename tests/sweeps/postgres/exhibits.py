@@ -104,7 +104,8 @@ class Judge:
     def compare(self, exhibit):
         enter(self.world.source, exhibit)
         enter(self.world.copy, exhibit)
-        return differences(self.world.source, self.world.copy, self.world.source_config.get("publish.via.partition.root") == "true")
+        by_root = self.world.source_config.get("publish.via.partition.root") == "true"
+        return differences(self.world.source, self.world.copy, by_root, has_schemas=self.world.converter != "plain-json")
 
     def fail(self, exhibit, symptom, detail):
         self.world.trial.find(symptom, exhibit.name, f"{detail} {self.sink_lines(exhibit)}")

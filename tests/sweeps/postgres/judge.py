@@ -13,11 +13,17 @@ COLUMNS = """select attname, format_type(atttypid, -1) from pg_attribute
              where attrelid = {}::regclass and attnum > 0 and not attisdropped order by attnum"""
 
 
-def compare_table(source, copy, table):
+def compare_table(source, copy, table, has_schemas):
     """How the copy differs, or None. A sink may choose other types, so its values are cast to the source's, without rounding."""
     # Children that only the copy has hold a part of its rows.
     has_children = source.rows(f"select from pg_class where oid = {literal(quote(table))}::regclass and relkind = 'r' and relhassubclass")
     columns = source.rows(COLUMNS.format(literal(quote(table))))
+    if not has_schemas:
+        # A null in plain JSON has no type, so the sink adds its column only with the first value.
+        existing = {name for name, _ in copy.query(COLUMNS.format(literal(quote(table)))).rows}
+        columns = [(name, kind) for name, kind in columns
+                   if name in existing or source.rows(f"select from {quote(table)} where {quote(name)}::text is not null limit 1")]  # fmt: skip
+
     casts = [f"{quote(name)}::text::{kind}" for name, kind in columns]
     casts = [f"trim_scale({cast})" if cast.endswith("::numeric") else cast for cast in casts]
     casts = [f"{cast}::text" for cast in casts]  # without the padding of char(n), which does not count
@@ -37,11 +43,11 @@ def compare_table(source, copy, table):
     return None
 
 
-def differences(source, copy, by_root=False):
+def differences(source, copy, by_root=False, has_schemas=True):
     """Of the tables in the sessions' current schema. by_root: partitions are sent under the name of their root."""
     sent = "relkind in ('r', 'p') and not relispartition" if by_root else "relkind = 'r'"
     tables = [name for (name,) in source.rows(f"select relname from pg_class where relnamespace = current_schema()::regnamespace and {sent}")]
-    return {table: found for table in tables if (found := compare_table(source, copy, table))}
+    return {table: found for table in tables if (found := compare_table(source, copy, table, has_schemas))}
 
 
 def wait_until(world, is_done):
