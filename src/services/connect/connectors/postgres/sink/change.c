@@ -14,6 +14,7 @@
 #include "services/connect/connectors/postgres/hints.h"
 #include "services/connect/connectors/postgres/sink/scan.h"
 #include "services/connect/connectors/postgres/sink/text.h"
+#include "services/connect/data/value.h"
 
 /* What is being read. */
 struct reading {
@@ -467,19 +468,30 @@ static const struct connect_value *find_value(const struct pgsink_change *change
     return NULL;
 }
 
+static bool has_all_values(const struct pgsink_change *later, const struct pgsink_change *earlier,
+                           const struct postgres_placeholder *placeholder) {
+    for (int i = 0; i < earlier->fields.n; i++) {
+        const struct pgsink_field *field = &earlier->fields.at[i];
+        if (!field->is_key && later->action == PGSINK_DELETE) continue;
+
+        const struct connect_value *value = find_value(later, field);
+        if (!value || postgres_is_placeholder(placeholder, value)) return false;
+        if (field->is_key && !are_equal(value, &field->data.value)) return false;
+    }
+    return true;
+}
+
 bool pgsink_change_replaces(const struct pgsink_change *later, const struct pgsink_change *earlier,
                             const struct pgsink_settings *settings) {
     if (later->action == PGSINK_NOTHING) return false;
     if (strcmp(strbuf_str(&later->table), strbuf_str(&earlier->table)) != 0) return false;
     if (later->action == PGSINK_TRUNCATE) return true;
 
-    for (int i = 0; i < earlier->fields.n; i++) {
-        const struct pgsink_field *field = &earlier->fields.at[i];
-        if (!field->is_key && later->action == PGSINK_DELETE) continue;
-
-        const struct connect_value *value = find_value(later, field);
-        if (!value || postgres_is_placeholder(&settings->encoding.placeholder, value)) return false;
-        if (field->is_key && !are_equal(value, &field->data.value)) return false;
-    }
-    return true;
+    struct arena arena;
+    arena_init(&arena, CONNECT_TEXT_MAX);
+    const struct postgres_placeholder *placeholder =
+        postgres_placeholder_of(later->record, &settings->encoding.placeholder, &arena);
+    bool replaces = placeholder && has_all_values(later, earlier, placeholder);
+    arena_free(&arena);
+    return replaces;
 }

@@ -1,8 +1,6 @@
 /* Debezium's keys and Confluent's are read into the same settings, so the rest of the sink serves both. */
 #include "services/connect/connectors/postgres/sink/settings.h"
 
-#include "base/base64.h"
-#include "base/json/json.h"
 #include "services/connect/connectors/postgres/placeholder.h"
 #include "services/connect/connectors/postgres/sink/scan.h"
 #include "services/connect/connectors/postgres/sink/url.h"
@@ -157,15 +155,8 @@ static int read_confluent_keys(struct pgsink_settings *settings, const struct co
 
 /* ---- plain JSON ---- */
 
-/* Moves the text into the arena. Null: there is no room. */
-static struct kstr keep_text(struct arena *arena, struct strbuf *text) {
-    struct kstr kept = KSTR_NULL;
-    if (strbuf_ok(text)) kept = kstr_of(arena_strndup(arena, strbuf_str(text), text->len));
-    strbuf_reset(text);
-    return kept;
-}
-
-static void read_encoding(struct pgsink_settings *settings, const struct connect_config *config) {
+static int read_encoding(struct pgsink_settings *settings, const struct connect_config *config,
+                         struct connect_error *error) {
     struct pgsink_encoding *encoding = &settings->encoding;
     int decimals = connect_config_choice(config, "decimal.handling.mode");
     if (decimals >= 0) encoding->decimals = decimals == 0 ? PGSINK_DECIMALS_BASE64 : PGSINK_DECIMALS_TEXT;
@@ -173,24 +164,10 @@ static void read_encoding(struct pgsink_settings *settings, const struct connect
     encoding->has_times_in_ms = connect_config_choice(config, "time.precision.mode") == 1;
 
     struct kstr placeholder = kstr_of(connect_config_text(config, "unavailable.value.placeholder"));
-    struct strbuf text;
-    strbuf_init(&text, SETTINGS_BYTES_MAX);
-    encoding->placeholder.text = placeholder;
-    encoding->placeholder.uuid = postgres_placeholder_uuid(placeholder, &settings->arena);
-
-    base64_add(&text, placeholder.s, (size_t)placeholder.len);
-    encoding->placeholder.base64 = keep_text(&settings->arena, &text);
-
-    for (int32_t i = 0; i < placeholder.len; i++) strbuf_addf(&text, "%02x", (uint8_t)placeholder.s[i]);
-    encoding->placeholder.hex = keep_text(&settings->arena, &text);
-
-    strbuf_adds(&text, "{");
-    json_quote(&text, placeholder.s, (size_t)placeholder.len, ESCAPES_JACKSON);
-    strbuf_adds(&text, ":");
-    json_quote(&text, placeholder.s, (size_t)placeholder.len, ESCAPES_JACKSON);
-    strbuf_adds(&text, "}");
-    encoding->placeholder.hstore = keep_text(&settings->arena, &text);
-    strbuf_free(&text);
+    const struct postgres_placeholder *made = postgres_placeholder_make(placeholder, &settings->arena);
+    if (!made) return connect_fail(error, OE_INVALID, "unavailable.value.placeholder is too long");
+    encoding->placeholder = *made;
+    return 0;
 }
 
 /* ---- the whole ---- */
@@ -210,7 +187,8 @@ static int read_settings(struct pgsink_settings *settings, const struct connect_
     *key = "unavailable.value.placeholder";
     if (!is_set(config, *key) || !strncmp(connect_config_text(config, *key), "hex:", strlen("hex:")))
         return connect_fail(error, OE_INVALID, "The placeholder must be a text, and not begin with hex:.");
-    read_encoding(settings, config);
+    rc = read_encoding(settings, config, error);
+    if (rc) return rc;
 
     if (is_confluent) return read_confluent_keys(settings, config, key, error);
     return read_debezium_keys(settings, config, key, error);
