@@ -174,8 +174,8 @@ static int check_security(const struct config *c, struct strbuf *error) {
     struct arena a;
     arena_init(&a, SIZE_MAX);
     const char *enabled = config_for_listener(c, l->inter_broker_name, NULL, CFG_SASL_ENABLED_MECHANISMS);
-    bool found = text_list_has(text_list(&a, text_trim(&a, enabled)),
-                               config_string(c, CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL));
+    bool found =
+        text_list_has(text_list(&a, enabled), config_string(c, CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL));
     arena_free(&a);
     if (found) return 0;
     return fail(error, "sasl.mechanism.inter.broker.protocol must be included in sasl.enabled.mechanisms "
@@ -189,7 +189,7 @@ static int check_overrides(const struct config *c, struct strbuf *error) {
     struct arena a;
     int err = 0;
     arena_init(&a, SIZE_MAX);
-    struct config_list list = text_list(&a, config_string(c, CFG_MAX_CONNECTIONS_PER_IP_OVERRIDES));
+    struct config_list list = text_entries(&a, config_string(c, CFG_MAX_CONNECTIONS_PER_IP_OVERRIDES));
     for (int32_t i = 0; !err && i < list.n; i++) {
         const char *colon = strrchr(list.items[i], ':');
         int64_t limit;

@@ -89,6 +89,24 @@ static void clamp(struct config *c, enum cfg_id id, enum cfg_id low_id, enum cfg
     strbuf_free(&ignored);
 }
 
+/* A value as its readers get it. ConfigDef trims every value, also one with a listener's prefix. Kafka 4.2
+ * began to refuse the empty items of a list, which earlier releases passed over. */
+static const char *tidy_value(struct arena *a, struct config_pair pair) {
+    int id = config_find(pair.name);
+    if (id < 0) id = config_find_prefixed(pair.name);
+
+    bool is_list = id >= 0 && config_def((enum cfg_id)id)->type == CONFIG_TYPE_LIST;
+    struct config_list entries = is_list ? text_entries(a, pair.value) : (struct config_list){0};
+    return entries.n ? text_join(a, entries) : text_trim(a, pair.value);
+}
+
+static struct config_layer tidy_layer(struct arena *a, struct config_layer layer) {
+    struct config_pair *pairs = text_alloc(a, (size_t)layer.n * sizeof *pairs);
+    for (int32_t i = 0; i < layer.n; i++)
+        pairs[i] = (struct config_pair){layer.pairs[i].name, tidy_value(a, layer.pairs[i])};
+    return (struct config_layer){pairs, layer.n};
+}
+
 /* From the three layers to a whole snapshot. Returns 0, or OE_INVALID with a sentence; *bad is the key it is
  * about, or NULL. */
 static int resolve(struct config *c, bool clamped, struct strbuf *error, const char **bad) {
@@ -105,9 +123,11 @@ static int resolve(struct config *c, bool clamped, struct strbuf *error, const c
         clamp(c, CFG_GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS, CFG_GROUP_STREAMS_MIN_ASSIGNMENT_INTERVAL_MS,
               CFG_GROUP_STREAMS_MAX_ASSIGNMENT_INTERVAL_MS);
     }
+
+    c->tidy = tidy_layer(&c->arena, c->current);
     for (int id = 0; id < CFG_COUNT; id++) {
         const struct config_def *def = config_def((enum cfg_id)id);
-        const char *raw = config_layer_get(c->current, def->name);
+        const char *raw = config_raw(c, def->name);
         *bad = def->name;
         int err = config_value_parse(def, raw, &c->arena, &c->values[id], error);
         if (err) return err;
@@ -303,6 +323,7 @@ struct config *config_load(const struct properties *file, const char *const *ove
     if (!err) err = check_age(c, &sentence);
     if (!err) err = providers_resolve(outside, &c->arena, &c->fixed, &sentence);
     if (!err) err = fill_in_ids(c, &sentence, &bad);
+    if (!err) c->tidy = tidy_layer(&c->arena, c->fixed);
     if (!err) err = config_check_own(c, &sentence, &bad);
     if (!err) err = resolve(c, false, &sentence, &bad);
     if (err) {
@@ -373,9 +394,7 @@ const char *config_string(const struct config *c, enum cfg_id id) {
     return config_is_null(c, id) ? NULL : c->values[id].s;
 }
 
-const char *config_raw(const struct config *c, const char *name) {
-    return config_layer_get(c->current, name);
-}
+const char *config_raw(const struct config *c, const char *name) { return config_layer_get(c->tidy, name); }
 
 const struct config_outside *config_outside(const struct config *c) { return c->outside; }
 

@@ -101,7 +101,8 @@ struct config_list config_list(const struct config *c, enum cfg_id id);
 const char *config_string(const struct config *c, enum cfg_id id);
 bool config_is_null(const struct config *c, enum cfg_id id);
 const struct config_value *config_value(const struct config *c, enum cfg_id id);
-/* The text that is in force for any name, known or not (rsm.config.…, listener.name.…); NULL: not set. */
+/* The text that is in force for any name, known or not (rsm.config.…, listener.name.…), trimmed; NULL: not
+ * set. */
 const char *config_raw(const struct config *c, const char *name);
 /* The text of a key for one listener: listener.name.<listener>.<key>, else the key itself, else its default;
  * NULL: none. mechanism, when not NULL, is tried first: listener.name.<listener>.<mechanism>.<key>. */

@@ -16,6 +16,7 @@ struct config {
     struct config_layer fixed, cluster,
         broker;                  /* as given, broker.id and node.id filled in from each other */
     struct config_layer current; /* what is in force */
+    struct config_layer tidy;    /* the same, as its readers get it */
     struct config_value values[CFG_COUNT];
     struct config_node node;
     struct listeners listeners;

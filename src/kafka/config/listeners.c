@@ -64,7 +64,7 @@ static bool map_find(const struct protocol_map *m, const char *name, enum securi
 static int map_parse(struct arena *a, const char *text, int32_t extra, struct protocol_map *m,
                      struct strbuf *error) {
     static const char key[] = "listener.security.protocol.map";
-    struct config_list pairs = text_list(a, text_trim(a, text));
+    struct config_list pairs = text_entries(a, text);
     m->names = text_alloc(a, (size_t)(pairs.n + extra) * sizeof *m->names);
     m->protocols = text_alloc(a, (size_t)(pairs.n + extra) * sizeof *m->protocols);
     m->n = 0;
@@ -81,10 +81,6 @@ static int map_parse(struct arena *a, const char *text, int32_t extra, struct pr
         int protocol = security_protocol_parse(value);
         if (protocol < 0) {
             strbuf_addf(error, "Invalid security protocol `%s` defined in %s", value, key);
-            return OE_INVALID;
-        }
-        if (!*name) {
-            strbuf_addf(error, "%s: a listener's name is empty", key);
             return OE_INVALID;
         }
         m->names[m->n] = text_upper(a, name);

@@ -247,7 +247,7 @@ int own_check(const char *name, const char *value, enum own_place place, struct 
 /* ---- a node's configuration ---- */
 
 static bool is_set(const struct config *c, enum own_id id) {
-    const char *value = config_layer_get(c->fixed, own_def(id)->name);
+    const char *value = config_raw(c, own_def(id)->name);
     return value && *value;
 }
 
@@ -265,7 +265,7 @@ static bool stops_node(const struct config *c, const char *name) {
 }
 
 int config_check_own(const struct config *c, struct strbuf *error, const char **bad) {
-    for (const struct config_pair *pair = c->fixed.pairs; pair < c->fixed.pairs + c->fixed.n; pair++) {
+    for (const struct config_pair *pair = c->tidy.pairs; pair < c->tidy.pairs + c->tidy.n; pair++) {
         if (!own_check(pair->name, pair->value, OWN_IN_NODE, error)) continue;
         if (stops_node(c, pair->name)) {
             *bad = pair->name;

@@ -148,7 +148,11 @@ static int look_up(struct providers *all, const struct provider *p, const char *
 
 static int set_allowed(struct providers *all, struct provider *p, const char *paths) {
     if (!paths || !*paths) return 0;
-    struct config_list list = text_list(all->arena, paths);
+    struct config_list list = text_entries(all->arena, paths);
+    if (!list.n) { /* which would allow all */
+        strbuf_addf(all->error, "config.providers.%s.param.allowed.paths names no path", p->name);
+        return OE_INVALID;
+    }
     const char **normal = text_alloc(all->arena, ((size_t)list.n + 1) * sizeof *normal);
     for (int32_t i = 0; i < list.n; i++) {
         normal[i] = normalize(all->arena, list.items[i]);
@@ -211,7 +215,7 @@ static int add_provider(struct providers *all, struct config_layer layer, const 
 }
 
 static int add_providers(struct providers *all, struct config_layer layer, const char *names) {
-    struct config_list list = text_list(all->arena, names);
+    struct config_list list = text_entries(all->arena, names);
     all->items = text_alloc(all->arena, ((size_t)list.n + 1) * sizeof *all->items);
     for (int32_t i = 0; i < list.n; i++) {
         int err = add_provider(all, layer, list.items[i]);

@@ -77,6 +77,16 @@ struct config_list text_list(struct arena *a, const char *s) {
     return list;
 }
 
+struct config_list text_entries(struct arena *a, const char *s) {
+    struct config_list list = text_list(a, text_trim(a, s));
+    const char **items = (const char **)list.items;
+    int32_t kept = 0;
+    for (int32_t i = 0; i < list.n; i++)
+        if (*items[i]) items[kept++] = items[i];
+    list.n = kept;
+    return list;
+}
+
 const char *text_join(struct arena *a, struct config_list list) {
     size_t length = 1;
     for (int32_t i = 0; i < list.n; i++) length += strlen(list.items[i]) + 1;

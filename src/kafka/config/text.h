@@ -22,6 +22,8 @@ char *text_trim(struct arena *a, const char *s);
 /* Split at commas with white space around them; "" is the empty list, "a,,b" has an empty item. The array may
  * be changed. */
 struct config_list text_list(struct arena *a, const char *s);
+/* The same without empty items, for the lists that Kafka splits with its class Csv or with String.split. */
+struct config_list text_entries(struct arena *a, const char *s);
 /* The items with commas between them. */
 const char *text_join(struct arena *a, struct config_list list);
 bool text_list_has(struct config_list list, const char *s);

@@ -120,7 +120,7 @@ int references_parse(const struct config_layer *settings, const char *prefix,
     *out = references;
 
     const char *text = get_setting(references, text_format(arena, "%sconfig.providers", prefix));
-    struct config_list names = text_list(arena, text ? text : "");
+    struct config_list names = text_entries(arena, text ? text : "");
     references->providers = text_alloc(arena, ((size_t)names.n + 1) * sizeof *references->providers);
     references->providers_n = names.n;
 

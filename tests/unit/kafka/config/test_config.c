@@ -589,6 +589,28 @@ static void listeners_in_full(void **state) {
     config_unref(c);
 }
 
+static void commas_and_spaces_are_passed_over(void **state) {
+    struct config *c = load("process.roles=broker , controller\nnode.id=1\n"
+                            "controller.quorum.voters=1@127.0.0.1:9093,\n"
+                            "listeners=A://127.0.0.1:9092,,CONTROLLER://127.0.0.1:9093, \n"
+                            "listener.security.protocol.map=A : SSL, CONTROLLER:PLAINTEXT,\n"
+                            "controller.listener.names=CONTROLLER,\ninter.broker.listener.name=A \n"
+                            "log.dirs=/d1, /d2,\nmax.connections.per.ip.overrides=127.0.0.1:5,\n"
+                            "listener.name.a.ssl.enabled.protocols=TLSv1.3 , \n"
+                            "listener.name.a.ssl.keystore.location=/k \t\n",
+                            NULL);
+    assert_string_equal(strbuf_str(&error), "");
+    assert_int_equal(config_listeners(c)->n, 2);
+    assert_int_equal(config_listeners(c)->inter_broker_protocol, PROTOCOL_SSL);
+    assert_int_equal(config_node(c)->log_dirs.n, 2);
+    assert_string_equal(config_for_listener(c, "A", NULL, CFG_SSL_ENABLED_PROTOCOLS), "TLSv1.3");
+    assert_string_equal(config_for_listener(c, "A", NULL, CFG_SSL_KEYSTORE_LOCATION), "/k");
+    config_unref(c);
+
+    /* As an empty list, this would keep all records for ever. */
+    REFUSED("Configuration 'log.cleanup.policy' values must not be empty.", NULL, "log.cleanup.policy=,");
+}
+
 static void who_is_let_in_unasked(void **state) {
     static const struct {
         const char *listeners, *open;
@@ -1096,6 +1118,7 @@ int main(void) {
         cmocka_unit_test(how_it_was_given),
         cmocka_unit_test(a_node_alone_listens_everywhere),
         cmocka_unit_test(listeners_in_full),
+        cmocka_unit_test(commas_and_spaces_are_passed_over),
         cmocka_unit_test(who_is_let_in_unasked),
         cmocka_unit_test(listeners_refused),
         cmocka_unit_test(dynamic_layers),

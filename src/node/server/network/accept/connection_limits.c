@@ -41,7 +41,7 @@ void connection_limits_free(struct connection_limits *l) {
 static struct address_limit *parse_overrides(const struct config *c, int *n) {
     struct arena a;
     arena_init(&a, SIZE_MAX);
-    struct config_list list = text_list(&a, config_string(c, CFG_MAX_CONNECTIONS_PER_IP_OVERRIDES));
+    struct config_list list = text_entries(&a, config_string(c, CFG_MAX_CONNECTIONS_PER_IP_OVERRIDES));
     struct address_limit *out = xcalloc((size_t)list.n + 1, sizeof *out);
     *n = 0;
     for (int32_t i = 0; i < list.n; i++) {
@@ -80,10 +80,7 @@ void connection_limits_set_listener(struct connection_limits *l, struct listener
                                     const struct config *c) {
     int64_t max;
     const char *text = config_for_listener(c, one->name, NULL, CFG_MAX_CONNECTIONS);
-    struct arena a;
-    arena_init(&a, SIZE_MAX);
-    if (!text || !text_integer(text_trim(&a, text), INT32_MIN, INT32_MAX, &max)) max = INT32_MAX;
-    arena_free(&a);
+    if (!text || !text_integer(text, INT32_MIN, INT32_MAX, &max)) max = INT32_MAX;
     mutex_lock(&l->lock);
     one->max = (int)max;
     mutex_unlock(&l->lock);
@@ -118,7 +115,7 @@ bool connection_limits_room(struct connection_limits *l, const struct listener_l
 }
 
 static int most_of(const struct connection_limits *l, const char *host) {
-    for (int i = 0; i < l->overrides_n; i++)
+    for (int i = l->overrides_n - 1; i >= 0; i--) /* the last of equal hosts counts */
         if (!strcmp(l->overrides[i].host, host)) return l->overrides[i].max;
     return l->max_per_ip;
 }
