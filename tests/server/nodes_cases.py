@@ -90,6 +90,23 @@ def who_is_killed_is_fenced_before_its_session_ends():
 
 
 @case(needs=())
+def the_oldest_metadata_names_only_replicas_that_are_among_the_brokers():
+    leader_not_available, replica_not_available = 5, 9
+
+    def partitions(node, version):
+        found = node.ask("Metadata", version, topics=[{"name": "both"}, {"name": "each"}])["topics"]
+        return sorted((t["name"], p["errorCode"], sorted(p["replicaNodes"]), p["isrNodes"]) for t in found for p in t["partitions"])
+
+    with Nodes(BOTH, "broker") as nodes:
+        equal([nodes.create(nodes[1], "both", 1, 2), nodes.create(nodes[1], "each", 2, 1)], [0, 0], "the creations")
+        nodes[2].kill()
+        nodes.complete()
+        equal(partitions(nodes[1], 0), [("both", replica_not_available, [1], [1]), ("each", 0, [1], [1]),
+                                        ("each", leader_not_available, [], [])], "version 0")  # fmt: skip
+        equal(partitions(nodes[1], 1)[0], ("both", 0, [1, 2], [1]), "version 1")
+
+
+@case(needs=())
 def who_listens_for_others_is_not_taken_for_dead():
     """A broker's first address may be only for clients elsewhere, and unreachable from the controllers. They
     fence the broker only when it has really ended."""

@@ -64,6 +64,30 @@ static void list_offline(struct query *q, const struct partition *p,
     }
 }
 
+/* Removes the brokers that the answer does not list. False: no memory. */
+static bool keep_alive_brokers(struct query *q, int32_t **ids, int32_t *n) {
+    int32_t *kept = request_array(q->request, (size_t)*n, sizeof *kept), kept_n = 0;
+    if (!kept) return false;
+
+    for (int32_t i = 0; i < *n; i++)
+        if (alive(q, (*ids)[i])) kept[kept_n++] = (*ids)[i];
+    *ids = kept;
+    *n = kept_n;
+    return true;
+}
+
+/* Clients of version 0 look up each replica among the brokers, and fail on one that is not there. False: no
+ * memory. */
+static bool hide_absent_replicas(struct query *q, struct metadata_response_metadata_response_partition *o) {
+    int32_t assigned = o->replica_nodes_n;
+    if (!keep_alive_brokers(q, &o->replica_nodes, &o->replica_nodes_n) ||
+        !keep_alive_brokers(q, &o->isr_nodes, &o->isr_nodes_n))
+        return false;
+
+    if (!o->error_code && o->replica_nodes_n < assigned) o->error_code = KERR_REPLICA_NOT_AVAILABLE;
+    return true;
+}
+
 static void answer_partition(struct query *q, int32_t index, const struct partition *p,
                              struct metadata_response_metadata_response_partition *o) {
     metadata_response_metadata_response_partition_init(o);
@@ -109,7 +133,11 @@ static bool list_partitions(struct query *q) {
 
         for (int32_t i = 0; i < t->partitions_n; i++) {
             const struct partition *p = topic_partition(t, i);
-            if (p) answer_partition(q, i, p, &o->partitions[o->partitions_n++]);
+            if (!p) continue;
+
+            struct metadata_response_metadata_response_partition *answer = &o->partitions[o->partitions_n++];
+            answer_partition(q, i, p, answer);
+            if (q->request->version == 0 && !hide_absent_replicas(q, answer)) return false;
         }
     }
     return true;
@@ -261,7 +289,7 @@ static void watch_arrival(const struct query *q) {
     for (int32_t t = 0; t < q->out->topics_n; t++) {
         has_errors |= q->out->topics[t].error_code != KERR_NONE;
         for (int32_t i = 0; i < q->out->topics[t].partitions_n; i++)
-            if (q->out->topics[t].partitions[i].error_code)
+            if (q->out->topics[t].partitions[i].leader_id == NO_LEADER)
                 has_errors = true;
             else
                 destinations_add(&to, q->out->topics[t].partitions[i].leader_id);
