@@ -42,8 +42,7 @@ def passwords(broker):
 
 
 def first_requests(broker):
-    """What a client may begin with, and in which order. Behind the handshake the reference decodes any request for an answer
-    with an error; ottla ends the connection."""
+    """What a client may begin with, and in which order."""
     versions = ("ApiVersions", 3, {"clientSoftwareName": "x", "clientSoftwareVersion": "1"})
     nameless = ("ApiVersions", 3, {"clientSoftwareName": "", "clientSoftwareVersion": "1"})
     handshake = ("SaslHandshake", 1, {"mechanism": "PLAIN"})
@@ -66,6 +65,29 @@ def first_requests(broker):
                 if isinstance(got, dict) and api in ("ApiVersions", "Metadata"):
                     got = {"errorCode": got.get("errorCode")}
                 yield f"{name}, {number}: {api}", got
+
+
+def requests_in_the_middle(broker):
+    """A request between the handshake and the end of the exchange gets an error, and the connection ends."""
+    partitions = [{"name": "t", "partitionData": [{"index": 0, "records": b""}]}]
+    for api, version, fields in (
+        ("Metadata", 9, {"topics": [{"name": "t"}]}),
+        ("Metadata", 13, {"topics": None}),
+        ("ApiVersions", 3, {"clientSoftwareName": "x", "clientSoftwareVersion": "1"}),
+        ("SaslHandshake", 1, {"mechanism": "PLAIN"}),
+        ("ListGroups", 4, {}),
+        ("Produce", 9, {"acks": -1, "topicData": partitions}),
+        ("Fetch", 12, {}),
+        ("CreateTopics", 7, {"topics": [{"name": "t"}]}),
+        ("InitProducerId", 4, {}),
+    ):
+        for steps in (0, 1):
+            with wire.Connection(broker) as c:
+                c.call("SaslHandshake", 1, mechanism="SCRAM-SHA-256")
+                if steps:
+                    c.call("SaslAuthenticate", 2, authBytes=b"n,,n=alice,r=abc")
+                yield f"{api} v{version} after {steps} steps", wire.errors_in(c.call(api, version, **fields))
+                yield f"{api} v{version} after {steps} steps, then", answer(lambda c=c: c.call("SaslAuthenticate", 2, authBytes=b""))
 
 
 def bare_tokens(broker):
@@ -120,7 +142,7 @@ def logins():
     with Guarded("kafka", **ends) as kafka, Guarded("ottla", **ends) as ottla:
         kafka.start()
         ottla.start()
-        for story in (passwords, first_requests, bare_tokens, again, wrong_bytes):
+        for story in (passwords, first_requests, requests_in_the_middle, bare_tokens, again, wrong_bytes):
             for (what, theirs), (_, ours) in zip(story(kafka.guarded), story(ottla.guarded), strict=True):
                 equal(ours, theirs, f"{story.__name__}: {what}")
 

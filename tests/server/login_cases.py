@@ -22,7 +22,7 @@ from lib.sasl import Guarded, Refused
 from lib.web import Web
 
 SCRAM_256 = 1
-TOKEN_REQUEST_NOT_ALLOWED = 64
+ILLEGAL_SASL_STATE, TOKEN_REQUEST_NOT_ALLOWED = 34, 64
 USERS = (("admin", "adm;in="), ("alice", "secret"))
 NOW = 1_700_000_000_000
 
@@ -59,6 +59,21 @@ def users_come_and_go():
         check(not is_refused(*who, "two"), "the new password is refused")
         alter_user(admin, "carol", None)
         wait_for(lambda: is_refused(*who, "two"), "a deleted user to be refused")
+
+
+@case(seconds=60, needs=())
+def a_request_in_the_middle_of_a_login_is_not_served():
+    with Guarded(**{"connection.failed.authentication.delay.ms": 0}).start() as broker:
+        for api, version, fields in (("CreateTopics", 7, {"topics": [{"name": "t", "numPartitions": 1, "replicationFactor": 1}]}),
+                                     ("Metadata", 9, {"topics": [{"name": "t"}]}), ("ListGroups", 0, {})):  # fmt: skip
+            with wire.Connection(broker.guarded) as c:
+                c.call("SaslHandshake", 1, mechanism="PLAIN")
+                equal(wire.errors_in(c.call(api, version, **fields)) - {0}, {ILLEGAL_SASL_STATE}, f"the errors of {api}")
+                with contextlib.suppress(wire.Closed, ConnectionError):
+                    check(False, f"a login after {api}: {sasl.exchange(c, 'PLAIN', 'alice', 'secret')}")
+
+        with wire.Connection(broker.bootstrap) as c:
+            equal(c.call("Metadata", 9, topics=None)["topics"], [], "the topics")
 
 
 @case(seconds=60, needs=())

@@ -23,6 +23,7 @@
 #include "node/server/network/connection.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
+#include "node/server/network/refusal.h"
 #include "node/server/network/security/login.h"
 #include "node/server/network/security/principal.h"
 #include "node/server/network/throttle.h"
@@ -33,6 +34,7 @@
 /* A request's memory holds a copy of its bytes, its decoded form and its answer: several times its size, or
  * far more for a small request that asks for everything. */
 enum { ARENA_LEAST = 64 << 20, ARENA_PER_BYTE = 16, ARENA_MOST = 256 << 20, HEADER_MIN = 8 };
+enum { ARENA_OF_STRANGER = 1 << 20 }; /* for a request in the middle of a login */
 enum { LARGE_BODY = 256 << 10, LARGE_ANSWER = 1 << 20 };
 enum { CLIENT_ID_KEPT = 132 }; /* a little more than the event log keeps, which cuts between characters */
 
@@ -127,9 +129,22 @@ static int decode_body(struct request *r, void *body, struct reader *in) {
     return err;
 }
 
+/* The request reaches no handler, and is freed. The login has failed, and closes the connection. */
+static void answer_during_login(struct connection *c, struct request *r, const void *body) {
+    ASSERT(!c->first); /* the requests of a login run alone, so this answer overtakes none */
+    const char *why = arena_printf(
+        &r->arena, "Unexpected Kafka request of type %s during SASL authentication.", r->handler->name);
+    r->out = refusal(r->handler->key, body, KERR_ILLEGAL_SASL_STATE, why, &r->arena);
+    r->done = true;
+
+    if (r->out && dispatch_encode(r, &burst_here()->out)) burst_out_reset(burst_here());
+    net_request_free(c->net, r);
+}
+
 void dispatch_frame(struct connection *c, const uint8_t *frame, size_t n) {
     ASSERT(c->busy);
-    if (c->login && login_takes(c, frame, n)) return;
+    enum login_verdict verdict = c->login ? login_see_frame(c, frame, n) : LOGIN_SERVE;
+    if (verdict == LOGIN_CONSUMED) return;
     if (n < HEADER_MIN) {
         reject_frame(c, "a frame without a header", -1, -1);
         return;
@@ -151,7 +166,7 @@ void dispatch_frame(struct connection *c, const uint8_t *frame, size_t n) {
     r->handler = h;
     r->version = version;
     r->correlation_id = get_i32(frame + 4);
-    r->arena.limit = arena_limit(r->node, n);
+    r->arena.limit = verdict == LOGIN_SERVE ? arena_limit(r->node, n) : ARENA_OF_STRANGER;
     r->who = identity_ref(c->who);
 
     if (!(h->flags & API_PIPELINED)) frame = copy_frame(r, frame, n);
@@ -170,6 +185,11 @@ void dispatch_frame(struct connection *c, const uint8_t *frame, size_t n) {
     } else if (read_header(&in, r) || decode_body(r, body, &in)) {
         net_request_free(c->net, r);
         reject_frame(c, describe_decode_error(in.err), key, version);
+        return;
+    }
+
+    if (verdict == LOGIN_ILLEGAL_STATE) {
+        answer_during_login(c, r, body);
         return;
     }
 

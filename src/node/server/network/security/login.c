@@ -296,14 +296,14 @@ int32_t login_max_bytes(const struct connection *c) {
     return c->login->state == KNOWN || most < before ? most : before;
 }
 
-/* Lets the APIs pass that the state has a place for. */
-static bool takes_other_than(struct login *l, int16_t key, int16_t one, int16_t or_one) {
-    if (key == one || key == or_one) return false;
+/* For a request that the state has no place for. */
+static enum login_verdict refuse_unexpected(struct login *l) {
+    bool is_answered = l->state == REQUESTS && !l->other;
     fail_login(l, NULL, NULL,
                l->state == VERSIONS ? "it sent a request without logging in; check that it has "
                                       "security.protocol=SASL_PLAINTEXT or SASL_SSL"
                                     : "an unexpected request during the login");
-    return true;
+    return is_answered ? LOGIN_ILLEGAL_STATE : LOGIN_CONSUMED;
 }
 
 /* Each node may have a user of its own. If those were cut off from the controllers, there would be no quorum
@@ -373,18 +373,20 @@ static bool close_if_over(struct login *l, int16_t key) {
     return true;
 }
 
-bool login_takes(struct connection *c, const uint8_t *frame, size_t n) {
+enum login_verdict login_see_frame(struct connection *c, const uint8_t *frame, size_t n) {
     struct login *l = c->login;
     int16_t key = n >= 2 ? get_i16(frame) : -1;
+    bool is_expected = false;
+
     switch (l->state) {
-    case VERSIONS: return takes_other_than(l, key, API_API_VERSIONS, API_SASL_HANDSHAKE);
-    case HANDSHAKE: return takes_other_than(l, key, API_SASL_HANDSHAKE, API_SASL_HANDSHAKE);
-    case REQUESTS: return takes_other_than(l, key, API_SASL_AUTHENTICATE, API_SASL_AUTHENTICATE);
-    case TOKENS: take_token(l, (struct kbytes){frame, (int32_t)n}); return true;
-    case REFUSED: return true;
-    case KNOWN: return close_if_over(l, key);
+    case VERSIONS: is_expected = key == API_API_VERSIONS || key == API_SASL_HANDSHAKE; break;
+    case HANDSHAKE: is_expected = key == API_SASL_HANDSHAKE; break;
+    case REQUESTS: is_expected = key == API_SASL_AUTHENTICATE; break;
+    case TOKENS: take_token(l, (struct kbytes){frame, (int32_t)n}); return LOGIN_CONSUMED;
+    case REFUSED: return LOGIN_CONSUMED;
+    case KNOWN: return close_if_over(l, key) ? LOGIN_CONSUMED : LOGIN_SERVE;
     }
-    return true;
+    return is_expected ? LOGIN_SERVE : refuse_unexpected(l);
 }
 
 /* ---- requests ---- */

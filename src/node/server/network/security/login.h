@@ -7,10 +7,11 @@
  *     REQUESTS    SaslAuthenticate  likewise
  *     KNOWN       SaslHandshake     as above, if the session has an end (connections.max.reauth.ms)
  *
- * What does not fit the state ends the connection without an answer, before it is decoded. A failed login is
- * answered after connection.failed.authentication.delay.ms, and the connection ends. A session that is over
- * ends with the next request. Unlike in the reference, so does one whose SCRAM user has been deleted
- * (deleted_users.h). Source: SaslServerAuthenticator, KafkaChannel, Selector.
+ * What does not fit the state ends the connection, and reaches no handler. Only in the state REQUESTS is it
+ * decoded and answered, with ILLEGAL_SASL_STATE. A failed login is answered after
+ * connection.failed.authentication.delay.ms, and the connection ends. A session that is over ends with the
+ * next request. Unlike in the reference, so does one whose SCRAM user has been deleted (deleted_users.h).
+ * Source: SaslServerAuthenticator, KafkaChannel, Selector.
  *
  * All functions are called on the connection's loop. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_SECURITY_LOGIN_H
@@ -34,8 +35,15 @@ void login_end(struct connection *c);
 bool login_is_complete(const struct connection *c);
 /* Bytes of the next frame. */
 int32_t login_max_bytes(const struct connection *c);
-/* A frame has arrived. true: the login consumed it; false: it is a request that may be served. */
-bool login_takes(struct connection *c, const uint8_t *frame, size_t n);
+
+enum login_verdict {
+    LOGIN_SERVE,         /* the frame is a request that may be served */
+    LOGIN_CONSUMED,      /* the caller has nothing to do */
+    LOGIN_ILLEGAL_STATE, /* the login has failed; the caller answers with ILLEGAL_SASL_STATE */
+};
+
+/* A frame has arrived. */
+enum login_verdict login_see_frame(struct connection *c, const uint8_t *frame, size_t n);
 /* From when on the client may want to log in again, which it cannot do behind a waiting request. Monotonic
  * ms; INT64_MAX: never. */
 int64_t login_renews_ms(const struct connection *c);
