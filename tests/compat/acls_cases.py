@@ -218,7 +218,8 @@ def networks(peer):
         yield client, peer.connect(source=client).call("Metadata", 9, topics=topics, allowAutoTopicCreation=False)["topics"]
 
     yield "a filter compares the text", standing(peer, hostFilter="127.1.0.8")
-    for host in "", "10.0.0.0/33", "10.0.0/8", "10.0.0.0/", "0010.0.0.0/8", "256.0.0.0/8", "::/129":
+    for_nobody = "app.example.org", "10.0.0.*", "0.0.0.0", "0.0.0.0/32", " "
+    for host in "", "10.0.0.0/33", "10.0.0/8", "10.0.0.0/", "0010.0.0.0/8", "256.0.0.0/8", "::/129", *for_nobody:
         yield f"the host '{host}'", peer.call("CreateAcls", 3, creations=[{**GOOD, "host": host}])["results"][0]["errorCode"]
 
 

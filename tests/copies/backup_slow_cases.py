@@ -354,6 +354,19 @@ def a_killed_restore_is_run_again():
 
 
 @case(seconds=1800, needs=())
+def a_rule_for_a_host_name_is_restored():
+    """It matches nobody. But under allow.everyone.if.no.acl.found, a topic that loses its only rule is open to all."""
+    with cluster(**SECURED) as source, cluster(**SECURED) as target, folder_backup() as backup:
+        source.create("pay")
+        source.ottla("acl", "add", "bob", "read", "topic", "pay", "--host", "app.example.org")
+        wait_for(lambda: "bob" in source.ottla("acl", "list"), "the rule")
+        backup.create(source)
+
+        backup.restore(target)
+        wait_for(lambda: "app.example.org" in target.ottla("acl", "list"), "the restored rule")
+
+
+@case(seconds=1800, needs=())
 def a_deny_is_named_and_checked_before_the_records():
     with cluster(**SECURED) as source, folder_backup() as backup:
         source.create("pay")

@@ -16,6 +16,7 @@ from lib.case import case, check, equal, main, run, wait_for
 from lib.disks import Disk
 from lib.incidents import TIMEOUT, Finding, Scene, again_and_again, incident
 from lib.nodes import BOTH, Nodes
+from lib.web import AUTHORIZER
 from lib.why import HOUR_MS, create, produce
 from server.directories_cases import disk
 
@@ -167,6 +168,19 @@ def a_certificate_of_another_authority_is_due() -> None:
             check("replace the file in ssl.keystore.location" in finding["advice"], finding)
             authority.sign("/CN=broker", to=keystore, days=100)
             scene.await_end("CertificateDue")
+
+
+@incident("AclMatchesNobody")
+def a_script_denies_a_host_by_its_name() -> None:
+    rule = ("--deny", "mallory", "read", "topic", "orders", "--host", "laptop.example.org")
+    with Scene(settings={**AUTHORIZER, "super.users": "User:ANONYMOUS"}) as scene:
+        scene.ottla("acl", "add", "alice", "read", "topic", "orders", "--host", "10.0.0.0/8")
+        scene.none_names("AclMatchesNobody")
+
+        scene.ottla("acl", "add", *rule)
+        equal(scene.all_name("AclMatchesNobody", saying="1 ACL has")["severity"], "warning", "the severity")
+        scene.ottla("acl", "remove", *rule)
+        scene.await_end("AclMatchesNobody")
 
 
 if __name__ == "__main__":

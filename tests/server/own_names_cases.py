@@ -2,7 +2,6 @@
 tests/unit/kafka/security/test_authorizer.c, and brokers that lack it in own_names_slow_cases.py."""
 
 import contextlib
-import json
 import os
 from collections.abc import Iterator
 from pathlib import Path
@@ -243,15 +242,20 @@ def a_host_may_be_a_network() -> None:
 
 
 @case(seconds=120, needs=())
-def a_host_that_nobody_has_is_refused() -> None:
+def a_host_that_nobody_has_is_stored_with_a_warning() -> None:
     rule = {"resourceType": TOPIC, "resourceName": "t", "resourcePatternType": 3, "principal": "User:u", "operation": 3, "permissionType": 2}
+    stored, malformed = ["app.example.org", "10.0.0.*", "0.0.0.0", "0.0.0.0/32"], ["10.0.0.0/33", "example.org/8", ""]
     with Broker("ottla", extra=AUTHORIZER).start() as broker, wire.Connection(broker.bootstrap) as admin:
-        hosts = ["app.example.org", "10.0.0.*", "10.0.0.0/33", "0.0.0.0", ""]
-        for host, result in zip(hosts, admin.call("CreateAcls", 3, creations=[{**rule, "host": host} for host in hosts])["results"]):
-            check(result["errorCode"] == INVALID_REQUEST and "10.0.0.0/8" in result["errorMessage"], f"{host!r}: {result}")
+        results = admin.call("CreateAcls", 3, creations=[{**rule, "host": host} for host in stored + malformed])["results"]
+        equal([r["errorCode"] for r in results], [0] * len(stored) + [INVALID_REQUEST] * len(malformed), "the errors")
 
-        check("no client can have" in ottla(broker, "acl", "add", "u", "read", "topic", "t", "--host", "localhost", status=1), "a name")
-        equal(json.loads(ottla(broker, "acl", "list", "--json")), [], "the rules")
+        for command in (["add", "u", "read", "topic", "t"], ["grant", "u", "producer", "t"]):
+            check("matches nobody" in ottla(broker, "acl", *command, "--host", "localhost"), f"the warning of {command[0]}")
+        check("no client can have" in ottla(broker, "acl", "add", "u", "read", "topic", "t", "--host", "10/8", status=1), "no network")
+
+        described = admin.call("DescribeAcls", 3, resourceTypeFilter=1, patternTypeFilter=1, operation=1, permissionType=1,
+                               resourceNameFilter=None, principalFilter=None, hostFilter=None)  # fmt: skip
+        equal({acl["host"] for resource in described["resources"] for acl in resource["acls"]}, {*stored, "localhost"}, "the hosts")
 
 
 if __name__ == "__main__":

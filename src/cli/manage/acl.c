@@ -84,17 +84,21 @@ static void show(const struct cli *c, struct acl_rule *v, int32_t n) {
     listing_print(&l, c->json);
 }
 
-/* Apache Kafka and earlier versions store rules with any host. */
-static void warn_of_idle_rules(struct admin *a, const struct acl_rule *v, int32_t n) {
+static void warn_if_for_nobody(const struct acl_rule *rule) {
     char text[ACL_TEXT];
+    if (acl_host_read(kstr_of(rule->host), NULL) != ACL_HOST_INVALID) return;
+
+    fprint_escaped(stderr,
+                   "warning: this rule has no effect, because its host matches nobody (" ACL_HOST_EXPECTED
+                   "): %s%s\n",
+                   rule->permission == ACL_DENY ? "--deny " : "", acl_text(rule, text));
+}
+
+static void warn_of_idle_rules(struct admin *a, const struct acl_rule *v, int32_t n) {
     int32_t networks = 0;
     for (int32_t i = 0; i < n; i++) {
-        enum acl_host_kind kind = acl_host_read(kstr_of(v[i].host), NULL);
-        networks += kind == ACL_HOST_NETWORK;
-        if (kind == ACL_HOST_INVALID)
-            fprint_escaped(stderr,
-                           "warning: this rule has no effect, because no client can have its host: %s%s\n",
-                           v[i].permission == ACL_DENY ? "--deny " : "", acl_text(&v[i], text));
+        networks += acl_host_read(kstr_of(v[i].host), NULL) == ACL_HOST_NETWORK;
+        warn_if_for_nobody(&v[i]);
     }
     if (!networks) return;
 
@@ -155,6 +159,7 @@ static int create(struct admin *a, const struct acl_rules *rules) {
     const char *exposure = status ? NULL : enforcement_check_rules(a, rules->v, rules->n);
     if (exposure) fprint_escaped(stderr, "warning: %s\n", exposure);
     if (status) return status;
+    for (int32_t i = 0; i < rules->n; i++) warn_if_for_nobody(&rules->v[i]);
 
     /* The rules about one resource follow each other. */
     cli_note(doubt);

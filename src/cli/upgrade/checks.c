@@ -262,8 +262,7 @@ const struct upgrade_check upgrade_checks[] = {
     {"DefaultConverterTypes", UPGRADE_SETTING, HEALTH_ADVICE, is_typed_default_converter,
      "in sinks that use this default, " TYPES_CHANGE, TYPES_ADVICE},
     {"HostInvalid", UPGRADE_RULE, HEALTH_ADVICE, has_invalid_host,
-     "no client has such a host, so the rule has no effect, and scripts cannot add it again",
-     "replace the host with an address or a network"},
+     "no client has such a host, so the rule has no effect", "replace the host with an address or a network"},
     {"MirrorSettings", UPGRADE_LINK, HEALTH_ADVICE, is_active_link,
      "mirrors get the settings for durability that their source's topics set, such as min.insync.replicas "
      "and flush.messages, in place of your values. They lose copied settings that only repeat this cluster's "

@@ -200,7 +200,7 @@ static bool is_for_one_of(const struct pass *pass, const struct hashmap *princip
 
 /* Why no part of the rule is copied, wherever it lies. */
 static enum acl_skip find_objection(const struct pass *pass, const struct acl_rule *rule) {
-    if (acl_host_read(kstr_of(rule->host), NULL) == ACL_HOST_INVALID) return ACL_SKIP_HOST;
+    if (acl_host_is_malformed(kstr_of(rule->host))) return ACL_SKIP_HOST;
     if (acl_is_claim(rule)) return restricts(rule) ? ACL_SKIP_NONE : ACL_SKIP_CLAIM;
     if (!is_for_users(rule)) return ACL_SKIP_PRINCIPAL;
 
@@ -525,7 +525,7 @@ const char *acl_skipped_reason(const struct acl_skipped *skipped) {
         [ACL_SKIP_TOO_MANY] = "one rule for each name would exceed the limit of 200,000 copied rules",
         [ACL_SKIP_BARRED] = "left out where a Deny applies whose principal is not a User",
         [ACL_SKIP_PRINCIPAL] = "only principals of the type User match anybody here",
-        [ACL_SKIP_HOST] = "its host is neither an address nor a network, so it matches nobody",
+        [ACL_SKIP_HOST] = "its host is empty or a malformed network, so it matches nobody",
         [ACL_SKIP_OWN_NAME] = "this cluster uses that name itself",
         [ACL_SKIP_CLAIMED_NAME] = "a service of ottla has claimed that name, at the source or here",
         [ACL_SKIP_UNCERTAIN] = "not every broker has reported whether this cluster uses that name itself",

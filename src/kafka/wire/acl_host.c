@@ -73,32 +73,44 @@ static bool is_spelled_as_in_java(const char *text, const struct acl_network *ad
     return !strcmp(text, java);
 }
 
-enum acl_host_kind acl_host_read(struct kstr host, struct acl_network *out) {
-    if (out) *out = (struct acl_network){0};
-    if (kstr_is(host, "*")) return ACL_HOST_ANY;
-    if (host.len <= 0 || host.len >= TEXT_MAX || memchr(host.s, 0, (size_t)host.len)) return ACL_HOST_INVALID;
+static bool has_slash(struct kstr host) { return host.len > 0 && memchr(host.s, '/', (size_t)host.len); }
 
-    char text[TEXT_MAX] = "";
+/* Returns whether the host is an address or a network. text: gets the part before the slash. */
+static bool parse_host(struct kstr host, char text[TEXT_MAX], struct acl_network *network) {
+    if (host.len <= 0 || host.len >= TEXT_MAX || memchr(host.s, 0, (size_t)host.len)) return false;
+
     memcpy(text, host.s, (size_t)host.len);
+    text[host.len] = 0;
     char *slash = strchr(text, '/');
     if (slash) {
         *slash = 0;
         simplify_network(text);
     }
+    return read_address(text, network) && (!slash || read_bits(slash + 1, network));
+}
 
+enum acl_host_kind acl_host_read(struct kstr host, struct acl_network *out) {
+    if (out) *out = (struct acl_network){0};
+    if (kstr_is(host, "*")) return ACL_HOST_ANY;
+
+    char text[TEXT_MAX];
     struct acl_network network = {0};
-    if (!read_address(text, &network) || (slash && !read_bits(slash + 1, &network))) return ACL_HOST_INVALID;
+    if (!parse_host(host, text, &network)) return ACL_HOST_INVALID;
     unmap(&network);
     if (is_unspecified(&network)) return ACL_HOST_INVALID;
 
     if (out) *out = network;
-    return !slash && is_spelled_as_in_java(text, &network) ? ACL_HOST_ADDRESS : ACL_HOST_NETWORK;
+    return !has_slash(host) && is_spelled_as_in_java(text, &network) ? ACL_HOST_ADDRESS : ACL_HOST_NETWORK;
+}
+
+bool acl_host_is_malformed(struct kstr host) {
+    char text[TEXT_MAX];
+    return host.len <= 0 || (has_slash(host) && !parse_host(host, text, &(struct acl_network){0}));
 }
 
 bool acl_host_is_cidr(struct kstr host) {
     struct acl_network network;
-    if (acl_host_read(host, &network) != ACL_HOST_NETWORK || !memchr(host.s, '/', (size_t)host.len))
-        return false;
+    if (acl_host_read(host, &network) != ACL_HOST_NETWORK || !has_slash(host)) return false;
     return network.size == 16 || !memchr(host.s, ':', (size_t)host.len);
 }
 

@@ -31,6 +31,10 @@ struct acl_network {
 /* out may be NULL. */
 enum acl_host_kind acl_host_read(struct kstr host, struct acl_network *out);
 
+/* Is it empty, or has it a slash without being a network? No rule with such a host can be created. Any other
+ * host of the kind ACL_HOST_INVALID is stored, and matches nobody. Source: AclControlManager. */
+bool acl_host_is_malformed(struct kstr host);
+
 /* Does Apache Kafka 4.4 apply a rule for this host of the kind ACL_HOST_NETWORK? It ignores a host without a
  * slash, and IPv4 within IPv6. */
 bool acl_host_is_cidr(struct kstr host);

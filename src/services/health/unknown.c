@@ -17,6 +17,7 @@ static const struct area {
     {"Controller", "the quorum", LABEL_NODE},
     {"SingleVoter", "the quorum", LABEL_NODE},
     {"EvenVoters", "the quorum", LABEL_NODE},
+    {"Acl", "ACLs", LABELS},
     {"Certificate", "certificates", LABEL_NODE},
     {"Disk", "disks", LABEL_NODE},
     {"LogDirectory", "disks", LABEL_NODE},

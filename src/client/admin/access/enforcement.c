@@ -113,11 +113,10 @@ struct verdict enforcement_decide_elsewhere(const struct enforcement *e, const s
 /* ---- hosts ---- */
 
 const char *enforcement_check_host(struct admin *a, struct kstr host) {
-    enum acl_host_kind kind = acl_host_read(host, NULL);
-    if (kind == ACL_HOST_INVALID)
+    if (acl_host_is_malformed(host))
         return arena_printf(&a->arena, "no client can have the host '%s': " ACL_HOST_EXPECTED,
                             admin_cstr(a, host));
-    if (kind != ACL_HOST_NETWORK) return NULL;
+    if (acl_host_read(host, NULL) != ACL_HOST_NETWORK) return NULL;
 
     struct enforcement e = enforcement_ask(a);
     int32_t broker = enforcement_find_ignoring(&e, host);

@@ -39,7 +39,7 @@ enum ownership enforcement_ask_owner(struct admin *a, enum acl_resource type, st
 
 /* ---- each of these returns a sentence, or NULL if all is well or the cluster does not say ---- */
 
-/* Why a rule with this host would not hold. */
+/* Why a rule with this host must not be created. A host name may be, though it matches nobody. */
 const char *enforcement_check_host(struct admin *a, struct kstr host);
 /* Who can access this topic of a service through a wildcard rule, and how to prevent it. */
 const char *enforcement_check_topic(struct admin *a, const char *topic);

@@ -53,7 +53,7 @@ static void skip_rule(struct choice *choice, const struct acl_skipped *skipped) 
 
 static void choose_all(struct choice *choice) {
     point_each (rule, &choice->plan->point.acls) {
-        if (acl_host_read(kstr_of(rule->host), NULL) == ACL_HOST_INVALID)
+        if (acl_host_is_malformed(kstr_of(rule->host)))
             skip_rule(choice, &(struct acl_skipped){*rule, ACL_SKIP_HOST});
         else
             keep_rule(choice->plan, *rule);
@@ -165,7 +165,7 @@ static void choose_denies(struct choice *choice) {
     const struct acl_rule *example = NULL;
 
     point_each (rule, &choice->plan->point.acls) {
-        if (acl_is_claim(rule) || acl_host_read(kstr_of(rule->host), NULL) == ACL_HOST_INVALID) continue;
+        if (acl_is_claim(rule) || acl_host_is_malformed(kstr_of(rule->host))) continue;
 
         bool allows = rule->permission != ACL_DENY;
         if (give_to_topics(choice, rule, allows) && allows && !choice->skipped++) example = rule;

@@ -58,8 +58,7 @@ static struct api_error check(const creation *c, struct arena *a) {
                                 "principal type from the principal name)",
                                 c->principal.len, c->principal.s);
 
-    /* The reference stores any text, and such a rule then denies nothing. */
-    if (acl_host_read(c->host, NULL) == ACL_HOST_INVALID)
+    if (acl_host_is_malformed(c->host))
         return api_error_printf(a, KERR_INVALID_REQUEST,
                                 "No client can have the host '%.*s': " ACL_HOST_EXPECTED,
                                 c->host.len < HOST_SHOWN ? c->host.len : HOST_SHOWN, c->host.s);

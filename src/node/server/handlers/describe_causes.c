@@ -417,6 +417,8 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     out->since_ms = event_log_since_ms(r->node->event_log);
     out->partial = !access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
     add_rights(r, &in->rights_on, out);
+    out->has_acls_for_nobody =
+        access_on(r->node) && !out->partial && access_has_invalid_hosts(r->node->access);
     out->principal_name = request_principal(r).name; /* the bearer of a token cannot know it otherwise */
     if (in->visitor && access_cluster(r, ACL_CLUSTER_ACTION)) {
         struct arrivals *arrivals = r->node->network->arrivals;

@@ -57,6 +57,19 @@ void check_unclean(struct evaluation *e) {
 }
 
 /* The reason is left to `ottla why`, because it may quote a record. */
+void check_acls_for_nobody(struct evaluation *e) {
+    const struct seen_idle_acls *idle = &e->survey->acls_for_nobody;
+    e->is_blind = idle->is_unknown;
+    if (!idle->n) return;
+
+    const char *summary =
+        make_text(e, "%d %s a host that matches nobody", idle->n, idle->n == 1 ? "ACL has" : "ACLs have");
+    const char *cause =
+        make_text(e, "brokers compare only addresses and networks, and never look up a name%s",
+                  idle->denying ? "; a Deny rule with such a host keeps nobody out" : "");
+    evaluation_fire(e, &(struct subject){0}, summary, cause, NULL);
+}
+
 void check_invalid(struct evaluation *e) {
     note_missing_events(e);
     for (int i = e->survey->invalid_n - 1; i >= 0; i--) { /* a broker's latest first */

@@ -395,6 +395,12 @@ struct seen_moves {
     int64_t copied_bytes; /* for Apache Kafka, which does not tell that; not in a single survey */
 };
 
+/* The ACLs whose host no client can have. */
+struct seen_idle_acls {
+    int n, denying;
+    bool is_unknown; /* there are some, but they could not be listed */
+};
+
 struct survey {
     struct seen_broker *brokers;
     struct seen_directory *directories;
@@ -429,6 +435,7 @@ struct survey {
     int lost_states_n;
     struct seen_queries queries;
     struct seen_moves moves;
+    struct seen_idle_acls acls_for_nobody;
     struct node_set abstaining;   /* controllers */
     struct seen_web separate_web; /* the surveyor's owner adds it (web_reports.h) */
 };

@@ -11,6 +11,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/sort.h"
+#include "client/admin/access/acls.h"
 #include "client/admin/offsets.h"
 #include "client/diagnosis/events.h"
 #include "client/fetch/leaders.h"
@@ -18,6 +19,7 @@
 #include "client/text/words.h"
 #include "kafka/diagnosis/event.h"
 #include "kafka/security/own_names.h"
+#include "kafka/wire/acl_host.h"
 #include "kafka/wire/kerr.h"
 #include "services/health/rules/alert.h"
 
@@ -326,6 +328,20 @@ static void see_lost_state(struct taking *w, struct kstr name, bool is_deleted) 
 }
 
 /* From the broker's recent events; Apache Kafka has none. */
+/* The ACLs may be many, so they are listed only when a broker has reported such a rule. */
+static void see_acls_for_nobody(struct taking *w) {
+    struct seen_idle_acls *idle = &w->out->acls_for_nobody;
+    struct acl_rule *rules, every = ACL_EVERY_RULE;
+    int32_t n;
+    idle->is_unknown = acl_try(w->a, &every, &rules, &n) != KERR_NONE;
+
+    for (int32_t i = 0; !idle->is_unknown && i < n; i++) {
+        if (acl_host_read(kstr_of(rules[i].host), NULL) != ACL_HOST_INVALID) continue;
+        idle->n++;
+        idle->denying += rules[i].permission == ACL_DENY;
+    }
+}
+
 static void see_events(struct taking *w, struct seen_broker *b) {
     struct survey *out = w->out;
     struct describe_causes_request q;
@@ -336,6 +352,7 @@ static void see_events(struct taking *w, struct seen_broker *b) {
     b->hides_events = b->up && !survey_ask(w->s, w->a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r);
     if (!b->up || b->hides_events) return;
     for (int32_t i = 0; i < r.lost_topics_n; i++) see_lost_state(w, r.lost_topics[i], true);
+    if (r.has_acls_for_nobody && !out->acls_for_nobody.n) see_acls_for_nobody(w);
 
     struct seen_invalid *all = survey_extend(w->a, out->invalid, out->invalid_n, r.events_n, sizeof *all);
     if (!all) return;

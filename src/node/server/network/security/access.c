@@ -88,7 +88,6 @@ void access_free(struct access *a) {
     free(a);
 }
 
-/* CreateAcls refuses such a rule, but Apache Kafka and earlier versions store it. */
 static void warn_of_invalid_hosts(const struct image *image) {
     int logged = 0;
     pmap_each (const struct acl, acl, &image->acls) {
@@ -126,6 +125,13 @@ void access_follow(struct access *a, const struct image *image) {
 
     if (authorizer_invalid_hosts_n(next) > authorizer_invalid_hosts_n(before)) warn_of_invalid_hosts(image);
     authorizer_unref(before);
+}
+
+bool access_has_invalid_hosts(struct access *a) {
+    mutex_lock(&a->lock);
+    bool has_some = authorizer_invalid_hosts_n(a->authorizer) > 0;
+    mutex_unlock(&a->lock);
+    return has_some;
 }
 
 void access_ready(struct access *a) {

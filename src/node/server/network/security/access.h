@@ -88,6 +88,8 @@ struct access_rates {
 };
 struct access_rates access_rates(struct access *a);
 bool access_is_ready(const struct access *a);
+/* Any thread: is there a rule whose host matches nobody? */
+bool access_has_invalid_hosts(struct access *a);
 /* False: the request has been answered, and must not be handled. */
 bool access_admits(struct request *r, const void *in);
 /* What a thread has kept of the decisions. */
