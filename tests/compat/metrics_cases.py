@@ -26,10 +26,12 @@ JMX = (
     "-Dcom.sun.management.jmxremote.ssl=false -Dcom.sun.management.jmxremote.host=127.0.0.1 -Djava.rmi.server.hostname=127.0.0.1"
 )
 WINDOWED = r"-(avg|max|min|p50|p95|p99|p999|rate|total|count|sum)$"  # what a sensor makes of one thing
+USAGES = {"Produce": "byte-rate", "Fetch": "byte-rate", "Request": "request-time"}
 LATE = {
     "kafka.server:type=ShareGroupMetrics,name=DeadLetterQueueRecordCount",  # not before the first dead letter
     "kafka.server:type=share-coordinator-metrics/last-pruned-offset",  # not before the state topic is first pruned
     "kafka.server:type=FetcherLagMetrics,name=ConsumerLag",  # of followers, which need a second node
+    *(f"kafka.server:type={kind}/{figure}" for kind, usage in USAGES.items() for figure in (usage, "throttle-time")),  # of clients with a quota
 }
 VALUES = {"Value", "Count"}  # of Yammer's: a gauge's, or one of many that a meter or histogram has
 

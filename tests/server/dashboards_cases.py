@@ -174,7 +174,8 @@ def quantiles_fetchers_and_software():
         equal(values(summaries, f"{total}_count", request="FetchConsumer"), [1], "the consumer's fetches")
         check(values(summaries, f"{total}_count", request="Fetch") > [1] and values(summaries, total, request="FetchFollower"), "the others")
         equal(values(summaries, f"{total}_bucket") + values(plain, total), [], "a histogram that is a summary, too")
-        equal([n for n, labels, _ in plain if labels.get("request") == "FetchConsumer"], [count], "families that count fetches twice")
+        twice = [n for n, labels, _ in plain if labels.get("request") == "FetchConsumer" and not n.endswith("timems_count_total")]
+        equal(twice, [count], "families that count fetches twice, which only aliases may")
 
         def software(**labels):
             return sum(values(scrape(ports[0]), "kafka_server_socketservermetrics_connections", **labels))

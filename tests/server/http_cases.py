@@ -187,7 +187,7 @@ def values():
         equal(value(samples, "kafka_cluster_partition_insyncreplicascount", topic="t", partition="1"), 1, "ISR")
         check(value(samples, "process_resident_memory_bytes") > 1 << 20, "memory")
         check(abs(value(samples, "process_start_time_seconds") - time.time()) < 60, "start")
-        check(value(samples, "kafka_server_socket_server_metrics_connection_count") >= 1, "connections")
+        check(value(samples, "kafka_server_socket_server_metrics_connection_count", listener="PLAINTEXT") >= 1, "connections")
         equal(families["kafka_network_requestmetrics_totaltimems"].type, "histogram", "type")
         again, _ = o.metrics()
         smaller = [k for k in samples if k[0].endswith(("_total", "_count")) and again.get(k, 0) < samples[k]]

@@ -16,12 +16,21 @@ static const uint8_t first_by_bits[] = {
     [29] = 13, [30] = 14, [31] = 14, [32] = 14, [33] = 15, [34] = 15, [35] = 16};
 enum { BITS = sizeof first_by_bits / sizeof *first_by_bits };
 
-void histogram_record_long(struct histogram *h, int64_t ns) {
+static int bucket_of(int64_t ns) {
     int bits = ns > 0 ? 63 - __builtin_clzll((unsigned long long)ns) : 0;
     int i = first_by_bits[bits < BITS ? bits : BITS - 1];
     while (i < HISTOGRAM_BUCKETS - 1 && ns > histogram_bounds[i]) i++;
-    counter_add(&h->counts[i], 1);
+    return i;
+}
+
+void histogram_record_long(struct histogram *h, int64_t ns) {
+    counter_add(&h->counts[bucket_of(ns)], 1);
     counter_add(&h->sum_ns, ns);
+}
+
+void histogram_record_shared(struct histogram *h, int64_t ns) {
+    atomic_fetch_add_explicit(&h->counts[bucket_of(ns)].v, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(&h->sum_ns.v, ns, memory_order_relaxed);
 }
 
 void histogram_add_to(const struct histogram *h, struct histogram_view *v) {

@@ -25,6 +25,8 @@ static inline void histogram_record(struct histogram *h, int64_t ns) {
     counter_add(&h->counts[0], 1);
     counter_add(&h->sum_ns, ns);
 }
+/* For a histogram that several threads write. */
+void histogram_record_shared(struct histogram *h, int64_t ns);
 
 /* Several added up. */
 struct histogram_view {

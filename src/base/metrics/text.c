@@ -7,14 +7,20 @@
 #include "base/utf8.h"
 
 static const struct {
-    const char *type, *help, *names[1 + METRIC_ALIASES];
+    const char *id, *type, *help, *names[1 + METRIC_ALIASES];
 } families[METRICS] = {
-#define METRIC(id, type, help, ...) [METRIC_##id] = {type, help, {__VA_ARGS__}},
+#define METRIC(id, type, help, ...) [METRIC_##id] = {#id, type, help, {__VA_ARGS__}},
 #include "metric_list.h"
 #undef METRIC
 };
 
 const char *metric_name(enum metric_id id) { return families[id].names[0]; }
+
+/* NULL: the family is not written. */
+static const char *name_in(const struct metric_text *to, enum metric_id id) {
+    if (to->omits_exporters && strstr(families[id].id, "EXPORTER_")) return NULL;
+    return families[id].names[to->alias];
+}
 
 /* In help: backslash and end of line; in values the quote, too. Prometheus refuses a whole scrape with a byte
  * that is not UTF-8, and clients choose their own names: such a byte is taken as Latin-1. */
@@ -37,13 +43,14 @@ static void add_escaped(struct strbuf *to, const char *s, size_t n, bool value) 
 /* The name of a counter ends with _total, so an alias that does not is untyped, as the JMX exporter has
  * it. */
 static void add_head(struct metric_text *to, enum metric_id id, const char *type) {
-    const char *name = families[id].names[to->alias];
+    const char *name = name_in(to, id);
     if (!name) return;
     strbuf_addf(&to->text, "# HELP %s ", name);
     if (to->alias)
         strbuf_addf(&to->text, "Another name of %s.", metric_name(id));
     else
         add_escaped(&to->text, families[id].help, strlen(families[id].help), false);
+    if (to->alias && !strcmp(families[id].type, "histogram")) type = "counter";
     if (!strcmp(type, "counter") && strcmp(strrchr(name, '_'), "_total") != 0) type = "untyped";
     strbuf_addf(&to->text, "\n# TYPE %s %s\n", name, type);
 }
@@ -63,7 +70,10 @@ static void add_name(struct strbuf *to, const char *name, const char *suffix,
         strbuf_add(to, "\"", 1);
         between = ',';
     }
-    if (more) strbuf_adds(to, more);
+    if (more && *more) {
+        strbuf_addf(to, "%c%s", between, more + 1);
+        between = ',';
+    }
     if (le) strbuf_addf(to, "%cle=\"%s\"", between, le);
     strbuf_adds(to, between == ',' || le ? "} " : " ");
 }
@@ -84,14 +94,14 @@ void metric_sample(struct metric_text *to, enum metric_id id, const struct metri
 
 void metric_sample_with(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
                         const char *more, double value) {
-    const char *name = families[id].names[to->alias];
+    const char *name = name_in(to, id);
     if (!name) return;
     add_name(&to->text, name, "", labels, more, NULL);
     add_number(&to->text, value);
 }
 
 void metric_int(struct metric_text *to, enum metric_id id, const struct metric_label *labels, int64_t value) {
-    const char *name = families[id].names[to->alias];
+    const char *name = name_in(to, id);
     if (!name) return;
     add_name(&to->text, name, "", labels, NULL, NULL);
     strbuf_addf(&to->text, "%lld\n", (long long)value);
@@ -107,8 +117,10 @@ static void add_totals(struct metric_text *to, const char *name, const struct me
 
 void metric_histogram(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
                       const struct histogram_view *v) {
-    const char *name = families[id].names[to->alias];
-    if (!name) return;
+    const char *name = name_in(to, id);
+    if (to->alias) metric_int(to, id, labels, v->count);
+    if (!name || to->alias) return;
+
     char bound[32];
     int64_t below = 0;
     for (int i = 0; i < HISTOGRAM_BUCKETS; i++) {
@@ -125,8 +137,10 @@ void metric_histogram(struct metric_text *to, enum metric_id id, const struct me
 void metric_summary(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
                     const struct histogram_view *v, const struct histogram_view *before) {
     static const int thousandths[] = {500, 750, 950, 980, 990, 999};
-    const char *name = families[id].names[to->alias];
-    if (!name) return;
+    const char *name = name_in(to, id);
+    if (to->alias) metric_int(to, id, labels, v->count);
+    if (!name || to->alias) return;
+
     for (size_t i = 0; i < sizeof thousandths / sizeof *thousandths; i++) {
         char label[32];
         int q = thousandths[i];

@@ -3,6 +3,7 @@
 #ifndef OTTLA_BASE_METRICS_TEXT_H
 #define OTTLA_BASE_METRICS_TEXT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/kstr.h"
@@ -23,6 +24,7 @@ struct metric_text {
     /* 0: families have their own names. From 1 to METRIC_ALIASES: they have that alias, and nothing is
      * written of a family without it. */
     int alias;
+    bool omits_exporters; /* nothing is written of the families that have EXPORTER_ in their ID */
 };
 
 const char *metric_name(enum metric_id id);
@@ -37,14 +39,14 @@ struct metric_label {
 /* One sample; the labels end with one without name; NULL: none. */
 void metric_sample(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
                    double value);
-/* more: further labels after those (at least one), preformatted: ,name="value"… */
+/* more: further labels after those, preformatted: ,name="value"… */
 void metric_sample_with(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
                         const char *more, double value);
 void metric_int(struct metric_text *to, enum metric_id id, const struct metric_label *labels, int64_t value);
-/* The samples of a histogram, in ms. */
+/* The samples of a histogram, in ms. An alias of a histogram or a summary names only its count. */
 void metric_histogram(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
                       const struct histogram_view *v);
-/* A family of histograms as summaries: its head, and the samples of one. It needs a label. The quantiles are
+/* A family of histograms as summaries: its head, and the samples of one. The quantiles are
  * those of the times that were recorded since `before`. */
 void metric_summary_head(struct metric_text *to, enum metric_id id);
 void metric_summary(struct metric_text *to, enum metric_id id, const struct metric_label *labels,

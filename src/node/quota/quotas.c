@@ -24,6 +24,8 @@ struct meter {
     _Atomic double limit;
     _Atomic int64_t used_ms; /* to TOUCH_MS */
     _Atomic int64_t throttled_n, throttled_ms;
+    _Atomic int64_t delay_until_ms; /* the last throttled request leaves the window then */
+    _Atomic int32_t delay_ms;
     struct bucket bucket;  /* the token bucket for changes; the controller's thread */
     _Atomic double tokens; /* a copy of the bucket's tokens, for readers */
     int32_t user_len, client_len;
@@ -245,7 +247,10 @@ int32_t meter_record_throttle(struct meter *m, int shard, int64_t value, int64_t
     return (int32_t)ms;
 }
 
-void meter_throttled(struct meter *m, int32_t ms) {
+void meter_throttled(struct meter *m, int32_t ms, int64_t now) {
+    atomic_store_explicit(&m->delay_ms, ms, memory_order_relaxed);
+    atomic_store_explicit(&m->delay_until_ms, now + m->window->samples * m->window->sample_ms,
+                          memory_order_relaxed);
     atomic_fetch_add_explicit(&m->throttled_n, 1, memory_order_relaxed);
     atomic_fetch_add_explicit(&m->throttled_ms, ms, memory_order_relaxed);
 }
@@ -275,15 +280,17 @@ void quotas_each(struct quotas *q, int64_t now, void (*see)(void *arg, const str
     hashmap_each (struct meter, m, &q->own->meters) {
         struct rate_total t = total_of(m, now);
         double per_second = rate_per_second(&t, m->window, now);
-        see(arg, &(struct meter_view){.type = m->type,
-                                      .user = {m->user, m->user_len},
-                                      .client_id = {m->client, m->client_len},
-                                      .limit = atomic_load(&m->limit),
-                                      .per_second = m->type == QUOTA_REQUEST    ? per_second / NS_PER_PERCENT
-                                                    : m->type == QUOTA_MUTATION ? atomic_load(&m->tokens)
-                                                                                : per_second,
-                                      .throttled_n = atomic_load(&m->throttled_n),
-                                      .throttled_ms = atomic_load(&m->throttled_ms)});
+        see(arg, &(struct meter_view){
+                     .type = m->type,
+                     .user = {m->user, m->user_len},
+                     .client_id = {m->client, m->client_len},
+                     .limit = atomic_load(&m->limit),
+                     .per_second = m->type == QUOTA_REQUEST    ? per_second / NS_PER_PERCENT
+                                   : m->type == QUOTA_MUTATION ? atomic_load(&m->tokens)
+                                                               : per_second,
+                     .throttled_n = atomic_load(&m->throttled_n),
+                     .throttled_ms = atomic_load(&m->throttled_ms),
+                     .delay_ms = now < atomic_load(&m->delay_until_ms) ? atomic_load(&m->delay_ms) : 0});
     }
     mutex_unlock(&q->own->lock);
 }

@@ -61,7 +61,7 @@ void meter_record(struct meter *m, int shard, int64_t value, int64_t now);
  * makes it wait for at most one sample. */
 int32_t meter_record_throttle(struct meter *m, int shard, int64_t value, int64_t now);
 /* Records for the metrics that the client is throttled. */
-void meter_throttled(struct meter *m, int32_t ms);
+void meter_throttled(struct meter *m, int32_t ms, int64_t now);
 /* More than this at once is above the limit whatever else was recorded. */
 double meter_most(const struct meter *m);
 
@@ -76,6 +76,7 @@ struct meter_view {
     struct kstr user, client_id; /* length -1: the meter is not limited to one */
     double limit, per_second;    /* request time in percent; of changes: tokens left */
     int64_t throttled_n, throttled_ms;
+    int32_t delay_ms; /* the latest delay within the window; 0: there was none */
 };
 void quotas_each(struct quotas *q, int64_t now, void (*see)(void *arg, const struct meter_view *v),
                  void *arg);

@@ -94,8 +94,6 @@ int role_begin_epoch(struct replica *p, int64_t now_ms);
 
 /* ---- replica.c; with the log's lock held ---- */
 void replica_check(const struct replica *p); /* asserts its invariants */
-/* A worker opens the log. The lock is not needed. */
-void replica_open_soon(struct replica *p);
 /* It no longer leads; waiters get err. */
 void replica_resign(struct replica *p, int err);
 /* On the leader: moves the high watermark as far as it may, and notifies its waiters. */

@@ -220,9 +220,25 @@ static void wake_low_waiters(struct replica *p) {
     if (p->leading->low.first) waits_reached(&p->leading->low, leading_low_watermark(p), 0);
 }
 
+/* Counts the requested change, if the new ISR has it. The metadata may bring that before the controller's
+ * answer does. */
+static void count_isr_change(struct replica *p, const struct leading *l, const int32_t *isr, int32_t isr_n) {
+    bool has_joined = false, has_left = false;
+    for (int32_t i = 0; l->pending_isr_change && i < l->n; i++) {
+        const struct follower *f = &l->followers[i];
+        bool is_in = id_list_has(isr, isr_n, f->broker->id);
+        has_joined |= f->joining && is_in;
+        has_left |= f->leaving && !is_in;
+    }
+    if (has_joined) atomic_fetch_add(&p->all->counts.isr_expands, 1);
+    if (has_left) atomic_fetch_add(&p->all->counts.isr_shrinks, 1);
+}
+
 void leading_update(struct replica *p, const struct partition *now, bool again) {
     struct leading *old = p->leading;
     int64_t now_ms = replicas_now(p->all);
+
+    if (old) count_isr_change(p, old, now->isr, now->isr_n);
 
     /* A partition with one replica has no struct leading. */
     p->isr_n = 1;
@@ -531,9 +547,9 @@ static void adopt_isr(struct replica *p, const struct isr_answer *a) {
     ASSERT(l && l->pending_isr_change && a->leader_epoch == p->leader_epoch);
 
     bool shrinks = is_shrinking(l);
-    atomic_fetch_add(shrinks ? &p->all->counts.isr_shrinks : &p->all->counts.isr_expands, 1);
     if (shrinks && a->partition_epoch > p->partition_epoch) return;
 
+    count_isr_change(p, l, a->isr, a->isr_n);
     end_isr_change(l);
     p->partition_epoch = a->partition_epoch;
     p->isr_n = 1;

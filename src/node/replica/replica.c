@@ -20,6 +20,7 @@
 #include "node/replica/role.h"
 #include "node/replica/store_check.h"
 #include "node/storage/repair/damage.h"
+#include "node/storage/figures.h"
 #include "node/storage/log.h"
 #include "node/storage/repair/loss.h"
 #include "node/storage/directory/logdir.h"
@@ -129,6 +130,12 @@ int replica_open_for_end(struct replica *p, int64_t now_ms) {
         return replica_open(p, now_ms);
     log_set_high_watermark(p->log, log_end_offset(p->log));
     return 0;
+}
+
+int64_t replica_known_watermark(struct replica *p) {
+    /* An only replica has committed all that it has. After a kill, its checkpoint may say less. */
+    bool is_untouched = p->leads && !p->leading && !p->has_led;
+    return is_untouched ? log_figures(p->log).end : log_high_watermark(p->log);
 }
 
 static void recover(struct job *j) { /* on a worker */

@@ -146,6 +146,8 @@ void replica_unref(struct replica *p);
 /* Any thread, without the log's lock: must the log be recovered first, which takes too long for a network
  * loop? Then a worker does it. The caller tries again later, and must not take the log's lock until then. */
 bool replica_recovers(struct replica *p);
+/* Any thread, without the log's lock: a worker opens the log. */
+void replica_open_soon(struct replica *p);
 /* Control thread, without the log's lock: is another thread holding that lock for a long time, because of a
  * disk that hangs? Then a worker waits for it, and replicas_recovered is called after that. */
 bool replica_is_held(struct replica *p);
@@ -178,6 +180,8 @@ int replica_open(struct replica *p, int64_t now_ms);
 /* The same for callers that need only the log's end and high watermark: a log that is closed, and whose end
  * is known, stays closed. */
 int replica_open_for_end(struct replica *p, int64_t now_ms);
+/* The high watermark that a consumer would be told, for callers that never open the log. -1: not known. */
+int64_t replica_known_watermark(struct replica *p);
 
 /* log_read for a reader that waits for the replica and must not block. Records that have to come from the
  * disk or be repaired are not there yet: the slice is empty, and waiters are woken when that is done. */

@@ -15,10 +15,11 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/io/fs/file_copy.h"
 #include "base/io/thread.h"
 #include "base/vec.h"
-#include "node/storage/directory/logdir.h"
+#include "node/storage/directory/logdir_internal.h"
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/repair/damage_internal.h"
@@ -145,8 +146,11 @@ static int run_flush(struct log *l, int64_t now_ms) {
     writeback_cancel(l);
     int err = collect(l, &w);
     if (!err) {
+        struct logdir *dir = l->dir;
         log_unlock(l);
+        int64_t began_ns = clock_mono_ns();
         err = sync_all(log_fs(l), logdir_path(l->dir), &w);
+        histogram_record_shared(&dir->flush_times, clock_mono_ns() - began_ns);
         log_lock(l);
         if (!err) err = sync_closed_files(l, &w);
         if (!err) err = check_missing(l, &w);

@@ -112,6 +112,7 @@ void log_free(struct log *l) {
     damage_clear(l);
     log_unlock(l);
     mutex_destroy(&l->lock);
+    log_forget_listing(l);
     free(l->keys);
     free(l->journal);
     free(l);
@@ -228,6 +229,7 @@ int log_open(struct log *l, int64_t now_ms) {
     if (this_thread.hurries) return OE_AGAIN;
     struct log_open *o = l->open = xcalloc_lines(sizeof *o);
     l->retain_at = 0;
+    log_forget_listing(l);
     cond_init(&o->flushed);
     cond_init(&o->reclaimed);
     o->unflushed_since = o->sync_at = o->writeback_at = INT64_MAX;

@@ -6,6 +6,7 @@
  *   identity.c   which topic it is of            remote_part.c     a remote part; export.c
  *   open_files.c how many of them are open       writeback.c  so that a flush has little to do
  *   log_lock.c   its lock, and lending it        markers.c    small files that record its state
+ *   figures.c    its size while it is closed
  * README.md has the folders.
  *
  * Invariants of an open log, asserted by log_check:
@@ -156,6 +157,7 @@ struct log {
     struct log_damage *damage;               /* NULL: none is known or suspected */
     struct log_journal *journal;             /* NULL: none of its writes was journaled */
     struct log_group *_Atomic group;         /* stored_logs.c; NULL: it has never had a folder */
+    struct log_listing *listing;             /* figures.c; NULL: it is open, or nobody has asked */
     struct uuid topic_id;
     struct uuid listed_id; /* the topic id that the manifest had at the start; zero: none */
     int64_t start, end, high_watermark, recovery_point, last_used, size;
@@ -225,6 +227,9 @@ int log_put_snapshot(struct log *l, int64_t base, const void *bytes, size_t len)
 bool log_misses_remote_producers(const struct log *l);
 /* Removes the note of log_left_to_store. */
 void log_forget_left_to_store(const struct log *l);
+
+/* figures.c. The files of a closed log are about to change. */
+void log_forget_listing(struct log *l);
 
 /* log.c */
 void log_path(const struct log *l, char path[LOG_PATH]);

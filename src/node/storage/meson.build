@@ -7,6 +7,6 @@ subdir('producers')
 subdir('recovery')
 subdir('repair')
 sources += files(
-  'aborts.c', 'append.c', 'change.c', 'epochs.c', 'export.c', 'flush.c', 'identity.c', 'index.c', 'log.c', 'log_lock.c',
-  'lookup.c', 'markers.c', 'open_files.c', 'read.c', 'rewinds.c', 'segment.c', 'segment_aborts.c', 'remote_part.c', 'writeback.c',
+  'aborts.c', 'append.c', 'change.c', 'epochs.c', 'export.c', 'figures.c', 'flush.c', 'identity.c', 'index.c', 'log.c',
+  'log_lock.c', 'lookup.c', 'markers.c', 'open_files.c', 'read.c', 'rewinds.c', 'segment.c', 'segment_aborts.c', 'remote_part.c', 'writeback.c',
 )

@@ -3,7 +3,8 @@
  *   2. Is the address that each broker advertises its own? One that does not answer is blamed only if the
  *      broker is known to run.
  *   3. Which clients have never arrived, and which were refused or throttled lately?
- *   4. Which log directories can other users read? No alert has this, because it would fire at an upgrade. */
+ *   4. Which log directories can other users read? No alert has this, because it would fire at an upgrade.
+ *   5. Does kafka_exporter report what the nodes report too? */
 
 #include "api/describe_causes.h"
 #include "api/describe_configs.h"
@@ -23,6 +24,7 @@ struct doctor {
     struct explanation *x;
     struct metadata_response meta;
     const struct probe_result *probe;
+    bool has_told_exporter;
 };
 
 /* ---- addresses ---- */
@@ -167,7 +169,21 @@ static void tell_refusals(struct doctor *d) {
     f->cause = "ClientRefused";
 }
 
-static void tell_open_directories(struct doctor *d, int32_t broker) {
+/* Every broker sees the exporter, so one finding is enough. */
+static void tell_duplicate_exporter(struct doctor *d, struct kstr host) {
+    if (host.len <= 0 || d->has_told_exporter) return;
+    d->has_told_exporter = true;
+    name_cause(
+        explain_find(
+            d->a, d->x, HEALTH_ADVICE,
+            "stop kafka_exporter; while Apache Kafka still runs on some node, keep it and scrape "
+            "ottla's nodes with /metrics?exporters=false",
+            "kafka_exporter at %s reports the same metrics as the nodes, so dashboards count lag twice",
+            admin_cstr(d->a, host)),
+        "ExporterDuplicated", -1);
+}
+
+static void check_setup(struct doctor *d, int32_t broker) {
     const struct seen_node *node = probe_find_node(d->probe, broker);
     if (!d->probe->reached || (node && node->reply == REPLY_MISSING)) return;
 
@@ -177,6 +193,7 @@ static void tell_open_directories(struct doctor *d, int32_t broker) {
     q.wants_open_directories = true;
     if (admin_send_node(d->a, broker, TIMEOUT_MS, API_DESCRIBE_CAUSES, &q, &r) || r.node_id != broker) return;
 
+    tell_duplicate_exporter(d, r.duplicate_exporter);
     for (int32_t i = 0; i < r.open_directories_n; i++) {
         const struct describe_causes_response_open_directory *dir = &r.open_directories[i];
         const char *fix =
@@ -203,7 +220,7 @@ int doctor_examine(struct inspection *in, struct explanation *x) {
         explain_find_absentees(a, x);
         tell_silent_addresses(&d);
         tell_refusals(&d);
-        for (int32_t i = 0; i < d.meta.brokers_n; i++) tell_open_directories(&d, d.meta.brokers[i].node_id);
+        for (int32_t i = 0; i < d.meta.brokers_n; i++) check_setup(&d, d.meta.brokers[i].node_id);
         status = why_add_verdict(in, x);
     }
 

@@ -146,6 +146,15 @@ void kraft_end_writes(struct kraft *k) { end_writes(k, OE_CLOSED); }
 
 /* ---- notifications ---- */
 
+static void time_election(struct kraft *k, int32_t leader) {
+    if (leader < 0 && !k->leader_lost_ms) k->leader_lost_ms = clock_mono_ms();
+    if (leader < 0 || !k->leader_lost_ms) return;
+
+    k->elected_ms = clock_mono_ms();
+    k->election_ms = k->elected_ms - k->leader_lost_ms;
+    k->leader_lost_ms = 0;
+}
+
 /* Reports a change of the leader or epoch. All committed records are in the image by now. */
 static bool tell_role(struct kraft *k) {
     if (k->quit) return false;
@@ -162,6 +171,7 @@ static bool tell_role(struct kraft *k) {
         reachable == k->reported_reachable)
         return false;
     k->leaders += leader >= 0 && (epoch != k->reported_epoch || leader != k->reported_leader);
+    time_election(k, leader);
     k->reported_epoch = epoch;
     k->reported_leader = leader;
     k->reported_active = active;
@@ -203,6 +213,8 @@ static void note_status(struct kraft *k) {
                              .leaders = k->leaders,
                              .commits = k->commits,
                              .commit_ns = k->commit_ns,
+                             .elected_ms = k->elected_ms,
+                             .election_ms = k->election_ms,
                              .changing = state == RAFT_LEADER && entry && entry->offset >= k->committed,
                              .voters = voters,
                              .observers = raft_observers_n(k->raft)};

@@ -171,6 +171,8 @@ struct kraft_status {
     int32_t end_epoch;            /* the epoch of the log's last record */
     int32_t leaders;              /* that have been seen since the start */
     int64_t commits, commit_ns; /* appends of this node that were committed, and how long that took in all */
+    int64_t elected_ms,
+        election_ms; /* when the last time without a leader ended (monotonic), and its length */
     /* this node leads, and its last change of the voters is not committed yet */
     bool changing;
     int32_t voters, observers; /* observers: as the leader knows them */

@@ -134,8 +134,10 @@ struct kraft {
     bool quit;  /* after kraft_quit: no more callbacks */
     bool named; /* the name of the log's directory is durable */
     int32_t reported_epoch, reported_leader, leaders;
-    int64_t commits, commit_ns;                     /* for the status */
-    bool reported_active, reported_reachable;       /* reported_reachable: the leader's address was known */
+    int64_t leader_lost_ms, elected_ms,
+        election_ms;                          /* for the status; 0: a leader is known, or none was yet */
+    int64_t commits, commit_ns;               /* for the status */
+    bool reported_active, reported_reachable; /* reported_reachable: the leader's address was known */
     int64_t bytes_since_snapshot, last_snapshot_ms; /* monotonic */
     int64_t core_ms;                                /* the core's time */
     int64_t expected_ms, stalled_ms; /* when its next step is due, 0 before the first; kraft_stalled_ms */

@@ -1,6 +1,6 @@
 /* The coordinator is asked as handlers ask it, some groups at a time, and this thread waits for its answers.
- * For a partition with a replica on this node, the high watermark is read here, and if the group is behind,
- * the header of the batch that comes next. The others are noted, and at the end each leader gets one
+ * For a partition with an in-sync replica on this node, the high watermark is read here, and if the group is
+ * behind, the header of the batch that comes next. The others are noted, and at the end each leader gets one
  * MeasureLags for all of its own. These requests have connections to themselves: a leader whose disk is slow
  * to give a header must not hold up the markers of transactions. */
 #include "node/server/coordination/lags.h"
@@ -72,7 +72,8 @@ bool lag_in_replica(struct replica *p, int64_t offset, struct lag_times *times, 
     int64_t end = 0;
     if (!p->deleted) {
         int64_t start = log_start_offset(p->log);
-        end = log_high_watermark(p->log);
+        end = replica_known_watermark(p);
+        if (end < 0) end = log_high_watermark(p->log);
         lag->next_offset = offset > start ? offset : start;
         lag->records = end > lag->next_offset ? end - lag->next_offset : 0;
     }
@@ -108,6 +109,7 @@ static void set_lag(struct lag *lag, const struct measure_lags_response_lag *fou
 static void ask_later(struct gathering *g, const struct topic *t, int place) {
     const struct lag *lag = &g->lags->at[place];
     const struct partition *p = topic_partition(t, lag->partition);
+    if (p && p->leader == NO_LEADER) g->lags->incomplete = true;
     if (!p || p->leader == NO_LEADER || p->leader == g->node->id) return;
     int32_t i = 0;
     while (i < g->questions.n && g->questions.at[i].call.broker != p->leader) i++;
@@ -187,6 +189,13 @@ static void ask_coordinator(struct gathering *g, struct coord_op *ops, int count
     awaited_wait(&g->awaited);
 }
 
+/* A replica that is out of sync has an old high watermark, which would make the lag look too small. */
+static bool is_in_sync_here(const struct gathering *g, const struct partition *p) {
+    for (int32_t i = 0; p && p->leader != NO_LEADER && i < p->isr_n; i++)
+        if (p->isr[i] == g->node->id) return true;
+    return false;
+}
+
 /* t: NULL if the metadata does not have the topic. */
 static void add_lag(struct gathering *g, const struct topic *t, int32_t partition, int64_t committed) {
     struct group_lags *l = g->lags;
@@ -194,7 +203,10 @@ static void add_lag(struct gathering *g, const struct topic *t, int32_t partitio
     if (committed < 0) return;
     vec_push(l, (struct lag){.partition = partition, .committed = committed, .records = -1, .seconds = -1});
     if (!t) return;
-    struct replica *p = replicas_get(g->node->partitions->replicas, t->name, (size_t)t->name_len, partition);
+
+    struct replica *p = NULL;
+    if (is_in_sync_here(g, topic_partition(t, partition)))
+        p = replicas_get(g->node->partitions->replicas, t->name, (size_t)t->name_len, partition);
     if (!p) {
         ask_later(g, t, l->n - 1);
         return;

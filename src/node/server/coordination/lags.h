@@ -42,7 +42,7 @@ struct group_lags {
     enum lag_cause *causes; /* one for each group; NULL until they have been determined */
     VEC_OF(struct lag);
     VEC(struct lag_topic) topics;
-    bool incomplete; /* groups are being loaded, a disk hangs, or a leader has not answered */
+    bool incomplete; /* groups are being loaded, a disk hangs, or a leader is missing or silent */
     int64_t locked;  /* lags that are not known because their log stayed locked */
 };
 
@@ -53,7 +53,7 @@ struct lags_options {
     bool progress;             /* ask for that, too */
 };
 
-/* Never NULL. Opens no log. Waits up to a second for the leaders of partitions that have no replica here. */
+/* Never NULL. Opens no log. Waits up to a second for the leaders of partitions that are not in sync here. */
 struct group_lags *group_lags_gather(struct node *n, const struct lags_options *o);
 void group_lags_free(struct group_lags *l); /* NULL: nothing */
 

@@ -150,8 +150,8 @@ void handle_api_versions(struct request *r, const struct api_versions_request *i
         r->conn->software_version = copy_software_text(in->client_software_version);
         r->conn->quirks = quirks_of(r->conn->software_name, r->conn->software_version);
         if (r->net->measures)
-            r->conn->counted_as =
-                measure_software(r->net->measures, r->conn->software_name, r->conn->software_version);
+            r->conn->counted_as = measure_software(r->net->measures, r->conn->acceptor,
+                                                   r->conn->software_name, r->conn->software_version);
     }
     list_apis(r, out);
     list_features(r, out);

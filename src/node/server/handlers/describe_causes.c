@@ -53,6 +53,7 @@
 #include "node/server/network/security/access.h"
 #include "node/server/network/security/principal.h"
 #include "node/server/observe/clients/arrivals.h"
+#include "node/server/observe/clients/exporter_watch.h"
 #include "node/server/observe/events/event_log.h"
 #include "node/server/observe/progress/positions.h"
 #include "node/server/observe/progress/queue_position.h"
@@ -209,6 +210,14 @@ static bool add_open_directories(struct request *r, struct describe_causes_respo
         if (dirs->logdirs[i] != metadata) add_if_open(dirs->logdirs[i], out);
     loop_return(r->net->loop, left);
     return true;
+}
+
+/* ---- metrics ---- */
+
+static void add_duplicate_exporter(struct request *r, struct describe_causes_response *out) {
+    char host[EXPORTER_HOST];
+    if (!exporter_watch_is_duplicated(r->node->network->exporter_watch, host)) return;
+    out->duplicate_exporter = kstr_of(arena_strndup(&r->arena, host, strlen(host)) ?: "");
 }
 
 /* ---- the web process ---- */
@@ -428,6 +437,7 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     bool fits = add_events(r, in, out) && add_records(r, in, out);
     if (fits && in->wants_certificates && !out->partial) fits = add_certificates(r, out);
     if (fits && in->wants_open_directories && !out->partial) fits = add_open_directories(r, out);
+    if (in->wants_open_directories && !out->partial) add_duplicate_exporter(r, out);
     if (fits && in->wants_services) fits = add_services(r, out);
     if (fits && in->wants_lost_state) fits = add_lost_state(r, out);
     if (fits && in->signatures_n > 0) fits = add_valid_signatures(r, in, out);

@@ -4,7 +4,10 @@
 
 #include "api/list_groups.h"
 #include "node/server/coordination/coord_call.h"
+#include "node/server/network/network.h"
 #include "node/server/network/security/access.h"
+#include "node/server/node.h"
+#include "node/server/observe/clients/exporter_watch.h"
 
 static void finish(struct request *r) {
     struct list_groups_response *out = coord_call_response(r);
@@ -20,5 +23,6 @@ static void finish(struct request *r) {
 }
 
 void handle_list_groups(struct request *r, const struct list_groups_request *in) {
+    exporter_watch_request(r->node->network->exporter_watch, r);
     coord_call_one(r, COORDINATOR_GROUP, GROUP_API_LIST, in, NULL, finish);
 }

@@ -55,6 +55,7 @@
 #include "node/server/node.h"
 #include "node/server/observe/audit/audit_log.h"
 #include "node/server/observe/clients/arrivals.h"
+#include "node/server/observe/clients/exporter_watch.h"
 #include "node/server/observe/events/event_log.h"
 #include "node/server/observe/events/recent_changes.h"
 #include "node/server/observe/history/recorder.h"
@@ -121,6 +122,7 @@ static void create_parts(struct node *n) {
 
     network->hosts = hosts_create(n->seed + 6);
     network->arrivals = arrivals_create(n);
+    network->exporter_watch = exporter_watch_create();
     n->event_log = event_log_create(n->seed + 7);
     n->symptoms = symptoms_create(n->seed + 7);
     n->recent_changes = recent_changes_create();

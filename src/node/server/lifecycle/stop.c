@@ -31,6 +31,7 @@
 #include "node/server/node.h"
 #include "node/server/observe/audit/audit_log.h"
 #include "node/server/observe/clients/arrivals.h"
+#include "node/server/observe/clients/exporter_watch.h"
 #include "node/server/observe/events/event_log.h"
 #include "node/server/observe/events/recent_changes.h"
 #include "node/server/observe/history/recorder.h"
@@ -119,6 +120,7 @@ static void free_node(struct node *n) {
     fetch_watches_destroy(n->partitions->fetch_watches);
     client_metrics_destroy(n->client_metrics);
     arrivals_free(n->network->arrivals);
+    exporter_watch_free(n->network->exporter_watch);
     event_log_free(n->event_log);
     symptoms_free(n->symptoms);
     recent_changes_free(n->recent_changes);

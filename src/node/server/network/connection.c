@@ -452,7 +452,14 @@ static void mark_active(struct connection *c) {
     n->newest = c;
 }
 
+static void count_for_listener(const struct connection *c, enum traffic_kind kind, int64_t n) {
+    counter_add(&acceptor_traffic(c->acceptor, c->net->index)->n[kind], n);
+}
+
 static void join_loop(struct connection *c) {
+    const struct measures *measures = c->net->measures;
+    if (measures && !measures->brief) c->traffic = acceptor_traffic(c->acceptor, c->net->index);
+    count_for_listener(c, TRAFFIC_OPEN, 1);
     c->net->connections++;
     mark_active(c);
     net_watch_idle(c->net);
@@ -464,6 +471,7 @@ static void leave_loop(struct connection *c) {
     *(c->newer ? &c->newer->older : &n->newest) = c->older;
     c->older = c->newer = NULL;
 
+    count_for_listener(c, TRAFFIC_OPEN, -1);
     int before = n->connections--;
     ASSERT(before > 0);
 }
@@ -484,7 +492,7 @@ static void on_arrival(struct mail *m) {
     join_loop(c);
     inbuf_arrive(c->in, n);
     if (c->software_name && n->measures)
-        c->counted_as = measure_software(n->measures, c->software_name, c->software_version);
+        c->counted_as = measure_software(n->measures, c->acceptor, c->software_name, c->software_version);
 
     /* While it was on no loop, it missed any order to close. */
     if (acceptor_has_ended(c->acceptor))
@@ -609,6 +617,7 @@ static void receive_requests(struct connection *c, size_t most) {
     mark_active(c);
     if (!c->in) c->read_ns = 0;
     ssize_t got = inbuf_receive(&c->in, n, &c->stream, most);
+    if (c->traffic && got > 0) counter_add(&c->traffic->n[TRAFFIC_BYTES_IN], got);
     if (got == OE_NOMEM) {
         connection_close(c, "no memory for its request");
         return;
@@ -695,7 +704,7 @@ void connection_open(struct net *n, struct acceptor *from, int fd, const struct 
     c->interest = UNWATCHED;
 
     join_loop(c);
-    if (n->measures) counter_add(&n->measures->connections, 1);
+    count_for_listener(c, TRAFFIC_OPENED, 1);
 
     if (acceptor_sasl(from)) login_begin(c, acceptor_sasl(from));
     if (acceptor_tls(from))
@@ -754,7 +763,7 @@ void connection_close(struct connection *c, const char *why) {
     if (why) LOG_LIMITED(LOG_INFO, "server", "closing %s:%d: %s", c->peer.host, c->peer.port, why);
     if (why) disconnects_note(c, why);
     log_dropped_requests(c);
-    if (n->measures) counter_add(&n->measures->connections_closed, 1);
+    count_for_listener(c, TRAFFIC_CLOSED, 1);
 
     if (!c->handshake || !handshake_abandon(c)) {
         unwatch(c);

@@ -36,7 +36,8 @@ struct connection {
     uint32_t interest;           /* the events that the loop watches now */
     struct net *net;
     struct acceptor *acceptor;
-    enum api_listener listener; /* whether it is a broker's or a controller's listener */
+    struct listener_traffic *traffic; /* where its bytes count; NULL: the node serves no metrics */
+    enum api_listener listener;       /* whether it is a broker's or a controller's listener */
     struct socket_peer peer;
     struct inbuf *in; /* NULL: no part of a request is waiting */
     struct request *first, **last;

@@ -60,15 +60,17 @@ void measures_free(struct measures *m) {
 
 /* ---- clients' software ---- */
 
-struct software *measure_software(struct measures *m, const char *name, const char *version) {
-    struct software own = {0}, *found = NULL, *vacant = NULL;
+struct software *measure_software(struct measures *m, const struct acceptor *listener, const char *name,
+                                  const char *version) {
+    struct software own = {.listener = listener}, *found = NULL, *vacant = NULL;
     if (m->brief) return NULL;
     snprintf(own.name, sizeof own.name, "%s", name);
     snprintf(own.version, sizeof own.version, "%s", version);
     if (!strcmp(own.name, "unknown") && !strcmp(own.version, "unknown")) return NULL;
     mutex_lock(&m->software_lock);
     for (struct software *s = m->software; !found && s < m->software + MEASURED_SOFTWARE; s++) {
-        if (!strcmp(s->name, own.name) && !strcmp(s->version, own.version)) found = s;
+        if (s->listener == listener && !strcmp(s->name, own.name) && !strcmp(s->version, own.version))
+            found = s;
         if (!vacant && !s->connections) vacant = s;
     }
     if (!found && vacant) *(found = vacant) = own;

@@ -25,6 +25,7 @@ enum {
 #undef X
 };
 
+struct acceptor;
 struct error_plan; /* where the errors are in an answer */
 
 struct api_measures {
@@ -42,7 +43,8 @@ enum { MEASURED_FOLLOWERS = HANDLER_KEYS, MEASURED_APIS };
 enum { MEASURED_SOFTWARE = 64, SOFTWARE_TEXT = 64 };
 struct software {
     char name[SOFTWARE_TEXT], version[SOFTWARE_TEXT];
-    int32_t connections; /* 0: the place is free */
+    const struct acceptor *listener; /* only for comparing: it may be gone */
+    int32_t connections;             /* 0: the place is free */
 };
 
 /* Requests that wait: fetches for data, produces for followers. */
@@ -53,7 +55,7 @@ struct measures {
      * A burst of Produce requests then needs two readings of the clock in all. */
     bool brief;
     int64_t at_ns; /* the end of the last interval that was measured */
-    struct counter connections, connections_closed, connections_idle;
+    struct counter connections_idle;
     struct counter known[2], refused[2]; /* clients: at first, and again */
     struct counter bytes_in, messages_in, bytes_out, bytes_rejected;
     struct counter bytes_replicated;                                /* to followers; not in bytes_out */
@@ -72,7 +74,8 @@ struct measures *measures_new(bool brief);
 void measures_free(struct measures *m); /* NULL: nothing */
 
 /* Counts a connection until measure_software_end. NULL: it is not counted. */
-struct software *measure_software(struct measures *m, const char *name, const char *version);
+struct software *measure_software(struct measures *m, const struct acceptor *listener, const char *name,
+                                  const char *version);
 void measure_software_end(struct measures *m, struct software *s);
 
 /* Only where net->measures is not NULL. A burst begins, with bytes that were read at *read_ns (0: just now;

@@ -10,6 +10,7 @@ struct acceptors;
 struct arrivals;
 struct client_security;
 struct deleted_users;
+struct exporter_watch;
 struct handler_table;
 struct hosts;
 struct image;
@@ -38,6 +39,7 @@ struct network {
     struct deleted_users *deleted_users;
     struct hosts *hosts;
     struct arrivals *arrivals;
+    struct exporter_watch *exporter_watch;
     struct request_memory request_memory;
     struct quotas quotas; /* client quotas: server/network/throttle */
     /* read often, so taken out of the configuration */

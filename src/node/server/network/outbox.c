@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/writer.h"
+#include "node/server/network/accept/acceptor.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
@@ -129,6 +130,12 @@ static int report_short_file(void) {
     return OE_CORRUPT;
 }
 
+static ssize_t count_sent(const struct outbox *o, ssize_t sent) {
+    struct listener_traffic *traffic = o->connection->traffic;
+    if (traffic && sent > 0) counter_add(&traffic->n[TRAFFIC_BYTES_OUT], sent);
+    return sent;
+}
+
 /* Sends a part of a file. Returns the bytes sent (0: the socket is full), or an error. The page cache may
  * have dropped the part since it was checked, so the thread leaves the loop during the call. */
 static ssize_t send_file(const struct outbox *o, struct file *f, int64_t at, size_t n) {
@@ -137,11 +144,13 @@ static ssize_t send_file(const struct outbox *o, struct file *f, int64_t at, siz
     ssize_t sent = stream_sendfile(&o->connection->stream, f, at, n);
     loop_return(loop, left);
     if (sent == 0) return report_short_file();
-    return sent == OE_AGAIN ? 0 : sent;
+    return sent == OE_AGAIN ? 0 : count_sent(o, sent);
 }
 
 static ssize_t send_piece(struct outbox *o, struct outpiece *p) {
-    if (!p->file) return stream_send(&o->connection->stream, p->bytes + p->sent, p->left, p->next != NULL);
+    if (!p->file)
+        return count_sent(o,
+                          stream_send(&o->connection->stream, p->bytes + p->sent, p->left, p->next != NULL));
     size_t n = p->left < o->turn ? p->left : o->turn;
     if (!n || !is_ready(o, p, n)) return 0;
     if (n > p->ready) n = p->ready;
@@ -174,7 +183,7 @@ int outbox_send(struct outbox *o) {
 /* Sends what the socket accepts at once, and queues the rest as a piece. */
 static int put_bytes(struct outbox *o, const uint8_t *bytes, size_t n, bool more) {
     while (n && !o->first) {
-        ssize_t sent = stream_send(&o->connection->stream, bytes, n, more);
+        ssize_t sent = count_sent(o, stream_send(&o->connection->stream, bytes, n, more));
         if (sent == OE_AGAIN) break;
         if (sent < 0) return (int)sent;
         bytes += sent;

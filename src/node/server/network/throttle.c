@@ -94,7 +94,7 @@ static void silence(struct request *r, struct meter *m, int32_t ms) {
     struct throttle *t = throttle_of(c);
     int64_t until = loop_now(r->net->loop) + ms + 1; /* the loop's clock may lag by this much */
     c->throttled = true;
-    if (m) meter_throttled(m, ms);
+    if (m) meter_throttled(m, ms, loop_now(r->net->loop));
     if (until <= t->until) return;
     t->until = until;
     loop_timer_set(r->net->loop, &t->timer, until);

@@ -90,6 +90,7 @@ void logdir_tell_damage(struct logdir *d) {
 void logdir_count_damage(struct logdir *d) { atomic_fetch_add(&d->damage_found, 1); }
 int64_t logdir_damage_found(const struct logdir *d) { return atomic_load(&d->damage_found); }
 int64_t logdir_bytes_repaired(const struct logdir *d) { return atomic_load(&d->bytes_repaired); }
+const struct histogram *logdir_flush_times(const struct logdir *d) { return &d->flush_times; }
 
 void logdir_close_failed(void *d, int err) { logdir_fail(d, err); }
 

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/io/fs/file.h"
+#include "base/metrics/histogram.h"
 #include "base/uuid.h"
 #include "node/storage/log.h"
 
@@ -77,6 +78,8 @@ void logdir_fail(struct logdir *d, int err);
 /* Since it was opened: ranges that were found damaged, and bytes that were replaced by intact ones. */
 int64_t logdir_damage_found(const struct logdir *d);
 int64_t logdir_bytes_repaired(const struct logdir *d);
+/* How long the flushes of its logs and the syncs of its journal have taken. Any thread. */
+const struct histogram *logdir_flush_times(const struct logdir *d);
 bool logdir_was_clean(const struct logdir *d);
 /* Was all that the previous run wrote still there at this start? Not after a power cut. */
 bool logdir_kept_all_writes(const struct logdir *d);

@@ -310,6 +310,7 @@ static void take_over(struct log *l, struct log *f) {
     log_put_high_watermark(l, f->high_watermark);
     l->recovery_point = f->recovery_point;
     l->size = f->size;
+    log_forget_listing(l);
     l->cut_offset = f->cut_offset;
     l->cut_known = f->cut_known;
     l->latest_epoch = f->latest_epoch;
@@ -470,6 +471,7 @@ int logdir_shed_former(struct log *l) {
     l->on_disk = l->start_inside = l->rebuilding = l->has_gaps = false;
     l->lacks_files = false;
     l->start = l->end = l->written = l->recovery_point = l->size = 0;
+    log_forget_listing(l);
     log_put_high_watermark(l, 0);
     damage_clear(l);
     l->reached = l->checksums_written = l->checksums_synced = 0;

@@ -16,6 +16,7 @@
 
 #include "base/hashmap.h"
 #include "base/io/thread.h"
+#include "base/metrics/histogram.h"
 #include "base/random.h"
 #include "base/strbuf.h"
 #include "base/vec.h"
@@ -70,6 +71,7 @@ struct logdir {
     void (*on_damage)(void *owner, struct logdir *d);
     void *owner;
     _Atomic int64_t damage_found, bytes_repaired;
+    struct histogram flush_times;
     VEC(struct aside_file) aside;
     struct hashmap logs; /* by directory name */
     struct stored_logs stored;

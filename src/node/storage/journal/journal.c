@@ -132,7 +132,11 @@ static int write_group(struct journal *j) {
     int64_t began_ns = clock_mono_ns();
     int err = group.len ? journal_file_write(&j->files[generation % 2], generation, at, &j->written) : 0;
     j->written.len = 0;
-    if (group.len) j->is_quick = clock_mono_ns() - began_ns < QUICK_NS;
+    if (group.len) {
+        int64_t took_ns = clock_mono_ns() - began_ns;
+        j->is_quick = took_ns < QUICK_NS;
+        histogram_record_shared(&j->dir->flush_times, took_ns);
+    }
     if (!err) j->synced = number;
     end_io(j, err);
 

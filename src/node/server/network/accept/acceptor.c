@@ -169,6 +169,14 @@ void acceptor_count_login(struct acceptor *a, enum login_outcome o) {
     atomic_fetch_add_explicit(&a->logins[o], 1, memory_order_relaxed);
 }
 
+int64_t acceptor_logins(const struct acceptor *a, enum login_outcome o) {
+    return atomic_load_explicit(&a->logins[o], memory_order_relaxed);
+}
+
+struct listener_traffic *acceptor_traffic(const struct acceptor *a, int loop) {
+    return &a->traffic[loop];
+}
+
 struct acceptor *acceptor_ref(struct acceptor *l) {
     atomic_fetch_add(&l->refs, 1);
     return l;
@@ -179,6 +187,7 @@ void acceptor_unref(struct acceptor *l) {
     tls_listener_free(l->tls);
     sasl_listener_free(l->sasl);
     free(l->name);
+    free(l->traffic);
     free(l);
 }
 
@@ -444,6 +453,7 @@ struct acceptor *acceptor_open(struct acceptors *a, const struct listener *l, co
     n->tls = tls;
     n->sasl = sasl;
     n->name = xstrdup(l->name);
+    n->traffic = xcalloc_lines((size_t)a->node->network->nets_n * sizeof *n->traffic);
     n->kind = l->controller ? API_CONTROLLER : API_BROKER;
     n->early = l->early;
     atomic_init(&n->refs, 1);

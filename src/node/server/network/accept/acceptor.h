@@ -4,6 +4,8 @@
 
 #include <stdbool.h>
 
+#include "base/cache_line.h"
+#include "base/metrics/counter.h"
 #include "kafka/wire/api.h"
 
 struct acceptor;
@@ -15,6 +17,22 @@ struct tls_listener;
 /* Counts of logins and handshakes, for /metrics. */
 enum login_outcome { LOGIN_KNOWN, LOGIN_REFUSED, LOGIN_KNOWN_AGAIN, LOGIN_REFUSED_AGAIN, LOGINS };
 void acceptor_count_login(struct acceptor *a, enum login_outcome o); /* any network loop */
+int64_t acceptor_logins(const struct acceptor *a, enum login_outcome o);
+
+/* What one network loop counts for the listener. Bytes count only on a node that serves metrics. */
+enum traffic_kind {
+    TRAFFIC_OPEN,
+    TRAFFIC_OPENED,
+    TRAFFIC_CLOSED,
+    TRAFFIC_BYTES_IN,
+    TRAFFIC_BYTES_OUT,
+    TRAFFIC_KINDS
+};
+struct listener_traffic {
+    _Alignas(CACHE_LINE) struct counter n[TRAFFIC_KINDS];
+};
+/* Lives as long as the acceptor. loop: the index of a net. */
+struct listener_traffic *acceptor_traffic(const struct acceptor *a, int loop);
 
 const char *acceptor_name(const struct acceptor *a);
 enum api_listener acceptor_kind(const struct acceptor *a);

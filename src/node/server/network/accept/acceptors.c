@@ -204,14 +204,10 @@ int acceptors_certificates(struct acceptors *a, struct listener_certificate *to,
     return n;
 }
 
-int acceptors_logins(struct acceptors *a, struct listener_logins *to, int most) {
+int acceptors_list(struct acceptors *a, struct acceptor **to, int most) {
     int n = 0;
     mutex_lock(&a->list_lock);
-    for (struct acceptor *l = a->first; l && n < most; l = l->next, n++) {
-        snprintf(to[n].listener, sizeof to[n].listener, "%s", l->name);
-        for (int k = 0; k < LOGINS; k++)
-            to[n].n[k] = atomic_load_explicit(&l->logins[k], memory_order_relaxed);
-    }
+    for (struct acceptor *l = a->first; l && n < most; l = l->next) to[n++] = acceptor_ref(l);
     mutex_unlock(&a->list_lock);
     return n;
 }

@@ -45,12 +45,9 @@ int acceptors_check_stores(struct acceptors *a, const struct config *next, struc
 /* The same for the rate at which each address may connect: quotas of the image. */
 void acceptors_limit_addresses(struct acceptors *a, struct image *image);
 
-/* What each open listener has counted, in at most `most` places. Any thread. */
-struct listener_logins {
-    char listener[256];
-    int64_t n[LOGINS];
-};
-int acceptors_logins(struct acceptors *a, struct listener_logins *to, int most);
+/* Writes at most `most` of the open listeners, each with a reference for the caller. Any thread that may
+ * block. */
+int acceptors_list(struct acceptors *a, struct acceptor **to, int most);
 
 /* The certificates that the open listeners show now, in at most `most` places. Any thread that may block. */
 struct listener_certificate {

@@ -51,7 +51,8 @@ struct acceptor {
     struct tls_listener *tls;   /* NULL: plain */
     struct sasl_listener *sasl; /* NULL: nobody has to log in */
     char *name;
-    _Atomic int64_t logins[LOGINS]; /* by enum login_outcome */
+    _Atomic int64_t logins[LOGINS];   /* by enum login_outcome */
+    struct listener_traffic *traffic; /* one for each network loop */
 };
 
 /* The accepting loop (network->accept_net) watches all sockets and owns everything here but the list. */

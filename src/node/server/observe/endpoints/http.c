@@ -22,7 +22,9 @@
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
 #include "kafka/config/own.h"
+#include "node/server/network/network.h"
 #include "node/server/node.h"
+#include "node/server/observe/clients/exporter_watch.h"
 #include "node/server/observe/endpoints/health.h"
 #include "node/server/observe/endpoints/scrape.h"
 
@@ -75,9 +77,18 @@ static ssize_t read_scrape(void *arg, uint64_t at, char *to, size_t room) {
 
 static void free_scrape(void *arg) { scrape_free(arg); }
 
+static bool has_parameter(struct http *h, struct MHD_Connection *c, const char *name, const char *value) {
+    const char *given = h->library.lookup_connection_value(c, MHD_GET_ARGUMENT_KIND, name);
+    return given && !strcmp(given, value);
+}
+
 static enum MHD_Result answer_metrics(struct http *h, struct MHD_Connection *c) {
-    const char *quantiles = h->library.lookup_connection_value(c, MHD_GET_ARGUMENT_KIND, "quantiles");
-    struct scrape_options o = {atomic_load(&h->leaving), h->aliases, quantiles && !strcmp(quantiles, "true")};
+    struct scrape_options o = {.leaving = atomic_load(&h->leaving),
+                               .aliases = h->aliases,
+                               .quantiles = has_parameter(h, c, "quantiles", "true"),
+                               .omits_exporters = has_parameter(h, c, "exporters", "false")};
+    if (!o.omits_exporters) exporter_watch_scrape(h->node->network->exporter_watch);
+
     mutex_lock(&h->turn);
     struct scrape *s = scrape_new(h->node, &h->memory, o);
     mutex_unlock(&h->turn);

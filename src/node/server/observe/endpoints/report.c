@@ -32,7 +32,7 @@ static bool has_only_own_labels(const char *sample) {
 /* These compare two scrapes, and a report has only one. */
 static bool is_rate(const char *sample) {
     return strstr(sample, "idlepercent") || strstr(sample, "idle_ratio") || strstr(sample, "_rate") ||
-           strstr(sample, "commit_latency");
+           strstr(sample, "_latency");
 }
 
 static void add_metrics(struct node *node, struct strbuf *out) {

@@ -13,7 +13,7 @@
 #include "node/server/control/control.h"
 #include "node/server/coordination/coordinators.h"
 #include "node/server/coordination/lags.h"
-#include "node/server/network/measure.h"
+#include "node/server/network/accept/acceptors.h"
 #include "node/server/network/net.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
@@ -29,15 +29,35 @@ static const struct part {
     int aliases;         /* the most that one of its families has (spec/metrics): it runs again for each */
     bool is_always_kept; /* also by a node without ottla.http.listeners */
 } parts[] = {
-    {scrape_traffic, false, 1},        {scrape_waits, false, 1},         {scrape_requests, false, 1},
-    {scrape_errors, false, 1},         {scrape_threads, false, 2},       {scrape_replicas, true, 0, true},
-    {scrape_following, true, 1, true}, {scrape_logs, true, 0},           {scrape_directories, false, 0, true},
-    {scrape_cluster, false, 1, true},  {scrape_groups, true, 0},         {scrape_causes, true, 0},
-    {scrape_coordinators, true, 0},    {scrape_shares, true, 0},         {scrape_quotas, false, 0},
-    {scrape_clients, false, 0},        {scrape_events, false, 0, true},  {scrape_validation, true, 0},
-    {scrape_damage, false, 0, true},   {scrape_process, false, 0, true}, {scrape_connections, false, 1},
-    {scrape_tiers, true, 0},           {scrape_mirrors, true, 0},        {scrape_remote_reads, true, 0},
+    {scrape_traffic, false, 2},
+    {scrape_waits, false, 1},
+    {scrape_requests, false, 1},
+    {scrape_errors, false, 1},
+    {scrape_threads, false, 2},
+    {scrape_replicas, true, 0, true},
+    {scrape_following, true, 1, true},
+    {scrape_logs, true, 0},
+    {scrape_directories, false, 0, true},
+    {scrape_cluster, false, 2, true},
+    {scrape_groups, true, 0},
+    {scrape_causes, true, 0},
+    {scrape_coordinators, true, 0},
+    {scrape_shares, true, 1},
+    {scrape_quotas, false, 0},
+    {scrape_clients, false, 0},
+    {scrape_events, false, 0, true},
+    {scrape_validation, true, 0},
+    {scrape_damage, false, 0, true},
+    {scrape_listeners, false, 1},
+    {scrape_open_connections, false, 1, true},
+    {scrape_exporter_brokers, false, 0, true},
+    {scrape_exporter_partitions, false, 0},
+    {scrape_flushes, false, 1, true},
+    {scrape_tiers, true, 0},
+    {scrape_mirrors, true, 0},
+    {scrape_remote_reads, true, 0},
     {scrape_web, false, 0, true},
+    {scrape_process, false, 0, true},
 };
 enum { PARTS = sizeof parts / sizeof *parts };
 
@@ -61,38 +81,30 @@ static struct quorum_rates rates_of(const struct kraft_status *now, const struct
                                                           : (double)NAN};
 }
 
-static struct connection_changes connections_of(const struct network *n) {
-    struct connection_changes all = {0};
-    for (int i = 0; i < n->nets_n; i++) {
-        all.made += (double)counter_get(&n->nets[i]->measures->connections);
-        all.closed += (double)counter_get(&n->nets[i]->measures->connections_closed);
-    }
-    return all;
+static void take_sample(struct scrape *s, struct idle_watch *w, int64_t now) {
+    int used = atomic_load(&s->node->network->nets_used);
+    int64_t passed = now - w->at_ns, nets = 0;
+    int64_t coordinators = s->open ? coordinators_cpu_ns(s->node->coordinators) : 0;
+    for (int i = 0; i < used; i++) nets += loop_busy_ns(s->node->network->nets[i]->loop);
+    w->nets = idle(nets - w->nets_ns, passed * used);
+    w->nets_idle_ns += w->nets * (double)passed;
+    w->coordinators = idle(coordinators - w->coordinators_ns, passed);
+
+    struct kraft_status quorum;
+    kraft_look(s->node->control->kraft, &quorum);
+    if (w->has_sample) w->rates = rates_of(&quorum, &w->quorum, passed);
+    scrape_update_listener_rates(s, passed);
+
+    w->has_sample = true;
+    w->at_ns = now;
+    w->quorum = quorum;
+    w->nets_ns = nets;
+    w->coordinators_ns = coordinators;
 }
 
 static void update_rates(struct scrape *s, struct idle_watch *w) {
-    int64_t now = clock_mono_ns(), nets = 0;
-    int used = atomic_load(&s->node->network->nets_used);
-    if (now - w->at_ns >= REFRESH_NS) {
-        int64_t coordinators = s->open ? coordinators_cpu_ns(s->node->coordinators) : 0;
-        int64_t passed = now - w->at_ns;
-        for (int i = 0; i < used; i++) nets += loop_busy_ns(s->node->network->nets[i]->loop);
-        struct kraft_status quorum;
-        kraft_look(s->node->control->kraft, &quorum);
-        struct connection_changes connections = connections_of(s->node->network);
-        if (w->at_ns) {
-            w->per_second.made = (connections.made - w->connections.made) * 1e9 / (double)passed;
-            w->per_second.closed = (connections.closed - w->connections.closed) * 1e9 / (double)passed;
-            w->rates = rates_of(&quorum, &w->quorum, passed);
-            w->nets = idle(nets - w->nets_ns, passed * used);
-            w->coordinators = idle(coordinators - w->coordinators_ns, passed);
-        }
-        w->at_ns = now;
-        w->quorum = quorum;
-        w->connections = connections;
-        w->nets_ns = nets;
-        w->coordinators_ns = coordinators;
-    }
+    int64_t now = clock_mono_ns();
+    if (!w->has_sample || now - w->at_ns >= REFRESH_NS) take_sample(s, w, now);
     s->nets_idle = w->nets;
     s->quorum_rates = w->rates;
     s->coordinators_idle = w->coordinators;
@@ -113,10 +125,31 @@ bool scrape_has_room(struct scrape *s, size_t most) {
     return has;
 }
 
+/* ---- times ---- */
+
+enum { RECENT_MS = 60 * 1000 };
+
+void scrape_times_head(struct scrape *s, enum metric_id id) {
+    (s->options.quantiles ? metric_summary_head : metric_head)(&s->out, id);
+}
+
+void scrape_times(struct scrape *s, enum metric_id id, const struct metric_label *labels,
+                  const struct histogram_view *now, struct recent_times *recent) {
+    if (!s->options.quantiles) {
+        metric_histogram(&s->out, id, labels, now);
+        return;
+    }
+
+    int64_t now_ms = clock_mono_ms();
+    if (!recent->at_ms || now_ms - recent->at_ms >= RECENT_MS)
+        *recent = (struct recent_times){now_ms, recent->newer, *now};
+    metric_summary(&s->out, id, labels, now, &recent->older);
+}
+
 /* ---- the answer ---- */
 
 void scrape_memory_init(struct scrape_memory *m) {
-    *m = (struct scrape_memory){.idle = {.nets = 1, .coordinators = 1, .rates.commit_ms = NAN}};
+    *m = (struct scrape_memory){.idle = {.at_ns = clock_mono_ns(), .rates = {NAN, NAN, NAN}}};
     lag_times_init(&m->lag_times);
 }
 
@@ -142,6 +175,8 @@ struct scrape *scrape_new(struct node *n, struct scrape_memory *m, struct scrape
     s->config = node_config(n);
     s->open = n->partitions->open;
     if (s->open) s->replicas = replicas_all(n->partitions->replicas, &s->replicas_n);
+    s->listeners_n = acceptors_list(n->network->acceptors, s->listeners, LISTENERS_SHOWN);
+    s->out.omits_exporters = o.omits_exporters;
     strbuf_init(&s->out.text, PIECE_MAX);
     if (is_measuring(s)) update_rates(s, &m->idle);
     return s;
@@ -150,6 +185,8 @@ struct scrape *scrape_new(struct node *n, struct scrape_memory *m, struct scrape
 void scrape_free(struct scrape *s) {
     for (size_t i = 0; i < s->replicas_n; i++) replica_unref(s->replicas[i]);
     free(s->replicas);
+    for (int i = 0; i < s->listeners_n; i++) acceptor_unref(s->listeners[i]);
+    vec_free(&s->reported);
     group_lags_free(s->lags);
     image_unref(s->image);
     config_unref(s->config);

@@ -148,8 +148,8 @@ static void add_share_groups(struct scrape *s) {
     }
     for (int i = 0; i < s->node->network->nets_n; i++)
         histogram_add_to(&s->node->network->nets[i]->measures->share_load, &loads);
-    metric_head(&s->out, METRIC_SHARE_OPEN_MS);
-    metric_histogram(&s->out, METRIC_SHARE_OPEN_MS, NULL, &loads);
+    scrape_times_head(s, METRIC_SHARE_OPEN_MS);
+    scrape_times(s, METRIC_SHARE_OPEN_MS, NULL, &loads, &s->memory->share_loads);
 }
 
 bool scrape_shares(struct scrape *s) {

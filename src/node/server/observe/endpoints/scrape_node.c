@@ -1,6 +1,5 @@
 /* The cluster as the metadata knows it; quotas; the process. */
-#include <stdatomic.h>
-#include <stdio.h>
+#include <math.h>
 
 #include "base/io/clock.h"
 #include "base/io/process/process.h"
@@ -11,7 +10,8 @@
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/scrape.h"
 
-enum { BROKER_RUNNING = 3, BROKER_LEAVING = 6, METERS_SHOWN = 1000 };
+enum { BROKER_STARTING = 1, BROKER_RUNNING = 3, BROKER_LEAVING = 6 };
+enum { METERS_SHOWN = 1000, ELECTION_SHOWN_MS = 30 * 1000 };
 
 /* ---- cluster ---- */
 
@@ -44,7 +44,6 @@ static const char *name_of_state(const struct kraft_status *q) {
 }
 
 static void add_quorum(struct scrape *s) {
-    const struct image *image = s->image;
     struct kraft_status q;
     kraft_look(s->node->control->kraft, &q);
     const struct metric_label state[] = {{"state", kstr_of(name_of_state(&q))}, {0}};
@@ -66,9 +65,10 @@ static void add_quorum(struct scrape *s) {
     metric_one(&s->out, METRIC_RAFT_VOTERS, q.voters);
     metric_one(&s->out, METRIC_RAFT_CHANGING, q.changing);
     metric_one(&s->out, METRIC_RAFT_OBSERVERS, q.observers);
-    metric_one(&s->out, METRIC_CONTROLLER_APPLIED, (double)image->offset);
-    metric_one(&s->out, METRIC_CONTROLLER_APPLIED_TIME, (double)image->timestamp_ms);
-    metric_one(&s->out, METRIC_CONTROLLER_COMMITTED, (double)image->offset);
+    metric_one(&s->out, METRIC_CONTROLLER_ID, q.leader);
+
+    bool was_election = q.elected_ms && clock_mono_ms() - q.elected_ms < ELECTION_SHOWN_MS;
+    metric_one(&s->out, METRIC_RAFT_ELECTION_MS, was_election ? (double)q.election_ms : (double)NAN);
 }
 
 static void add_quorum_traffic(struct scrape *s) {
@@ -112,44 +112,17 @@ static void add_authorizer(struct scrape *s) {
     }
 }
 
-/* Only one node reports it, so that the sum over all is right. */
-static void add_brokers(struct scrape *s) {
-    int64_t running = 0;
-    int32_t first = -1;
-    for (int32_t i = 0; i < image_brokers_n(s->image); i++) {
-        const struct broker *b = image_broker_at(s->image, i);
-        if (b->fenced) continue;
-        running++;
-        if (first < 0 || b->id < first) first = b->id;
-    }
-    if (first == s->node->id) metric_one(&s->out, METRIC_EXPORTER_BROKERS, (double)running);
-}
-
-/* By its first listener for clients. */
-static void add_broker_info(struct scrape *s) {
-    const struct broker *b = image_broker(s->image, s->node->id);
-    char id[16], address[CLIENT_HOST_MAX + 16];
-    if (!b || !b->endpoints_n) return;
-    const struct endpoint *e = &b->endpoints[0];
-    snprintf(id, sizeof id, "%d", b->id);
-    snprintf(address, sizeof address, strchr(e->host, ':') ? "[%s]:%d" : "%s:%d", e->host, e->port);
-    const struct metric_label labels[] = {{"id", kstr_of(id)}, {"address", kstr_of(address)}, {0}};
-    metric_head(&s->out, METRIC_EXPORTER_BROKER_INFO);
-    metric_int(&s->out, METRIC_EXPORTER_BROKER_INFO, labels, 1);
-}
-
-bool scrape_cluster(struct scrape *s) {
+/* As in Kafka only controllers report these, because dashboards add up what all nodes say. */
+static void add_controller(struct scrape *s) {
     const struct image *image = s->image;
     struct numbers n = {0};
-    int64_t fenced = 0, leaving = 0, connections = 0, brokers = image_brokers_n(image);
+    int64_t fenced = 0, leaving = 0, brokers = image_brokers_n(image);
     for (int32_t i = 0; i < brokers; i++) {
         fenced += image_broker_at(image, i)->fenced;
         leaving += image_broker_at(image, i)->in_controlled_shutdown;
     }
-    for (int i = 0; i < s->node->network->nets_n; i++)
-        connections += atomic_load_explicit(&s->node->network->nets[i]->connections, memory_order_relaxed);
     count_topics(image, &n);
-    metric_one(&s->out, METRIC_CONNECTIONS, (double)connections);
+
     metric_one(&s->out, METRIC_ACTIVE_BROKERS, (double)(brokers - fenced));
     metric_one(&s->out, METRIC_FENCED_BROKERS, (double)fenced);
     metric_one(&s->out, METRIC_TOPICS, (double)image_topics_n(image));
@@ -159,6 +132,20 @@ bool scrape_cluster(struct scrape *s) {
     metric_one(&s->out, METRIC_SHUTTING_DOWN, (double)leaving);
     metric_one(&s->out, METRIC_METADATA_ERRORS, 0);
     metric_one(&s->out, METRIC_UNCLEAN_ELECTIONS, (double)counter_get(&s->node->control->unclean_elections));
+    metric_one(&s->out, METRIC_CONTROLLER_APPLIED, (double)image->offset);
+    metric_one(&s->out, METRIC_CONTROLLER_APPLIED_TIME, (double)image->timestamp_ms);
+    metric_one(&s->out, METRIC_CONTROLLER_LAG, (double)(clock_wall_ms() - image->timestamp_ms));
+    metric_one(&s->out, METRIC_CONTROLLER_COMMITTED, (double)image->offset);
+}
+
+static int broker_state(const struct scrape *s) {
+    if (s->options.leaving) return BROKER_LEAVING;
+    return s->open ? BROKER_RUNNING : BROKER_STARTING;
+}
+
+bool scrape_cluster(struct scrape *s) {
+    const struct image *image = s->image;
+    if (s->node->is_controller) add_controller(s);
     add_quorum(s);
     add_quorum_traffic(s);
     metric_one(&s->out, METRIC_METADATA_APPLIED, (double)image->offset);
@@ -167,34 +154,50 @@ bool scrape_cluster(struct scrape *s) {
     add_features(s);
     add_authorizer(s);
     metric_one(&s->out, METRIC_METADATA_VERSION, image->metadata_version);
-    metric_one(&s->out, METRIC_BROKER_STATE, s->options.leaving ? BROKER_LEAVING : BROKER_RUNNING);
-    add_brokers(s);
-    add_broker_info(s);
+    if (s->node->is_broker) metric_one(&s->out, METRIC_BROKER_STATE, broker_state(s));
     return false;
 }
 
 /* ---- quotas ---- */
 
-static const enum metric_id of_quotas[] = {METRIC_QUOTA_LIMIT, METRIC_QUOTA_RATE, METRIC_QUOTA_THROTTLED,
-                                           METRIC_QUOTA_THROTTLE_MS};
+enum quota_figure { LIMIT, USAGE, THROTTLED_REQUESTS, THROTTLED_MS, DELAY_MS };
+
+static const struct quota_family {
+    enum metric_id id;
+    enum quota_figure figure;
+    enum quota_type type; /* QUOTA_TYPES: all, with a label that says which */
+} of_quotas[] = {
+    {METRIC_QUOTA_LIMIT, LIMIT, QUOTA_TYPES},
+    {METRIC_QUOTA_RATE, USAGE, QUOTA_TYPES},
+    {METRIC_QUOTA_THROTTLED, THROTTLED_REQUESTS, QUOTA_TYPES},
+    {METRIC_QUOTA_THROTTLE_MS, THROTTLED_MS, QUOTA_TYPES},
+    {METRIC_PRODUCE_QUOTA_RATE, USAGE, QUOTA_PRODUCE},
+    {METRIC_PRODUCE_QUOTA_DELAY, DELAY_MS, QUOTA_PRODUCE},
+    {METRIC_FETCH_QUOTA_RATE, USAGE, QUOTA_FETCH},
+    {METRIC_FETCH_QUOTA_DELAY, DELAY_MS, QUOTA_FETCH},
+    {METRIC_REQUEST_QUOTA_RATE, USAGE, QUOTA_REQUEST},
+    {METRIC_REQUEST_QUOTA_DELAY, DELAY_MS, QUOTA_REQUEST},
+};
 enum { OF_QUOTAS = sizeof of_quotas / sizeof *of_quotas };
 
 static void add_meter(void *arg, const struct meter_view *v) {
     struct scrape *s = arg;
-    if (!scrape_has_room(s, METERS_SHOWN)) return;
-    enum metric_id id = of_quotas[s->family];
+    const struct quota_family *f = &of_quotas[s->family];
+    bool is_of_all = f->type == QUOTA_TYPES;
+    if ((!is_of_all && f->type != v->type) || !scrape_has_room(s, METERS_SHOWN)) return;
+
     const struct metric_label labels[] = {
         {"quota", kstr_of(quota_type_key(v->type))}, {"user", v->user}, {"client_id", v->client_id}, {0}};
-    if (id == METRIC_QUOTA_LIMIT)
-        metric_sample(&s->out, id, labels, v->limit);
-    else if (id == METRIC_QUOTA_RATE)
-        metric_sample(&s->out, id, labels, v->per_second);
-    else
-        metric_int(&s->out, id, labels, id == METRIC_QUOTA_THROTTLED ? v->throttled_n : v->throttled_ms);
+    const double figures[] = {[LIMIT] = v->limit,
+                              [USAGE] = v->per_second,
+                              [THROTTLED_REQUESTS] = (double)v->throttled_n,
+                              [THROTTLED_MS] = (double)v->throttled_ms,
+                              [DELAY_MS] = v->delay_ms};
+    metric_sample(&s->out, f->id, is_of_all ? labels : labels + 1, figures[f->figure]);
 }
 
 bool scrape_quotas(struct scrape *s) {
-    metric_head(&s->out, of_quotas[s->family]);
+    metric_head(&s->out, of_quotas[s->family].id);
     s->at = 0;
     quotas_each(&s->node->network->quotas, clock_mono_ms(), add_meter, s);
     return ++s->family < OF_QUOTAS;

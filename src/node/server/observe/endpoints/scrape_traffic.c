@@ -1,14 +1,11 @@
-/* Bytes and records in and out, of all topics and of each; requests by API; connections. */
+/* Bytes and records in and out, of all topics and of each; requests by API; the network loops. */
 #include <stdatomic.h>
-#include <stdio.h>
 
-#include "base/io/clock.h"
 #include "base/mem.h"
 #include "kafka/wire/api.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
-#include "node/server/network/accept/acceptors.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
@@ -16,7 +13,7 @@
 #include "node/server/partitions/fetch/fetch_session.h"
 #include "node/server/partitions/fetch/follower_session.h"
 
-enum { TOPICS_A_PIECE = 64, LISTENERS_SHOWN = 32 };
+enum { TOPICS_A_PIECE = 64 };
 
 /* ---- produce and fetch ---- */
 
@@ -72,9 +69,9 @@ static const struct {
                 {METRIC_FAILED_SHARE_FETCH, offsetof(struct measures, share_fetch_failed), false},
                 {METRIC_TOTAL_SHARE_ACK, offsetof(struct measures, share_acknowledged), false},
                 {METRIC_FAILED_SHARE_ACK, offsetof(struct measures, share_acknowledge_failed), false},
-                {METRIC_CONNECTIONS_CLOSED, offsetof(struct measures, connections_closed), false},
                 {METRIC_CONNECTIONS_IDLE, offsetof(struct measures, connections_idle), false},
-                {METRIC_CONNECTIONS_MADE, offsetof(struct measures, connections), false},
+                {METRIC_PRODUCE_CONVERSIONS, ALWAYS_ZERO, false},
+                {METRIC_FETCH_CONVERSIONS, ALWAYS_ZERO, false},
                 {METRIC_KERNEL_TLS_BYTES, ALWAYS_ZERO, false},
                 {METRIC_CLIENTS_KNOWN, offsetof(struct measures, known[0]), false},
                 {METRIC_CLIENTS_REFUSED, offsetof(struct measures, refused[0]), false},
@@ -86,13 +83,11 @@ enum { FAMILIES = sizeof families / sizeof *families };
 static void add_listeners(struct scrape *s, enum metric_id id) {
     static const enum metric_id ids[LOGINS] = {METRIC_CLIENTS_KNOWN, METRIC_CLIENTS_REFUSED,
                                                METRIC_CLIENTS_KNOWN_AGAIN, METRIC_CLIENTS_REFUSED_AGAIN};
-    struct listener_logins all[LISTENERS_SHOWN];
-    int n = 0, outcome = 0;
+    enum login_outcome outcome = 0;
     while (outcome < LOGINS && ids[outcome] != id) outcome++;
-    if (outcome < LOGINS) n = acceptors_logins(s->node->network->acceptors, all, LISTENERS_SHOWN);
-    for (int i = 0; i < n; i++) {
-        const struct metric_label labels[] = {{"listener", kstr_of(all[i].listener)}, {0}};
-        metric_int(&s->out, id, labels, all[i].n[outcome]);
+    for (int i = 0; outcome < LOGINS && i < s->listeners_n; i++) {
+        const struct metric_label labels[] = {{"listener", kstr_of(acceptor_name(s->listeners[i]))}, {0}};
+        metric_int(&s->out, id, labels, acceptor_logins(s->listeners[i], outcome));
     }
 }
 
@@ -195,22 +190,14 @@ static const struct {
                {METRIC_TOTAL_MS, offsetof(struct api_measures, total), true}};
 enum { OF_APIS = sizeof of_apis / sizeof *of_apis };
 
-enum { ALL_FETCHES = MEASURED_APIS, RECENT_MS = 60 * 1000 };
+enum { ALL_FETCHES = MEASURED_APIS };
 
-/* One histogram, as it was at two scrapes that were at least RECENT_MS apart. Quantiles are taken since the
- * older one, so they cover a minute or two, however often and by how many the node is scraped. */
-struct recent_times {
-    int64_t at_ms; /* when `newer` was taken; 0: never */
-    struct histogram_view older, newer;
-};
-
-static const struct histogram_view *recently(struct scrape *s, int index, const struct histogram_view *now) {
+/* NULL: the scrape has no quantiles. */
+static struct recent_times *recent_times_of(struct scrape *s, int index) {
+    if (!s->options.quantiles) return NULL;
     if (!s->memory->recent)
         s->memory->recent = xcalloc((size_t)(ALL_FETCHES + 1) * OF_APIS, sizeof *s->memory->recent);
-    struct recent_times *r = &s->memory->recent[index * OF_APIS + s->family];
-    int64_t now_ms = clock_mono_ms();
-    if (!r->at_ms || now_ms - r->at_ms >= RECENT_MS) *r = (struct recent_times){now_ms, r->newer, *now};
-    return &r->older;
+    return &s->memory->recent[index * OF_APIS + s->family];
 }
 
 /* Adds what all loops have measured; of a counter only v->count. False: nobody has sent such a request. */
@@ -238,12 +225,10 @@ static void add_api(struct scrape *s, const char *name, int index) {
     bool any = gather(s, index == ALL_FETCHES ? API_FETCH : index, &v);
     if (index == ALL_FETCHES) any |= gather(s, MEASURED_FOLLOWERS, &v);
     if (!any) return;
-    if (!of_apis[s->family].histogram)
-        metric_int(&s->out, id, labels, v.count);
-    else if (s->options.quantiles)
-        metric_summary(&s->out, id, labels, &v, recently(s, index, &v));
+    if (of_apis[s->family].histogram)
+        scrape_times(s, id, labels, &v, recent_times_of(s, index));
     else
-        metric_histogram(&s->out, id, labels, &v);
+        metric_int(&s->out, id, labels, v.count);
 }
 
 /* Kafka counts each fetch twice: as Fetch, and by who sent it. That is done only in the forms that dashboards
@@ -289,40 +274,6 @@ bool scrape_errors(struct scrape *s) {
     return false;
 }
 
-/* ---- connections ---- */
-
-static void add_software(struct scrape *s, int loop, const struct software *of) {
-    char number[16];
-    snprintf(number, sizeof number, "%d", loop);
-    const struct metric_label labels[] = {{"client_software_name", kstr_of(of->name)},
-                                          {"client_software_version", kstr_of(of->version)},
-                                          {"network_processor", kstr_of(number)},
-                                          {0}};
-    if (of->connections > 0) metric_int(&s->out, METRIC_CONNECTIONS_BY_SOFTWARE, labels, of->connections);
-}
-
-bool scrape_connections(struct scrape *s) {
-    metric_one(&s->out, METRIC_CONNECTIONS_MADE_RATE, s->memory->idle.per_second.made);
-    metric_one(&s->out, METRIC_CONNECTIONS_CLOSED_RATE, s->memory->idle.per_second.closed);
-    if (!s->options.aliases) return false;
-    metric_head(&s->out, METRIC_CONNECTIONS_BY_SOFTWARE);
-    for (int i = 0; i < s->node->network->nets_n; i++) {
-        struct net *n = s->node->network->nets[i];
-        struct measures *m = n->measures;
-        struct software named[MEASURED_SOFTWARE];
-        mutex_lock(&m->software_lock);
-        memcpy(named, m->software, sizeof named);
-        mutex_unlock(&m->software_lock);
-        struct software rest = {"unknown", "unknown", (int32_t)atomic_load(&n->connections)};
-        for (int k = 0; k < MEASURED_SOFTWARE; k++) {
-            add_software(s, i, &named[k]);
-            rest.connections -= named[k].connections;
-        }
-        add_software(s, i, &rest);
-    }
-    return false;
-}
-
 /* ---- threads, memory ---- */
 
 static double longest_stall_seconds(const struct network *all) {
@@ -346,5 +297,6 @@ bool scrape_threads(struct scrape *s) {
     metric_one(&s->out, METRIC_NETWORK_IDLE, s->nets_idle);
     metric_one(&s->out, METRIC_LOOP_STALL, longest_stall_seconds(s->node->network));
     metric_one(&s->out, METRIC_HANDLER_IDLE, s->nets_idle);
+    if (s->options.aliases) metric_one(&s->out, METRIC_HANDLER_IDLE_NS, s->memory->idle.nets_idle_ns);
     return false;
 }
