@@ -17,9 +17,9 @@ MINUTES = float(os.environ.get("CLUSTER_MINUTES") or 5) / len(MIXTURES)
 LIVES = max(1, math.ceil(MINUTES / 5))  # of which each starts a cluster, and waits until all is well again
 
 
-def mixture(name):
+def mixture(name, *options):
     seed = os.environ.get("SEED") or str(revision.commit_seed())
-    command = [sys.executable, os.path.join(HERE, "run"), name, "--minutes", str(MINUTES), "--seed", seed]
+    command = [sys.executable, os.path.join(HERE, "run"), name, "--minutes", str(MINUTES), "--seed", seed, *options]
     last = "no reason given"
     with subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={**os.environ, "TEST_PYTHON": sys.executable}
@@ -39,6 +39,12 @@ for each in MIXTURES:
 
     life.__name__ = each
     case(seconds=900 * LIVES + 60 * MINUTES, needs=("python",), alone=True)(life)
+
+
+@case(seconds=900 * LIVES + 60 * MINUTES, needs=("python",), alone=True)
+def overlapping_faults():
+    mixture("four-brokers", "--overlap", "--java")
+
 
 if __name__ == "__main__":
     main()

@@ -7,11 +7,13 @@ silently, one way, also of connections that stand, and no firewall is needed.
 
 """
 
+import collections
 import os
 import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 
 INSIDE = "OTTLA_CLUSTER_NET"  # set in the environment of the process that is inside
 PREFIX = "10.99.0."
@@ -100,7 +102,8 @@ class Net:
     def __init__(self):
         self.folder = tempfile.mkdtemp(prefix="ottla-net-")
         call("mount", "-t", "tmpfs", "none", self.folder)
-        self.hosts, self.slow, self.blocked = [], set(), set()
+        self.hosts, self.slow = [], set()
+        self.blocked, self.lock = collections.Counter(), threading.Lock()  # (sender, receiver): how many faults block it
         self.netem = None  # does the kernel have it?
         batch("link set lo up", "link add name switch type bridge", f"addr add {PREFIX}{SWITCH}/24 dev switch", "link set switch up")
 
@@ -119,8 +122,15 @@ class Net:
 
     def block(self, sender, receiver):
         """Drops everything that sender sends to receiver."""
-        self.blocked.add((sender, receiver))
-        sender.knows(receiver, False)
+        with self.lock:
+            self.blocked[sender, receiver] += 1
+            sender.knows(receiver, False)
+
+    def unblock(self, sender, receiver):
+        """Undoes one call of block."""
+        with self.lock:
+            self.blocked[sender, receiver] -= 1
+            sender.knows(receiver, not self.blocked[sender, receiver])
 
     def split(self, some, others):
         """Drops packets in both directions."""
@@ -130,18 +140,27 @@ class Net:
                 self.block(b, a)
 
     def heal(self):
-        for sender, receiver in self.blocked:
+        for sender, receiver in +self.blocked:
             sender.knows(receiver)
         self.blocked.clear()
-        for host in self.slow:
+        for host in list(self.slow):
+            self.heal_host(host)
+
+    def heal_host(self, host):
+        """Undoes worsen."""
+        with self.lock:
+            self.slow.discard(host)
             subprocess.run(host.inside("tc", "qdisc", "del", "dev", "eth0", "root"), capture_output=True, check=False)
             subprocess.run(host.inside("tc", "qdisc", "del", "dev", "eth0", "clsact"), capture_output=True, check=False)
-        self.slow.clear()
 
     def worsen(self, host, delay_ms, loss):
         """What the host sends takes its time, and a part of it (0 to 1) is lost. A kernel without netem has a narrow line
         instead, which delays as its queue fills, and a packet filter that draws lots."""
-        self.slow.add(host)
+        with self.lock:
+            self.slow.add(host)
+            self.add_queue(host, delay_ms, loss)
+
+    def add_queue(self, host, delay_ms, loss):
         if self.netem is not False:
             words = f"qdisc replace dev eth0 root netem delay {delay_ms}ms {delay_ms // 2}ms loss {loss * 100:.2f}%"
             got = subprocess.run(host.inside("tc", *words.split()), capture_output=True, check=False)

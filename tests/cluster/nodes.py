@@ -172,7 +172,13 @@ class Node:
             )
 
     def alive(self):
-        return self.process is not None and self.process.poll() is None
+        process = self.process  # another thread may end it meanwhile
+        return process is not None and process.poll() is None
+
+    def check_alive(self):
+        """It may not have ended by itself, unless it has lost the disk with its metadata."""
+        if self.process and not self.alive() and self.full != self.data:
+            raise RuntimeError(f"{self} has ended by itself with status {self.process.returncode}:\n{self.log_tail()}")
 
     def answers(self):
         try:
@@ -318,10 +324,8 @@ class Cluster:
         return all(a and {b["nodeId"] for b in a["brokers"]} == wanted for a in answers)
 
     def check_alive(self):
-        """No node may have ended by itself, unless it has lost the disk with its metadata."""
         for node in self.nodes:
-            if node.process and not node.alive() and node.full != node.data:
-                raise RuntimeError(f"{node} has ended by itself with status {node.process.returncode}:\n{node.log_tail()}")
+            node.check_alive()
 
     def active_controller(self):
         """The leader of the quorum, if any node knows it; otherwise None."""
@@ -332,15 +336,20 @@ class Cluster:
         leader = answer["topics"][0]["partitions"][0]["leaderId"]
         return next((n for n in self.nodes if n.id == leader), None)
 
-    def partitions(self):
+    def partitions(self, among=None):
         """(topic, metadata of a partition) for all partitions; None if no node answers."""
-        answer = self.ask("Metadata", 9, topics=None, allowAutoTopicCreation=False)
+        answer = self.ask("Metadata", 9, among, topics=None, allowAutoTopicCreation=False)
         return answer and [(t["name"], p) for t in answer["topics"] for p in t["partitions"]]
 
-    def out_of_sync(self):
+    def has_all_replicas(self):
+        """As in_sync, by the word of every broker: one alone may not have heard yet that a replica has fallen behind."""
+        self.check_alive()
+        return self.complete() and all(self.out_of_sync([node]) == [] for node in self.brokers)
+
+    def out_of_sync(self, among=None):
         """A text that lists partitions without a leader or with a replica that is not in sync; None if no
         node answers."""
-        found = self.partitions()
+        found = self.partitions(among)
         return found and [
             f"{topic}-{p['partitionIndex']} (leader {p['leaderId']}, in sync {p['isrNodes']} of {p['replicaNodes']})"
             for topic, p in found

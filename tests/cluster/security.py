@@ -43,6 +43,10 @@ class Security:
                   "sasl.username": CLIENT, "sasl.password": CLIENT}  # fmt: skip
         with open(os.path.join(folder, "client.json"), "w", encoding="utf-8") as file:  # clients.py reads it
             json.dump(client, file)
+        with open(os.path.join(folder, "client.properties"), "w", encoding="utf-8") as file:  # JavaClients.java reads it
+            file.write(f"security.protocol=SASL_SSL\nssl.truststore.type=PEM\nssl.truststore.location={self.authority.certificate}\n"
+                       f"sasl.mechanism={MECHANISM}\n"
+                       f'sasl.jaas.config={LOGIN_MODULE} required username="{CLIENT}" password="{CLIENT}";\n')  # fmt: skip
 
     def connect(self, bootstrap, seconds, user=NODE, password=None):
         return sasl.Connection(bootstrap, MECHANISM, user, password or user, context=self.context, seconds=seconds)

@@ -20,18 +20,18 @@ SOURCE = os.path.join(ROOT, "tests", "reference", "KafkaTools.java")
 OWN = []  # the server of this process
 
 
-def classes():
-    """The folder of the compiled program."""
+def classes(source=SOURCE):
+    """The folder of a program that is compiled against the reference's jars."""
     if not shutil.which("javac"):
         raise reference.Unavailable("javac is not installed")
-    with open(SOURCE, "rb") as f:
+    with open(source, "rb") as f:
         digest = hashlib.sha256(f.read() + reference.VERSION.encode()).hexdigest()[:16]
     folder = os.path.join(reference.HOME, f"tools-{digest}")
     if not os.path.exists(folder):
         with tempfile.TemporaryDirectory(dir=reference.HOME) as work:
             libraries = os.path.join(reference.LIBS, "*")
             got = subprocess.run(
-                ["javac", "-cp", libraries, "-d", os.path.join(work, "made"), SOURCE],
+                ["javac", "-cp", libraries, "-d", os.path.join(work, "made"), source],
                 capture_output=True,
                 text=True,
                 check=False,
