@@ -65,7 +65,9 @@ static void add_name(struct strbuf *to, const char *name, const char *suffix,
     strbuf_adds(to, name);
     strbuf_adds(to, suffix);
     for (; labels && labels->name; labels++) {
-        strbuf_addf(to, "%c%s=\"", between, labels->name);
+        strbuf_add(to, &between, 1); /* without printf, because a node may have a million samples */
+        strbuf_adds(to, labels->name);
+        strbuf_add(to, "=\"", 2);
         if (labels->value.len > 0) add_escaped(to, labels->value.s, (size_t)labels->value.len, true);
         strbuf_add(to, "\"", 1);
         between = ',';
