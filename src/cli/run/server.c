@@ -26,8 +26,9 @@ enum { OVERRIDES_MAX = 1000, CHECK_INTERVAL_MS = 100 };
 
 /* must: the configuration file sets the listener, so a failure is an error. Otherwise it is only a
  * convenience, and a second node on the same machine runs without it. */
-static struct http *listen_http(const struct config *c, bool must, struct strbuf *error) {
-    struct http *http = http_open(c, error);
+static struct http *listen_http(const struct config *c, bool must, bool follows_agents,
+                                struct strbuf *error) {
+    struct http *http = http_open(c, follows_agents, error);
     if (http || !error->len || must) return http;
     LOG_WARN("http", "%s; this node serves no metrics or health checks over HTTP", strbuf_str(error));
     strbuf_reset(error);
@@ -48,7 +49,7 @@ static int start_node(struct config *c, bool must_listen, struct served *s) {
     struct strbuf error;
     int status = 0;
     strbuf_init(&error, 4096);
-    s->http = listen_http(c, must_listen, &error);
+    s->http = listen_http(c, must_listen, s->follows_agents, &error);
     s->node = NULL;
     if (error.len)
         config_unref(c);
@@ -105,7 +106,7 @@ static int restart_node(struct served *served, bool has_file) {
 }
 
 static int serve(struct config *c, bool has_file) {
-    struct served served = {.prefix = ""};
+    struct served served = {.prefix = "", .follows_agents = true};
     sigset_t signals;
     server_block_signals(&signals);
     if (server_start(c, has_file, &served)) return CLI_FAILED;

@@ -13,8 +13,9 @@ struct node;
 
 /* A node that runs in this process. */
 struct served {
-    const char *prefix; /* before each line of its log */
-    struct http *http;  /* NULL: none */
+    const char *prefix;  /* before each line of its log */
+    bool follows_agents; /* as in http_open; a node for a test or a drill must not take that port */
+    struct http *http;   /* NULL: none */
     struct node *node;
 };
 

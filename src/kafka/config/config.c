@@ -16,6 +16,7 @@
 #include "base/secret.h"
 #include "base/strbuf.h"
 #include "kafka/config/internal.h"
+#include "kafka/config/jvm_options.h"
 #include "kafka/config/own.h"
 #include "kafka/config/properties.h"
 #include "kafka/config/providers.h"
@@ -218,7 +219,7 @@ static void warn_of_idle_keys(const struct config *c) {
         const char *needed;
     } features[] = {
         {OWN_AUTHORIZER_LOG, has_authorizer, "authorizer.class.name"},
-        {OWN_METRICS_ALIASES, *config_http_listeners(c), "ottla.http.listeners"},
+        {OWN_METRICS_ALIASES, config_serves_metrics(c), "ottla.http.listeners"},
         {OWN_REMOTE_STORAGE_URL, has_tiering, "remote.log.storage.system.enable=true"},
         {OWN_REMOTE_STORAGE_S3_ENDPOINT, has_tiering, "remote.log.storage.system.enable=true"},
         {OWN_REMOTE_STORAGE_S3_SSE, has_tiering, "remote.log.storage.system.enable=true"},
@@ -318,6 +319,7 @@ struct config *config_load(const struct properties *file, const char *const *ove
     const char *bad = NULL;
     strbuf_init(&sentence, error->limit);
     c->outside = outside;
+    c->has_jvm_agents = jvm_options_read(outside, &c->arena).agents;
     c->node.origin = origin_of(&c->arena, file, overrides, n);
     int err = collect(c, file, overrides, n, &c->fixed, &sentence);
     if (!err) err = check_age(c, &sentence);
@@ -345,6 +347,7 @@ struct config *config_next(const struct config *c, const struct config_pair *clu
     struct config *next = config_new(c->no_file);
     const char *bad;
     next->outside = c->outside;
+    next->has_jvm_agents = c->has_jvm_agents;
     next->fixed = config_layer_make(&next->arena, c->fixed.pairs, c->fixed.n);
     next->cluster = config_dynamic_filter(&next->arena, c->outside, false, cluster, cluster_n);
     next->broker = config_dynamic_filter(&next->arena, c->outside, true, broker, broker_n);
@@ -402,6 +405,8 @@ const char *config_http_listeners(const struct config *c) {
     const char *value = config_raw(c, own_def(OWN_HTTP_LISTENERS)->name);
     return value ? value : "";
 }
+
+bool config_serves_metrics(const struct config *c) { return c->has_jvm_agents || *config_http_listeners(c); }
 
 const char *config_web_listeners(const struct config *c) {
     const char *value = config_raw(c, own_def(OWN_WEB_LISTENERS)->name);

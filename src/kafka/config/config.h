@@ -113,6 +113,8 @@ const struct config_outside *config_outside(const struct config *c);
 /* ottla.http.listeners, a key of our own: "HTTP://host:port,…" for metrics and health; "" is none, the
  * default. */
 const char *config_http_listeners(const struct config *c);
+/* There, or perhaps on the JMX exporter's port (jmx_exporter.h). Otherwise nothing needs to be measured. */
+bool config_serves_metrics(const struct config *c);
 /* ottla.web.listeners, likewise for the console and REST. */
 const char *config_web_listeners(const struct config *c);
 /* ottla.key.index.retention.ms: how long a partition keeps its key index after the last search. 0: there are

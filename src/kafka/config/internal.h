@@ -11,6 +11,7 @@ struct config {
     atomic_uint refs;
     bool published;                       /* has been in a cell */
     bool no_file;                         /* started without server.properties */
+    bool has_jvm_agents;                  /* one of which may be the JMX exporter */
     const struct config_outside *outside; /* or NULL */
     struct arena arena;
     struct config_layer fixed, cluster,

@@ -71,6 +71,16 @@ static void define(struct reading *r, char *definition, const char *source) {
     (*at)->source = source;
 }
 
+static void add_agent(struct reading *r, char *option, const char *source) {
+    char *equals = strchr(option, '=');
+    if (equals) *equals = 0;
+
+    struct jvm_agent **at = &r->options.agents;
+    while (*at) at = &(*at)->next;
+    *at = text_alloc(r->arena, sizeof **at);
+    **at = (struct jvm_agent){.option = option, .arguments = equals ? equals + 1 : "", .source = source};
+}
+
 static void read_words(struct reading *r, const char *text, enum syntax syntax, const char *source);
 
 static void read_file(struct reading *r, const char *path) {
@@ -94,6 +104,8 @@ static void read_words(struct reading *r, const char *text, enum syntax syntax, 
     for (char *word; (word = next_word(&rest, syntax));) {
         if (!strncmp(word, "-D", 2))
             define(r, word + 2, source);
+        else if (!strncmp(word, "-javaagent:", 11) || !strncmp(word, "-agent", 6)) /* also lib: and path: */
+            add_agent(r, word, source);
         else if (*word == '@')
             read_file(r, word + 1);
         else if (!strncmp(word, options_file, strlen(options_file)))

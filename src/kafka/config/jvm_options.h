@@ -1,6 +1,6 @@
-/* The system properties (-DNAME=VALUE) that a JVM started by Kafka's scripts would have. They come from the
- * variables that kafka-run-class.sh puts on the command line, from those that the JVM reads by itself, and
- * from the files of options that these name. What is returned lives in the arena. Any thread. */
+/* The system properties (-DNAME=VALUE) and the agents that a JVM started by Kafka's scripts would have. They
+ * come from the variables that kafka-run-class.sh puts on the command line, from those that the JVM reads by
+ * itself, and from the files of options that these name. What is returned lives in the arena. Any thread. */
 #ifndef OTTLA_KAFKA_CONFIG_JVM_OPTIONS_H
 #define OTTLA_KAFKA_CONFIG_JVM_OPTIONS_H
 
@@ -13,8 +13,16 @@ struct jvm_option {
     const char *source; /* the variable or the file that has it */
 };
 
+struct jvm_agent {
+    struct jvm_agent *next;
+    const char *option;    /* such as -javaagent:JAR */
+    const char *arguments; /* what follows its =, or "" */
+    const char *source;
+};
+
 struct jvm_options {
     struct jvm_option *first; /* each name once, with the value that counts */
+    struct jvm_agent *agents; /* in the order of the options */
     const char *unreadable;   /* a file of options that could not be read; NULL: none */
 };
 

@@ -590,7 +590,7 @@ static void create_coordinator(struct coordinator_thread *t, enum coordinator_ki
     k->all = c;
     k->thread = t;
     k->topic = kstr_of(k->config.kind->topic);
-    if (*config_http_listeners(c->node->config))
+    if (config_serves_metrics(c->node->config))
         k->config.measures = coord_measures_new(kind == COORDINATOR_SHARE ? SHARE_STATE_WRITE : COORD_NO_API);
     uint64_t seed = c->node->seed + (uint64_t)(t - c->threads);
     k->coord = coord_create(t->loop, c->node->workers, &k->config, &ops, k->partitions, seed);

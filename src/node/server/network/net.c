@@ -304,7 +304,7 @@ struct net *net_create(struct node *node, int index) {
     burst_init(&n->first, n);
     loop_at_end(n->loop, end_of_iteration, n);
     loop_share(n->loop, node->network->relays, start_help, n);
-    if (*config_http_listeners(node->config)) n->measures = measures_new(false);
+    if (config_serves_metrics(node->config)) n->measures = measures_new(false);
     return n;
 }
 

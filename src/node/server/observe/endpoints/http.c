@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
+#include "kafka/config/jmx_exporter.h"
 #include "kafka/config/own.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
@@ -34,13 +35,14 @@ enum { PIECE = 32 << 10, HEALTH_MAX = 1 << 20, STACK = 1 << 20 };
 struct way {
     struct http *http;
     struct lobby lobby;
+    bool is_exporter; /* the JMX exporter's port */
 };
 
 struct http {
     struct node *node;
     struct microhttpd library;
-    struct http_listener listeners[HTTP_LISTENERS];
-    struct way ways[HTTP_LISTENERS];
+    struct http_listener listeners[2 * HTTP_LISTENERS]; /* the configured ones, and the exporter's */
+    struct way ways[2 * HTTP_LISTENERS];
     int n;
     struct thread starter;
     struct mutex turn; /* lets one scrape run at a time, and guards their memory */
@@ -77,16 +79,17 @@ static ssize_t read_scrape(void *arg, uint64_t at, char *to, size_t room) {
 
 static void free_scrape(void *arg) { scrape_free(arg); }
 
-static bool has_parameter(struct http *h, struct MHD_Connection *c, const char *name, const char *value) {
+static bool read_flag(struct http *h, struct MHD_Connection *c, const char *name, bool usual) {
     const char *given = h->library.lookup_connection_value(c, MHD_GET_ARGUMENT_KIND, name);
-    return given && !strcmp(given, value);
+    return given && !strcmp(given, usual ? "false" : "true") ? !usual : usual;
 }
 
-static enum MHD_Result answer_metrics(struct http *h, struct MHD_Connection *c) {
+/* The JMX exporter has quantiles, and none of kafka_exporter's names. */
+static enum MHD_Result answer_metrics(struct http *h, struct MHD_Connection *c, bool is_exporter) {
     struct scrape_options o = {.leaving = atomic_load(&h->leaving),
                                .aliases = h->aliases,
-                               .quantiles = has_parameter(h, c, "quantiles", "true"),
-                               .omits_exporters = has_parameter(h, c, "exporters", "false")};
+                               .quantiles = read_flag(h, c, "quantiles", is_exporter),
+                               .omits_exporters = !read_flag(h, c, "exporters", !is_exporter)};
     if (!o.omits_exporters) exporter_watch_scrape(h->node->network->exporter_watch);
 
     mutex_lock(&h->turn);
@@ -118,7 +121,7 @@ static enum MHD_Result answer_health(struct http *h, struct MHD_Connection *c,
 
 static enum MHD_Result on_request(void *arg, struct MHD_Connection *c, const char *url, const char *method,
                                   const char *version, const char *body, size_t *body_n, void **state) {
-    static const char live[] = "{\"status\":\"live\"}\n";
+    static const char live[] = "{\"status\":\"live\"}\n", only[] = "not found: there is only /metrics\n";
     static const char unknown[] =
         "not found: /metrics, /health/live, /health/ready, /health/in-sync, /health/can-stop, /cluster-id\n";
     static const char not_allowed[] = "only GET and HEAD\n", no_body[] = "a request may have no body\n";
@@ -137,7 +140,9 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *c, const cha
     }
 
     lobby_leave(&way->lobby, c);
-    if (!strcmp(url, "/metrics")) return answer_metrics(h, c);
+    bool is_old_path = way->is_exporter && !strcmp(url, "/"); /* the exporter's before 1.0 */
+    if (is_old_path || !strcmp(url, "/metrics")) return answer_metrics(h, c, way->is_exporter);
+    if (way->is_exporter) return answer(h, c, MHD_HTTP_NOT_FOUND, "text/plain", only, sizeof only - 1);
     if (!strcmp(url, "/health/ready")) return answer_health(h, c, HEALTH_READY);
     if (!strcmp(url, "/health/in-sync")) return answer_health(h, c, HEALTH_IN_SYNC);
     if (!strcmp(url, "/health/can-stop")) return answer_health(h, c, HEALTH_CAN_STOP);
@@ -167,7 +172,21 @@ static void close_all(struct http *h) {
     free(h);
 }
 
-struct http *http_open(const struct config *c, struct strbuf *error) {
+/* Nobody has configured this port for ottla, so the node starts without it if it must. */
+static void open_exporters_port(struct http *h, const struct config *c, struct strbuf *error) {
+    const char *sql = config_raw(c, own_def(OWN_SQL_LISTENERS)->name);
+    char *own = xasprintf("%s,%s,%s,%s", config_http_listeners(c), config_web_listeners(c),
+                          config_raw(c, "listeners") ?: "", sql ?: "");
+    struct jmx_exporter exporter = jmx_exporter_choose(config_outside(c), own);
+    free(own);
+
+    int n = http_listeners_open(exporter.listener, "-javaagent", false, h->listeners + h->n, error);
+    if (n < 0) LOG_WARN("http", "%s; this node serves no metrics there", strbuf_str(error));
+    strbuf_reset(error);
+    while (n-- > 0) h->ways[h->n++].is_exporter = true;
+}
+
+struct http *http_open(const struct config *c, bool follows_agents, struct strbuf *error) {
     const char *list = config_http_listeners(c);
     struct http *h = xcalloc(1, sizeof *h);
     mutex_init(&h->turn);
@@ -175,6 +194,7 @@ struct http *http_open(const struct config *c, struct strbuf *error) {
     h->aliases = own_default_number(OWN_METRICS_ALIASES);
     if (!config_own_bool(c, "ottla.metrics.aliases", &h->aliases, error))
         h->n = http_listeners_open(list, "ottla.http.listeners", false, h->listeners, error);
+    if (follows_agents && !error->len) open_exporters_port(h, c, error);
     for (int i = 0; i < h->n; i++) {
         h->ways[i].http = h;
         lobby_init(&h->ways[i].lobby, &h->library, HTTP_CONNECTIONS);
@@ -216,7 +236,8 @@ static void *start(void *arg) {
                 "metrics and health checks are not served on http://%s:%d: the HTTP server cannot be started",
                 l->host, l->port);
         else if (!l->is_twin)
-            LOG_INFO("http", "metrics and health on http://%s:%d", l->host, l->port);
+            LOG_INFO("http", "metrics%s on http://%s:%d", h->ways[i].is_exporter ? "" : " and health",
+                     l->host, l->port);
     }
     return NULL;
 }

@@ -6,6 +6,8 @@
 #ifndef OTTLA_NODE_SERVER_OBSERVE_ENDPOINTS_HTTP_H
 #define OTTLA_NODE_SERVER_OBSERVE_ENDPOINTS_HTTP_H
 
+#include <stdbool.h>
+
 struct config;
 struct http;
 struct node;
@@ -14,8 +16,9 @@ struct strbuf;
 enum { HTTP_CONNECTIONS = 64, HTTP_SECONDS = 10, HTTP_HEADER = 16 << 10 };
 
 /* Binds the configured listeners; connections wait. NULL: none is configured, or, with one line in *error, it
- * cannot be opened. */
-struct http *http_open(const struct config *c, struct strbuf *error);
+ * cannot be opened. follows_agents: also bind the JMX exporter's port (kafka/config/jmx_exporter.h), which
+ * has only the metrics. */
+struct http *http_open(const struct config *c, bool follows_agents, struct strbuf *error);
 /* Serves, as soon as the library is loaded (on a thread: the node does not wait for it). NULL: nothing to do
  * in this and the next two. */
 void http_start(struct http *h, struct node *n);

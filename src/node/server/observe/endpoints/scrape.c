@@ -159,7 +159,7 @@ void scrape_memory_free(struct scrape_memory *m) {
 }
 
 /* A node without a listener for metrics counts no requests, and is scraped only for a report (report.h). */
-static bool is_measuring(const struct scrape *s) { return *config_http_listeners(s->node->config); }
+static bool is_measuring(const struct scrape *s) { return config_serves_metrics(s->node->config); }
 
 static bool has_part(const struct scrape *s, const struct part *part) {
     return (s->open || !part->replicas) && (part->is_always_kept || is_measuring(s));
