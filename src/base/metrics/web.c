@@ -1,7 +1,8 @@
 #include "base/metrics/web.h"
 
-#include <stddef.h>
+#include <stdlib.h>
 
+#include "base/mem.h"
 #include "base/metrics/text.h"
 
 enum { SILENT_MS = 15000, STARTING_MS = 30000, WELL_MS = 5 * 60000, BURST_GAP_MS = 60000 };
@@ -25,6 +26,8 @@ void web_figures_note_exit(struct web_figures *figures, int signal, int status, 
     /* Its requests and its own processes have ended with it. */
     figures->alive_ms = figures->tasks_running = figures->tasks_waiting = 0;
     figures->rules_n = figures->failing_receivers = 0;
+    figures->connect.n = figures->connect.own_n = 0;
+    figures->connect.is_locked = false;
     for (struct service_figures *service = figures->services; service < figures->services + SERVICES;
          service++)
         service->active = service->request_bytes = service->processes = service->process_bytes = 0;
@@ -204,4 +207,28 @@ void web_figures_write(const struct web_figures *figures, bool is_serving, int64
 
     metric_head(to, METRIC_WEB_FINDINGS);
     if (is_serving) write_findings(figures, to); /* those of a frozen process are out of date */
+}
+
+void connect_figures_write(struct connect_figures *figures, bool with_aliases, int64_t now_ms,
+                           void (*sleep_ms)(int ms), struct metric_text *to) {
+    enum { TRIES = 300, RETRY_MS = 5, STALE_MS = 30000 };
+    bool is_first = !atomic_exchange(&figures->is_scraped, true);
+    for (int i = 0; is_first && figures->is_awaited && i < TRIES; i++) sleep_ms(RETRY_MS);
+    for (int i = 0; atomic_exchange(&figures->is_locked, true); i++) {
+        if (i == TRIES) return;
+        sleep_ms(RETRY_MS);
+    }
+
+    size_t n = with_aliases ? figures->n : figures->own_n;
+    if (n > sizeof figures->text || figures->at_ms < now_ms - STALE_MS) n = 0;
+    while (n && figures->text[n - 1] != '\n') n--; /* a text that did not fit ends within a line */
+    char *copy = xstrndup(figures->text, n), *rest;
+    figures->is_locked = false;
+
+    /* The web process must not be able to forge the node's own metrics. */
+    for (char *line = strtok_r(copy, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest)) {
+        size_t name_at = *line == '#' ? strnlen(line, strlen("# TYPE ")) : 0;
+        if (!strncmp(line + name_at, "kafka_connect_", 14)) strbuf_addf(&to->text, "%s\n", line);
+    }
+    free(copy);
 }

@@ -5,6 +5,7 @@
 #define OTTLA_BASE_METRICS_WEB_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 #include "base/metrics/histogram.h"
 
@@ -69,6 +70,17 @@ struct rule_figures {
     _Atomic int32_t counts[FINDING_STATES];
 };
 
+/* The metrics of connectors, as text. It is written only from the first scrape on, so that its memory stays
+ * untouched otherwise. */
+struct connect_figures {
+    atomic_bool is_scraped, is_awaited; /* the latter: there are connectors, and the first text is to come */
+    atomic_bool hides_names;            /* connectors are hidden-1, hidden-2, … */
+    atomic_bool is_locked;              /* guards the rest; nobody waits long for it */
+    int64_t at_ms;                      /* monotonic */
+    size_t own_n, n;                    /* the aliases begin at own_n */
+    char text[16 << 20];
+};
+
 struct web_figures {
     struct service_figures services[SERVICES];
     _Atomic int64_t tasks_running, tasks_waiting; /* connector tasks */
@@ -78,6 +90,7 @@ struct web_figures {
     struct rule_figures rules[WEB_RULES_MAX];
     /* the numbers of alert rules and of failing alert receivers */
     _Atomic int32_t rules_n, failing_receivers;
+    struct connect_figures connect;
 
     /* Whoever starts the process writes these. */
     _Atomic int32_t pid;        /* 0: it does not run */
@@ -118,5 +131,8 @@ void rule_figures_set(struct rule_figures *rule, const char *name, const char *s
 /* memory_bytes: of the web process itself. */
 void web_figures_write(const struct web_figures *figures, bool is_serving, int64_t memory_bytes,
                        struct metric_text *to);
+/* Writes nothing if they are out of date. The first call may sleep for 2 s. now_ms is monotonic. */
+void connect_figures_write(struct connect_figures *figures, bool with_aliases, int64_t now_ms,
+                           void (*sleep_ms)(int ms), struct metric_text *to);
 
 #endif

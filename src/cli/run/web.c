@@ -19,6 +19,7 @@
 #include "cli/client_config.h"
 #include "cli/outside.h"
 #include "cli/run/web_supervisor.h"
+#include "kafka/config/jmx_exporter.h"
 #include "kafka/config/own.h"
 #include "kafka/config/rest.h"
 #include "kafka/config/sql.h"
@@ -50,14 +51,15 @@ static void live_with_server(const struct web_process *web, struct web_figures *
     thread_start_detached("server", 0, wait_for_end, figures);
 }
 
-/* The figures that the server shares, or else `own`. */
-static struct web_figures *open_figures(bool is_supervised, struct web_figures *own) {
-    if (!is_supervised) return own;
+/* The figures that the server shares, or else new ones. They last as long as the process. */
+static struct web_figures *open_figures(bool is_supervised) {
+    size_t size = sizeof(struct web_figures);
+    int flags = is_supervised ? MAP_SHARED : MAP_PRIVATE | MAP_ANONYMOUS;
+    void *figures = mmap(NULL, size, PROT_READ | PROT_WRITE, flags, is_supervised ? WEB_FIGURES_FD : -1, 0);
+    if (figures == MAP_FAILED) return xcalloc(1, size);
 
-    void *shared = mmap(NULL, sizeof *own, PROT_READ | PROT_WRITE, MAP_SHARED, WEB_FIGURES_FD, 0);
-    if (shared == MAP_FAILED) return own;
-    close(WEB_FIGURES_FD);
-    return shared;
+    if (is_supervised) close(WEB_FIGURES_FD);
+    return figures;
 }
 
 static void print_addresses(const struct web_process *web, bool is_supervised) {
@@ -217,7 +219,7 @@ static int run(struct cli *c) {
     const char *file = cli_get(c, "certificate");
     if (file) client_config_set(f, "https.ssl.keystore.type", "PEM", false);
     if (file) client_config_set(f, "https.ssl.keystore.location", file, false);
-    struct web_figures own_figures = {0};
+    if (!cli_has(c, "kept")) jmx_exporter_choose(cli_outside(), NULL); /* for its warnings */
     struct web_process_options o = {.cluster = {.bootstrap = admin_bootstrap(c),
                                                 .get = client_config_get,
                                                 .from = f,
@@ -227,7 +229,7 @@ static int run(struct cli *c) {
                                              .from = f,
                                              .names = cli_get(c, "name"),
                                              .is_supervised = cli_has(c, "kept")},
-                                    .figures = open_figures(cli_has(c, "kept"), &own_figures),
+                                    .figures = open_figures(cli_has(c, "kept")),
                                     .supervised = cli_has(c, "kept")};
     struct config_pair *pairs = xcalloc((size_t)f->n + 1, sizeof *pairs);
     for (int i = 0; i < f->n; i++) pairs[i] = (struct config_pair){f->at[i].name, f->at[i].value};

@@ -123,7 +123,7 @@ struct node {
     struct recorder *recorder;
     struct validator *validator;
     struct dead_letters *dead_letters;
-    const struct web_figures *_Atomic web; /* figures about its web process; NULL: it has none */
+    struct web_figures *_Atomic web; /* figures about its web process; NULL: it has none */
 };
 
 /* Any thread: the configuration that is in force, with a reference (config_unref). */

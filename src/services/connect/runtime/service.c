@@ -14,6 +14,8 @@ int connect_service_open(const struct connect_service_options *options, struct c
     int err = connect_worker_init(worker, options, error);
 
     if (!err && !worker->problem && worker->settings.share != CONNECT_SHARE_NEVER) {
+        worker->host->figures->connect.hides_names =
+            !options->is_supervised && web_users_log_in(worker->host->users);
         worker->pool = connect_pool_create(worker, options->settings);
         service->supervisor = connect_supervisor_start(worker);
         if (!service->supervisor) {

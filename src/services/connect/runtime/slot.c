@@ -19,6 +19,7 @@ struct connect_slot *connect_slot_create(struct connect_worker *worker, char *ke
     slot->connector = xstrdup(connector);
     slot->number = number;
     slot->revision = CONNECT_REVISION_NONE;
+    slot->created_ms = slot->watched_ms = clock_mono_ms();
     return slot;
 }
 
@@ -111,6 +112,10 @@ static void take_news(struct connect_slot *slot, struct connect_names *news) {
 }
 
 void connect_slot_watch(struct connect_slot *slot) {
+    int64_t now = clock_mono_ms();
+    if (slot->state == CONNECT_RUNNING) slot->running_ms += now - slot->watched_ms;
+    if (slot->state == CONNECT_PAUSED) slot->paused_ms += now - slot->watched_ms;
+    slot->watched_ms = now;
     if (!slot->run) return;
 
     struct connect_pool *pool = slot->worker->pool;

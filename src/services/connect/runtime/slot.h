@@ -27,7 +27,8 @@ struct connect_slot {
     int64_t advanced_ms;         /* when the run last moved records, or was seen to have none */
     int64_t skipped_at_delivery; /* the run's count when a record last got through */
     uint64_t status_memo;        /* for connect_statuses_add */
-    struct connect_names topics; /* that it has used, until they are reported */
+    int64_t created_ms, watched_ms, running_ms, paused_ms; /* the last two: in all, since it was created */
+    struct connect_names topics;                           /* that it has used, until they are reported */
 
     struct connect_error warnings; /* see store/warnings.h */
     int64_t warnings_revision;     /* they add to the stored warnings of this revision */

@@ -1,6 +1,6 @@
 /* Each round compares what should be with what is, so no event can be missed:
  *
- *   read the definitions -> follow the group -> start and stop tasks -> write the statuses that are due
+ *   read the definitions -> follow the group -> publish figures -> start and stop tasks -> write statuses
  *
  * 1. It is in the group only while there is a connector that ottla can run. Without the topics, a round is
  *    one Metadata request.
@@ -21,6 +21,7 @@
 #include "client/service_copy/hold.h"
 #include "kafka/wire/kerr.h"
 #include "services/connect/runtime/claims.h"
+#include "services/connect/runtime/figures.h"
 #include "services/connect/runtime/retention.h"
 #include "services/connect/runtime/roster.h"
 #include "services/connect/runtime/slot.h"
@@ -35,6 +36,7 @@ enum {
     SLOTS_PER_MS = 4,          /* the pause between two rounds takes 1 ms for this many slots */
     LEASE_MS = 2000,
     RELOAD_MS = 5000,
+    PUBLISH_MS = 2000,
     ANNOUNCE_AGAIN_MS = 60000,
     DEFINITIONS_BYTES = 256 << 20,
     ROSTER_BYTES = 16 << 20,
@@ -47,7 +49,7 @@ struct connect_supervisor {
 
     /* The rest is the thread's. */
     struct admin admin;
-    int64_t reload_ms;
+    int64_t reload_ms, publish_ms;
     int idle_ms;
 
     struct arena definitions_memory;
@@ -55,6 +57,7 @@ struct connect_supervisor {
     const struct connect_plugin **plugins;  /* one for each definition; NULL: it is foreign */
     int definitions_n, runnable_n, sinks_n;
     uint64_t definitions_version;
+    bool has_read_definitions;
     bool is_standby;                     /* rule 4 */
     struct connect_retention *retention; /* from the first sink on */
     struct connect_claims_timer claims;
@@ -355,6 +358,8 @@ static void follow_definitions(struct connect_supervisor *supervisor, bool is_cu
 
 /* ---- statuses ---- */
 
+static const enum connect_state states[] = {CONNECT_RUNNING, CONNECT_PAUSED, CONNECT_STOPPED}; /* by target */
+
 static struct connect_report begin_report(const struct connect_supervisor *supervisor,
                                           enum connect_state state, int64_t revision) {
     struct connect_status status = {state, supervisor->worker->id, OTTLA_VERSION, NULL, CONNECT_NO_PROGRESS};
@@ -383,7 +388,6 @@ static void report_connector(struct connect_supervisor *supervisor, int i, const
     const struct connect_slot *first = find_slot(supervisor, definition->name, 0, false);
     if (definition->target != CONNECT_TARGET_STARTED && first && first->run) return;
 
-    static const enum connect_state states[] = {CONNECT_RUNNING, CONNECT_PAUSED, CONNECT_STOPPED};
     enum connect_state state = supervisor->is_stopping ? CONNECT_UNASSIGNED : states[definition->target];
     struct connect_report report = begin_report(supervisor, state, definition->revision);
     if (state == CONNECT_STOPPED) add_gauge(supervisor, definition->name, &report);
@@ -470,6 +474,60 @@ static int write_statuses(struct connect_supervisor *supervisor, struct connect_
     return 0;
 }
 
+/* ---- figures ---- */
+
+/* A task that nobody can run is reported by the worker that would have it if it were not pinned, or by each
+ * web process if there is no worker. */
+static bool speaks_for(const struct connect_supervisor *supervisor, const struct connect_roster *roster,
+                       const struct connect_definition *definition, int task) {
+    const struct connect_member *owner =
+        connect_roster_owner(roster, definition->name, task, definition->pinned_host);
+    if (!owner) owner = connect_roster_owner(roster, definition->name, task, NULL);
+    return !owner || !strcmp(owner->member_id, supervisor->member_id);
+}
+
+static void add_rows(struct connect_supervisor *supervisor, const struct connect_roster *roster, int i,
+                     struct connect_rows *rows) {
+    const struct connect_definition *definition = &supervisor->definitions[i];
+    struct connect_row row = {definition, supervisor->plugins[i], i + 1, CONNECT_NO_TASK,
+                              states[definition->target]};
+    if (!row.plugin)
+        row.state = CONNECT_FAILED;
+    else if (row.state != CONNECT_STOPPED &&
+             !connect_roster_owner(roster, definition->name, 0, definition->pinned_host))
+        row.state = CONNECT_UNASSIGNED;
+    if (speaks_for(supervisor, roster, definition, 0)) vec_push(rows, row);
+
+    for (row.task = 0; row.task < count_tasks(supervisor, i); row.task++) {
+        row.slot = find_slot(supervisor, definition->name, row.task, false);
+        row.state = row.slot ? row.slot->state : CONNECT_UNASSIGNED;
+        if (speaks_for(supervisor, roster, definition, row.task)) vec_push(rows, row);
+    }
+}
+
+/* Zeros would say that nothing has failed. So it publishes nothing while it does not know the connectors or
+ * the workers, nor while Kafka Connect's workers run, which have figures of their own. */
+static void publish_figures(struct connect_supervisor *supervisor, bool has_roster) {
+    struct connect_worker *worker = supervisor->worker;
+    struct connect_figures *figures = &worker->host->figures->connect;
+    if (!figures->is_scraped) figures->is_awaited = supervisor->definitions_n > 0;
+    if (!figures->is_scraped || !supervisor->has_read_definitions || clock_mono_ms() < supervisor->publish_ms)
+        return;
+    supervisor->publish_ms = clock_mono_ms() + PUBLISH_MS;
+
+    struct connect_roster roster = supervisor->roster;
+    struct connect_error error;
+    if (supervisor->definitions_n && !roster.n &&
+        (connect_roster_ask(worker, &supervisor->admin, &supervisor->admin.arena, &roster, &error) ||
+         roster.is_foreign))
+        return;
+
+    struct connect_rows rows = {0};
+    for (int i = 0; i < supervisor->definitions_n; i++) add_rows(supervisor, &roster, i, &rows);
+    connect_figures_publish(figures, &rows, supervisor->member && !has_roster);
+    vec_free(&rows);
+}
+
 /* ---- rounds ---- */
 
 static int choose_idle_pause(struct connect_supervisor *supervisor, bool has_definitions) {
@@ -491,6 +549,7 @@ static int run_round(struct connect_supervisor *supervisor) {
     }
 
     bool has_definitions = read_definitions(supervisor);
+    supervisor->has_read_definitions |= has_definitions;
     if (has_definitions && !supervisor->is_standby)
         connect_claims_renew(&supervisor->claims, worker, &supervisor->admin, supervisor->definitions,
                              supervisor->definitions_n);
@@ -499,6 +558,7 @@ static int run_round(struct connect_supervisor *supervisor) {
 
     int64_t looked_ms = clock_mono_ms();
     bool has_roster = follow_group(supervisor);
+    publish_figures(supervisor, has_roster);
     if (!supervisor->member) return choose_idle_pause(supervisor, has_definitions);
 
     bool is_current = has_definitions && has_roster;

@@ -6,11 +6,13 @@
 #include "node/server/observe/endpoints/scrape.h"
 
 bool scrape_web(struct scrape *s) {
-    const struct web_figures *figures = s->node->web;
+    struct web_figures *figures = s->node->web;
     if (!figures) return false;
 
     int pid = figures->pid;
-    web_figures_write(figures, web_figures_is_serving(figures, clock_mono_ms()), pid ? child_memory(pid) : 0,
-                      &s->out);
+    int64_t now = clock_mono_ms();
+    bool is_up = web_figures_is_serving(figures, now);
+    web_figures_write(figures, is_up, pid ? child_memory(pid) : 0, &s->out);
+    if (is_up) connect_figures_write(&figures->connect, s->options.aliases, now, clock_sleep_ms, &s->out);
     return false;
 }
