@@ -39,7 +39,8 @@ void client_config_set(struct client_config *f, const char *name, const char *va
         s = &f->at[f->n - 1];
     }
     wipe_string(s->value);
-    s->value = xstrdup(value);
+    struct kstr kept = property_trim(name, value);
+    s->value = xstrndup(kept.s, (size_t)kept.len);
     s->from_file = from_file;
 }
 
@@ -100,18 +101,14 @@ int client_config_add(struct client_config *f, const char *name, const char *val
 int client_config_read_file(struct client_config *f, const char *option, const char *path) {
     struct properties p;
     struct strbuf error;
-    uint8_t *text;
-    size_t n;
-    if (input_read_text(path, PROPERTIES_MAX_BYTES, &text, &n))
-        return cli_fail("%s %s cannot be read: %s", option, path, strerror(errno));
     strbuf_init(&error, SENTENCE_MAX);
-    int status = properties_parse(&p, (char *)text, n, path, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
-    if (!status) input_warn_of_utf8(&p);
+    int status = input_properties(path, &p, &error) ? cli_fail("%s %s", option, strbuf_str(&error)) : 0;
+    if (!status) input_warn_of_traps(&p);
+    properties_trim(&p);
+
     for (int32_t i = 0; i < p.n && !status; i++) status = add(f, p.items[i].name, p.items[i].value, true);
     properties_free(&p);
     strbuf_free(&error);
-    explicit_bzero(text, n);
-    free(text);
     return status;
 }
 

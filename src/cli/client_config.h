@@ -24,7 +24,7 @@ struct client_config {
 /* The command's settings, read once and then kept until cli_free. 0, or an exit status after one line. */
 int client_config_of(struct cli *c, struct client_config **out);
 void client_config_free(struct client_config *f); /* wipes it; NULL is allowed */
-/* value NULL: takes it out. */
+/* The value is trimmed (property_trim); NULL takes the setting out. */
 void client_config_set(struct client_config *f, const char *name, const char *value, bool from_file);
 /* Both take librdkafka's names too, and return 0, or an exit status after one line. option: the one that
  * names the file. */

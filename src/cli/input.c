@@ -17,7 +17,7 @@
 #include "kafka/config/config.h"
 #include "kafka/config/properties.h"
 
-enum { PIECE = 64 << 10 };
+enum { PIECE = 64 << 10, SENTENCE_MAX = 64 << 10 };
 
 int input_read(const char *path, size_t limit, uint8_t **bytes, size_t *n) {
     struct strbuf all;
@@ -58,37 +58,71 @@ int input_read_text(const char *path, size_t limit, uint8_t **bytes, size_t *n) 
     return 0;
 }
 
-/* The value is not shown, because it may be a password. */
-void input_warn_of_utf8(const struct properties *p) {
-    for (int32_t i = 0; i < p->n; i++)
-        if (p->items[i].has_utf8)
-            cli_fail("warning: %s:%d: %s has non-ASCII characters. ottla reads them as UTF-8, but Apache "
-                     "Kafka as ISO-8859-1; write them as \\uXXXX, which means the same to both",
-                     p->path, p->items[i].line, p->items[i].name);
+/* ---- properties ---- */
+
+int input_properties(const char *path, struct properties *p, struct strbuf *error) {
+    uint8_t *text;
+    size_t n;
+    int err = input_read_text(path, PROPERTIES_MAX_BYTES, &text, &n);
+    if (err) {
+        int reason = errno;
+        properties_parse(p, "", 0, path, error);
+        strbuf_addf(error, "%s cannot be read: %s", path, strerror(reason));
+        errno = reason;
+        return OE_IO;
+    }
+
+    err = properties_parse(p, (char *)text, n, path, error);
+    explicit_bzero(text, n);
+    free(text);
+    return err;
+}
+
+static void warn_of_property(const struct properties *p, const struct property *item, const char *text) {
+    cli_fail("warning: %s:%d: %s %s", p->path, item->line, item->name, text);
+}
+
+/* No value is shown, because it may be a password. */
+void input_warn_of_traps(const struct properties *p) {
+    for (const struct property *item = p->items; item < p->items + p->n; item++) {
+        if (item->has_utf8)
+            warn_of_property(p, item,
+                             "has non-ASCII characters. ottla reads them as UTF-8, but Apache Kafka as "
+                             "ISO-8859-1; write them as \\uXXXX, which means the same to both");
+        if (item->has_comment)
+            warn_of_property(p, item,
+                             "has a # in its value, where it does not begin a comment. Move the comment to a "
+                             "line of its own, or write \\# if it belongs to the value");
+        if (item->is_quoted)
+            warn_of_property(p, item,
+                             "has quotes around its value, and they are part of it. Remove them, or write a "
+                             "backslash before the first if they belong there");
+        if (item->earlier_line)
+            cli_fail("warning: %s:%d: %s is also set in line %d, which has no effect", p->path, item->line,
+                     item->name, item->earlier_line);
+    }
+}
+
+int input_settings(const char *path, struct properties *p) {
+    struct strbuf error;
+    strbuf_init(&error, SENTENCE_MAX);
+    int status = input_properties(path, p, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
+    if (!status) input_warn_of_traps(p);
+    strbuf_free(&error);
+    return status;
 }
 
 struct config *input_config(const char *path, const char *const *overrides, int32_t n) {
-    struct strbuf error;
     struct properties file;
-    uint8_t *text = NULL;
-    size_t len = 0;
     struct config *c = NULL;
-    strbuf_init(&error, 64 << 10);
-    if (!path) {
-        c = config_load(NULL, overrides, n, cli_outside(), &error);
-    } else if (input_read_text(path, PROPERTIES_MAX_BYTES, &text, &len)) {
-        strbuf_addf(&error, "%s cannot be read: %s", path, strerror(errno));
-    } else {
-        if (!properties_parse(&file, (char *)text, len, path, &error)) {
-            input_warn_of_utf8(&file);
-            c = config_load(&file, overrides, n, cli_outside(), &error);
-        }
-        properties_free(&file);
+    if (!path || !input_settings(path, &file)) {
+        struct strbuf error;
+        strbuf_init(&error, SENTENCE_MAX);
+        c = config_load(path ? &file : NULL, overrides, n, cli_outside(), &error);
+        if (!c) cli_fail("%s", strbuf_str(&error));
+        strbuf_free(&error);
     }
-    if (!c) cli_fail("%s", strbuf_str(&error));
-    if (text) explicit_bzero(text, len);
-    free(text);
-    strbuf_free(&error);
+    if (path) properties_free(&file);
     return c;
 }
 

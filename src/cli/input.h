@@ -8,6 +8,7 @@
 
 struct config;
 struct properties;
+struct strbuf;
 
 /* Reads a whole file or pipe ("-": standard input). free() *bytes, which end with a NUL that *n does not
  * count. 0, or OE_NOTFOUND, OE_IO, OE_LIMIT with the reason in errno. */
@@ -17,8 +18,14 @@ int input_read(const char *path, size_t limit, uint8_t **bytes, size_t *n);
  * each CR becomes one. */
 int input_read_text(const char *path, size_t limit, uint8_t **bytes, size_t *n);
 
-/* Prints a warning for each property that Apache Kafka reads differently from the same file. */
-void input_warn_of_utf8(const struct properties *p);
+/* Reads a .properties file. Call properties_free in any case. 0, or an error with one line in *error. After
+ * OE_IO the file cannot be read, and errno says why. */
+int input_properties(const char *path, struct properties *p, struct strbuf *error);
+/* Prints a warning for each property that its writer may have meant otherwise, or that Apache Kafka reads
+ * differently. */
+void input_warn_of_traps(const struct properties *p);
+/* Both. 0, or CLI_FAILED after one line on stderr. */
+int input_settings(const char *path, struct properties *p);
 
 /* A node's configuration from its server.properties (NULL: none) and overrides "key=value". NULL after one
  * line on stderr. */

@@ -33,15 +33,18 @@ const struct config_outside *cli_outside(void) {
 
 void cli_follow_jvm_options(void) { jvm_export_kerberos_file(); }
 
-int cli_check_jvm_options(bool node) {
+int cli_judge_jvm_options(bool node, struct strbuf *error) {
     if (node) {
         jvm_add_server_options();
         jvm_export_kerberos_file();
     }
+    return jvm_check(error);
+}
 
+int cli_check_jvm_options(bool node) {
     struct strbuf error;
     strbuf_init(&error, SENTENCE_MAX);
-    int status = jvm_check(&error) ? cli_fail("%s", strbuf_str(&error)) : 0;
+    int status = cli_judge_jvm_options(node, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
     strbuf_free(&error);
     return status;
 }

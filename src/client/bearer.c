@@ -20,6 +20,7 @@
 #include "kafka/security/jaas.h"
 #include "kafka/security/jvm.h"
 #include "kafka/security/jwt.h"
+#include "kafka/security/strimzi.h"
 
 enum { TOKEN_MAX = 1 << 20, TIMEOUT_MS = 10000, HOUR = 3600, SAID_MAX = 200 };
 
@@ -29,6 +30,7 @@ struct bearer {
     int64_t lifetime_ms;
     char *url;                 /* sasl.oauthbearer.token.endpoint.url */
     char *id, *secret, *scope; /* the client's credentials and scope at the provider; or NULL */
+    char *audience;            /* for whom the token is wanted; or NULL */
     bool encodes;              /* id and secret as in an address, which RFC 6749 asks for */
     struct assertion *assertion;
     struct http_client *http; /* for the provider */
@@ -82,11 +84,8 @@ static int choose(struct bearer *b, getter *get, const void *from, struct strbuf
     const char *class = get(from, "sasl.oauthbearer.jwt.retriever.class");
     bool for_tests =
         names(get(from, "sasl.login.callback.handler.class"), "OAuthBearerUnsecuredLoginCallbackHandler");
-    b->way = get(from, BEARER_GIVEN) ? GIVEN : UNSIGNED;
-    if (b->way == GIVEN) {
-        strbuf_adds(&b->token, get(from, BEARER_GIVEN));
-        return 0;
-    }
+    b->way = get(from, BEARER_GIVEN) || b->token.len ? GIVEN : UNSIGNED;
+    if (b->way == GIVEN) return 0;
     if (b->subject && (!b->url || for_tests)) return 0;
     if (!b->url) {
         strbuf_adds(error, "OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url: a provider's address, or "
@@ -103,6 +102,19 @@ static int choose(struct bearer *b, getter *get, const void *from, struct strbuf
                 "OAUTHBEARER needs sasl.oauthbearer.client.credentials.client.id and .client.secret for "
                 "sasl.oauthbearer.token.endpoint.url, or sasl.oauthbearer.assertion.…");
     return OE_INVALID;
+}
+
+/* For a client that Kafka's own settings give no token. */
+static int read_strimzis(struct bearer *b, const struct jaas *jaas, struct strbuf *error) {
+    const char *file = option(jaas, "oauth.access.token.location"),
+               *token = option(jaas, "oauth.access.token");
+    b->url = file ? xasprintf("file:%s", file) : copy(option(jaas, "oauth.token.endpoint.uri"));
+    if (token && !file) strbuf_adds(&b->token, token);
+    if (!b->id) b->id = copy(option(jaas, "oauth.client.id"));
+    if (!b->secret) b->secret = secret_copy(option(jaas, "oauth.client.secret"));
+    if (!b->scope) b->scope = copy(option(jaas, "oauth.scope"));
+    b->audience = copy(option(jaas, "oauth.audience"));
+    return b->url || token ? strimzi_check_client(jaas, error) : 0;
 }
 
 int bearer_read(struct bearer **out, getter *get, const void *from, const struct jaas *jaas, bool node,
@@ -125,7 +137,10 @@ int bearer_read(struct bearer **out, getter *get, const void *from, const struct
     read_times(b, get, from);
     b->http = http_client_create(jvm_proxy_for);
 
-    int err = b->url && url_is_https(b->url) ? https_enable_for_provider(b->http, jaas, error) : 0;
+    const char *given = get(from, BEARER_GIVEN);
+    if (given) strbuf_adds(&b->token, given);
+    int err = given || b->url ? 0 : read_strimzis(b, jaas, error);
+    if (!err && b->url && url_is_https(b->url)) err = https_enable_for_provider(b->http, jaas, error);
     if (!err) err = choose(b, get, from, error);
     if (!err) return 0;
     bearer_free(b);
@@ -140,6 +155,7 @@ void bearer_free(struct bearer *b) {
     free(b->id);
     secret_free(b->secret);
     free(b->scope);
+    free(b->audience);
     assertion_free(b->assertion);
     http_client_free(b->http);
     wipe_strbuf(&b->token);
@@ -217,6 +233,8 @@ static int write_form(const struct bearer *b, struct strbuf *out, struct strbuf 
     if (b->way == BY_ASSERTION) add_encoded(out, b->id);
     if (b->scope) strbuf_adds(out, "&scope=");
     add_encoded(out, b->scope);
+    if (b->audience) strbuf_adds(out, "&audience=");
+    add_encoded(out, b->audience);
     wipe_strbuf(&shown);
     return err;
 }

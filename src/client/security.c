@@ -20,6 +20,7 @@
 #include "kafka/security/jaas_source.h"
 #include "kafka/security/jvm.h"
 #include "kafka/security/kerberos.h"
+#include "kafka/security/strimzi.h"
 
 enum { SENTENCE_MAX = 8 << 10, RESOLVE_MS = 10000 };
 
@@ -90,6 +91,8 @@ static int read_login(struct client_security *s, const char *(*get)(const void *
     int err = set_mechanism(s, "sasl.mechanism", name ? name : "GSSAPI", error);
     if (!err && (module || !get(from, "sasl.username")))
         err = jaas_of_client(module, outside, &s->jaas, error);
+    if (strimzi_is_handler(get(from, "sasl.login.callback.handler.class")))
+        strimzi_take_environment(s->jaas, outside);
     if (!err) err = read_others(s, get, from, false, error);
     if (err != OE_NOTFOUND) return err;
     set_credentials(s);

@@ -63,6 +63,7 @@ static int parse_properties(struct connect_api *api, struct kstr text, struct co
         status = cli_fail("%s", strbuf_str(&error));
     else if (!properties.n || properties.n > KEYS_MAX)
         status = cli_fail("%s has %d keys, so it is not a connector's configuration", path, properties.n);
+    if (!status) input_warn_of_traps(&properties);
 
     for (int32_t i = 0; !status && i < properties.n; i++)
         status = set_key(api, settings, kstr_of(properties.items[i].name), properties.items[i].value);

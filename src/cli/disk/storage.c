@@ -1,6 +1,6 @@
 /* ottla storage: does what kafka-storage.sh does. format writes meta.properties, bootstrap.checkpoint and,
- * for a dynamic quorum, its first snapshot. info shows what is in the log directories. random-uuid prints a
- * new cluster id. */
+ * for a dynamic quorum, its first snapshot. info shows what is in the log directories, and is a dry run of
+ * the node's start. random-uuid prints a new cluster id. */
 #include "base/json/json.h"
 #include "base/sort.h"
 #include "cli/cli.h"
@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/dry_run.h"
 #include "base/io/fs/file.h"
 #include "base/mem.h"
 #include "base/random.h"
@@ -15,18 +16,21 @@
 #include "base/uuid.h"
 #include "cli/input.h"
 #include "cli/output.h"
+#include "cli/outside.h"
+#include "cli/run/server.h"
 #include "cli/upgrade/upgrade.h"
 #include "kafka/config/config.h"
 #include "node/cluster/log/directories.h"
 #include "node/cluster/log/format.h"
 #include "node/storage/directory/logdir.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { LIST_MAX = 1000 };
+enum { LIST_MAX = 1000, PROBLEMS_MAX = 1 << 20 };
 
 /* ---- the configuration ---- */
 
@@ -277,19 +281,41 @@ static void print_text(const struct directories *d, const struct directory *firs
     if (problems->len) printf("\nProblems:\n%s", strbuf_str(problems));
 }
 
-/* Returns 0 if a node can start with the directories. */
+/* A start finds this out when it takes the lock. NULL, or a line to be freed. */
+static char *check_access(const struct directories *d) {
+    const char *path = d->all[d->metadata].path;
+    if (!access(path, W_OK)) return NULL;
+    return xasprintf("%s cannot be written: %s. Run this command as the user who runs the node", path,
+                     strerror(errno));
+}
+
+/* Returns 0 if a node can start with the settings and all of its directories. */
 static int run_info(struct cli *c) {
-    struct config *config = load(c);
-    if (!config) return CLI_FAILED;
-    struct directories found;
-    const struct directory *first = NULL;
-    char *why = NULL;
+    dry_run = true;
     struct strbuf problems;
-    strbuf_init(&problems, 1 << 20);
-    if (config_check_served(config, &problems)) strbuf_adds(&problems, "\n");
+    strbuf_init(&problems, PROBLEMS_MAX);
+    if (cli_judge_jvm_options(true, &problems)) strbuf_adds(&problems, "\n");
+
+    struct config *config = load(c);
+    if (!config) {
+        strbuf_free(&problems);
+        return CLI_FAILED;
+    }
+
+    struct directories found;
+    char *why = NULL;
+    if (!directories_look(&found, fs_real(), config_node(config), &why) &&
+        !directories_check(&found, config, &why))
+        why = check_access(&found);
+
+    struct strbuf refusal;
+    strbuf_init(&refusal, PROBLEMS_MAX);
+    if (server_dry_run(config, cli_has(c, "config"), why ? NULL : &found, &refusal))
+        strbuf_addf(&problems, "%s\n", strbuf_str(&refusal));
+    strbuf_free(&refusal);
+
+    const struct directory *first = NULL;
     size_t before = problems.len;
-    if (!directories_look(&found, fs_real(), config_node(config), &why))
-        directories_check(&found, config, &why);
     sort_by(found.all, found.n, path);
     for (int32_t i = 0; i < found.n; i++) {
         add_problems(&found.all[i], first, &problems);
@@ -369,7 +395,7 @@ static const struct cli_example format_examples[] = {
     {0}};
 static const struct cli_example info_examples[] = {
     {"ottla storage info -c server.properties",
-     "show the directories, and check that ottla can start with this file"},
+     "check that ottla can start with this file; it changes nothing, so Kafka may be running"},
     {"ottla storage info --upgrade -c server.properties",
      "run it with the new version, before you restart the node"},
     {0}};
@@ -377,24 +403,25 @@ static const struct cli_example info_examples[] = {
 static const struct cli_example uuid_examples[] = {
     {"ottla storage format -t $(ottla storage random-uuid) --standalone", "for a new cluster"}, {0}};
 
-static const struct cli_command commands[] = {{.name = "format",
-                                               .summary = "format the log directories of a new node",
-                                               .run = run_format,
-                                               .options = format_options,
-                                               .examples = format_examples,
-                                               .flags = CLI_JSON},
-                                              {.name = "info",
-                                               .summary = "show what is in the log directories",
-                                               .run = run_info,
-                                               .options = info_options,
-                                               .examples = info_examples,
-                                               .flags = CLI_JSON},
-                                              {.name = "random-uuid",
-                                               .summary = "print a new id for a cluster",
-                                               .run = run_random_uuid,
-                                               .examples = uuid_examples,
-                                               .flags = CLI_JSON},
-                                              {0}};
+static const struct cli_command commands[] = {
+    {.name = "format",
+     .summary = "format the log directories of a new node",
+     .run = run_format,
+     .options = format_options,
+     .examples = format_examples,
+     .flags = CLI_JSON},
+    {.name = "info",
+     .summary = "show the log directories, and try the start of a node",
+     .run = run_info,
+     .options = info_options,
+     .examples = info_examples,
+     .flags = CLI_JSON},
+    {.name = "random-uuid",
+     .summary = "print a new id for a cluster",
+     .run = run_random_uuid,
+     .examples = uuid_examples,
+     .flags = CLI_JSON},
+    {0}};
 
 const struct cli_command cli_storage_command = {
     .name = "storage", .summary = "format and inspect log directories", .commands = commands};

@@ -324,7 +324,7 @@ static bool read_added(struct tool_run *r, struct changes *c) {
         properties_free(&p);
         return false;
     }
-    input_warn_of_utf8(&p);
+    input_warn_of_traps(&p);
     for (int32_t i = 0; i < p.n && ok; i++)
         ok = add_change(r, c, cleaned(r, p.items[i].name, strlen(p.items[i].name), false),
                         cleaned(r, p.items[i].value, strlen(p.items[i].value), false));

@@ -81,7 +81,7 @@ bool console_configure(struct tool_run *r, rd_kafka_conf_t *conf, const char *ol
     if (!path && old_file) path = tool_get(r, old_file);
     if (path) {
         ok = tool_properties(r, path, &p);
-        input_warn_of_utf8(&p);
+        input_warn_of_traps(&p);
         for (int32_t i = 0; ok && i < p.n; i++) client_config_set(f, p.items[i].name, p.items[i].value, true);
         properties_free(&p);
     }

@@ -89,7 +89,7 @@ bool console_format_begin(struct tool_run *r, struct console_format *f) {
         i++;
     if (i == n) return tool_usage(r, "%s", class);
     if (!console_old(r, "formatter-property", "property")) return false;
-    if (path && !tool_properties(r, path, &f->file)) return tool_usage(r, "%s", r->why);
+    if (path && !tool_raw_properties(r, path, &f->file)) return tool_usage(r, "%s", r->why);
     f->class = classes[i].class;
     f->decode = classes[i].decode;
     f->types = classes[i].types;

@@ -26,7 +26,7 @@ enum { UUID_TEXT_MAX = 24 };
 static const char *valid = "Is this a valid controller configuration file?";
 
 static struct config_list read_list(struct tool_run *r, const struct properties *p, const char *key) {
-    return text_list(&r->admin.arena, properties_get(p, key) ?: "");
+    return text_entries(&r->admin.arena, properties_get(p, key) ?: "");
 }
 
 static bool read_id(struct tool_run *r, const struct properties *p, int32_t *id) {
@@ -34,7 +34,7 @@ static bool read_id(struct tool_run *r, const struct properties *p, int32_t *id)
     if (!text) return tool_fail(r, "node.id not found in configuration file. %s", valid);
 
     int64_t number;
-    if (!text_integer(text_trim(&r->admin.arena, text), INT32_MIN, INT32_MAX, &number))
+    if (!text_integer(text, INT32_MIN, INT32_MAX, &number))
         return tool_fail(r, "node.id was not a number in configuration file: \"%s\". %s", text, valid);
     *id = (int32_t)number;
     if (*id < 0) return tool_fail(r, "node.id was negative in configuration file. %s", valid);
@@ -47,7 +47,7 @@ static bool read_id(struct tool_run *r, const struct properties *p, int32_t *id)
  * log.dirs. NULL: the file names no directory. */
 static const char *find_metadata_directory(struct tool_run *r, const struct properties *p) {
     const char *own = properties_get(p, "metadata.log.dir");
-    if (own) return text_trim(&r->admin.arena, own);
+    if (own) return own;
 
     struct config_list dirs = read_list(r, p, "log.dirs");
     for (int32_t i = 0; i < dirs.n; i++) {

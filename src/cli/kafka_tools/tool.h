@@ -134,6 +134,8 @@ const char *tool_absolute(struct tool_run *r, const char *path);
 struct properties;
 /* Reads a properties file. Call properties_free in either case. false: r->why. */
 bool tool_properties(struct tool_run *r, const char *path, struct properties *p);
+/* The same without trimming the values, for a file that Kafka does not read through ConfigDef. */
+bool tool_raw_properties(struct tool_run *r, const char *path, struct properties *p);
 /* Takes the result of a function of client/admin. false: r->why has the reason, and r->code is 0. */
 bool tool_done(struct tool_run *r, int err);
 /* As in client/admin/send.h, followed by tool_done. A response that has an error of Kafka's returns true. */

@@ -25,20 +25,23 @@ static bool read_security(struct tool_run *r, const struct properties *p) {
     return ok;
 }
 
-bool tool_properties(struct tool_run *r, const char *path, struct properties *p) {
+bool tool_raw_properties(struct tool_run *r, const char *path, struct properties *p) {
     struct strbuf error;
-    uint8_t *text = NULL;
-    size_t len = 0;
-    bool ok = true;
     strbuf_init(&error, 64 << 10);
 
-    int err = input_read_text(path, PROPERTIES_MAX_BYTES, &text, &len), reason = errno;
-    if (properties_parse(p, err ? "" : (char *)text, err ? 0 : len, path, &error))
-        ok = tool_fail(r, "%s", strbuf_str(&error));
-    if (err) ok = tool_fail(r, "%s (%s)", path, strerror(reason));
+    int err = input_properties(path, p, &error);
+    if (err == OE_IO)
+        tool_fail(r, "%s (%s)", path, strerror(errno));
+    else if (err)
+        tool_fail(r, "%s", strbuf_str(&error));
 
     strbuf_free(&error);
-    free(text);
+    return !err;
+}
+
+bool tool_properties(struct tool_run *r, const char *path, struct properties *p) {
+    bool ok = tool_raw_properties(r, path, p);
+    properties_trim(p);
     return ok;
 }
 
@@ -59,7 +62,7 @@ bool tool_connect_with(struct tool_run *r, const char *bootstrap, const char *pa
     bool ok = true;
     if (path) {
         ok = tool_properties(r, path, &p) && read_security(r, &p);
-        input_warn_of_utf8(&p);
+        input_warn_of_traps(&p);
         if (ok && !bootstrap && (given = properties_get(&p, "bootstrap.servers")))
             bootstrap = arena_strndup(&r->admin.arena, given, strlen(given));
         properties_free(&p);

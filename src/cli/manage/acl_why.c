@@ -10,27 +10,16 @@
 #include "kafka/config/properties.h"
 #include "kafka/security/authorizer.h"
 
-enum { SENTENCE_MAX = 64 << 10 };
-
 /* What the brokers hide, from a broker's server.properties. */
 static int read_settings(struct admin *a, const char *path, struct acl_settings *s) {
     struct properties p;
-    struct strbuf error;
-    uint8_t *text;
-    size_t n;
-    if (input_read_text(path, PROPERTIES_MAX_BYTES, &text, &n))
-        return cli_fail("%s cannot be read: %s", path, strerror(errno));
-    strbuf_init(&error, SENTENCE_MAX);
-    int status = properties_parse(&p, (char *)text, n, path, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
+    int status = input_settings(path, &p);
     const char *users = properties_get(&p, ACL_SUPER_USERS),
                *allows = properties_get(&p, ACL_ALLOW_IF_NO_RULE);
     s->super_users = users ? admin_cstr(a, kstr_of(users)) : NULL;
     s->allow_if_no_rule = authorizer_allows_everyone(allows);
     s->hides = false;
     properties_free(&p);
-    strbuf_free(&error);
-    explicit_bzero(text, n);
-    free(text);
     return status;
 }
 

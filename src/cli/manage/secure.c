@@ -212,21 +212,15 @@ static int add_node(struct secure *s, const struct secure_node *node) {
 /* What the cluster has already, from the folders of its nodes. */
 static int look_at_node(struct secure *s, const char *host) {
     char path[PATH];
-    uint8_t *text;
-    size_t n;
     if (s->names_n == NODES_MAX) return cli_fail("more than %d nodes", NODES_MAX);
     s->names[s->names_n++] = xstrdup(host);
-    if (input_read_text(path_of(s, path, host, "server.properties"), PROPERTIES_MAX_BYTES, &text, &n))
-        return 0;
+    if (!is_there(path_of(s, path, host, "server.properties"))) return 0;
 
     struct properties p;
-    struct strbuf error;
-    strbuf_init(&error, TEXT_MAX);
-    int status = properties_parse(&p, (char *)text, n, path, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
+    int status = input_settings(path, &p);
+    properties_trim(&p);
     if (!status) secure_adopt(&s->cluster, &p, host);
     properties_free(&p);
-    strbuf_free(&error);
-    free(text);
     return status;
 }
 

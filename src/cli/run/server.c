@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "base/io/fs/full_disk.h"
 #include "base/io/log_writer.h"
 #include "base/io/process/descriptors.h"
@@ -69,6 +70,14 @@ int server_start(struct config *c, bool must_listen, struct served *s) {
     descriptors_grow_table();
     log_writer_start(s->prefix);
     return start_node(c, must_listen, s);
+}
+
+int server_dry_run(struct config *c, bool must_listen, const struct directories *dirs, struct strbuf *error) {
+    struct http *http = listen_http(c, must_listen, true, error);
+    int err = error->len ? OE_INVALID : node_dry_run(c, dirs, error);
+    http_stop(http);
+    if (!err) web_settings_warn_of_idle(c, "");
+    return err;
 }
 
 void server_stop(struct served *s) {

@@ -8,8 +8,10 @@
 #include "cli/command.h"
 
 struct config;
+struct directories;
 struct http;
 struct node;
+struct strbuf;
 
 /* A node that runs in this process. */
 struct served {
@@ -22,6 +24,8 @@ struct served {
 /* Starts a node whose prefix is set; takes over the caller's reference to c. must_listen: without its HTTP
  * listener it does not start. 0, or CLI_FAILED after one line on stderr. */
 int server_start(struct config *c, bool must_listen, struct served *s);
+/* The same as a dry run: node_dry_run with the HTTP listeners. *error must be empty. */
+int server_dry_run(struct config *c, bool must_listen, const struct directories *dirs, struct strbuf *error);
 void server_stop(struct served *s);
 /* Blocks the signals that stop the node in all threads, so that one thread can wait for them. Call it before
  * server_start. */

@@ -109,23 +109,12 @@ static int check_settings(const struct test *t) {
 
 static int read_settings(struct test *t, const char *file, const char *const *overrides, int n) {
     struct properties p = {0};
-    struct strbuf error;
-    uint8_t *text = NULL;
-    size_t len = 0;
-    int status = 0;
-    strbuf_init(&error, 4096);
-    if (file && input_read_text(file, PROPERTIES_MAX_BYTES, &text, &len))
-        status = cli_fail("%s cannot be read: %s", file, strerror(errno));
-    else if (file && properties_parse(&p, (char *)text, len, file, &error))
-        status = cli_fail("%s", strbuf_str(&error));
-    input_warn_of_utf8(&p);
+    int status = file ? input_settings(file, &p) : 0;
     t->settings = xcalloc((size_t)p.n + (size_t)n + 1, sizeof *t->settings);
     for (int32_t i = 0; i < p.n; i++)
         t->settings[t->settings_n++] = xasprintf("%s=%s", p.items[i].name, p.items[i].value);
     for (int i = 0; i < n; i++) t->settings[t->settings_n++] = xstrdup(overrides[i]);
     if (file) properties_free(&p);
-    free(text);
-    strbuf_free(&error);
     return status ? status : check_settings(t);
 }
 
@@ -157,7 +146,7 @@ static bool has_wrong_key(const struct config *c) {
 
     int err = 0;
     for (int32_t i = 0; !err && i < fixed.n; i++)
-        err = own_check(fixed.pairs[i].name, fixed.pairs[i].value, OWN_IN_NODE, &error);
+        err = own_check(fixed.pairs[i].name, config_raw(c, fixed.pairs[i].name), OWN_IN_NODE, &error);
     if (err) cli_fail("%s", strbuf_str(&error));
     strbuf_free(&error);
     return err != 0;

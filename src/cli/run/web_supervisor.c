@@ -62,7 +62,7 @@ struct web_supervisor {
 /* Unlike properties_write, it keeps bytes that are not UTF-8, as a password may have. */
 static void add_escaped(struct strbuf *b, const char *text) {
     for (const char *p = text; *p; p++) {
-        if (strchr("\\\n\r\t\f =:", *p)) strbuf_adds(b, "\\");
+        if (strchr("\\\n\r\t\f =:#\"'", *p)) strbuf_adds(b, "\\");
         strbuf_add(b, *p == '\n' ? "n" : *p == '\r' ? "r" : p, 1);
     }
 }

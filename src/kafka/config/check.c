@@ -37,6 +37,8 @@ static int check_times(const struct config *c, struct strbuf *error) {
             error,
             "replica.fetch.wait.max.ms should always be less than or equal to replica.lag.time.max.ms to "
             "prevent frequent changes in ISR");
+    if (heartbeat < 1 && config_node(c)->broker) /* it is also how long a broker waits for the answer */
+        return fail(error, "broker.heartbeat.interval.ms must be at least 1");
     if (heartbeat * 2 > session)
         LOG_ERROR(
             "config",

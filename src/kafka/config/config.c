@@ -235,14 +235,13 @@ static void warn_of_idle_keys(const struct config *c) {
 
 /* Warns of unknown keys. Those of plug-ins have the prefix with which the plug-in was configured. */
 static void warn_unknown(const struct config *c) {
-    for (int32_t i = 0; i < c->fixed.n; i++) {
-        const char *name = c->fixed.pairs[i].name;
+    for (int32_t i = 0; i < c->tidy.n; i++) {
+        const char *name = c->tidy.pairs[i].name, *value = c->tidy.pairs[i].value;
         int prefixed = config_find_prefixed(name), id = prefixed < 0 ? config_find(name) : prefixed;
         if (prefixed >= 0 && strpbrk(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
             LOG_WARN("config", "%s has no effect: write the listener and the mechanism in lower case", name);
-        if (config_names_plugin(name, c->fixed.pairs[i].value))
-            LOG_WARN("config", "%s=%s names a Java class, which has no effect here", name,
-                     c->fixed.pairs[i].value);
+        if (config_names_plugin(name, value))
+            LOG_WARN("config", "%s=%s names a Java class, which has no effect here", name, value);
         if (config_is_unsupported(name)) LOG_WARN("config", "%s is not supported, and has no effect", name);
         if (id >= 0 && !config_def((enum cfg_id)id)->dynamic_only) continue;
         if (own_find(name) >= 0 || is_authorizers(c, name) || prefixed >= 0 ||

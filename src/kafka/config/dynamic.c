@@ -172,12 +172,9 @@ static int check_step(const char *name, int64_t before, int64_t after, struct st
 
 /* A number as one listener has it: with its prefix, or the broker's. */
 static int64_t of_listener(const struct config *c, const struct listener *l, enum cfg_id id) {
-    struct arena scratch;
     int64_t n = INT32_MAX;
     const char *text = config_for_listener(c, l->name, NULL, id);
-    arena_init(&scratch, SIZE_MAX);
-    if (text) text_integer(text_trim(&scratch, text), INT32_MIN, INT32_MAX, &n);
-    arena_free(&scratch);
+    if (text) text_integer(text, INT32_MIN, INT32_MAX, &n);
     return n;
 }
 

@@ -4,11 +4,13 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/prefix.h"
 #include "base/strbuf.h"
 #include "kafka/config/internal.h"
 #include "kafka/config/remote.h"
 
 #define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+#define STRIMZI "io.strimzi.kafka.oauth."
 
 /* The key, with or without a listener's prefix, that names a principal builder of the operator's; or NULL. */
 static const char *own_builder(const struct config *c) {
@@ -16,7 +18,7 @@ static const char *own_builder(const struct config *c) {
         struct config_pair p = c->fixed.pairs[i];
         bool builds = config_find(p.name) == CFG_PRINCIPAL_BUILDER_CLASS ||
                       config_find_prefixed(p.name) == CFG_PRINCIPAL_BUILDER_CLASS;
-        if (builds && config_names_plugin(p.name, p.value)) return p.name;
+        if (builds && config_names_plugin(p.name, config_raw(c, p.name) ?: "")) return p.name;
     }
     return NULL;
 }
@@ -52,6 +54,15 @@ static bool lists_foreign_class(const char *list) {
     return false;
 }
 
+/* What these classes do is built in: Apache Kafka's own, and three of Strimzi's OAuth library. Its principal
+ * builder names users as Kafka's does, and only adds their tokens for Strimzi's authorizer. */
+static bool is_built_in(const char *class) {
+    return str_begins_with(class, "org.apache.kafka.common.security.") ||
+           !strcmp(class, STRIMZI "server.JaasServerOauthValidatorCallbackHandler") ||
+           !strcmp(class, STRIMZI "client.JaasClientOauthLoginCallbackHandler") ||
+           !strcmp(class, STRIMZI "server.OAuthKafkaPrincipalBuilder");
+}
+
 bool config_names_plugin(const char *name, const char *value) {
     int found = config_find_prefixed(name);
     if (found < 0) found = config_find(name);
@@ -73,7 +84,6 @@ bool config_names_plugin(const char *name, const char *value) {
                                           CFG_METRIC_REPORTERS,
                                           CFG_SECURITY_PROVIDERS,
                                           CFG_SSL_PROVIDER};
-    /* What Apache Kafka's own classes for these keys do is built in. */
     static const enum cfg_id built_in[] = {CFG_PRINCIPAL_BUILDER_CLASS,
                                            CFG_SASL_CLIENT_CALLBACK_HANDLER_CLASS,
                                            CFG_SASL_LOGIN_CALLBACK_HANDLER_CLASS,
@@ -82,11 +92,10 @@ bool config_names_plugin(const char *name, const char *value) {
                                            CFG_SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS,
                                            CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS,
                                            CFG_SSL_ENGINE_FACTORY_CLASS};
-    static const char apache[] = "org.apache.kafka.common.security.";
     const char *usual = config_def(id)->fallback;
     for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
         if (classes[i] == id) return *value && (!usual || strcmp(value, usual) != 0);
     for (size_t i = 0; i < sizeof built_in / sizeof *built_in; i++)
-        if (built_in[i] == id) return *value && strncmp(value, apache, sizeof apache - 1) != 0;
+        if (built_in[i] == id) return *value && !is_built_in(value);
     return false;
 }

@@ -6,7 +6,9 @@
 #include "base/charset.h"
 #include "base/err.h"
 #include "base/hex.h"
+#include "base/prefix.h"
 #include "base/secret.h"
+#include "base/split.h"
 #include "base/strbuf.h"
 #include "base/utf8.h"
 #include "kafka/config/text.h"
@@ -159,9 +161,23 @@ static void skip_separator(struct reader *r) {
     }
 }
 
+/* written: the value as it stands in the text, with its escapes. Something stands before it. */
+static void note_traps(struct property *item, struct kstr written) {
+    bool in_quotes = false;
+    for (const char *c = written.s; c < written.s + written.len; c++) {
+        in_quotes ^= *c == '"';
+        item->has_comment |= *c == '#' && !in_quotes && is_space(c[-1]);
+    }
+
+    written = kstr_trim(written);
+    item->is_quoted = written.len > 1 && (*written.s == '"' || *written.s == '\'') &&
+                      written.s[written.len - 1] == *written.s;
+}
+
 static void set(struct properties *p, int32_t *cap, struct property item) {
     for (int32_t i = 0; i < p->n; i++) {
         if (strcmp(p->items[i].name, item.name)) continue;
+        item.earlier_line = p->items[i].line;
         p->items[i] = item;
         return;
     }
@@ -194,7 +210,10 @@ int properties_parse(struct properties *p, const char *text, size_t length, cons
         if ((err = read_part(&r, true, &part))) goto out;
         item.name = text_copy_n(&p->arena, strbuf_str(&part), part.len);
         skip_separator(&r);
+
+        const char *written = r.at;
         if ((err = read_part(&r, false, &part))) goto out;
+        note_traps(&item, (struct kstr){written, (int32_t)(r.at - written)});
         item.value = text_copy_n(&p->arena, strbuf_str(&part), part.len);
         item.has_utf8 = r.has_utf8;
         set(p, &cap, item);
@@ -214,33 +233,31 @@ void properties_free(struct properties *p) {
     *p = (struct properties){0};
 }
 
+struct kstr property_trim(const char *name, const char *value) {
+    bool keeps_spaces = kstr_ends_with(kstr_of(name), "sasl.password") || str_begins_with(name, "collect.");
+    return keeps_spaces ? kstr_of(value) : kstr_trim(kstr_of(value));
+}
+
+void properties_trim(struct properties *p) {
+    for (struct property *item = p->items; item < p->items + p->n; item++) {
+        struct kstr value = property_trim(item->name, item->value);
+        item->value = text_copy_n(&p->arena, value.s, (size_t)value.len);
+    }
+}
+
 const char *properties_get(const struct properties *p, const char *name) {
     for (int32_t i = 0; i < p->n; i++)
         if (!strcmp(p->items[i].name, name)) return p->items[i].value;
     return NULL;
 }
 
-/* One code point of UTF-8; a wrong byte stands for itself. */
-static const char *decode(const char *s, uint32_t *code) {
-    const uint8_t *p = (const uint8_t *)s;
-    int more = *p < 0xc0 ? 0 : *p < 0xe0 ? 1 : *p < 0xf0 ? 2 : 3;
-    *code = more == 0 ? *p : *p & (0x3f >> more);
-    for (int i = 1; i <= more; i++) {
-        if ((p[i] & 0xc0) != 0x80) {
-            *code = *p;
-            return s + 1;
-        }
-        *code = *code << 6 | (p[i] & 0x3f);
-    }
-    return s + 1 + more;
-}
-
 static void write_part(struct strbuf *to, const char *s, bool key) {
     const char *start = s;
     while (*s) {
-        uint32_t c;
+        size_t n = *s & 0x80 ? utf8_sequence((const uint8_t *)s, strnlen(s, 4)) : 0;
+        uint32_t c = n ? utf8_get((const uint8_t *)s, n) : (uint8_t)*s; /* a wrong byte stands for itself */
         bool first = s == start;
-        s = decode(s, &c);
+        s += n ?: 1;
         if (c == '\t' || c == '\n' || c == '\r' || c == '\f')
             strbuf_addf(to, "\\%c", c == '\t' ? 't' : c == '\n' ? 'n' : c == '\r' ? 'r' : 'f');
         else if (c < 0x80 && (strchr("=:#!\\", (int)c) || (c == ' ' && (key || first))))

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
+#include "base/kstr.h"
 
 struct strbuf;
 
@@ -22,7 +23,12 @@ enum { PROPERTIES_MAX_BYTES = 4 << 20, PROPERTIES_MAX_KEYS = 16384 }; /* per fil
 struct property {
     const char *name, *value; /* UTF-8; value never NULL */
     int32_t line;             /* from 1; where it begins */
-    bool has_utf8;            /* Java reads other characters here */
+
+    /* What its writer may not have meant. A backslash before the # or the quote says that it was meant. */
+    int32_t earlier_line; /* where the same key stood before; 0: nowhere */
+    bool has_utf8;        /* Java reads other characters here */
+    bool has_comment;     /* the value has a # after white space, outside of quotes */
+    bool is_quoted;       /* the value begins and ends with the same quote */
 };
 
 struct properties {
@@ -37,6 +43,11 @@ struct properties {
 int properties_parse(struct properties *p, const char *text, size_t length, const char *path,
                      struct strbuf *error);
 void properties_free(struct properties *p);
+/* The part of a value that Kafka's ConfigDef takes: it trims. Spaces stay in two kinds of settings that Kafka
+ * does not have: librdkafka's sasl.password, and the log agent's collect.*, which may be patterns. */
+struct kstr property_trim(const char *name, const char *value);
+/* Does that to all values. */
+void properties_trim(struct properties *p);
 /* The value of a name, or NULL. */
 const char *properties_get(const struct properties *p, const char *name);
 /* Appends one line `name=value\n`, escaped as Properties.store does. */

@@ -8,6 +8,7 @@
 #include "base/container_of.h"
 #include "base/io/net/connect.h"
 #include "base/mem.h"
+#include "base/prefix.h"
 #include "kafka/security/jaas.h"
 #include "kafka/security/tls_parts.h"
 
@@ -62,8 +63,16 @@ int https_enable(struct http_client *client, const struct tls_settings *settings
     return 0;
 }
 
+/* By Kafka's name, or by Strimzi's. */
 static const char *module_option(const void *jaas, const char *name) {
-    return jaas ? jaas_option(jaas, NULL, name) : NULL;
+    if (!jaas) return NULL;
+
+    char *strimzis = xasprintf("oauth.%s", name);
+    bool is_of_strimzi = str_begins_with(name, "ssl.truststore.") || str_begins_with(name, "ssl.endpoint.");
+    const char *value = jaas_option(jaas, NULL, name);
+    if (!value && is_of_strimzi) value = jaas_option(jaas, NULL, strimzis);
+    free(strimzis);
+    return value;
 }
 
 int https_enable_for_provider(struct http_client *client, const struct jaas *jaas, struct strbuf *error) {

@@ -321,6 +321,10 @@ int jaas_expand(struct jaas *j, const char *(*lookup)(void *ctx, const char *nam
     return 0;
 }
 
+void jaas_set_option(struct jaas *j, const char *name, const char *value) {
+    if (j->modules) add_option(j->modules, secret_copy(name), secret_copy(value));
+}
+
 /* ---- reading ---- */
 
 const char *jaas_class(const struct jaas *j) { return j->modules ? j->modules->class : ""; }
@@ -337,6 +341,13 @@ const char *jaas_option(const struct jaas *j, const char *class, const char *nam
         for (const struct option *o = m->options; o; o = o->next)
             if (!strcmp(o->name, name)) return o->value;
     }
+    return NULL;
+}
+
+const char *jaas_option_at(const struct jaas *j, int index) {
+    for (const struct module *m = j->modules; m; m = m->next)
+        for (const struct option *o = m->options; o; o = o->next)
+            if (!index--) return o->name;
     return NULL;
 }
 

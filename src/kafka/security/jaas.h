@@ -21,6 +21,8 @@ int jaas_parse_file(const char *text, const char *const *names, struct jaas **ou
  * NULL for a name that it does not know. 0, or OE_INVALID with a sentence. */
 int jaas_expand(struct jaas *j, const char *(*lookup)(void *ctx, const char *name), void *ctx,
                 struct strbuf *error);
+/* Before it is shared: sets an option of the first module, if there is one. The texts are copied. */
+void jaas_set_option(struct jaas *j, const char *name, const char *value);
 void jaas_free(struct jaas *j); /* NULL is allowed */
 
 /* The class of the first module. */
@@ -29,6 +31,8 @@ const char *jaas_class(const struct jaas *j);
 const char *jaas_class_at(const struct jaas *j, int index);
 /* An option of the modules of that class (NULL: of any), from the first that has it; or NULL. */
 const char *jaas_option(const struct jaas *j, const char *class, const char *name);
+/* The name of the option with this index, counted through all modules; NULL: there are fewer. */
+const char *jaas_option_at(const struct jaas *j, int index);
 /* Adds a value for sasl.jaas.config with which a client logs in as these modules do. It leaves out the
  * passwords of other users (user_…). */
 void jaas_write_login(const struct jaas *j, struct strbuf *out);

@@ -12,6 +12,7 @@
 #include "kafka/config/jvm_options.h"
 #include "kafka/config/outside.h"
 #include "kafka/config/text.h"
+#include "kafka/security/strimzi.h"
 
 enum { SENTENCE_MAX = 8 << 10 };
 
@@ -110,6 +111,12 @@ int jaas_of_listener(const struct config *c, const char *listener, const char *m
     int err = text ? read_text(config_outside(c), text, NULL, key, out, error)
                    : read_file(config_outside(c), sections, out, error);
     arena_free(&a);
+
+    if (strimzi_is_handler(
+            config_for_listener(c, listener, mechanism, CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS)) ||
+        strimzi_is_handler(
+            config_for_listener(c, listener, mechanism, CFG_SASL_LOGIN_CALLBACK_HANDLER_CLASS)))
+        strimzi_take_environment(*out, config_outside(c));
     return err;
 }
 

@@ -27,12 +27,12 @@ struct jwks_source {
     atomic_int refs;
     char *url, *shown_url;
     struct http_client *http;
-    int64_t refresh_ms;
+    int64_t refresh_ms, pause_ms, expiry_ms;
     struct refresher *refresher; /* frees the source */
 
     struct mutex lock; /* guards the fields below */
     struct jwks *keys;
-    int64_t next_request_ms; /* monotonic */
+    int64_t loaded_ms, next_request_ms; /* monotonic */
 };
 
 /* An http:// address needs TLS only if it redirects, so for it wrong settings are no error yet. */
@@ -86,6 +86,7 @@ static int load_keys(struct jwks_source *s, int *retry_after_ms, struct strbuf *
     mutex_lock(&s->lock);
     struct jwks *before = s->keys;
     s->keys = keys;
+    s->loaded_ms = clock_mono_ms();
     mutex_unlock(&s->lock);
     jwks_unref(before);
     return 0;
@@ -99,8 +100,7 @@ static int64_t reload(void *source) { /* the refresher's thread */
     int err = load_keys(s, &retry_after_ms, &error);
     if (err)
         LOG_LIMITED(LOG_WARN, "server",
-                    "the keys of sasl.oauthbearer.jwks.endpoint.url could not be reloaded, and stay as they "
-                    "were: %s",
+                    "the identity provider's keys could not be reloaded, and stay as they were: %s",
                     strbuf_str(&error));
     strbuf_free(&error);
     if (!retry_after_ms) return err ? err : s->refresh_ms;
@@ -139,13 +139,15 @@ static int start_reloading(struct jwks_source *s, struct strbuf *error) {
     return s->refresher ? 0 : OE_INVALID;
 }
 
-int jwks_source_open(const char *url, int64_t refresh_ms, const struct jaas *jaas, struct jwks_source **out,
+int jwks_source_open(const struct jwks_options *options, const struct jaas *jaas, struct jwks_source **out,
                      struct strbuf *error) {
     struct jwks_source *s = xcalloc(1, sizeof *s);
     atomic_init(&s->refs, 1);
-    s->url = xstrdup(url);
-    s->shown_url = url_without_login(url);
-    s->refresh_ms = refresh_ms < REFRESH_LEAST_MS ? REFRESH_LEAST_MS : refresh_ms;
+    s->url = xstrdup(options->url);
+    s->shown_url = url_without_login(options->url);
+    s->refresh_ms = options->refresh_ms < REFRESH_LEAST_MS ? REFRESH_LEAST_MS : options->refresh_ms;
+    s->pause_ms = options->pause_ms ?: REQUEST_EVERY_MS;
+    s->expiry_ms = options->expiry_ms;
     s->http = http_client_create(jvm_proxy_for);
     mutex_init(&s->lock);
 
@@ -167,7 +169,8 @@ void jwks_source_unref(struct jwks_source *s) {
 
 struct jwks *jwks_source_keys(struct jwks_source *s) {
     mutex_lock(&s->lock);
-    struct jwks *keys = jwks_ref(s->keys);
+    bool has_expired = s->expiry_ms && clock_mono_ms() - s->loaded_ms > s->expiry_ms;
+    struct jwks *keys = has_expired ? NULL : jwks_ref(s->keys);
     mutex_unlock(&s->lock);
     return keys;
 }
@@ -178,7 +181,7 @@ bool jwks_source_request(struct jwks_source *s) {
     bool pending = refresher_is_pending(s->refresher);
     if (!pending && now >= s->next_request_ms) {
         /* Without keys nobody gets in, and a file costs little: neither has to wait a minute. */
-        s->next_request_ms = now + (s->keys && !url_is_file(s->url) ? REQUEST_EVERY_MS : FILE_MS);
+        s->next_request_ms = now + (s->keys && !url_is_file(s->url) ? s->pause_ms : FILE_MS);
         refresher_request(s->refresher);
         pending = true;
     }

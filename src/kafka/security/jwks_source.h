@@ -13,13 +13,20 @@ struct jaas;
 struct jwks;
 struct jwks_source;
 
+struct jwks_options {
+    const char *url;
+    int64_t refresh_ms;
+    int64_t pause_ms;  /* between the reloads that tokens with unknown keys cause; 0: a minute */
+    int64_t expiry_ms; /* keys that could not be reloaded for this long are no longer used; 0: they stay */
+};
+
 /* jaas: may have settings for TLS, ssl.truststore.location and so on. 0, or OE_INVALID with one line in
  * *error: the URL is invalid, or the file cannot be read. Does not wait for a server. */
-int jwks_source_open(const char *url, int64_t refresh_ms, const struct jaas *jaas, struct jwks_source **out,
+int jwks_source_open(const struct jwks_options *options, const struct jaas *jaas, struct jwks_source **out,
                      struct strbuf *error);
 struct jwks_source *jwks_source_ref(struct jwks_source *s);
 void jwks_source_unref(struct jwks_source *s); /* NULL is allowed */
-/* The newest keys, with a reference; NULL: none could be had yet. */
+/* The newest keys, with a reference; NULL: none could be had yet, or they have expired. */
 struct jwks *jwks_source_keys(struct jwks_source *s);
 /* For a token that none of the keys fits: asks for a reload, unless that was done a short while ago. true: a
  * reload is under way. */

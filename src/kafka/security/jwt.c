@@ -1,6 +1,5 @@
 #include "kafka/security/jwt.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -11,8 +10,10 @@
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/split.h"
 
 enum { PARTS = 3 };
+#define BLANKS " \t\n\v\f\r"
 #define SECONDS_MAX 1e12 /* more is a time in milliseconds: such a token would never expire */
 
 /* ---- members ---- */
@@ -121,10 +122,10 @@ static int check_times(const struct jwt_rules *r, const struct jvalue *claims, i
     int64_t issued = INT64_MIN, from = INT64_MIN;
     int no_issue = time_of(claims, "iat", &issued), no_from = time_of(claims, "nbf", &from);
     if (time_of(claims, "exp", expires_ms)) return refuse(why, "it has no expiry time (exp)");
-    if (no_issue == OE_INVALID || (no_issue ? !r->is_unsigned : issued < 0))
+    if (no_issue == OE_INVALID || (no_issue ? !r->is_unsigned && !r->is_strimzis : issued < 0))
         return refuse(why, "it has no issue time (iat)");
     if (no_from == OE_INVALID) return refuse(why, "its nbf is not a time");
-    if (now_ms - r->skew_ms >= *expires_ms) return refuse(why, "it has expired");
+    if (now_ms - (r->is_strimzis ? 0 : r->skew_ms) >= *expires_ms) return refuse(why, "it has expired");
     if (now_ms + r->skew_ms < from) return refuse(why, "it is not valid yet (nbf)");
     if (r->is_unsigned && now_ms + r->skew_ms < issued) return refuse(why, "it was issued in the future");
     if (*expires_ms < issued || *expires_ms < from || (r->is_unsigned && *expires_ms == issued))
@@ -139,9 +140,6 @@ static bool is_one_of(const struct jvalue *v, struct config_list list) {
 }
 
 static int check_audience(const struct jwt_rules *r, const struct jvalue *claims, struct strbuf *why) {
-    static const char *const texts[] = {"iss", "sub", "jti", NULL};
-    if (!are_texts(claims, texts)) return refuse(why, "its iss, sub or jti is not a string");
-
     const struct jvalue *aud = member(claims, "aud");
     bool good = aud ? is_one_of(aud, r->audiences) : !r->audiences.n;
     for (size_t i = 0; i < jvalue_count(aud); i++) {
@@ -150,18 +148,28 @@ static int check_audience(const struct jwt_rules *r, const struct jvalue *claims
             return refuse(why, "its audience (aud) is malformed");
         good |= is_one_of(one, r->audiences);
     }
-    if (!good) return refuse(why, "its audience (aud) is not one of sasl.oauthbearer.expected.audience");
+    if (good) return 0;
+
+    strbuf_addf(why, "its audience (aud) is not %s",
+                r->is_strimzis ? "oauth.client.id" : "one of sasl.oauthbearer.expected.audience");
+    return OE_INVALID;
+}
+
+/* Who has issued the token, and for whom? */
+static int check_parties(const struct jwt_rules *r, const struct jvalue *claims, struct strbuf *why) {
+    static const char *const texts[] = {"iss", "sub", "jti", NULL};
+    if (!are_texts(claims, texts)) return refuse(why, "its iss, sub or jti is not a string");
+    if (!r->any_audience && check_audience(r, claims, why)) return OE_INVALID;
 
     const char *issuer = jvalue_text_at(claims, "iss");
-    if (r->issuer && (!issuer || strcmp(issuer, r->issuer) != 0))
-        return refuse(why, "its issuer (iss) is not sasl.oauthbearer.expected.issuer");
-    return 0;
+    if (!r->issuer || (issuer && !strcmp(issuer, r->issuer))) return 0;
+
+    strbuf_addf(why, "its issuer (iss) is not %s",
+                r->is_strimzis ? "oauth.valid.issuer.uri" : "sasl.oauthbearer.expected.issuer");
+    return OE_INVALID;
 }
 
-static bool is_blank(const char *s) {
-    while (isspace((unsigned char)*s)) s++;
-    return !*s;
-}
+static bool is_blank(const char *s) { return !s[strspn(s, BLANKS)]; }
 
 /* In signed tokens: a list without blanks or duplicates. */
 static int check_scopes(const struct jwt_rules *r, const struct jvalue *claims, struct strbuf *why) {
@@ -189,18 +197,40 @@ static int need_scopes(const struct jwt_rules *r, const struct jvalue *claims, s
     return 0;
 }
 
-static char *trimmed(const char *s) {
-    while (isspace((unsigned char)*s)) s++;
-    size_t n = strlen(s);
-    while (n && isspace((unsigned char)s[n - 1])) n--;
-    return xstrndup(s, n);
-}
-
 static int check_unsigned(const struct parts *p, struct strbuf *why) {
     const char *algorithm = jvalue_text_at(p->header, "alg");
     if (algorithm && !strcmp(algorithm, "none") && !p->decoded[2].len) return 0;
     return refuse(why, "it is signed, and this listener accepts only unsigned tokens: "
                        "sasl.oauthbearer.jwks.endpoint.url is not set");
+}
+
+static int name_as_kafka(const struct jwt_rules *r, const struct jvalue *claims, char **name,
+                         struct strbuf *why) {
+    int err = r->is_unsigned ? need_scopes(r, claims, why) : check_scopes(r, claims, why);
+    if (err) return err;
+
+    const char *subject = jvalue_text_at(claims, r->subject_claim);
+    if (!subject || is_blank(subject)) return refuse(why, "it names no user");
+    struct kstr kept = r->is_unsigned ? kstr_of(subject) : kstr_strip(kstr_of(subject), BLANKS);
+    *name = xstrndup(kept.s, (size_t)kept.len);
+    return 0;
+}
+
+/* The name is not trimmed: where users choose their names, "admin " must not become "admin". */
+static int name_as_strimzi(const struct jwt_rules *r, const struct jvalue *claims, char **name,
+                           struct strbuf *why) {
+    const char *type = jvalue_text(jvalue_get(claims, "typ") ?: jvalue_get(claims, "token_type"));
+    if (r->needs_bearer_type && (!type || strcmp(type, "Bearer") != 0))
+        return refuse(why, "its type (typ) is not Bearer; see oauth.check.access.token.type");
+
+    for (const struct jwt_name *place = r->names; place < r->names + 2 && place->claim; place++) {
+        const struct jvalue *claim = jvalue_get(claims, place->claim);
+        const char *text = jvalue_is(claim, J_NUMBER) ? claim->text : jvalue_text(claim);
+        if (!text || !*text) continue;
+        *name = xasprintf("%s%s", place->prefix ?: "", text);
+        return 0;
+    }
+    return refuse(why, "it names no user; see oauth.username.claim");
 }
 
 int jwt_check(const char *token, size_t n, const struct jwt_rules *r, const struct jwks *keys, int64_t now_ms,
@@ -210,11 +240,8 @@ int jwt_check(const char *token, size_t n, const struct jwt_rules *r, const stru
     int err = split(token, n, &p) ? 0 : refuse(why, "it is not a token (JWT)");
     if (!err) err = r->is_unsigned ? check_unsigned(&p, why) : check_signature(&p, token, keys, why);
     if (!err) err = check_times(r, p.claims, now_ms, &out->expires_ms, why);
-    if (!err && !r->is_unsigned && !r->any_audience) err = check_audience(r, p.claims, why);
-    if (!err) err = r->is_unsigned ? need_scopes(r, p.claims, why) : check_scopes(r, p.claims, why);
-    const char *subject = err ? NULL : jvalue_text_at(p.claims, r->subject_claim);
-    if (!err && (!subject || is_blank(subject))) err = refuse(why, "it names no user");
-    if (!err) out->subject = r->is_unsigned ? xstrdup(subject) : trimmed(subject);
+    if (!err && !r->is_unsigned) err = check_parties(r, p.claims, why);
+    if (!err) err = (r->is_strimzis ? name_as_strimzi : name_as_kafka)(r, p.claims, &out->subject, why);
     parts_free(&p);
     return err;
 }

@@ -15,6 +15,11 @@
 struct arena;
 struct jvalue;
 
+/* A claim with the user's name, and what is put before it. Each may be NULL. */
+struct jwt_name {
+    const char *claim, *prefix;
+};
+
 struct jwt_rules {
     bool is_unsigned;                        /* accept only unsigned tokens */
     const char *subject_claim, *scope_claim; /* "sub", "scope" */
@@ -23,6 +28,11 @@ struct jwt_rules {
     const char *issuer;                      /* NULL: any */
     struct config_list scopes;               /* all of them have to be there; of unsigned ones only */
     int64_t skew_ms;                         /* that clocks may differ */
+
+    /* Strimzi's validator needs no issue time, allows no skew after the expiry, and ignores scopes. */
+    bool is_strimzis;
+    bool needs_bearer_type;   /* the claim typ or token_type must be "Bearer" */
+    struct jwt_name names[2]; /* the first that the token has counts, instead of subject_claim */
 };
 
 struct jwt {

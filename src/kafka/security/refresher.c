@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
+#include "base/io/dry_run.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
 
@@ -39,7 +40,7 @@ static void *refresh_until_stopped(void *arg) {
 
         r->begun++;
         mutex_unlock(&r->lock);
-        int64_t pause_ms = r->kind->load(r->ctx);
+        int64_t pause_ms = dry_run ? PAUSE_MAX_MS : r->kind->load(r->ctx);
         mutex_lock(&r->lock);
         r->ended++;
         cond_broadcast(&r->changed);

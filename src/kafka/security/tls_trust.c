@@ -17,6 +17,7 @@
 
 #include "base/charset.h"
 #include "base/err.h"
+#include "base/io/dry_run.h"
 #include "base/io/fs/file.h"
 #include "base/io/thread.h"
 #include "base/log.h"
@@ -131,6 +132,8 @@ static bool pause_for_lists(struct trust *trust, X509_STORE_CTX *shown, STACK_OF
 
 static int check_revocation(struct trust *trust, X509_STORE_CTX *shown, X509 *anchor,
                             STACK_OF(X509) * chain) {
+    if (trust->points && dry_run) return X509_V_OK; /* which fetches no lists */
+
     STACK_OF(X509_CRL) *lists = sk_X509_CRL_dup(trust->lists);
     if (!lists) return X509_V_ERR_OUT_OF_MEM;
     for (int i = 0; i < sk_X509_CRL_num(lists); i++) X509_CRL_up_ref(sk_X509_CRL_value(lists, i));

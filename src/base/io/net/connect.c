@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/dry_run.h"
 #include "base/io/net/resolve.h"
 #include "base/io/net/socket.h"
 #include "base/io/sim/sim.h"
@@ -157,7 +158,7 @@ int connect_address(const char *host, unsigned turn, char text[CONNECT_ADDRESS])
     const struct addrinfo *all[ADDRESSES_MAX], *one = NULL;
     unsigned n = 0;
     if (simulated()) return sim_resolve(host, text) ? 0 : OE_NOTFOUND;
-    if (getaddrinfo(host, NULL, &hints, &found)) return OE_NOTFOUND;
+    if (getaddrinfo(dry_run_host(host), NULL, &hints, &found)) return OE_NOTFOUND;
     for (int i = 0; i < 2; i++)
         for (const struct addrinfo *a = found; a && n < ADDRESSES_MAX; a = a->ai_next)
             if (a->ai_family == families[i]) all[n++] = a;

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/dry_run.h"
 #include "base/io/net/connect.h"
 #include "base/io/process/machine.h"
 #include "base/io/sim/sim.h"
@@ -79,7 +80,7 @@ static void look_up_host(struct question *q) {
 }
 
 int resolve_in_time(const char *host, int port, int timeout_ms, struct addrinfo **found) {
-    struct question *q = new_question(look_up_host, host);
+    struct question *q = new_question(look_up_host, dry_run_host(host));
     snprintf(q->service, sizeof q->service, "%d", port);
     *found = NULL;
     if (connect_is_numeric(host))
@@ -139,7 +140,7 @@ static void look_up_own_name(struct question *q) {
 
 void resolve_own_name(char name[RESOLVE_NAME], int timeout_ms) {
     machine_name(name);
-    if (simulated()) return;
+    if (simulated() || dry_run) return;
     struct question *q = new_question(look_up_own_name, name);
     if (!resolve_in_thread(q, timeout_ms)) return;
     /* Java says localhost where /etc/hosts gives both names to one address, but other machines cannot use

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/io/dry_run.h"
 #include "base/io/net/resolve.h"
 #include "base/io/process/descriptors.h"
 #include "base/io/sim/sim.h"
@@ -26,7 +27,8 @@ static int listen_on(const struct sockaddr *address, socklen_t size, int backlog
     if (fd < 0) return -1;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
     if (address->sa_family == AF_INET6) setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &zero, sizeof zero);
-    if (bind(fd, address, size) == 0 && listen(fd, backlog) == 0) return fd;
+    if (dry_run) setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &one, sizeof one);
+    if (bind(fd, address, size) == 0 && (dry_run || listen(fd, backlog) == 0)) return fd;
     int saved = errno;
     close(fd);
     errno = saved;
@@ -72,12 +74,17 @@ int socket_listen(const char *host, int *port, int backlog, const char **why) {
     bool everywhere = !host || !*host || !strcmp(host, "0.0.0.0") || !strcmp(host, "::");
     *why = NULL;
     if (simulated()) return sim_listen(port, backlog, why);
-    int fd = everywhere ? listen_everywhere(*port, backlog) : listen_at(host, *port, backlog, why);
+
+    int fd = -1, wanted = dry_run ? 0 : *port;
+    if (dry_run && !dry_run_claim_port(everywhere ? "" : host, *port))
+        errno = EADDRINUSE;
+    else
+        fd = everywhere ? listen_everywhere(wanted, backlog) : listen_at(host, wanted, backlog, why);
     if (fd < 0) {
         if (!*why) *why = strerror(errno);
         return OE_IO;
     }
-    *port = bound_port(fd);
+    if (!dry_run) *port = bound_port(fd);
     return fd;
 }
 

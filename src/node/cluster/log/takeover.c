@@ -21,11 +21,13 @@
 #include "base/io/fs/file.h"
 #include "base/mem.h"
 #include "base/vec.h"
+#include "kafka/config/config.h"
 #include "kafka/config/remote.h"
 #include "kafka/features/version.h"
 #include "kafka/features/zookeeper.h"
 #include "kafka/record/compress.h"
 #include "kafka/wire/reader.h"
+#include "node/cluster/image/delta.h"
 #include "node/cluster/log/batches.h"
 #include "node/cluster/log/directories.h"
 #include "node/cluster/log/promises.h"
@@ -42,6 +44,8 @@ struct scan {
     int16_t level; /* the level of metadata.version; 0: none was found */
     int8_t zk_migration;
     bool has_brokers, is_damaged;
+
+    struct image_delta *delta; /* gets the records too; NULL: there is none, or it could not take one */
 };
 
 static void note_file(void *ctx, const char *name, bool is_dir) {
@@ -64,6 +68,11 @@ static int note_record(void *ctx, int64_t offset, int32_t epoch, int64_t timesta
                        size_t len) {
     struct scan *s = ctx;
     if (offset < s->from) return 0;
+
+    if (s->delta && delta_replay(s->delta, value, len, offset, epoch)) {
+        delta_free(s->delta);
+        s->delta = NULL;
+    }
 
     int32_t type, version;
     int head = meta_record_head(value, len, &type, &version);
@@ -146,20 +155,50 @@ static char *judge_scan(const struct scan *s, const struct directories *d, const
     return NULL;
 }
 
-char *takeover_find_obstacle(const struct directories *d, const struct config *settings) {
-    const char *path = d->all[d->metadata].path;
+static void scan_free(struct scan *s) {
+    vec_free(&s->segments);
+    free(s->snapshot);
+    free(s->dir);
+}
+
+static bool has_run_in(struct fs *fs, const char *path) {
     struct fs_stat stat;
     char *promises = xasprintf("%s/" PROMISES_FILE, path);
-    bool has_run_here = !fs_stat(d->fs, promises, &stat);
+    bool exists = !fs_stat(fs, promises, &stat);
     free(promises);
-    if (has_run_here) return NULL;
+    return exists;
+}
+
+bool takeover_is_done(struct fs *fs, const struct config_node *node) {
+    bool has_run = node->metadata_log_dir && has_run_in(fs, node->metadata_log_dir);
+    for (int32_t i = 0; i < node->log_dirs.n; i++) has_run |= has_run_in(fs, node->log_dirs.items[i]);
+    return has_run;
+}
+
+char *takeover_find_obstacle(const struct directories *d, const struct config *settings) {
+    const char *path = d->all[d->metadata].path;
+    if (has_run_in(d->fs, path)) return NULL;
 
     struct scan s = {.fs = d->fs, .dir = xasprintf("%s/" METADATA_LOG, path)};
     scan_log(&s);
     char *obstacle = judge_scan(&s, d, settings);
-
-    vec_free(&s.segments);
-    free(s.snapshot);
-    free(s.dir);
+    scan_free(&s);
     return obstacle;
+}
+
+struct image *takeover_read_image(const struct directories *d) {
+    struct image *empty = image_empty(), *image = NULL;
+    struct scan s = {.fs = d->fs,
+                     .dir = xasprintf("%s/" METADATA_LOG, d->all[d->metadata].path),
+                     .delta = delta_begin(empty)};
+    scan_log(&s);
+
+    if (s.delta) {
+        delta_finish(s.delta, 0);
+        image = image_ref(s.delta->after);
+        delta_free(s.delta);
+    }
+    scan_free(&s);
+    image_unref(empty);
+    return image;
 }

@@ -440,6 +440,14 @@ static void open_quorum(struct control *c, const struct kraft_options *o) {
                                                        .ctx = c});
 }
 
+int control_check_level(const struct node *n, const struct image *image, char **why) {
+    if (image->metadata_version <= node_latest_mv(n)) return 0;
+
+    *why = xasprintf("metadata.version %s is not stable: it needs unstable.feature.versions.enable",
+                     metadata_version_name(image->metadata_version));
+    return OE_UNSUPPORTED;
+}
+
 int control_open(struct control *c, struct kraft_options *o, char **why) {
     struct node *n = c->node;
     o->ctx = c;
@@ -455,11 +463,7 @@ int control_open(struct control *c, struct kraft_options *o, char **why) {
     o->flush_soon = on_flush_soon;
     open_quorum(c, o);
     int err = kraft_open(o, &c->kraft, why);
-    if (!err && kraft_image(c->kraft)->metadata_version > node_latest_mv(n)) {
-        *why = xasprintf("metadata.version %s is not stable: it needs unstable.feature.versions.enable",
-                         metadata_version_name(kraft_image(c->kraft)->metadata_version));
-        err = OE_UNSUPPORTED;
-    }
+    if (!err) err = control_check_level(n, kraft_image(c->kraft), why);
     if (err) return err;
     node_set_image(n, kraft_image(c->kraft));
     n->network->founders = kraft_first_image(c->kraft);

@@ -74,6 +74,8 @@ struct control {
  * existing topics may be promised something at once. */
 struct control *control_create(struct node *node);
 int control_open(struct control *c, struct kraft_options *options, char **why);
+/* A part of that: may the node run at the image's metadata.version? 0, or an error and *why (to be freed). */
+int control_check_level(const struct node *n, const struct image *image, char **why);
 void control_start(struct control *c);
 /* The stop, on the caller's thread. While the node still works, it hands over what it leads, as a broker and
  * in the quorum. If it is alone, there is no node to hand over to. */

@@ -3,6 +3,7 @@
 #define OTTLA_NODE_SERVER_LIFECYCLE_LIFECYCLE_H
 
 struct config;
+struct directories;
 struct node;
 struct strbuf;
 
@@ -11,6 +12,9 @@ struct strbuf;
  * serves once it is unfenced. NULL with one line in *error; then nothing is left running. Takes over the
  * caller's reference to config. */
 struct node *node_start(struct config *config, struct strbuf *error);
+/* Would node_start refuse these settings? Only in a dry run (base/io/dry_run.h). dirs: what directories_check
+ * has accepted; NULL: the metadata is not looked at. 0, or an error with one line in *error. */
+int node_dry_run(struct config *config, const struct directories *dirs, struct strbuf *error);
 
 /* A clean stop: other brokers take over the partitions that this node leads, if there are any; no new
  * connections are accepted, running requests end, everything is flushed, and the directories are marked

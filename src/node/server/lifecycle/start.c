@@ -1,6 +1,6 @@
 /* The start of a node, in order. If a step fails, it has undone nothing that was on disk:
- *   1. Listeners are bound, so that a port in use ends the start before anything is touched. Connections wait
- *      until step 6.
+ *   1. All settings are read and the listeners are bound, so that a wrong setting or a port in use ends the
+ *      start before anything is touched. Connections wait until step 6.
  *   2. Log directories: all are read (cluster/log/directories.h), then formatted (without a configuration
  *      file they are staged, cluster/log/format.h), locked, opened; recovery is lazy.
  *   3. The metadata log is replayed into the image, as far as it is known to be committed.
@@ -14,7 +14,14 @@
  * that happens (node/server/control/control.h). Any other broker registers from the control thread
  * (node/server/control/broker_life.h), which takes step 4 and the rest of 6 when the controller says that the
  * broker has caught up, and lets clients in when it is unfenced. The listeners of controllers, which the
- * quorum needs, accept connections from step 3 on. A node that is not a broker skips steps 4 to 6. */
+ * quorum needs, accept connections from step 3 on. A node that is not a broker skips steps 4 to 6.
+ *
+ * A dry run (base/io/dry_run.h) takes step 1, and only reads in place of steps 2 and 3. So whatever may
+ * refuse a setting belongs in step 1. */
+#include "base/assert.h"
+#include "base/io/dry_run.h"
+#include "node/cluster/image/image.h"
+#include "node/cluster/log/takeover.h"
 #include "node/server/lifecycle/lifecycle.h"
 
 #include <stdlib.h>
@@ -163,15 +170,20 @@ static int begin_broker(struct node *n, struct strbuf *error) {
     return err;
 }
 
-/* All steps that can fail. */
-static int open_parts(struct node *n, struct strbuf *error) {
+/* Step 1. */
+static int apply_settings(struct node *n, struct strbuf *error) {
     int err = config_check_served(n->config, error);
     if (!err) err = tiering_create(n, error);
     if (!err && !access_create(n, error)) err = OE_INVALID;
     if (!err && !(n->recorder = recorder_create(n, error))) err = OE_INVALID;
     if (!err && !(n->audit_log = audit_log_create(n, error))) err = OE_INVALID;
     if (!err) err = node_load_client_security(n, error);
-    if (!err) err = node_bind_listeners(n, error);
+    return err ? err : node_bind_listeners(n, error);
+}
+
+/* All steps that can fail. */
+static int open_parts(struct node *n, struct strbuf *error) {
+    int err = apply_settings(n, error);
     if (err) return err;
 
     struct directories dirs;
@@ -205,4 +217,31 @@ struct node *node_start(struct config *config, struct strbuf *error) {
 
     if (!n->is_broker) node_announce_ready(n);
     return n;
+}
+
+/* What steps 3 and 4 refuse, for a dry run. */
+static int check_metadata(const struct node *n, const struct directories *dirs, struct strbuf *error) {
+    struct image *image = takeover_read_image(dirs);
+    if (!image) return 0;
+
+    char *why = NULL;
+    int err = control_check_level(n, image, &why);
+    if (err) strbuf_adds(error, why);
+    if (!err && n->is_broker) err = tiering_check_topics(n, image, error);
+
+    free(why);
+    image_unref(image);
+    return err;
+}
+
+int node_dry_run(struct config *config, const struct directories *dirs, struct strbuf *error) {
+    ASSERT(dry_run);
+    descriptors_raise();
+    struct node *n = create_node(config_ref(config));
+    create_parts(n);
+
+    int err = apply_settings(n, error);
+    if (!err && dirs) err = check_metadata(n, dirs, error);
+    node_abandon(n);
+    return err;
 }

@@ -49,6 +49,9 @@ static int parse_login(const char *login, struct jaas **jaas, struct strbuf *err
 /* Keys that name a file or URL, among the properties or among the options of their login module. */
 static const char *const locating_keys[] = {
     "keyTab",
+    "oauth.access.token.location",
+    "oauth.ssl.truststore.location",
+    "oauth.token.endpoint.uri",
     "sasl.oauthbearer.assertion.file",
     "sasl.oauthbearer.assertion.private.key.file",
     "sasl.oauthbearer.assertion.template.file",
@@ -233,6 +236,7 @@ static int open_source(struct source *source, const struct node *n, const char *
     *source = (struct source){.node = n};
     int err =
         properties_parse(&source->given, properties, strlen(properties), "the link's properties", error);
+    properties_trim(&source->given);
     if (!err && properties_get(&source->given, LINK_HAS_REFERENCES)) err = resolve_properties(source, error);
     return err ? err : check_locations(n, &source->given, error);
 }

@@ -13,7 +13,6 @@
 #include "base/io/objects/store.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "kafka/config/text.h"
 #include "node/cluster/image/delta.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
@@ -322,32 +321,27 @@ static void on_tick(struct timer *timer) {
 /* ---- the part ---- */
 
 /* NULL: the key is not set, or empty. */
-static const char *read_optional(const struct config *config, const char *key, struct arena *arena) {
-    const char *value = text_trim(arena, config_raw(config, key) ?: "");
-    return *value ? value : NULL;
+static const char *read_optional(const struct config *config, const char *key) {
+    const char *value = config_raw(config, key);
+    return value && *value ? value : NULL;
 }
 
-/* A blank at the end of the line would name another folder or prefix, which nobody could see. */
 static int open_store(const struct config *config, struct object_store **store, struct strbuf *error) {
-    struct arena arena;
     struct strbuf why;
-    arena_init(&arena, SIZE_MAX);
     strbuf_init(&why, TIER_PROBLEM_MAX);
 
-    struct object_store_options options = {
-        .url = text_trim(&arena, config_raw(config, CONFIG_REMOTE_URL)),
-        .endpoint = read_optional(config, CONFIG_REMOTE_ENDPOINT, &arena),
-        .encryption = {read_optional(config, CONFIG_REMOTE_SSE, &arena),
-                       read_optional(config, CONFIG_REMOTE_KMS_KEY, &arena), CONFIG_REMOTE_SSE,
-                       CONFIG_REMOTE_KMS_KEY},
-        .retry_ms = STORE_RETRY_MS};
+    struct object_store_options options = {.url = config_raw(config, CONFIG_REMOTE_URL),
+                                           .endpoint = read_optional(config, CONFIG_REMOTE_ENDPOINT),
+                                           .encryption = {read_optional(config, CONFIG_REMOTE_SSE),
+                                                          read_optional(config, CONFIG_REMOTE_KMS_KEY),
+                                                          CONFIG_REMOTE_SSE, CONFIG_REMOTE_KMS_KEY},
+                                           .retry_ms = STORE_RETRY_MS};
     int err = object_store_open(&options, store, &why);
     if (err)
         strbuf_addf(error, CONFIG_REMOTE_URL "%s: %s", options.endpoint ? " and " CONFIG_REMOTE_ENDPOINT : "",
                     strbuf_str(&why));
 
     strbuf_free(&why);
-    arena_free(&arena);
     return err;
 }
 

@@ -56,13 +56,14 @@ static void add_authorities(struct paths *paths) {
     add_paths(paths, getenv("SSL_CERT_DIR"), ":");
 }
 
-static void add_token_sources(struct paths *paths, const struct sql_setup *setup) {
+static void add_token_sources(struct paths *paths, const struct sql_setup *setup, const struct jaas *jaas) {
     const char *url = sql_setup_get(setup, "sasl.oauthbearer.token.endpoint.url");
     if (url && url_is_file(url)) add_folder_of(paths, url + strlen("file:"));
 
     add_folder_of(paths, sql_setup_get(setup, "sasl.oauthbearer.assertion.file"));
     add_paths(paths, sql_setup_get(setup, "sasl.oauthbearer.assertion.private.key.file"), "");
     add_paths(paths, sql_setup_get(setup, "sasl.oauthbearer.assertion.template.file"), "");
+    if (jaas) add_folder_of(paths, jaas_option(jaas, NULL, "oauth.access.token.location"));
 }
 
 /* Kerberos may write a type before a file's path. NULL: it is no file, or the name is NULL. */
@@ -119,7 +120,7 @@ static int confine(struct sql_process *process, const struct sql_setup *setup, s
     struct paths readable = {0};
     add_paths(&readable, process->settings.readable_paths, ", ");
     if (client_security_has_tls(security) || gets_tokens(security, setup)) add_authorities(&readable);
-    if (gets_tokens(security, setup)) add_token_sources(&readable, setup);
+    if (gets_tokens(security, setup)) add_token_sources(&readable, setup, security->jaas);
     if (security && security->kerberos)
         confinement.uses_ticket_cache = add_kerberos_files(&readable, security->jaas);
     vec_push(&readable, NULL);

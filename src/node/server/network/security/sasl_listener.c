@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/io/fs/file.h"
 #include "base/java/jstring.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/prefix.h"
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
 #include "kafka/config/text.h"
@@ -15,6 +17,8 @@
 #include "kafka/security/jwt.h"
 #include "kafka/security/kerberos.h"
 #include "kafka/security/sasl.h"
+#include "kafka/security/strimzi.h"
+#include "node/cluster/log/takeover.h"
 #include "node/server/network/security/token_keys.h"
 
 enum { BUCKETS = 16 };
@@ -49,7 +53,7 @@ static int read_number(const struct config *c, struct sasl_listener *l, const ch
 
 /* A copy in the listener's memory, without blanks around it; NULL: it is not set, or blank. */
 static const char *trimmed_copy(struct sasl_listener *l, const char *text) {
-    const char *kept = text ? text_trim(&l->memory, text_copy(&l->memory, text)) : NULL;
+    const char *kept = text ? text_trim(&l->memory, text) : NULL;
     return kept && *kept ? kept : NULL;
 }
 
@@ -115,46 +119,111 @@ static int read_waivers(const struct config *c, struct sasl_listener *l, struct 
     return err;
 }
 
-static int take_tokens(const struct config *c, struct sasl_listener *l, struct sasl_way *w,
-                       struct strbuf *error) {
-    const char *name = sasl_mechanism_name(w->mechanism);
+/* The key of a setting for one mechanism of the listener. */
+static const char *key_of(struct sasl_listener *l, const char *mechanism, enum cfg_id id) {
+    struct arena *a = &l->memory;
+    return text_lower(a, text_format(a, "listener.name.%s.%s.%s", l->name, mechanism, config_def(id)->name));
+}
+
+/* A client that may alter the configuration can set a login module. But only the operator may choose which
+ * files and addresses the node reads (kafka/config/dynamic.c). */
+static int check_module_is_static(const struct config *c, struct sasl_listener *l, struct strbuf *error) {
+    const char *key = key_of(l, sasl_oauthbearer.name, CFG_SASL_JAAS_CONFIG);
+    if (!config_layer_get(config_layer(c, SOURCE_BROKER), key)) return 0;
+
+    strbuf_addf(error, "%s was set at run time, but Strimzi's options must be in the node's file", key);
+    return OE_INVALID;
+}
+
+static int read_token_settings(const struct config *c, struct sasl_listener *l, struct jwt_rules *r,
+                               struct jwks_options *keys, struct strbuf *error) {
+    const char *name = sasl_oauthbearer.name;
 #define VALUE(id) config_for_listener(c, l->name, name, CFG_SASL_OAUTHBEARER_##id)
-    const char *url = trimmed_copy(l, VALUE(JWKS_ENDPOINT_URL));
-    struct jwt_rules *r = text_alloc(&l->memory, sizeof *r);
-    *r = (struct jwt_rules){0};
-    w->tokens = r;
-    if (!url && !w->jaas) {
-        strbuf_adds(error,
-                    "OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url, the address of the identity "
-                    "provider's public keys");
-        return OE_INVALID;
-    }
-    const char *handler =
-        trimmed_copy(l, config_for_listener(c, l->name, name, CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS));
-    if (!url && handler && !strstr(handler, "OAuthBearerUnsecuredValidatorCallbackHandler")) {
-        strbuf_addf(error,
-                    "%s checks signatures, and needs sasl.oauthbearer.jwks.endpoint.url, the address of the "
-                    "identity provider's public keys",
-                    handler);
-        return OE_INVALID;
-    }
-    if (!url) {
-        take_unsigned(l, w->jaas, r);
-        return 0;
-    }
+    keys->url = trimmed_copy(l, VALUE(JWKS_ENDPOINT_URL));
     r->subject_claim = keep_or(l, VALUE(SUB_CLAIM_NAME), "sub");
     r->scope_claim = keep_or(l, VALUE(SCOPE_CLAIM_NAME), "scope");
     r->issuer = trimmed_copy(l, VALUE(EXPECTED_ISSUER));
-    const char *audiences = trimmed_copy(l, VALUE(EXPECTED_AUDIENCE));
-    if (audiences) r->audiences = text_list(&l->memory, audiences);
-    int64_t skew_s = 0, refresh_ms = 0;
-    int err = read_number(c, l, name, CFG_SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS, &skew_s, error);
-    if (!err)
-        err = read_number(c, l, name, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS, &refresh_ms, error);
-    if (!err) err = read_waivers(c, l, r, error);
-    r->skew_ms = skew_s * 1000;
-    return err ? err : jwks_source_open(url, refresh_ms, w->jaas, &w->keys, error);
+    r->audiences = text_list(&l->memory, VALUE(EXPECTED_AUDIENCE));
 #undef VALUE
+
+    int64_t skew_s = 0;
+    int err = read_number(c, l, name, CFG_SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS, &skew_s, error);
+    r->skew_ms = skew_s * 1000;
+    if (err) return err;
+    return read_number(c, l, name, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS, &keys->refresh_ms, error);
+}
+
+/* For a listener without the keys of an identity provider. handler may be NULL. */
+static int take_keyless(struct sasl_listener *l, struct sasl_way *w, const char *handler,
+                        struct strbuf *error) {
+    bool checks_signatures = handler && !strstr(handler, "OAuthBearerUnsecuredValidatorCallbackHandler");
+    if (w->jaas && !checks_signatures) {
+        *w->tokens = (struct jwt_rules){0};
+        take_unsigned(l, w->jaas, w->tokens);
+        return 0;
+    }
+
+    strbuf_addf(
+        error,
+        "%s needs sasl.oauthbearer.jwks.endpoint.url, the address of the identity provider's public keys",
+        checks_signatures ? handler : "OAUTHBEARER");
+    return OE_INVALID;
+}
+
+static int take_tokens(const struct config *c, struct sasl_listener *l, struct sasl_way *w,
+                       struct strbuf *error) {
+    struct jwks_options keys = {0};
+    w->tokens = text_alloc(&l->memory, sizeof *w->tokens);
+    *w->tokens = (struct jwt_rules){0};
+    int err = read_token_settings(c, l, w->tokens, &keys, error);
+    if (err) return err;
+
+    const char *handler = trimmed_copy(
+        l, config_for_listener(c, l->name, sasl_oauthbearer.name, CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS));
+    if (strimzi_is_handler(handler) || strimzi_verifies(w->jaas)) {
+        err = strimzi_read_listener(w->jaas, &l->memory, w->tokens, &keys, error);
+        if (!err && strimzi_verifies(w->jaas)) err = check_module_is_static(c, l, error);
+    } else if (keys.url) {
+        err = read_waivers(c, l, w->tokens, error);
+    } else {
+        return take_keyless(l, w, handler, error);
+    }
+    return err ? err : jwks_source_open(&keys, w->jaas, &w->keys, error);
+}
+
+/* ---- plug-ins ---- */
+
+static bool lists_users(const struct jaas *jaas) {
+    const char *name;
+    for (int i = 0; jaas && (name = jaas_option_at(jaas, i)); i++)
+        if (str_begins_with(name, "user_")) return true;
+    return false;
+}
+
+/* The key that names a Java class which decides who may log in, and which ottla lacks; or NULL. */
+static const char *find_login_plugin(const struct config *c, struct sasl_listener *l, const char *mechanism) {
+    const char *key = key_of(l, mechanism, CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS);
+    if (config_names_plugin(key, config_raw(c, key) ?: "")) return key;
+    if (strcmp(mechanism, sasl_oauthbearer.name) != 0) return NULL;
+
+    enum cfg_id validator = CFG_SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS;
+    key = config_def(validator)->name;
+    return config_names_plugin(key, config_for_listener(c, l->name, mechanism, validator) ?: "") ? key : NULL;
+}
+
+/* Without such a class, other people can log in than with Apache Kafka. But an upgrade must not stop a node
+ * that has been serving its users, so there the configuration's warning is enough. */
+static int check_plugins(const struct config *c, struct sasl_listener *l, const struct sasl_way *w,
+                         struct strbuf *error) {
+    const char *key = find_login_plugin(c, l, sasl_mechanism_name(w->mechanism));
+    bool has_users = w->mechanism != &sasl_plain || lists_users(w->jaas);
+    if (!key || (has_users && takeover_is_done(fs_real(), config_node(c)))) return 0;
+
+    strbuf_addf(error,
+                "%s names a Java class that ottla does not have, so %s. Move its users to SCRAM, OAUTHBEARER "
+                "or the user_NAME options of PLAIN, and remove the setting",
+                key, has_users ? "it would not decide who may log in" : "nobody could log in");
+    return OE_INVALID;
 }
 
 /* ---- all mechanisms ---- */
@@ -171,14 +240,16 @@ static int open_way(const struct config *c, struct sasl_listener *l, const char 
     }
     int err = read_number(c, l, name, CFG_CONNECTIONS_MAX_REAUTH_MS, &w->lifetime_ms, error);
     if (!err) err = jaas_of_listener(c, l->name, name, &w->jaas, error);
-    if (!err && w->mechanism == &sasl_oauthbearer) return take_tokens(c, l, w, error);
+    if (!err && w->mechanism == &sasl_oauthbearer) err = take_tokens(c, l, w, error);
     if (!err && w->mechanism == &sasl_gssapi)
-        return kerberos_open(
+        err = kerberos_open(
             w->jaas,
             text_list(&l->memory,
                       config_for_listener(c, l->name, name, CFG_SASL_KERBEROS_PRINCIPAL_TO_LOCAL_RULES)),
             &w->kerberos, error);
-    if (err || w->jaas || sasl_mechanism_scram(w->mechanism)) return err;
+    if (!err) err = check_plugins(c, l, w, error);
+    if (err || w->jaas || w->mechanism != &sasl_plain) return err;
+
     strbuf_addf(error,
                 "nobody could log in with %s: name its users in "
                 "listener.name.%s.plain.sasl.jaas.config=org.apache.kafka.common.security.plain."
