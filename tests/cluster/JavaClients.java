@@ -15,6 +15,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32;
@@ -167,8 +169,15 @@ public class JavaClients {
         }
     }
 
-    /** An idempotent producer, and another one after a while. Every record is sent once. */
+    /**
+     * An idempotent producer, and another one after a while. Every record is sent once.
+     *
+     * Its first record for a partition travels alone. A broker that does not know a producer accepts any sequence number, as Apache
+     * Kafka does. So if it refused the first batch and took a later one, the first would be out of order until it expired.
+     */
     static class Writer extends Worker {
+        final Set<String> known = ConcurrentHashMap.newKeySet(); // the senders that have had an acknowledgement
+
         void work() throws Exception {
             while (isPhaseBefore(FINISH)) live(count);
         }
@@ -181,8 +190,9 @@ public class JavaClients {
                 int p = random.nextInt(PARTITIONS);
                 String sender = name + "." + session + "." + p;
                 for (int left = random.nextInt(1, 9); left > 0 && waiting.get() < UNACKNOWLEDGED; left--) {
+                    if (numbers[p] > 0 && !known.contains(sender)) break;
                     if (numbers[p] % 100 == 0) say("sends", "id", sender, "n", numbers[p] + 100);
-                    send(producer, p, sender + "." + numbers[p]++, waiting);
+                    send(producer, p, sender, numbers[p]++, waiting);
                 }
             }
 
@@ -191,13 +201,16 @@ public class JavaClients {
             producer.close(Duration.ZERO);
         }
 
-        void send(KafkaProducer<String, String> producer, int p, String value, AtomicInteger waiting) {
+        void send(KafkaProducer<String, String> producer, int p, String sender, int number, AtomicInteger waiting) {
+            String value = sender + "." + number;
             waiting.incrementAndGet();
             producer.send(new ProducerRecord<>("records", p, null, payload(value)), (where, error) -> {
-                if (error != null)
+                if (error != null) {
                     refused(error);
-                else
+                } else {
                     say("acked", "t", "records", "p", p, "at", new Object[][] {{where.hasOffset() ? where.offset() : null, value}});
+                    known.add(sender);
+                }
                 waiting.decrementAndGet();
             });
         }
