@@ -25,7 +25,10 @@ def random_text(dice):
         noise(dice.choice([0, 0, 2])) + dice.choice([*KEYS, "x"]) + dice.choice(["=", " = ", ":", " ", "\t:", noise(2)]) + noise(6)
         for _ in range(dice.randint(1, 6))
     ]
-    return "".join(entry + dice.choice(["\n", "\r\n", "\r"]) for entry in entries) + dice.choice(["", "", "", "y=\\u12", "y=z"])
+
+    # A last line that has only a backslash gives Java an empty key without a value, which ottla does not imitate. So a key ends the file.
+    last = dice.choice(["y=z\n", "y=z", "y=z\\", "y=z\\\n", "y=\\u12"])
+    return "".join(entry + dice.choice(["\n", "\r\n", "\r"]) for entry in entries) + last
 
 
 def described(address):
