@@ -15,6 +15,7 @@ from server.token_cases import MODULE, Web
 
 LIBRARY = "io.strimzi.kafka.oauth"
 PREFIX = "listener.name.secure.oauthbearer.sasl"
+HANDLER = f"{PREFIX}.server.callback.handler.class"
 
 
 def module(**options):
@@ -27,18 +28,18 @@ class Setup:
 
     def __init__(self):
         self.site = Site()
-        self.provider = Provider(str(self.site.folder), rsa="RS256")
-        self.provider.publish("rsa")
+        self.provider = Provider(str(self.site.folder), rsa="RS256", shared="HS256")
+        self.provider.publish("rsa", "shared")
         self.web = Web(str(self.site.folder), self.provider)
         self.trust = {"ssl_truststore_type": "PEM", "ssl_truststore_location": self.web.authority.certificate}
 
-    def configure(self, **options):
+    def configure(self, settings=None, **options):
         usual = {"jwks_endpoint_uri": self.web.url("/keys"), "valid_issuer_uri": "https://id.example", **self.trust}
         self.site.write(lines(self.site.secured("SASL_PLAINTEXT") | {
             "sasl.enabled.mechanisms": "OAUTHBEARER",
-            f"{PREFIX}.server.callback.handler.class": f"{LIBRARY}.server.JaasServerOauthValidatorCallbackHandler",
+            HANDLER: f"{LIBRARY}.server.JaasServerOauthValidatorCallbackHandler",
             f"{PREFIX}.jaas.config": module(**{name: value for name, value in (usual | options).items() if value is not None}),
-        }))  # fmt: skip
+        } | (settings or {})))  # fmt: skip
         self.site.reset()
 
     def token(self, **claims):
@@ -78,6 +79,46 @@ def tokens_are_judged_by_the_options():
             for claims in bad:
                 check(not setup.lets_in(setup.token(**claims)), f"with {options}, {claims} lets in")
             check(not setup.lets_in(unsigned(typ="Bearer", iss="https://id.example")), "an unsigned token lets in")
+
+
+@case(needs=())
+def a_published_secret_signs_no_token():
+    """Whoever can fetch the keys could make one. The library reads only public keys."""
+    setup = Setup()
+    setup.configure()
+    with setup.site.server():
+        equal((setup.lets_in(setup.token()), setup.lets_in(setup.provider.token("shared", typ="Bearer"))), (True, False), "who gets in")
+
+
+@case(needs=())
+def kafkas_settings_and_the_options_are_not_mixed():
+    setup = Setup()
+    keys = {"sasl.oauthbearer.jwks.endpoint.url": f"file:{setup.provider.path('keys.json')}", "sasl.oauthbearer.expected.audience": "kafka"}
+    validator = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
+
+    for what, settings, claims in (
+        ("options that are left beside Kafka's validator", keys | {HANDLER: validator}, {"name": "admin"}),
+        ("the same without a class", keys | {HANDLER: None}, {"name": "admin"}),
+        ("Strimzi's class without its options", keys | {f"{PREFIX}.jaas.config": module()}, {"typ": None}),
+    ):
+        setup.configure(settings, username_claim="name")
+        with setup.site.server() as started:
+            equal(started.status, 0, f"{what}: {started.said}")
+            check(setup.lets_in(setup.token(**claims), "alice"), f"{what}: the user is not the token's subject")
+            equal("options have no effect" in started.said, HANDLER in settings, f"{what}: whether there is a warning")
+
+    setup.configure({"sasl.oauthbearer.sub.claim.name": "name"})
+    with setup.site.server():
+        check(setup.lets_in(setup.token(name="admin"), "alice"), "a setting that the library ignores names the user")
+
+
+@case(needs=())
+def the_check_before_an_upgrade_names_the_handler():
+    """Users may get other names."""
+    setup = Setup()
+    setup.configure(client_secret="unseen")
+    said = run([ottla_binary(), "storage", "info", "--upgrade", "-c", setup.site.file])
+    check("[StrimziOptions]" in said and HANDLER in said and "unseen" not in said, said)
 
 
 @case(needs=())

@@ -8,6 +8,7 @@
 #include "client/admin/access/acls.h"
 #include "kafka/config/own.h"
 #include "kafka/link/state.h"
+#include "kafka/security/strimzi.h"
 #include "kafka/wire/acl_host.h"
 #include "services/connect/plugins/find.h"
 #include "services/connect/plugins/lists.h"
@@ -44,6 +45,11 @@ PREDICATE(is_typed_default_converter) {
     int id = own_find(item->name);
     bool is_converter = id == OWN_CONNECT_KEY_CONVERTER || id == OWN_CONNECT_VALUE_CONVERTER;
     return is_converter && is_avro_or_protobuf(item->value);
+}
+
+PREDICATE(is_strimzis_validator) {
+    return str_ends_with(item->name, "oauthbearer.sasl.server.callback.handler.class") &&
+           strimzi_is_handler(item->value);
 }
 
 /* ---- ACLs ---- */
@@ -251,6 +257,13 @@ const struct upgrade_check upgrade_checks[] = {
      "partitions, and the tables that inherit from it",
      "remove the names of columns that no longer exist. After a stop, add the column to column.safe.list if "
      "its values may be sent"},
+
+    {"StrimziOptions", UPGRADE_SETTING, HEALTH_WARNING, is_strimzis_validator,
+     "if the listener's login module has oauth.* options, they decide which tokens are accepted and how "
+     "users "
+     "are named. Earlier versions ignored them",
+     "check that your ACLs have the names that oauth.username.claim gives, or remove this setting to keep "
+     "following sasl.oauthbearer.*"},
 
     {"ReporterHosts", UPGRADE_SETTING, HEALTH_ADVICE, allows_connector_hosts,
      "whoever creates a connector can read these hosts' HTTP responses in reporter topics",

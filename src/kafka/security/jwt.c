@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/prefix.h"
 #include "base/split.h"
 
 enum { PARTS = 3 };
@@ -90,8 +91,8 @@ static bool is_understood(const struct jvalue *header) {
     return true;
 }
 
-static int check_signature(const struct parts *p, const char *token, const struct jwks *keys,
-                           struct strbuf *why) {
+static int check_signature(const struct jwt_rules *r, const struct parts *p, const char *token,
+                           const struct jwks *keys, struct strbuf *why) {
     static const char *const texts[] = {"kid", "x5t", "x5t#S256", "cty", NULL};
     if (!are_texts(p->header, texts) || !is_understood(p->header))
         return refuse(why, "its header is malformed, or asks for an extension (crit, b64, cty)");
@@ -100,6 +101,8 @@ static int check_signature(const struct parts *p, const char *token, const struc
                                .id = jvalue_text_at(p->header, "kid"),
                                .sha1 = jvalue_text_at(p->header, "x5t"),
                                .sha256 = jvalue_text_at(p->header, "x5t#S256")};
+    if (r->is_strimzis && hints.algorithm && str_begins_with(hints.algorithm, "HS"))
+        return refuse(why, "it is signed with a shared secret, which Strimzi's options do not allow");
     return jwks_verify(keys, &hints, token, p->signed_n, &p->decoded[2], why);
 }
 
@@ -238,7 +241,7 @@ int jwt_check(const char *token, size_t n, const struct jwt_rules *r, const stru
     struct parts p;
     *out = (struct jwt){0};
     int err = split(token, n, &p) ? 0 : refuse(why, "it is not a token (JWT)");
-    if (!err) err = r->is_unsigned ? check_unsigned(&p, why) : check_signature(&p, token, keys, why);
+    if (!err) err = r->is_unsigned ? check_unsigned(&p, why) : check_signature(r, &p, token, keys, why);
     if (!err) err = check_times(r, p.claims, now_ms, &out->expires_ms, why);
     if (!err && !r->is_unsigned) err = check_parties(r, p.claims, why);
     if (!err) err = (r->is_strimzis ? name_as_strimzi : name_as_kafka)(r, p.claims, &out->subject, why);

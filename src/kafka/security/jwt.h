@@ -29,7 +29,8 @@ struct jwt_rules {
     struct config_list scopes;               /* all of them have to be there; of unsigned ones only */
     int64_t skew_ms;                         /* that clocks may differ */
 
-    /* Strimzi's validator needs no issue time, allows no skew after the expiry, and ignores scopes. */
+    /* Strimzi's validator needs no issue time, allows no skew after the expiry, ignores scopes, and accepts
+     * only public keys. */
     bool is_strimzis;
     bool needs_bearer_type;   /* the claim typ or token_type must be "Bearer" */
     struct jwt_name names[2]; /* the first that the token has counts, instead of subject_claim */

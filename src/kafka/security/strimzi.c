@@ -182,6 +182,9 @@ int strimzi_read_listener(const struct jaas *jaas, struct arena *a, struct jwt_r
                           struct jwks_options *keys, struct strbuf *error) {
     if (check_listener_options(jaas, error)) return OE_INVALID;
 
+    /* The library ignores sasl.oauthbearer.sub.claim.name. It counts only together with Kafka's own keys. */
+    rules->names[0].claim = keys->url ? rules->subject_claim : "sub";
+
     keys->url = option(jaas, PREFIX "jwks.endpoint.uri") ?: keys->url;
     if (!keys->url) {
         strbuf_adds(error, "Strimzi's handler needs the option oauth.jwks.endpoint.uri, the address of the "
@@ -198,7 +201,6 @@ int strimzi_read_listener(const struct jaas *jaas, struct arena *a, struct jwt_r
     }
 
     rules->is_strimzis = true;
-    rules->names[0].claim = rules->subject_claim;
     if (read_name(jaas, a, "", &rules->names[0], error) ||
         read_name(jaas, a, "fallback.", &rules->names[1], error))
         return OE_INVALID;

@@ -170,6 +170,21 @@ static int take_keyless(struct sasl_listener *l, struct sasl_way *w, const char 
     return OE_INVALID;
 }
 
+/* Does the name of an option begin with the prefix? jaas may be NULL. */
+static bool has_options(const struct jaas *jaas, const char *prefix) {
+    const char *name;
+    for (int i = 0; jaas && (name = jaas_option_at(jaas, i)); i++)
+        if (str_begins_with(name, prefix)) return true;
+    return false;
+}
+
+/* Where Kafka's own setting names the keys, Strimzi's rules need both its handler and its options: Kafka's
+ * validator ignores the options, and the handler alone says nothing about tokens. */
+static bool follows_strimzi(const char *handler, const struct jaas *jaas, bool has_kafkas_keys) {
+    if (has_kafkas_keys) return strimzi_is_handler(handler) && has_options(jaas, "oauth.");
+    return strimzi_is_handler(handler) || strimzi_verifies(jaas);
+}
+
 static int take_tokens(const struct config *c, struct sasl_listener *l, struct sasl_way *w,
                        struct strbuf *error) {
     struct jwks_options keys = {0};
@@ -180,10 +195,16 @@ static int take_tokens(const struct config *c, struct sasl_listener *l, struct s
 
     const char *handler = trimmed_copy(
         l, config_for_listener(c, l->name, sasl_oauthbearer.name, CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS));
-    if (strimzi_is_handler(handler) || strimzi_verifies(w->jaas)) {
+    if (follows_strimzi(handler, w->jaas, keys.url != NULL)) {
         err = strimzi_read_listener(w->jaas, &l->memory, w->tokens, &keys, error);
         if (!err && strimzi_verifies(w->jaas)) err = check_module_is_static(c, l, error);
     } else if (keys.url) {
+        if (strimzi_verifies(w->jaas))
+            LOG_WARN(
+                "config",
+                "listener %s checks tokens by the sasl.oauthbearer.* settings. Its oauth.* options have no "
+                "effect, because Strimzi's handler class is not named",
+                l->name);
         err = read_waivers(c, l, w->tokens, error);
     } else {
         return take_keyless(l, w, handler, error);
@@ -192,13 +213,6 @@ static int take_tokens(const struct config *c, struct sasl_listener *l, struct s
 }
 
 /* ---- plug-ins ---- */
-
-static bool lists_users(const struct jaas *jaas) {
-    const char *name;
-    for (int i = 0; jaas && (name = jaas_option_at(jaas, i)); i++)
-        if (str_begins_with(name, "user_")) return true;
-    return false;
-}
 
 /* The key that names a Java class which decides who may log in, and which ottla lacks; or NULL. */
 static const char *find_login_plugin(const struct config *c, struct sasl_listener *l, const char *mechanism) {
@@ -216,7 +230,7 @@ static const char *find_login_plugin(const struct config *c, struct sasl_listene
 static int check_plugins(const struct config *c, struct sasl_listener *l, const struct sasl_way *w,
                          struct strbuf *error) {
     const char *key = find_login_plugin(c, l, sasl_mechanism_name(w->mechanism));
-    bool has_users = w->mechanism != &sasl_plain || lists_users(w->jaas);
+    bool has_users = w->mechanism != &sasl_plain || has_options(w->jaas, "user_");
     if (!key || (has_users && takeover_is_done(fs_real(), config_node(c)))) return 0;
 
     strbuf_addf(error,
