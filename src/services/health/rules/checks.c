@@ -56,7 +56,6 @@ void check_unclean(struct evaluation *e) {
     }
 }
 
-/* The reason is left to `ottla why`, because it may quote a record. */
 void check_acls_for_nobody(struct evaluation *e) {
     const struct seen_idle_acls *idle = &e->survey->acls_for_nobody;
     e->is_blind = idle->is_unknown;
@@ -70,6 +69,7 @@ void check_acls_for_nobody(struct evaluation *e) {
     evaluation_fire(e, &(struct subject){0}, summary, cause, NULL);
 }
 
+/* The reason is left to `ottla why`, because it may quote a record. */
 void check_invalid(struct evaluation *e) {
     note_missing_events(e);
     for (int i = e->survey->invalid_n - 1; i >= 0; i--) { /* a broker's latest first */

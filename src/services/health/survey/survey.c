@@ -327,7 +327,6 @@ static void see_lost_state(struct taking *w, struct kstr name, bool is_deleted) 
         out->lost_states[out->lost_states_n++] = (struct seen_lost_state){admin_cstr(w->a, name), is_deleted};
 }
 
-/* From the broker's recent events; Apache Kafka has none. */
 /* The ACLs may be many, so they are listed only when a broker has reported such a rule. */
 static void see_acls_for_nobody(struct taking *w) {
     struct seen_idle_acls *idle = &w->out->acls_for_nobody;
@@ -342,6 +341,7 @@ static void see_acls_for_nobody(struct taking *w) {
     }
 }
 
+/* From the broker's recent events; Apache Kafka has none. */
 static void see_events(struct taking *w, struct seen_broker *b) {
     struct survey *out = w->out;
     struct describe_causes_request q;
