@@ -72,6 +72,8 @@ def every_node_that_answers():
         nodes[3].kill()
         bundle, _ = bundle_of("-b", nodes[2].bootstrap)
         equal(sorted(node["id"] for node in bundle["nodes"] if node.get("log") and node["metrics"]), [1, 2], f"{bundle['missing']}")
+        broker = " ".join(next(node["metrics"] for node in bundle["nodes"] if node["id"] == 2))
+        equal([name for name in ("_offlinepartitionscount", "_failedpartitionscount") if name not in broker], [], "metrics that the broker lacks")
         check(any("all details of node 3" in line for line in bundle["missing"]), f"{bundle['missing']}")
         check(any(finding["node"] == 3 for finding in bundle["findings"]), f"{bundle['findings']}")
 

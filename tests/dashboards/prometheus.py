@@ -21,9 +21,9 @@ INSTANCES = {"strimzi": ["1", "2", "3", "4", "exporter"], "confluent": ["1", "2"
 
 # What the guide tells a team to add to its job for ottla's nodes, by the naming that it had.
 OTTLA_JOBS = {
-    "strimzi": {},
-    "confluent": {"params": {"quantiles": ["true"]}},
-    "reporter": {},
+    "strimzi": {"params": {"repeats": ["false"]}},
+    "confluent": {"params": {"repeats": ["false"], "quantiles": ["true"]}},
+    "reporter": {"params": {"repeats": ["false"]}},
     "exporter": {"metric_relabel_configs": [
         {"source_labels": ["__name__"], "regex": "kafka_(topic|consumergroup)_.*", "target_label": "instance", "replacement": "exporter"},
     ]},

@@ -2,16 +2,33 @@
 
 import json
 import os
+import pathlib
 import time
+from unittest import mock
 
 from dashboards_cases import ONE_COORDINATOR, observed, scrape, up, values
 from lib import records, wire
 from lib.broker import ottla_binary
-from lib.case import case, check, equal, main, run, wait_for
+from lib.case import case, case_folder, check, equal, main, run, wait_for
 from lib.nodes import BOTH
 from lib.why import HOUR_MS, commit, coordinated, create, fill
 
 TIMEOUT = 60
+LATE = "kafka_server_replicamanager_partitionswithlatetransactionscount"
+
+# The wall clock is ahead by a minute for each byte of the file MINUTES.
+CLOCK = """
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t clock, struct timespec *now) {
+    struct stat file;
+    int result = syscall(SYS_clock_gettime, clock, now);
+    if (clock == CLOCK_REALTIME && !stat(MINUTES, &file)) now->tv_sec += 60 * file.st_size;
+    return result;
+}
+"""
 
 
 def stop(node):
@@ -66,22 +83,48 @@ def idle_logs_are_measured_and_stay_closed():
         wait_for(lambda: figures(port, "idle") == wanted, "the same figures after a kill", TIMEOUT)
 
 
+def hang_transaction(c, topic):
+    batch = records.batch([b"x"] * 5, now=int(time.time() * 1000) - HOUR_MS, attributes=0x10, baseSequence=0, producerId=7, producerEpoch=0)
+    data = [{"name": topic, "partitionData": [{"index": 0, "records": batch}]}]
+    equal(wire.errors_in(c.call("Produce", 9, transactionalId="x", acks=-1, timeoutMs=30000, topicData=data)), {0}, "the write")
+
+
+@case(needs=())
+def a_hanging_transaction_shows_without_gaps():
+    """A log is closed after ten idle minutes. A gap would resolve the alert."""
+    minutes, library = pathlib.Path(case_folder(), "minutes"), f"{case_folder()}/clock.so"
+    run(["cc", "-shared", "-fPIC", f'-DMINUTES="{minutes}"', "-o", library, "-x", "c", "-"], stdin=CLOCK.encode())
+    cluster, ports = observed(
+        BOTH, transaction_partition_verification_enable="false", log_initial_task_delay_ms=0, log_retention_check_interval_ms=100
+    )
+    with mock.patch.dict(os.environ, {"LD_PRELOAD": library}), cluster as nodes:
+        with wire.Connection(nodes[1].bootstrap) as c:
+            for topic in ("t", "idle"):
+                create(c, topic)
+                fill(c, topic, 1)
+            hang_transaction(c, "t")
+        check(open_files(nodes[1], "idle"), "the other log is not open")
+
+        minutes.write_bytes(b"x" * 6)
+        equal(values(up(ports), LATE), [1], "after six minutes")
+        minutes.write_bytes(b"x" * 12)
+        wait_for(lambda: not open_files(nodes[1], "idle"), "the other log to be closed", TIMEOUT)
+        equal(values(scrape(*ports), LATE), [1], "after twelve minutes")
+
+
 @case(needs=())
 def a_hanging_transaction_shows_after_a_restart():
-    name = "kafka_server_replicamanager_partitionswithlatetransactionscount"
     cluster, ports = observed(BOTH, transaction_partition_verification_enable="false")
     with cluster as nodes:
         with wire.Connection(nodes[1].bootstrap) as c:
             create(c, "t")
             fill(c, "t", 1)
-            equal(values(up(ports), name), [0], "without transactions")
-            batch = records.batch([b"x"] * 5, now=int(time.time() * 1000) - HOUR_MS, attributes=0x10, baseSequence=0, producerId=7, producerEpoch=0)
-            data = [{"name": "t", "partitionData": [{"index": 0, "records": batch}]}]
-            equal(wire.errors_in(c.call("Produce", 9, transactionalId="x", acks=-1, timeoutMs=30000, topicData=data)), {0}, "the write")
+            equal(values(up(ports), LATE), [0], "without transactions")
+            hang_transaction(c, "t")
 
         stop(nodes[1])
         start(nodes, nodes[1])
-        equal(wait_for(lambda: values(up(ports), name), "a count", TIMEOUT), [1], "the first count")
+        equal(wait_for(lambda: values(up(ports), LATE), "a count", TIMEOUT), [1], "the first count")
         equal(values(scrape(*ports), "kafka_cluster_partition_laststableoffsetlag", topic="t"), [5], "the offsets that it holds back")
 
 
@@ -106,6 +149,33 @@ def a_replica_that_is_behind_does_not_shrink_a_lag():
 
         stop(nodes[1])
         equal(values(scrape(ports[2]), "kafka_topic_partition_in_sync_replica", topic="t"), [0], "from the controller, without any broker")
+
+
+@case(needs=())
+def a_job_without_the_controllers_has_the_clusters_counts():
+    def counts(port, query=""):
+        samples = scrape(port, query=query)
+        return [values(samples, f"kafka_controller_kafkacontroller_{name}count") for name in ("offlinepartitions", "fencedbroker")]
+
+    cluster, ports = observed("broker", "broker", "controller")
+    with cluster as nodes:
+        with wire.Connection(nodes[2].bootstrap) as c:
+            create(c, "t", -1, replicationFactor=-1, assignments=[{"partitionIndex": 0, "brokerIds": [2]}])
+        up(ports)
+        stop(nodes[2])
+
+        wait_for(lambda: counts(ports[0]) == counts(ports[2]) == [[1], [1]], "the counts of the broker and the controller", TIMEOUT)
+        equal([counts(port, "?repeats=false") for port in (ports[0], ports[2])], [[[], []], [[1], [1]]], "as in Apache Kafka")
+
+
+@case(needs=())
+def a_parameter_is_understood_or_named_in_the_log():
+    cluster, (port,) = observed(BOTH)
+    with cluster as nodes:
+        up([port])
+        equal(values(scrape(port, query="?exporters=False"), "kafka_brokers"), [], "with a capital")
+        equal(values(scrape(port, query="?exporters=no"), "kafka_brokers"), [1], "with another word")
+        wait_for(lambda: nodes[1].says("parameter 'exporters' is ignored"), "a warning")
 
 
 @case(needs=())

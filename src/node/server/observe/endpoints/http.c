@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/assert.h"
 #include "base/container_of.h"
@@ -81,15 +82,21 @@ static void free_scrape(void *arg) { scrape_free(arg); }
 
 static bool read_flag(struct http *h, struct MHD_Connection *c, const char *name, bool usual) {
     const char *given = h->library.lookup_connection_value(c, MHD_GET_ARGUMENT_KIND, name);
-    return given && !strcmp(given, usual ? "false" : "true") ? !usual : usual;
+    if (!given) return usual;
+    if (!strcasecmp(given, "true")) return true;
+    if (!strcasecmp(given, "false")) return false;
+
+    LOG_LIMITED(LOG_WARN, "http", "a scrape's parameter '%s' is ignored: expected true or false", name);
+    return usual;
 }
 
-/* The JMX exporter has quantiles, and none of kafka_exporter's names. */
+/* The JMX exporter has quantiles, none of kafka_exporter's names, and on a broker no cluster's counts. */
 static enum MHD_Result answer_metrics(struct http *h, struct MHD_Connection *c, bool is_exporter) {
     struct scrape_options o = {.leaving = atomic_load(&h->leaving),
                                .aliases = h->aliases,
                                .quantiles = read_flag(h, c, "quantiles", is_exporter),
-                               .omits_exporters = !read_flag(h, c, "exporters", !is_exporter)};
+                               .omits_exporters = !read_flag(h, c, "exporters", !is_exporter),
+                               .omits_repeats = !read_flag(h, c, "repeats", !is_exporter)};
     if (!o.omits_exporters) exporter_watch_scrape(h->node->network->exporter_watch);
 
     mutex_lock(&h->turn);

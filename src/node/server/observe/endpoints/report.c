@@ -13,7 +13,8 @@ enum { TEXT_MAX = 1 << 20, SAMPLE_MAX = 512, PIECE = 4096 };
 static const char *const own_labels[] = {"request",           "error",   "version",     "le",
                                          "listener",          "state",   "cause",       "protocol",
                                          "delayedOperation",  "ackType", "featureName", "fetcherType",
-                                         "network_processor", "outcome", "role",        "service"};
+                                         "network_processor", "outcome", "role",        "service",
+                                         "clientid",          "clientId"};
 
 static bool is_own_label(struct kstr name) {
     for (size_t i = 0; i < sizeof own_labels / sizeof *own_labels; i++)

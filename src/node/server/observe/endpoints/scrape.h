@@ -67,6 +67,7 @@ struct scrape_options {
     bool aliases;         /* ottla.metrics.aliases */
     bool quantiles;       /* the times of requests and flushes are summaries, not histograms */
     bool omits_exporters; /* without the names of kafka_exporter and kafka-lag-exporter */
+    bool omits_repeats;   /* a node that is only a broker leaves the cluster's counts to the controllers */
 };
 
 struct reported_partition {

@@ -112,7 +112,8 @@ static void add_authorizer(struct scrape *s) {
     }
 }
 
-/* As in Kafka only controllers report these, because dashboards add up what all nodes say. */
+/* In Kafka only controllers report these. Here brokers do too, unless the scrape says otherwise, so that a
+ * job without the controllers still has its alerts. */
 static void add_controller(struct scrape *s) {
     const struct image *image = s->image;
     struct numbers n = {0};
@@ -145,7 +146,7 @@ static int broker_state(const struct scrape *s) {
 
 bool scrape_cluster(struct scrape *s) {
     const struct image *image = s->image;
-    if (s->node->is_controller) add_controller(s);
+    if (s->node->is_controller || !s->options.omits_repeats) add_controller(s);
     add_quorum(s);
     add_quorum_traffic(s);
     metric_one(&s->out, METRIC_METADATA_APPLIED, (double)image->offset);

@@ -60,9 +60,11 @@ static void count_log(struct scrape *s, struct replica *p, bool leads, struct nu
     n->producers += log_producer_count(p->log);
     bool has_txns = leads && !p->deleted && log_may_have_open_txns(p->log);
     int64_t written_ms = has_txns ? log_figures(p->log).txn_written_ms : 0;
-    log_unlock(p->log);
 
-    /* A hanging transaction may be all that is left in an idle log. Only an open log knows its age. */
+    /* A hanging transaction may be all that is left in an idle log, and only an open log knows its age. So
+     * the scrape counts as a use, or the count would have a gap whenever the log is closed. */
+    if (has_txns && log_is_open(p->log)) log_open(p->log, clock_wall_ms());
+    log_unlock(p->log);
     if (written_ms < 0) replica_open_soon(p);
     n->maybe_late += written_ms < 0;
     n->late += written_ms > 0 && written_ms < n->late_before_ms;
