@@ -8,11 +8,20 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
-#include "kafka/config/properties.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/manifest.h"
 
 enum { FILE_LIMIT = 64 << 10 };
+
+/* A line of Java properties, without the escapes: none of our values needs them but ':' and '='. */
+static void unescape(char *s) {
+    char *to = s;
+    for (; *s; s++) {
+        if (*s == '\\' && s[1]) s++;
+        *to++ = *s;
+    }
+    *to = 0;
+}
 
 static int set_number(const char *value, int64_t max, int64_t *n) {
     char *end;
@@ -38,24 +47,35 @@ static int set(struct meta_properties *m, const char *key, const char *value) {
     return err;
 }
 
+static char *trim(char *s) {
+    s += strspn(s, " \t\r\f");
+    size_t n = strlen(s);
+    while (n && strchr(" \t\r\f", s[n - 1])) s[--n] = 0;
+    return s;
+}
+
+/* Not through properties_parse, which recodes text. A flipped bit must change one character of a value,
+ * or the start would take the damage for a deliberate change. */
 int meta_properties_read(struct fs *fs, const char *dir, struct meta_properties *m) {
     uint8_t *bytes = NULL;
     size_t n;
-    char *path = xasprintf("%s/meta.properties", dir);
+    char *path = xasprintf("%s/meta.properties", dir), *rest;
     int err = fs_read_all(fs, path, FILE_LIMIT, &bytes, &n);
     free(path);
     if (err) return err == OE_LIMIT ? OE_MALFORMED : err;
-
-    struct properties file;
-    struct strbuf unshown;
-    strbuf_init(&unshown, FILE_LIMIT);
-    err = properties_parse(&file, (char *)bytes, n, dir, &unshown) ? OE_MALFORMED : 0;
-    properties_trim(&file);
-
     *m = (struct meta_properties){.node_id = -1};
-    for (int32_t i = 0; !err && i < file.n; i++) err = set(m, file.items[i].name, file.items[i].value);
-    properties_free(&file);
-    strbuf_free(&unshown);
+    for (char *line = strtok_r((char *)bytes, "\n", &rest); line && !err;
+         line = strtok_r(NULL, "\n", &rest)) {
+        char *s = trim(line);
+        if (*s == '#' || *s == '!' || !*s) continue;
+        char *eq = s;
+        while (*eq && *eq != '=' && *eq != ':') eq += *eq == '\\' && eq[1] ? 2 : 1;
+        if (!*eq) continue;
+        *eq = 0;
+        char *value = trim(eq + 1);
+        unescape(value);
+        err = set(m, trim(s), value);
+    }
     free(bytes);
     return err ? err : m->node_id < 0 || !m->cluster_id[0] ? OE_MALFORMED : 0;
 }
