@@ -23,10 +23,11 @@ SETTINGS = {
 TRANSACTION_TIMEOUT_MS = TIMEOUT * 1000
 
 
-def ottla(cluster, *words):
-    """Runs a command that must succeed."""
+def ottla(cluster, *words, host=None):
+    """Runs a command that must succeed, here or on a node's host."""
+    command = host.inside(ottla_binary(), *words) if host else [ottla_binary(), *words]
     environment = {**os.environ, "OTTLA_BOOTSTRAP": cluster.bootstrap}
-    got = subprocess.run([ottla_binary(), *words], capture_output=True, text=True, check=False, env=environment)
+    got = subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
     if got.returncode:
         raise Failure(f"ottla {' '.join(words)}: status {got.returncode}: {got.stdout}{got.stderr}")
 
@@ -34,7 +35,7 @@ def ottla(cluster, *words):
 def replace(cluster, node, kind, say):
     """Continues the node with another program, on the same server.properties and directories."""
     begin = time.monotonic()
-    ottla(cluster, "storage", "info", "-c", os.path.join(node.folder, "server.properties"))
+    ottla(cluster, "storage", "info", "-c", os.path.join(node.folder, "server.properties"), host=node.host)
     if not node.stop():
         raise Failure(f"{node} did not stop cleanly")
     stopped, node.kind = time.monotonic(), kind

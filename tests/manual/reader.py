@@ -129,7 +129,9 @@ class Reader:
         process, log = self.start(f"exec {command}", host)
         if waits:
             self.gives_time(lambda: "Kafka Server started" in log() or process.poll() is not None, 0.05)
-            check("Kafka Server started" in log() and "no effect" not in log(), lambda: f"the node says\n{log()[-3000:]}")
+            # The cases append a page's settings to a complete file, so a key may stand twice.
+            unknown = [line for line in log().splitlines() if "no effect" in line and "is also set in line" not in line]
+            check("Kafka Server started" in log() and not unknown, lambda: f"the node says\n{log()[-3000:]}")
         return process
 
     def works_in_a_clone(self):
