@@ -7,6 +7,8 @@
 #   make test-share          as many other slow tests as fit into SHARE_MINUTES=8, chosen by the commit
 #   make test-all            every test: hours; PART=2/4: the second of four parts; RESUME=1: only what has not passed yet
 #   make test-apps           whole applications (tests/apps), minutes each, 20 at most; TESTS="apps/streams" runs some
+#   make test-kafka          Apache Kafka's own integration tests, against ottla (tests/kafka): hours on two cores; RESUME=1: only
+#                            what has not run yet
 #   make test-cluster        clusters of ottla and Apache Kafka nodes in every mixture, under load and trouble, for CLUSTER_MINUTES=5;
 #                            skipped where network namespaces are not allowed
 #   make cluster             three nodes on this machine, data in ./data-cluster; says where they listen and what to try
@@ -93,7 +95,7 @@ endif
 
 DEPS_TARGETS := $(addprefix deps-,build sql deb rpm image packages bench check test)
 
-.PHONY: all build program sql release deb rpm image packages dist run cluster test sql-if-possible test-required test-share test-all test-apps test-cluster check bench bench-cluster sim sweep soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
+.PHONY: all build program sql release deb rpm image packages dist run cluster test sql-if-possible test-required test-share test-all test-apps test-kafka test-cluster check bench bench-cluster sim sweep soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
 all: build
 
 deps: deps-build deps-sql deps-check deps-test
@@ -161,6 +163,9 @@ test-cluster: build deps-test
 
 test-apps: build deps-test
 	@tests/run --build $(B) $(or $(TESTS),apps)
+
+test-kafka: program deps-test
+	@OTTLA=$(abspath $(B))/ottla tests/kafka/run --out $(B)/kafka-suite $(if $(filter-out 0,$(RESUME)),--resume)
 
 check: build deps-check
 	@tools/lint --self-test

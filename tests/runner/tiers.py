@@ -16,7 +16,7 @@ JOBS_PER_PROCESSOR, WAITING_PER_PROCESSOR = 4, 8  # the most tests at a time, an
 
 ALWAYS_QUICK = ("sim/nodes", "sim/nodes-clusters", "nodes/planted/texts", "nodes/planted/seeds", "cluster/checker")
 ALWAYS_QUICK += tuple(f"crash/crash-{fault}" for fault in ("clean-cut", "clean-kill", "eio", "nospc", "short", "unplug"))
-ALWAYS_SLOW = ("apps", "cluster", "collect/slow", "connect/faults", "nodes", "packages", "postgres18", "sanitizers", "sweeps")
+ALWAYS_SLOW = ("apps", "cluster", "collect/slow", "connect/faults", "kafka", "nodes", "packages", "postgres18", "sanitizers", "sweeps")
 ALWAYS_SLOW += ("copies/people/a-preview-asks-the-source", "copies/people/routes-need-rights-and-keep-secrets")
 ALWAYS_SLOW += tuple(f"connect/{name}" for name in (
     "http/a-server-that-is-away", "objects/s3-that-is-away", "objects/kills-around-the-upload", "objects/kills-under-load", "objects/seaweedfs",
