@@ -136,8 +136,8 @@ def a_cluster_of_the_previous_release_is_upgraded() -> None:
         said = ottla(first, "backup", "create", f"file://{folder}/backup", user="backup")
         check("the topic 'connect-configs' is not saved" in said, said)
         with Broker("ottla", extra=AUTHORIZER).start() as empty:
-            said = ottla(empty, "backup", "restore", f"file://{folder}/backup")
-            check("bob.example.org" in said, said)
+            ottla(empty, "backup", "restore", f"file://{folder}/backup")
+            check("bob.example.org" in (acls := ottla(empty, "acl", "list")), acls)
 
 
 @case(seconds=600, needs=("java",))
