@@ -236,6 +236,23 @@ def until_between_two_markers_completes_the_transaction():
                 equal(check_whole(target, producer.name), 3, "the transactions")
 
 
+@case(120)
+def until_names_a_group_that_was_deleted_before_the_next_point():
+    with gated_source() as source, Cluster() as target, folder_backup() as backup:
+        producer = Transactor(source, 2)
+        producer.transact()
+        backup.create(source)
+
+        producer.transact()
+        until = now_ms()
+        wait_for(lambda: now_ms() > until + 1, "a later time")
+        wait_for(lambda: wire.errors_in(source.ask("DeleteGroups", 1, groupsNames=[producer.name])) == {0}, "the group's deletion")
+        backup.create(source)
+
+        backup.restore(target, "--until", until)
+        backup.said(f"writes their records again; `--point` restores both as of one moment: '{producer.name}'")
+
+
 @case(600)
 def a_torn_point_of_the_last_release_is_repaired_or_named():
     for version in VERSIONS:

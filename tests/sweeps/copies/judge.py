@@ -274,6 +274,8 @@ class Judge:
                 yield Difference("an aborted or open transaction is served", transaction.name, detail)
             elif shown and lost and set(lost) <= readers:
                 excuses = (*names, *readers, f"id {transaction.producer_id}") if claim.may_tear else (*names, *readers)
+                if claim.is_inexact:  # no point has the commits of a topic that was deleted in between, so only it can be named
+                    excuses += tuple(topic.name for topic, _ in transaction.offsets if topic.deleted <= claim.last)
                 yield Difference("a transaction's records are there without its offsets", transaction.name, detail, excuses)
             elif shown and lost and set(shown) <= readers:
                 excuses = (*names, *readers) if claim.may_tear or claim.is_inexact else ()

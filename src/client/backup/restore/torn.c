@@ -163,14 +163,20 @@ static void name_late_markers(const struct repair *repair) {
     naming_flush(&naming);
 }
 
-static bool has_commit(const struct point *point, const char *name, const struct point_commit *wanted) {
-    point_each (group, &point->groups) {
-        if (strcmp(group->name, name) != 0) continue;
-        point_each (commit, &group->commits) {
-            bool is_same_partition =
-                commit->partition == wanted->partition && !strcmp(commit->topic, wanted->topic);
-            if (is_same_partition) return commit->offset == wanted->offset;
-        }
+static bool has_commit(const struct point_group *group, const struct point_commit *wanted) {
+    point_each (commit, &group->commits) {
+        if (commit->partition == wanted->partition && !strcmp(commit->topic, wanted->topic))
+            return commit->offset == wanted->offset;
+    }
+    return false;
+}
+
+/* Has `group` a commit in a restored topic that `other` lacks? Either may be NULL: it has no commits. */
+static bool has_more_commits(const struct plan *plan, const struct point_group *group,
+                             const struct point_group *other) {
+    if (!group) return false;
+    point_each (commit, &group->commits) {
+        if (plan_find_topic(plan, commit->topic) && !(other && has_commit(other, commit))) return true;
     }
     return false;
 }
@@ -212,12 +218,15 @@ static int check_commits(const struct repair *repair) {
             "one of these groups commits in transactions, it skips input whose output is missing";
 
     point_each (group, &plan->later->groups) {
-        bool has_moved = false;
-        point_each (commit, &group->commits) {
-            if (has_moved || !plan_find_topic(plan, commit->topic)) continue;
-            has_moved = are_later || !has_commit(&plan->point, group->name, commit);
-        }
-        if (has_moved) naming_add(&naming, "'%s'", group->name);
+        const struct point_group *before = are_later ? NULL : point_find_group(&plan->point, group->name);
+        if (has_more_commits(plan, group, before) || has_more_commits(plan, before, group))
+            naming_add(&naming, "'%s'", group->name);
+    }
+
+    /* A commit that has gone, with its group or its topic, may have moved before that. */
+    point_each (group, &plan->point.groups) {
+        if (!point_find_group(plan->later, group->name) && has_more_commits(plan, group, NULL))
+            naming_add(&naming, "'%s'", group->name);
     }
     naming_flush(&naming);
 

@@ -389,13 +389,6 @@ static void name_changed_rights(struct backup *backup, const struct plan *plan) 
         backup_warn(backup, "quotas %s", sentence);
 }
 
-static const struct point_group *find_group(const struct point *point, const char *name) {
-    point_each (group, &point->groups) {
-        if (!strcmp(group->name, name)) return group;
-    }
-    return NULL;
-}
-
 static bool has_commit(const struct point_group *group, const struct point_commit *wanted) {
     point_each (commit, &group->commits) {
         if (commit->partition == wanted->partition && !strcmp(commit->topic, wanted->topic)) return true;
@@ -411,7 +404,7 @@ static void name_missing_commits(struct backup *backup, const struct plan *plan)
     if (plan->options->selection.without & BACKUP_GROUPS) return;
 
     point_each (group, &plan->later->groups) {
-        const struct point_group *before = find_group(&plan->point, group->name);
+        const struct point_group *before = point_find_group(&plan->point, group->name);
         const struct plan_topic *named = NULL;
         point_each (commit, &group->commits) {
             const struct plan_topic *topic = plan_find_topic(plan, commit->topic);

@@ -79,6 +79,13 @@ struct point_topic *point_find_topic(const struct point *point, const char *name
     return sorted_find(point->topics.at, point->topics.n, name, name);
 }
 
+const struct point_group *point_find_group(const struct point *point, const char *name) {
+    point_each (group, &point->groups) {
+        if (!strcmp(group->name, name)) return group;
+    }
+    return NULL;
+}
+
 const char *point_topic_config(const struct point_topic *topic, const char *name) {
     point_each (config, &topic->configs) {
         if (!strcmp(config->name, name)) return config->value;

@@ -140,6 +140,7 @@ const char *point_parse(const char *text, size_t len, struct point *point);
 
 /* Each returns NULL if there is none. */
 struct point_topic *point_find_topic(const struct point *point, const char *name);
+const struct point_group *point_find_group(const struct point *point, const char *name);
 const char *point_topic_config(const struct point_topic *topic, const char *name);
 
 bool point_names_have(const struct point_names *names, const char *name);
