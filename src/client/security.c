@@ -38,13 +38,13 @@ static int set_mechanism(struct client_security *s, const char *key, const char 
     return OE_INVALID;
 }
 
-/* Out of the first login module, as PlainLoginModule and ScramLoginModule have them. */
+/* As in Java, each comes from the first login module that has it: one for Kerberos may stand before that. */
 static void set_credentials(struct client_security *s) {
-    const char *class = s->jaas ? jaas_class(s->jaas) : "";
-    const char *token = s->jaas ? jaas_option(s->jaas, class, "tokenauth") : NULL;
     if (!s->jaas) return;
-    s->who = (struct sasl_credentials){.user = jaas_option(s->jaas, class, "username"),
-                                       .password = jaas_option(s->jaas, class, "password"),
+
+    const char *token = jaas_option(s->jaas, NULL, "tokenauth");
+    s->who = (struct sasl_credentials){.user = jaas_option(s->jaas, NULL, "username"),
+                                       .password = jaas_option(s->jaas, NULL, "password"),
                                        .token = token && !strcasecmp(token, "true")};
 }
 

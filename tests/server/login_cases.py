@@ -259,6 +259,18 @@ def core_dumps_have_no_passwords():
             resource.setrlimit(resource.RLIMIT_CORE, limits)
 
 
+@case(needs=())
+def nodes_log_in_with_a_module_that_is_not_the_first():
+    settings = {k: v for k, v in inside("PLAIN").items() if "jaas" not in k}
+    kerberos = 'com.sun.security.auth.module.Krb5LoginModule required principal="kafka/localhost";'
+    plain = f'{sasl.MODULE} required username="admin" password="secret" user_admin="secret";'
+
+    with tempfile.NamedTemporaryFile("w") as file, mock.patch.dict(os.environ, KAFKA_OPTS=f"-Djava.security.auth.login.config={file.name}"):
+        print(f"KafkaServer {{ {kerberos} {plain} }};", file=file, flush=True)
+        with Nodes(BOTH, "broker", connect=lambda at, **more: sasl.Connection(at, "PLAIN", "admin", "secret", **more), **settings) as nodes:
+            equal(nodes.create(nodes[2], "t", 1, 2), 0, "the creation of a topic on both nodes")
+
+
 @case(seconds=60, needs=())
 def a_password_in_the_metadata_empties_core_dumps():
     def dumps_memory():
