@@ -173,7 +173,7 @@ public class JavaClients {
      * An idempotent producer, and another one after a while. Every record is sent once.
      *
      * Its first record for a partition travels alone. A broker that does not know a producer accepts any sequence number, as Apache
-     * Kafka does. So if it refused the first batch and took a later one, the first would be out of order until it expired.
+     * Kafka does. So if the first batch hung at an old leader and the new one took the second, the first would be out of order (R-310).
      */
     static class Writer extends Worker {
         final Set<String> known = ConcurrentHashMap.newKeySet(); // the senders that have had an acknowledgement

@@ -669,23 +669,12 @@ static int check_producer(struct log *l, const struct log_append_args *args, con
     return 0;
 }
 
-/* The producer's next batch may find room, and must not overtake this one. */
-static void expect_retry(struct log *l, const struct log_append_args *args) {
-    struct log_append_result ignored;
-    bool has_header = args->len >= BATCH_HEADER && batch_magic(args->bytes) == 2;
-    if (!has_header || args->origin != APPEND_CLIENT || batch_base_sequence(args->bytes)) return;
-    if (!log_open(l, args->now_ms)) log_foresee(l, args->bytes, args->len, args->now_ms, &ignored);
-}
-
 int log_append(struct log *l, const struct log_append_args *args, struct log_append_result *result) {
     ASSERT(args->origin == APPEND_CLIENT || args->origin == APPEND_COORDINATOR);
     *result = (struct log_append_result){
         .first_offset = -1, .last_offset = -1, .append_time = -1, .max_timestamp = -1};
 
-    if (!take_room(l, args, false)) {
-        expect_retry(l, args);
-        return reject_for_room(result);
-    }
+    if (!take_room(l, args, false)) return reject_for_room(result);
     int err = log_prepare(l, args->now_ms);
     if (err) return io_fault(l, result, err, "opening");
     if (log_may_lack_records(l))

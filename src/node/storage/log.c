@@ -445,6 +445,10 @@ int64_t log_producer_count(const struct log *l) {
     return l->open ? (int64_t)l->open->producers.map.count : 0;
 }
 
+bool log_knows_producer(const struct log *l, int64_t producer_id) {
+    return l->open && producers_find(&l->open->producers, producer_id);
+}
+
 int log_producers(struct log *l, struct arena *a, struct log_producer **p, int *n) {
     int err = log_open(l, l->last_used);
     if (err) return err;

@@ -250,6 +250,8 @@ struct log_producer {
 int log_producers(struct log *l, struct arena *a, struct log_producer **p, int *n);
 /* The number of producers; 0 while the log is not open. */
 int64_t log_producer_count(const struct log *l);
+/* Does it remember this producer? False while the log is not open. */
+bool log_knows_producer(const struct log *l, int64_t producer_id);
 /* Before the first batch of a transaction is appended, the transaction coordinator is asked whether the
  * partition belongs to the transaction. Its answer counts only if nothing of the producer was written
  * meanwhile, so a late batch never begins a transaction that has ended (KIP-890). Source:

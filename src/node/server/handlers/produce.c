@@ -42,7 +42,9 @@
 #include "node/server/partitions/current_leader.h"
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/own_append.h"
+#include "node/server/partitions/partitions.h"
 #include "node/server/partitions/redirect.h"
+#include "node/server/partitions/refused_batches.h"
 #include "node/server/validation/catalog_guard.h"
 #include "node/server/validation/screening.h"
 #include "node/storage/log.h"
@@ -310,6 +312,47 @@ static void on_written(struct append_task *t, int err) {
         await_acks(s->produce, t->replica, s);
 }
 
+/* ---- the order of a new producer's batches ---- */
+
+static struct sent_batch sent_batch_of(const struct request *r, const struct uuid *topic_id, struct kstr name,
+                                       int32_t partition, const uint8_t *header) {
+    struct kstr id = {(const char *)topic_id, sizeof *topic_id};
+    return (struct sent_batch){r->version >= FIRST_VERSION_WITH_IDS ? id : name, partition, header};
+}
+
+static struct sent_batch sent_batch_in(const struct produce_slot *s) {
+    const struct replica_topic *topic = s->task.replica->topic;
+    struct kstr name = {topic->name, topic->name_len};
+    return sent_batch_of(s->produce->request, &topic->id, name, s->answer->index, s->bytes);
+}
+
+static bool has_producer(const uint8_t *batch, int64_t len) {
+    return len >= BATCH_HEADER && batch_magic(batch) == 2 && batch_producer_id(batch) >= 0;
+}
+
+/* For a batch that has not reached a replica. */
+static void note_refused(const struct request *r, const struct produce_request_topic_produce_data *topic,
+                         const struct produce_request_partition_produce_data *in, int16_t code) {
+    if (!has_producer(in->records.p, in->records.len)) return;
+
+    struct sent_batch batch = sent_batch_of(r, &topic->topic_id, topic->name, in->index, in->records.p);
+    refused_batches_note(r->node->partitions->refused_batches, batch, code);
+}
+
+/* False: the batch would overtake a refused one, and the answer says so. The log itself keeps the order of a
+ * producer that it knows. With the log's lock. */
+static bool check_order(const struct produce_slot *s) {
+    if (!has_producer(s->bytes, (int64_t)s->n) || batch_base_sequence(s->bytes) == 0) return true;
+    if (log_knows_producer(s->task.replica->log, batch_producer_id(s->bytes))) return true;
+    if (!refused_batches_precede(s->produce->request->node->partitions->refused_batches, sent_batch_in(s)))
+        return true;
+
+    /* Every producer retries after this error. OUT_OF_ORDER_SEQUENCE_NUMBER can be fatal for librdkafka. */
+    set_error(s->answer, KERR_NOT_ENOUGH_REPLICAS);
+    s->answer->error_message = KSTR("the batch before this one was refused, and must be written first");
+    return false;
+}
+
 /* ---- one partition ---- */
 
 /* ProduceRequest.validateRecords: 0, or the code. */
@@ -411,16 +454,11 @@ static bool check_leader(struct produce *p, struct replica *replica, const struc
     return true;
 }
 
-/* Queues one batch in its log. True: on_written is to follow. Off the loop, with the log's lock. */
-static bool append_batch(struct append_task *t) {
-    struct produce_slot *s = container_of(t, struct produce_slot, task);
+/* False: the log has refused the batch, and the answer says why. With the log's lock. */
+static bool append_to_log(struct produce_slot *s) {
     struct produce *p = s->produce;
     struct request *r = p->request;
-    struct replica *replica = t->replica;
-    partition_answer *a = s->answer;
-
-    if (r->net->measures) counter_add(&replica->produced, 1);
-    if (!check_leader(p, replica, s)) return false;
+    struct replica *replica = s->task.replica;
 
     struct log_append_args args = {.bytes = s->bytes,
                                    .len = s->n,
@@ -434,15 +472,32 @@ static bool append_batch(struct append_task *t) {
                                    .codec = burst_here()->codec,
                                    .checked = s->checked};
     struct log_append_result *result = &s->result;
-    if (log_append(replica->log, &args, result)) {
-        if (result->fault == FAULT_NONE) result->fault = FAULT_IO;
-        if (result->fault == FAULT_IO && has_left(p, replica))
-            reject_partition(p, a, KERR_NOT_LEADER_OR_FOLLOWER);
-        else
-            report_append_fault(r, replica, result, a);
+    if (!log_append(replica->log, &args, result)) return true;
+
+    if (result->fault == FAULT_NONE) result->fault = FAULT_IO;
+    if (result->fault == FAULT_IO && has_left(p, replica))
+        reject_partition(p, s->answer, KERR_NOT_LEADER_OR_FOLLOWER);
+    else
+        report_append_fault(r, replica, result, s->answer);
+    return false;
+}
+
+/* Queues one batch in its log. True: on_written is to follow. Off the loop, with the log's lock. */
+static bool append_batch(struct append_task *t) {
+    struct produce_slot *s = container_of(t, struct produce_slot, task);
+    struct produce *p = s->produce;
+    struct request *r = p->request;
+    struct replica *replica = t->replica;
+    partition_answer *a = s->answer;
+
+    if (r->net->measures) counter_add(&replica->produced, 1);
+    if (!check_leader(p, replica, s) || !check_order(s) || !append_to_log(s)) {
+        if (has_producer(s->bytes, (int64_t)s->n))
+            refused_batches_note(r->node->partitions->refused_batches, sent_batch_in(s), a->error_code);
         return false;
     }
 
+    const struct log_append_result *result = &s->result;
     if (r->net->measures && !result->duplicate) {
         counter_add(&replica->bytes_in, (int64_t)result->bytes);
         counter_add(&replica->messages_in, result->count);
@@ -693,6 +748,7 @@ static void produce_partition(struct produce *p, const struct produce_request_to
     if (replica) code = check_batch(p, replica, r->version, &in->records);
     if (code) {
         reject_partition(p, a, code);
+        note_refused(r, topic, in, code);
         if (code == KERR_CORRUPT_MESSAGE && is_not_a_batch(&in->records))
             a->error_message = KSTR("the bytes are not a record batch");
         return;
@@ -790,6 +846,7 @@ static bool reject_topic(struct request *r, const struct produce_request_topic_p
         produce_response_partition_produce_response_init(a);
         a->index = in->partition_data[i].index;
         set_error(a, code);
+        note_refused(r, in, &in->partition_data[i], code);
         if (code == KERR_INVALID_PRODUCER_ID_MAPPING)
             a->error_message = KSTR("the request has transactional records of more than one producer");
     }

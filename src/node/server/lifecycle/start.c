@@ -74,6 +74,7 @@
 #include "node/server/partitions/fetch/follower_session.h"
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
+#include "node/server/partitions/refused_batches.h"
 #include "node/server/repair/repairer.h"
 #include "node/server/repair/scrubber.h"
 #include "node/server/share_fetch/shares.h"
@@ -139,6 +140,7 @@ static void create_parts(struct node *n) {
     partitions->fetch_sessions = fetch_sessions_create(slots, SESSION_ITEMS, SESSION_EVICTION_MS, n->seed);
     partitions->fetch_watches = fetch_watches_create(n, SESSION_ITEMS, n->seed);
     partitions->follower_sessions = follower_sessions_create(n, SESSION_ITEMS, n->seed + 5);
+    partitions->refused_batches = refused_batches_create(n->seed);
     n->links = links_create(n);
     n->shares = shares_create(n);
     n->validator = validator_create(n);

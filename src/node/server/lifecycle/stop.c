@@ -48,6 +48,7 @@
 #include "node/server/partitions/key_indexer.h"
 #include "node/server/partitions/mover.h"
 #include "node/server/partitions/partitions.h"
+#include "node/server/partitions/refused_batches.h"
 #include "node/server/partitions/reporter.h"
 #include "node/server/repair/repairer.h"
 #include "node/server/repair/scrubber.h"
@@ -118,6 +119,7 @@ static void free_node(struct node *n) {
     links_destroy(n->links);
     if (n->partitions->fetch_sessions) fetch_sessions_destroy(n->partitions->fetch_sessions);
     fetch_watches_destroy(n->partitions->fetch_watches);
+    refused_batches_free(n->partitions->refused_batches);
     client_metrics_destroy(n->client_metrics);
     arrivals_free(n->network->arrivals);
     exporter_watch_free(n->network->exporter_watch);

@@ -3,5 +3,5 @@ subdir('fetch')
 sources += files(
   'asked_partition.c', 'assignments.c', 'cleaners.c', 'commit_wait.c', 'current_leader.c', 'dead_letters.c', 'disk_watch.c',
   'flush_notes.c', 'flushers.c', 'disk_failover.c', 'housekeeping.c', 'key_indexer.c', 'lookup.c', 'mover.c', 'node_replicas.c',
-  'own_append.c', 'redirect.c', 'replica_summary.c', 'reporter.c', 'write_outcomes.c',
+  'own_append.c', 'redirect.c', 'refused_batches.c', 'replica_summary.c', 'reporter.c', 'write_outcomes.c',
 )

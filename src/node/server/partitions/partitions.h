@@ -16,6 +16,7 @@ struct follower_sessions;
 struct housekeeping;
 struct key_indexer;
 struct mover;
+struct refused_batches;
 struct remote_reader;
 struct repairer;
 struct replicas;
@@ -33,6 +34,7 @@ struct partitions {
     struct cleaners *cleaners; /* NULL: log.cleaner.enable=false */
     struct key_indexer *key_indexer;
     struct mover *mover;
+    struct refused_batches *refused_batches;
     struct remote_reader *remote; /* NULL: tiered storage is off */
     struct repairer *repairer;
     struct reporter *reporter;
