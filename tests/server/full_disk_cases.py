@@ -196,6 +196,23 @@ def another_program_fills_ext4() -> None:
 
 
 @case(seconds=300, needs=())
+def a_new_producers_second_batch_does_not_overtake_the_first() -> None:
+    """The first producer's write fails and is undone. By then the node knows that the disk is full, and does not try the second one's."""
+    with Disk(32, tmpfs=True) as disk, node_on(disk) as node, connect(node) as c:
+        producers = [{"producerId": number, "producerEpoch": 0} for number in (7, 8)]
+        disk.fill()
+        for producer in producers:
+            equal(produce(c, "t", bytes(16 * KIB), baseSequence=0, **producer), STORAGE_ERROR, "the first batch")
+
+        disk.remove_fillers()
+        await_produce(c, "t", b"room")
+        for producer in producers:
+            check(produce(c, "t", b"second", baseSequence=1, **producer), "the second batch has overtaken it")
+            equal([produce(c, "t", b"%d" % number, baseSequence=number, **producer) for number in (0, 1)], [0, 0], "both again")
+        equal(values(c, "t"), [b"first", b"room", b"0", b"1", b"0", b"1"], "the records")
+
+
+@case(seconds=300, needs=())
 def a_write_fails_in_the_middle_of_a_burst() -> None:
     """There are more batches than a log queues, so the last of them makes it write the others."""
     with Disk(32, tmpfs=True) as disk, node_on(disk) as node, connect(node) as c:

@@ -42,7 +42,6 @@
 #include "node/server/partitions/current_leader.h"
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/own_append.h"
-#include "node/server/partitions/partitions.h"
 #include "node/server/partitions/redirect.h"
 #include "node/server/partitions/refused_batches.h"
 #include "node/server/validation/catalog_guard.h"
@@ -304,53 +303,16 @@ static void on_written(struct append_task *t, int err) {
     /* The batch was dropped when a later one made the log write its queue, and that failed. */
     if (!err && s->wait.in_replica.offset > log_end_offset(t->replica->log)) err = OE_IO;
 
-    if (err && has_left(s->produce, t->replica))
-        reject_partition(s->produce, s->answer, KERR_NOT_LEADER_OR_FOLLOWER);
-    else if (err)
-        set_error(s->answer, kerr_of_storage(err));
-    else
+    if (!err) {
         await_acks(s->produce, t->replica, s);
-}
+        return;
+    }
 
-/* ---- the order of a new producer's batches ---- */
-
-static struct sent_batch sent_batch_of(const struct request *r, const struct uuid *topic_id, struct kstr name,
-                                       int32_t partition, const uint8_t *header) {
-    struct kstr id = {(const char *)topic_id, sizeof *topic_id};
-    return (struct sent_batch){r->version >= FIRST_VERSION_WITH_IDS ? id : name, partition, header};
-}
-
-static struct sent_batch sent_batch_in(const struct produce_slot *s) {
-    const struct replica_topic *topic = s->task.replica->topic;
-    struct kstr name = {topic->name, topic->name_len};
-    return sent_batch_of(s->produce->request, &topic->id, name, s->answer->index, s->bytes);
-}
-
-static bool has_producer(const uint8_t *batch, int64_t len) {
-    return len >= BATCH_HEADER && batch_magic(batch) == 2 && batch_producer_id(batch) >= 0;
-}
-
-/* For a batch that has not reached a replica. */
-static void note_refused(const struct request *r, const struct produce_request_topic_produce_data *topic,
-                         const struct produce_request_partition_produce_data *in, int16_t code) {
-    if (!has_producer(in->records.p, in->records.len)) return;
-
-    struct sent_batch batch = sent_batch_of(r, &topic->topic_id, topic->name, in->index, in->records.p);
-    refused_batches_note(r->node->partitions->refused_batches, batch, code);
-}
-
-/* False: the batch would overtake a refused one, and the answer says so. The log itself keeps the order of a
- * producer that it knows. With the log's lock. */
-static bool check_order(const struct produce_slot *s) {
-    if (!has_producer(s->bytes, (int64_t)s->n) || batch_base_sequence(s->bytes) == 0) return true;
-    if (log_knows_producer(s->task.replica->log, batch_producer_id(s->bytes))) return true;
-    if (!refused_batches_precede(s->produce->request->node->partitions->refused_batches, sent_batch_in(s)))
-        return true;
-
-    /* Every producer retries after this error. OUT_OF_ORDER_SEQUENCE_NUMBER can be fatal for librdkafka. */
-    set_error(s->answer, KERR_NOT_ENOUGH_REPLICAS);
-    s->answer->error_message = KSTR("the batch before this one was refused, and must be written first");
-    return false;
+    if (has_left(s->produce, t->replica))
+        reject_partition(s->produce, s->answer, KERR_NOT_LEADER_OR_FOLLOWER);
+    else
+        set_error(s->answer, kerr_of_storage(err));
+    refused_batches_note(s->produce->request, t->replica, s->bytes, s->n, s->answer->error_code);
 }
 
 /* ---- one partition ---- */
@@ -454,6 +416,16 @@ static bool check_leader(struct produce *p, struct replica *replica, const struc
     return true;
 }
 
+/* False: the batch would overtake a refused one, and the answer says so. With the log's lock. */
+static bool check_order(const struct produce_slot *s) {
+    if (!refused_batches_precede(s->produce->request, s->task.replica, s->bytes, s->n)) return true;
+
+    /* Every producer retries after this error. OUT_OF_ORDER_SEQUENCE_NUMBER can be fatal for librdkafka. */
+    set_error(s->answer, KERR_NOT_ENOUGH_REPLICAS);
+    s->answer->error_message = KSTR(BEHIND_REFUSED_BATCH);
+    return false;
+}
+
 /* False: the log has refused the batch, and the answer says why. With the log's lock. */
 static bool append_to_log(struct produce_slot *s) {
     struct produce *p = s->produce;
@@ -492,8 +464,7 @@ static bool append_batch(struct append_task *t) {
 
     if (r->net->measures) counter_add(&replica->produced, 1);
     if (!check_leader(p, replica, s) || !check_order(s) || !append_to_log(s)) {
-        if (has_producer(s->bytes, (int64_t)s->n))
-            refused_batches_note(r->node->partitions->refused_batches, sent_batch_in(s), a->error_code);
+        refused_batches_note(r, replica, s->bytes, s->n, a->error_code);
         return false;
     }
 
@@ -748,7 +719,7 @@ static void produce_partition(struct produce *p, const struct produce_request_to
     if (replica) code = check_batch(p, replica, r->version, &in->records);
     if (code) {
         reject_partition(p, a, code);
-        note_refused(r, topic, in, code);
+        refused_batches_note_asked(r, topic, in, code);
         if (code == KERR_CORRUPT_MESSAGE && is_not_a_batch(&in->records))
             a->error_message = KSTR("the bytes are not a record batch");
         return;
@@ -846,7 +817,7 @@ static bool reject_topic(struct request *r, const struct produce_request_topic_p
         produce_response_partition_produce_response_init(a);
         a->index = in->partition_data[i].index;
         set_error(a, code);
-        note_refused(r, in, &in->partition_data[i], code);
+        refused_batches_note_asked(r, in, &in->partition_data[i], code);
         if (code == KERR_INVALID_PRODUCER_ID_MAPPING)
             a->error_message = KSTR("the request has transactional records of more than one producer");
     }

@@ -10,27 +10,34 @@
 #define OTTLA_NODE_SERVER_PARTITIONS_REFUSED_BATCHES_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
-#include "base/kstr.h"
-
+struct produce_request_partition_produce_data;
+struct produce_request_topic_produce_data;
 struct refused_batches;
+struct replica;
+struct request;
 
-/* A batch of an idempotent producer, as a request has it. */
-struct sent_batch {
-    struct kstr topic; /* its name, or the bytes of its id */
-    int32_t partition;
-    const uint8_t *header; /* BATCH_HEADER bytes */
-};
+#define BEHIND_REFUSED_BATCH "the batch before this one was refused, and must be written first"
 
 struct refused_batches *refused_batches_create(uint64_t seed);
 void refused_batches_free(struct refused_batches *refused); /* NULL: nothing */
 
-/* Notes the batch if its producer will send it again after this error. At least the latest 65,536 notes are
- * kept, which is far more than arrive between two requests of a connection. */
-void refused_batches_note(struct refused_batches *refused, struct sent_batch batch, int16_t error);
+/* Notes a batch of the Produce request `r`, if it has a producer that will send it again after this error.
+ * The bytes need not be a valid batch. The latest 65,536 notes are kept at least, which is far more than
+ * arrive between two requests of a connection. */
+void refused_batches_note(const struct request *r, const struct replica *replica, const uint8_t *batch,
+                          size_t len, int16_t error);
+/* The same for a batch that has not reached a replica. */
+void refused_batches_note_asked(const struct request *r,
+                                const struct produce_request_topic_produce_data *topic,
+                                const struct produce_request_partition_produce_data *partition,
+                                int16_t error);
 
-/* Does the batch begin where a refused one ends? That note is used up, so an outdated one costs one retry. */
-bool refused_batches_precede(struct refused_batches *refused, struct sent_batch batch);
+/* Does the batch begin where a refused one ends, while the log does not know its producer? That note is used
+ * up, so an outdated one costs one retry. With the log's lock. */
+bool refused_batches_precede(const struct request *r, const struct replica *replica, const uint8_t *batch,
+                             size_t len);
 
 #endif

@@ -30,6 +30,7 @@
 #include "node/server/network/security/access.h"
 #include "node/server/observe/clients/complaints.h"
 #include "node/server/partitions/dead_letters.h"
+#include "node/server/partitions/refused_batches.h"
 #include "node/server/validation/schemas.h"
 #include "node/server/validation/validator.h"
 #include "node/storage/log.h"
@@ -322,11 +323,15 @@ static int judge_in_a_hurry(struct request *r, struct judge *j, struct validatio
 }
 
 /* Step 1, with the log's lock held. true: that was the verdict. */
-static bool foresee(const struct to_screen *b, struct validation *v) {
+static bool foresee(const struct request *r, const struct to_screen *b, struct validation *v) {
     struct replica *p = b->replica;
     struct log_append_result result;
     if (!replica_leads(p) || replica_open(p, v->now_ms) || (b->acks == -1 && !replica_enough_in_sync(p))) {
         reject_batch(v, FAULT_NOT_NOW, "the partition cannot be written now");
+        return true;
+    }
+    if (refused_batches_precede(r, p, v->bytes, v->len)) {
+        reject_batch(v, FAULT_NOT_NOW, BEHIND_REFUSED_BATCH);
         return true;
     }
     log_foresee(p->log, v->bytes, v->len, v->now_ms, &result);
@@ -342,7 +347,7 @@ static bool is_foreseen(const struct request *r, const struct to_screen *b, stru
     appender_flush(&burst_here()->appender); /* the producer's earlier batches */
     uint32_t left = loop_leave(r->net->loop);
     log_lock(b->replica->log);
-    bool decided = foresee(b, v);
+    bool decided = foresee(r, b, v);
     log_unlock(b->replica->log);
     loop_return(r->net->loop, left);
     return decided;
