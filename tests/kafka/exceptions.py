@@ -15,6 +15,7 @@ OUTCOMES = {
     "internals": Outcome("test Java's internals", False),
     "kafka": Outcome("fail on Apache Kafka too", False),
     "disabled": Outcome("are disabled by their authors", False),
+    "unit": Outcome("start no node", False),
 }
 
 
@@ -39,12 +40,16 @@ class Exceptions:
         return next((kind for entry, kind in self.kinds.items() if entry in (name, test_class) or fnmatch.fnmatchcase(method, entry)), None)
 
     def outcome(self, result):
-        """A key of OUTCOMES. Nothing excuses a node that has crashed."""
-        if result.verdict in ("PASSED", "DISABLED"):
+        """A key of OUTCOMES. Nothing excuses a node that has crashed, and a case that may fail for free gets no credit if it passes."""
+        if result.verdict in ("UNIT", "DISABLED"):
             return result.verdict.lower()
         if result.verdict == "CRASHED":
             return "failed"
-        return self.kind_of(result.name) or "failed"
+
+        kind = self.kind_of(result.name)
+        if result.verdict == "PASSED" and (not kind or OUTCOMES[kind].applies):
+            return "passed"
+        return kind or "failed"
 
     def unknown_entries(self, methods):
         """The entries that match none of `methods`, which are all that there are."""

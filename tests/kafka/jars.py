@@ -23,6 +23,7 @@ TESTED = {
 KAFKA = ["kafka_2.13", "kafka-tools", "kafka-streams", "kafka-streams-test-utils", "kafka-test-common-runtime", "kafka-test-common-internal-api"]
 TEST_HELPERS = ["kafka-clients", "kafka-server-common", "kafka-metadata", "kafka-server"]
 MORE_TEST_HELPERS = ["kafka_2.13", "kafka-group-coordinator", "kafka-tools", "kafka-streams"]
+MORE_FIXTURES = ["kafka-group-coordinator", "kafka-streams", "kafka-storage", "kafka-storage-api"]
 LIBRARIES = [
     "org.junit.jupiter:junit-jupiter:5.14.5",
     "org.junit.platform:junit-platform-launcher:1.14.5",
@@ -47,7 +48,7 @@ def artifacts(release):
     tests = dict.fromkeys(TEST_HELPERS + MORE_TEST_HELPERS + TESTED[release])
     wanted = [f"org.apache.kafka:{name}:{release}" for name in KAFKA] + [f"org.apache.kafka:{name}:{release}:test" for name in tests] + LIBRARIES
     if release == reference.VERSION:
-        wanted += [f"org.apache.kafka:{name}:{release}:test-fixtures" for name in [*TEST_HELPERS, "kafka-group-coordinator"]] + KDC
+        wanted += [f"org.apache.kafka:{name}:{release}:test-fixtures" for name in TEST_HELPERS + MORE_FIXTURES] + KDC
     return wanted
 
 

@@ -8,10 +8,21 @@ import java.util.concurrent.ConcurrentSkipListSet;
 final class CurrentCase {
     private static final Set<String> remarks = new ConcurrentSkipListSet<>();
     private static volatile Path folder = Path.of(".");
+    private static volatile boolean hasNode;
 
     static void begin(Path logFolder) {
         folder = logFolder;
         remarks.clear();
+        hasNode = !Node.running().isEmpty(); // some classes start one cluster for all of their cases
+    }
+
+    static void noteNode() {
+        hasNode = true;
+    }
+
+    /** False for a unit test that stands among the integration tests. It says nothing about ottla. */
+    static boolean hasNode() {
+        return hasNode;
     }
 
     static String name() {

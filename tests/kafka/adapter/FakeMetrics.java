@@ -5,12 +5,16 @@ import static ottla.suite.Fakes.UNKNOWN;
 import static ottla.suite.Fakes.fake;
 
 import com.yammer.metrics.core.Meter;
+import com.yammer.metrics.core.Metric;
+import com.yammer.metrics.core.MetricsRegistry;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.URI;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.util.AbstractMap;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -23,11 +27,13 @@ import org.apache.kafka.common.metrics.MetricConfig;
 import org.apache.kafka.common.metrics.Metrics;
 import org.apache.kafka.common.utils.Time;
 import org.apache.kafka.server.metrics.KafkaMetricsGroup;
+import org.apache.kafka.server.metrics.KafkaYammerMetrics;
 
-/** The few metrics that the tests of quotas and logins read from a broker, answered from ottla's /metrics. */
+/** The few metrics that tests read from a broker, answered from ottla's /metrics. */
 record FakeMetrics(Node node) {
     /** Other tests get no stand-in: to them a metric that it lacks would look like zero. */
-    private static final String READERS = "kafka.api.((ClientId|User|UserClientId)QuotaTest|\\w+EndToEndAuthorization\\w*Test)#.*";
+    private static final String READERS = "kafka.api.((ClientId|User|UserClientId)QuotaTest|\\w+EndToEndAuthorization\\w*Test)#.*"
+        + "|.*\\.(UncleanLeaderElectionTest#|ProduceRequestTest#testCorruptLz4|ShareConsumerTest#testRenew).*";
     private static final String SOCKETS = "kafka_server_socket_server_metrics_";
     private static final String THROTTLED_MS = "ottla_quota_throttle_timems_total";
 
@@ -48,11 +54,34 @@ record FakeMetrics(Node node) {
         return CurrentCase.name().matches(READERS);
     }
 
-    /** Tests find this gauge in a registry of the whole JVM, which they clear after each case. */
-    static void registerGauge() {
-        String family = OF_LOGINS.get("expired-connections-killed-count");
-        new KafkaMetricsGroup("kafka.network", "SocketServer").newGauge("ExpiredConnectionsKilledCount",
-            () -> Node.running().stream().mapToDouble(node -> new FakeMetrics(node).sum(family)).sum());
+    /** Tests find these in a registry of the whole JVM, which they clear after each case. */
+    static void registerInJvm() throws ReflectiveOperationException {
+        String killed = OF_LOGINS.get("expired-connections-killed-count");
+        new KafkaMetricsGroup("kafka.network", "SocketServer").newGauge("ExpiredConnectionsKilledCount", () -> sumOver(Node.BROKER, killed));
+
+        registerMeter("kafka.controller", "ControllerStats", "UncleanLeaderElections", Map.of());
+        registerMeter("kafka.server", "BrokerTopicMetrics", "InvalidMessageCrcRecords", Map.of());
+        registerMeter("kafka.server", "ShareGroupMetrics", "RecordAcknowledgements", Map.of("ackType", "Renew"));
+    }
+
+    private static void registerMeter(String group, String type, String counted, Map<String, String> tags) throws ReflectiveOperationException {
+        String role = group.equals("kafka.controller") ? Node.CONTROLLER : Node.BROKER;
+        String family = String.join("_", group.replace('.', '_'), type, counted, "total").toLowerCase(Locale.ROOT);
+        String[] labels = tags.entrySet().stream().map(tag -> tag.getKey() + "=\"" + tag.getValue() + "\"").toArray(String[]::new);
+        Object meter = fake(Meter.class, (method, args, returnType) -> switch (method) {
+            case "count" -> (long) sumOver(role, family, labels);
+            case "processWith", "stop" -> null;
+            default -> UNKNOWN;
+        });
+
+        var name = new KafkaMetricsGroup(group, type).metricName(counted + "PerSec", tags);
+        var add = MetricsRegistry.class.getDeclaredMethod("getOrAdd", name.getClass(), Metric.class);
+        add.setAccessible(true);
+        add.invoke(KafkaYammerMetrics.defaultRegistry(), name, meter);
+    }
+
+    private static double sumOver(String role, String family, String... labels) {
+        return Node.running().stream().filter(node -> node.hasRole(role)).mapToDouble(node -> new FakeMetrics(node).sum(family, labels)).sum();
     }
 
     /** What BrokerServer.metrics returns. */
@@ -141,8 +170,10 @@ record FakeMetrics(Node node) {
     }
 
     private List<String> scrape() {
-        try (var in = URI.create("http://127.0.0.1:" + node.metricsPort() + "/metrics").toURL().openStream()) {
-            return new String(in.readAllBytes(), UTF_8).lines().toList();
+        // Java's own client would keep a thread, which tests take for a leak.
+        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), node.metricsPort())) {
+            socket.getOutputStream().write("GET /metrics HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n".getBytes(UTF_8));
+            return new String(socket.getInputStream().readAllBytes(), UTF_8).lines().toList();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -11,6 +11,10 @@ import java.nio.file.Path;
 import java.util.List;
 import kafka.cluster.Partition;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.message.FetchRequestData;
+import org.apache.kafka.common.message.FetchRequestData.FetchPartition;
+import org.apache.kafka.common.message.FetchRequestData.FetchTopic;
+import org.apache.kafka.common.message.FetchResponseData;
 import org.apache.kafka.common.message.ListOffsetsRequestData;
 import org.apache.kafka.common.message.ListOffsetsRequestData.ListOffsetsPartition;
 import org.apache.kafka.common.message.ListOffsetsRequestData.ListOffsetsTopic;
@@ -51,6 +55,7 @@ record FakeReplica(Node node, TopicPartition name) {
             case "dir" -> folder;
             case "parentDir" -> folder.getParent();
             case "logStartOffset" -> askForStartOffset();
+            case "highWatermark" -> askForHighWatermark();
             case "logEndOffset" -> readEndOffset(folder);
             default -> UNKNOWN;
         });
@@ -73,6 +78,7 @@ record FakeReplica(Node node, TopicPartition name) {
             if (folder.isDirectory()) return folder.getAbsoluteFile();
         }
         if (!isAssigned()) return null;
+        if (node.config.logDirs().size() == 1) return new File(node.config.logDirs().get(0), name.toString()).getAbsoluteFile();
 
         String idLine = "directory.id=" + registration().directory(node.id);
         for (String directory : node.config.logDirs()) {
@@ -90,6 +96,15 @@ record FakeReplica(Node node, TopicPartition name) {
         long end = Long.parseLong(last.getName().replace(".log", ""));
         for (var batch : MetadataLog.wholeBatchesOf(last, end)) end = batch.nextOffset();
         return end;
+    }
+
+    /** Followers answer consumers from this version on. */
+    private long askForHighWatermark() throws IOException {
+        var partition = new FetchPartition().setPartition(name.partition()).setFetchOffset(askForStartOffset()).setPartitionMaxBytes(1);
+        var request = new FetchRequestData().setTopics(List.of(new FetchTopic().setTopic(name.topic()).setPartitions(List.of(partition))));
+
+        var response = (FetchResponseData) Wire.ask(node.port(node.config.interBrokerListenerName().value()), 11, request);
+        return response.responses().get(0).partitions().get(0).highWatermark();
     }
 
     /** With this replica id, followers answer too. */

@@ -67,7 +67,7 @@ final class Fakes {
             case "credentialProvider" -> credentialProvider();
             case "tokenCache" -> tokenCache();
             case "socketServer" -> fake(type, this::socketServer);
-            case "loader" -> fake(type, (method, args, returnType) -> method.equals("lastAppliedOffset") ? node.metadata.endOffset() - 1 : UNKNOWN);
+            case "loader" -> Node.running().contains(node) ? fake(type, this::loader) : null;
             case "raftManager" -> fake(type, this::raftManager);
             case "controller" -> fake(type, this::controller);
             case "dataPlaneRequestProcessor", "controllerApis" -> fake(type, this::requestHandler);
@@ -118,9 +118,15 @@ final class Fakes {
         };
     }
 
-    private Object raftManager(String method, Object[] args, Class<?> logType) {
+    private Object loader(String method, Object[] args, Class<?> returnType) throws Exception {
+        return method.equals("lastAppliedOffset") ? node.metadata.endOffset() - 1 : UNKNOWN;
+    }
+
+    private Object raftManager(String method, Object[] args, Class<?> type) {
+        if (method.equals("client"))
+            return fake(type, (ofClient, none, itsType) -> ofClient.equals("leaderAndEpoch") ? node.metadata.leaderAndEpoch() : UNKNOWN);
         if (!method.matches("raftLog|replicatedLog")) return UNKNOWN;
-        return fake(logType, (ofLog, none, offsetType) ->
+        return fake(type, (ofLog, none, offsetType) ->
             ofLog.equals("endOffset") ? offsetType.getConstructor(long.class).newInstance(node.metadata.endOffset()) : UNKNOWN);
     }
 
@@ -133,7 +139,7 @@ final class Fakes {
                 if (!all) ids.keySet().retainAll((Collection<?>) args[1]);
                 return CompletableFuture.completedFuture(ids);
             case "isActive":
-                return node.config.quorumConfig().voters().size() == 1 ? true : UNKNOWN;
+                return node.hasRole(Node.CONTROLLER) && node.metadata.leaderAndEpoch().isLeader(node.id);
             case "waitForReadyBrokers":
                 node.await("brokers", () -> image().cluster().brokers().values().stream().filter(b -> !b.fenced()).count() >= (Integer) args[0]);
                 return CompletableFuture.completedFuture(null);

@@ -17,6 +17,8 @@ import org.apache.kafka.image.MetadataDelta;
 import org.apache.kafka.image.MetadataImage;
 import org.apache.kafka.image.MetadataProvenance;
 import org.apache.kafka.metadata.MetadataRecordSerde;
+import org.apache.kafka.raft.FileQuorumStateStore;
+import org.apache.kafka.raft.LeaderAndEpoch;
 
 /** What a node knows of its cluster: its copy of the metadata log, replayed by Kafka's own classes. Any thread may call it. */
 final class MetadataLog {
@@ -34,6 +36,13 @@ final class MetadataLog {
     synchronized long endOffset() throws IOException, InterruptedException {
         image();
         return nextOffset;
+    }
+
+    /** The leader of the quorum, as the node has saved it. */
+    LeaderAndEpoch leaderAndEpoch() {
+        return new FileQuorumStateStore(new File(folder, "quorum-state")).readElectionState()
+            .map(state -> new LeaderAndEpoch(state.optionalLeaderId(), state.epoch()))
+            .orElse(LeaderAndEpoch.UNKNOWN);
     }
 
     synchronized MetadataImage image() throws IOException, InterruptedException {

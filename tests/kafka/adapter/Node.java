@@ -36,6 +36,7 @@ final class Node {
 
     private static final String SERVER = System.getProperty("suite.server", "");
     private static final int START_SECONDS = 60, STOP_SECONDS = 40;
+    private static final int REFUSAL_STATUS = 1;
     private static final int LAST_LEVEL_OF_4_3 = 30;
     private static final List<Node> running = new CopyOnWriteArrayList<>();
     /** A process that is being started holds copies of the kit's sockets, so another node could not yet bind their ports. */
@@ -49,7 +50,7 @@ final class Node {
     private final Map<String, Integer> ports = new ConcurrentHashMap<>();
     private final Set<String> roles = ConcurrentHashMap.newKeySet();
     private final List<LoginProxy> proxies = new ArrayList<>();
-    private volatile boolean started, brokerReady;
+    private volatile boolean started, hasListened, brokerReady;
     private volatile Process process;
     private KafkaRaftServer kafka;
     private Path log;
@@ -160,16 +161,20 @@ final class Node {
             settings = Settings.of(this);
             proxies.addAll(PrincipalBuilders.replace(settings));
         }
+        Plugins.replaceAuthorizer(settings);
+        if (!SERVER.equals("kafka")) Plugins.replaceRemoteStore(settings, shared().clusterId());
         if (FakeMetrics.areWanted()) {
             metricsPort = Settings.freePort();
             settings.put("ottla.http.listeners", "HTTP://127.0.0.1:" + metricsPort);
-            if (!SERVER.equals("kafka")) FakeMetrics.registerGauge();
+            if (!SERVER.equals("kafka")) FakeMetrics.registerInJvm();
         }
 
         var registration = metadata.image().cluster().broker(id);
         epochBeforeStart = registration == null ? -1 : registration.epoch();
         started = true;
+        hasListened = false;
         running.add(this);
+        CurrentCase.noteNode();
 
         Path folder = Files.createDirectories(CurrentCase.folder()), file = folder.resolve("node" + id + ".properties");
         try (var out = Files.newOutputStream(file)) {
@@ -195,6 +200,7 @@ final class Node {
     private boolean listens() {
         for (int port : ports.values()) {
             try (Socket probe = new Socket("localhost", port)) {
+                hasListened = true;
                 return true;
             } catch (IOException notYet) {
                 continue;
@@ -209,12 +215,10 @@ final class Node {
         while (!done.call()) {
             Process watched = process;
             if (watched != null && !watched.isAlive()) {
-                List<String> lines = Files.readAllLines(log);
-                String lastWords = lines.isEmpty() ? "" : lines.get(lines.size() - 1);
-                CurrentCase.remark((watched.exitValue() > 128 ? "crashed: " : "refused: ") + lastWords);
+                remarkOnEnd(watched);
                 process = null;
                 end(true);
-                throw new IllegalStateException("node " + id + " has ended: " + lastWords);
+                throw new IllegalStateException("node " + id + " has ended: " + lastWords());
             }
             if (System.nanoTime() > deadline) throw new IllegalStateException("node " + id + ": waited in vain for " + what);
             Thread.sleep(20);
@@ -239,7 +243,8 @@ final class Node {
         brokerReady = false;
 
         if (kafka != null) kafka.shutdown();
-        if (process != null) endProcess(kill);
+        Process ending = process; // the kit stops a cluster while other threads still wait for its start
+        if (ending != null) endProcess(ending, kill);
         proxies.forEach(LoginProxy::close);
 
         kafka = null;
@@ -247,9 +252,23 @@ final class Node {
         proxies.clear();
     }
 
-    private void endProcess(boolean kill) {
+    private String lastWords() {
+        try {
+            return Files.readAllLines(log).stream().reduce("", (earlier, later) -> later);
+        } catch (IOException e) {
+            return e.toString();
+        }
+    }
+
+    /** For a process that has ended by itself. Only one that has never served may have refused its settings. */
+    private void remarkOnEnd(Process ended) {
+        boolean hasRefused = ended.exitValue() == REFUSAL_STATUS && !hasListened;
+        CurrentCase.remark((hasRefused ? "refused: " : "crashed: node " + id + " ended with status " + ended.exitValue() + ": ") + lastWords());
+    }
+
+    private void endProcess(Process process, boolean kill) {
         if (!process.isAlive()) {
-            CurrentCase.remark("crashed: node " + id + " had ended with status " + process.exitValue());
+            remarkOnEnd(process);
             return;
         }
 
@@ -257,8 +276,7 @@ final class Node {
             if (!kill) {
                 process.toHandle().destroy();
                 if (!process.waitFor(STOP_SECONDS, TimeUnit.SECONDS)) CurrentCase.remark("crashed: node " + id + " did not stop");
-                else if (process.exitValue() != 0 && process.exitValue() != 143) // 143: it had no handler for SIGTERM yet
-                    CurrentCase.remark("crashed: node " + id + " stopped with status " + process.exitValue());
+                else if (process.exitValue() != 0 && process.exitValue() != 143) remarkOnEnd(process); // 143: it had no handler for SIGTERM yet
             }
             process.destroyForcibly().waitFor();
         } catch (InterruptedException timedOut) {

@@ -24,11 +24,14 @@ final class PrincipalBuilders {
     /** Builders that read a certificate's subject, and the ssl.principal.mapping.rules that do the same. */
     private static final Map<String, String> BY_CERTIFICATE = Map.of(
         "kafka.api.SslEndToEndAuthorizationTest$TestPrincipalBuilder",
-        "RULE:^O=A server.CN=.*$/server/,RULE:^O=A .*CN=super-user$/server/,DEFAULT");
+        "RULE:^O=A server.CN=.*$/server/,RULE:^O=A .*CN=super-user$/server/,DEFAULT",
+        "kafka.api.SslAdminIntegrationTest$TestPrincipalBuilder",
+        "RULE:^O=A server.CN=.*$/server/,RULE:^O=A .*CN=super-user$/server/,RULE:^O=A .*CN=client$/client/,RULE:^.*$/ANONYMOUS/");
 
     /** Builders that name the users of a PLAINTEXT listener. */
     private static final String BY_LISTENER = "kafka.api.(AbstractAuthorizerIntegrationTest|PlaintextEndToEndAuthorizationTest)\\$.*"
-        + "|kafka.server.(AlterCredentialsTest|DescribeCredentialsTest|ControllerMutationQuotaTest)\\$.*";
+        + "|kafka.server.(AlterCredentialsTest|DescribeCredentialsTest|ControllerMutationQuotaTest)\\$.*"
+        + "|org.apache.kafka.tools.consumer.group.ConsumerGroupCommandAuthorizationTest\\$.*";
 
     /** Changes `settings`. Returns the proxies that it has started, which the caller closes. */
     static List<LoginProxy> replace(Properties settings) throws IOException {

@@ -11,8 +11,10 @@ import static net.bytebuddy.matcher.ElementMatchers.not;
 import java.io.File;
 import java.io.IOException;
 import java.util.List;
+import java.util.stream.Collectors;
 import net.bytebuddy.ByteBuddy;
 import net.bytebuddy.dynamic.ClassFileLocator;
+import net.bytebuddy.dynamic.DynamicType;
 import net.bytebuddy.implementation.MethodDelegation;
 import net.bytebuddy.pool.TypePool;
 
@@ -32,6 +34,7 @@ public final class Rewrite {
         new Redirect("kafka.server.ControllerServer", ALL_BUT_LOGGING, Servers.class),
         new Redirect("kafka.server.SharedServer", "loader|raftManager", Servers.class),
         new Redirect("kafka.server.KafkaConfig", "unstable(Api|Feature)VersionsEnabled", Defaults.class),
+        new Redirect("kafka.server.KafkaConfig", "originals", DynamicSettings.class),
         new Redirect("kafka.server.QuorumTestHarness", "metadataVersion", Defaults.class),
         new Redirect("org.apache.kafka.common.test.api.ClusterConfig", "metadataVersion|clusterTypes", Defaults.class),
         new Redirect("org.apache.kafka.server.common.MetadataVersion", "latestTesting", Defaults.class),
@@ -39,15 +42,15 @@ public final class Rewrite {
 
     public static void main(String[] args) throws IOException {
         TypePool pool = TypePool.Default.ofSystemLoader();
-        for (Redirect redirect : REDIRECTS) {
-            var type = pool.describe(redirect.type()).resolve();
-            var methods = isDeclaredBy(type).and(isPublic()).and(nameMatches(redirect.methods()));
-            new ByteBuddy()
-                .rebase(type, ClassFileLocator.ForClassLoader.ofSystemLoader())
-                .method(methods.and(redirect.target() == Servers.class ? not(isStatic()) : any()))
-                .intercept(MethodDelegation.withDefaultConfiguration().filter(named("intercept")).to(redirect.target()))
-                .make(pool)
-                .saveIn(new File(args[0]));
+        for (var ofType : REDIRECTS.stream().collect(Collectors.groupingBy(Redirect::type)).entrySet()) {
+            var type = pool.describe(ofType.getKey()).resolve();
+            DynamicType.Builder<?> copy = new ByteBuddy().rebase(type, ClassFileLocator.ForClassLoader.ofSystemLoader());
+            for (Redirect redirect : ofType.getValue()) {
+                var methods = isDeclaredBy(type).and(isPublic()).and(nameMatches(redirect.methods()));
+                copy = copy.method(methods.and(redirect.target() == Servers.class ? not(isStatic()) : any()))
+                    .intercept(MethodDelegation.withDefaultConfiguration().filter(named("intercept")).to(redirect.target()));
+            }
+            copy.make(pool).saveIn(new File(args[0]));
         }
     }
 }

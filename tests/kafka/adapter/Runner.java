@@ -1,6 +1,7 @@
 package ottla.suite;
 
 import java.io.BufferedReader;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
@@ -10,6 +11,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.apache.kafka.common.utils.Utils;
 import org.junit.platform.engine.FilterResult;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.engine.UniqueId;
@@ -47,7 +49,7 @@ public final class Runner implements TestExecutionListener {
         for (String job; (job = jobs.readLine()) != null;) {
             List<String> words = List.of(job.split(" "));
             runner.run(launcher, words.get(0), words.subList(1, words.size()));
-            Node.killAll();
+            cleanUpAfter(words.get(0));
 
             boolean spent = hasLeftoverClients();
             results.println(spent ? "spent" : "next");
@@ -72,6 +74,16 @@ public final class Runner implements TestExecutionListener {
             .configurationParameter("junit.jupiter.execution.timeout.default", "150s")
             .configurationParameter("junit.jupiter.extensions.autodetection.enabled", "true")
             .build(), this);
+    }
+
+    /** The tests delete their nodes' folders only when the JVM exits. These are in memory, and each has ottla's reserve for a full disk. */
+    private static void cleanUpAfter(String className) throws IOException {
+        Node.killAll();
+        if (CurrentCase.remarks().contains("crashed:")) print(List.of("CRASHED", "0", className, CurrentCase.remarks(), ""));
+
+        for (File file : new File(System.getProperty("java.io.tmpdir")).listFiles()) {
+            if (file.isDirectory() && file.getName().startsWith("kafka-")) Utils.delete(file);
+        }
     }
 
     /** A case that was cut short may leave clients behind, and later cases would complain of them. */
@@ -110,6 +122,7 @@ public final class Runner implements TestExecutionListener {
     public void executionFinished(TestIdentifier test, TestExecutionResult result) {
         Throwable failure = result.getThrowable().orElse(null);
         String name = nameOf(test.getUniqueIdObject()), remarks = CurrentCase.remarks();
+        String verdict = verdictOf(result, remarks);
         CurrentCase.begin(logs.resolve(name)); // the remarks must not count for its class too
         if (!test.isTest() && failure == null && !remarks.contains("crashed:")) return;
 
@@ -119,14 +132,14 @@ public final class Runner implements TestExecutionListener {
         if (failure != null) saveTrace(test, failure);
 
         String seconds = Long.toString((System.nanoTime() - beginNanos) / 1_000_000_000);
-        print(List.of(verdictOf(result, remarks), seconds, name, remarks, message.toString()));
+        print(List.of(verdict, seconds, name, remarks, message.toString()));
     }
 
     private static String verdictOf(TestExecutionResult result, String remarks) {
         if (remarks.contains("crashed:")) return "CRASHED";
-        if (result.getStatus() == TestExecutionResult.Status.SUCCESSFUL) return "PASSED";
+        if (remarks.contains("internals:")) return "INTERNALS"; // also if the test has swallowed the exception
+        if (result.getStatus() == TestExecutionResult.Status.SUCCESSFUL) return CurrentCase.hasNode() ? "PASSED" : "UNIT";
         if (result.getStatus() == TestExecutionResult.Status.ABORTED) return "DISABLED";
-        if (remarks.contains("internals:")) return "INTERNALS";
         return remarks.contains("refused:") ? "REFUSED" : "FAILED";
     }
 
