@@ -127,7 +127,7 @@ static const char *const secret_keys[] = {
     "ssl.truststore.password",
 };
 
-static const char *const secret_options[] = {"clientSecret", "password"};
+static const char *const secret_options[] = {"clientSecret", "oauth.client.secret", "password"};
 
 static int count_references(const char *text) {
     int n = 0;
@@ -157,7 +157,8 @@ static int check_login_takes_references(const char *login, struct strbuf *error)
     if (allowed == count_references(login) && !strchr(login, '\\')) return 0;
 
     strbuf_adds(error, JAAS
-                " can be one reference, or have them in password and clientSecret if it has no backslash");
+                " can be one reference, or have them in password, clientSecret and oauth.client.secret if it "
+                "has no backslash");
     return OE_INVALID;
 }
 
