@@ -21,6 +21,7 @@
 #include "base/io/fs/file_owner.h"
 #include "base/io/fs/full_disk.h"
 #include "base/io/fs/mount.h"
+#include "base/io/fs/sync_tree.h"
 #include "base/io/process/descriptors.h"
 #include "base/io/process/shmem.h"
 #include "base/io/relay.h"
@@ -313,14 +314,15 @@ static int real_sync_dir(struct fs *fs, const char *path) { return with_dir(path
 
 /* Partitions may be links to other disks, so each of those is synced, too. */
 static int real_sync_all(struct fs *fs, const char *path) {
-    int err = with_dir(path, syncfs);
+    int err = with_dir(path, sync_tree);
     DIR *d = err ? NULL : file_owner_opendir(path);
     if (!err && !d) return fs_error("listing", path);
     for (struct dirent *e; !err && (e = readdir(d));) {
-        if (e->d_type != DT_LNK) continue;
+        if (e->d_type != DT_LNK && e->d_type != DT_UNKNOWN) continue; /* FUSE need not know the type */
         char *link = xasprintf("%s/%s", path, e->d_name);
         struct stat st;
-        if (!stat(link, &st) && S_ISDIR(st.st_mode)) err = with_dir(link, syncfs);
+        bool is_link = !lstat(link, &st) && S_ISLNK(st.st_mode);
+        if (is_link && !stat(link, &st) && S_ISDIR(st.st_mode)) err = with_dir(link, sync_tree);
         free(link);
     }
     if (d) closedir(d);
