@@ -20,6 +20,7 @@ TESTED = {
     reference.VERSION: ["kafka_2.13", "kafka-server", "kafka-tools"],
     reference.PREVIOUS: ["kafka-clients-integration-tests", "kafka-streams-integration-tests"],
 }
+OF_STREAMS = "org.apache.kafka.streams."  # these tests run whole applications, and some methods take many minutes
 KAFKA = ["kafka_2.13", "kafka-tools", "kafka-streams", "kafka-streams-test-utils", "kafka-test-common-runtime", "kafka-test-common-internal-api"]
 TEST_HELPERS = ["kafka-clients", "kafka-server-common", "kafka-metadata", "kafka-server"]
 MORE_TEST_HELPERS = ["kafka_2.13", "kafka-group-coordinator", "kafka-tools", "kafka-streams"]
