@@ -55,19 +55,13 @@ def configuration(kafka_port, ottla_ports):
     return {"global": {"scrape_interval": "1s"}, "scrape_configs": jobs}
 
 
-class Prometheus(contextlib.ExitStack):
-    def __init__(self, ottla_ports):
+class Server(contextlib.ExitStack):
+    """A Prometheus with these settings."""
+
+    def __init__(self, settings):
         super().__init__()
         program = f"{conda.programs_of('prometheus', VERSION)}/prometheus"
-        self.kafka = self.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Pages))
-        self.kafka.pages = {}
-        self.kafka.socket.listen(64)
-        threading.Thread(target=self.kafka.serve_forever, daemon=True).start()
-        self.callback(self.kafka.shutdown)
-
         folder, self.address = pathlib.Path(case_folder()), f"127.0.0.1:{free_port()}"
-        settings = configuration(self.kafka.server_port, ottla_ports)
-        self.targets = sum(len(job["static_configs"]) for job in settings["scrape_configs"])
         (folder / "prometheus.yml").write_text(json.dumps(settings), "utf-8")
         words = [f"--config.file={folder}/prometheus.yml", f"--storage.tsdb.path={folder}/tsdb", f"--web.listen-address={self.address}"]
         process = self.enter_context(bound.popen([program, *words, "--log.level=error"], stdin=subprocess.DEVNULL))
@@ -87,6 +81,22 @@ class Prometheus(contextlib.ExitStack):
         found = {tuple(sorted((k, v) for k, v in r["metric"].items() if k not in ("job", "__name__"))): float(r["value"][1]) for r in rows}
         check(len(found) == len(rows), f"{query} has the same labels twice")
         return found
+
+
+class Prometheus(Server):
+    """It scrapes ottla's nodes, and the pages that a case puts into kafka.pages."""
+
+    def __init__(self, ottla_ports):
+        self.kafka = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Pages)
+        self.kafka.pages = {}
+        self.kafka.socket.listen(64)
+        threading.Thread(target=self.kafka.serve_forever, daemon=True).start()
+
+        settings = configuration(self.kafka.server_port, ottla_ports)
+        self.targets = sum(len(job["static_configs"]) for job in settings["scrape_configs"])
+        super().__init__(settings)
+        self.enter_context(self.kafka)
+        self.callback(self.kafka.shutdown)
 
     def await_scrapes(self, running):
         """Waits until every target was scraped anew, with success if it runs. Returns a time for which that holds.

@@ -16,7 +16,8 @@ EVERYTHING: Json = {
     "replicas": 5, "controllers": 5, "racks": "node", "antiAffinity": "preferred", "storage": {"className": "fast"},
     "tls": {"secretName": "tls"}, "auth": {"enabled": True}, "balance": {"enabled": True},
     "external": {"domain": "example.org", "sourceRanges": ["10.0.0.0/8"], "annotations": {"a": "true"}},
-    "console": {"service": True, "tlsSecretName": "console-tls", "hostNames": ["console.example.org"]},
+    "console": {"service": True, "tlsSecretName": "console-tls", "hostNames": ["console.example.org"], "serviceAccountName": "kafka",
+                "env": [{"name": "AWS_REGION", "value": "eu-north-1"}], "podLabels": {"role": "true"}, "podAnnotations": {"b": "2"}},
     "env": [{"name": "A", "value": "1"}], "podAnnotations": {"a": "1"}, "podLabels": {"team": "7"}, "nodeSelector": {"disk": "ssd"},
     "tolerations": [{"operator": "Exists"}], "priorityClassName": "high", "serviceAccountName": "kafka",
 }  # fmt: skip
@@ -56,6 +57,22 @@ def no_node_port_bypasses_the_source_ranges() -> None:
     validate(services[:1], "1.25")
 
     check("allocateLoadBalancerNodePorts" not in render(EVERYTHING)["Service/kafka-0-external"]["spec"], "with logins they may stay")
+
+
+@case(seconds=120, needs=())
+def every_version_of_external_dns_finds_its_annotation() -> None:
+    annotations = render(EVERYTHING)["Service/kafka-1-external"]["metadata"]["annotations"]
+    names = {f"external-dns.{prefix}kubernetes.io/hostname": "kafka-1.example.org" for prefix in ("", "alpha.")}
+    equal(annotations, names | {"a": "true"}, "the annotations")
+
+
+@case(seconds=120, needs=())
+def the_pod_of_the_connectors_can_have_a_cloud_role() -> None:
+    for values in (EVERYTHING, {"console": EVERYTHING["console"]}):
+        pod = render(values)["Deployment/kafka-console"]["spec"]["template"]
+        equal(pod["spec"]["serviceAccountName"], "kafka", "the service account")
+        equal(pod["spec"]["containers"][0]["env"][-1], {"name": "AWS_REGION", "value": "eu-north-1"}, "the last variable")
+        equal((pod["metadata"]["labels"]["role"], pod["metadata"]["annotations"]["b"]), ("true", "2"), "the label and the annotation")
 
 
 @case(seconds=120, needs=())
@@ -118,6 +135,8 @@ def wrong_values_are_explained() -> None:
         ({"auth": {"enabled": True}}, "needs tls.secretName"),
         ({"external": {"domain": "example.org"}}, "full access"),
         ({"env": [{"name": "OTTLA_BOOTSTRAP", "value": "a"}]}, "the chart sets OTTLA_BOOTSTRAP"),
+        ({"console": {"env": [{"name": "CONSOLE_USER", "value": "a"}]}}, "the chart sets CONSOLE_USER"),
+        (EVERYTHING | {"console": {"queryOwners": ["alice"]}}, "KAFKA_DELEGATION_TOKEN_SECRET_KEY"),
         ({"config": {"log": {"dirs": "/tmp"}}}, "the chart sets log.dirs"),
         (EVERYTHING | {"config": {"sasl.enabled.mechanisms": "OAUTHBEARER"}}, "add SCRAM-SHA-512"),
         ({"config": {"min.insync.replicas": 4}}, "needs more brokers"),

@@ -315,6 +315,32 @@ def the_consoles_user_takes_over_from_the_nodes_key() -> None:
         check("Denied" not in broker.log.read_text(), "the console lacks a right")
 
 
+@case(seconds=400, needs=())
+def only_an_owner_of_queries_runs_one() -> None:
+    with new_release() as release:
+        issue_certificate(release, Authority(str(release.engine.volume())))
+        release.upgrade(replicas=1, controllers=1, tls={"secretName": "kafka-tls"}, auth={"enabled": True}, console={"queryOwners": ["alice"]},
+                        env=[{"name": "KAFKA_DELEGATION_TOKEN_SECRET_KEY", "value": "not random in a test"}])  # fmt: skip
+        for topic in ("orders", "copies"):
+            ottla(release, "topic", "create", topic)
+        for user in ("alice", "bob"):
+            ottla(release, "user", "add", user, "-m", "SCRAM-SHA-512", stdin="secret\n")
+            ottla(release, "acl", "add", user, "read,write", "topic", "*")
+        ottla(release, "produce", "orders", stdin='{"n": 7}\n')
+
+        def is_created_by(user: str) -> bool:
+            sql = f"create continuous query of_{user} with (start = 'earliest') as insert into copies select n from orders"
+            login = "Authorization: Basic " + base64.b64encode(f"{user}:secret".encode()).decode()
+            request = ("wget", "-qO-", "--header", login, "--header", "Content-Type: application/json", "--post-data", json.dumps({"sql": sql}))
+            answer = release.deployments["kafka-console"].exec("sh", "-c", '"$@" || true', "ask", *request, "http://127.0.0.1:8080/api/sql")
+            print(answer)
+            return "CREATE CONTINUOUS QUERY" in answer
+
+        wait_for(lambda: is_created_by("alice"), "her query to be created", TIMEOUT, pause=1)
+        wait_for(lambda: "7" in ottla(release, "consume", "copies", "-e"), "its output", TIMEOUT, pause=1)
+        check(not is_created_by("bob"), "a user who is no owner has created one")
+
+
 @case(seconds=200, needs=())
 def a_single_node() -> None:
     with new_release() as release:

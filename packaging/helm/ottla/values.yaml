@@ -43,8 +43,20 @@ console:
   passwordSecretName: "" # with auth: a secret whose `password` is that of the console's user. Default: the chart makes one
   hostNames: [] # further names by which it is reached, such as that of an ingress
   config: {} # settings of `ottla web`, such as those of alerts
+  queryOwners: [] # with auth: the users who may create continuous queries
+  # Of its pod, in which the connectors run.
   resources:
     requests: {cpu: 100m, memory: 256Mi}
+  env: []
+  podAnnotations: {}
+  podLabels: {}
+  serviceAccountName: ""
+
+monitoring:
+  podMonitor: false # a PodMonitor for the brokers; needs the Prometheus operator
+  rules: false # a PrometheusRule with alerts; likewise
+  dashboard: false # a config map for Grafana's sidecar
+  labels: {} # of these three, such as the one by which your Prometheus selects them
 
 balance:
   enabled: false # runs `ottla cluster balance --continuous`, so that new pods get their share

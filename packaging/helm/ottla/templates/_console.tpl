@@ -4,6 +4,11 @@
 {{ .Release.Name }}-console
 {{- end }}
 
+{{/* The user that runs continuous queries, if there are logins and somebody may own one. It has the password of the console's user. */}}
+{{- define "ottla.queryUser" -}}
+{{ if and .Values.auth.enabled .Values.console.queryOwners }}{{ .Release.Name }}-queries{{ end }}
+{{- end }}
+
 {{- define "ottla.consolePasswordSecret" -}}
 {{ .Values.console.passwordSecretName | default (print .Release.Name "-console-password") }}
 {{- end }}
@@ -31,8 +36,8 @@
 {{/* Runs its arguments with the password among the settings. The scripts are here, and not in the image, which may be older. */}}
 {{- define "ottla.consoleStart" -}}
 umask 077
-for service in schemas alerts; do
-    printf 'ottla.%s.client.sasl.password=%s\n' $service "$(sed 's/\\/\\\\/g' /mnt/password/password)"
+for login in schemas.client.sasl alerts.client.sasl{{ if include "ottla.queryUser" . }} sql.continuous{{ end }}; do
+    printf 'ottla.%s.password=%s\n' $login "$(sed 's/\\/\\\\/g' /mnt/password/password)"
 done >/tmp/console.properties
 cat /mnt/shared/config/console.properties >>/tmp/console.properties
 
@@ -45,13 +50,23 @@ done
 exec "$@"
 {{- end }}
 
-{{/* Creates the user. It connects as a node does, and tries until the cluster is up. */}}
+{{/* Creates the users. Its arguments are the owners of queries. It connects as a node does, and tries until the cluster is up. */}}
 {{- define "ottla.consoleUserScript" -}}
 allow() { ottla acl add "$CONSOLE_USER" "$@" >/dev/null; }
 
 # The last record of a deleted connector has no value.
 has_connectors() {
     printf '%s\n' "$configs" | awk -F '\t' '/^connector-/ { exists[$1] = $2 ~ /^[{]/ } END { for (key in exists) if (exists[key]) exit 0; exit 1 }'
+}
+
+set_up_queries() {
+    for owner; do
+        ottla acl add "$QUERY_USER" create-tokens user "User:$owner" && ottla acl add "User:$owner" read topic _schemas &&
+            ottla acl add "User:$owner" create,read,write topic __ottla_queries && ottla acl add "User:$owner" read group 'ottla-sql-*' &&
+            ottla acl add "User:$owner" write transactional-id 'ottla-sql-*' || return
+    done
+    ottla acl add "$QUERY_USER" read,write topic __ottla_queries &&
+        ottla user add "$QUERY_USER" -m SCRAM-SHA-512 --password-file /mnt/password/password
 }
 
 set_up() {
@@ -77,6 +92,7 @@ set_up() {
 }
 
 trap 'exit 143' TERM INT
+[ $# = 0 ] || until set_up_queries "$@" >/dev/null; do sleep 2; done
 until set_up; do sleep 2; done
 {{- end }}
 
@@ -90,8 +106,17 @@ spec:
   containers:
     - name: console-user
       {{- include "ottla.container" . | nindent 6 }}
-      command: [sh, -c, {{ include "ottla.consoleUserScript" . | quote }}]
+      command:
+        - sh
+        - -c
+        - {{ include "ottla.consoleUserScript" . | quote }}
+        {{- with .Values.console.queryOwners }}
+        {{- prepend . "set-up" | toYaml | nindent 8 }}
+        {{- end }}
       env:
+        {{- with include "ottla.queryUser" . }}
+        - {name: QUERY_USER, value: {{ quote . }}}
+        {{- end }}
         - {name: OTTLA_BOOTSTRAP, value: {{ include "ottla.bootstrap" . | quote }}}
         - {name: OTTLA_CONFIG, value: /mnt/shared/config/client.properties}
         - {name: CONSOLE_USER, value: {{ include "ottla.consoleUser" . | quote }}}

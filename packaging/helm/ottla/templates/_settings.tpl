@@ -104,6 +104,9 @@ sasl.mechanism=SCRAM-SHA-512
 ottla.{{ $service }}.client.sasl.mechanism=SCRAM-SHA-512
 ottla.{{ $service }}.client.sasl.username={{ include "ottla.consoleUser" $ }}
 {{- end }}
+{{- with include "ottla.queryUser" . }}
+ottla.sql.continuous.username={{ . }}
+{{- end }}
 {{- else }}
 {{- include "ottla.clientProperties" . }}
 {{- end }}

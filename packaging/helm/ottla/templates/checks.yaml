@@ -31,6 +31,20 @@
 {{- fail "external.domain would give everyone outside full access: set auth.enabled, or external.sourceRanges" }}
 {{- end }}
 
+{{- if include "ottla.queryUser" . }}
+{{- $hasKey := include "ottla.properties" (list "" .Values.config) | contains "\ndelegation.token.secret.key=" }}
+{{- range .Values.env }}{{ $hasKey = or $hasKey (eq .name "KAFKA_DELEGATION_TOKEN_SECRET_KEY") }}{{ end }}
+{{- if not $hasKey }}
+{{- fail "console.queryOwners needs delegation tokens: add KAFKA_DELEGATION_TOKEN_SECRET_KEY to env, with a long random text from a secret" }}
+{{- end }}
+{{- end }}
+
+{{- range .Values.console.env }}
+{{- if has .name (list "CLIENT_BOOTSTRAP" "CONSOLE_USER") }}
+{{- fail (printf "console.env: the chart sets %s from its other values; remove it" .name) }}
+{{- end }}
+{{- end }}
+
 {{- /* Kubernetes refuses the next two as well, but only after the hook has drained brokers and other objects have changed. */}}
 {{- $storage := include "ottla.storage" . }}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "metadata" "annotations" "ottla/storage" $storage }}

@@ -42,18 +42,25 @@ spec:
     matchLabels: {{- $labels | nindent 6 }}
   template:
     metadata:
-      labels: {{- $labels | nindent 8 }}
+      labels: {{- merge (fromYaml $labels) (.Values.console.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
         checksum/config: {{ print (include "ottla.consoleProperties" .) $password | sha256sum | quote }}
+        {{- with .Values.console.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "ottla.pod" . | nindent 6 }}
+      {{- with .Values.console.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       containers:
         - name: console
           {{- include "ottla.container" . | nindent 10 }}
-          {{- if .Values.auth.enabled }}
+          {{- if or .Values.auth.enabled .Values.console.env }}
           env:
+            {{- if .Values.auth.enabled }}
             - {name: CLIENT_BOOTSTRAP, value: {{ quote $bootstrap }}}
             - {name: CONSOLE_USER, value: {{ include "ottla.consoleUser" . | quote }}}
+            {{- end }}
+            {{- with .Values.console.env }}{{ toYaml . | nindent 12 }}{{ end }}
           {{- end }}
           command:
             {{- if .Values.auth.enabled }}

@@ -17,15 +17,16 @@ spec:
 {{- if .Values.external.domain }}
 {{- range until (int .Values.replicas) }}
 {{- $pod := printf "%s-%d" $.Release.Name . }}
+{{- $host := print $pod "." $.Values.external.domain }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $pod }}-external
   labels: {{- $labels | nindent 4 }}
-  annotations:
-    external-dns.alpha.kubernetes.io/hostname: {{ $pod }}.{{ $.Values.external.domain }}
-    {{- with $.Values.external.annotations }}{{ toYaml . | nindent 4 }}{{ end }}
+  # ExternalDNS reads only the first before its version 0.22, and only the second since.
+  {{- $names := dict "external-dns.alpha.kubernetes.io/hostname" $host "external-dns.kubernetes.io/hostname" $host }}
+  annotations: {{- merge (dict) ($.Values.external.annotations | default dict) $names | toYaml | nindent 4 }}
 spec:
   type: LoadBalancer
   {{- if not $.Values.auth.enabled }}
