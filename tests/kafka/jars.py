@@ -50,6 +50,8 @@ def artifacts(release):
     wanted = [f"org.apache.kafka:{name}:{release}" for name in KAFKA] + [f"org.apache.kafka:{name}:{release}:test" for name in tests] + LIBRARIES
     if release == reference.VERSION:
         wanted += [f"org.apache.kafka:{name}:{release}:test-fixtures" for name in TEST_HELPERS + MORE_FIXTURES] + KDC
+    else:
+        wanted.append(f"org.apache.kafka:kafka-streams-scala_2.13:{release}")
     return wanted
 
 
