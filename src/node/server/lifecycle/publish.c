@@ -7,6 +7,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "kafka/config/unsupported.h"
+#include "kafka/features/version.h"
 #include "node/cluster/image/delta.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replicas.h"
@@ -141,6 +142,11 @@ void node_publish(struct node *n, const struct image_delta *delta) {
     if (partitions->housekeeping && delta->configs_n)
         housekeeping_wake(partitions->housekeeping); /* flush.ms may be less */
     if (changes_client_metrics(delta)) client_metrics_configure(n->client_metrics, delta->after);
+
+    /* The controller has ignored cordoned directories until now, and need not wait for the next heartbeat. */
+    if (n->control->life && delta->before->metadata_version < MV_4_3_IV0 &&
+        delta->after->metadata_version >= MV_4_3_IV0)
+        broker_life_directories(n->control->life);
 }
 
 void node_reconfigure(struct node *n) {
