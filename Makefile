@@ -7,7 +7,7 @@
 #   make test-share          as many other slow tests as fit into SHARE_MINUTES=8, chosen by the commit
 #   make test-all            every test: hours; PART=2/4: the second of four parts; RESUME=1: only what has not passed yet
 #   make test-apps           whole applications (tests/apps), minutes each, 20 at most; TESTS="apps/streams" runs some
-#   make test-kafka          Apache Kafka's own integration tests, against ottla (tests/kafka): hours on two cores; RESUME=1: only
+#   make test-kafka          Apache Kafka's own integration tests, against ottla (tests/kafka): an hour on two cores; RESUME=1: only
 #                            what has not run yet
 #   make test-cluster        clusters of ottla and Apache Kafka nodes in every mixture, under load and trouble, for CLUSTER_MINUTES=5;
 #                            skipped where network namespaces are not allowed

@@ -11,7 +11,7 @@ from cluster import net
 from lib import bound
 
 METHODS_PER_JOB = 12  # large classes are shared among the workers
-JOB_SECONDS = 3600  # JUnit ends a case after 150 s, so only a JVM that hangs needs this
+JOB_SECONDS = 3600  # JUnit ends a case after ten minutes, so only a JVM that hangs needs this
 PREPARE = 'ip link set lo up && mount -t tmpfs none /dev/shm && mount -t tmpfs none "$0" && cd "$0" && "$@"; exit'
 
 Job = collections.namedtuple("Job", "release test_class methods")

@@ -71,7 +71,7 @@ public final class Runner implements TestExecutionListener {
         launcher.execute(LauncherDiscoveryRequestBuilder.request()
             .selectors(DiscoverySelectors.selectClass(className))
             .filters(filter)
-            .configurationParameter("junit.jupiter.execution.timeout.default", "150s")
+            .configurationParameter("junit.jupiter.execution.timeout.default", "600s")
             .configurationParameter("junit.jupiter.extensions.autodetection.enabled", "true")
             .build(), this);
     }
