@@ -7,12 +7,11 @@
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
-
-#include "base/io/process/descriptors.h"
 
 static bool ignores_syncfs(const struct statfs *file_system) {
     /* FUSE, 9P, SMB, CIFS, SMB2, VirtualBox: see statfs(2) */
@@ -22,57 +21,49 @@ static bool ignores_syncfs(const struct statfs *file_system) {
     return false;
 }
 
-static int open_entry(int directory, const char *name) {
-    int fd;
-    do fd = openat(directory, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    while (fd < 0 && descriptors_are_out(errno) && descriptors_wait());
-    return fd;
+/* The process would lose its lock on a file by closing any descriptor of it (fs_lock). */
+static int is_to_sync(const struct dirent *entry) {
+    const char *name = entry->d_name;
+    return strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, ".lock") != 0;
 }
+
+/* What has been deleted meanwhile needs no sync. */
+static int unless_deleted(int error) { return error == ENOENT || error == ESTALE ? 0 : error; }
 
 static int sync_entry(int directory, const char *name);
 
-/* Closes fd. Returns 0 or an errno. */
-static int sync_directory(int fd) {
-    DIR *listing = fdopendir(fd);
-    if (!listing) {
-        int error = errno;
-        close(fd);
-        return error;
-    }
+/* Returns 0 or an errno. The names are read first, since some servers skip one when a slow listing meets a
+ * rename. */
+static int sync_entries(int directory) {
+    struct dirent **entries;
+    int count = scandirat(directory, ".", &entries, is_to_sync, NULL);
+    if (count < 0) return errno;
 
     int error = 0;
-    for (const struct dirent *entry; !error && (errno = 0, entry = readdir(listing));) {
-        const char *name = entry->d_name;
-
-        /* The process would lose its lock on a file by closing any descriptor of it (fs_lock). */
-        bool is_left_out = !strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, ".lock");
-        if (!is_left_out) error = sync_entry(fd, name);
+    for (int i = 0; i < count; i++) {
+        if (!error) error = sync_entry(directory, entries[i]->d_name);
+        free(entries[i]);
     }
-    if (!error) error = errno;
-    if (!error && fsync(fd)) error = errno;
-
-    closedir(listing);
+    free(entries);
     return error;
 }
 
-/* Returns 0 or an errno. What has been deleted meanwhile needs no sync, nor does what this process may not
- * open, such as lost+found. */
+/* Returns 0 or an errno. */
 static int sync_entry(int directory, const char *name) {
     struct stat st;
-    if (fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW)) return errno == ENOENT ? 0 : errno;
-    if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) return 0;
+    if (fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW)) return unless_deleted(errno);
+    bool is_directory = S_ISDIR(st.st_mode);
+    if (!is_directory && !S_ISREG(st.st_mode)) return 0;
 
-    int fd = open_entry(directory, name);
-    if (fd < 0) return errno == ENOENT || errno == EACCES ? 0 : errno;
+    /* SMB flushes only a file that is open for writing. What this process may not open, such as lost+found,
+     * it has not written. */
+    int fd = openat(directory, name, (is_directory ? O_RDONLY : O_WRONLY) | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) return errno == EACCES ? 0 : unless_deleted(errno);
 
-    int error;
-    if (S_ISDIR(st.st_mode)) {
-        error = sync_directory(fd);
-    } else {
-        error = fsync(fd) ? errno : 0;
-        close(fd);
-    }
-    return error == ENOENT ? 0 : error;
+    int error = is_directory ? sync_entries(fd) : 0;
+    if (!error && fsync(fd)) error = errno;
+    close(fd);
+    return unless_deleted(error);
 }
 
 int sync_tree(int directory) {
@@ -80,7 +71,8 @@ int sync_tree(int directory) {
     if (syncfs(directory) || fstatfs(directory, &file_system)) return -1;
     if (!ignores_syncfs(&file_system)) return 0;
 
-    int error = sync_entry(directory, ".");
+    int error = sync_entries(directory);
+    if (!error) return fsync(directory);
     errno = error;
-    return error ? -1 : 0;
+    return -1;
 }

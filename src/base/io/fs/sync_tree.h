@@ -1,4 +1,4 @@
-/* Private to io/: syncfs, also for the file systems on which that call reports success and flushes nothing. */
+/* Private to io/: syncfs, also for the file systems on which that call flushes nothing. */
 #ifndef OTTLA_BASE_IO_FS_SYNC_TREE_H
 #define OTTLA_BASE_IO_FS_SYNC_TREE_H
 
