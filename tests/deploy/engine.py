@@ -22,8 +22,10 @@ TIMEOUT = 120  # seconds
 LOADED_LIBRARIES = ("libmicrohttpd.so.12", "librdkafka.so.1")  # a release contains them, and build/ottla loads them
 
 
-def unpack_image(folder: Path) -> Path:
-    """Returns the root. The image has no SQL, because its libraries are not beside the link."""
+def unpack_image(folder: Path, with_sql: bool) -> Path:
+    """Returns the root. The libraries of SQL are large, so they are in it only if wanted."""
+    if with_sql:
+        (folder / "sql").symlink_to(Path(os.environ["OTTLA"]).absolute().parent / "sql")
     (folder / "ottla").symlink_to(os.path.abspath(os.environ["OTTLA"]))
     run([f"{ROOT}/packaging/image/build", "--for-tests", folder / "ottla", folder], seconds=TIMEOUT)
     root = folder / "root"
@@ -41,8 +43,8 @@ def unpack_image(folder: Path) -> Path:
 
 
 class Engine:
-    def __init__(self, folder: Path, network: net.Net):
-        self.folder, self.network, self.root = folder, network, unpack_image(folder)
+    def __init__(self, folder: Path, network: net.Net, with_sql: bool):
+        self.folder, self.network, self.root = folder, network, unpack_image(folder, with_sql)
         self.containers: list[Container] = []
         self.numbers = itertools.count(2)
         self.names_lock = threading.Lock()
@@ -124,12 +126,12 @@ def enter_own_network() -> None:
 
 
 @contextlib.contextmanager
-def running_engine() -> Iterator[Engine]:
+def running_engine(with_sql: bool = False) -> Iterator[Engine]:
     """If the case fails, prints the end of each container's log."""
     enter_own_network()
     with tempfile.TemporaryDirectory(prefix="ottla-deploy-") as folder, contextlib.closing(net.Net()) as network:
         os.chmod(folder, 0o755)
-        engine = Engine(Path(folder), network)
+        engine = Engine(Path(folder), network, with_sql)
         try:
             yield engine
         except Exception:

@@ -196,8 +196,8 @@ class Release:
 
 
 @contextlib.contextmanager
-def new_release() -> Iterator[Release]:
+def new_release(with_sql: bool = False) -> Iterator[Release]:
     programs.helm()  # installed while there still is a network
     programs.python()
-    with running_engine() as engine:
+    with running_engine(with_sql) as engine:
         yield Release(engine)

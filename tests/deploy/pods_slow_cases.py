@@ -317,7 +317,7 @@ def the_consoles_user_takes_over_from_the_nodes_key() -> None:
 
 @case(seconds=400, needs=())
 def only_an_owner_of_queries_runs_one() -> None:
-    with new_release() as release:
+    with new_release(with_sql=True) as release:
         issue_certificate(release, Authority(str(release.engine.volume())))
         release.upgrade(replicas=1, controllers=1, tls={"secretName": "kafka-tls"}, auth={"enabled": True}, console={"queryOwners": ["alice"]},
                         env=[{"name": "KAFKA_DELEGATION_TOKEN_SECRET_KEY", "value": "not random in a test"}])  # fmt: skip
@@ -332,7 +332,7 @@ def only_an_owner_of_queries_runs_one() -> None:
             sql = f"create continuous query of_{user} with (start = 'earliest') as insert into copies select n from orders"
             login = "Authorization: Basic " + base64.b64encode(f"{user}:secret".encode()).decode()
             request = ("wget", "-qO-", "--header", login, "--header", "Content-Type: application/json", "--post-data", json.dumps({"sql": sql}))
-            answer = release.deployments["kafka-console"].exec("sh", "-c", '"$@" || true', "ask", *request, "http://127.0.0.1:8080/api/sql")
+            answer = release.deployments["kafka-console"].exec("sh", "-c", '"$@" 2>&1 || true', "ask", *request, "http://127.0.0.1:8080/api/sql")
             print(answer)
             return "CREATE CONTINUOUS QUERY" in answer
 

@@ -39,10 +39,6 @@
   for: 5m
   labels: {severity: warning}
   annotations: {summary: "A transaction stops the read_committed consumers of {{ $labels.job }}. `ottla txn find-hanging` names it."}
-- alert: OttlaVolumeFailed
-  expr: kafka_log_logmanager_offlinelogdirectorycount{JOB} > 0
-  labels: {severity: critical}
-  annotations: {summary: "The volume of {{ $labels.pod }} has failed."}
 - alert: OttlaVolumeNearlyFull
   expr: ottla_log_directory_usablebytes{JOB} / ottla_log_directory_totalbytes{JOB} < 0.15
   for: 5m

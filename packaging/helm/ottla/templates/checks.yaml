@@ -32,6 +32,13 @@
 {{- end }}
 
 {{- if include "ottla.queryUser" . }}
+{{- range .Values.console.queryOwners }}
+{{- if or (has . $.Values.auth.superUsers) (eq . $.Values.auth.nodeSubject) }}
+{{- fail (printf "console.queryOwners: %s is a super user, and the console could act as one. Create queries as another user" .) }}
+{{- else if or (contains "*" .) (hasPrefix "User:" .) }}
+{{- fail (printf "console.queryOwners: write the plain name of each user, not %s" .) }}
+{{- end }}
+{{- end }}
 {{- $hasKey := include "ottla.properties" (list "" .Values.config) | contains "\ndelegation.token.secret.key=" }}
 {{- range .Values.env }}{{ $hasKey = or $hasKey (eq .name "KAFKA_DELEGATION_TOKEN_SECRET_KEY") }}{{ end }}
 {{- if not $hasKey }}

@@ -3,6 +3,9 @@
 {{- $labels := merge (include "ottla.labels" (list . "monitoring") | fromYaml) ($wanted.labels | default dict) }}
 {{- /* The Prometheus operator names a job after its PodMonitor. */}}
 {{- $job := printf "job=\"%s/%s\"" .Release.Namespace .Release.Name }}
+{{- if and (or $wanted.rules $wanted.dashboard) (not $wanted.podMonitor) }}
+{{- fail "monitoring.rules and monitoring.dashboard select the job of the chart's PodMonitor: also set monitoring.podMonitor" }}
+{{- end }}
 {{- if $wanted.podMonitor }}
 ---
 apiVersion: monitoring.coreos.com/v1
@@ -17,6 +20,9 @@ spec:
     - port: metrics
 {{- end }}
 {{- if $wanted.rules }}
+{{- $rules := .Files.Get "files/alerts.yaml" | replace "JOB" $job | fromYamlArray }}
+{{- /* An AlertmanagerConfig routes only the alerts of its namespace. */}}
+{{- range $rules }}{{ $_ := set .labels "namespace" $.Release.Namespace }}{{ end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -26,7 +32,7 @@ metadata:
 spec:
   groups:
     - name: ottla
-      rules: {{- .Files.Get "files/alerts.yaml" | replace "JOB" $job | fromYamlArray | toYaml | nindent 8 }}
+      rules: {{- toYaml $rules | nindent 8 }}
 {{- end }}
 {{- if $wanted.dashboard }}
 {{- $panels := list }}
