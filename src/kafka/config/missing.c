@@ -44,7 +44,7 @@ int config_check_served(const struct config *c, struct strbuf *error) {
     return config_check_remote(c, error);
 }
 
-/* Does the list name a class that is none of Kafka's assignors? Short names such as "range" are no classes. */
+/* Does the list name a class that is none of Kafka's assignors? A name such as "range" is no class. */
 static bool lists_foreign_class(const char *list) {
     static const char apache[] = "org.apache.kafka.coordinator.group.assignor.";
     for (size_t n; *(list += strspn(list, ", \t")); list += n) {
