@@ -371,7 +371,7 @@ static int ask_sources(struct credentials *credentials, struct access_keys *keys
 static int64_t remaining_life_ms(const struct credentials *credentials) {
     int64_t expires_ms = credentials->keys->expires_ms;
     if (credentials->keys_are_refused || !expires_ms) return 0;
-    return expires_ms == INT64_MAX ? INT64_MAX : expires_ms - aws_now_ms() - credentials->sts.skew_ms;
+    return expires_ms == INT64_MAX ? INT64_MAX : expires_ms - store_now_ms() - credentials->sts.skew_ms;
 }
 
 static int ask_unless_paused(struct credentials *credentials, struct access_keys *keys,

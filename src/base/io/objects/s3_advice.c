@@ -4,26 +4,26 @@
 
 #include "base/io/objects/s3_request.h"
 
-bool s3_is_locked(const struct aws_answer *answer) {
+bool s3_is_locked(const struct store_answer *answer) {
     /* Those of MinIO and Cloudflare, and two of Google. Amazon's is AccessDenied. */
     static const char *const codes[] = {"ObjectLocked", "ObjectLockedByBucketPolicy", "RetentionPolicyNotMet",
                                         "ObjectUnderActiveHold"};
     for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
-        if (aws_answer_has_code(answer, codes[i])) return true;
+        if (store_answer_has_code(answer, codes[i])) return true;
     return false;
 }
 
 /* NULL: the answer names no cause that has its own advice. The server's words only choose the advice. */
-static const char *advice_by_cause(const struct aws_answer *answer) {
+static const char *advice_by_cause(const struct store_answer *answer) {
     if (s3_is_locked(answer) || aws_answer_mentions(answer, "by object lock") ||
         aws_answer_mentions(answer, "WORM protected"))
         return "Object Lock or a retention policy protects the object until its retention period or legal "
                "hold ends: keep data for longer than the bucket locks it";
-    if (aws_answer_has_code(answer, "InvalidObjectState"))
+    if (store_answer_has_code(answer, "InvalidObjectState"))
         return "the object is archived, and ottla cannot read it there: restore it with `aws s3api "
                "restore-object`, and exclude this prefix from rules that archive objects";
-    if (aws_answer_has_code(answer, "RequestTimeTooSkewed")) return "set this machine's clock";
-    if (aws_answer_has_code(answer, "ExpiredToken")) return "the session token has expired: renew the keys";
+    if (store_answer_has_code(answer, "RequestTimeTooSkewed")) return "set this machine's clock";
+    if (store_answer_has_code(answer, "ExpiredToken")) return "the session token has expired: renew the keys";
 
     if (!strncmp(answer->code, "KMS.", 4))
         return "check that the KMS key exists, is enabled, and is in the bucket's region";
@@ -34,9 +34,9 @@ static const char *advice_by_cause(const struct aws_answer *answer) {
     return NULL;
 }
 
-static void add_access_advice(const struct s3_store *s3, const struct s3_request *request,
-                              const struct aws_answer *answer, struct strbuf *error) {
-    if (s3->is_connector)
+static void add_access_advice(const struct s3_store *s3, const struct bucket_request *request,
+                              const struct store_answer *answer, struct strbuf *error) {
+    if (s3->bucket.is_connector)
         strbuf_adds(error,
                     "check the keys, their rights to s3:PutObject, s3:GetObject and s3:ListBucket, and "
                     "this machine's clock");
@@ -45,7 +45,7 @@ static void add_access_advice(const struct s3_store *s3, const struct s3_request
 
     /* The answer does not say which statement of a policy has denied the request. */
     const struct object_encryption *encryption = &s3->settings.encryption;
-    if (!request->begins_object || !aws_answer_has_code(answer, "AccessDenied") ||
+    if (!request->begins_object || !store_answer_has_code(answer, "AccessDenied") ||
         !encryption->algorithm_option)
         return;
     strbuf_addf(error, ". If the bucket's policy demands %s, %s %s and %s",
@@ -54,21 +54,22 @@ static void add_access_advice(const struct s3_store *s3, const struct s3_request
                 encryption->key_option);
 }
 
-static const char *advice_by_status(const struct s3_store *s3, const struct aws_answer *answer) {
+static const char *advice_by_status(const struct s3_store *s3, const struct store_answer *answer) {
     switch (answer->http.status) {
     case 301:
     case 302:
     case 307: return "the bucket is in another region";
     case 400: return "check the region, and whether the session token has expired";
     case 404:
-        if (s3->is_connector || aws_answer_has_code(answer, "NoSuchBucket")) return "create the bucket";
+        if (s3->bucket.is_connector || store_answer_has_code(answer, "NoSuchBucket"))
+            return "create the bucket";
         return "check that this is the address of S3, and that the bucket exists";
     default: return "check that this is the address of S3";
     }
 }
 
-void s3_add_advice(const struct s3_store *s3, const struct s3_request *request,
-                   const struct aws_answer *answer, struct strbuf *error) {
+void s3_add_advice(const struct s3_store *s3, const struct bucket_request *request,
+                   const struct store_answer *answer, struct strbuf *error) {
     const char *advice = advice_by_cause(answer);
     const struct object_encryption *encryption = &s3->settings.encryption;
     int status = answer->http.status;

@@ -23,30 +23,30 @@
 enum { PROBED_MIN = 3, PROBED_MAX = 64 << 10 }; /* bytes of the object */
 enum { RANGE_MAX = 64, RANGE_TEXT = 32 };
 
-static bool is_absent(const struct aws_answer *answer) {
-    return answer->http.status == 404 && aws_answer_has_code(answer, "NoSuchKey");
+static bool is_absent(const struct store_answer *answer) {
+    return answer->http.status == 404 && store_answer_has_code(answer, "NoSuchKey");
 }
 
 /* Without s3:ListBucket, access to a missing object is denied. A user who may not read any object fails the
  * test of ranges. Only an object that exists has a KMS key. */
-static bool seems_absent(const struct aws_answer *answer) {
-    return answer->http.status == 403 && (!*answer->code || aws_answer_has_code(answer, "AccessDenied")) &&
+static bool seems_absent(const struct store_answer *answer) {
+    return answer->http.status == 403 && (!*answer->code || store_answer_has_code(answer, "AccessDenied")) &&
            !aws_answer_mentions(answer, "kms:");
 }
 
 /* 0, or OE_EXISTS, or the error of the request. */
 static int check_name_is_free(struct s3_store *s3, const char *name, struct strbuf *error) {
     char first;
-    struct s3_request request = {"GET",          name,         .range = "bytes=0-0", .is_probe = true,
-                                 .into = &first, .into_max = 1};
-    struct aws_answer answer;
-    int err = s3_ask(s3, &request, &answer, error);
+    struct bucket_request request = {"GET",          name,         .range = "bytes=0-0", .is_probe = true,
+                                     .into = &first, .into_max = 1};
+    struct store_answer answer;
+    int err = bucket_ask(&s3->bucket, &request, &answer, error);
 
     if (!err || answer.http.status == 416)
-        err = s3_fail(s3, name, OE_EXISTS, "exists", error);
+        err = bucket_fail(&s3->bucket, name, OE_EXISTS, "exists", error);
     else if (err == OE_INVALID && (is_absent(&answer) || seems_absent(&answer)))
         err = 0;
-    aws_answer_free(&answer);
+    store_answer_free(&answer);
     return err;
 }
 
@@ -59,50 +59,52 @@ static int probe_range(struct s3_store *s3, const struct object *object, struct 
     if (err) return err;
 
     snprintf(range, sizeof range, "bytes=1-%zu", len);
-    struct s3_request request = {"GET",          object->name,   .range = range, .is_probe = true,
-                                 .into = stored, .into_max = len};
-    struct aws_answer answer;
-    err = s3_ask(s3, &request, &answer, error);
+    struct bucket_request request = {"GET",          object->name,   .range = range, .is_probe = true,
+                                     .into = stored, .into_max = len};
+    struct store_answer answer;
+    err = bucket_ask(&s3->bucket, &request, &answer, error);
 
     if (err == OE_INVALID && is_absent(&answer))
-        s3_fail(s3, object->name, err,
-                "cannot be read just after it was written: use a server with strong read-after-write "
-                "consistency",
-                error);
+        bucket_fail(&s3->bucket, object->name, err,
+                    "cannot be read just after it was written: use a server with strong read-after-write "
+                    "consistency",
+                    error);
     else if (!err &&
              (answer.http.status != 206 || answer.http.into_len != len || memcmp(stored, expected, len) != 0))
-        err = s3_fail(s3, object->name, OE_INVALID,
-                      "does not send the range that was asked for: use a server, and a proxy, that support "
-                      "the Range header",
-                      error);
-    aws_answer_free(&answer);
+        err =
+            bucket_fail(&s3->bucket, object->name, OE_INVALID,
+                        "does not send the range that was asked for: use a server, and a proxy, that support "
+                        "the Range header",
+                        error);
+    store_answer_free(&answer);
     return err;
 }
 
 static int probe_list(struct s3_store *s3, const char *name, struct strbuf *error) {
-    char *key = xasprintf("%s%s", s3->prefix, name);
+    char *key = xasprintf("%s%s", s3->bucket.prefix, name);
     struct strbuf query;
     strbuf_init(&query, SIZE_MAX);
-    s3_add_parameter(&query, "list-type", "2");
-    s3_add_parameter(&query, "max-keys", "1");
-    s3_add_parameter(&query, "prefix", key);
+    bucket_add_parameter(&query, "list-type", "2");
+    bucket_add_parameter(&query, "max-keys", "1");
+    bucket_add_parameter(&query, "prefix", key);
 
-    struct s3_request request = {"GET", NULL, query.s, .is_probe = true, .result = "ListBucketResult"};
-    struct aws_answer answer;
-    int err = s3_ask(s3, &request, &answer, error);
+    struct bucket_request request = {"GET", NULL, query.s, .is_probe = true, .result = "ListBucketResult"};
+    struct store_answer answer;
+    int err = bucket_ask(&s3->bucket, &request, &answer, error);
 
     /* An empty page that is not the last proves nothing, and a user who may not list relies on no list. */
     struct kstr list = xml_of(&answer.http.body);
     bool is_empty = xml_find(list, "Contents").len < 0 && !kstr_is(xml_find(list, "IsTruncated"), "true");
     if (!err && is_empty)
-        err = s3_fail(s3, name, OE_INVALID,
-                      "is not listed just after it was written: use a server with strong list-after-write "
-                      "consistency",
-                      error);
+        err =
+            bucket_fail(&s3->bucket, name, OE_INVALID,
+                        "is not listed just after it was written: use a server with strong list-after-write "
+                        "consistency",
+                        error);
     else if (err == OE_INVALID && answer.http.status == 403)
         err = 0;
 
-    aws_answer_free(&answer);
+    store_answer_free(&answer);
     strbuf_free(&query);
     free(key);
     return err;
@@ -134,7 +136,7 @@ static int probe_server(struct s3_store *s3, const struct object *object, struct
 
 int s3_put(struct object_store *store, const struct object *object, struct strbuf *error) {
     struct s3_store *s3 = s3_of(store);
-    if (s3->is_connector) return s3_upload(s3, object, false, error);
+    if (s3->bucket.is_connector) return s3_upload(s3, object, false, error);
 
     int err = 0;
     if (atomic_load(&s3->conditions) != S3_CONDITIONS_OBEYED)

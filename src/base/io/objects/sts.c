@@ -31,17 +31,17 @@ static void begin_form(struct strbuf *form, const char *action, const struct s3_
 
 /* signer: NULL for a request without a signature. The caller wipes and frees *answer. */
 static int send_form(const struct sts *sts, const struct strbuf *form, const struct access_keys *signer,
-                     struct aws_answer *answer, struct strbuf *error) {
+                     struct store_answer *answer, struct strbuf *error) {
     char hash[SIGNATURE_HASH_TEXT], time[SIGNATURE_TIME_TEXT];
     signature_hash(form->s, form->len, hash);
-    signature_time(aws_now_ms() + sts->skew_ms, time);
+    signature_time(store_now_ms() + sts->skew_ms, time);
 
     char *url = url_without_login(sts->url);
     const char *slashes = strstr(url, "://"), *host = slashes ? slashes + 3 : url;
     const char *path = host + strcspn(host, "/");
     char *authority = xstrndup(host, (size_t)(path - host));
 
-    aws_answer_init(answer);
+    store_answer_init(answer);
     struct http_request request = {
         .url = sts->url,
         .headers = {{"content-type", "application/x-www-form-urlencoded"},
@@ -69,12 +69,12 @@ static int send_form(const struct sts *sts, const struct strbuf *form, const str
     return err && err != OE_INVALID ? OE_AGAIN : err;
 }
 
-static void wipe_answer(struct aws_answer *answer) {
+static void wipe_answer(struct store_answer *answer) {
     http_response_free(&answer->http);
-    aws_answer_free(answer);
+    store_answer_free(answer);
 }
 
-static int read_keys(const struct aws_answer *answer, struct access_keys *keys, struct strbuf *error) {
+static int read_keys(const struct store_answer *answer, struct access_keys *keys, struct strbuf *error) {
     struct kstr found = xml_find(xml_of(&answer->http.body), "Credentials");
     char *texts[] = {xml_text(found, "AccessKeyId"), xml_text(found, "SecretAccessKey"),
                      xml_text(found, "SessionToken"), xml_text(found, "Expiration")};
@@ -85,22 +85,23 @@ static int read_keys(const struct aws_answer *answer, struct access_keys *keys, 
     return err;
 }
 
-static const char *advice_for(const struct aws_answer *answer, bool is_web_identity) {
-    if (aws_answer_has_code(answer, "RegionDisabledException"))
+static const char *advice_for(const struct store_answer *answer, bool is_web_identity) {
+    if (store_answer_has_code(answer, "RegionDisabledException"))
         return "activate STS in this region, or use another region";
-    if (aws_answer_has_code(answer, "ValidationError"))
+    if (store_answer_has_code(answer, "ValidationError"))
         return "check the role's ARN, the session's name and its duration";
     if (is_web_identity)
         return "check the role, that it trusts this web identity, and that the token is current";
 
-    if (aws_answer_has_code(answer, "InvalidClientTokenId") || aws_answer_has_code(answer, "ExpiredToken") ||
-        aws_answer_has_code(answer, "SignatureDoesNotMatch"))
+    if (store_answer_has_code(answer, "InvalidClientTokenId") ||
+        store_answer_has_code(answer, "ExpiredToken") ||
+        store_answer_has_code(answer, "SignatureDoesNotMatch"))
         return "check the keys that are to assume the role";
     return "check that the role trusts these keys, that they have sts:AssumeRole, and the external ID";
 }
 
 static int explain_refusal(const struct sts *sts, const struct s3_role *role, bool is_web_identity,
-                           struct aws_answer *answer, struct strbuf *error) {
+                           struct store_answer *answer, struct strbuf *error) {
     aws_answer_read_code(answer);
     if (*answer->code && !sts->hides_codes) strbuf_addf(error, " %s", answer->code);
     strbuf_addf(error, " for the role %s", role->arn);
@@ -113,16 +114,16 @@ static int explain_refusal(const struct sts *sts, const struct s3_role *role, bo
 /* signer may be the same as keys. */
 static int ask_for_keys(struct sts *sts, const struct s3_role *role, const struct strbuf *form,
                         const struct access_keys *signer, struct access_keys *keys, struct strbuf *error) {
-    struct aws_answer answer;
+    struct store_answer answer;
     int err = send_form(sts, form, signer, &answer, error);
 
     /* The skew matters after a success too, because the keys expire by the server's clock. */
-    if (!err && aws_answer_corrects_skew(&answer, &sts->skew_ms) && signer && answer.http.status != 200) {
+    if (!err && store_answer_corrects_skew(&answer, &sts->skew_ms) && signer && answer.http.status != 200) {
         wipe_answer(&answer);
         err = send_form(sts, form, signer, &answer, error);
     }
 
-    sts->pause_ms = aws_answer_pause_ms(&answer);
+    sts->pause_ms = store_answer_pause_ms(&answer);
     if (!err && answer.http.status == 200)
         err = read_keys(&answer, keys, error);
     else if (!err)
