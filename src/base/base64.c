@@ -1,5 +1,6 @@
 #include "base/base64.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -10,17 +11,21 @@ enum { DIGITS = 64 };
 static const char usual[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 static const char of_urls[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-void base64_add(struct strbuf *b, const void *bytes, size_t n) {
+static void encode(const char *digits, bool pads, const void *bytes, size_t n, struct strbuf *b) {
     const uint8_t *p = bytes;
     for (size_t i = 0; i < n; i += 3) {
         size_t left = n - i;
         uint32_t v =
             (uint32_t)p[i] << 16 | (left > 1 ? (uint32_t)p[i + 1] << 8 : 0) | (left > 2 ? p[i + 2] : 0);
-        char four[4] = {usual[v >> 18], usual[v >> 12 & 63], left > 1 ? usual[v >> 6 & 63] : '=',
-                        left > 2 ? usual[v & 63] : '='};
-        strbuf_add(b, four, sizeof four);
+        char four[4] = {digits[v >> 18], digits[v >> 12 & 63], left > 1 ? digits[v >> 6 & 63] : '=',
+                        left > 2 ? digits[v & 63] : '='};
+        strbuf_add(b, four, pads || left > 2 ? sizeof four : left + 1);
     }
 }
+
+void base64_add(struct strbuf *b, const void *bytes, size_t n) { encode(usual, true, bytes, n, b); }
+
+void base64_add_url(struct strbuf *b, const void *bytes, size_t n) { encode(of_urls, false, bytes, n, b); }
 
 /* Digits without padding: of the last four, two stand for one byte and three for two. */
 static int decode(const char *digits, const char *text, size_t n, struct strbuf *b) {

@@ -7,6 +7,8 @@
 #include "base/strbuf.h"
 
 void base64_add(struct strbuf *b, const void *bytes, size_t n);
+/* Likewise, in the form for URLs. */
+void base64_add_url(struct strbuf *b, const void *bytes, size_t n);
 /* Appends the decoded bytes. 0 or OE_MALFORMED. */
 int base64_decode(const char *text, size_t n, struct strbuf *b);
 /* Likewise, of the form for URLs; padding is allowed. */

@@ -136,15 +136,6 @@ static const struct jvalue *read_template(const char *path, struct arena *arena,
     return NULL;
 }
 
-static void add_url(struct strbuf *out, const void *bytes, size_t n) {
-    size_t from = out->len;
-    base64_add(out, bytes, n);
-    if (!strbuf_ok(out)) return;
-    while (out->len > from && out->s[out->len - 1] == '=') out->len--;
-    out->s[out->len] = 0;
-    for (char *p = out->s + from; *p; p++) *p = *p == '+' ? '-' : *p == '/' ? '_' : *p;
-}
-
 /* Appends one object with the members of all three. Of two with one name, the later one counts. */
 static void add_merged(struct strbuf *out, struct members *before, const struct jvalue *template,
                        struct members *after, struct arena *arena) {
@@ -155,7 +146,7 @@ static void add_merged(struct strbuf *out, struct members *before, const struct 
     struct strbuf json;
     strbuf_init(&json, TREE_MAX);
     jvalue_print(all, JPRINT_AS_WRITTEN, &json);
-    add_url(out, json.s, json.len);
+    base64_add_url(out, json.s, json.len);
     strbuf_free(&json);
 }
 
@@ -238,7 +229,7 @@ static bool sign(EVP_PKEY *key, bool elliptic, struct strbuf *text) {
                 (!elliptic || split(signature, n, halves));
     EVP_MD_CTX_free(c);
     strbuf_adds(text, ".");
-    if (good) add_url(text, elliptic ? halves : signature, elliptic ? sizeof halves : n);
+    if (good) base64_add_url(text, elliptic ? halves : signature, elliptic ? sizeof halves : n);
     return good;
 }
 

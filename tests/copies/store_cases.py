@@ -20,7 +20,7 @@ RETRY_MS = 60000  # ms of retries
 @case(needs=())
 def urls():
     with s3.S3Mock() as mock, Store(mock.env) as store:
-        for url, saying in (("", "file:///DIR or s3://"), ("/a/path", "file:///DIR or s3://"), ("gs://b", "s3://"), ("file://a/b", "three slashes"),
+        for url, saying in (("", "file:///DIR, s3://"), ("/a/path", "file:///DIR, s3://"), ("ftp://b", "s3://"), ("file://a/b", "three slashes"),
                             ("file:///", "name a folder"), ("s3://", "name of a bucket"), ("s3://key:secret@b/p", "name of a bucket"),
                             ("s3://b/a/../c", "begins with a dot")):  # fmt: skip
             store.expect("refused", "open", url, 0, "", 0, saying=saying)

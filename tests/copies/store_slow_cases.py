@@ -1,10 +1,11 @@
-"""The object store with large objects, long lists and long silences, and with SeaweedFS."""
+"""The object store with large objects, long lists and long silences, and with SeaweedFS. every_store_slow_cases.py has other servers."""
 
 import os
 import threading
 
 from lib import s3
 from lib.case import case, check, equal, main, wait_for
+from lib.clouds import AzureMock, GoogleMock
 from lib.http_mock import response
 from lib.object_store import Store, check_contract
 
@@ -37,6 +38,54 @@ def uploads_in_parts():
         mock.faults_of["complete"] = [lambda work: mock.uploads.clear() or work()]
         store.put("c", content, verb="put")
         check(mock.objects["p/c"] == content, "the object, after its upload was cleaned away")
+
+
+@case(seconds=300, needs=())
+def blocks_at_azure():
+    content = large_content()
+    with AzureMock() as mock, Store(mock.env) as store, Store(mock.env) as rival:
+        mock.faults_of["part"] = [lambda _: mock.error(503, "ServerBusy"), lambda work: work() and b""]
+        mock.faults_of["complete"] = [lambda _: response(200), lambda work: work() and b""]
+        store.open(mock.store_url, RETRY_MS).put("a", content)
+        check(mock.objects == {"p/a": content} and not any(mock.faults_of.values()), "the container")
+        equal(sum(call.action == "part" for call in mock.calls), 7, "the blocks that were sent")
+        check(store.peak_mib() < 48 or "ASAN_OPTIONS" in os.environ, f"it took {store.peak_mib()} MiB")
+
+        # Between this writer's blocks and its list, another sends its own blocks of the same name, and fails.
+        def let_rival_write(work):
+            mock.faults_of["complete"] = [lambda _: mock.error(403, "AuthorizationFailure")]
+            rival.open(mock.store_url).put("b", content[::-1], "refused")
+            return work()
+
+        mock.faults_of["complete"] = [let_rival_write]
+        store.put("b", content)
+        check(mock.objects["p/b"] == content, "the object has another writer's blocks")
+
+        mock.faults_of["complete"] = [lambda work: mock.blocks.clear() or work()]
+        store.put("c", content, verb="put")
+        check(mock.objects["p/c"] == content, "the object, after its blocks were discarded")
+
+
+@case(seconds=300, needs=())
+def chunks_at_google():
+    content = os.urandom((20 << 20) + 1)
+    with GoogleMock() as mock, Store(mock.env) as store:
+        mock.kept_max = 8 << 20
+        mock.faults_of["begin"] = [lambda _: response(200)]
+        mock.faults_of["part"] = [lambda _: response(503), lambda work: work() and b""]
+        store.open(mock.store_url, RETRY_MS).put("a", content)
+        check(mock.objects == {"p/a": content} and not any(mock.faults_of.values()), "the bucket")
+        equal(len(mock.sessions), 1, "the uploads")
+
+        mock.kept_max = 1 << 30
+        store.put("a", content[::-1], "exists")
+        mock.faults_of["part"] = [lambda work: mock.sessions.clear() or work(), lambda _: response(308)]
+        store.put("b", content, verb="put")
+        check(mock.objects["p/b"] == content, "the object, after its session had expired")
+
+        mock.faults_of["part"] = [lambda _: b""] * 2  # libcurl tries again if a kept connection is closed
+        store.open(mock.store_url).send(*store.put_words("c", content))
+        check((got := store.result()).code == "failed" and "s3cr3t" not in got.message, f"a message has the session: {got}")
 
 
 @case(seconds=300, needs=())

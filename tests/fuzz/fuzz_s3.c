@@ -1,7 +1,9 @@
-/* The answers of S3 and STS. Input: a letter that chooses the call, and the answers to its requests,
- * separated by NULs. An answer is its status, its header lines, an empty line and its body. The linker gives
- * all requests to __wrap_http_send, so nothing is sent. After the letter i comes a file of profiles, and
- * after k the output of a credential_process. */
+/* The answers of S3, STS, Azure and Google. Input: a letter that chooses the call, and the answers to its
+ * requests, separated by NULs. A capital letter asks Azure, and one with the highest bit set Google. An
+ * answer is its status, its header lines, an empty line and its body. The linker gives all requests to
+ * __wrap_http_send, so nothing is sent. After the letter i comes a file of profiles, and after k the output
+ * of a credential_process. */
+#include <ctype.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,6 +71,12 @@ static void set_environment(void) {
     setenv("AWS_ACCESS_KEY_ID", "id", 1);
     setenv("AWS_SECRET_ACCESS_KEY", "secret", 1);
     setenv("AWS_EC2_METADATA_DISABLED", "true", 1);
+    setenv("STORAGE_EMULATOR_HOST", endpoint, 1);
+    setenv("AZURE_STORAGE_SERVICE_ENDPOINT", endpoint, 1);
+    setenv("AZURE_STORAGE_ACCOUNT", "account", 1);
+    setenv("AZURE_STORAGE_KEY", "a2V5", 1);
+    unsetenv("AZURE_STORAGE_CONNECTION_STRING");
+    unsetenv("AZURE_STORAGE_SAS_TOKEN");
     unsetenv("HOME");
     log_set_level(LOG_FATAL);
 }
@@ -150,10 +158,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct object_store *store;
     struct strbuf error;
     strbuf_init(&error, TEXT_MAX);
-    ASSERT(!object_store_open(&(struct object_store_options){.url = "s3://lake/p"}, &store, &error));
+    const char *url = data[0] & 0x80 ? "gs://lake/p" : isupper(data[0]) ? "azure://lake/p" : "s3://lake/p";
+    ASSERT(!object_store_open(&(struct object_store_options){.url = url}, &store, &error));
 
     /* An error is one line, whatever the server has sent. */
-    if (call(store, data[0], &error)) ASSERT(error.len && !strpbrk(error.s, "\r\n\033"));
+    if (call(store, (uint8_t)tolower(data[0] & 0x7f), &error))
+        ASSERT(error.len && !strpbrk(error.s, "\r\n\033"));
     object_store_close(store);
     strbuf_free(&error);
     free(text);

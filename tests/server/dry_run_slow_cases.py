@@ -153,7 +153,8 @@ def published_variants(site, stores):
     yield site.secured("SASL_PLAINTEXT") | {"sasl.enabled.mechanisms": "AWS_MSK_IAM"}, "AWS_MSK_IAM"
     tiered = as_msk(site, stores) | {"remote.log.storage.system.enable": "true"}
     yield tiered, "ottla.remote.storage.url"
-    yield tiered | {"ottla.remote.storage.url": "gs://bucket"}, "ottla.remote.storage.url"
+    yield tiered | {"ottla.remote.storage.url": "abfss://container"}, "ottla.remote.storage.url"
+    yield tiered | {"ottla.remote.storage.url": "azure://container"}, "AZURE_STORAGE_ACCOUNT"
 
 
 def make_stores(site):

@@ -79,7 +79,7 @@ def values_by_name(site):
         "process.roles": ["controller , broker", "broker,controller,"],
         "authorizer.class.name": ["org.apache.kafka.metadata.authorizer.StandardAuthorizer "],
         "ottla.http.listeners": [f"HTTP://{site.spare},", f"HTTPS://{site.spare}", f"HTTP://{site.address}", f"HTTP://{site.spare} " * 2],
-        "ottla.remote.storage.url": [f"file://{store} ", f"gs://{store.name}", "s3://", f"file://{site.data}/store"],
+        "ottla.remote.storage.url": [f"file://{store} ", f"ftp://{store.name}", "azure://c", "gs://", "s3://", f"file://{site.data}/store"],
     }
 
 

@@ -5,7 +5,8 @@
 #include "cli/backup/commands.h"
 #include "cli/cli.h"
 
-static const char details[] = "A URL is file:///DIR, the path of a directory, or s3://BUCKET/PREFIX.";
+static const char details[] = "A URL is s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX, gs://BUCKET/PREFIX, "
+                              "file:///DIR, or the path of a directory.";
 
 static const struct cli_command commands[] = {
     {"create", "[URL]", "back up the cluster, storing only what is new", backup_create_command, NULL,

@@ -111,8 +111,7 @@ int backup_session_begin_at(struct cli *c, const char *option, const struct clie
                               .process = session->process,
                               .process_has_ended = process_has_ended};
     if (!backup->url || (c->args_n && cli_has(c, option)))
-        return cli_wrong_usage(
-            "specify the backup's location exactly once: --%s file:///DIR or s3://BUCKET/PREFIX", option);
+        return cli_wrong_usage("specify the backup's location exactly once: --%s " OBJECT_STORE_URLS, option);
 
     char machine[MACHINE_MAX];
     name_machine(machine);

@@ -77,7 +77,7 @@ int backup_begin(struct backup *backup);
 void backup_end(struct backup *backup);
 
 static inline bool backup_is_in_folder(const struct backup *backup) {
-    return strncmp(backup->url, "s3://", strlen("s3://")) != 0;
+    return !object_store_url_is_bucket(backup->url);
 }
 
 /* Any thread, without the lock. The first returns BACKUP_FAILED. The same warning is given only once. */

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/err.h"
+#include "base/io/objects/store.h"
 #include "base/number.h"
 #include "base/strbuf.h"
 
@@ -69,7 +70,7 @@ int config_check_remote(const struct config *c, struct strbuf *error) {
 
     if (!url || !*url) {
         strbuf_adds(error, "remote.log.storage.system.enable=true needs " CONFIG_REMOTE_URL
-                           "=file:///DIR or s3://BUCKET/PREFIX: ottla loads no storage plug-in");
+                           "=" OBJECT_STORE_URLS ": ottla loads no storage plug-in");
         return OE_UNSUPPORTED;
     }
     if (lies_in_log_directory(c, url)) {

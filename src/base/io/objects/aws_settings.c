@@ -16,7 +16,7 @@ struct sources {
 };
 
 static const char *find_value(const struct sources *sources, const char *variable, const char *key) {
-    return aws_variable(variable) ?: aws_profile_value(sources->profiles, sources->profile, key);
+    return store_variable(variable) ?: aws_profile_value(sources->profiles, sources->profile, key);
 }
 
 static bool is_true(const char *value) { return value && !strcasecmp(value, "true"); }
@@ -34,7 +34,7 @@ static const char *find_endpoint(const struct sources *sources, const char *vari
             find_value(sources, "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "ignore_configured_endpoint_urls")))
         return NULL;
 
-    const char *from_environment = aws_variable(variable) ?: aws_variable("AWS_ENDPOINT_URL");
+    const char *from_environment = store_variable(variable) ?: store_variable("AWS_ENDPOINT_URL");
     if (from_environment) return from_environment;
 
     const char *section = aws_profile_value(sources->profiles, sources->profile, "services");
@@ -67,7 +67,7 @@ static char *copy_or_null(const char *text) { return text ? xstrdup(text) : NULL
 int aws_settings_read(struct aws_settings *settings, const struct aws_profiles *profiles,
                       const char *s3_endpoint, struct strbuf *error) {
     struct sources sources = {profiles, aws_selected_profile() ?: "default"};
-    const char *region = aws_variable("AWS_REGION") ?: find_value(&sources, "AWS_DEFAULT_REGION", "region");
+    const char *region = store_variable("AWS_REGION") ?: find_value(&sources, "AWS_DEFAULT_REGION", "region");
     *settings = (struct aws_settings){
         .region = xstrdup(region ?: "us-east-1"),
         .s3_endpoint = copy_or_null(s3_endpoint ?: find_endpoint(&sources, "AWS_ENDPOINT_URL_S3", "s3")),

@@ -33,6 +33,9 @@ struct object_page {
     char *next_token;                 /* owned; NULL: this is the last page */
 };
 
+/* Frees its entries and its next token. */
+void object_page_empty(struct object_page *page);
+
 /* The names are valid, and *error is empty. The results are those of store.h, or OE_AGAIN: the whole call may
  * succeed if it is repeated. */
 struct object_store_ops {
@@ -53,6 +56,8 @@ struct object_store_ops {
 
 /* Overwrites *error with the line, and returns err. */
 int object_fail(struct strbuf *error, int err, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* A variable of the environment. NULL also if it is empty. */
+const char *store_variable(const char *name);
 /* 0, or OE_CLOSED. */
 int object_store_check_cancelled(struct object_store *store, struct strbuf *error);
 

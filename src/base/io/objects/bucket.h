@@ -47,6 +47,9 @@ struct bucket_request {
     int work_ms;     /* how long the server may be silent beyond the usual time */
     bool is_parting; /* one short attempt, even after the store was cancelled */
 
+    const char *object_type; /* only for Azure: the content type of the object that a list of blocks makes */
+    const char *content_range; /* only for Google: the place of a chunk */
+
     /* Only for S3. */
     const char *tags;       /* as in struct object */
     const char *body_hash;  /* for x-amz-content-sha256; NULL: it is computed, of a body in memory */
@@ -106,8 +109,9 @@ int bucket_size(struct object_store *store, const char *name, int64_t *size, str
  * for. */
 bool bucket_add_entry(const struct bucket *bucket, struct object_page *page, const char *key,
                       struct object_entry entry);
-/* Sorts the page, and checks that its next token advances. is_valid false: an entry could not be read. That
+/* Checks that the next token, if there is one, advances. is_valid false: an entry could not be read. That
  * fails the list, because the entry's object would otherwise seem to be absent. 0 or OE_INVALID. */
-int bucket_end_page(struct bucket *bucket, struct object_page *page, bool is_valid, struct strbuf *error);
+int bucket_check_page(struct bucket *bucket, const char *token, const char *next, bool is_valid,
+                      struct strbuf *error);
 
 #endif

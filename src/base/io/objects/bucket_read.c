@@ -9,7 +9,6 @@
 #include "base/io/objects/bucket.h"
 #include "base/mem.h"
 #include "base/number.h"
-#include "base/sort.h"
 
 enum { RANGE_TEXT = 64 };
 
@@ -128,11 +127,9 @@ bool bucket_add_entry(const struct bucket *bucket, struct object_page *page, con
     return true;
 }
 
-int bucket_end_page(struct bucket *bucket, struct object_page *page, bool is_valid, struct strbuf *error) {
-    sort_by(page->entries.at, page->entries.n, name);
-
-    const char *next = page->next_token;
-    bool is_stuck = next && (!*next || (page->token && !strcmp(next, page->token)));
+int bucket_check_page(struct bucket *bucket, const char *token, const char *next, bool is_valid,
+                      struct strbuf *error) {
+    bool is_stuck = next && (!*next || (token && !strcmp(next, token)));
     if (is_valid && !is_stuck) return 0;
     return bucket_fail(bucket, NULL, OE_INVALID, "sends a list that is not valid", error);
 }

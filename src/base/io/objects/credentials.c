@@ -7,12 +7,12 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/fs/file.h"
 #include "base/io/net/connect.h"
 #include "base/io/objects/aws_answer.h"
 #include "base/io/objects/backend.h"
 #include "base/io/objects/credential_process.h"
 #include "base/io/objects/sts.h"
+#include "base/io/objects/tokens.h"
 #include "base/io/objects/trust.h"
 #include "base/io/thread.h"
 #include "base/log.h"
@@ -31,8 +31,7 @@ enum {
     FAILED_PAUSE_MS = 10000,
     TIMEOUT_MS = 10000,
     LOCAL_CONNECT_MS = 1000,
-    TEXT_MAX = 1 << 20, /* bytes of a file or an answer */
-    ROLES_MAX = 16,     /* in one chain */
+    ROLES_MAX = 16, /* in one chain */
 };
 
 struct credentials {
@@ -51,18 +50,12 @@ struct credentials {
     char *pause_error;
 };
 
-/* The caller wipes *text. */
-static int read_token(const char *path, char **text, struct strbuf *error) {
-    size_t len;
-    int err = fs_read_all(fs_real(), path, TEXT_MAX, (uint8_t **)text, &len);
-    return err ? object_fail(error, OE_INVALID, "%s cannot be read: %s", path, oerr_text(err)) : 0;
-}
-
 /* ---- the environment, and a web identity ---- */
 
 static int from_environment(struct access_keys *keys, struct strbuf *error) {
-    struct access_key_texts texts = {aws_variable("AWS_ACCESS_KEY_ID"), aws_variable("AWS_SECRET_ACCESS_KEY"),
-                                     aws_variable("AWS_SESSION_TOKEN")};
+    struct access_key_texts texts = {store_variable("AWS_ACCESS_KEY_ID"),
+                                     store_variable("AWS_SECRET_ACCESS_KEY"),
+                                     store_variable("AWS_SESSION_TOKEN")};
     if (!texts.id && !texts.secret) return OE_NOTFOUND;
     return access_keys_set(keys, texts, "the environment (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY)", error);
 }
@@ -75,10 +68,10 @@ static int from_web_identity(struct credentials *credentials, const char *token_
         return object_fail(error, OE_INVALID,
                            "a web identity needs a role: set AWS_ROLE_ARN, or role_arn in its profile");
     char *token;
-    int err = read_token(token_path, &token, error);
+    int err = token_read_file(token_path, &token, error);
     if (err) return err;
 
-    if (!role.session_name) role.session_name = aws_variable("AWS_ROLE_SESSION_NAME");
+    if (!role.session_name) role.session_name = store_variable("AWS_ROLE_SESSION_NAME");
     err =
         sts_assume_role_with_web_identity(&credentials->sts, &role, str_strip(token, " \t\r\n"), keys, error);
     wipe_string(token);
@@ -125,9 +118,9 @@ static bool may_get_token(const char *url) {
 }
 
 static int from_container(struct credentials *credentials, struct access_keys *keys, struct strbuf *error) {
-    const char *relative = aws_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
-    const char *full = aws_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI");
-    const char *token_path = aws_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+    const char *relative = store_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+    const char *full = store_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+    const char *token_path = store_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     if (!relative && !full) return OE_NOTFOUND;
 
     char *url = relative ? xasprintf("http://" CONTAINER_HOST "%s", relative) : xstrdup(full), *token = NULL;
@@ -135,10 +128,10 @@ static int from_container(struct credentials *credentials, struct access_keys *k
     if (!may_get_token(url))
         err = object_fail(error, OE_INVALID,
                           "the container's endpoint for credentials must use https, or be on this machine");
-    if (!err && token_path) err = read_token(token_path, &token, error);
+    if (!err && token_path) err = token_read_file(token_path, &token, error);
 
     const char *login =
-        token ? str_strip(token, " \t\r\n") : aws_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
+        token ? str_strip(token, " \t\r\n") : store_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
     struct http_request request = {.url = url, .headers = {{"Authorization", login}}};
     if (!err)
         err = ask_for_keys(credentials, &request, "the answer of the container's endpoint", keys, error);
@@ -187,9 +180,9 @@ out:
 }
 
 static int from_instance(struct credentials *credentials, struct access_keys *keys, struct strbuf *error) {
-    if (!strcasecmp(aws_variable("AWS_EC2_METADATA_DISABLED") ?: "", "true")) return OE_NOTFOUND;
+    if (!strcasecmp(store_variable("AWS_EC2_METADATA_DISABLED") ?: "", "true")) return OE_NOTFOUND;
 
-    const char *endpoint = aws_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT") ?: INSTANCE_ENDPOINT;
+    const char *endpoint = store_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT") ?: INSTANCE_ENDPOINT;
     return credentials_ask_instance(credentials, endpoint, keys, error);
 }
 
@@ -358,8 +351,8 @@ static int ask_sources(struct credentials *credentials, struct access_keys *keys
     int err = has_role_for_environment(error) ? OE_NOTFOUND : from_environment(keys, error);
     if (err == OE_NOTFOUND) err = from_profile(credentials, keys, error);
     if (err == OE_NOTFOUND)
-        err = from_web_identity(credentials, aws_variable("AWS_WEB_IDENTITY_TOKEN_FILE"),
-                                (struct s3_role){aws_variable("AWS_ROLE_ARN")}, keys, error);
+        err = from_web_identity(credentials, store_variable("AWS_WEB_IDENTITY_TOKEN_FILE"),
+                                (struct s3_role){store_variable("AWS_ROLE_ARN")}, keys, error);
     if (err == OE_NOTFOUND) err = from_container(credentials, keys, error);
     if (err == OE_NOTFOUND) err = from_instance(credentials, keys, error);
     return err == OE_NOTFOUND ? object_fail(error, OE_INVALID, NO_CREDENTIALS) : err;

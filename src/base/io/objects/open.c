@@ -7,13 +7,12 @@
 #include "base/err.h"
 #include "base/hex.h"
 #include "base/io/objects/backend.h"
+#include "base/io/objects/cloud.h"
 #include "base/io/objects/folder.h"
 #include "base/io/objects/s3.h"
 #include "base/io/sim/sim.h"
 #include "base/io/sim/sim_host.h"
 #include "base/mem.h"
-
-#define FORMS "file:///DIR or s3://BUCKET/PREFIX"
 
 static int open_folder(const char *path, int retry_ms, struct object_store **out, struct strbuf *error) {
     if (!path[strspn(path, "/")])
@@ -56,28 +55,69 @@ static int open_file_url(const char *rest, int retry_ms, struct object_store **o
     return err;
 }
 
-/* rest: what follows "s3://". As in Amazon's tools, the prefix is taken as it is written. */
-static int open_s3_url(const char *rest, const struct object_store_options *options,
-                       struct object_store **out, struct strbuf *error) {
+/* A bucket and a prefix. As in the clouds' tools, the prefix is taken as it is written. */
+struct place {
+    char *bucket, *prefix;
+};
+
+static int open_s3(struct place place, const struct object_store_options *options, struct object_store **out,
+                   struct strbuf *error) {
+    if (s3_is_valid_name(place.bucket))
+        return s3_store_create(place.bucket, place.prefix, options, out, error);
+    return object_fail(error, OE_INVALID,
+                       "s3://BUCKET/PREFIX needs the name of a bucket, of letters, digits and \"-._\"; "
+                       "the endpoint and the keys are not part of it");
+}
+
+static int open_cloud(enum cloud cloud, struct place place, const struct object_store_options *options,
+                      struct object_store **out, struct strbuf *error) {
+    const char *form = cloud == CLOUD_AZURE ? "azure://CONTAINER/PREFIX" : "gs://BUCKET/PREFIX";
+    /* A SAS token that was pasted with the URL would become a part of names, and of messages. */
+    if (!cloud_is_valid_bucket(cloud, place.bucket) || strchr(place.prefix, '?'))
+        return object_fail(error, OE_INVALID,
+                           "%s needs the name of a %s, in lower case; the account, the endpoint and the "
+                           "credentials are not part of it",
+                           form, cloud == CLOUD_AZURE ? "container" : "bucket");
+    if (options->endpoint && *options->endpoint)
+        return object_fail(error, OE_INVALID, "an endpoint of S3 does not apply to %s: set %s", form,
+                           cloud == CLOUD_AZURE ? "AZURE_STORAGE_SERVICE_ENDPOINT" : "STORAGE_EMULATOR_HOST");
+
+    struct cloud_account account;
+    int err = cloud_account_read(&account, cloud, error);
+    if (!err) *out = cloud_store_create(&account, place.bucket, place.prefix, options->retry_ms);
+    cloud_account_free(&account);
+    return err;
+}
+
+static int open_bucket_url(const struct object_store_options *options, struct object_store **out,
+                           struct strbuf *error) {
+    const char *rest = strstr(options->url, "://") + 3;
     size_t bucket_len = strcspn(rest, "/"), len = strlen(rest);
     while (len > bucket_len && rest[len - 1] == '/') len--;
-    char *bucket = xstrndup(rest, bucket_len);
-    char *prefix = len > bucket_len ? xstrndup(rest + bucket_len + 1, len - bucket_len - 1) : xstrdup("");
+    struct place place = {xstrndup(rest, bucket_len),
+                          len > bucket_len ? xstrndup(rest + bucket_len + 1, len - bucket_len - 1)
+                                           : xstrdup("")};
+    enum cloud cloud;
     int err;
 
-    if (!s3_is_valid_name(bucket))
+    if (*place.prefix && !object_name_is_valid(place.prefix))
         err = object_fail(error, OE_INVALID,
-                          "s3://BUCKET/PREFIX needs the name of a bucket, of letters, digits and \"-._\"; "
-                          "the endpoint and the keys are not part of it");
-    else if (*prefix && !object_name_is_valid(prefix))
-        err = object_fail(error, OE_INVALID,
-                          "the prefix in s3://BUCKET/PREFIX is too long, has control characters, or has a "
+                          "the prefix in the store's URL is too long, has control characters, or has a "
                           "part that is empty or begins with a dot");
+    else if (cloud_after_scheme(options->url, &cloud))
+        err = open_cloud(cloud, place, options, out, error);
     else
-        err = s3_store_create(bucket, prefix, options, out, error);
-    free(prefix);
-    free(bucket);
+        err = open_s3(place, options, out, error);
+    free(place.prefix);
+    free(place.bucket);
     return err;
+}
+
+static bool is_s3_url(const char *url) { return !strncasecmp(url, "s3://", 5); }
+
+bool object_store_url_is_bucket(const char *url) {
+    enum cloud cloud;
+    return is_s3_url(url) || cloud_after_scheme(url, &cloud);
 }
 
 int object_store_open(const struct object_store_options *options, struct object_store **out,
@@ -85,18 +125,21 @@ int object_store_open(const struct object_store_options *options, struct object_
     const char *url = options->url;
     strbuf_reset(error);
 
-    if (!strncasecmp(url, "s3://", 5)) return open_s3_url(url + 5, options, out, error);
-
     const struct object_encryption *encryption = &options->encryption;
-    if (encryption->algorithm || encryption->kms_key_id)
-        return object_fail(error, OE_INVALID,
-                           "%s applies only to s3://BUCKET/PREFIX: a directory is not encrypted",
-                           encryption->algorithm ? encryption->algorithm_option : encryption->key_option);
+    bool is_bucket = object_store_url_is_bucket(url);
+    if (!is_s3_url(url) && (encryption->algorithm || encryption->kms_key_id))
+        return object_fail(error, OE_INVALID, "%s applies only to s3://BUCKET/PREFIX: %s",
+                           encryption->algorithm ? encryption->algorithm_option : encryption->key_option,
+                           is_bucket ? "Azure and Google encrypt as the account or the bucket is set up"
+                                     : "a directory is not encrypted");
+    if (is_bucket) return open_bucket_url(options, out, error);
     if (!strncasecmp(url, "file:", 5)) return open_file_url(url + 5, options->retry_ms, out, error);
 
     /* "s3:/bucket" is a slip, and should not become a folder on this machine. */
-    bool is_path = *url && !strstr(url, "://") && strncasecmp(url, "s3:", 3) != 0;
+    bool is_slip =
+        !strncasecmp(url, "s3:", 3) || !strncasecmp(url, "gs:/", 4) || !strncasecmp(url, "azure:/", 7);
+    bool is_path = *url && !strstr(url, "://") && !is_slip;
     if (is_path && options->takes_path) return open_path(url, options->retry_ms, out, error);
-    return object_fail(error, OE_INVALID, "the URL of an object store is " FORMS "%s",
+    return object_fail(error, OE_INVALID, "the URL of an object store is " OBJECT_STORE_URLS "%s",
                        options->takes_path ? ", or the path of a folder" : "");
 }

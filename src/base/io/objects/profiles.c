@@ -14,13 +14,8 @@
 
 enum { FILE_MAX = 16 << 20 }; /* bytes */
 
-const char *aws_variable(const char *name) {
-    const char *value = getenv(name);
-    return value && *value ? value : NULL;
-}
-
 const char *aws_selected_profile(void) {
-    return aws_variable("AWS_PROFILE") ?: aws_variable("AWS_DEFAULT_PROFILE");
+    return store_variable("AWS_PROFILE") ?: store_variable("AWS_DEFAULT_PROFILE");
 }
 
 /* ---- parsing ---- */
@@ -121,7 +116,7 @@ void aws_profiles_parse(struct aws_profiles *profiles, enum aws_file_kind file, 
 
 static int load_file(struct aws_profiles *profiles, enum aws_file_kind kind, const char *variable,
                      const char *name, struct strbuf *error) {
-    const char *named = aws_variable(variable), *home = aws_variable("HOME");
+    const char *named = store_variable(variable), *home = store_variable("HOME");
     struct aws_file *file = &profiles->files[kind];
     if (!named && !home) return 0;
 

@@ -40,8 +40,6 @@ struct aws_profiles {
     VEC(struct aws_entry) entries;
 };
 
-/* The value of a variable of the environment; NULL also if it is empty. */
-const char *aws_variable(const char *name);
 /* The profile that AWS_PROFILE or AWS_DEFAULT_PROFILE selects, or NULL if neither is set. */
 const char *aws_selected_profile(void);
 

@@ -16,6 +16,7 @@
 #include "base/io/objects/xml.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/sort.h"
 
 enum { KMS_KEY_ID_MAX = 2048 };
 
@@ -110,7 +111,8 @@ static int s3_list(struct object_store *store, struct object_page *page, struct 
     bool is_valid = add_entries(s3, page, list, false) && add_entries(s3, page, list, true);
     if (kstr_is(xml_find(list, "IsTruncated"), "true"))
         page->next_token = xml_text(list, "NextContinuationToken") ?: xstrdup("");
-    err = bucket_end_page(&s3->bucket, page, is_valid, error);
+    err = bucket_check_page(&s3->bucket, page->token, page->next_token, is_valid, error);
+    sort_by(page->entries.at, page->entries.n, name);
 out:
     store_answer_free(&answer);
     free(key_prefix);

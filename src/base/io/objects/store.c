@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -45,6 +46,11 @@ int object_fail(struct strbuf *error, int err, const char *format, ...) {
     strbuf_reset(error);
     strbuf_add(error, line, strnlen(line, error->limit));
     return err;
+}
+
+const char *store_variable(const char *name) {
+    const char *value = getenv(name);
+    return value && *value ? value : NULL;
 }
 
 int object_read(const struct object *object, size_t at, size_t len, void *buffer, const void **bytes,
@@ -214,7 +220,7 @@ int object_store_get_all(struct object_store *store, const char *name, struct st
     RETURN_REPEATED(store, name, error, store->ops->get_all(store, name, content, error));
 }
 
-static void empty_page(struct object_page *page) {
+void object_page_empty(struct object_page *page) {
     vec_each (entry, &page->entries) free((char *)entry->name);
     vec_free(&page->entries);
     free(page->next_token);
@@ -222,7 +228,7 @@ static void empty_page(struct object_page *page) {
 }
 
 static int try_page(struct object_store *store, struct object_page *page, struct strbuf *error) {
-    empty_page(page);
+    object_page_empty(page);
     return store->ops->list(store, page, error);
 }
 
@@ -258,7 +264,7 @@ int object_store_list(struct object_store *store, const char *prefix, enum objec
     } while (!err && token);
 
     free(token);
-    empty_page(&page);
+    object_page_empty(&page);
     return err;
 }
 

@@ -1,6 +1,6 @@
 /* A place for objects: named bytes that appear whole or not at all, and are never replaced. It is a folder
- * (folder.h) or a bucket of S3 (s3.h). Calls block, so they are not for loops. Any number of threads may use
- * a store at once, unless it has an object_retry.
+ * (folder.h), a bucket of S3 (s3.h), or one of Azure or Google (cloud.h). Calls block, so they are not for
+ * loops. Any number of threads may use a store at once, unless it has an object_retry.
  *
  * A call returns 0, or one of these with one line in *error, which it overwrites:
  *
@@ -32,6 +32,11 @@ bool object_name_is_valid(const char *name);
 
 /* ---- opening ---- */
 
+#define OBJECT_STORE_URLS "file:///DIR, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or gs://BUCKET/PREFIX"
+
+/* Has it the scheme of a cloud? Any other store is a folder. */
+bool object_store_url_is_bucket(const char *url);
+
 /* Server-side encryption of the objects that are written to S3. Reading needs none of this. */
 struct object_encryption {
     const char
@@ -41,7 +46,7 @@ struct object_encryption {
 };
 
 struct object_store_options {
-    const char *url;      /* file:///DIR or s3://BUCKET/PREFIX; names are relative to it */
+    const char *url;      /* one of OBJECT_STORE_URLS; names are relative to it */
     bool takes_path;      /* for commands: a text without "://" is the path of a folder */
     const char *endpoint; /* the S3 endpoint. NULL or "": as in aws_settings.h */
     struct object_encryption encryption;
@@ -65,8 +70,8 @@ void object_store_cancel(struct object_store *store);
 /* After all calls have returned. NULL is allowed. */
 void object_store_close(struct object_store *store);
 
-/* For a store that is opened by folder.h or s3.h: its user decides about each repetition. Embedded in that
- * user, which outlives the store. */
+/* For a store that is opened by folder.h, s3.h or cloud.h: its user decides about each repetition. Embedded
+ * in that user, which outlives the store. */
 struct object_retry {
     /* The store is unreachable or full. Pauses for at least least_ms. true: try again; false: give up. */
     bool (*wait)(struct object_retry *retry, const char *cause, int least_ms);
