@@ -19,12 +19,21 @@ bool setting_sounds_secret(const char *name) {
     return has_any(name, words);
 }
 
-bool text_holds_password(const char *text) {
-    static const char *const words[] = {
-        "password=", "pwd=", "secret=", "token=", "apikey=", "api_key=", NULL};
+/* abfss://CONTAINER@ACCOUNT has no login. `at` is at its "://", and `end` at its "@". */
+static bool names_container(const char *text, const char *at, const char *end) {
+    size_t len = strlen("abfss");
+    return at >= text + len && !strncmp(at - len, "abfss", len) &&
+           !memchr(at + 1, ':', (size_t)(end - at - 1));
+}
 
-    for (const char *at = strstr(text, "://"); at; at = strstr(at + 3, "://"))
-        if (at[3 + strcspn(at + 3, "@/ ")] == '@') return true;
+bool text_holds_password(const char *text) {
+    static const char *const words[] = {"password=", "pwd=",        "secret=", "token=", "apikey=",
+                                        "api_key=",  "accountkey=", "&sig=",   "?sig=",  NULL};
+
+    for (const char *at = strstr(text, "://"); at; at = strstr(at + 3, "://")) {
+        const char *end = at + 3 + strcspn(at + 3, "@/ ");
+        if (*end == '@' && !names_container(text, at, end)) return true;
+    }
     return has_any(text, words);
 }
 
@@ -72,9 +81,9 @@ bool setting_is_secret(const char *name, const char *value) {
 
 bool setting_directs_secrets(const char *name) {
     static const char *const words[] = {
-        "class",    "url",       "uri",    "host",         "port",       "server",
-        "endpoint", "proxy",     "bucket", "region",       "dbname",     "user",
-        "ssl",      "separator", "role",   "action.query", "path.style", "iceberg.catalog.",
-        NULL};
+        "class",        "url",       "uri",    "host",         "port",       "server",
+        "endpoint",     "proxy",     "bucket", "region",       "dbname",     "user",
+        "ssl",          "separator", "role",   "action.query", "path.style", "iceberg.catalog.",
+        "account.name", "container", NULL};
     return has_any(name, words);
 }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/io/objects/cloud.h"
 #include "base/io/objects/s3.h"
 #include "base/mem.h"
 #include "client/state/topics.h"
@@ -70,15 +71,16 @@ static int parse_buckets(struct connect_policy *policy, struct config_list *buck
     *buckets = text_list(&policy->arena, text ?: "");
 
     for (int32_t i = 0; i < buckets->n; i++) {
-        const char *item = buckets->items[i];
+        enum cloud cloud;
+        const char *item = cloud_after_scheme(buckets->items[i], &cloud) ?: buckets->items[i];
         const char *bucket = text_copy_n(&policy->arena, item, strcspn(item, "/"));
         if (!strcmp(item, "*")) continue;
         if (s3_is_valid_name(bucket) && object_name_is_valid(item) && !strchr(item, '*')) continue;
 
         strbuf_addf(error,
                     "ottla.connect.allowed.buckets: expected BUCKET, BUCKET/PREFIX or *, without s3:// or a "
-                    "slash at the end, but found '%.200s'",
-                    item);
+                    "slash at the end, or the same after azure:// or gs://, but found '%.200s'",
+                    buckets->items[i]);
         return OE_INVALID;
     }
     return 0;

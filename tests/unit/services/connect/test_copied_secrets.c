@@ -39,6 +39,10 @@ static void every_key_is_judged_alike(void **state) {
 static void a_value_can_decide(void **state) {
     assert_true(setting_is_secret("connection.url", "jdbc:postgresql://db/shop?password=x"));
     assert_true(setting_is_secret("value.converter.schema.registry.url", "https://me:x@registry/"));
+    assert_true(setting_is_secret("store.url", "https://account.invalid/lake?sv=1&sig=x"));
+    assert_true(setting_is_secret("store.url", "AccountName=a;AccountKey=x"));
+    assert_true(setting_is_secret("iceberg.catalog.warehouse", "abfss://me:x@account.invalid/"));
+    assert_false(setting_is_secret("iceberg.catalog.warehouse", "abfss://lake@account.invalid/"));
     assert_true(setting_is_secret("database.password", "x${env:PASSWORD}"));
     assert_false(setting_is_secret("database.password", "${env:PASSWORD}"));
     assert_false(setting_is_secret("value.converter.schema.registry.url", "https://registry/"));

@@ -8,12 +8,14 @@
 
 #define KEYS "aws.access.key.id and aws.secret.access.key"
 
-static bool is_listed(const struct object_sink_settings *settings, struct config_list buckets) {
-    char *path = xasprintf("%s/%.*s/", settings->s3.bucket, settings->prefix.len, settings->prefix.s);
+bool machine_keys_are_allowed(const struct connect_guards *guards, const char *scheme, const char *bucket,
+                              struct kstr prefix) {
+    char *path = xasprintf("%s/%.*s/", bucket, prefix.len, prefix.s);
     bool is_found = false;
-    for (int32_t i = 0; i < buckets.n; i++) {
-        const char *rest = connect_name_after(path, buckets.items[i]);
-        is_found |= !strcmp(buckets.items[i], "*") || (rest && *rest == '/');
+    for (int32_t i = 0; i < guards->buckets.n; i++) {
+        const char *item = connect_name_after(guards->buckets.items[i], scheme);
+        const char *rest = item ? connect_name_after(path, item) : NULL;
+        is_found |= (item && !strcmp(item, "*")) || (rest && *rest == '/');
     }
     free(path);
     return is_found;
@@ -71,7 +73,7 @@ int machine_keys_admit(struct object_sink_settings *settings, const struct conne
     ASSERT(!s3->key_id && !s3->secret_key);
 
     *key = "aws.access.key.id";
-    if (!is_listed(settings, guards->buckets))
+    if (!machine_keys_are_allowed(guards, "", s3->bucket, settings->prefix))
         return connect_fail(
             error, OE_INVALID,
             "S3 needs " KEYS

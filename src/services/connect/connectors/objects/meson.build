@@ -1,3 +1,3 @@
-sources += files('machine_keys.c', 'object_sink.c', 'parquet_columns.c', 'parquet_infer.c', 'parquet_file.c', 'parquet_rows.c',
+sources += files('cloud_keys.c', 'machine_keys.c', 'object_sink.c', 'parquet_columns.c', 'parquet_infer.c', 'parquet_file.c', 'parquet_rows.c',
                  'range.c', 'settings.c', 'sink.c', 'target.c')
 subdir('confluent')

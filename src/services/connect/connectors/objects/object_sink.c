@@ -192,8 +192,9 @@ static int start_sink(struct sink_task *task, const struct connect_config *confi
 }
 
 const struct connect_sink connect_object_sink = {
-    .plugin = {CONNECT_SINK, "ottla.connect.ObjectSink", "Writes JSON lines or Parquet to a folder or to S3",
-               object_sink_keys, object_sink_validate},
+    .plugin = {CONNECT_SINK, "ottla.connect.ObjectSink",
+               "Writes JSON lines or Parquet to a folder or a bucket", object_sink_keys,
+               object_sink_validate},
     .task_class = "ottla.connect.ObjectSinkTask",
     .is_pinned = object_sink_is_pinned,
     .has_columns = object_sink_writes_parquet,

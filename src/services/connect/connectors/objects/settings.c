@@ -16,6 +16,7 @@ enum { COMPRESSED_NOT, COMPRESSED_BY_GZIP };
 /* clang-format off */
 const struct connect_key object_sink_keys[] = {
     OBJECT_STORE_KEYS(0),
+    OBJECT_CLOUD_KEYS,
     {"topics.dir", CONNECT_KEY_STRING, 0, "", "The folder or prefix beneath which the topics' folders are."},
     {"path.period", CONNECT_KEY_STRING, 0, "day",
      "A topic has a folder for each day or hour of its records' timestamps, in UTC.", "none,day,hour"},
@@ -106,6 +107,7 @@ void object_sink_read_store(struct object_sink_settings *settings, const struct 
 
 void object_sink_settings_read(struct object_sink_settings *settings, const struct connect_config *config) {
     object_sink_read_store(settings, config);
+    settings->cloud = cloud_keys_read(config);
     settings->layout.type = read_type(config);
     settings->layout.period = (enum object_period)connect_config_choice(config, "path.period");
     settings->infers_columns = connect_config_bool(config, "parquet.infer.columns");
@@ -152,6 +154,9 @@ static void validate_encryption(const struct object_sink_settings *settings,
     strbuf_init(&why, SIZE_MAX);
     if (settings->directory)
         connect_problem_add(problems, key, "It applies only to S3: a directory is not encrypted.");
+    else if (settings->cloud.bucket)
+        connect_problem_add(problems, key,
+                            "It applies only to S3: set up encryption in the account or the bucket.");
     else if (s3_check_encryption(encryption, &why))
         connect_problem_add(problems, key, "%s.", strbuf_str(&why));
     strbuf_free(&why);
@@ -213,9 +218,18 @@ void object_sink_validate_store(const struct object_sink_settings *settings,
                                 const struct connect_config *config, const struct connect_guards *guards,
                                 struct connect_problems *problems) {
     struct connect_error error;
-    if (!settings->directory == !settings->s3.bucket)
-        connect_problem_add(problems, "directory", "Give either directory or s3.bucket.name.");
-    else if (!settings->directory)
+    const struct cloud_settings *cloud = &settings->cloud;
+    int stores = (settings->directory != NULL) + (settings->s3.bucket != NULL) + (cloud->bucket != NULL);
+
+    if (stores != 1)
+        connect_problem_add(
+            problems, "directory",
+            "Give either directory or s3.bucket.name, azblob.container.name or gcs.bucket.name.");
+    else if (cloud->stray_key)
+        connect_problem_add(problems, cloud->stray_key, "It is for another kind of store. Remove it.");
+    else if (cloud->bucket)
+        cloud_keys_validate(cloud, settings->prefix, config, guards, problems);
+    else if (settings->s3.bucket)
         validate_s3(settings, config, guards, problems);
     else if (connect_guard_path(guards, settings->directory, &error))
         connect_problem_add(problems, "directory", "%s", error.message);

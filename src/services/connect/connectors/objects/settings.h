@@ -4,6 +4,7 @@
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_OBJECTS_SETTINGS_H
 
 #include "base/io/objects/s3.h"
+#include "services/connect/connectors/objects/cloud_keys.h"
 #include "services/connect/connectors/objects/range.h"
 #include "services/connect/connectors/output/outbound.h"
 
@@ -11,7 +12,7 @@
 /* clang-format off */
 #define OBJECT_S3_KEYS \
     {"store.url", CONNECT_KEY_STRING, CONNECT_IMPORTANT | CONNECT_TARGET | CONNECT_HOST, NULL, \
-     "The address of a server other than Amazon's, such as http://127.0.0.1:8333."}, \
+     "The address of a server other than the cloud's own, such as http://127.0.0.1:8333."}, \
     {"aws.access.key.id", CONNECT_KEY_STRING, CONNECT_IMPORTANT, NULL, "The access key for S3."}, \
     {"aws.secret.access.key", CONNECT_KEY_PASSWORD, CONNECT_IMPORTANT, NULL, "Its secret."}, \
     {"aws.session.token", CONNECT_KEY_PASSWORD, 0, NULL, "The token, if the key is a temporary one."}, \
@@ -28,7 +29,7 @@
 /* IcebergSink has these too. */
 #define OBJECT_STORE_KEYS(directory_flags) \
     {"directory", CONNECT_KEY_STRING, CONNECT_IMPORTANT | (directory_flags), NULL, \
-     "The folder for the objects, beneath ottla.connect.allowed.paths. Give this or s3.bucket.name."}, \
+     "The folder for the objects, beneath ottla.connect.allowed.paths. Give this or a bucket."}, \
     {"s3.bucket.name", CONNECT_KEY_STRING, CONNECT_IMPORTANT | CONNECT_TARGET | CONNECT_HOST, NULL, \
      "The bucket for the objects."}, \
     {"s3.region", CONNECT_KEY_STRING, CONNECT_IMPORTANT | CONNECT_TARGET | CONNECT_HOST, "us-east-1", \
@@ -49,8 +50,11 @@
 
 /* It borrows from the configuration. */
 struct object_sink_settings {
-    const char *directory; /* NULL: objects go to S3 */
+    /* Exactly one of these three is set up. The timeout in `s3` applies to every bucket. */
+    const char *directory;
     struct s3_settings s3;
+    struct cloud_settings cloud;
+
     struct kstr prefix; /* the start of every name, without a slash at its end */
     bool requires_tags; /* false: an object whose tags are refused is stored without them */
 

@@ -3,6 +3,7 @@
 #include "base/container_of.h"
 #include "base/io/fs/file_modes.h"
 #include "base/io/objects/credentials.h"
+#include "base/mem.h"
 #include "services/connect/connectors/objects/machine_keys.h"
 
 enum { SENTENCE_MAX = 8192 };
@@ -36,8 +37,8 @@ static int open_folder(struct object_target *target, struct connect_error *error
     return err;
 }
 
-static int open_bucket(struct object_target *target, const struct connect_config *config,
-                       struct connect_error *error) {
+static int open_s3(struct object_target *target, const struct connect_config *config,
+                   struct connect_error *error) {
     struct s3_settings *settings = &target->settings.s3;
     struct connect_task *task = target->task;
     bool uses_machine_keys = !settings->key_id;
@@ -59,8 +60,29 @@ static int open_bucket(struct object_target *target, const struct connect_config
 
     if (uses_machine_keys)
         settings->credentials = credentials_create(&target->machine, false, &task->is_stopping);
+    target->reader_url = xasprintf("s3://%s", settings->bucket);
     target->store = s3_store_open(settings, target->outbound.client, target->sts.client, &target->retry);
     return 0;
+}
+
+static int open_cloud(struct object_target *target, const struct connect_config *config,
+                      struct connect_error *error) {
+    const struct object_sink_settings *settings = &target->settings;
+    struct connect_task *task = target->task;
+    struct cloud_account account;
+    const char *faulty_key;
+
+    int err = cloud_keys_admit(&settings->cloud, settings->prefix, config, task->guards, &account,
+                               &faulty_key, error);
+    if (!err) err = outbound_open(&target->outbound, task, config, account.endpoint, error);
+    if (!err) {
+        struct cloud_connector connector = {target->outbound.client, &target->retry, &task->is_stopping,
+                                            settings->s3.timeout_ms};
+        target->reader_url = cloud_reader_url(&account, settings->cloud.bucket);
+        target->store = cloud_store_open(&account, settings->cloud.bucket, &connector);
+    }
+    cloud_account_free(&account);
+    return err;
 }
 
 int object_target_open(struct object_target *target, struct connect_task *task,
@@ -68,7 +90,8 @@ int object_target_open(struct object_target *target, struct connect_task *task,
                        struct connect_error *error) {
     *target = (struct object_target){
         .task = task, .settings = *settings, .retry = {wait_for_store}, .folder_guard = {allows_file}};
-    return settings->directory ? open_folder(target, error) : open_bucket(target, config, error);
+    if (settings->directory) return open_folder(target, error);
+    return settings->cloud.bucket ? open_cloud(target, config, error) : open_s3(target, config, error);
 }
 
 void object_target_close(struct object_target *target) {
@@ -76,4 +99,5 @@ void object_target_close(struct object_target *target) {
     outbound_close(&target->outbound);
     outbound_close(&target->sts);
     aws_settings_free(&target->machine);
+    free(target->reader_url);
 }

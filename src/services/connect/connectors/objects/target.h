@@ -9,13 +9,14 @@
 
 struct object_target {
     struct object_store *store; /* names do not get the settings' prefix */
+    char *reader_url;           /* a bucket's, as the readers of tables name it; NULL for a directory */
 
     /* private */
     struct connect_task *task;
     struct object_sink_settings settings;
     struct object_retry retry;
     struct folder_guard folder_guard;
-    struct outbound outbound;    /* only for S3 */
+    struct outbound outbound;    /* only for a bucket */
     struct outbound sts;         /* only for a role */
     struct aws_settings machine; /* only for the machine's own credentials */
 };
