@@ -10,6 +10,7 @@ enum { SENTENCE_MAX = 8192, DOWNLOAD_STEP = 8 << 20 };
 struct root {
     char *url;
     char *top_url; /* URL of the target's directory or bucket, to which its objects' names are relative */
+    char *top, *prefix; /* the directory or the bucket's name, and the prefix; the target borrows them */
     struct object_target target;
 };
 
@@ -22,16 +23,40 @@ struct iceberg_store {
 
 /* ---- URLs ---- */
 
+enum store_kind { IN_DIRECTORY, IN_S3, IN_AZURE, IN_GOOGLE };
+
+/* As the readers of tables spell them. In Azure's, the bucket is CONTAINER@ACCOUNT.HOST. */
+static const struct {
+    const char *scheme;
+    enum store_kind kind;
+} bucket_schemes[] = {{"s3://", IN_S3},       {"s3a://", IN_S3},     {"gs://", IN_GOOGLE},
+                      {"abfss://", IN_AZURE}, {"abfs://", IN_AZURE}, {"wasbs://", IN_AZURE},
+                      {"wasb://", IN_AZURE}};
+
+static enum store_kind kind_of(const char *url) {
+    for (size_t i = 0; i < sizeof bucket_schemes / sizeof *bucket_schemes; i++)
+        if (connect_name_after(url, bucket_schemes[i].scheme)) return bucket_schemes[i].kind;
+    return IN_DIRECTORY;
+}
+
 /* A file's path with one slash before it, or a bucket and key with none. NULL: it is neither. */
 static const char *skip_scheme(const char *url) {
-    const char *key = connect_name_after(url, "s3://") ?: connect_name_after(url, "s3a://");
+    const char *key = kind_of(url) == IN_DIRECTORY ? NULL : strstr(url, "://") + 3;
     if (key) return *key == '/' ? NULL : key;
 
     const char *path = connect_name_after(url, "file://") ?: connect_name_after(url, "file:") ?: url;
     return *path == '/' ? path : NULL;
 }
 
+/* The storage account in a URL of Azure; empty if it has none. */
+static struct kstr account_of(const char *url) {
+    const char *at = strpbrk(skip_scheme(url), "@/");
+    return at && *at == '@' ? (struct kstr){at + 1, (int32_t)strcspn(at + 1, "./")} : KSTR("");
+}
+
 const char *iceberg_url_beneath(const char *url, const char *folder) {
+    if (kind_of(url) != kind_of(folder)) return NULL;
+
     const char *path = skip_scheme(url), *folder_path = skip_scheme(folder);
     const char *rest = path && folder_path ? connect_name_after(path, folder_path) : NULL;
     return rest && *rest == '/' ? rest + 1 : NULL;
@@ -54,29 +79,40 @@ static char *directory_url(const char *path) {
 
 static void free_root(struct root *root) {
     object_target_close(&root->target);
+    free(root->top);
+    free(root->prefix);
     free(root->top_url);
     free(root->url);
     free(root);
 }
 
-static int add_root(struct iceberg_store *store, struct object_sink_settings place,
+/* The text that names the place's directory or bucket. */
+static const char **top_of(struct object_sink_settings *place) {
+    if (place->directory) return &place->directory;
+    return place->cloud.bucket ? &place->cloud.bucket : &place->s3.bucket;
+}
+
+/* bucket_url: as a catalog has spelled it; or null. */
+static int add_root(struct iceberg_store *store, struct object_sink_settings place, struct kstr bucket_url,
                     struct connect_error *error) {
     struct root *root = xcalloc(1, sizeof *root);
-    root->top_url = place.directory ? directory_url(place.directory) : xasprintf("s3://%s", place.s3.bucket);
-    root->url =
-        xasprintf("%s%s%.*s", root->top_url, place.prefix.len ? "/" : "", place.prefix.len, place.prefix.s);
-
-    /* The target borrows its texts. */
-    const char **top = place.directory ? &place.directory : &place.s3.bucket;
-    *top = skip_scheme(root->top_url) ?: "/";
-    place.prefix.s = iceberg_url_beneath(root->url, root->top_url) ?: "";
+    if (place.directory) root->top_url = directory_url(place.directory);
+    root->top = xstrdup(place.directory ? skip_scheme(root->top_url) ?: "/" : *top_of(&place));
+    root->prefix = xasprintf("%.*s", place.prefix.len, place.prefix.s);
+    *top_of(&place) = root->top;
+    place.prefix.s = root->prefix;
 
     int err = object_target_open(&root->target, store->task, store->settings->config, &place, error);
-    if (err)
+    if (err) {
         free_root(root);
-    else
-        vec_push(&store->roots, root);
-    return err;
+        return err;
+    }
+
+    if (bucket_url.len < 0) bucket_url = kstr_of(root->target.reader_url);
+    if (!place.directory) root->top_url = xstrndup(bucket_url.s, (size_t)bucket_url.len);
+    root->url = xasprintf("%s%s%s", root->top_url, *root->prefix ? "/" : "", root->prefix);
+    vec_push(&store->roots, root);
+    return 0;
 }
 
 static int check_place(const struct iceberg_store *store, const struct object_sink_settings *place,
@@ -94,31 +130,30 @@ static int check_place(const struct iceberg_store *store, const struct object_si
 }
 
 int iceberg_store_admit(struct iceberg_store *store, const char *location, struct connect_error *error) {
-    const char *path = skip_scheme(location);
-    vec_each (root, &store->roots)
-        if (iceberg_url_beneath(location, (*root)->url) ||
-            (path && kstr_is(kstr_of(skip_scheme((*root)->url)), path)))
-            return 0;
-
-    struct object_sink_settings place = store->settings->objects;
-    if (!path || (*path == '/') != (place.directory != NULL))
+    static const char *const kinds[] = {"a directory", "in S3", "in the connector's storage account of Azure",
+                                        "in Google Cloud Storage"};
+    const char *path = skip_scheme(location), *own_url = iceberg_store_url(store);
+    enum store_kind kind = kind_of(own_url);
+    if (!path || kind_of(location) != kind ||
+        (kind == IN_AZURE && !kstr_equal(account_of(location), account_of(own_url))))
         return connect_fail(
             error, OE_INVALID,
             "The catalog has put the table at %s, which is not %s. Give the connector the catalog's store.",
-            location, place.directory ? "a directory" : "in S3");
+            location, kinds[kind]);
 
+    vec_each (root, &store->roots)
+        if (iceberg_url_beneath(location, (*root)->url) || kstr_is(kstr_of(skip_scheme((*root)->url)), path))
+            return 0;
+
+    struct object_sink_settings place = store->settings->objects;
     const char *slash = strchrnul(path, '/');
-    char *bucket = xstrndup(path, (size_t)(slash - path));
-    if (place.directory) {
-        place.directory = path;
-        place.prefix = KSTR("");
-    } else {
-        place.s3.bucket = bucket;
-        place.prefix = kstr_of(slash + (*slash == '/'));
-    }
+    char *bucket = xstrndup(path, strcspn(path, kind == IN_AZURE ? "@" : "/"));
+    *top_of(&place) = place.directory ? path : bucket;
+    place.prefix = place.directory ? KSTR("") : kstr_of(slash + (*slash == '/'));
 
     struct connect_error cause;
-    int err = check_place(store, &place, &cause) ?: add_root(store, place, &cause);
+    struct kstr bucket_url = {location, (int32_t)(slash - location)};
+    int err = check_place(store, &place, &cause) ?: add_root(store, place, bucket_url, &cause);
     free(bucket);
     return err ? connect_fail(error, err, "The catalog has put the table at %s: %s", location, cause.message)
                : 0;
@@ -130,7 +165,7 @@ int iceberg_store_open(struct connect_task *task, const struct iceberg_settings 
     *store = (struct iceberg_store){task, settings};
     strbuf_init(&store->why, SENTENCE_MAX);
 
-    int err = add_root(store, settings->objects, error);
+    int err = add_root(store, settings->objects, KSTR_NULL, error);
     if (err) iceberg_store_close(store);
     *out = err ? NULL : store;
     return err;
@@ -279,7 +314,7 @@ int iceberg_store_list(struct iceberg_store *store, const char *folder, const ch
 }
 
 int iceberg_store_clean(struct iceberg_store *store, int64_t before_ms, struct connect_error *error) {
-    /* To S3 a connector sends each file in one request, which leaves nothing behind. */
+    /* To S3 a connector sends each file in one request, and the other clouds clean up by themselves. */
     if (!store->settings->objects.directory) return 0;
 
     int err = 0;

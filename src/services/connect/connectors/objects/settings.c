@@ -16,7 +16,6 @@ enum { COMPRESSED_NOT, COMPRESSED_BY_GZIP };
 /* clang-format off */
 const struct connect_key object_sink_keys[] = {
     OBJECT_STORE_KEYS(0),
-    OBJECT_CLOUD_KEYS,
     {"topics.dir", CONNECT_KEY_STRING, 0, "", "The folder or prefix beneath which the topics' folders are."},
     {"path.period", CONNECT_KEY_STRING, 0, "day",
      "A topic has a folder for each day or hour of its records' timestamps, in UTC.", "none,day,hour"},
@@ -95,6 +94,7 @@ void object_sink_read_store(struct object_sink_settings *settings, const struct 
     *settings = (struct object_sink_settings){
         .directory = given_text(config, "directory"),
         .s3 = object_sink_read_s3(config),
+        .cloud = cloud_keys_read(config),
         .prefix = kstr_of(connect_config_text(config, "topics.dir")),
         .bytes_max = (size_t)connect_config_number(config, "file.max.bytes"),
         .buffer_bytes = (size_t)connect_config_number(config, "buffer.max.bytes")};
@@ -107,7 +107,6 @@ void object_sink_read_store(struct object_sink_settings *settings, const struct 
 
 void object_sink_settings_read(struct object_sink_settings *settings, const struct connect_config *config) {
     object_sink_read_store(settings, config);
-    settings->cloud = cloud_keys_read(config);
     settings->layout.type = read_type(config);
     settings->layout.period = (enum object_period)connect_config_choice(config, "path.period");
     settings->infers_columns = connect_config_bool(config, "parquet.infer.columns");

@@ -35,6 +35,7 @@
     {"s3.region", CONNECT_KEY_STRING, CONNECT_IMPORTANT | CONNECT_TARGET | CONNECT_HOST, "us-east-1", \
      "The bucket's region."}, \
     OBJECT_S3_KEYS, \
+    OBJECT_CLOUD_KEYS, \
     {"aws.sts.role.arn", CONNECT_KEY_STRING, CONNECT_TARGET, NULL, \
      "A role that these keys assume, and that writes the objects."}, \
     {"aws.sts.role.external.id", CONNECT_KEY_STRING, 0, NULL, "The external ID, if the role demands one."}, \

@@ -7,7 +7,7 @@
 #define ICEBERG_ONLY_REST "Set iceberg.catalog.uri for a REST catalog, or leave it out for the built-in one."
 #define ICEBERG_OWN_STORE                                                                                    \
     "The store is set by directory, or by s3.bucket.name, s3.region, store.url, aws.access.key.id and "      \
-    "aws.secret.access.key."
+    "aws.secret.access.key. Azure and Google have the keys azblob.* and gcs.*."
 
 /* clang-format off */
 #define ICEBERG_REST_KEYS \
