@@ -338,7 +338,7 @@ def check_lost_answers(more, expected):
             equal(catalog.faults, [], f"the faults left of: {story}")
 
         table = catalog.load("orders")
-        equal(table.location(), f"file://{node.path('lake')}/kafka/orders", "the location")
+        equal(table.location().rpartition("-")[0], f"file://{node.path('lake')}/kafka/orders", "the location")
         equal([(row["_kafka_offset"], row["_kafka_key"]) for row in lake.rows(table, row_filter="_kafka_offset = 23")], [(23, b"k2")], "a row")
         equal({status for _, status in catalog.commits}, {200, 409}, "pyiceberg's verdicts")
         equal(get(node, "namespaces"), {"namespaces": []}, "the built-in catalog")

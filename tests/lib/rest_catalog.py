@@ -30,6 +30,7 @@ class CatalogMock(HttpMock):
 
     faults: each of the next commits takes one. It gets the function that applies the commit and gives the usual response, and returns the
     bytes to send. check_login: returns a refusal for a request, or None. chooses_locations: a client's location is refused.
+    reserved: folders in which no table may be created, as Lakekeeper keeps those of dropped tables.
 
     A new table's columns are reversed, so that they get other ids than the client gave them."""
 
@@ -38,6 +39,7 @@ class CatalogMock(HttpMock):
         self.sql = lake.module("pyiceberg.catalog.sql").SqlCatalog("outside", uri=f"sqlite:///{folder}/catalog.db", warehouse=f"file://{folder}")
         self.chooses_locations, self.check_login = chooses_locations, lambda _: None
         self.faults, self.commits, self.lock = [], [], threading.RLock()
+        self.reserved = []
         super().__init__(self.serve)
         self.settings = {"iceberg.catalog.type": "rest", "iceberg.catalog.uri": f"{self.url}/api/", "iceberg.catalog.warehouse": WAREHOUSE}
 
@@ -85,6 +87,8 @@ class CatalogMock(HttpMock):
     def create(self, namespace, body):
         if self.chooses_locations and "location" in body:
             return refusal(403, "the catalog chooses the location")
+        if any(f"{body.get('location', 'default')}/".startswith(f"{folder}/") for folder in self.reserved):
+            return answer({"error": {"message": "the location is taken", "type": "LocationAlreadyTaken", "code": 409}}, 409)
         schema = lake.module("pyiceberg.schema").Schema.model_validate({**body["schema"], "fields": body["schema"]["fields"][::-1]})
         spec = lake.module("pyiceberg.partitioning").PartitionSpec.model_validate(body["partition-spec"])
         return table_answer(self.sql.create_table((namespace, body["name"]), schema, body.get("location"), spec, properties=body["properties"]))

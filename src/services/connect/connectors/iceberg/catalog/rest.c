@@ -2,7 +2,10 @@
  * prefix is used: another address in it would get the connector's login. */
 #include "services/connect/connectors/iceberg/catalog/rest.h"
 
+#include <inttypes.h>
+
 #include "base/container_of.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "kafka/config/text.h"
 #include "services/connect/connectors/iceberg/catalog/rest_client.h"
@@ -177,17 +180,29 @@ static int post_table(struct rest_catalog *rest, const char *table, const struct
     return err;
 }
 
+/* A location is never used twice. A catalog may keep that of a dropped table reserved, or purge it later with
+ * whatever has been written there since. */
+static int post_at_new_location(struct rest_catalog *rest, const char *table,
+                                const struct iceberg_new_table *draft, struct connect_error *error) {
+    const char *location = text_format(&rest->arena, "%s-%016" PRIx64, draft->location, clock_entropy());
+    int err = post_table(rest, table, draft, location, error);
+    if (err != OE_INVALID && err != OE_EXISTS) return err;
+
+    /* Some catalogs need a location, and others refuse any but their own. A 409 can be about either the name
+     * or the location, which may lie within another table's. */
+    struct connect_error cause;
+    int second = post_table(rest, table, draft, NULL, &cause);
+    if (err == OE_EXISTS && second == OE_INVALID) return err;
+    if (second) *error = cause;
+    return second;
+}
+
 static int create_table(struct iceberg_catalog *catalog, const char *table,
                         const struct iceberg_new_table *draft, struct connect_error *error) {
     struct rest_catalog *rest = container_of(catalog, struct rest_catalog, catalog);
     int err = begin_call(rest, error);
     if (!err) err = ensure_namespace(rest, error);
-
-    if (!err) {
-        /* Some catalogs need a location, and others refuse any but their own. */
-        err = post_table(rest, table, draft, draft->location, error);
-        if (err == OE_INVALID) err = post_table(rest, table, draft, NULL, error);
-    }
+    if (!err) err = post_at_new_location(rest, table, draft, error);
     return err == OE_NOTFOUND ? OE_INVALID : err;
 }
 

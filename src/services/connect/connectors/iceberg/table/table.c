@@ -97,7 +97,14 @@ int iceberg_table_create(struct iceberg_table *table, struct connect_setting pro
                                       .properties_n = properties.n};
 
     int err = table->catalog->create(table->catalog, table->name, &draft, error);
-    if (!err || err == OE_EXISTS) err = iceberg_table_reload(table, error);
+    if (err == OE_EXISTS) {
+        /* If no other writer was first, the catalog's refusal says what is in the way. */
+        struct connect_error refusal = *error;
+        err = iceberg_table_reload(table, error);
+        if (err == OE_NOTFOUND) *error = refusal;
+    } else if (!err) {
+        err = iceberg_table_reload(table, error);
+    }
 
     free(location);
     free(spec);
