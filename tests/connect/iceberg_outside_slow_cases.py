@@ -2,13 +2,14 @@
 catalog is pyiceberg's, with their rules added."""
 
 import json
+import os
 import pathlib
 import shutil
 
 from lib import lake
-from lib.case import case, check, equal, main, wait_for
+from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.connect import TIMEOUT, ConnectNode
-from lib.lake_tables import Topic
+from lib.lake_tables import EXPIRING, MAINTAINED, UPSERTS, Topic, check_snapshots
 from lib.rest_catalog import CatalogMock
 
 LOOPBACK_LISTED = {"ottla.connect.allowed.hosts": "127.0.0.1"}
@@ -54,6 +55,72 @@ def a_dropped_tables_location_is_not_used_again():
         catalog.reserved.pop()
         topic.check_rows(catalog.wait_rows(node, "t", 3))
         check(node.path("catalog") in catalog.load("t").location(), "the catalog has not chosen the location")
+
+
+def set_properties(catalog, properties):
+    with catalog.lock, catalog.load("t").transaction() as transaction:
+        transaction.set_properties(properties)
+
+
+@case(seconds=300, needs=())
+def the_paths_of_a_table_are_followed():
+    def move_to(folder):
+        stop(node)
+        set_properties(catalog, {"write.data.path": f"file://{folder}/data/", "write.metadata.path": f"file://{folder}/metadata"})
+        node.resume("lake")
+
+    def upsert(keys):
+        topic.write(keys)
+        topic.check_rows(catalog.wait_rows(node, "t", topic.count), upserts=True)
+        table = catalog.load("t")
+        manifest = table.current_snapshot().manifests(table.io)[0]
+        return [str(path_of(url).parent) for url in (manifest.fetch_manifest_entry(table.io)[0].data_file.file_path, manifest.manifest_path)]
+
+    with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog:
+        topic = Topic(node.bootstrap)
+        node.create("lake", lake.sink(node, "t", catalog.settings | UPSERTS))
+        upsert("abc")
+
+        move_to(node.path("first"))
+        with catalog.lock:
+            catalog.load("t").delete("n = 1")  # which rewrites b and c
+        del topic.latest["a"]
+        equal(upsert("bd"), [node.path("first/data"), node.path("first/metadata")], "the folders")
+
+        move_to(node.path("second"))
+        equal(upsert("cz"), [node.path("second/data"), node.path("second/metadata")], "the folders after another move")
+
+        set_properties(catalog, {"write.data.path": f"file://{case_folder()}/data"})
+        equal(upsert("z")[0], str(path_of(catalog.load("t").location()) / "data"), "the folder in place of one that is not allowed")
+        node.wait_trace("lake", "write.data.path is ignored")
+        equal(os.listdir(case_folder()), [], "the files out there")
+
+
+@case(seconds=300, needs=())
+def tables_that_share_a_path_keep_their_files():
+    def reached():
+        with catalog.lock:
+            return {str(path_of(url)) for name in "tu" for url in check_snapshots(catalog.load(name)) if url.endswith(".parquet")}
+
+    with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog:
+        shared = pathlib.Path(node.path("shared"))
+        key = "iceberg.tables.auto-create-props.write.data.path"
+        check("whole URL" in node.problems(lake.sink(node, "t", {key: "shared"}))[key][0], "a relative path is accepted")
+        for name in "tu":
+            node.produce(name, [json.dumps({"key": "k", "value": json.dumps({"n": 1})})], "-f", "json")
+        node.create("lake", lake.sink(node, "t,u", catalog.settings | UPSERTS | MAINTAINED | EXPIRING | {key: f"file://{shared}"}))
+        for name in "tu":
+            catalog.wait_rows(node, name, 1)
+
+        for file in list(shared.glob("*.parquet")):
+            os.utime(file, (1e9, 1e9))
+            shutil.copy2(file, file.with_stem(f"{file.stem}-orphan"))
+        wait_for(lambda: not list(shared.glob("*-orphan.parquet")), "the orphans to be deleted", TIMEOUT)
+        node.produce("t", [json.dumps({"key": "k", "value": json.dumps({"n": 2})})], "-f", "json")
+        catalog.wait_rows(node, "t", 2)
+
+        wait_for(lambda: len(list(shared.glob("*.parquet"))) == 2, "the replaced row's files to be deleted", TIMEOUT)
+        equal({str(file) for file in shared.glob("*.parquet")}, reached(), "the files")
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@ its requirements and updates."""
 
 import json
 import os
+import pathlib
 import threading
 
 from lib import lake
@@ -91,7 +92,13 @@ class CatalogMock(HttpMock):
             return answer({"error": {"message": "the location is taken", "type": "LocationAlreadyTaken", "code": 409}}, 409)
         schema = lake.module("pyiceberg.schema").Schema.model_validate({**body["schema"], "fields": body["schema"]["fields"][::-1]})
         spec = lake.module("pyiceberg.partitioning").PartitionSpec.model_validate(body["partition-spec"])
-        return table_answer(self.sql.create_table((namespace, body["name"]), schema, body.get("location"), spec, properties=body["properties"]))
+        table = self.sql.create_table((namespace, body["name"]), schema, body.get("location"), spec, properties=body["properties"])
+
+        # UUIDs of version 7 begin alike if their tables are created in the same minute.
+        file = pathlib.Path(table.metadata_location.removeprefix("file://"))
+        uuid = str(table.metadata.table_uuid)
+        file.write_text(file.read_text(encoding="utf-8").replace(uuid, f"019a0b1c{uuid[8:]}"), encoding="utf-8")
+        return table_answer(self.sql.load_table(table.name()))
 
     def commit(self, namespace, table, body):
         def apply():

@@ -10,6 +10,7 @@
 #include "services/connect/connectors/postgres/placeholder.h"
 
 enum { NAMESPACE_MAX = 128, MAINTENANCE_MS = 600000 };
+enum { PATH_FLAGS = CONNECT_TARGET | CONNECT_VERBATIM }; /* the store's keys are used wherever it leads */
 
 #define ONE_TABLE "Each topic has one table, which is named after it, in iceberg.namespace."
 #define BY_KEY "With iceberg.tables.upsert-mode-enabled, the record's key identifies a row."
@@ -34,6 +35,10 @@ const struct connect_key iceberg_sink_keys[] = {
      "The type of a new column for a time of day. Spark cannot open a table with a time.", "string,time"},
     {ICEBERG_PROPERTIES_PREFIX, CONNECT_KEY_STRING, CONNECT_PREFIX | CONNECT_VERBATIM, NULL,
      "The properties of new tables, such as history.expire.max-snapshot-age-ms."},
+    {ICEBERG_PROPERTIES_PREFIX "write.data.path", CONNECT_KEY_STRING, PATH_FLAGS, NULL,
+     "The URL of the folder for new tables' data files, in place of one in each table's location."},
+    {ICEBERG_PROPERTIES_PREFIX "write.metadata.path", CONNECT_KEY_STRING, PATH_FLAGS, NULL,
+     "The same for their manifests."},
     {"iceberg.maintenance.interval-ms", CONNECT_KEY_LONG, 0, NULL,
      "How often small files are merged and old snapshots expire; 0 is never. The default is 600000, and 0 "
      "with an outside catalog.", NULL, 0, INT32_MAX},
@@ -111,8 +116,9 @@ static const char *find_property_problem(const char *name, const char *value) {
         return "Only Parquet is written.";
     if (!strcmp(name, "write.parquet.compression-codec") && !iceberg_codec_name(value))
         return "Expected snappy, zstd, gzip or uncompressed.";
-    if (!strcmp(name, "write.data.path") || !strcmp(name, "write.metadata.path"))
-        return "Files are always in the table's folder. Choose that with topics.dir and iceberg.namespace.";
+    bool is_path = !strcmp(name, "write.data.path") || !strcmp(name, "write.metadata.path");
+    if (is_path && ((*value != '/' && !strstr(value, ":/")) || strpbrk(value, "#?")))
+        return "Give a folder's whole URL, without # and ?, such as s3://bucket/data.";
     return NULL;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/io/clock.h"
 #include "services/connect/connectors/iceberg/position.h"
+#include "services/connect/connectors/iceberg/table/folders.h"
 #include "services/connect/connectors/iceberg/table/workspace.h"
 
 void iceberg_garbage_init(struct iceberg_garbage *garbage, const struct iceberg_table *table) {
@@ -34,7 +35,7 @@ static bool remember_url(struct iceberg_garbage *garbage, struct hashmap *map, c
 
 void iceberg_garbage_add_file(struct iceberg_garbage *garbage, const char *url) {
     ASSERT(!garbage->spared_manifests.count);
-    if (iceberg_url_beneath(url, garbage->table->metadata->location))
+    if (iceberg_folders_have(garbage->table, url))
         remember_url(garbage, &garbage->files, url, last_part(url));
 }
 

@@ -19,7 +19,7 @@ struct iceberg_garbage {
 void iceberg_garbage_init(struct iceberg_garbage *garbage, const struct iceberg_table *table);
 void iceberg_garbage_free(struct iceberg_garbage *garbage);
 
-/* Copies the URL. A file outside the table's location is not the sink's to delete, and is ignored. */
+/* Copies the URL. A file outside the table's folders is not the sink's to delete, and is ignored. */
 void iceberg_garbage_add_file(struct iceberg_garbage *garbage, const char *url);
 /* Adds all that the snapshot reaches. */
 int iceberg_garbage_add_snapshot(struct iceberg_garbage *garbage, const struct iceberg_snapshot *snapshot,

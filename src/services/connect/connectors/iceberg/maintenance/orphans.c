@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/maintenance/garbage.h"
 #include "services/connect/connectors/iceberg/maintenance/maintenance.h"
+#include "services/connect/connectors/iceberg/table/folders.h"
 #include "services/connect/connectors/iceberg/table/workspace.h"
 
 enum { SNAPSHOTS_READ_MAX = 2500 };
@@ -25,11 +26,11 @@ static int add_if_old(void *arg, const struct object_entry *entry) {
     return 0;
 }
 
-static int search_folder(struct search *search, const char *name, struct connect_error *error) {
+static int search_folder(struct search *search, enum iceberg_folder folder, struct connect_error *error) {
     const struct iceberg_table *table = search->garbage.table;
     struct arena *arena = &table->workspace->arena;
-    search->folder = arena_printf(arena, "%s/%s", table->metadata->location, name);
-    return iceberg_store_list(table->store, search->folder, iceberg_table_file_prefix(table, name, arena),
+    search->folder = iceberg_folder_url(table, folder, arena);
+    return iceberg_store_list(table->store, search->folder, iceberg_folder_prefix(table, folder, arena),
                               add_if_old, search, error);
 }
 
@@ -64,7 +65,8 @@ int iceberg_delete_orphans(struct iceberg_table *table, struct connect_error *er
     iceberg_garbage_init(&search.garbage, table);
 
     /* The table is loaded after the lists, so that it has every commit of a file in them. */
-    int err = search_folder(&search, "data", error) ?: search_folder(&search, "metadata", error);
+    int err = search_folder(&search, ICEBERG_DATA_FOLDER, error)
+                  ?: search_folder(&search, ICEBERG_METADATA_FOLDER, error);
     if (!err) err = iceberg_table_reload(table, error);
     if (!err) err = spare_snapshots(&search, error);
     if (!err) err = iceberg_garbage_delete(&search.garbage, error);

@@ -18,6 +18,7 @@
 #include "base/io/clock.h"
 #include "base/io/fs/file.h"
 #include "base/mem.h"
+#include "services/connect/connectors/iceberg/table/folders.h"
 #include "services/connect/connectors/iceberg/table/transfer.h"
 
 #define NO_KEYS                                                                                              \
@@ -207,8 +208,9 @@ static int add_stored_tombstones(struct iceberg_key_index *index, const struct i
     int err = 0;
     if (!iceberg_position_read(table->metadata, &stored) && stored.tombstones.url) {
         const char *path = iceberg_workspace_temporary_path(workspace);
-        err =
-            iceberg_store_download(table->store, stored.tombstones.url, stored.tombstones.bytes, path, error);
+        err = iceberg_folders_admit_file(table, ICEBERG_METADATA_FOLDER, stored.tombstones.url, error)
+                  ?: iceberg_store_download(table->store, stored.tombstones.url, stored.tombstones.bytes,
+                                            path, error);
         if (!err)
             *query = arena_printf(&workspace->arena, "FROM %s",
                                   select_overlaid(workspace, read_part(workspace, path),
@@ -349,7 +351,8 @@ int iceberg_key_index_save_tombstones(struct iceberg_key_index *index, const str
     if (!err) index->has_unsettled_tombstones = jvalue_integer(count, 1, INT64_MAX, &rows);
     if (err || !index->has_unsettled_tombstones) return err;
 
-    file->url = xstrdup(iceberg_table_new_url(table, "metadata", ".tombstones", &workspace->arena));
+    file->url =
+        xstrdup(iceberg_folder_new_url(table, ICEBERG_METADATA_FOLDER, ".tombstones", &workspace->arena));
     return iceberg_store_upload(table->store, file->url, path, &file->bytes, error);
 }
 

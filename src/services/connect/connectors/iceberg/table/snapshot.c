@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "base/io/clock.h"
+#include "services/connect/connectors/iceberg/table/folders.h"
 
 enum {
     MERGED_TOGETHER = 10, /* manifests; also the ratio of one tier's entries to those of the one below */
@@ -34,7 +35,7 @@ static int write_manifest(struct builder *builder, const struct iceberg_files *f
     if (!files->n) return 0;
 
     struct iceberg_manifest manifest = {
-        .url = iceberg_table_new_url(builder->table, "metadata", "-m0.avro", builder->arena),
+        .url = iceberg_folder_new_url(builder->table, ICEBERG_METADATA_FOLDER, "-m0.avro", builder->arena),
         .has_deletes = files->at[0].content != ICEBERG_DATA,
         .snapshot_id = builder->snapshot.id,
         .sequence = builder->snapshot.sequence};
@@ -267,12 +268,12 @@ int iceberg_snapshot_write(const struct iceberg_table *table, const struct icebe
     builder.header = (struct iceberg_manifest_header){
         update->schema ?: strbuf_str(&schema),
         update->schema ? metadata->last_schema_id + 1 : metadata->schema_id, &metadata->spec};
-    builder.snapshot =
-        (struct iceberg_snapshot){.id = (int64_t)(clock_entropy() >> 1),
-                                  .parent_id = iceberg_metadata_current_id(metadata),
-                                  .sequence = metadata->last_sequence + 1,
-                                  .time_ms = update->time_ms,
-                                  .manifest_list = iceberg_table_new_url(table, "metadata", ".avro", arena)};
+    builder.snapshot = (struct iceberg_snapshot){
+        .id = (int64_t)(clock_entropy() >> 1),
+        .parent_id = iceberg_metadata_current_id(metadata),
+        .sequence = metadata->last_sequence + 1,
+        .time_ms = update->time_ms,
+        .manifest_list = iceberg_folder_new_url(table, ICEBERG_METADATA_FOLDER, ".avro", arena)};
 
     int err = write_manifests(&builder);
     if (err) goto out;

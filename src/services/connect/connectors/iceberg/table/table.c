@@ -1,10 +1,9 @@
 #include "services/connect/connectors/iceberg/table/table.h"
 
-#include <inttypes.h>
-
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/format/schema.h"
+#include "services/connect/connectors/iceberg/table/folders.h"
 
 #define RESTORE_ADVICE "Restore that file, or start a new table with another iceberg.namespace."
 
@@ -27,7 +26,7 @@ static int accept_version(struct iceberg_table *table, struct iceberg_metadata *
     iceberg_metadata_free(err ? version : table->metadata);
     if (!err) table->metadata = version;
     if (!err && !table->uuid) table->uuid = xstrdup(version->uuid);
-    return err;
+    return err ?: iceberg_folders_follow(table, error);
 }
 
 int iceberg_table_reload(struct iceberg_table *table, struct connect_error *error) {
@@ -140,23 +139,6 @@ int iceberg_table_commit(struct iceberg_table *table, const struct iceberg_updat
 
 /* ---- files ---- */
 
-/* SeaweedFS's table buckets take only UUID.avro and UUID-mN.avro in the folder metadata. So a name there is a
- * UUID of version 8, which no other engine draws. */
-const char *iceberg_table_file_prefix(const struct iceberg_table *table, const char *folder,
-                                      struct arena *arena) {
-    unsigned mark = (unsigned)strtoul(table->metadata->uuid, NULL, 16);
-    if (!strcmp(folder, "metadata")) return arena_printf(arena, "%08x-077a-8", mark);
-    return arena_printf(arena, ICEBERG_ENGINE_NAME "-%08x-", mark);
-}
-
-const char *iceberg_table_new_url(const struct iceberg_table *table, const char *folder, const char *suffix,
-                                  struct arena *arena) {
-    uint64_t high = clock_entropy(), low = clock_entropy();
-    return arena_printf(arena, "%s/%s/%s%03x-%04x-%012" PRIx64 "%s", table->metadata->location, folder,
-                        iceberg_table_file_prefix(table, folder, arena), (unsigned)high & 0xfff,
-                        0x8000 | ((unsigned)low & 0x3fff), low >> 16, suffix);
-}
-
 static bool is_ours(const struct iceberg_snapshot *snapshot) {
     return kstr_is(jvalue_kstr(jvalue_get(jvalue_get(snapshot->json, "summary"), "engine-name")),
                    ICEBERG_ENGINE_NAME);
@@ -169,6 +151,12 @@ bool iceberg_snapshot_extends_parent(const struct iceberg_metadata *metadata,
 
 static int fail_damaged(const char *url, const char *why, struct connect_error *error) {
     return connect_fail(error, OE_INVALID, "Cannot read %s: %s. " RESTORE_ADVICE, url, why);
+}
+
+static int read_manifest_file(const struct iceberg_table *table, const char *url, struct strbuf *content,
+                              struct connect_error *error) {
+    return iceberg_folders_admit_file(table, ICEBERG_METADATA_FOLDER, url, error)
+               ?: iceberg_store_read(table->store, url, content, error);
 }
 
 /* A snapshot that was built on an incomplete list would lose files for good. Only our own totals are known to
@@ -190,7 +178,7 @@ int iceberg_table_read_manifests(const struct iceberg_table *table, const struct
     const char *url = snapshot->manifest_list;
     struct strbuf content = {.limit = MANIFEST_MAX};
     struct schema_problem why;
-    int first = out->n, err = iceberg_store_read(table->store, url, &content, error);
+    int first = out->n, err = read_manifest_file(table, url, &content, error);
     if (!err && iceberg_manifest_list_read(&content, arena, out, &why))
         err = fail_damaged(url, why.text, error);
     if (!err && !is_complete(snapshot, out, first))
@@ -206,7 +194,7 @@ int iceberg_table_read_entries(const struct iceberg_table *table, const struct i
 
     struct strbuf content = {.limit = MANIFEST_MAX};
     struct schema_problem why;
-    int err = iceberg_store_read(table->store, manifest->url, &content, error);
+    int err = read_manifest_file(table, manifest->url, &content, error);
     if (!err &&
         iceberg_manifest_read(manifest, &table->metadata->spec, with_metrics, &content, arena, out, &why))
         err = fail_damaged(manifest->url, why.text, error);

@@ -12,6 +12,8 @@
 /* A file is committed within a day, or never. So a much older one that no snapshot has can be deleted. */
 enum { ICEBERG_COMMIT_WITHIN_MS = 24 * 3600 * 1000, ICEBERG_ORPHAN_MS = 3 * ICEBERG_COMMIT_WITHIN_MS };
 
+enum iceberg_folder { ICEBERG_DATA_FOLDER, ICEBERG_METADATA_FOLDER, ICEBERG_FOLDERS };
+
 struct iceberg_table {
     /* All tables of a task share these. */
     struct connect_task *task;
@@ -21,9 +23,10 @@ struct iceberg_table {
     struct iceberg_workspace *workspace;
 
     char *name;
-    char *uuid;                        /* NULL until it is first loaded */
-    struct iceberg_metadata *metadata; /* NULL while it is unloaded; each reload and commit replaces it */
-    int conflicts;                     /* since the last commit */
+    char *uuid;                         /* NULL until it is first loaded */
+    struct iceberg_metadata *metadata;  /* NULL while it is unloaded; each reload and commit replaces it */
+    const char *paths[ICEBERG_FOLDERS]; /* write.data.path and write.metadata.path, in `metadata`; or NULL */
+    int conflicts;                      /* since the last commit */
 };
 
 /* Waits while the catalog is unreachable. OE_NOTFOUND only if the table has never been loaded. */
@@ -43,12 +46,6 @@ struct iceberg_update iceberg_table_begin_update(const struct iceberg_table *tab
 int iceberg_table_commit(struct iceberg_table *table, const struct iceberg_update *update,
                          struct connect_error *error);
 
-/* A random URL in the table's folder "data" or "metadata". suffix: such as ".avro". */
-const char *iceberg_table_new_url(const struct iceberg_table *table, const char *folder, const char *suffix,
-                                  struct arena *arena);
-/* How the names of all such files in that folder begin. No other table or engine uses it. */
-const char *iceberg_table_file_prefix(const struct iceberg_table *table, const char *folder,
-                                      struct arena *arena);
 /* Does it reach only files that it has added itself, and those of a parent that the table still has? That is
  * known of the sink's own snapshots. */
 bool iceberg_snapshot_extends_parent(const struct iceberg_metadata *metadata,

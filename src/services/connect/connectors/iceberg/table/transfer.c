@@ -2,6 +2,8 @@
 
 #include <strings.h>
 
+#include "services/connect/connectors/iceberg/table/folders.h"
+
 /* Iceberg's reserved ids. */
 #define DELETE_FIELD_IDS "{file_path: 2147483546, pos: 2147483545}"
 
@@ -27,7 +29,7 @@ static int upload_file(const struct iceberg_table *table, struct iceberg_file fi
 
 int iceberg_upload_data_file(const struct iceberg_table *table, const struct iceberg_data_file *data,
                              int64_t partition, struct iceberg_files *added, struct connect_error *error) {
-    const char *url = iceberg_table_new_url(table, "data", ".parquet", data->arena);
+    const char *url = iceberg_folder_new_url(table, ICEBERG_DATA_FOLDER, ".parquet", data->arena);
     struct iceberg_file file = iceberg_file_new(ICEBERG_DATA, url, data->rows);
     file.partition = partition;
     iceberg_file_set_metrics(&file, data->metrics, data->metrics_n, data->arena);
@@ -44,7 +46,8 @@ int iceberg_download_file(const struct iceberg_table *table, const struct iceber
                           const char **path, struct connect_error *error) {
     ASSERT(iceberg_can_download(table, file));
     *path = iceberg_workspace_temporary_path(table->workspace);
-    return iceberg_store_download(table->store, file->url, file->bytes, *path, error);
+    return iceberg_folders_admit_file(table, ICEBERG_DATA_FOLDER, file->url, error)
+               ?: iceberg_store_download(table->store, file->url, file->bytes, *path, error);
 }
 
 /* ---- position deletes ---- */
@@ -110,7 +113,8 @@ int iceberg_upload_deletes(const struct iceberg_table *table, const char *query,
                                     "SELECT count(*)::VARCHAR FROM read_parquet(%s)", literal);
     if (err) return err;
 
-    const char *url = iceberg_table_new_url(table, "data", "-deletes.parquet", &workspace->arena);
+    const char *url =
+        iceberg_folder_new_url(table, ICEBERG_DATA_FOLDER, "-deletes.parquet", &workspace->arena);
     struct iceberg_file file = iceberg_file_new(ICEBERG_POSITION_DELETES, url, (int64_t)jvalue_real(count));
     file.partition = partition;
     return upload_file(table, file, path, added, error);

@@ -8,6 +8,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "services/connect/connectors/iceberg/format/field.h"
+#include "services/connect/connectors/iceberg/table/folders.h"
 #include "services/connect/connectors/iceberg/table/workspace.h"
 #include "services/connect/connectors/iceberg/writer/writer.h"
 
@@ -220,7 +221,7 @@ int iceberg_writer_commit(struct iceberg_writer *writer, struct connect_error *e
     struct connect_error ignored;
     bool is_replaced =
         !err && earlier_file && !kstr_is(kstr_of(writer->position.tombstones.url), earlier_file);
-    if (is_replaced && iceberg_url_beneath(earlier_file, writer->table.metadata->location) &&
+    if (is_replaced && iceberg_folders_have(&writer->table, earlier_file) &&
         strstr(earlier_file, ".tombstones"))
         iceberg_store_delete(writer->table.store, earlier_file, &ignored);
     free(earlier_file);
