@@ -9,7 +9,7 @@ import shutil
 from lib import lake
 from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.connect import TIMEOUT, ConnectNode
-from lib.lake_tables import EXPIRING, MAINTAINED, UPSERTS, Topic, check_snapshots
+from lib.lake_tables import EXPIRING, MAINTAINED, UPSERTS, Topic, check_snapshots, summary
 from lib.rest_catalog import CatalogMock
 
 LOOPBACK_LISTED = {"ottla.connect.allowed.hosts": "127.0.0.1"}
@@ -121,6 +121,48 @@ def tables_that_share_a_path_keep_their_files():
 
         wait_for(lambda: len(list(shared.glob("*.parquet"))) == 2, "the replaced row's files to be deleted", TIMEOUT)
         equal({str(file) for file in shared.glob("*.parquet")}, reached(), "the files")
+
+
+@case(seconds=300, needs=())
+def a_catalog_with_a_single_snapshot():
+    def upsert(keys):
+        topic.write(keys)
+        return lake.wait_position(node, lambda: catalog.metadata("t"), topic.count)
+
+    with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog:
+        catalog.hides_history = True
+        topic = Topic(node.bootstrap)
+        topic.write(range(5000))
+        small = {"iceberg.tables.auto-create-props.write.target-file-size-bytes": 20000}
+        node.create("lake", lake.sink(node, "t", catalog.settings | UPSERTS | MAINTAINED | small))
+        first = lake.wait_position(node, lambda: catalog.metadata("t"), topic.count)["current-snapshot-id"]
+        large = [path_of(task.file.file_path) for task in catalog.load("t").scan().plan_files()]
+        upsert(["old"])
+
+        # A download would fail the task.
+        for file in large:
+            file.rename(node.path(file.name))
+        for key in "abcdefghi":
+            upsert(key)
+        wait_for(lambda: summary(catalog.metadata("t"))["total-data-files"] < 5, "a merge", TIMEOUT)
+        upsert(["old", 7])
+        for file in large:
+            os.rename(node.path(file.name), file)
+        topic.check_rows(lake.rows(catalog.load("t")), upserts=True)
+
+        # The files of the hidden snapshots are no orphans.
+        for file in path_of(catalog.load("t").location()).glob("*/*"):
+            os.utime(file, (1e9, 1e9))
+        loads = len(catalog.requests)
+        wait_for(lambda: len(catalog.requests) > loads + 30, "more than six rounds of maintenance", TIMEOUT)
+        check_snapshots(catalog.load("t"))
+
+        # A rollback brings back the row of the key 7, which the index has forgotten.
+        with catalog.lock:
+            catalog.load("t").manage_snapshots().rollback_to_snapshot(first).commit()
+        topic.latest = {key: key + 1 for key in range(5000)}
+        upsert([7])
+        topic.check_rows(lake.rows(catalog.load("t")), upserts=True)
 
 
 if __name__ == "__main__":

@@ -22,16 +22,13 @@ def refusal(status, message="refused"):
     return answer({"error": {"message": message, "type": "RESTException", "code": status}}, status)
 
 
-def table_answer(table):
-    return answer({"metadata-location": table.metadata_location, "metadata": json.loads(table.metadata.model_dump_json())})
-
-
 class CatalogMock(HttpMock):
     """sql: the catalog itself, for another engine. settings: of a connector. commits: the body and the status of each that was tried.
 
     faults: each of the next commits takes one. It gets the function that applies the commit and gives the usual response, and returns the
     bytes to send. check_login: returns a refusal for a request, or None. chooses_locations: a client's location is refused.
-    reserved: folders in which no table may be created, as Lakekeeper keeps those of dropped tables.
+    reserved: folders in which no table may be created, as Lakekeeper keeps those of dropped tables. hides_history: as by Nessie,
+    only the current snapshot is served, without its parent's id.
 
     A new table's columns are reversed, so that they get other ids than the client gave them."""
 
@@ -40,7 +37,7 @@ class CatalogMock(HttpMock):
         self.sql = lake.module("pyiceberg.catalog.sql").SqlCatalog("outside", uri=f"sqlite:///{folder}/catalog.db", warehouse=f"file://{folder}")
         self.chooses_locations, self.check_login = chooses_locations, lambda _: None
         self.faults, self.commits, self.lock = [], [], threading.RLock()
-        self.reserved = []
+        self.reserved, self.hides_history = [], False
         super().__init__(self.serve)
         self.settings = {"iceberg.catalog.type": "rest", "iceberg.catalog.uri": f"{self.url}/api/", "iceberg.catalog.warehouse": WAREHOUSE}
 
@@ -55,6 +52,14 @@ class CatalogMock(HttpMock):
         lake.wait_position(node, lambda: self.metadata(table), total, connector)
         with self.lock:  # no snapshot expires under the scan
             return lake.rows(self.load(table))
+
+    def table_answer(self, table):
+        metadata = json.loads(table.metadata.model_dump_json())
+        if self.hides_history:
+            current = [snapshot for snapshot in metadata["snapshots"] if snapshot["snapshot-id"] == metadata.get("current-snapshot-id")]
+            current = [{name: value for name, value in snapshot.items() if name != "parent-snapshot-id"} for snapshot in current]
+            metadata |= {"snapshots": current, "snapshot-log": metadata["snapshot-log"][-1:], "metadata-log": []}
+        return answer({"metadata-location": table.metadata_location, "metadata": metadata})
 
     def serve(self, request):
         if refused := self.check_login(request):
@@ -71,7 +76,7 @@ class CatalogMock(HttpMock):
             case ["POST", "namespaces", name, "tables"]:
                 return self.attempt(lambda: self.create(name, body))
             case ["GET", "namespaces", name, "tables", table]:
-                return self.attempt(lambda: table_answer(self.sql.load_table((name, table))))
+                return self.attempt(lambda: self.table_answer(self.sql.load_table((name, table))))
             case ["POST", "namespaces", name, "tables", table] if self.faults:
                 return Last(self.faults.pop(0)(lambda: self.commit(name, table, body)))
             case ["POST", "namespaces", name, "tables", table]:
@@ -98,13 +103,13 @@ class CatalogMock(HttpMock):
         file = pathlib.Path(table.metadata_location.removeprefix("file://"))
         uuid = str(table.metadata.table_uuid)
         file.write_text(file.read_text(encoding="utf-8").replace(uuid, f"019a0b1c{uuid[8:]}"), encoding="utf-8")
-        return table_answer(self.sql.load_table(table.name()))
+        return self.table_answer(self.sql.load_table(table.name()))
 
     def commit(self, namespace, table, body):
         def apply():
             whole = json.dumps({**body, "identifier": {"namespace": [namespace], "name": table}})
             request = lake.module("pyiceberg.table").CommitTableRequest.model_validate_json(whole)
-            return table_answer(self.sql.commit_table(self.sql.load_table((namespace, table)), request.requirements, request.updates))
+            return self.table_answer(self.sql.commit_table(self.sql.load_table((namespace, table)), request.requirements, request.updates))
 
         with self.lock:
             sent = self.attempt(apply)

@@ -60,6 +60,14 @@ static struct search plan_search(const struct iceberg_metadata *metadata) {
     return (struct search){.before_ms = oldest_ms - ICEBERG_ORPHAN_MS, .reads_all = reads_all};
 }
 
+/* Nessie serves a table's current snapshot as if it had no parent, and keeps the others in its own commits
+ * and branches. Their files would look like orphans. */
+static bool may_hide_snapshots(const struct iceberg_metadata *metadata) {
+    const struct iceberg_snapshot *current = metadata->current;
+    return metadata->snapshots_n == 1 && current && current->sequence > 1 &&
+           current->parent_id == ICEBERG_NO_SNAPSHOT;
+}
+
 int iceberg_delete_orphans(struct iceberg_table *table, struct connect_error *error) {
     struct search search = plan_search(table->metadata);
     iceberg_garbage_init(&search.garbage, table);
@@ -68,8 +76,8 @@ int iceberg_delete_orphans(struct iceberg_table *table, struct connect_error *er
     int err = search_folder(&search, ICEBERG_DATA_FOLDER, error)
                   ?: search_folder(&search, ICEBERG_METADATA_FOLDER, error);
     if (!err) err = iceberg_table_reload(table, error);
-    if (!err) err = spare_snapshots(&search, error);
-    if (!err) err = iceberg_garbage_delete(&search.garbage, error);
+    if (!err && !may_hide_snapshots(table->metadata))
+        err = spare_snapshots(&search, error) ?: iceberg_garbage_delete(&search.garbage, error);
     if (!err) err = iceberg_store_clean(table->store, search.before_ms, error);
 
     iceberg_garbage_free(&search.garbage);

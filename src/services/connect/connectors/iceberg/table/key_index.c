@@ -151,6 +151,7 @@ static int copy_file_keys(const struct iceberg_table *table, const struct iceber
 struct difference {
     struct iceberg_files added, deletes; /* the data files that the index lacks, and all delete files */
     VEC(int) removed;                    /* numbers */
+    int64_t rows;                        /* in all data files */
 };
 
 static int find_difference(struct iceberg_key_index *index, const struct iceberg_table *table,
@@ -164,6 +165,8 @@ static int find_difference(struct iceberg_key_index *index, const struct iceberg
     int err = iceberg_table_read_files(table, &table->workspace->arena, &files, error);
     for (int i = 0; !err && i < files.n; i++) {
         const struct iceberg_file *file = &files.at[i];
+        if (file->content == ICEBERG_DATA) difference->rows += file->rows;
+
         if (file->content != ICEBERG_DATA) {
             /* Without the others, a row is at worst deleted twice. */
             if (iceberg_can_download(table, file)) vec_push(&difference->deletes, *file);
@@ -229,17 +232,11 @@ static int add_stored_tombstones(struct iceberg_key_index *index, const struct i
     return err == OE_NOTFOUND ? 0 : err;
 }
 
-/* Makes the index valid for the current snapshot, after a merge or another writer's commits. */
-static int catch_up(struct iceberg_key_index *index, const struct iceberg_table *table,
-                    struct connect_error *error) {
+/* Forgets the rows that are gone, and reads the keys of the new files. *rows: those in all data files,
+ * including the deleted ones. */
+static int apply_difference(struct iceberg_key_index *index, const struct iceberg_table *table, int64_t *rows,
+                            struct connect_error *error) {
     struct iceberg_workspace *workspace = table->workspace;
-
-    /* A rollback can bring back rows that the index has forgotten. */
-    if (!has_files(index) || !iceberg_metadata_descends_from(table->metadata, index->snapshot_id)) {
-        iceberg_key_index_clear(index);
-        index->built_ms = clock_wall_ms();
-    }
-
     struct difference difference = {0};
     int err = find_difference(index, table, &difference, error), n = 0;
     const char **paths = arena_calloc(&workspace->arena, (size_t)difference.added.n + 1, sizeof *paths);
@@ -260,7 +257,38 @@ static int catch_up(struct iceberg_key_index *index, const struct iceberg_table 
     vec_free(&difference.removed);
     vec_free(&difference.deletes);
     vec_free(&difference.added);
-    return finish_change(index, table, err);
+    *rows = difference.rows;
+    return err;
+}
+
+/* After apply_difference. The index has only rows that the table has, so it has all of them if their numbers
+ * agree. OE_SHORT: they do not. */
+static int check_has_all_rows(const struct iceberg_key_index *index, struct iceberg_workspace *workspace,
+                              int64_t rows, struct connect_error *error) {
+    const struct jvalue *count;
+    int err = iceberg_workspace_run(workspace, &count, error,
+                                    "SELECT (count(pos) + (SELECT count(*) FROM deletes))::VARCHAR FROM %s",
+                                    select_all(index, workspace));
+    int64_t known;
+    return err || jvalue_integer(count, rows, rows, &known) ? err : OE_SHORT;
+}
+
+/* Makes the index valid for the current snapshot, after a merge or another writer's commits. */
+static int catch_up(struct iceberg_key_index *index, const struct iceberg_table *table,
+                    struct connect_error *error) {
+    int64_t rows;
+    if (has_files(index)) {
+        /* A rollback can bring back rows that the index has forgotten. The history may not show whether there
+         * was one: snapshots expire, and Nessie serves only the current one. */
+        int err = apply_difference(index, table, &rows, error);
+        if (!err && !iceberg_metadata_descends_from(table->metadata, index->snapshot_id))
+            err = check_has_all_rows(index, table->workspace, rows, error);
+        if (err != OE_SHORT) return finish_change(index, table, err);
+    }
+
+    iceberg_key_index_clear(index);
+    index->built_ms = clock_wall_ms();
+    return finish_change(index, table, apply_difference(index, table, &rows, error));
 }
 
 /* ---- upserts ---- */
