@@ -416,7 +416,8 @@ def upserts_after_another_engine_has_moved_rows():
 def maintenance_keeps_what_another_engine_has_done():
     with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog:
         produce(node, "orders", range(3), note="old", dropped=1)
-        brief = {"iceberg.tables.auto-create-props.history.expire.max-snapshot-age-ms": 1, "path.period": "none"}
+        brief = {"iceberg.tables.auto-create-props.history.expire.max-snapshot-age-ms": 1, "path.period": "none",
+                 "iceberg.maintenance.interval-ms": 0}  # fmt: skip
         node.create("lake", lake.sink(node, "orders", {**catalog.settings, **brief}))
         catalog.wait_rows(node, "orders", 3)
 

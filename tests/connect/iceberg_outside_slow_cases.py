@@ -165,5 +165,46 @@ def a_catalog_with_a_single_snapshot():
         topic.check_rows(lake.rows(catalog.load("t")), upserts=True)
 
 
+def warnings(node):
+    return node.status("lake")["tasks"][0].get("trace", "")
+
+
+@case(seconds=400, needs=())
+def new_tables_are_bounded_and_others_get_a_warning():
+    def write(n):
+        for name in ("new", "t"):
+            node.produce(name, [json.dumps({"n": n})])
+        for name in ("new", "t"):
+            lake.wait_position(node, lambda name=name: catalog.metadata(name), n + 1)
+
+    def count_versions(name):
+        return len(list(path_of(catalog.load(name).location()).glob("metadata/*.metadata.json")))
+
+    brief = {"history.expire.max-snapshot-age-ms": "1", "write.metadata.previous-versions-max": "2"}
+    with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog:
+        catalog.sql.create_namespace("kafka")
+        catalog.sql.create_table(("kafka", "t"), lake.module("pyarrow").schema([("n", "int64")]), properties=brief)
+        for name in ("new", "t"):
+            node.web.create(name)
+        node.create("lake", lake.sink(node, "new,t", catalog.settings | {f"iceberg.tables.auto-create-props.{k}": v for k, v in brief.items()}))
+        for n in range(5):
+            write(n)
+
+        node.wait_trace("lake", "expires no snapshots of the table kafka.t")
+        node.wait_trace("lake", "kafka.t may keep the metadata file of each commit")
+        check("kafka.new" not in warnings(node), warnings(node))
+
+        wait_for(lambda: len(catalog.metadata("new")["snapshots"]) == 1, "the first round of maintenance, after a minute", 60 + TIMEOUT, 1)
+        stop(node)
+        equal((count_versions("new"), len(lake.rows(catalog.load("new")))), (3, 5), "the new table's metadata files and rows")
+        check(count_versions("t") > 5 and len(catalog.metadata("t")["snapshots"]) == 5, "the other table has lost history")
+
+        set_properties(catalog, {"write.metadata.delete-after-commit.enabled": "false", "padding": "x" * 4000000})
+        node.change("lake", {"iceberg.maintenance.interval-ms": 0})
+        node.resume("lake")
+        node.wait_trace("lake", "kafka.t has over 4 MB of metadata")
+        check("expires no" not in warnings(node) and "may keep" not in warnings(node), warnings(node))
+
+
 if __name__ == "__main__":
     main()

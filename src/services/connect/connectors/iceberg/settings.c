@@ -41,7 +41,8 @@ const struct connect_key iceberg_sink_keys[] = {
      "The same for their manifests."},
     {"iceberg.maintenance.interval-ms", CONNECT_KEY_LONG, 0, NULL,
      "How often small files are merged and old snapshots expire; 0 is never. The default is 600000, and 0 "
-     "with an outside catalog.", NULL, 0, INT32_MAX},
+     "for a table in an outside catalog that lacks the property " ICEBERG_MAINTENANCE_PROPERTY ".",
+     NULL, 0, INT32_MAX},
     {"iceberg.on-new-topic", CONNECT_KEY_STRING, 0, "fail",
      "If a topic has been replaced: restart appends the topic from its start, and continue keeps the "
      "offsets, as after a restore or a fail-over.", "fail,restart,continue"},
@@ -82,8 +83,9 @@ void iceberg_settings_read(struct iceberg_settings *settings, const struct conne
     object_sink_read_store(&settings->objects, config);
 
     if (settings->upserts) settings->period = PERIOD_NONE;
-    if (!settings->catalog_uri && !connect_config_has(config, "iceberg.maintenance.interval-ms"))
-        settings->maintenance_ms = MAINTENANCE_MS;
+    bool has_interval = connect_config_has(config, "iceberg.maintenance.interval-ms");
+    if (!has_interval) settings->maintenance_ms = MAINTENANCE_MS;
+    settings->maintains_only_own = settings->catalog_uri && !has_interval;
 }
 
 char *iceberg_table_name(const char *topic) {

@@ -7,6 +7,9 @@
 
 #define ICEBERG_SINK_CLASS "ottla.connect.IcebergSink"
 #define ICEBERG_PROPERTIES_PREFIX "iceberg.tables.auto-create-props."
+/* The sink gives these to the tables that it creates in an outside catalog. */
+#define ICEBERG_MAINTENANCE_PROPERTY "ottla.maintenance"
+#define ICEBERG_OLD_METADATA_PROPERTY "write.metadata.delete-after-commit.enabled"
 
 /* It borrows from the configuration. */
 struct iceberg_settings {
@@ -19,7 +22,8 @@ struct iceberg_settings {
     bool has_time_columns; /* a new column for a time of day is a time, and not a string */
     const struct postgres_placeholder *placeholder; /* set by the sink, which owns it */
     int64_t commit_ms;
-    int64_t maintenance_ms; /* 0: none */
+    int64_t maintenance_ms;  /* 0: none */
+    bool maintains_only_own; /* tables: those with ICEBERG_MAINTENANCE_PROPERTY */
     enum iceberg_new_topic { NEW_TOPIC_FAIL, NEW_TOPIC_RESTART, NEW_TOPIC_CONTINUE } on_new_topic;
 };
 

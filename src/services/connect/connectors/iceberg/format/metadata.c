@@ -116,6 +116,7 @@ int iceberg_metadata_parse(const struct strbuf *text, const char *url, struct ic
                            struct connect_error *error) {
     struct iceberg_metadata *metadata = xcalloc(1, sizeof *metadata);
     arena_init(&metadata->arena, TREE_BYTES_MAX);
+    metadata->bytes = text->len;
     const struct jvalue *json =
         jvalue_load(strbuf_str(text), text->len, (struct jvalue_rules){0}, &metadata->arena, NULL);
     if (url) {

@@ -35,6 +35,7 @@ struct iceberg_metadata {
     const char *uuid;
     const char *location; /* without a slash at its end */
     int64_t last_sequence, updated_ms;
+    size_t bytes; /* the JSON's size */
 
     const struct jvalue *schema;
     int32_t schema_id, last_schema_id, last_column_id;

@@ -10,11 +10,38 @@ enum {
 };
 
 void iceberg_maintenance_init(struct iceberg_maintenance *maintenance, struct iceberg_table *table) {
-    int64_t interval_ms = table->settings->maintenance_ms;
     *maintenance = (struct iceberg_maintenance){table, INT64_MAX, .tidy_snapshot_id = ICEBERG_NO_SNAPSHOT};
-    if (interval_ms)
-        maintenance->due_ms = clock_mono_ms() + (interval_ms < FIRST_ROUND_MS ? interval_ms : FIRST_ROUND_MS);
     hashmap_init(&maintenance->unmergeable, clock_entropy());
+}
+
+/* Each warning ends when the user has chosen either way, since another program may do the work. */
+static void warn_of_growth(const struct iceberg_table *table, bool is_left_alone) {
+    const struct iceberg_metadata *metadata = table->metadata;
+    if (!table->settings->catalog_uri || iceberg_metadata_disables(metadata, "gc.enabled")) return;
+
+    if (is_left_alone && !iceberg_metadata_property(metadata, ICEBERG_MAINTENANCE_PROPERTY))
+        table->task->warn(table->task,
+                          "The sink expires no snapshots of the table %s.%s, so its metadata grows with each "
+                          "commit. Set iceberg.maintenance.interval-ms=600000, or 0 if another program "
+                          "maintains the table.",
+                          table->settings->namespace, table->name);
+    if (!iceberg_metadata_property(metadata, ICEBERG_OLD_METADATA_PROPERTY))
+        table->task->warn(table->task,
+                          "The table %s.%s may keep the metadata file of each commit. Set its "
+                          "property " ICEBERG_OLD_METADATA_PROPERTY
+                          " to true, or to false if you want those files.",
+                          table->settings->namespace, table->name);
+}
+
+void iceberg_maintenance_schedule(struct iceberg_maintenance *maintenance) {
+    const struct iceberg_table *table = maintenance->table;
+    struct kstr mark = kstr_of(iceberg_metadata_property(table->metadata, ICEBERG_MAINTENANCE_PROPERTY));
+    bool is_left_alone = table->settings->maintains_only_own && !kstr_is(mark, "true");
+    warn_of_growth(table, is_left_alone);
+
+    int64_t interval_ms = table->settings->maintenance_ms;
+    if (interval_ms && !is_left_alone && maintenance->due_ms == INT64_MAX)
+        maintenance->due_ms = clock_mono_ms() + (interval_ms < FIRST_ROUND_MS ? interval_ms : FIRST_ROUND_MS);
 }
 
 void iceberg_maintenance_free(struct iceberg_maintenance *maintenance) {

@@ -22,6 +22,8 @@ struct iceberg_maintenance {
 
 /* Borrows the table. */
 void iceberg_maintenance_init(struct iceberg_maintenance *maintenance, struct iceberg_table *table);
+/* Once the table is loaded: plans the first round, or warns that the table's metadata will grow. */
+void iceberg_maintenance_schedule(struct iceberg_maintenance *maintenance);
 void iceberg_maintenance_free(struct iceberg_maintenance *maintenance);
 /* Does one step, as a job of the workspace. A step that fails becomes a warning, since records can still be
  * written; an error means that the table itself cannot be loaded. */

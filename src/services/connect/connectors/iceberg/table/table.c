@@ -80,6 +80,13 @@ int iceberg_table_create(struct iceberg_table *table, struct connect_setting pro
         if (setting.name && strcmp(setting.name, "format-version") != 0) vec_push(&properties, setting);
     }
 
+    /* Not history.expire.*, which would turn off the expiry that S3 Tables does by itself. */
+    if (settings->catalog_uri) {
+        vec_push(&properties, (struct connect_setting){ICEBERG_MAINTENANCE_PROPERTY, "true"});
+        if (!connect_config_has(settings->config, ICEBERG_PROPERTIES_PREFIX ICEBERG_OLD_METADATA_PROPERTY))
+            vec_push(&properties, (struct connect_setting){ICEBERG_OLD_METADATA_PROPERTY, "true"});
+    }
+
     struct iceberg_schema *schema = iceberg_schema_create();
     struct json json;
     json_init(&json);
@@ -119,6 +126,32 @@ struct iceberg_update iceberg_table_begin_update(const struct iceberg_table *tab
     return (struct iceberg_update){.time_ms = now_ms > last_ms ? now_ms : last_ms + 1};
 }
 
+static const char *logged_file(const struct jvalue *log, size_t index) {
+    return jvalue_text(jvalue_get(jvalue_item(log, index), "metadata-file"));
+}
+
+/* Deletes the metadata files that a commit has dropped from the start of their log. Some catalogs do that
+ * themselves, and others leave it to their clients. A failure costs only space. */
+static void delete_old_metadata(const struct iceberg_table *table, const struct iceberg_metadata *next) {
+    struct kstr wanted = kstr_of(iceberg_metadata_property(next, ICEBERG_OLD_METADATA_PROPERTY));
+    if (!kstr_is(wanted, "true") || iceberg_metadata_disables(next, "gc.enabled")) return;
+
+    const struct jvalue *log = jvalue_get(table->metadata->json, "metadata-log");
+    struct kstr oldest = kstr_of(logged_file(jvalue_get(next->json, "metadata-log"), 0));
+    size_t dropped = 0;
+    while (logged_file(log, dropped) && !kstr_is(oldest, logged_file(log, dropped))) dropped++;
+    if (!logged_file(log, dropped) && !(*table->metadata->url && kstr_is(oldest, table->metadata->url)))
+        return;
+
+    struct connect_error ignored;
+    for (size_t i = 0; i < dropped; i++) {
+        const char *url = logged_file(log, i);
+        bool is_old_version = strstr(url, ".metadata.json") && strcmp(url, next->url) != 0;
+        if (is_old_version && iceberg_folders_have(table, url))
+            iceberg_store_delete(table->store, url, &ignored);
+    }
+}
+
 int iceberg_table_commit(struct iceberg_table *table, const struct iceberg_update *update,
                          struct connect_error *error) {
     struct connect_task *task = table->task;
@@ -126,6 +159,7 @@ int iceberg_table_commit(struct iceberg_table *table, const struct iceberg_updat
     int err = table->catalog->commit(table->catalog, table->name, table->metadata, update, &version, error);
     if (!err) {
         table->conflicts = 0;
+        if (table->settings->catalog_uri) delete_old_metadata(table, version);
         return accept_version(table, version, error);
     }
     if (err != OE_EXISTS && err != OE_AGAIN) return err;

@@ -121,6 +121,7 @@ static int load_position(struct iceberg_writer *writer, const struct sink_positi
     if (err) return err;
 
     warn_of_other_period(&writer->table);
+    iceberg_maintenance_schedule(&writer->maintenance);
     if (has_new_position) writer->due_ms = 0;
     iceberg_writer_unload(writer);
     return 0;

@@ -7,7 +7,7 @@
 #include "services/connect/connectors/iceberg/status.h"
 #include "services/connect/connectors/iceberg/writer/writer.h"
 
-enum { MANY_SNAPSHOTS = 20000 };
+enum { MANY_SNAPSHOTS = 20000, LARGE_BYTES = 4000000 }; /* as the warning says */
 
 static char *print_status(const struct iceberg_table *table, const struct iceberg_position *position) {
     const struct iceberg_snapshot *current = table->metadata->current;
@@ -48,11 +48,16 @@ static void note_state(struct iceberg_writer *writer, const struct iceberg_posit
 
 void iceberg_writer_unload(struct iceberg_writer *writer) {
     struct iceberg_table *table = &writer->table;
-    if (table->metadata->snapshots_n > MANY_SNAPSHOTS)
+    bool is_large = table->settings->catalog_uri ? table->metadata->bytes > LARGE_BYTES
+                                                 : table->metadata->snapshots_n > MANY_SNAPSHOTS;
+    if (is_large)
         table->task->warn(table->task,
-                          "The table %s.%s has over %d snapshots, which slows each commit. Set "
+                          "The table %s.%s has over %s. Set "
                           "iceberg.maintenance.interval-ms, or lower its history.expire.max-snapshot-age-ms.",
-                          table->settings->namespace, table->name, MANY_SNAPSHOTS);
+                          table->settings->namespace, table->name,
+                          table->settings->catalog_uri
+                              ? "4 MB of metadata, and some catalogs refuse more than 5"
+                              : "20000 snapshots, which slows each commit");
 
     struct iceberg_position stored;
     if (!iceberg_position_read(table->metadata, &stored) && uuid_equal(&stored.topic_id, &writer->topic_id))
