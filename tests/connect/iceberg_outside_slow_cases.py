@@ -4,13 +4,14 @@ catalog is pyiceberg's, with their rules added."""
 import json
 import os
 import pathlib
+import re
 import shutil
 
 from lib import lake
 from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.connect import TIMEOUT, ConnectNode
 from lib.lake_tables import EXPIRING, MAINTAINED, UPSERTS, Topic, check_snapshots, summary
-from lib.rest_catalog import CatalogMock
+from lib.rest_catalog import CatalogMock, refusal
 
 LOOPBACK_LISTED = {"ottla.connect.allowed.hosts": "127.0.0.1"}
 
@@ -204,6 +205,88 @@ def new_tables_are_bounded_and_others_get_a_warning():
         node.resume("lake")
         node.wait_trace("lake", "kafka.t has over 4 MB of metadata")
         check("expires no" not in warnings(node) and "may keep" not in warnings(node), warnings(node))
+
+
+def refuse_names(body, status=400):
+    """Here a name has only letters, digits and underscores."""
+    schemas = json.dumps([update.get("schema") for update in body["updates"]])
+    return refusal(status, "a column is not valid") if re.search(r'"name": "\w*[^\w"]', schemas) else None
+
+
+def struct(**fields):
+    return {"type": "struct", "optional": True, "fields": [{"field": name, "optional": True, **schema} for name, schema in fields.items()]}
+
+
+def typed(schema, payload):
+    return json.dumps({"schema": schema, "payload": payload})
+
+
+@case(seconds=300, needs=())
+def a_refused_column_makes_misfits():
+    def write(values, partition=0):
+        written.extend(values)
+        node.produce("t", [json.dumps({"key": str(value["n"]), "value": json.dumps(value)}) for value in values], "-f", "json", "-p", str(partition))
+
+    def check_rows():
+        rows = sorted(catalog.wait_rows(node, "t", len(written)), key=lambda row: row["n"])
+        equal([(row["n"], row["good"], row["_json"] and json.loads(row["_json"])) for row in rows],
+              [(value["n"], value.get("good"), value if " " in "".join(value) else None) for value in written], "the rows")  # fmt: skip
+
+    with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog:
+        written = []
+        catalog.check_commit = refuse_names
+        node.web.create("t", partitions_count=2)
+        write([{"n": 1}, {"n": 2, "a b": 2, "good": 2, "c d": 2}])
+        write([{"n": 3, "good": 3}], 1)
+        node.create("lake", lake.sink(node, "t", catalog.settings | UPSERTS))
+        check_rows()
+        node.wait_trace("lake", "a column is not valid")
+        node.wait_trace("lake", 'The field "a b" has a name or a type that the catalog refuses')
+        equal(lake.position(catalog.metadata("t"))["misfits"], 1, "the count of misfits")
+
+        stop(node)
+        write([{"n": 4, "a b": 4}])
+        node.resume("lake")
+        check_rows()
+
+        # Each refusal is followed by a record with another such name, until a commit has succeeded.
+        def refuse_and_write(body):
+            refused = refuse_names(body)
+            if refused and sum(lake.position(catalog.metadata("t"))["offsets"]) < 5:
+                write([{"n": len(written) + 1, f"name {len(written)}": 1}])
+            return refused
+
+        catalog.check_commit = refuse_and_write
+        write([{"n": 5, "e f": 5}])
+        lake.wait_position(node, lambda: catalog.metadata("t"), 5)
+        check_rows()
+
+        # Neither a lack of rights nor a refusal of the rows is a column's fault.
+        catalog.check_commit = lambda body: refuse_names(body, 403)
+        write([{"n": len(written) + 1, "g h": 1}])
+        check("answers 403" in node.wait_failed("lake"), "the cause")
+        catalog.check_commit = lambda body: refusal(400, "no rows") if "add-snapshot" in str(body) else None
+        node.change("lake", {"iceberg.control.commit.interval-ms": 201})
+        equal(node.wait_trace("lake", "no rows")["state"], "FAILED", "the task")
+
+
+@case(seconds=300, needs=())
+def refused_fields_within_columns():
+    text = {"type": "string"}
+    pair = struct(**{"a b": text, "good": text})
+    schema = struct(**{"s": pair, "bad struct": pair, "only": struct(**{"a b": text}), "items": {"type": "array", "items": pair},
+                       "bad map": {"type": "map", "keys": text, "values": text}, "m": {"type": "map", "keys": text, "values": text}})  # fmt: skip
+    both = {"a b": "x", "good": "y"}
+    value = {"s": both, "bad struct": both, "only": {"a b": "x"}, "items": [both], "bad map": {"k": "v"}, "m": {"k": "v"}}
+
+    with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog:
+        catalog.check_commit = refuse_names
+        node.produce("t", [typed(schema, value)])
+        node.create("lake", lake.sink(node, "t", catalog.settings | {"value.converter.schemas.enable": "true"}))
+        (row,) = catalog.wait_rows(node, "t", 1)
+        cells = {name: cell for name, cell in row.items() if name[0] != "_"}
+        equal(cells, {"s": {"good": "y"}, "items": [{"good": "y"}], "m": [("k", "v")]}, "the cells")
+        equal(json.loads(row["_json"]), value, "the whole value")
 
 
 if __name__ == "__main__":

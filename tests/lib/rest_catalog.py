@@ -28,7 +28,7 @@ class CatalogMock(HttpMock):
     faults: each of the next commits takes one. It gets the function that applies the commit and gives the usual response, and returns the
     bytes to send. check_login: returns a refusal for a request, or None. chooses_locations: a client's location is refused.
     reserved: folders in which no table may be created, as Lakekeeper keeps those of dropped tables. hides_history: as by Nessie,
-    only the current snapshot is served, without its parent's id.
+    only the current snapshot is served, without its parent's id. check_commit: returns a refusal for a commit's body, or None.
 
     A new table's columns are reversed, so that they get other ids than the client gave them."""
 
@@ -37,7 +37,7 @@ class CatalogMock(HttpMock):
         self.sql = lake.module("pyiceberg.catalog.sql").SqlCatalog("outside", uri=f"sqlite:///{folder}/catalog.db", warehouse=f"file://{folder}")
         self.chooses_locations, self.check_login = chooses_locations, lambda _: None
         self.faults, self.commits, self.lock = [], [], threading.RLock()
-        self.reserved, self.hides_history = [], False
+        self.reserved, self.hides_history, self.check_commit = [], False, lambda _: None
         super().__init__(self.serve)
         self.settings = {"iceberg.catalog.type": "rest", "iceberg.catalog.uri": f"{self.url}/api/", "iceberg.catalog.warehouse": WAREHOUSE}
 
@@ -112,6 +112,6 @@ class CatalogMock(HttpMock):
             return self.table_answer(self.sql.commit_table(self.sql.load_table((namespace, table)), request.requirements, request.updates))
 
         with self.lock:
-            sent = self.attempt(apply)
+            sent = self.check_commit(body) or self.attempt(apply)
             self.commits.append((body, int(sent.split()[1])))
         return sent

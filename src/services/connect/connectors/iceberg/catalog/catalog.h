@@ -16,7 +16,8 @@ struct iceberg_catalog {
                   struct connect_error *error);
     /* Applies the update only if the table still has the UUID, the head of main and the schema of `base`. The
      * caller frees *out, the new version. OE_EXISTS: the table has changed or is gone. Even then the update
-     * may be in it, since a request can arrive twice. */
+     * may be in it, since a request can arrive twice. OE_MALFORMED, only for an update with a schema: the
+     * catalog refuses what the update says, and not the login. */
     int (*commit)(struct iceberg_catalog *catalog, const char *table, const struct iceberg_metadata *base,
                   const struct iceberg_update *update, struct iceberg_metadata **out,
                   struct connect_error *error);

@@ -351,10 +351,17 @@ static int commit_table(struct iceberg_catalog *catalog, const char *table,
 
     struct iceberg_request request = table_request(rest, "commit to", table);
     request.body = &json.out;
-    err = ask(rest, request, out, error);
+    struct http_response response;
+    err = iceberg_client_send(rest->client, &request, &response, error);
+    if (!err) err = iceberg_metadata_parse(&response.body, NULL, out, error);
+    bool is_bad_request = response.status == 400 || response.status == 422;
+    http_response_free(&response);
     strbuf_free(&json.out);
 
-    if (err == OE_INVALID) return judge_refusal(rest, table, base, error);
+    if (err == OE_INVALID) {
+        err = judge_refusal(rest, table, base, error);
+        return err == OE_INVALID && is_bad_request && update->schema ? OE_MALFORMED : err;
+    }
     return err == OE_NOTFOUND ? OE_EXISTS : err;
 }
 

@@ -141,6 +141,12 @@ struct iceberg_field *iceberg_field_find(const struct iceberg_field *parent, str
     return name.len > 0 ? hashmap_get(&parent->by_name, name.s, (size_t)name.len) : NULL;
 }
 
+void iceberg_field_write_path(const struct iceberg_field *parent, struct kstr name, struct strbuf *out) {
+    if (parent->parent) iceberg_field_write_path(parent->parent, kstr_of(parent->name.s), out);
+    strbuf_add(out, "", 1);
+    strbuf_add(out, name.s, (size_t)name.len);
+}
+
 const struct iceberg_field *iceberg_field_named(const struct iceberg_field *field) {
     while (field->parent && field->parent->type != ICEBERG_STRUCT) field = field->parent;
     return field;

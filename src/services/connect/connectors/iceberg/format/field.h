@@ -46,6 +46,7 @@ struct iceberg_field {
     int32_t precision, scale;
     bool is_own;               /* one of the sink's own columns */
     bool may_become_double;    /* a long that is only a guess, is not committed, and has had no wide value */
+    bool is_withheld;          /* a new field without children that iceberg_schema_write leaves out */
     const struct jvalue *json; /* as it was parsed; NULL: it is new */
 
     struct strbuf name, folded; /* the second without case */
@@ -87,8 +88,9 @@ struct iceberg_schema {
     int32_t last_id, parsed_last_id;
     bool has_altered; /* a field has a wider type or a new tag */
     bool adds_time_columns;
-    struct arena arena;     /* for the fields' JSON, and the news */
-    VEC(const char *) news; /* clauses about columns, of which the user has not been warned yet */
+    const struct hashmap *refused; /* the paths of fields that must not be added; or NULL */
+    struct arena arena;            /* for the fields' JSON, and the news */
+    VEC(const char *) news;        /* clauses about columns, of which the user has not been warned yet */
 
     const struct connect_schema *adopted; /* the last whose fields have been added and linked */
     uint64_t adoptions, structs_written;
@@ -109,6 +111,8 @@ void iceberg_field_attach(struct iceberg_field *parent, struct iceberg_field *fi
 void iceberg_field_remove(struct iceberg_field *field);
 /* NULL: there is no such child. */
 struct iceberg_field *iceberg_field_find(const struct iceberg_field *parent, struct kstr name);
+/* The names from the top-level column down to `name` in `parent`, each after a NUL. Appends them. */
+void iceberg_field_write_path(const struct iceberg_field *parent, struct kstr name, struct strbuf *out);
 /* The field itself, or the list or map whose item it is: an item has no name or doc of its own. */
 const struct iceberg_field *iceberg_field_named(const struct iceberg_field *field);
 

@@ -223,6 +223,16 @@ static void write_doc(const struct iceberg_field *field, struct json *json) {
     free(doc);
 }
 
+/* A struct cannot be empty, and a list or a map needs its item. */
+static bool is_withheld(const struct iceberg_field *field) {
+    if (!iceberg_type_is_nested(field->type)) return field->is_withheld;
+    if (field->type != ICEBERG_STRUCT) return is_withheld(field->children.at[field->children.n - 1]);
+
+    for (int i = 0; i < field->children.n; i++)
+        if (!is_withheld(field->children.at[i])) return false;
+    return true;
+}
+
 static void write_field(const struct iceberg_field *field, const struct role *role, struct json *json);
 
 static void write_nested_type(const struct iceberg_field *field, struct json *json) {
@@ -237,6 +247,8 @@ static void write_nested_type(const struct iceberg_field *field, struct json *js
     json_open_member(json, "fields", '[');
     for (int i = 0; i < field->children.n; i++) {
         const struct iceberg_field *child = field->children.at[i];
+        if (is_withheld(child)) continue;
+
         json_open(json, '{');
         json_text(json, "name", child->name.s);
         write_field(child, &member_role, json);

@@ -106,19 +106,32 @@ static bool has_outgrown_lines(const struct iceberg_field *item) {
            item->items_written * item->size > CELLS_ALWAYS_ALLOWED;
 }
 
+static bool is_refused(const struct iceberg_schema *schema, const struct iceberg_field *parent,
+                       struct kstr name) {
+    if (!schema->refused || !schema->refused->count) return false;
+
+    struct strbuf path = {.limit = SIZE_MAX};
+    iceberg_field_write_path(parent, name, &path);
+    if (!strbuf_ok(&path)) abort();
+    bool is_known = hashmap_get(schema->refused, path.s, path.len);
+    strbuf_free(&path);
+    return is_known;
+}
+
 /* Why the parent cannot get a field of this name, or NULL. */
 static const char *find_obstacle(const struct iceberg_schema *schema, const struct iceberg_field *parent,
                                  struct kstr name) {
     int depth = 0, lists = 0;
-    for (; parent; parent = parent->parent) {
-        if (has_outgrown_lines(parent)) return "is one of too many new fields in a list for one commit";
+    for (const struct iceberg_field *above = parent; above; above = above->parent) {
+        if (has_outgrown_lines(above)) return "is one of too many new fields in a list for one commit";
         depth++;
-        lists += parent->type != ICEBERG_STRUCT;
+        lists += above->type != ICEBERG_STRUCT;
     }
 
     if (depth > PARQUET_DEPTH_MAX || lists > LIST_DEPTH_MAX) return "is nested too deeply";
     if (schema->root->size > PARQUET_FIELDS_MAX) return "would give the table too many columns";
-    return parquet_is_name(name) ? NULL : "has a name that is empty, too long or not text";
+    if (!parquet_is_name(name)) return "has a name that is empty, too long or not text";
+    return is_refused(schema, parent, name) ? "has a name or a type that the catalog refuses" : NULL;
 }
 
 static struct iceberg_field *add_field(struct iceberg_schema *schema, struct iceberg_field *parent,

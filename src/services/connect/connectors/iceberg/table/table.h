@@ -42,7 +42,8 @@ int iceberg_table_explain_missing(struct iceberg_table *table, struct connect_er
 /* An update of the loaded version that changes nothing yet. */
 struct iceberg_update iceberg_table_begin_update(const struct iceberg_table *table);
 /* OE_EXISTS, after a pause: the commit is not confirmed. It may have been applied even so, or be applied
- * later. So the caller deletes nothing, reloads, and judges by what the table then has. */
+ * later. So the caller deletes nothing, reloads, and judges by what the table then has. OE_MALFORMED: as in
+ * struct iceberg_catalog. */
 int iceberg_table_commit(struct iceberg_table *table, const struct iceberg_update *update,
                          struct connect_error *error);
 

@@ -91,6 +91,7 @@ int iceberg_writer_begin_batch(struct iceberg_writer *writer, struct connect_err
     }
 
     schema->adds_time_columns = writer->table.settings->has_time_columns;
+    schema->refused = &writer->refused;
     if (!schema->adds_time_columns) warn_of_time_of_day(writer, schema);
     const char *position = stored_position(writer);
     free(writer->base.position);
@@ -175,6 +176,10 @@ static int write_and_commit(struct iceberg_writer *writer, struct commit *commit
         err = attempt_commit(writer, commit, error);
         if (!err) break;
 
+        if (err == OE_MALFORMED) {
+            commit->has_attempted = false;
+            return iceberg_writer_find_refused(writer, error);
+        }
         if (err == OE_NOTFOUND) err = iceberg_table_explain_missing(table, error);
         if (err == OE_EXISTS) err = iceberg_table_reload(table, error);
     }

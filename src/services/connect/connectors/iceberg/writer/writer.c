@@ -14,6 +14,7 @@ struct iceberg_writer *iceberg_writer_create(struct sink_task *task, const struc
     struct iceberg_writer *writer = xmalloc(sizeof *writer);
     *writer = (struct iceberg_writer){task, xstrdup(topic), .table = *shared, .due_ms = INT64_MAX};
     writer->table.name = iceberg_table_name(topic);
+    hashmap_init(&writer->refused, clock_entropy());
     iceberg_maintenance_init(&writer->maintenance, &writer->table);
     return writer;
 }
@@ -21,6 +22,8 @@ struct iceberg_writer *iceberg_writer_create(struct sink_task *task, const struc
 void iceberg_writer_close(struct iceberg_writer *writer) {
     vec_free(&writer->stored_offsets);
     vec_free(&writer->read_times);
+    vec_free(&writer->sifted_ends);
+    hashmap_free_with_values(&writer->refused);
     free(writer->status);
     iceberg_position_free(&writer->position);
     iceberg_batch_free(&writer->batch);
@@ -76,13 +79,15 @@ static void warn_of_news(struct iceberg_writer *writer) {
 int iceberg_writer_add(struct iceberg_writer *writer, const struct connect_record *record,
                        struct connect_error *error) {
     ASSERT(record->origin.partition < writer->partitions_n);
-    if (writer->must_seek) return 0;
+    int err = 0;
+    if (writer->sifted_ends.n && !writer->must_seek)
+        err = iceberg_writer_commit_sifted(writer, &record->origin, error);
+    if (err || writer->must_seek) return err;
 
     bool is_left_out = !record->topic;
     if (!is_left_out) {
         struct connect_error reason;
         struct iceberg_row row = {record, .misfit = &reason};
-        int err;
         if (writer->table.settings->upserts)
             err = iceberg_change_event_apply(writer, &row, error);
         else

@@ -39,6 +39,11 @@ struct iceberg_writer {
     VEC(int64_t) read_times; /* for upserts: the timestamp of each partition's last record; -1: not known */
     bool must_seek;          /* the task is not reading from `position`, so its records are ignored */
 
+    /* For refusal.c: the paths of the fields that the catalog has refused, which are also the values; and,
+     * while their batch is read again, where it has ended in each partition. */
+    struct hashmap refused;
+    VEC(int64_t) sifted_ends;
+
     /* What users are shown: the table as it was last loaded. */
     char *status;
     VEC(int64_t) stored_offsets;
@@ -79,6 +84,15 @@ int iceberg_writer_commit(struct iceberg_writer *writer, struct connect_error *e
 int iceberg_writer_begin_batch(struct iceberg_writer *writer, struct connect_error *error);
 /* Takes the loaded version's position, which may be for another id of the topic. OE_NOTFOUND: it has none. */
 int iceberg_writer_read_position(struct iceberg_writer *writer, struct connect_error *error);
+
+/* ---- refusal.c ---- */
+
+/* After the catalog has refused the batch's commit with OE_MALFORMED and this *error. 0: drop the batch, and
+ * read it again. OE_INVALID: no new field is to blame. */
+int iceberg_writer_find_refused(struct iceberg_writer *writer, struct connect_error *error);
+/* Before each record, while there are sifted_ends: commits if the record lies beyond them. */
+int iceberg_writer_commit_sifted(struct iceberg_writer *writer, const struct connect_origin *next,
+                                 struct connect_error *error);
 
 /* ---- tombstones.c; only for upserts ---- */
 
