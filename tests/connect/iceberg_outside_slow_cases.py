@@ -289,5 +289,37 @@ def refused_fields_within_columns():
         equal(json.loads(row["_json"]), value, "the whole value")
 
 
+@case(seconds=300, needs=())
+def names_in_lower_case():
+    def cells(table, total):
+        rows = catalog.wait_rows(node, table, total)
+        return [{name: cell for name, cell in row.items() if cell not in (None, []) and not name.startswith("_kafka")} for row in rows]
+
+    with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog:
+        config = lake.sink(node, "t,u", catalog.settings | {"value.converter.schemas.enable": None})
+        check("Athena" in str(node.warnings(config | {"iceberg.catalog.rest.signing-name": "s3tables"})), "there is no warning")
+        node.web.create("u")
+        node.produce("t", ['{"Old":1}'])
+        node.create("lake", config)
+        catalog.wait_rows(node, "t", 1)
+
+        node.change("lake", {"iceberg.column-names": "lower"})
+        node.wait_trace("lake", "keeps its field Old")
+        node.produce("t", ['{"Old":2,"userId":2,"ÄPFEL":2}', '{"USERID":3}', '{"userid":4,"userId":5}'])
+        equal(cells("t", 4), [{"Old": 1}, {"Old": 2, "userid": 2, "äpfel": 2}, {"userid": 3}, {"_json": '{"userid":4,"userId":5}'}], "plain JSON")
+
+        with catalog.lock:
+            catalog.load("t").update_schema().rename_column("Old", "old").commit()
+        node.produce("t", ['{"Old":6}'])
+        equal([row.get("old") for row in cells("t", 5)], [1, 2, None, None, 6], "a column that has been renamed")
+
+        text, number = {"type": "string"}, {"type": "int32"}
+        node.produce("u", [typed(struct(userId=number, Lines={"type": "array", "items": struct(SKU=text)}), {"userId": 1, "Lines": [{"SKU": "a"}]}),
+                           typed(struct(UserID=text), {"UserID": "two"}),
+                           typed(struct(userId=number, userid=number), {"userId": 3, "userid": 4})])  # fmt: skip
+        equal(cells("u", 3), [{"userid": 1, "lines": [{"sku": "a"}]}, {"userid__string": "two"}, {"userid": 4, "_json": '{"userId":3,"userid":4}'}],
+              "with schemas")  # fmt: skip
+
+
 if __name__ == "__main__":
     main()

@@ -33,6 +33,8 @@ const struct connect_key iceberg_sink_keys[] = {
      "What Debezium sends for an unchanged large value. ottla's own source tells the sink by itself."},
     {"iceberg.time-of-day", CONNECT_KEY_STRING, 0, "string",
      "The type of a new column for a time of day. Spark cannot open a table with a time.", "string,time"},
+    {"iceberg.column-names", CONNECT_KEY_STRING, 0, "keep",
+     "With lower, new columns are named in lower case. Athena needs that for S3 Tables.", "keep,lower"},
     {ICEBERG_PROPERTIES_PREFIX, CONNECT_KEY_STRING, CONNECT_PREFIX | CONNECT_VERBATIM, NULL,
      "The properties of new tables, such as history.expire.max-snapshot-age-ms."},
     {ICEBERG_PROPERTIES_PREFIX "write.data.path", CONNECT_KEY_STRING, PATH_FLAGS, NULL,
@@ -62,7 +64,7 @@ const struct connect_key iceberg_sink_keys[] = {
     CONNECT_LACKING("iceberg.tables.auto-create-enabled", "true", "A missing table is always created."),
     CONNECT_LACKING("iceberg.tables.evolve-schema-enabled", "true", "Columns always follow the records."),
     CONNECT_LACKING("iceberg.tables.schema-force-optional", "true", "Columns are always optional."),
-    CONNECT_LACKING("iceberg.tables.schema-case-insensitive", "false", "Rename fields with ReplaceField."),
+    CONNECT_LACKING("iceberg.tables.schema-case-insensitive", "false", "Use iceberg.column-names=lower."),
     CONNECT_LACKING_PREFIX("iceberg.tables.write-props.", "Use " ICEBERG_PROPERTIES_PREFIX "*."),
     {0},
 };
@@ -77,6 +79,7 @@ void iceberg_settings_read(struct iceberg_settings *settings, const struct conne
         .period = (enum object_period)connect_config_choice(config, "path.period"),
         .upserts = connect_config_bool(config, "iceberg.tables.upsert-mode-enabled"),
         .has_time_columns = connect_config_choice(config, "iceberg.time-of-day") == 1,
+        .lowers_names = connect_config_choice(config, "iceberg.column-names") == 1,
         .commit_ms = connect_config_number(config, "iceberg.control.commit.interval-ms"),
         .maintenance_ms = connect_config_number(config, "iceberg.maintenance.interval-ms"),
         .on_new_topic = (enum iceberg_new_topic)connect_config_choice(config, "iceberg.on-new-topic")};
@@ -140,6 +143,13 @@ void iceberg_settings_review(const struct connect_config *config, struct connect
     if (settings.upserts && connect_config_has(config, "path.period") &&
         connect_config_choice(config, "path.period") != PERIOD_NONE)
         connect_warning_add(problems, "path.period", "Ignored: a table with upserts is not partitioned.");
+
+    struct kstr service = kstr_of(connect_config_text(config, "iceberg.catalog.rest.signing-name"));
+    if ((kstr_is(service, "s3tables") || kstr_is(service, "glue")) &&
+        !connect_config_has(config, "iceberg.column-names"))
+        connect_warning_add(
+            problems, "iceberg.column-names",
+            "One capital letter in a column's name can hide its table from Athena. Choose lower, or keep.");
 
     const char *placeholder = connect_config_text(config, "unavailable.value.placeholder");
     if (!*placeholder || connect_name_after(placeholder, "hex:"))

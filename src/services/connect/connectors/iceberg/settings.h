@@ -20,6 +20,7 @@ struct iceberg_settings {
     enum object_period period; /* for new tables */
     bool upserts;
     bool has_time_columns; /* a new column for a time of day is a time, and not a string */
+    bool lowers_names;     /* new columns are named in lower case */
     const struct postgres_placeholder *placeholder; /* set by the sink, which owns it */
     int64_t commit_ms;
     int64_t maintenance_ms;  /* 0: none */

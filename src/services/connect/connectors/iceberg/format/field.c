@@ -141,6 +141,23 @@ struct iceberg_field *iceberg_field_find(const struct iceberg_field *parent, str
     return name.len > 0 ? hashmap_get(&parent->by_name, name.s, (size_t)name.len) : NULL;
 }
 
+struct kstr iceberg_field_spell(const struct iceberg_schema *schema, const struct iceberg_field *parent,
+                                struct kstr name, struct iceberg_spelling *room) {
+    if (!schema->lowers_names || iceberg_field_find(parent, name) || !parquet_is_name(name)) return name;
+
+    const unsigned char *bytes = (const unsigned char *)name.s;
+    size_t len = 0;
+    for (size_t at = 0, n; at < (size_t)name.len; at += n) {
+        n = bytes[at] < 0x80 ? 1 : utf8_sequence(bytes + at, (size_t)name.len - at);
+        len += utf8_put(sql_char_lower(utf8_get(bytes + at, n)), room->text + len);
+    }
+    ASSERT(len < sizeof room->text);
+    room->text[len] = '\0';
+
+    struct kstr lowered = {room->text, (int32_t)len};
+    return kstr_equal(lowered, name) ? name : lowered;
+}
+
 void iceberg_field_write_path(const struct iceberg_field *parent, struct kstr name, struct strbuf *out) {
     if (parent->parent) iceberg_field_write_path(parent->parent, kstr_of(parent->name.s), out);
     strbuf_add(out, "", 1);

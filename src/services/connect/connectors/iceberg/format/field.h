@@ -5,6 +5,7 @@
 #include "base/hashmap.h"
 #include "base/vec.h"
 #include "services/connect/connectors/iceberg/format/schema.h"
+#include "services/connect/connectors/parquet/values.h"
 #include "services/connect/data/schema.h"
 
 enum iceberg_type {
@@ -87,7 +88,7 @@ struct iceberg_schema {
     struct iceberg_field *root, *own[OWN_COLUMNS];
     int32_t last_id, parsed_last_id;
     bool has_altered; /* a field has a wider type or a new tag */
-    bool adds_time_columns;
+    bool adds_time_columns, lowers_names;
     const struct hashmap *refused; /* the paths of fields that must not be added; or NULL */
     struct arena arena;            /* for the fields' JSON, and the news */
     VEC(const char *) news;        /* clauses about columns, of which the user has not been warned yet */
@@ -111,6 +112,16 @@ void iceberg_field_attach(struct iceberg_field *parent, struct iceberg_field *fi
 void iceberg_field_remove(struct iceberg_field *field);
 /* NULL: there is no such child. */
 struct iceberg_field *iceberg_field_find(const struct iceberg_field *parent, struct kstr name);
+
+/* Room for a name in lower case, in which a letter of two bytes can have three. */
+struct iceberg_spelling {
+    char text[2 * PARQUET_NAME_MAX];
+};
+
+/* The name of the column for a field of this name: in lower case if the schema says so, unless `parent` has
+ * that very name already. It is `name` itself if nothing changes, and otherwise in *room, with a NUL. */
+struct kstr iceberg_field_spell(const struct iceberg_schema *schema, const struct iceberg_field *parent,
+                                struct kstr name, struct iceberg_spelling *room);
 /* The names from the top-level column down to `name` in `parent`, each after a NUL. Appends them. */
 void iceberg_field_write_path(const struct iceberg_field *parent, struct kstr name, struct strbuf *out);
 /* The field itself, or the list or map whose item it is: an item has no name or doc of its own. */

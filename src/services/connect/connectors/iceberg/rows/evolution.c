@@ -136,6 +136,8 @@ static const char *find_obstacle(const struct iceberg_schema *schema, const stru
 
 static struct iceberg_field *add_field(struct iceberg_schema *schema, struct iceberg_field *parent,
                                        struct kstr name, enum iceberg_type type, const char **why) {
+    struct iceberg_spelling room;
+    name = iceberg_field_spell(schema, parent, name, &room);
     const char *obstacle = find_obstacle(schema, parent, name);
     if (obstacle) {
         *why = obstacle;
@@ -145,8 +147,7 @@ static struct iceberg_field *add_field(struct iceberg_schema *schema, struct ice
     struct iceberg_field *field = iceberg_field_create(name, type, schema->last_id + 1);
     bool clashes = iceberg_field_clashes(parent, field) || has_clashing_short_name(parent, field);
     if (clashes || (parent == schema->root && is_reserved(field))) {
-        *why =
-            clashes ? "has a name that readers would confuse with another column's" : "has a reserved name";
+        *why = clashes ? ICEBERG_CONFUSING_NAME : "has a reserved name";
         iceberg_field_remove(field);
         return NULL;
     }
@@ -265,7 +266,9 @@ static struct iceberg_field *adopt_sibling(struct iceberg_schema *schema, const 
     if (!strbuf_ok(&name)) abort();
 
     const char *why;
-    struct iceberg_field *sibling = iceberg_field_find(column->parent, kstr_of(name.s));
+    struct iceberg_spelling room;
+    struct kstr spelled = iceberg_field_spell(schema, column->parent, kstr_of(name.s), &room);
+    struct iceberg_field *sibling = iceberg_field_find(column->parent, spelled);
     if (!sibling) {
         sibling = add_column(schema, column->parent, name.s, source, &why);
         if (sibling)
@@ -274,7 +277,7 @@ static struct iceberg_field *adopt_sibling(struct iceberg_schema *schema, const 
                 arena_printf(&schema->arena,
                              "the field %.100s has values of another type than its column. They are in the "
                              "new column %.130s, and the old one is null where they do not fit.",
-                             column->name.s, name.s));
+                             column->name.s, sibling->name.s));
     } else if (!iceberg_matching_is_free(schema, sibling) || !widen_to_hold(schema, sibling, source)) {
         sibling = NULL; /* a field of the records has that name */
     } else {
@@ -290,10 +293,13 @@ static struct iceberg_field *adopt_sibling(struct iceberg_schema *schema, const 
 static const char *find_free_name(struct iceberg_schema *schema, const struct iceberg_field *parent,
                                   const char *name) {
     const char *candidate = name;
-    const struct iceberg_field *other;
-    for (int n = 2; (other = iceberg_field_find(parent, kstr_of(candidate))) && !other->is_own; n++)
+    for (int n = 2;; n++) {
+        struct iceberg_spelling room;
+        const struct iceberg_field *other =
+            iceberg_field_find(parent, iceberg_field_spell(schema, parent, kstr_of(candidate), &room));
+        if (!other || other->is_own) return candidate;
         candidate = arena_printf(&schema->arena, "%s__%d", name, n);
-    return candidate;
+    }
 }
 
 static void add_link(const struct iceberg_schema *schema, struct iceberg_field *parent,
@@ -328,7 +334,7 @@ static void adopt_field(struct iceberg_schema *schema, struct iceberg_matching *
                         struct iceberg_link *link) {
     struct iceberg_link whole = *link;
     if (!link->column) {
-        add_linked_column(schema, matching, link);
+        if (!link->why) add_linked_column(schema, matching, link);
     } else if (widen_to_hold(schema, link->column, link->source)) {
         adopt_children(schema, link->column, link->source, &link->why);
     } else {

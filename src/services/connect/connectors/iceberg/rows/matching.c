@@ -51,7 +51,11 @@ bool iceberg_matching_is_free(const struct iceberg_schema *schema, const struct 
 
 static struct iceberg_field *find_named(const struct iceberg_matching *matching,
                                         const struct iceberg_field *parent, struct kstr name) {
-    struct iceberg_field *field = parent ? iceberg_field_find(parent, name) : NULL;
+    if (!parent) return NULL;
+
+    struct iceberg_spelling room;
+    struct iceberg_field *field =
+        iceberg_field_find(parent, iceberg_field_spell(matching->schema, parent, name, &room));
     return field && iceberg_matching_is_free(matching->schema, field) ? field : NULL;
 }
 
@@ -78,7 +82,9 @@ struct iceberg_field *iceberg_matching_home(struct iceberg_matching *matching,
             return other->column->parent;
 
     const char *name = matching->source->fields[link->field].name;
-    struct iceberg_field *named = iceberg_field_find(matching->parent, kstr_of(name));
+    struct iceberg_spelling room;
+    struct iceberg_field *named = iceberg_field_find(
+        matching->parent, iceberg_field_spell(matching->schema, matching->parent, kstr_of(name), &room));
     return named && named->type == ICEBERG_STRUCT && named->taken != matching->schema->adoptions ? named
                                                                                                  : NULL;
 }
@@ -103,10 +109,17 @@ static bool is_numbered_by_order(const struct iceberg_matching *matching) {
     return true;
 }
 
+static bool is_named_after(const struct iceberg_schema *schema, const struct iceberg_field *column,
+                           const char *name) {
+    struct iceberg_spelling room;
+    return kstr_is(iceberg_field_spell(schema, column->parent, kstr_of(name), &room), column->name.s);
+}
+
 static bool has_field_for(const struct iceberg_matching *matching, const struct iceberg_field *column) {
     for (int i = 0; i < matching->links.n; i++) {
         const char *name = matching->links.at[i].name;
-        if (!strcmp(name, column->name.s) || has_tag(column, make_tag("field", kstr_of(name)).text))
+        if (is_named_after(matching->schema, column, name) ||
+            has_tag(column, make_tag("field", kstr_of(name)).text))
             return true;
     }
     return false;
@@ -147,6 +160,28 @@ static struct iceberg_field *find_column(struct iceberg_matching *matching, cons
     return column;
 }
 
+/* If fields would have the same column in lower case, only one that is spelled so gets it. Otherwise
+ * their order would decide, which the next schema may change. */
+static void exclude_twins(struct iceberg_matching *matching) {
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct kstr *names = arena_calloc(&arena, (size_t)matching->links.n + 1, sizeof *names);
+    for (int i = 0; i < matching->links.n; i++) {
+        struct iceberg_spelling room;
+        names[i] = iceberg_field_spell(matching->schema, matching->parent,
+                                       kstr_of(matching->links.at[i].name), &room);
+        if (names[i].s == room.text) names[i].s = arena_strndup(&arena, room.text, (size_t)names[i].len);
+    }
+
+    for (int i = 0; i < matching->links.n; i++) {
+        struct iceberg_link *link = &matching->links.at[i];
+        bool is_respelled = names[i].s != link->name;
+        for (int j = 0; is_respelled && j < matching->links.n; j++)
+            if (j != i && kstr_equal(names[i], names[j])) link->why = ICEBERG_CONFUSING_NAME;
+    }
+    arena_free(&arena);
+}
+
 void iceberg_matching_find(struct iceberg_matching *matching) {
     for (int i = 0; i < matching->source->fields_n; i++) {
         const struct connect_field *field = &matching->source->fields[i], *members = field->schema->fields;
@@ -158,6 +193,8 @@ void iceberg_matching_find(struct iceberg_matching *matching) {
                 vec_push(&matching->links, (struct iceberg_link){members[j].name, members[j].schema, i, j});
     }
 
+    if (matching->schema->lowers_names) exclude_twins(matching);
+
     /* Most structs have no tags, and their records may alternate between schemas. */
     bool has_tags = false;
     vec_each (child, &matching->parent->children) has_tags |= has_tag(*child, "[");
@@ -165,7 +202,7 @@ void iceberg_matching_find(struct iceberg_matching *matching) {
     for (enum way way = 0; way < WAYS; way++) {
         if (!has_tags && way != BY_NAME && way != BY_ALIAS) continue;
         vec_each (link, &matching->links) {
-            if (link->column) continue;
+            if (link->column || link->why) continue;
             link->column = find_column(matching, link, way);
             if (link->column) iceberg_matching_take(matching, link);
         }
@@ -186,7 +223,7 @@ void iceberg_matching_take(const struct iceberg_matching *matching, const struct
          *aliases;)
         add_tag(schema, column, make_tag("alias", take_alias(&aliases)).text);
 
-    if (!strcmp(link->name, column->name.s) ||
+    if (is_named_after(schema, column, link->name) ||
         !add_tag(schema, column, make_tag("field", kstr_of(link->name)).text))
         return;
     vec_push(

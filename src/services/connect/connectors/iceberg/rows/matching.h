@@ -12,6 +12,8 @@
 
 #include "services/connect/connectors/iceberg/format/field.h"
 
+#define ICEBERG_CONFUSING_NAME "has a name that readers would confuse with another column's"
+
 struct iceberg_matching {
     struct iceberg_schema *schema;
     struct iceberg_field *parent;
@@ -19,7 +21,8 @@ struct iceberg_matching {
     VEC(struct iceberg_link) links;      /* the caller frees them */
 };
 
-/* Makes a link for each field and each member of a oneof, with its own column if there is one. */
+/* Makes a link for each field and each member of a oneof, with its own column if there is one. A link with a
+ * `why` must not get one. */
 void iceberg_matching_find(struct iceberg_matching *matching);
 /* The struct in which the link's new column belongs. NULL: its oneof has no column yet. */
 struct iceberg_field *iceberg_matching_home(struct iceberg_matching *matching,

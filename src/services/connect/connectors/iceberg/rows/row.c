@@ -87,7 +87,10 @@ static struct iceberg_field *find_member(struct struct_writer *members, struct k
         struct iceberg_field *field = members->field->children.at[members->next++];
         if (kstr_equal(name, (struct kstr){field->name.s, (int32_t)field->name.len})) return field;
     }
-    return iceberg_field_find(members->field, name);
+
+    struct iceberg_spelling room;
+    return iceberg_field_find(members->field,
+                              iceberg_field_spell(members->writer->schema, members->field, name, &room));
 }
 
 static void begin_cell(const struct struct_writer *members, struct iceberg_field *field) {

@@ -91,6 +91,7 @@ int iceberg_writer_begin_batch(struct iceberg_writer *writer, struct connect_err
     }
 
     schema->adds_time_columns = writer->table.settings->has_time_columns;
+    schema->lowers_names = writer->table.settings->lowers_names;
     schema->refused = &writer->refused;
     if (!schema->adds_time_columns) warn_of_time_of_day(writer, schema);
     const char *position = stored_position(writer);

@@ -7,6 +7,7 @@
  *                                   continues if the topic is a copy
  */
 #include "base/mem.h"
+#include "services/connect/connectors/iceberg/format/field.h"
 #include "services/connect/connectors/iceberg/status.h"
 #include "services/connect/connectors/iceberg/writer/writer.h"
 
@@ -108,6 +109,18 @@ static void warn_of_other_period(const struct iceberg_table *table) {
                           settings->namespace, table->name);
 }
 
+static void warn_of_capitals(const struct iceberg_table *table, const struct iceberg_schema *schema,
+                             const struct iceberg_field *field) {
+    static const struct iceberg_field childless;
+    struct iceberg_spelling room;
+    if (iceberg_field_spell(schema, &childless, kstr_of(field->name.s), &room).s == room.text)
+        table->task->warn(table->task,
+                          "The table %s.%s keeps its field %.100s: iceberg.column-names applies only to new "
+                          "columns. Rename it with another engine, or choose another iceberg.namespace.",
+                          table->settings->namespace, table->name, field->name.s);
+    for (int i = 0; i < field->children.n; i++) warn_of_capitals(table, schema, field->children.at[i]);
+}
+
 static int load_position(struct iceberg_writer *writer, const struct sink_position *assigned,
                          struct connect_error *error) {
     int err = iceberg_table_reload(&writer->table, error);
@@ -121,6 +134,7 @@ static int load_position(struct iceberg_writer *writer, const struct sink_positi
     if (err) return err;
 
     warn_of_other_period(&writer->table);
+    warn_of_capitals(&writer->table, writer->batch.schema, writer->batch.schema->root);
     iceberg_maintenance_schedule(&writer->maintenance);
     if (has_new_position) writer->due_ms = 0;
     iceberg_writer_unload(writer);
