@@ -109,16 +109,25 @@ def rows(table, **scan):
     return sorted(found, key=lambda row: (row.get("_kafka_partition") or 0, row.get("_kafka_offset") or 0))
 
 
-def rows_by_daft(directory, table, namespace="kafka"):
-    """As JSON, in any order. Daft has a Parquet reader of its own. Raises RuntimeError if it fails."""
-    folder = os.path.join(conda.CACHE, DAFT.replace("==", "-"))
-    conda.install_once(folder, [sys.executable, "-m", "venv", folder], [f"{folder}/bin/pip", "install", "-q", DAFT, f"pyiceberg=={VERSION}"])
+def python_with(requirements):
+    """The path of a Python that has these packages."""
+    folder = os.path.join(conda.CACHE, "-".join(requirements).replace("==", "-"))
+    conda.install_once(folder, [sys.executable, "-m", "venv", folder], [f"{folder}/bin/pip", "install", "-q", "--no-compile", *requirements])
+    return f"{folder}/bin/python"
 
-    command = [f"{folder}/bin/python", "-I", "-c", DAFT_READER, f"file://{versions(directory, table, namespace)[-1]}"]
+
+def read_with(requirements, program, *arguments):
+    """Runs a reader in Python, and returns the JSON of its last line. Raises RuntimeError if it fails."""
+    command = [python_with(requirements), "-I", "-c", program, *arguments]
     got = subprocess.run(command, env={**os.environ, **NO_TELEMETRY}, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
     if got.returncode:
         raise RuntimeError(got.stderr)
     return json.loads(got.stdout.splitlines()[-1])
+
+
+def rows_by_daft(directory, table, namespace="kafka"):
+    """As JSON, in any order. Daft has a Parquet reader of its own. Raises RuntimeError if it fails."""
+    return read_with((DAFT, f"pyiceberg=={VERSION}"), DAFT_READER, f"file://{versions(directory, table, namespace)[-1]}")
 
 
 def position(current):

@@ -57,7 +57,8 @@ def summary(metadata):
 
 
 def stored_files(directory):
-    return {f"file://{path}" for path in pathlib.Path(directory, "kafka/t").glob("*/*") if not path.name.endswith(".metadata.json")}
+    paths = pathlib.Path(directory, "kafka/t").glob("*/*")
+    return {f"file://{path}" for path in paths if not path.name.endswith((".metadata.json", "version-hint.text"))}
 
 
 def check_snapshots(table):

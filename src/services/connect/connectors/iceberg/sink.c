@@ -283,7 +283,8 @@ static int start_sink(struct sink_task *task, const struct connect_config *confi
     if (!err && sink->settings.catalog_uri)
         err = iceberg_rest_catalog_open(&task->task, &sink->settings, &sink->shared.catalog, error);
     else if (!err)
-        sink->shared.catalog = iceberg_built_in_catalog_open(sink->shared.store, sink->settings.namespace);
+        sink->shared.catalog =
+            iceberg_built_in_catalog_open(&task->task, sink->shared.store, sink->settings.namespace);
 
     if (err) stop_sink(sink);
     *instance = err ? NULL : sink;

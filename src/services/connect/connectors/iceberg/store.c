@@ -1,5 +1,8 @@
 #include "services/connect/connectors/iceberg/store.h"
 
+#include <inttypes.h>
+
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "services/connect/config/problems.h"
 #include "services/connect/connectors/objects/target.h"
@@ -237,6 +240,22 @@ int iceberg_store_write_exclusive(struct iceberg_store *store, const char *url, 
     ASSERT(strbuf_ok(content));
     struct object object = {.bytes = strbuf_str(content), .len = content->len, .needs_condition = true};
     return put_object(store, url, object, error);
+}
+
+int iceberg_store_replace(struct iceberg_store *store, const char *url, const struct strbuf *content,
+                          struct connect_error *error) {
+    /* An object store never replaces an object. */
+    if (!store->settings->objects.directory)
+        return iceberg_store_delete(store, url, error) ?: iceberg_store_write(store, url, content, error);
+
+    char *new_url = xasprintf("%s-%016" PRIx64, url, clock_entropy());
+    int err = iceberg_store_write(store, new_url, content, error);
+    if (!err && (err = fs_rename(fs_real(), skip_scheme(new_url), skip_scheme(url)))) {
+        fs_unlink(fs_real(), skip_scheme(new_url));
+        err = connect_fail(error, OE_INVALID, "Cannot replace %s: %s.", url, oerr_text(err));
+    }
+    free(new_url);
+    return err;
 }
 
 int iceberg_store_download(struct iceberg_store *store, const char *url, int64_t bytes, const char *path,

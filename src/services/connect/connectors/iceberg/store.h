@@ -32,6 +32,9 @@ int iceberg_store_write(struct iceberg_store *store, const char *url, const stru
 /* For a name that writers compete for: it never falls back to a put without a condition. */
 int iceberg_store_write_exclusive(struct iceberg_store *store, const char *url, const struct strbuf *content,
                                   struct connect_error *error);
+/* For a small file that has new content now and then. In a bucket, it is missing for a moment. */
+int iceberg_store_replace(struct iceberg_store *store, const char *url, const struct strbuf *content,
+                          struct connect_error *error);
 /* These read and write local files of any size. */
 int iceberg_store_download(struct iceberg_store *store, const char *url, int64_t bytes, const char *path,
                            struct connect_error *error);

@@ -14,11 +14,13 @@
 #define VERSION_SUFFIX ".metadata.json"
 
 enum { DELETES_MAX = 10 }; /* the most old versions that are deleted after one commit */
+enum { HINT_MAX = 64 };    /* bytes */
 
 struct built_in_catalog {
     struct iceberg_catalog base;
     struct iceberg_store *store;
     const char *namespace;
+    struct connect_task *task;
     bool has_probed;
 };
 
@@ -71,6 +73,30 @@ static int note_version(void *arg, const struct object_entry *entry) {
 static int list_versions(struct built_in_catalog *catalog, struct versions *versions,
                          struct connect_error *error) {
     return iceberg_store_list(catalog->store, versions->folder, "v", note_version, versions, error);
+}
+
+/* ---- the version hint ---- */
+
+/* version: the URL of the current one. A hint that a killed or a slower writer has left behind lasts until
+ * the next load. The sink never trusts it, so a failure is only a warning. */
+static void write_hint(struct built_in_catalog *catalog, const char *version, bool may_be_right) {
+    const char *name = strrchr(version, '/') + 1;
+    char *url = xasprintf("%.*sversion-hint.text", (int)(name - version), version);
+    struct strbuf wanted = {.limit = HINT_MAX}, found = wanted;
+    strbuf_add_int(&wanted, version_number(name)); /* DuckDB would take a newline for a part of it */
+
+    struct connect_error error;
+    bool is_right = may_be_right && !iceberg_store_read(catalog->store, url, &found, &error) &&
+                    !strcmp(strbuf_str(&found), strbuf_str(&wanted));
+    if (!is_right && iceberg_store_replace(catalog->store, url, &wanted, &error) == OE_INVALID)
+        catalog->task->warn(catalog->task,
+                            "Readers without a catalog may see an old version of a table: the sink cannot "
+                            "replace %s. Check its rights in the store.",
+                            url);
+
+    strbuf_free(&found);
+    strbuf_free(&wanted);
+    free(url);
 }
 
 /* ---- loading ---- */
@@ -127,6 +153,7 @@ static int load_table(struct iceberg_catalog *base, const char *table, struct ic
     err = iceberg_store_read(catalog->store, url, &text, error);
     if (err == OE_NOTFOUND) err = OE_AGAIN; /* it has become an old version since the list */
     if (!err) err = iceberg_built_in_parse(&text, url, out, error);
+    if (!err) write_hint(catalog, url, true);
 out:
     free(url);
     strbuf_free(&text);
@@ -220,6 +247,7 @@ static int put_version(struct built_in_catalog *catalog, const char *table, int6
         iceberg_metadata_free(*out);
         *out = NULL;
     } else {
+        write_hint(catalog, url, false);
         delete_old_versions(catalog, &versions);
     }
     free(url);
@@ -264,9 +292,10 @@ static int commit_update(struct iceberg_catalog *catalog, const char *table,
 
 static void close_catalog(struct iceberg_catalog *base) { free(catalog_of(base)); }
 
-struct iceberg_catalog *iceberg_built_in_catalog_open(struct iceberg_store *store, const char *namespace) {
+struct iceberg_catalog *iceberg_built_in_catalog_open(struct connect_task *task, struct iceberg_store *store,
+                                                      const char *namespace) {
     struct built_in_catalog *catalog = xmalloc(sizeof *catalog);
-    *catalog =
-        (struct built_in_catalog){{load_table, create_table, commit_update, close_catalog}, store, namespace};
+    *catalog = (struct built_in_catalog){
+        {load_table, create_table, commit_update, close_catalog}, store, namespace, task};
     return &catalog->base;
 }
