@@ -1,6 +1,7 @@
 """IcebergSink in outside catalogs that behave as Lakekeeper, Nessie, Glue and S3 Tables are documented to. None of those runs here: the
 catalog is pyiceberg's, with their rules added."""
 
+import datetime
 import json
 import os
 import pathlib
@@ -12,6 +13,7 @@ from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.connect import TIMEOUT, ConnectNode
 from lib.lake_tables import EXPIRING, MAINTAINED, UPSERTS, Topic, check_snapshots, summary
 from lib.rest_catalog import CatalogMock, refusal
+from lib.sinks import NOON
 
 LOOPBACK_LISTED = {"ottla.connect.allowed.hosts": "127.0.0.1"}
 
@@ -319,6 +321,43 @@ def names_in_lower_case():
                            typed(struct(userId=number, userid=number), {"userId": 3, "userid": 4})])  # fmt: skip
         equal(cells("u", 3), [{"userid": 1, "lines": [{"sku": "a"}]}, {"userid__string": "two"}, {"userid": 4, "_json": '{"userId":3,"userid":4}'}],
               "with schemas")  # fmt: skip
+
+
+@case(seconds=600, needs=())
+def rows_of_many_days_share_a_file():
+    def files(table):
+        return sorted((task.file.spec_id, task.file.record_count) for task in table.scan().plan_files())
+
+    with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog, CatalogMock(node.path("strict")) as strict:
+        topic = Topic(node.bootstrap)
+        topic.write_days(120)
+        topic.write(range(8000))
+        strict.check_commit = lambda body: refusal(400, "one spec") if "add-spec" in str(body) else None
+        for name, more in (("lake", MAINTAINED), ("outside", catalog.settings), ("strict", strict.settings)):
+            node.create(name, lake.sink(node, "t", more | {"iceberg.control.commit.interval-ms": 2000}))
+
+        topic.check_rows(lake.wait_rows(node, "t", topic.count))
+        topic.check_rows(catalog.wait_rows(node, "t", topic.count, "outside"))
+        topic.check_rows(strict.wait_rows(node, "t", topic.count, "strict"))
+        for table in (lake.load(node, "t"), catalog.load("t")):
+            equal((files(table), table.spec().spec_id), ([(0, 8001), (1, 119)], 0), "the files, and the default spec")
+            day = datetime.datetime.fromtimestamp(NOON / 1000 - 7 * 86400, datetime.UTC).isoformat()
+            equal([row["n"] for row in lake.rows(table, row_filter=f"_kafka_timestamp = '{day}'")], [8], "one day's rows")
+        equal(len(files(strict.load("t"))), 120, "the files in a catalog that refuses the spec")
+        node.wait_trace("strict", "one spec")
+
+        # Such files are merged like those of any partition.
+        for name in ("outside", "strict"):
+            node.delete(name)
+        for _ in range(9):
+            stop(node)
+            topic.write_days(120)
+            node.resume("lake")
+            lake.wait_position(node, lambda: lake.metadata(node, "t"), topic.count)
+        wait_for(lambda: summary(lake.metadata(node, "t"))["total-data-files"] == 2, "a merge", TIMEOUT)
+        topic.check_rows(lake.rows(lake.load(node, "t")))
+        equal(files(lake.load(node, "t")), [(0, 8001), (1, 1199)], "the merged files")
+        check_snapshots(lake.load(node, "t"))
 
 
 if __name__ == "__main__":

@@ -34,6 +34,11 @@ class Topic:
         self.latest.update(batch)
         self.cluster.produce("t", *((str(key).encode(), n and json.dumps({"n": n}).encode(), ()) for key, n in batch), partition=partition, now=now)
 
+    def write_days(self, days):
+        """One record for each of so many days, back from NOON."""
+        for day in range(days):
+            self.write([day], now=NOON - day * 86400000)
+
     def end(self):
         return sum(self.cluster.offset("t", partition) for partition in range(self.partitions))
 

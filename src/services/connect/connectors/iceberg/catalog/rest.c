@@ -294,6 +294,12 @@ static void write_updates(struct json *json, const struct iceberg_metadata *base
         json_close(json, '}');
     }
 
+    if (update->spec) {
+        open_update(json, "add-spec");
+        json_raw(json, "spec", update->spec);
+        json_close(json, '}');
+    }
+
     if (update->snapshot) write_snapshot(json, base, update);
 
     if (update->property.name) {

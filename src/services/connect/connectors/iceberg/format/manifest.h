@@ -11,6 +11,9 @@ struct iceberg_column_metrics;
 enum iceberg_content { ICEBERG_DATA, ICEBERG_POSITION_DELETES, ICEBERG_EQUALITY_DELETES };
 enum { ICEBERG_EXISTING, ICEBERG_ADDED, ICEBERG_DELETED, ICEBERG_STATUSES };
 
+/* The partition of a file with the table's pool_spec. No manifest stores this value. */
+#define ICEBERG_POOLED INT64_MAX
+
 /* An entry of a manifest. */
 struct iceberg_file {
     int64_t status;
@@ -20,7 +23,7 @@ struct iceberg_file {
     int64_t content;
     const char *url, *format;
     int64_t spec_id;
-    int64_t partition; /* days or hours since 1970, or null; only for the table's own spec */
+    int64_t partition; /* days or hours since 1970, null or ICEBERG_POOLED; null for other specs */
     int64_t rows, bytes;
 
     /* The sink passes these on as they are. */

@@ -62,6 +62,19 @@ static bool read_spec(const struct jvalue *json, struct iceberg_spec *spec) {
     return true;
 }
 
+static void read_other_specs(struct iceberg_metadata *metadata) {
+    const struct jvalue *specs = jvalue_get(metadata->json, "partition-specs");
+    for (uint32_t i = 0; i < jvalue_count(specs); i++) {
+        const struct jvalue *fields = jvalue_get(&specs->items[i], "fields");
+        int32_t id;
+        if (!read_id(&specs->items[i], "spec-id", &id)) continue;
+
+        if (id > metadata->last_spec_id) metadata->last_spec_id = id;
+        if (jvalue_is(fields, J_ARRAY) && !jvalue_count(fields) && metadata->spec.period != PERIOD_NONE)
+            metadata->pool_spec = (struct iceberg_spec){id, fields, .is_supported = true};
+    }
+}
+
 static bool read_snapshots(struct iceberg_metadata *metadata) {
     const struct jvalue *list = jvalue_get(metadata->json, "snapshots");
     uint32_t n = jvalue_count(list);
@@ -109,6 +122,7 @@ static const char *read_members(struct iceberg_metadata *metadata) {
     if (!read_long(json, "last-updated-ms", &metadata->updated_ms)) return "it lacks last-updated-ms";
     if (!read_schemas(metadata)) return "it lacks its current schema";
     if (!read_spec(json, &metadata->spec)) return "it lacks its default partition spec";
+    read_other_specs(metadata);
     return read_snapshots(metadata) ? NULL : "its snapshots are incomplete or contradict each other";
 }
 

@@ -40,6 +40,9 @@ struct iceberg_metadata {
     const struct jvalue *schema;
     int32_t schema_id, last_schema_id, last_column_id;
     struct iceberg_spec spec;
+    struct iceberg_spec
+        pool_spec; /* one without fields, beside a `spec` that has some; is_supported: it exists */
+    int32_t last_spec_id;
 
     struct iceberg_snapshot *snapshots; /* by id */
     int snapshots_n;
@@ -66,6 +69,13 @@ int64_t iceberg_snapshot_count(const struct iceberg_snapshot *snapshot, const ch
 /* Is that snapshot an ancestor of the current one, as far as the unexpired ones show? */
 bool iceberg_metadata_descends_from(const struct iceberg_metadata *metadata, int64_t id);
 
+/* The spec with this id, if the sink writes files with it. Otherwise NULL. */
+static inline const struct iceberg_spec *iceberg_metadata_spec(const struct iceberg_metadata *metadata,
+                                                               int64_t id) {
+    if (id == metadata->spec.id) return &metadata->spec;
+    return metadata->pool_spec.is_supported && id == metadata->pool_spec.id ? &metadata->pool_spec : NULL;
+}
+
 static inline int64_t iceberg_metadata_current_id(const struct iceberg_metadata *metadata) {
     return metadata->current ? metadata->current->id : ICEBERG_NO_SNAPSHOT;
 }
@@ -91,6 +101,7 @@ struct iceberg_update {
     int64_t snapshot_id;
 
     struct connect_setting property; /* to set */
+    const char *spec;                /* JSON, with the id last_spec_id + 1. It is only added. */
 
     const int64_t *expired; /* the ids of snapshots to remove */
     int expired_n;

@@ -48,6 +48,14 @@ static void write_schemas(const struct iceberg_metadata *base, const struct iceb
     json_close(json, ']');
 }
 
+static void write_specs(const struct iceberg_metadata *base, const struct iceberg_update *update,
+                        struct json *json) {
+    json_open_member(json, "partition-specs", '[');
+    copy_items(jvalue_get(base->json, "partition-specs"), 0, json);
+    if (update->spec) json_raw(json, NULL, update->spec);
+    json_close(json, ']');
+}
+
 static void write_refs(const struct iceberg_metadata *base, int64_t head_id, struct json *json) {
     const struct jvalue *refs = jvalue_get(base->json, "refs");
     json_int(json, "current-snapshot-id", head_id);
@@ -122,6 +130,7 @@ void iceberg_metadata_write_next(const struct iceberg_metadata *base, const stru
                                             "last-column-id",
                                             "current-schema-id",
                                             "schemas",
+                                            "partition-specs",
                                             "current-snapshot-id",
                                             "refs",
                                             "snapshots",
@@ -143,6 +152,7 @@ void iceberg_metadata_write_next(const struct iceberg_metadata *base, const stru
     json_close(json, '}');
 
     write_schemas(base, update, json);
+    write_specs(base, update, json);
     write_refs(base, update->snapshot ? update->snapshot_id : iceberg_metadata_current_id(base), json);
     write_snapshots(base, update, json);
     write_metadata_log(base, json);

@@ -31,6 +31,7 @@ struct builder {
 
 /* ---- manifests ---- */
 
+/* The files have the same spec. */
 static int write_manifest(struct builder *builder, const struct iceberg_files *files) {
     if (!files->n) return 0;
 
@@ -39,8 +40,15 @@ static int write_manifest(struct builder *builder, const struct iceberg_files *f
         .has_deletes = files->at[0].content != ICEBERG_DATA,
         .snapshot_id = builder->snapshot.id,
         .sequence = builder->snapshot.sequence};
+
+    struct iceberg_manifest_header header = builder->header;
+    if (files->at[0].partition == ICEBERG_POOLED) header.spec = &builder->table->metadata->pool_spec;
+    if (!header.spec->is_supported)
+        return connect_fail(builder->error, OE_AGAIN,
+                            "Another engine has removed its spec without partitions.");
+
     struct strbuf content = {.limit = MANIFEST_MAX};
-    iceberg_manifest_write(&manifest, &builder->header, files, builder->arena, &content);
+    iceberg_manifest_write(&manifest, &header, files, builder->arena, &content);
     vec_push(&builder->written, manifest);
 
     int err = iceberg_store_write(builder->table->store, manifest.url, &content, builder->error);
@@ -48,11 +56,12 @@ static int write_manifest(struct builder *builder, const struct iceberg_files *f
     return err;
 }
 
-static int add_files(struct builder *builder, enum iceberg_content content) {
+static int add_files(struct builder *builder, enum iceberg_content content, bool are_pooled) {
     const struct iceberg_files *added = &builder->change->added;
     struct iceberg_files files = {0};
     for (int i = 0; i < added->n; i++)
-        if (added->at[i].content == content) vec_push(&files, added->at[i]);
+        if (added->at[i].content == content && (added->at[i].partition == ICEBERG_POOLED) == are_pooled)
+            vec_push(&files, added->at[i]);
     vec_each (file, &files) file->snapshot_id = builder->snapshot.id;
 
     int err = write_manifest(builder, &files);
@@ -85,7 +94,7 @@ static int remove_files(struct builder *builder) {
 
     for (int i = 0; !err && left > 0 && i < builder->inherited.n; i++) {
         const struct iceberg_manifest *manifest = &builder->inherited.at[i];
-        if (manifest->spec_id != builder->header.spec->id) continue;
+        if (!iceberg_metadata_spec(builder->table->metadata, manifest->spec_id)) continue;
 
         files.n = 0;
         arena_reset(&entries);
@@ -105,16 +114,16 @@ static int remove_files(struct builder *builder) {
                         "The table does not have each of the merged files exactly once.");
 }
 
-static bool is_in_tier(const struct builder *builder, const struct iceberg_manifest *manifest,
+static bool is_in_tier(const struct iceberg_spec *spec, const struct iceberg_manifest *manifest,
                        bool has_deletes, int tier) {
     for (int64_t n = iceberg_count_live(manifest->files); n >= MERGED_TOGETHER; n /= MERGED_TOGETHER) tier--;
-    return !tier && manifest->has_deletes == has_deletes && manifest->spec_id == builder->header.spec->id &&
+    return !tier && manifest->has_deletes == has_deletes && manifest->spec_id == spec->id &&
            manifest->bytes <= MERGED_BYTES_MAX;
 }
 
-static int merge_tier(struct builder *builder, bool has_deletes, int tier) {
+static int merge_tier(struct builder *builder, const struct iceberg_spec *spec, bool has_deletes, int tier) {
     int n = 0, err = 0;
-    vec_each (manifest, &builder->inherited) n += is_in_tier(builder, manifest, has_deletes, tier);
+    vec_each (manifest, &builder->inherited) n += is_in_tier(spec, manifest, has_deletes, tier);
     if (n < MERGED_TOGETHER) return 0;
 
     struct iceberg_files files = {0};
@@ -122,7 +131,7 @@ static int merge_tier(struct builder *builder, bool has_deletes, int tier) {
     arena_init(&entries, SIZE_MAX);
     for (int i = builder->inherited.n - 1, left = MERGED_TOGETHER; !err && left; i--) {
         const struct iceberg_manifest *manifest = &builder->inherited.at[i];
-        if (!is_in_tier(builder, manifest, has_deletes, tier)) continue;
+        if (!is_in_tier(spec, manifest, has_deletes, tier)) continue;
 
         err = iceberg_table_read_entries(builder->table, manifest, true, &entries, &files, builder->error);
         vec_remove(&builder->inherited, i);
@@ -144,13 +153,18 @@ static int write_manifests(struct builder *builder) {
     for (int i = builder->inherited.n - 1; i >= 0; i--)
         if (!iceberg_count_live(builder->inherited.at[i].files)) vec_remove(&builder->inherited, i);
 
-    if (!err) err = add_files(builder, ICEBERG_DATA);
-    if (!err) err = add_files(builder, ICEBERG_POSITION_DELETES);
+    for (int pooled = 0; !err && pooled <= 1; pooled++)
+        err =
+            add_files(builder, ICEBERG_DATA, pooled) ?: add_files(builder, ICEBERG_POSITION_DELETES, pooled);
     if (!err) err = remove_files(builder);
 
     bool merges = !iceberg_metadata_disables(metadata, "commit.manifest-merge.enabled");
-    for (int tier = 0; !err && merges && tier < TIERS; tier++)
-        err = merge_tier(builder, false, tier) ?: merge_tier(builder, true, tier);
+    for (int tier = 0; !err && merges && tier < TIERS; tier++) {
+        err = merge_tier(builder, &metadata->spec, false, tier)
+                  ?: merge_tier(builder, &metadata->spec, true, tier);
+        if (!err && metadata->pool_spec.is_supported)
+            err = merge_tier(builder, &metadata->pool_spec, false, tier);
+    }
 
     vec_each (manifest, &builder->inherited) vec_push(&builder->written, *manifest);
     return err;

@@ -4,7 +4,7 @@
 
 #include "services/connect/connectors/iceberg/table/table.h"
 
-/* All files have the table's own spec. */
+/* All files have the table's own spec, or its pool_spec. */
 struct iceberg_change {
     struct iceberg_files added;   /* they are in the store already */
     struct iceberg_files removed; /* from the current snapshot. With these, the table's rows stay the same. */

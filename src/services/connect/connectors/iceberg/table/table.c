@@ -228,11 +228,14 @@ int iceberg_table_read_entries(const struct iceberg_table *table, const struct i
 
     struct strbuf content = {.limit = MANIFEST_MAX};
     struct schema_problem why;
-    int err = read_manifest_file(table, manifest->url, &content, error);
+    int first = out->n, err = read_manifest_file(table, manifest->url, &content, error);
     if (!err &&
         iceberg_manifest_read(manifest, &table->metadata->spec, with_metrics, &content, arena, out, &why))
         err = fail_damaged(manifest->url, why.text, error);
     strbuf_free(&content);
+
+    if (iceberg_metadata_spec(table->metadata, manifest->spec_id) == &table->metadata->pool_spec)
+        for (int i = first; i < out->n; i++) out->at[i].partition = ICEBERG_POOLED;
     return err;
 }
 

@@ -38,7 +38,7 @@ int iceberg_upload_data_file(const struct iceberg_table *table, const struct ice
 
 bool iceberg_can_download(const struct iceberg_table *table, const struct iceberg_file *file) {
     return (file->content == ICEBERG_DATA || file->content == ICEBERG_POSITION_DELETES) &&
-           file->spec_id == table->metadata->spec.id && !strcasecmp(file->format, "parquet") &&
+           iceberg_metadata_spec(table->metadata, file->spec_id) && !strcasecmp(file->format, "parquet") &&
            file->key_metadata.len <= 0;
 }
 

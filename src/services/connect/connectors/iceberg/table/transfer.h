@@ -13,7 +13,7 @@ struct iceberg_data_file iceberg_begin_data_file(const struct iceberg_table *tab
 int iceberg_upload_data_file(const struct iceberg_table *table, const struct iceberg_data_file *data,
                              int64_t partition, struct iceberg_files *added, struct connect_error *error);
 
-/* Is it Parquet with the table's own spec, and no equality delete? The rest needs that. */
+/* Is it Parquet with a spec that the sink writes, and no equality delete? The rest needs that. */
 bool iceberg_can_download(const struct iceberg_table *table, const struct iceberg_file *file);
 int iceberg_download_file(const struct iceberg_table *table, const struct iceberg_file *file,
                           const char **path, struct connect_error *error);

@@ -3,6 +3,7 @@
 #include "base/io/clock.h"
 #include "base/io/fs/file.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "base/time/calendar.h"
 #include "services/connect/connectors/iceberg/table/transfer.h"
 
@@ -10,6 +11,7 @@ enum {
     HOUR_MS = 3600000,
     SAVE_BYTES = 256 << 10, /* bytes of lines saved at a time, so that the same memory is reused */
     FILE_BYTES = 4096,      /* what a file costs besides its lines, mostly for its entry in a manifest */
+    SMALL_FILES_MAX = 100,  /* in one commit: those with less than SAVE_BYTES of lines */
     KEY_MAX = 8 << 20,      /* bytes, for upserts: DuckDB limits a tombstone's line */
     SLOTS_PER_KEY_MAX = 4,  /* in the table that finds a batch's replaced rows */
 };
@@ -66,6 +68,13 @@ void iceberg_batch_free(struct iceberg_batch *batch) {
 
 /* ---- adding ---- */
 
+static struct pending_file *add_file(struct iceberg_batch *batch, int64_t partition) {
+    struct pending_file *file = xmalloc(sizeof *file);
+    *file = (struct pending_file){partition, .lines.limit = OBJECT_SIZE_MAX};
+    hashmap_put(&batch->files, &file->partition, sizeof file->partition, file);
+    return file;
+}
+
 static struct pending_file *find_file(struct iceberg_batch *batch, int64_t timestamp) {
     int64_t partition = ICEBERG_NULL;
     if (batch->period != PERIOD_NONE && timestamp >= 0)
@@ -74,9 +83,7 @@ static struct pending_file *find_file(struct iceberg_batch *batch, int64_t times
 
     struct pending_file *file = hashmap_get(&batch->files, &partition, sizeof partition);
     if (!file) {
-        file = xmalloc(sizeof *file);
-        *file = (struct pending_file){partition, .lines.limit = OBJECT_SIZE_MAX};
-        hashmap_put(&batch->files, &file->partition, sizeof file->partition, file);
+        file = add_file(batch, partition);
         if (batch->last_file) batch->bytes += FILE_BYTES;
     }
     batch->last_file = file;
@@ -169,6 +176,41 @@ void iceberg_batch_truncate(struct iceberg_batch *batch) {
     batch->keyed_rows.n = 0;
     batch->truncates = true;
     batch->bytes += FILE_BYTES; /* for the delete file; the dropped keys' memory is not returned */
+}
+
+/* ---- pooling ---- */
+
+static bool is_small(const struct pending_file *file) { return !file->path && file->lines.len < SAVE_BYTES; }
+
+bool iceberg_batch_is_scattered(const struct iceberg_batch *batch) {
+    int small = 0;
+    hashmap_each (struct pending_file, file, &batch->files) small += is_small(file);
+    return small > SMALL_FILES_MAX;
+}
+
+int iceberg_batch_pool(struct iceberg_batch *batch, struct connect_error *error) {
+    ASSERT(batch->period != PERIOD_NONE);
+    VEC(struct pending_file) small = {0};
+    hashmap_each (struct pending_file, file, &batch->files) {
+        if (!is_small(file)) continue;
+        vec_push(&small, *file);
+        file->lines = (struct strbuf){0};
+    }
+
+    /* In the order of time, so that readers can still skip row groups. */
+    sort_by(small.at, (size_t)small.n, partition);
+    struct pending_file *pool = add_file(batch, ICEBERG_POOLED);
+    int err = 0;
+    vec_each (file, &small) {
+        strbuf_add(&pool->lines, strbuf_str(&file->lines), file->lines.len);
+        strbuf_free(&file->lines);
+        if (file->longest_line > pool->longest_line) pool->longest_line = file->longest_line;
+
+        if (!err && !strbuf_ok(&pool->lines)) err = fail_memory(error);
+        if (!err && pool->lines.len >= SAVE_BYTES) err = save_lines(batch, pool, error);
+    }
+    vec_free(&small);
+    return err;
 }
 
 /* ---- writing ---- */

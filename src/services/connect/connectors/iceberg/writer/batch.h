@@ -32,6 +32,12 @@ void iceberg_batch_free(struct iceberg_batch *batch);
 int iceberg_batch_add(struct iceberg_batch *batch, struct iceberg_row *row, struct connect_error *error);
 /* Only with upserts: deletes all rows so far, both the table's and its own. */
 void iceberg_batch_truncate(struct iceberg_batch *batch);
+/* Does it have a few rows for each of many partitions? A file costs as much as thousands of rows, when it is
+ * written and whenever it is read. */
+bool iceberg_batch_is_scattered(const struct iceberg_batch *batch);
+/* Moves the rows of those partitions into one file, for the table's pool_spec. */
+int iceberg_batch_pool(struct iceberg_batch *batch, struct connect_error *error);
+
 /* Uploads a data file for each partition, and appends their entries to *added. It prepares the workspace's
  * job. With upserts it leaves out the rows that the batch itself replaces, and fills in *upserts. Afterwards
  * only the schema is left. */

@@ -163,10 +163,42 @@ static int attempt_commit(struct iceberg_writer *writer, struct commit *commit, 
     return err;
 }
 
+/* The spec gets a commit of its own, because the catalog chooses its id. */
+static int add_pool_spec(struct iceberg_writer *writer, struct connect_error *error) {
+    struct iceberg_table *table = &writer->table;
+    struct iceberg_update update = iceberg_table_begin_update(table);
+    update.spec = arena_printf(&table->workspace->arena, "{\"spec-id\":%d,\"fields\":[]}",
+                               table->metadata->last_spec_id + 1);
+
+    int err = iceberg_table_commit(table, &update, error);
+    if (err == OE_EXISTS) return iceberg_table_reload(table, error);
+    if (err && err != OE_INVALID) return err;
+
+    writer->cannot_pool = !table->metadata->pool_spec.is_supported;
+    if (writer->cannot_pool)
+        table->task->warn(table->task,
+                          "The records of %s span many days or hours. Commits are slow, because the catalog "
+                          "takes no spec without partitions. For a new table, set path.period=none. %s",
+                          writer->topic, err ? error->message : "");
+    return 0;
+}
+
+static int pool_scattered_rows(struct iceberg_writer *writer, const struct commit *commit,
+                               struct connect_error *error) {
+    if (!iceberg_batch_is_scattered(&writer->batch)) return 0;
+
+    int err = 0;
+    while (!err && !writer->cannot_pool && may_apply(writer, commit)) {
+        if (writer->table.metadata->pool_spec.is_supported) return iceberg_batch_pool(&writer->batch, error);
+        err = add_pool_spec(writer, error);
+    }
+    return err;
+}
+
 static int write_and_commit(struct iceberg_writer *writer, struct commit *commit,
                             struct connect_error *error) {
     struct iceberg_table *table = &writer->table;
-    int err = iceberg_table_reload(table, error);
+    int err = iceberg_table_reload(table, error) ?: pool_scattered_rows(writer, commit, error);
     if (err || !may_apply(writer, commit)) return err;
 
     err = iceberg_batch_write(&writer->batch, table, &commit->change.added, &commit->upserts, error);

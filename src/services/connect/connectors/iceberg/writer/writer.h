@@ -48,6 +48,7 @@ struct iceberg_writer {
     char *status;
     VEC(int64_t) stored_offsets;
     int64_t show_at_ms; /* monotonic; INT64_MAX: the group is up to date */
+    bool cannot_pool;   /* the catalog has refused a spec without partitions */
     bool has_warned_of_misfit, has_warned_of_time;
     unsigned change_warnings;                    /* a bit for each that change_event.c has given */
     const struct connect_schema *checked_schema; /* the last in which it has looked for new columns */
