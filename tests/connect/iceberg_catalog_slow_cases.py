@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 import threading
 import time
-from urllib.parse import parse_qsl
+from urllib.parse import parse_qsl, urlencode
 
 from lib import aws, lake, s3, wire
 from lib.broker import free_port, ottla_binary
@@ -153,6 +153,70 @@ def a_table_needs_read_on_its_topic():
             says(refused(admin, 503, f"{TABLES}/orders"), "Connector lake", f"{files}/lake is missing")
             check("lake" not in refused(bob, 503, f"{TABLES}/orders"), "bob learns of a connector")
             equal(os.listdir(files), ["away"], "the folders after those requests")
+
+
+def ask_token(web, headers=None, **form):
+    headers = {"Content-Type": "application/x-www-form-urlencoded", **(headers or {})}
+    return web.ask("/iceberg/v1/oauth/tokens", "POST", urlencode(form).encode(), headers)
+
+
+@case(seconds=300, needs=())
+def tokens_for_users_with_passwords():
+    """The requests are those of Iceberg's Java library, which Trino uses."""
+
+    def log_in(name="bob", password="b"):
+        return ask_token(web, grant_type="client_credentials", client_id=name, client_secret=password, scope="catalog")
+
+    def renew(token, login):
+        return ask_token(web, {"Authorization": login}, grant_type="urn:ietf:params:oauth:grant-type:token-exchange", scope="catalog",
+                         subject_token=token, subject_token_type="urn:ietf:params:oauth:token-type:access_token")  # fmt: skip
+
+    def status(path, token):
+        return web.ask(path, headers={"Authorization": f"Bearer {token}"})[0]
+
+    def error(got):
+        return got[0], got[1].get("error")
+
+    with (tempfile.TemporaryDirectory() as files, Guarded(**AUTHORIZER).start() as broker,
+          ConnectWeb(broker.bootstrap, {"ottla.connect.allowed.paths": files}) as admin):  # fmt: skip
+        for topic in ("hr.pay", "orders"):
+            produce(admin, topic, [1])
+        admin.create("lake", lake.sink(admin, "hr.pay,orders", {"directory": f"{files}/lake"}))
+        equal(admin.web.v3("acls", "POST", allow("User:bob", "READ", "orders"))[0], 201, "a grant")
+        for table in ("hr_pay", "orders"):
+            wait_served(admin, table, 1)
+        equal(numbers_of(lake.rows(lake.load(admin, "orders", properties={"credential": "any:body"}))), [1], "where nobody logs in")
+
+        own = {"ottla.connect.allowed.paths": files, "ottla.schemas.client.bootstrap.servers": broker.bootstrap,
+               "ottla.schemas.client.security.protocol": "PLAINTEXT", "ottla.connect.run.tasks": "never",
+               "ottla.rest.login.check.ms": 100}  # fmt: skip
+        with Web(broker.guarded, *SCRAM, *(word for key, value in own.items() for word in ("-X", f"{key}={value}"))) as web:
+            bob, basic = Connect(web, broker.guarded), "Basic " + base64.b64encode(b"bob:b").decode()
+            equal(lake.catalog(bob, {"credential": "bob:b"}).list_tables("kafka"), [("kafka", "orders")], "bob's tables")
+
+            issued = log_in()[1]
+            token = issued["access_token"]
+            equal((issued["token_type"], issued["expires_in"]), ("bearer", 300), "the answer")
+            equal([status(f"/iceberg/v1/{TABLES}/{table}", token) for table in ("orders", "hr_pay")], [200, 404], "with the token")
+            check(len({log_in()[1]["access_token"] for _ in range(20)}) <= 2, "each request takes a session of its own")
+
+            equal([status(path, token) for path in ("/api/topics", "/connectors", "/subjects")], [401] * 3, "outside the catalog")
+            cookie = f"ottla-{web.address.rpartition(':')[2]}={token.rpartition('-')[2]}"
+            equal(web.ask("/api/session", headers={"Cookie": cookie})[0], 401, "the token as a cookie")
+
+            stale = f"{token[:-4]}gone"
+            equal((status("/iceberg/v1/config", stale), error(renew(stale, f"Bearer {stale}"))), (401, (401, "invalid_client")), "a stale token")
+            by_header = ask_token(web, {"Authorization": basic}, grant_type="client_credentials")
+            for got in (renew(token, f"Bearer {token}"), renew(stale, basic), by_header):
+                equal(status(f"/iceberg/v1/{TABLES}/orders", got[1]["access_token"]), 200, "with a new token")
+
+            equal([error(log_in(password="wrong")), error(log_in(name="")), error(renew("a.user.jwt", f"Bearer {token}")),
+                   error(ask_token(web, grant_type="password")), error(ask_token(web))],
+                  [(401, "invalid_client"), (401, "invalid_client"), (400, "invalid_grant"), (400, "unsupported_grant_type"),
+                   (400, "invalid_request")], "the refusals")  # fmt: skip
+
+            ottla(admin, "user", "delete", "bob", "--force")
+            wait_for(lambda: status("/iceberg/v1/config", token) == 401, "the token to end with its user", TIMEOUT)
 
 
 @case(seconds=300, needs=())

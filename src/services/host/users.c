@@ -34,8 +34,9 @@ enum {
     LOGIN_MS = 60 * 1000,
     CHECK_MS = 3000, /* for the cluster's answer to a check, for which a request waits */
     SESSIONS = 10000,
-    REPETITIONS = 4,   /* at a time */
-    IDLE_CLIENTS = 32, /* one for each worker */
+    SAME_TOKEN_MS = 30 * 60 * 1000, /* for which a login's sessions for the catalog are one */
+    REPETITIONS = 4,                /* at a time */
+    IDLE_CLIENTS = 32,              /* one for each worker */
     CALL_MS = 15 * 1000,
     RESPONSE_MAX = 256 << 20,
 };
@@ -62,6 +63,7 @@ struct session {
     char token[WEB_TOKEN];
     struct web_user *user;
     int64_t began_ms;
+    bool is_for_catalog;
 };
 
 struct web_users {
@@ -611,16 +613,34 @@ void web_random_token(char token[WEB_TOKEN]) {
     snprintf(token, WEB_TOKEN, "%016" PRIx64 "%016" PRIx64, clock_entropy(), clock_entropy());
 }
 
-void web_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]) {
-    struct session *s = xcalloc(1, sizeof *s);
-    web_random_token(s->token);
-    memcpy(token, s->token, WEB_TOKEN);
-    s->began_ms = clock_mono_ms();
+/* Replaces any session with this token. */
+static void add_session(struct web_users *u, struct web_user *user, const char *token, bool is_for_catalog) {
+    struct session *s = xmalloc(sizeof *s);
+    *s = (struct session){.began_ms = clock_mono_ms(), .is_for_catalog = is_for_catalog};
+    memcpy(s->token, token, WEB_TOKEN);
+
     mutex_lock(&u->lock);
     s->user = hold(user);
-    drop_old_sessions(u);
+    if (!hashmap_get(&u->sessions, token, WEB_TOKEN - 1)) drop_old_sessions(u);
+    struct session *replaced = hashmap_del(&u->sessions, token, WEB_TOKEN - 1);
     hashmap_put(&u->sessions, s->token, WEB_TOKEN - 1, s);
     mutex_unlock(&u->lock);
+
+    if (replaced) web_user_release(u, replaced->user);
+    free(replaced);
+}
+
+void web_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]) {
+    web_random_token(token);
+    add_session(u, user, token, false);
+}
+
+void web_catalog_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]) {
+    uint64_t digest[2];
+    snprintf(token, WEB_TOKEN, "catalog %" PRId64, clock_mono_ms() / SAME_TOKEN_MS);
+    web_user_digest(u, user, kstr_of(token), digest);
+    snprintf(token, WEB_TOKEN, "%016" PRIx64 "%016" PRIx64, digest[0], digest[1]);
+    add_session(u, user, token, true);
 }
 
 struct web_user *web_session_end(struct web_users *u, const char *token) {
@@ -632,16 +652,26 @@ struct web_user *web_session_end(struct web_users *u, const char *token) {
     return user;
 }
 
-struct web_user *web_users_by_session(struct web_users *u, const char *token, enum web_proof proof) {
+static struct web_user *user_of_session(struct web_users *u, const char *token, bool is_for_catalog,
+                                        enum web_proof proof) {
     if (!u->log_in) return web_user_hold(u, u->everybody);
 
     mutex_lock(&u->lock);
     struct session *s = token ? hashmap_get(&u->sessions, token, strlen(token)) : NULL;
-    struct web_user *user = s && !has_expired(u, s) ? hold(s->user) : NULL;
+    struct web_user *user =
+        s && s->is_for_catalog == is_for_catalog && !has_expired(u, s) ? hold(s->user) : NULL;
     mutex_unlock(&u->lock);
 
     if (user) confirm_or_release(u, &user, proof);
     return user;
+}
+
+struct web_user *web_users_by_session(struct web_users *u, const char *token, enum web_proof proof) {
+    return user_of_session(u, token, false, proof);
+}
+
+struct web_user *web_users_by_catalog_session(struct web_users *u, const char *token, enum web_proof proof) {
+    return user_of_session(u, token, true, proof);
 }
 
 /* ---- all ---- */

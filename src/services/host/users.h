@@ -110,6 +110,12 @@ void web_session_begin(struct web_users *u, struct web_user *user, char token[WE
 /* Returns its user, who is held; NULL: there is no such session. */
 struct web_user *web_session_end(struct web_users *u, const char *token);
 
+/* Sessions for the Iceberg catalog. Their tokens open no other session, and the reverse. A login has the same
+ * token for some minutes, since a query engine may ask for one with each request. Each call renews it. */
+void web_catalog_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]);
+/* As web_users_by_session. */
+struct web_user *web_users_by_catalog_session(struct web_users *u, const char *token, enum web_proof proof);
+
 /* Clients of the cluster that are logged in as this user, and as no other. They live as long as the user.
  * Each service has its own, because a broker stops reading a connection that has exceeded a quota. */
 struct client_pool *web_user_pool(struct web_user *user, enum service service);

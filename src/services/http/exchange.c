@@ -315,7 +315,7 @@ static bool find_route(struct exchange *x) {
 
     if (web_is_for_iceberg(&x->q) && x->q.method != WEB_GET)
         web_refuse(&x->q, 403, 0,
-                   "This catalog is read-only, and issues no tokens. To change tables, give their sink an "
+                   "This catalog is read-only. To change tables, give their sink an "
                    "outside catalog with iceberg.catalog.uri.");
     else if (methods)
         reject_method(&x->q, methods);

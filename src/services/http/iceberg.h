@@ -8,6 +8,9 @@
 /* Codes for web_refuse. Clients tell the reasons for a 404 apart by the error's type. */
 enum { WEB_NO_SUCH_NAMESPACE = 40480, WEB_NO_SUCH_TABLE = 40481 };
 
+/* Tells the catalog's own bearer tokens from those of an identity provider. */
+#define WEB_CATALOG_TOKEN_PREFIX "ottla-catalog-"
+
 bool web_is_for_iceberg(const struct web_request *q);
 void web_write_iceberg_error(struct json *json, int status, int code, const char *message);
 

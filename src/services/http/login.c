@@ -9,6 +9,7 @@
 #include "base/secret.h"
 #include "services/host/oidc/flow.h"
 #include "services/host/settings.h"
+#include "services/http/iceberg.h"
 
 enum { WHY_MAX = 2000, COOKIE_NAME = 24, UNTIL_BROWSER_CLOSES = -1 };
 
@@ -88,15 +89,28 @@ static int log_in_by_basic(struct web_request *q, const char *base64, const stru
     return err;
 }
 
-/* Sets q->user. Errors: those of web_users_by_password. */
-static int log_in_by_header(struct web_request *q, enum web_proof proof, struct strbuf *why) {
+static int log_in_by_catalog_token(struct web_request *q, const char *token, enum web_proof proof,
+                                   struct strbuf *why) {
+    if (web_is_for_iceberg(q))
+        q->user = web_users_by_catalog_session(q->users, token + strlen(WEB_CATALOG_TOKEN_PREFIX), proof);
+    if (q->user) return 0;
+
+    strbuf_adds(why,
+                "this token works only for the Iceberg catalog of the process that has issued it, and only "
+                "until it expires; request a new one");
+    return OE_INVALID;
+}
+
+int web_log_in_by_header(struct web_request *q, enum web_proof proof, struct strbuf *why) {
     struct web_caller caller = {q->client, proof};
     const char *token = credentials_of(q->authorization, "Bearer");
     const char *base64 = credentials_of(q->authorization, "Basic");
 
     int err = OE_INVALID;
     q->user = NULL;
-    if (token)
+    if (token && !strncmp(token, WEB_CATALOG_TOKEN_PREFIX, strlen(WEB_CATALOG_TOKEN_PREFIX)))
+        err = log_in_by_catalog_token(q, token, proof, why);
+    else if (token)
         err = web_users_by_token(q->users, token, &caller, &q->user, why);
     else if (base64)
         err = log_in_by_basic(q, base64, &caller, why);
@@ -141,8 +155,7 @@ static void demand_login(struct web_request *q, const char *why) {
     if (!q->by_script) web_add_header(q, "WWW-Authenticate", "Basic realm=\"Kafka\"");
 }
 
-/* The HTTP status for an error of web_users_by_password or web_users_by_token. */
-static int status_of_failed_login(int err) {
+int web_status_of_failed_login(int err) {
     if (err == OE_INVALID) return 401;
     if (err == OE_LIMIT) return 429;
     return 502;
@@ -156,13 +169,13 @@ bool web_identify(struct web_request *q, enum web_proof proof) {
     if (uses_session(q))
         q->user = user_of_session(q, proof);
     else
-        err = log_in_by_header(q, proof, &why);
+        err = web_log_in_by_header(q, proof, &why);
 
     bool is_refused = !q->user && proof < WEB_PROOF_AT_ONCE;
     if (is_refused && err == OE_INVALID)
         demand_login(q, why.len ? strbuf_str(&why) : "log in first");
     else if (is_refused)
-        web_refuse(q, status_of_failed_login(err), 0, "%s", strbuf_str(&why));
+        web_refuse(q, web_status_of_failed_login(err), 0, "%s", strbuf_str(&why));
 
     strbuf_free(&why);
     return q->user != NULL;
@@ -232,7 +245,7 @@ void web_log_in(struct web_request *q) {
     int err = web_users_by_password(q->users, name, password,
                                     &(struct web_caller){q->client, WEB_PROOF_FRESH}, &user, &why);
     if (err)
-        web_refuse(q, status_of_failed_login(err), 0, "%s", strbuf_str(&why));
+        web_refuse(q, web_status_of_failed_login(err), 0, "%s", strbuf_str(&why));
     else
         begin_session(q, user);
     strbuf_free(&why);
@@ -275,7 +288,7 @@ static bool check_oidc_is_enabled(struct web_request *q) {
 /* Most causes are the operator's to fix, so the log has them, too. */
 static void reject_oidc(struct web_request *q, int err, const struct strbuf *why) {
     LOG_LIMITED(LOG_WARN, "web", "single sign-on from %s has failed: %s", q->client, strbuf_str(why));
-    web_refuse(q, status_of_failed_login(err), 0, "single sign-on has failed: %s", strbuf_str(why));
+    web_refuse(q, web_status_of_failed_login(err), 0, "single sign-on has failed: %s", strbuf_str(why));
 }
 
 void web_begin_oidc(struct web_request *q) {

@@ -30,6 +30,12 @@ LOGIN_ROUTES(ROUTE_DECLARE)
 bool web_identify(struct web_request *q, enum web_proof proof);
 void web_forget_user(struct web_request *q);
 
+/* The same only by the header Authorization, which the request has, and without an answer. Errors: those of
+ * web_users_by_password. */
+int web_log_in_by_header(struct web_request *q, enum web_proof proof, struct strbuf *why);
+/* The HTTP status for such an error. */
+int web_status_of_failed_login(int err);
+
 /* Does the cluster still accept the login of q->user? false: an error answer is set. */
 bool web_confirm_login(struct web_request *q);
 /* For an answer that has begun and may have no end: is its login, or its session, still valid? */

@@ -11,6 +11,8 @@
 /* clang-format off */
 #define CATALOG_ROUTES(ROUTE) \
     ROUTE(GET, "/iceberg/v1/config", catalog_show_config, 0, "the catalog's endpoints", "") \
+    ROUTE(POST, "/iceberg/v1/oauth/tokens", catalog_issue_token, ROUTE_OPEN | ROUTE_READS, \
+          "a token for the catalog, for a Kafka user name and password", "") \
     ROUTE(GET, "/iceberg/v1/namespaces", catalog_list_namespaces, 0, \
           "the namespaces", "Read on the topic of a table in each") \
     ROUTE(GET, ONE_NAMESPACE, catalog_show_namespace, 0, \
