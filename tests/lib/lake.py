@@ -111,7 +111,7 @@ def rows(table, **scan):
 
 def python_with(requirements):
     """The path of a Python that has these packages."""
-    folder = os.path.join(conda.CACHE, "-".join(requirements).replace("==", "-"))
+    folder = os.path.join(conda.CACHE, re.sub(r"\[.*?\]", "", "-".join(requirements)).replace("==", "-"))
     conda.install_once(folder, [sys.executable, "-m", "venv", folder], [f"{folder}/bin/pip", "install", "-q", "--no-compile", *requirements])
     return f"{folder}/bin/python"
 
@@ -119,7 +119,8 @@ def python_with(requirements):
 def read_with(requirements, program, *arguments):
     """Runs a reader in Python, and returns the JSON of its last line. Raises RuntimeError if it fails."""
     command = [python_with(requirements), "-I", "-c", program, *arguments]
-    got = subprocess.run(command, env={**os.environ, **NO_TELEMETRY}, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    variables = {**os.environ, **NO_TELEMETRY, "TZ": "UTC"}
+    got = subprocess.run(command, env=variables, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
     if got.returncode:
         raise RuntimeError(got.stderr)
     return json.loads(got.stdout.splitlines()[-1])
