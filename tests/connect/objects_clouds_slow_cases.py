@@ -28,10 +28,10 @@ def check_problems(node, cases):
 
 @case(seconds=240, needs=())
 def keys_are_checked_and_hidden():
-    with tempfile.TemporaryDirectory() as folder, AzureMock() as azure, GoogleMock() as google:
+    with tempfile.TemporaryDirectory() as folder, AzureMock() as azure, GoogleMock() as google, HttpMock() as issuer:
         hosts = {"ottla.connect.allowed.hosts": f"127.0.0.1:{azure.port},127.0.0.1:{google.port}", "ottla.connect.allowed.buckets": "*"}
         at_azure = clouds.azure_settings(azure.url)
-        at_google = {**GOOGLE, "store.url": google.url, "gcs.credentials.json": clouds.service_account_key(folder)}
+        at_google = {**GOOGLE, "store.url": google.url, "gcs.credentials.json": clouds.service_account_key(folder, issuer.url)}
         elsewhere = {"store.url": f"http://{dead().address}"}
 
         with ConnectNode({**KEEP, **hosts}) as node:
@@ -63,12 +63,13 @@ def keys_are_checked_and_hidden():
 
                 shown = str(node.expect(200, "GET", f"/connectors/{name}/config"))
                 check(clouds.ACCOUNT_KEY not in shown and "PRIVATE KEY" not in shown, shown)
+        equal(issuer.requests, [], "the requests to the token_uri of a connector's key")
 
 
 @case(seconds=240, needs=())
 def the_machines_own_credentials():
-    token = json_response(200, {"access_token": "machine", "expires_in": 3600})
-    with AzureMock() as azure, GoogleMock() as google, HttpMock(lambda _: token) as issuer, HttpMock() as other:
+    token, outage = json_response(200, {"access_token": "machine", "expires_in": 3600}), []
+    with AzureMock() as azure, GoogleMock() as google, HttpMock(lambda _: outage[0] if outage else token) as issuer, HttpMock() as other:
         env = {"AZURE_STORAGE_ACCOUNT": clouds.ACCOUNT, "AZURE_STORAGE_SERVICE_ENDPOINT": azure.url, "AZURE_TOKEN_CREDENTIALS": "",
                "AZURE_POD_IDENTITY_AUTHORITY_HOST": issuer.url, "CLOUDSDK_API_ENDPOINT_OVERRIDES_STORAGE": google.url,
                "GCE_METADATA_HOST": f"127.0.0.1:{issuer.port}", "NO_GCE_CHECK": ""}  # fmt: skip
@@ -85,9 +86,14 @@ def the_machines_own_credentials():
             ))  # fmt: skip
 
             produce(node, "t", range(1))
-            for name, mock, settings in (("azure", azure, AZURE), ("google", google, GOOGLE)):
+            for name, mock, settings, status in (("azure", azure, AZURE, 404), ("google", google, GOOGLE, 503)):
                 mock.accepts = lambda login: login == "Bearer machine"
+                outage.append(json_response(status, {}))
                 node.create(name, sink(settings, listed))
+                node.wait_trace(name, "its log says why")
+                check(issuer.url not in (shown := str(node.expect(200, "GET", f"/connectors/{name}/status"))), shown)
+
+                outage.clear()
                 wait_committed(node, name, 1)
                 equal(len(mock.objects), 1, f"the objects at {name}")
         equal(other.requests, [], "the requests to another server")

@@ -59,8 +59,11 @@ def urls_and_variables():
         with Store(mock.env) as store:
             store.expect("refused", "open", "azure://lake", 1, mock.url, 0, saying="does not apply")
             store.expect("refused", "open", "gs://lake", 1, "", 0, "AES256", saying="applies only to s3://")
-            for name in ("a./b", "a.", "a\\b"):
+            for name in ("a./b", "a.", "a\\b", "ok/x\\..\\..\\backups/f"):
                 store.open(mock.store_url).put(name, b"1", "refused", saying="Azure changes a name")
+                for words in (("size", name), ("delete", name), ("list", f"{name}/")):
+                    store.expect("refused", *words, saying="Azure changes a name")
+            store.open(f"{mock.store_url}\\..").expect_all_fail("refused", "Azure changes a name")
         equal(mock.requests, [], "the requests so far")
 
         for env, login, signature in (
@@ -97,6 +100,8 @@ def a_failure_is_not_an_absence():
         store.open(mock.store_url).expect("failed", "size", "a", saying="but is listed")
         mock.faults_of["put"] = [lambda _: json_response(200, {"crc32c": "AAAAAA=="})]
         store.put("b", b"1", "refused", saying="other bytes")
+        mock.faults_of["put"] = [lambda _: mock.error(412, "orgPolicyConstraintFailed")]
+        store.put("c", b"1", "refused", saying="412 orgPolicyConstraintFailed: a policy")
 
         for page in ({"items": [{"name": "p/a"}]}, {"nextPageToken": "again"}, {"prefixes": ["q/"]}):
             mock.outage = lambda _, page=page: json_response(200, {"kind": "storage#objects", **page})
@@ -195,10 +200,21 @@ def the_first_identity_at_azure_counts():
 
         check_refused(mock, {**principal, "AZURE_CLIENT_SECRET": "s3cr3t-wrong"}, "answers 401 invalid_client (AADSTS7000215)")
         check_refused(mock, {**workload, "AZURE_TENANT_ID": ""}, "also needs AZURE_TENANT_ID")
-        check_refused(mock, {**workload, "AZURE_FEDERATED_TOKEN_FILE": f"{folder}/gone"}, "cannot be read")
+        check_refused(mock, {**workload, "AZURE_FEDERATED_TOKEN_FILE": f"{folder}/s3cr3t"}, "AZURE_FEDERATED_TOKEN_FILE names cannot be read")
         check_refused(mock, {**workload, "AZURE_CLIENT_CERTIFICATE_PATH": "a.pem"}, "not supported")
         check_refused(mock, {**machine, "AZURE_TOKEN_CREDENTIALS": "EnvironmentCredential"}, "no credentials for Azure")
         check_refused(mock, {**machine, "AZURE_POD_IDENTITY_AUTHORITY_HOST": f"http://{dead().address}"}, "does not answer either")
+
+
+@case(needs=())
+def only_a_command_does_not_wait_for_the_metadata_service():
+    with AzureMock() as mock, HttpMock(lambda _: response(404)) as updating:
+        machine = {"AZURE_STORAGE_ACCOUNT": ACCOUNT, "AZURE_STORAGE_SERVICE_ENDPOINT": mock.url, "AZURE_TOKEN_CREDENTIALS": ""}
+        for url, saying in ((updating.url, "answers 404"), (f"http://{dead().address}", "does not answer either")):
+            with Store({**machine, "AZURE_POD_IDENTITY_AUTHORITY_HOST": url}) as store:
+                for is_command, code in ((1, "refused"), (0, "failed")):
+                    store.expect("ok", "open", mock.store_url, is_command, "", 0)
+                    store.expect(code, "prepare", saying=saying)
 
 
 def answer_as_google(request):
@@ -248,15 +264,20 @@ def the_first_identity_at_google_counts():
         check_refused(mock, named({"type": "service_account", "private_key": "s3cr3t"}), "lacks")
         check_refused(mock, named("s3cr3t"), "expected JSON")
         check_refused(mock, {**user, "GOOGLE_APPLICATION_CREDENTIALS": '{"private_key": "s3cr3t"}'}, "expected the path")
+        check_refused(mock, {**user, "GOOGLE_APPLICATION_CREDENTIALS": "eyJs3cr3t="}, "GOOGLE_APPLICATION_CREDENTIALS names cannot be read")
         check_refused(mock, {**machine, "NO_GCE_CHECK": "true"}, "no credentials for Google")
 
 
 @case(needs=())
-def a_service_account_signs_its_own_token():
-    with tempfile.TemporaryDirectory() as folder, GoogleMock() as mock, HttpMock() as issuer:
+def a_service_accounts_key_is_exchanged():
+    with tempfile.TemporaryDirectory() as folder, GoogleMock() as mock, HttpMock(lambda _: token("exchanged")) as issuer:
         key, signed, signature = (pathlib.Path(folder, name) for name in ("key.json", "signed", "signature"))
-        key.write_text(clouds.service_account_key(folder), encoding="ascii")
-        parts = bearer_with(mock, {**google_env(mock, issuer), "GOOGLE_APPLICATION_CREDENTIALS": str(key)}).removeprefix("Bearer ").split(".")
+        key.write_text(clouds.service_account_key(folder, f"{issuer.url}/token"), encoding="ascii")
+        equal(bearer_with(mock, {**google_env(mock, issuer), "GOOGLE_APPLICATION_CREDENTIALS": str(key)}), "Bearer exchanged", "the token")
+
+        form = dict(parse_qsl(issuer.requests[0].body.decode()))
+        equal((issuer.requests[0].target, form["grant_type"]), ("/token", "urn:ietf:params:oauth:grant-type:jwt-bearer"), "the exchange")
+        parts = form["assertion"].split(".")
         header, claims, raw = (base64.urlsafe_b64decode(part + "==") for part in parts)
 
         signed.write_text(".".join(parts[:2]), encoding="ascii")
@@ -265,9 +286,9 @@ def a_service_account_signs_its_own_token():
         equal(json.loads(header), {"alg": "RS256", "typ": "JWT", "kid": "k1"}, "the header")
 
         claims = json.loads(claims)
-        equal((claims.pop("exp") - claims.pop("iat"), issuer.requests), (3600, []), "the token's life, and the requests for it")
+        equal(claims.pop("exp") - claims.pop("iat"), 3600, "the assertion's life")
         scope = "https://www.googleapis.com/auth/devstorage.read_write"
-        equal(claims, {"iss": clouds.CLIENT_EMAIL, "sub": clouds.CLIENT_EMAIL, "scope": scope}, "the claims")
+        equal(claims, {"iss": clouds.CLIENT_EMAIL, "aud": "https://oauth2.googleapis.com/token", "scope": scope}, "the claims")
 
 
 @case(needs=())

@@ -34,11 +34,12 @@ def azure_settings(endpoint):
     return {"store.url": endpoint, "azblob.container.name": BUCKET, "azblob.account.name": ACCOUNT, "azblob.account.key": ACCOUNT_KEY}
 
 
-def service_account_key(folder):
-    """The JSON of a new key. Its private key is also the file folder/key.pem."""
+def service_account_key(folder, token_uri):
+    """The JSON of a new key. Its private key is also the file folder/key.pem. token_uri: on loopback, since the default is Google."""
     openssl("genpkey", "-algorithm", "RSA", "-out", f"{folder}/key.pem")
     with open(f"{folder}/key.pem", encoding="ascii") as pem:
-        return json.dumps({"type": "service_account", "private_key_id": "k1", "private_key": pem.read(), "client_email": CLIENT_EMAIL})
+        key = {"type": "service_account", "private_key_id": "k1", "private_key": pem.read(), "client_email": CLIENT_EMAIL}
+    return json.dumps({**key, "token_uri": token_uri})
 
 
 class CloudMock(HttpMock):

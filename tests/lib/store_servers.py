@@ -99,5 +99,5 @@ def fake_gcs():
 
     with tempfile.TemporaryDirectory(prefix="fake-gcs-") as folder, running(command, folder):
         wait_for(lambda: ask("POST", f"{url}/storage/v1/b", json.dumps({"name": BUCKET}).encode()), "fake-gcs-server to create the bucket", 180, 0.3)
-        settings = {"store.url": url, "gcs.bucket.name": BUCKET, "gcs.credentials.json": clouds.service_account_key(folder)}
+        settings = {"store.url": url, "gcs.bucket.name": BUCKET, "gcs.credentials.json": clouds.service_account_key(folder, f"{url}/token")}
         yield Server(f"gs://{BUCKET}", url, {"STORAGE_EMULATOR_HOST": url}, settings, read)

@@ -103,19 +103,8 @@ static int commit_blocks(const struct upload *upload, struct strbuf *error) {
     return err;
 }
 
-/* Azure turns a backslash into a slash, and drops a dot at the end of a part. */
-static bool would_be_renamed(const char *name) {
-    return *name && (strchr(name, '\\') || strstr(name, "./") || name[strlen(name) - 1] == '.');
-}
-
 static int azure_put(struct object_store *store, const struct object *object, struct strbuf *error) {
     struct upload upload = {bucket_of(store), object};
-    if (would_be_renamed(upload.bucket->prefix) || would_be_renamed(object->name))
-        return bucket_fail(
-            upload.bucket, object->name, OE_INVALID,
-            "cannot be stored: Azure changes a name that has a backslash, or a part that ends with a dot",
-            error);
-
     struct bucket_request whole = {"PUT",
                                    object->name,
                                    .content_type = object_content_type(object),
@@ -135,6 +124,9 @@ static int azure_put(struct object_store *store, const struct object *object, st
 /* max_results: as text. The caller frees *answer. */
 static int ask_list(struct bucket *bucket, const struct object_page *page, const char *marker,
                     const char *max_results, struct store_answer *answer, struct strbuf *error) {
+    *answer = (struct store_answer){0};
+    if (azure_check_path(bucket, page->prefix, false, error)) return OE_INVALID;
+
     char *key_prefix = xasprintf("%s%s", bucket->prefix, page->prefix);
     struct strbuf query;
     strbuf_init(&query, SIZE_MAX);

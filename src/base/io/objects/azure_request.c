@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/base64.h"
+#include "base/err.h"
 #include "base/hex.h"
 #include "base/io/objects/cloud_store.h"
 #include "base/io/objects/xml.h"
@@ -30,6 +31,17 @@ char *azure_url_of(struct bucket *bucket, const char *name) {
     }
     if (!strbuf_ok(&url)) abort();
     return url.s;
+}
+
+static bool would_be_renamed(const char *path) { return strchr(path, '\\') || strstr(path, "./"); }
+
+int azure_check_path(struct bucket *bucket, const char *path, bool is_name, struct strbuf *error) {
+    bool ends_with_dot = is_name && *path && path[strlen(path) - 1] == '.';
+    if (!ends_with_dot && !would_be_renamed(bucket->prefix) && !would_be_renamed(path)) return 0;
+
+    return bucket_fail(
+        bucket, path, OE_INVALID,
+        "cannot be used: Azure changes a name that has a backslash, or a part that ends with a dot", error);
 }
 
 /* ---- Shared Key ---- */
@@ -92,6 +104,8 @@ static void print_http_date(int64_t ms, char text[HTTP_DATE_TEXT]) {
 
 int azure_send(struct cloud_store *cloud, const struct bucket_request *request, const char *bearer,
                struct store_answer *answer, struct strbuf *error) {
+    if (request->name && azure_check_path(&cloud->bucket, request->name, true, error)) return OE_INVALID;
+
     const struct cloud_account *account = &cloud->account;
     char date[HTTP_DATE_TEXT];
     print_http_date(store_now_ms() + atomic_load(&cloud->bucket.skew_ms), date);

@@ -60,7 +60,7 @@ static int ask_entra(const struct token_context *context, const char *secret, co
 static int from_workload_identity(const struct token_context *context, const char *path, struct token *token,
                                   struct strbuf *error) {
     char *assertion;
-    int err = token_read_file(path, &assertion, error);
+    int err = token_read_file(path, "AZURE_FEDERATED_TOKEN_FILE", &assertion, error);
     if (err) return err;
 
     err = ask_entra(context, NULL, assertion, token, error);
@@ -74,7 +74,7 @@ static int from_managed_identity(const struct token_context *context, struct tok
                *app_secret = store_variable("IDENTITY_HEADER");
     const char *host = store_variable("AZURE_POD_IDENTITY_AUTHORITY_HOST");
     bool is_app = app_url && app_secret;
-    if (!host && context->may_ask_metadata) host = "http://169.254.169.254";
+    if (!host && context->is_real_store) host = "http://169.254.169.254";
     if (!is_app && !host) return object_fail(error, OE_INVALID, NO_CREDENTIALS);
 
     struct strbuf query;
@@ -86,7 +86,8 @@ static int from_managed_identity(const struct token_context *context, struct tok
         is_app ? xasprintf("%s?%s", app_url, query.s)
                : xasprintf("%.*s/metadata/identity/oauth2/token?%s", len_without_slash(host), host, query.s);
 
-    struct token_request request = {url, .header = {"Metadata", "true"}, .if_absent = NO_CREDENTIALS};
+    struct token_request request = {url, .header = {"Metadata", "true"}, .if_absent = NO_CREDENTIALS,
+                                    .is_404_passing = !is_app};
     if (is_app) request.header = (struct http_header){"X-IDENTITY-HEADER", app_secret};
     int err = token_ask(context, &request, token, error);
     free(url);

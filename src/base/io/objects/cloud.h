@@ -61,6 +61,6 @@ struct object_store *cloud_store_open(struct cloud_account *account, const char 
                                       const struct cloud_connector *connector);
 /* For object_store_open. The prefix is "" or a valid name. */
 struct object_store *cloud_store_create(struct cloud_account *account, const char *bucket, const char *prefix,
-                                        int retry_ms);
+                                        const struct object_store_options *options);
 
 #endif

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/objects/trust.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/secret.h"
 
@@ -45,6 +46,16 @@ static bool correct_login(struct cloud_store *cloud, const struct store_answer *
     return has_new_skew || is_token_refused;
 }
 
+/* As tokens_get. A failure of the machine's credentials may quote its settings, which are not for those who
+ * can read a connector's status. */
+static int get_bearer(struct cloud_store *cloud, char **bearer, int64_t *pause_s, struct strbuf *error) {
+    int err = cloud->tokens ? tokens_get(cloud->tokens, bearer, pause_s, error) : 0;
+    if (!err || !cloud->bucket.is_connector || cloud->account.key) return err;
+
+    LOG_LIMITED(LOG_WARN, "objects", "cannot use this machine's credentials: %s", strbuf_str(error));
+    return object_fail(error, err, "the server gets no token with its own credentials, and its log says why");
+}
+
 int cloud_attempt(struct bucket *bucket, const struct bucket_request *request, struct store_answer *answer,
                   struct strbuf *error) {
     struct cloud_store *cloud = cloud_of(&bucket->store);
@@ -55,7 +66,7 @@ int cloud_attempt(struct bucket *bucket, const struct bucket_request *request, s
         strbuf_reset(error);
 
         char *bearer = NULL;
-        int err = cloud->tokens ? tokens_get(cloud->tokens, &bearer, &answer->http.asked_pause_s, error) : 0;
+        int err = get_bearer(cloud, &bearer, &answer->http.asked_pause_s, error);
         if (!err)
             err = judge_answer(cloud, request, answer,
                                cloud->api->send(cloud, request, bearer, answer, error), error);
@@ -87,9 +98,10 @@ void cloud_make_nonce(char nonce[CLOUD_NONCE_TEXT]) {
 
 /* ---- the store ---- */
 
-/* is_cancelled: NULL for the store's own flag. */
+/* is_cancelled: NULL for the store's own flag. is_command: as for tokens_create. */
 static struct cloud_store *make_store(struct cloud_account *account, const char *bucket, const char *prefix,
-                                      struct http_client *http, const atomic_bool *is_cancelled) {
+                                      struct http_client *http, const atomic_bool *is_cancelled,
+                                      bool is_command) {
     const struct cloud_api *api = account->cloud == CLOUD_AZURE ? &azure_api : &google_api;
     struct cloud_store *cloud = xmalloc(sizeof *cloud);
     *cloud = (struct cloud_store){
@@ -101,14 +113,15 @@ static struct cloud_store *make_store(struct cloud_account *account, const char 
     bool has_azure_secret = account->cloud == CLOUD_AZURE && (account->key || account->sas);
     if (!has_azure_secret && !account->is_anonymous)
         cloud->tokens = tokens_create(api->fetch_token, &cloud->account, &cloud->bucket.skew_ms,
-                                      is_cancelled ?: &cloud->bucket.store.is_cancelled);
+                                      is_cancelled ?: &cloud->bucket.store.is_cancelled, is_command);
     *account = (struct cloud_account){0};
     return cloud;
 }
 
 struct object_store *cloud_store_open(struct cloud_account *account, const char *bucket,
                                       const struct cloud_connector *connector) {
-    struct cloud_store *cloud = make_store(account, bucket, "", connector->http, connector->is_stopping);
+    struct cloud_store *cloud =
+        make_store(account, bucket, "", connector->http, connector->is_stopping, false);
     cloud->bucket.is_connector = true;
     cloud->bucket.timeout_ms = connector->timeout_ms;
     cloud->bucket.store.retry = connector->retry;
@@ -116,9 +129,11 @@ struct object_store *cloud_store_open(struct cloud_account *account, const char 
 }
 
 struct object_store *cloud_store_create(struct cloud_account *account, const char *bucket, const char *prefix,
-                                        int retry_ms) {
-    struct cloud_store *cloud = make_store(account, bucket, prefix, trusting_client_create(NULL, NULL), NULL);
-    cloud->bucket.store.retry_ms = retry_ms;
+                                        const struct object_store_options *options) {
+    bool is_command = options->takes_path;
+    struct cloud_store *cloud =
+        make_store(account, bucket, prefix, trusting_client_create(NULL, NULL), NULL, is_command);
+    cloud->bucket.store.retry_ms = options->retry_ms;
     return &cloud->bucket.store;
 }
 

@@ -54,6 +54,10 @@ void cloud_make_nonce(char nonce[CLOUD_NONCE_TEXT]);
 /* ---- azure_request.c ---- */
 
 char *azure_url_of(struct bucket *bucket, const char *name);
+/* Azure turns a backslash into a slash, resolves "..", and drops a dot at the end of a part. Such a path
+ * could reach an object outside of an allowed prefix, so it is refused with OE_INVALID. is_name: it is an
+ * object's, and not the prefix of a list. */
+int azure_check_path(struct bucket *bucket, const char *path, bool is_name, struct strbuf *error);
 int azure_send(struct cloud_store *cloud, const struct bucket_request *request, const char *bearer,
                struct store_answer *answer, struct strbuf *error);
 bool azure_is_success(const struct bucket_request *request, const struct store_answer *answer);

@@ -68,7 +68,8 @@ static int from_web_identity(struct credentials *credentials, const char *token_
         return object_fail(error, OE_INVALID,
                            "a web identity needs a role: set AWS_ROLE_ARN, or role_arn in its profile");
     char *token;
-    int err = token_read_file(token_path, &token, error);
+    int err =
+        token_read_file(token_path, "AWS_WEB_IDENTITY_TOKEN_FILE or web_identity_token_file", &token, error);
     if (err) return err;
 
     if (!role.session_name) role.session_name = store_variable("AWS_ROLE_SESSION_NAME");
@@ -128,7 +129,8 @@ static int from_container(struct credentials *credentials, struct access_keys *k
     if (!may_get_token(url))
         err = object_fail(error, OE_INVALID,
                           "the container's endpoint for credentials must use https, or be on this machine");
-    if (!err && token_path) err = token_read_file(token_path, &token, error);
+    if (!err && token_path)
+        err = token_read_file(token_path, "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", &token, error);
 
     const char *login =
         token ? str_strip(token, " \t\r\n") : store_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");

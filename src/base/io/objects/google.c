@@ -84,6 +84,8 @@ static const char *google_read_refusal(struct store_answer *answer) {
         store_answer_has_code(answer, "objectUnderActiveHold"))
         return "a retention policy or a hold protects the object: keep data for longer than the bucket locks "
                "it";
+    if (store_answer_has_code(answer, "orgPolicyConstraintFailed"))
+        return "a policy of the organization forbids this request: check its constraints on the bucket";
 
     switch (answer->http.status) {
     case 401: return "check the credentials, and whether their key has been deleted";

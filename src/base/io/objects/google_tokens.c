@@ -24,6 +24,7 @@
 
 #define STORAGE_SCOPE "https://www.googleapis.com/auth/devstorage.read_write"
 #define PLATFORM_SCOPE "https://www.googleapis.com/auth/cloud-platform"
+#define TOKEN_URL "https://oauth2.googleapis.com/token"
 #define NO_CREDENTIALS                                                                                       \
     "there are no credentials for Google Cloud Storage: set GOOGLE_APPLICATION_CREDENTIALS, or use a "       \
     "workload "                                                                                              \
@@ -45,7 +46,7 @@ static bool has_type(const struct jvalue *file, const char *type) {
     return kstr_is(jvalue_kstr(jvalue_get(file, "type")), type);
 }
 
-/* ---- a service account's key, which signs its own tokens, so that no service is asked (AIP-4111) ---- */
+/* ---- a service account's key, which signs an assertion that is exchanged for a token (RFC 7523) ---- */
 
 /* Closes the JSON object, appends it, and frees the writer. */
 static void add_jwt_part(struct strbuf *jwt, struct json *part) {
@@ -54,7 +55,9 @@ static void add_jwt_part(struct strbuf *jwt, struct json *part) {
     strbuf_free(&part->out);
 }
 
-static void write_unsigned_jwt(const struct jvalue *file, int64_t now_s, struct strbuf *jwt) {
+/* Without is_assertion, the JWT is a token itself (AIP-4111). */
+static void write_unsigned_jwt(const struct jvalue *file, int64_t now_s, bool is_assertion,
+                               struct strbuf *jwt) {
     struct json header, claims;
     json_init(&header);
     json_open(&header, '{');
@@ -67,7 +70,10 @@ static void write_unsigned_jwt(const struct jvalue *file, int64_t now_s, struct 
     json_init(&claims);
     json_open(&claims, '{');
     json_text(&claims, "iss", text_in(file, "client_email"));
-    json_text(&claims, "sub", text_in(file, "client_email"));
+    if (is_assertion)
+        json_text(&claims, "aud", TOKEN_URL);
+    else
+        json_text(&claims, "sub", text_in(file, "client_email"));
     json_text(&claims, "scope", STORAGE_SCOPE);
     json_int(&claims, "iat", now_s);
     json_int(&claims, "exp", now_s + LIFE_S);
@@ -102,33 +108,57 @@ bool google_is_service_account_key(const char *json) {
     return is_key;
 }
 
-static int from_service_account(const struct token_context *context, const struct jvalue *file,
-                                const char *source, struct token *token, struct strbuf *error) {
+/* Appends a dot and the signature of what is there. */
+static int sign_jwt(const struct jvalue *file, const char *source, struct strbuf *jwt, struct strbuf *error) {
     EVP_PKEY *key = read_private_key(file);
     if (!key)
         return object_fail(error, OE_INVALID, "%s lacks client_email, private_key_id or an RSA private_key",
                            source);
 
-    struct strbuf jwt;
-    strbuf_init(&jwt, SIZE_MAX);
-    write_unsigned_jwt(file, context->now_ms / 1000, &jwt);
-
     uint8_t signature[SIGNATURE_MAX];
     size_t len = sizeof signature;
     EVP_MD_CTX *signer = EVP_MD_CTX_new();
     bool is_signed = signer && EVP_DigestSignInit(signer, NULL, EVP_sha256(), NULL, key) == 1 &&
-                     EVP_DigestSign(signer, signature, &len, (const uint8_t *)jwt.s, jwt.len) == 1;
+                     EVP_DigestSign(signer, signature, &len, (const uint8_t *)jwt->s, jwt->len) == 1;
     EVP_MD_CTX_free(signer);
     EVP_PKEY_free(key);
     ERR_clear_error();
+    if (!is_signed) return object_fail(error, OE_INVALID, "the private_key in %s cannot sign", source);
 
-    if (is_signed) {
-        strbuf_adds(&jwt, ".");
-        base64_add_url(&jwt, signature, len);
+    strbuf_adds(jwt, ".");
+    base64_add_url(jwt, signature, len);
+    return 0;
+}
+
+static int exchange_assertion(const struct token_context *context, const struct jvalue *file, const char *jwt,
+                              struct token *token, struct strbuf *error) {
+    struct strbuf form;
+    strbuf_init(&form, SIZE_MAX);
+    bucket_add_parameter(&form, "grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer");
+    bucket_add_parameter(&form, "assertion", jwt);
+
+    /* This request passes no guard of connectors, so a connector's key must not choose where it goes. */
+    const char *url = context->account->key ? NULL : text_in(file, "token_uri");
+    int err = token_ask(context, &(struct token_request){url ?: TOKEN_URL, form.s}, token, error);
+    wipe_strbuf(&form);
+    return err;
+}
+
+static int from_service_account(const struct token_context *context, const struct jvalue *file,
+                                const char *source, struct token *token, struct strbuf *error) {
+    /* A connector's key for an emulator may be made up, so Google is not asked about it (rule 2). */
+    bool is_exchanged = !context->account->key || context->is_real_store;
+    struct strbuf jwt;
+    strbuf_init(&jwt, SIZE_MAX);
+    write_unsigned_jwt(file, context->now_ms / 1000, is_exchanged, &jwt);
+    int err = sign_jwt(file, source, &jwt, error);
+
+    if (!err && is_exchanged)
+        err = exchange_assertion(context, file, jwt.s, token, error);
+    else if (!err)
         *token = (struct token){xstrdup(jwt.s), LIFE_S * 1000};
-    }
     wipe_strbuf(&jwt);
-    return is_signed ? 0 : object_fail(error, OE_INVALID, "the private_key in %s cannot sign", source);
+    return err;
 }
 
 /* ---- a person's login ---- */
@@ -142,7 +172,7 @@ static int from_user(const struct token_context *context, const struct jvalue *f
     bucket_add_parameter(&form, "client_secret", text_in(file, "client_secret"));
     bucket_add_parameter(&form, "refresh_token", text_in(file, "refresh_token"));
 
-    const char *url = text_in(file, "token_uri") ?: "https://oauth2.googleapis.com/token";
+    const char *url = text_in(file, "token_uri") ?: TOKEN_URL;
     int err = token_ask(context, &(struct token_request){url, form.s}, token, error);
     wipe_strbuf(&form);
     return err;
@@ -193,7 +223,7 @@ static int from_external_account(const struct token_context *context, const stru
                            source);
 
     char *content;
-    int err = token_read_file(path, &content, error);
+    int err = token_read_file(path, "credential_source.file", &content, error);
     if (err) return err;
 
     const char *subject = content, *field = text_in(format, "subject_token_field_name") ?: "";
@@ -201,7 +231,7 @@ static int from_external_account(const struct token_context *context, const stru
     if (subject && *subject)
         err = exchange_token(context, file, subject, token, error);
     else
-        err = object_fail(error, OE_INVALID, "%s has no token", path);
+        err = object_fail(error, OE_INVALID, "the file that credential_source.file names has no token");
     wipe_string(content);
 
     const char *account_url = text_in(file, "service_account_impersonation_url");
@@ -232,14 +262,14 @@ static int from_json(const struct token_context *context, const char *json, cons
     return err;
 }
 
-static int from_file(const struct token_context *context, const char *path, struct token *token,
-                     struct strbuf *error) {
-    /* The message about a file that cannot be read would have the key. */
+/* setting: as for token_read_file. */
+static int from_file(const struct token_context *context, const char *path, const char *setting,
+                     struct token *token, struct strbuf *error) {
     if (strchr(path, '{'))
-        return object_fail(error, OE_INVALID,
-                           "GOOGLE_APPLICATION_CREDENTIALS: expected the path of a file, not its content");
+        return object_fail(error, OE_INVALID, "%s: expected the path of a file, not its content", setting);
+
     char *json;
-    int err = token_read_file(path, &json, error);
+    int err = token_read_file(path, setting, &json, error);
     if (err) return err;
 
     err = from_json(context, json, path, token, error);
@@ -262,7 +292,7 @@ static char *find_gcloud_file(void) {
 
 static int from_metadata(const struct token_context *context, struct token *token, struct strbuf *error) {
     const char *host = store_variable("GCE_METADATA_HOST");
-    if (!host && context->may_ask_metadata) host = "169.254.169.254";
+    if (!host && context->is_real_store) host = "169.254.169.254";
     if (!host || !strcasecmp(store_variable("NO_GCE_CHECK") ?: "", "true"))
         return object_fail(error, OE_INVALID, NO_CREDENTIALS);
 
@@ -279,10 +309,11 @@ int google_fetch_token(const struct token_context *context, struct token *token,
         return from_json(context, context->account->key, "the connector's key", token, error);
 
     const char *named = store_variable("GOOGLE_APPLICATION_CREDENTIALS");
-    if (named) return from_file(context, named, token, error);
+    if (named) return from_file(context, named, "GOOGLE_APPLICATION_CREDENTIALS", token, error);
 
     char *path = find_gcloud_file();
-    int err = path ? from_file(context, path, token, error) : from_metadata(context, token, error);
+    int err = path ? from_file(context, path, "gcloud's login", token, error)
+                   : from_metadata(context, token, error);
     free(path);
     return err;
 }

@@ -50,7 +50,10 @@ static int ask_write(const struct upload *upload, const struct bucket_request *r
     /* A session that is gone has expired, or an attempt whose answer was lost has completed it. If the caller
      * then finds no object to compare, it begins again. */
     bool is_session_gone = upload->session && (status == 404 || status == 410);
-    if (err != OE_INVALID || (status != 412 && !is_session_gone)) return err;
+
+    /* A policy of the organization also refuses with 412. */
+    bool is_taken = status == 412 && (!*answer->code || store_answer_has_code(answer, "conditionNotMet"));
+    if (err != OE_INVALID || (!is_taken && !is_session_gone)) return err;
     return bucket_fail(upload->bucket, request->name, OE_EXISTS, "exists", error);
 }
 

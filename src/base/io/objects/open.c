@@ -84,7 +84,7 @@ static int open_cloud(enum cloud cloud, struct place place, const struct object_
 
     struct cloud_account account;
     int err = cloud_account_read(&account, cloud, error);
-    if (!err) *out = cloud_store_create(&account, place.bucket, place.prefix, options->retry_ms);
+    if (!err) *out = cloud_store_create(&account, place.bucket, place.prefix, options);
     cloud_account_free(&account);
     return err;
 }

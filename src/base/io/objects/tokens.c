@@ -37,6 +37,7 @@ struct tokens {
     const _Atomic int64_t *skew_ms;
     const atomic_bool *is_cancelled;
     struct http_client *http, *direct; /* the second never uses a proxy */
+    bool is_command;
 
     struct mutex lock;            /* guards the fields below; held while the source is asked */
     char *current;                /* NULL: there has been none yet */
@@ -64,10 +65,12 @@ static int check_destination(const char *url, struct strbuf *error) {
 
 /* ---- asking a service ---- */
 
-int token_read_file(const char *path, char **text, struct strbuf *error) {
+int token_read_file(const char *path, const char *setting, char **text, struct strbuf *error) {
     size_t len;
     int err = fs_read_all(fs_real(), path, FILE_MAX, (uint8_t **)text, &len);
-    if (err) return object_fail(error, OE_INVALID, "%s cannot be read: %s", path, oerr_text(err));
+    if (err)
+        return object_fail(error, OE_INVALID, "the file that %s names cannot be read: %s", setting,
+                           oerr_text(err));
 
     while (len && (unsigned char)(*text)[len - 1] <= ' ') (*text)[--len] = 0;
     return 0;
@@ -112,6 +115,10 @@ static void add_cause(const struct jvalue *root, struct strbuf *error) {
         strbuf_addf(error, " (AADSTS%" PRId64 ")", number);
 }
 
+/* Most machines are in no cloud, and a command's user should not have to wait for the retries. A node may
+ * just have started before the service. */
+static bool waits_for_metadata(const struct tokens *tokens) { return !tokens->is_command || tokens->current; }
+
 static int read_answer(const struct token_context *context, const struct token_request *request,
                        const struct store_answer *answer, struct token *token, struct strbuf *error) {
     const struct http_response *response = &answer->http;
@@ -124,7 +131,9 @@ static int read_answer(const struct token_context *context, const struct token_r
 
     if (response->status != 200 || !read_token(root, context->now_ms, token)) {
         /* 410: Azure's metadata service is being updated. */
-        bool is_transient = store_answer_has_transient_status(answer) || response->status == 410;
+        bool is_transient =
+            store_answer_has_transient_status(answer) || response->status == 410 ||
+            (response->status == 404 && request->is_404_passing && waits_for_metadata(context->tokens));
         err = is_transient ? OE_AGAIN : OE_INVALID;
 
         char *url = url_without_login(request->url);
@@ -156,10 +165,9 @@ int token_ask(const struct token_context *context, const struct token_request *r
     object_fail(error, 0, "cannot get a token for the object store: ");
     int err = http_send(is_metadata ? tokens->direct : tokens->http, &http, &answer.http, error);
 
-    /* Most machines are in no cloud, and their users should not have to wait for the retries. */
     if (err && is_metadata && !answer.http.was_sent && !tokens->current)
-        err = object_fail(error, OE_INVALID, "%s (the metadata service does not answer either)",
-                          request->if_absent);
+        err = object_fail(error, waits_for_metadata(tokens) ? OE_AGAIN : OE_INVALID,
+                          "%s (the metadata service does not answer either)", request->if_absent);
     else
         err = err ? OE_AGAIN : read_answer(context, request, &answer, token, error);
 
@@ -222,14 +230,16 @@ void tokens_discard(struct tokens *tokens, const char *bearer) {
 }
 
 struct tokens *tokens_create(token_source *source, const struct cloud_account *account,
-                             const _Atomic int64_t *skew_ms, const atomic_bool *is_cancelled) {
+                             const _Atomic int64_t *skew_ms, const atomic_bool *is_cancelled,
+                             bool is_command) {
     struct tokens *tokens = xmalloc(sizeof *tokens);
     *tokens = (struct tokens){source,
                               account,
                               skew_ms,
                               is_cancelled,
                               trusting_client_create(NULL, NULL),
-                              trusting_client_create(http_no_proxy, NULL)};
+                              trusting_client_create(http_no_proxy, NULL),
+                              is_command};
     mutex_init(&tokens->lock);
     return tokens;
 }

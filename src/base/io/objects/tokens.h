@@ -3,8 +3,9 @@
  * needs it. No message has a token or a key. Private to this folder.
  *
  *   1. The machine's tokens and secrets go only to https, or to this machine.
- *   2. The metadata service is asked at its usual address only if the store is at https on another machine.
- *      So an emulator never gets a real identity that nobody has named. */
+ *   2. The metadata service is asked at its usual address, and Google about a connector's key, only if the
+ *      store is at https on another machine. So an emulator never gets a real identity that nobody has
+ *      named. */
 #ifndef OTTLA_BASE_IO_OBJECTS_TOKENS_H
 #define OTTLA_BASE_IO_OBJECTS_TOKENS_H
 
@@ -20,8 +21,8 @@ struct token {
 /* What a source gets. */
 struct token_context {
     const struct cloud_account *account;
-    int64_t now_ms;        /* since 1970, by the store's clock */
-    bool may_ask_metadata; /* at its usual address: rule 2 */
+    int64_t now_ms;     /* since 1970, by the store's clock */
+    bool is_real_store; /* at https on another machine: rule 2 */
     struct tokens *tokens;
 };
 
@@ -34,9 +35,11 @@ bool google_is_service_account_key(const char *json);
 
 /* ---- for a store; any thread, and calls block ---- */
 
-/* It asks nobody yet, and borrows its arguments. skew_ms: as in answer.h. */
+/* It asks nobody yet, and borrows its arguments. skew_ms: as in answer.h. is_command: somebody waits for
+ * the result, so a metadata service that has never given a token is not waited for. */
 struct tokens *tokens_create(token_source *source, const struct cloud_account *account,
-                             const _Atomic int64_t *skew_ms, const atomic_bool *is_cancelled);
+                             const _Atomic int64_t *skew_ms, const atomic_bool *is_cancelled,
+                             bool is_command);
 void tokens_free(struct tokens *tokens); /* NULL is allowed */
 
 /* *bearer gets "Bearer TOKEN", which the caller wipes. The results are those of a source; after OE_AGAIN,
@@ -55,13 +58,14 @@ struct token_request {
     /* For the machine's metadata service, which has no TLS and is never behind a proxy: what to say if it
      * does not exist. Otherwise NULL. */
     const char *if_absent;
+    bool is_404_passing; /* Azure's says so while it is being updated */
 };
 
 /* Asks a service for a token. The results are those of a source. */
 int token_ask(const struct token_context *context, const struct token_request *request, struct token *token,
               struct strbuf *error);
 /* Reads a small file with a secret, and removes the blanks at its end. The caller wipes *text. 0 or
- * OE_INVALID. */
-int token_read_file(const char *path, char **text, struct strbuf *error);
+ * OE_INVALID. The message has the setting that names the file, since a path may be a pasted secret. */
+int token_read_file(const char *path, const char *setting, char **text, struct strbuf *error);
 
 #endif
