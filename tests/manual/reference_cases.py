@@ -13,10 +13,10 @@ from pages import text_of
 SOURCES = pathlib.Path(ROOT, "src")
 
 # Names that begin like settings: headers of records, features, tables of SQL, classes of connectors, an attribute of files,
-# and an argument of CreateTopics.
+# properties of Iceberg tables, and an argument of CreateTopics.
 NOT_SETTINGS = re.compile(
     r"ottla\.(dlq\..*|delivery\.id|schedule\.(id|cancel)|writer|replay|links|replica\.reports|tiered\.mirrors|acl\.networks"
-    r"|remote\.storage\.recover|queries|connect\.[A-Z]\w+|lines|position)"
+    r"|remote\.storage\.recover|queries|connect\.[A-Z]\w+|lines|position|maintenance|probe)"
 )
 
 

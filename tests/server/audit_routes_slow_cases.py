@@ -31,7 +31,7 @@ ALICE = "Basic " + base64.b64encode(b"alice:secret").decode()
 
 NOT_RECORDED = {
     "they change nothing": {"api_plan_moves", "api_preview_configs", "sr_look_up", "sr_check", "sr_check_all", "sr_get_associations", "kc_validate"},
-    "they are logins": {"web_log_in", "web_log_out", "web_begin_oidc", "web_finish_oidc"},
+    "they are logins": {"web_log_in", "web_log_out", "web_begin_oidc", "web_finish_oidc", "catalog_issue_token"},
     "they end a statement, and store nothing": {"api_cancel_sql"},
     "they write records, as any producer does": {"v2_produce", "v2_produce_to_partition", "v3_produce", "v3_produce_batch", "api_copy_messages"},
     "they are a consumer's": {"v2_create_consumer", "v2_delete_consumer", "v2_subscribe", "v2_unsubscribe", "v2_assign", "v2_unassign",

@@ -9,7 +9,7 @@ from lib.web import Web
 
 # The routes besides GET that a read-only server answers. Add one only if it changes nothing, or asks web_may_change before it does.
 READS = {
-    "web_log_in", "web_log_out", "web_begin_oidc", "web_finish_oidc",
+    "web_log_in", "web_log_out", "web_begin_oidc", "web_finish_oidc", "catalog_issue_token",
     "api_plan_moves", "api_preview_configs", "api_reset_group", "api_sql", "api_cancel_sql", "api_copy_messages", "api_replay_messages",
     "sr_look_up", "sr_check", "sr_check_all", "sr_get_associations",
 }  # fmt: skip

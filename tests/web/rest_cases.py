@@ -252,7 +252,10 @@ def wrong_input_gets_a_reason():
                     for body in bodies if method in ("POST", "PUT", "PATCH") and name == "nothing" else (None,):
                         asked = re.sub(r"\{\w+\}", name, path.replace("{cluster}", cluster))
                         status, answer = web.ask(asked, method, body)
-                        good = status < 300 or (400 <= status < 500 and "message" in answer.get("error", answer))
+                        if path.endswith("/oauth/tokens"):  # RFC 6749 prescribes its errors
+                            good = status == 400 and answer["error"] == "invalid_request" and answer["error_description"]
+                        else:
+                            good = status < 300 or (400 <= status < 500 and "message" in answer.get("error", answer))
                         check(good, f"{method} {asked[:200]} {body!r:.80}: {status} {answer!r:.300}")
             equal(web.ask("/v3/clusters")[0], 200, "status")
 

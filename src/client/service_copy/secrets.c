@@ -80,10 +80,16 @@ bool setting_is_secret(const char *name, const char *value) {
 }
 
 bool setting_directs_secrets(const char *name) {
-    static const char *const words[] = {
-        "class",        "url",       "uri",    "host",         "port",       "server",
-        "endpoint",     "proxy",     "bucket", "region",       "dbname",     "user",
-        "ssl",          "separator", "role",   "action.query", "path.style", "iceberg.catalog.",
-        "account.name", "container", NULL};
+    static const char *const words[] = {"class",        "url",
+                                        "uri",          "host",
+                                        "port",         "server",
+                                        "endpoint",     "proxy",
+                                        "bucket",       "region",
+                                        "dbname",       "user",
+                                        "ssl",          "separator",
+                                        "role",         "action.query",
+                                        "path.style",   "iceberg.catalog.",
+                                        "account.name", "container",
+                                        "data.path",    NULL};
     return has_any(name, words);
 }
