@@ -417,6 +417,19 @@ def a_record_becomes_a_branch_of_a_union():
 
 
 @case(seconds=300, needs=())
+def a_union_keeps_its_column_in_lower_case():
+    pets = [{"type": "record", "name": name, "fields": [{"name": "age", "type": "int"}]} for name in ("Cat", "Dog")]
+    schema = {"type": "record", "name": "R", "fields": [{"name": "pet", "type": pets}]}
+    with ConnectNode() as node:
+        table = Table(node, {"value.converter": "AvroConverter", "value.converter.schemas.enable": None, "iceberg.column-names": "lower"})
+        node.expect(200, "POST", "/subjects/t-value/versions", {"schema": json.dumps(schema)})
+        for age in range(3):
+            node.produce("t", [json.dumps({"pet": {"Cat": {"age": age}}})], "--value-schema", "latest")
+            table.wait(1)
+        equal(table.cells(), [{"pet": {"cat": {"age": age}, "dog": None}} for age in range(3)], "the cells")
+
+
+@case(seconds=300, needs=())
 def a_schema_rounds_no_number():
     fitting = ["2", "9007199254740992", "0.1", "0.10000000000000001", "5.684341886080802e-14"]
     rounded = ["9007199254740993", "9007199254740993.0", "0.1234567890123456789", "1e-999", "1e999"]

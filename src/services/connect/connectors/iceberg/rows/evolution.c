@@ -169,11 +169,15 @@ static void discard_field(struct iceberg_schema *schema, struct iceberg_field *f
 /* ---- one column ---- */
 
 /* A record that has become a branch of a union is one level deeper, so its columns would all stay null. */
-static bool is_new_union(const struct iceberg_field *field, const struct connect_schema *source) {
+static bool is_new_union(const struct iceberg_schema *schema, const struct iceberg_field *field,
+                         const struct connect_schema *source) {
     if (!connect_schema_is(source, CONNECT_AVRO_UNION)) return false;
 
-    for (int i = 0; i < source->fields_n; i++)
-        if (iceberg_field_find(field, kstr_of(source->fields[i].name))) return false;
+    for (int i = 0; i < source->fields_n; i++) {
+        struct iceberg_spelling room;
+        struct kstr name = iceberg_field_spell(schema, field, kstr_of(source->fields[i].name), &room);
+        if (iceberg_field_find(field, name)) return false;
+    }
     return true;
 }
 
@@ -199,7 +203,7 @@ static bool widen_to_hold(struct iceberg_schema *schema, struct iceberg_field *f
     case ICEBERG_DECIMAL: return type == ICEBERG_DECIMAL && source->scale <= field->scale;
     case ICEBERG_STRING: return type == ICEBERG_STRING || time_type != ICEBERG_TYPES;
     case ICEBERG_UUID: return type == ICEBERG_STRING;
-    case ICEBERG_STRUCT: return type == ICEBERG_STRUCT && !is_new_union(field, source);
+    case ICEBERG_STRUCT: return type == ICEBERG_STRUCT && !is_new_union(schema, field, source);
     case ICEBERG_MAP:
         return type == ICEBERG_MAP && widen_to_hold(schema, field->children.at[1], source->items);
     case ICEBERG_LIST:
