@@ -218,6 +218,16 @@ def tokens_for_users_with_passwords():
             ottla(admin, "user", "delete", "bob", "--force")
             wait_for(lambda: status("/iceberg/v1/config", token) == 401, "the token to end with its user", TIMEOUT)
 
+        own["ottla.rest.login.max.age.ms"] = 2000
+        with Web(broker.guarded, *SCRAM, *(word for key, value in own.items() for word in ("-X", f"{key}={value}"))) as web:
+            tokens = [log_in("alice", "secret")[1]["access_token"]]
+
+            def has_ended():
+                tokens.append(renew(tokens[-1], f"Bearer {tokens[-1]}")[1].get("access_token", tokens[-1]))
+                return status("/iceberg/v1/config", tokens[-1]) == 401
+
+            wait_for(has_ended, "a token to end although it is renewed", TIMEOUT)
+
 
 @case(seconds=300, needs=())
 def stores_that_clash_or_cannot_be_read():

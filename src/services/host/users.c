@@ -643,6 +643,15 @@ void web_catalog_session_begin(struct web_users *u, struct web_user *user, char 
     add_session(u, user, token, true);
 }
 
+int64_t web_catalog_session_left_ms(struct web_users *u, const char *token) {
+    mutex_lock(&u->lock);
+    const struct session *s = hashmap_get(&u->sessions, token, strlen(token));
+    int64_t left_ms =
+        s && s->is_for_catalog ? u->settings->login_age_ms - (clock_mono_ms() - s->began_ms) : 0;
+    mutex_unlock(&u->lock);
+    return left_ms;
+}
+
 struct web_user *web_session_end(struct web_users *u, const char *token) {
     mutex_lock(&u->lock);
     struct session *s = hashmap_get(&u->sessions, token, strlen(token));

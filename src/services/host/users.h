@@ -113,6 +113,8 @@ struct web_user *web_session_end(struct web_users *u, const char *token);
 /* Sessions for the Iceberg catalog. Their tokens open no other session, and the reverse. A login has the same
  * token for some minutes, since a query engine may ask for one with each request. Each call renews it. */
 void web_catalog_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]);
+/* For how many ms the session still lasts; 0 or less: it is over. */
+int64_t web_catalog_session_left_ms(struct web_users *u, const char *token);
 /* As web_users_by_session. */
 struct web_user *web_users_by_catalog_session(struct web_users *u, const char *token, enum web_proof proof);
 

@@ -3,7 +3,9 @@
  *
  *   client_credentials   (RFC 6749) The client's id and secret are the user's name and password.
  *   token-exchange       (RFC 8693) Iceberg's Java library renews a token with it. The header Authorization
- *                        has that token, or the password once the token has expired. */
+ *                        has that token, or the password once that is refused. */
+#include <stdio.h>
+
 #include "services/connect/api/catalog.h"
 #include "services/host/settings.h"
 #include "services/http/iceberg.h"
@@ -24,10 +26,14 @@ static void refuse_grant(struct web_request *q, int status, const char *code, co
     json_close(&q->json, '}');
 }
 
+static bool logs_in_by_header(const struct web_request *q, const struct target *form) {
+    return q->authorization && target_value(form, "client_secret").len < 0;
+}
+
 /* Sets q->user. Errors: those of web_users_by_password. */
 static int identify_client(struct web_request *q, const struct target *form, struct strbuf *why) {
     struct kstr name = target_value(form, "client_id"), password = target_value(form, "client_secret");
-    if (password.len < 0 && q->authorization) return web_log_in_by_header(q, WEB_PROOF_RECENT, why);
+    if (logs_in_by_header(q, form)) return web_log_in_by_header(q, WEB_PROOF_RECENT, why);
 
     if (name.len > 0 && password.len > 0)
         return web_users_by_password(q->users, name, password,
@@ -70,22 +76,39 @@ static bool read_form(struct web_request *q, struct target *form) {
     return q->status == 200;
 }
 
+/* A client that has logged in with a token gets the same one back, so that only the password begins a
+ * session. If the token would end within `seconds`, it is refused, and Java's library then sends the password
+ * while the token still works. false: an error answer is set. */
+static bool choose_token(struct web_request *q, const struct target *form, int64_t seconds,
+                         char token[WEB_TOKEN]) {
+    const char *old = logs_in_by_header(q, form) ? strstr(q->authorization, WEB_CATALOG_TOKEN_PREFIX) : NULL;
+    if (!old) {
+        web_catalog_session_begin(q->users, q->user, token);
+        return true;
+    }
+
+    snprintf(token, WEB_TOKEN, "%s", old + strlen(WEB_CATALOG_TOKEN_PREFIX));
+    if (web_catalog_session_left_ms(q->users, token) / 1000 >= seconds) return true;
+    refuse_grant(q, 400, "invalid_grant", "this token is about to expire; log in with the password");
+    return false;
+}
+
 void catalog_issue_token(struct web_request *q) {
     struct target form;
     if (!read_form(q, &form)) return;
 
+    int64_t seconds = q->settings->login_age_ms / 2 / 1000 + 1; /* half of its life, and never 0 */
+    if (seconds > RENEW_SECONDS) seconds = RENEW_SECONDS;
+
     /* Where nobody logs in, any token will do. */
     char token[WEB_TOKEN] = "anybody";
-    if (web_users_log_in(q->users)) {
-        if (!log_in_client(q, &form)) return;
-        web_catalog_session_begin(q->users, q->user, token);
-    }
+    if (web_users_log_in(q->users) && (!log_in_client(q, &form) || !choose_token(q, &form, seconds, token)))
+        return;
 
-    int64_t seconds = q->settings->login_age_ms / 2 / 1000 + 1; /* half of its life, and never 0 */
     json_open(&q->json, '{');
     json_text(&q->json, "access_token", arena_printf(&q->admin.arena, WEB_CATALOG_TOKEN_PREFIX "%s", token));
     json_text(&q->json, "token_type", "bearer");
     json_text(&q->json, "issued_token_type", "urn:ietf:params:oauth:token-type:access_token");
-    json_int(&q->json, "expires_in", seconds < RENEW_SECONDS ? seconds : RENEW_SECONDS);
+    json_int(&q->json, "expires_in", seconds);
     json_close(&q->json, '}');
 }
