@@ -98,6 +98,10 @@ def the_paths_of_a_table_are_followed():
         node.wait_trace("lake", "write.data.path is ignored")
         equal(os.listdir(case_folder()), [], "the files out there")
 
+        for path in ("lake/a//b", "lake/.hidden", "other//data"):
+            set_properties(catalog, {"write.data.path": f"file://{node.path('')}".rstrip("/") + f"/{path}"})
+            equal(upsert("z")[0], str(path_of(catalog.load("t").location()) / "data"), f"the folder in place of {path}")
+
 
 @case(seconds=300, needs=())
 def tables_that_share_a_path_keep_their_files():
@@ -209,6 +213,31 @@ def new_tables_are_bounded_and_others_get_a_warning():
         check("expires no" not in warnings(node) and "may keep" not in warnings(node), warnings(node))
 
 
+@case(seconds=300, needs=())
+def a_property_stops_the_maintenance():
+    def snapshots_after_some_rounds():
+        for key in "ab":
+            topic.write(key)
+            lake.wait_position(node, lambda: catalog.metadata("t"), topic.count)
+        loads = len(catalog.requests)
+        wait_for(lambda: len(catalog.requests) > loads + 6, "two rounds of maintenance", TIMEOUT)
+        return len(catalog.metadata("t")["snapshots"])
+
+    with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog:
+        topic = Topic(node.bootstrap)
+        topic.write("a")
+        node.create("lake", lake.sink(node, "t", catalog.settings | MAINTAINED | EXPIRING))
+        lake.wait_position(node, lambda: catalog.metadata("t"), 1)
+        set_properties(catalog, {"ottla.maintenance": "false"})
+        equal(snapshots_after_some_rounds(), 3, "the snapshots")
+        set_properties(catalog, {"ottla.maintenance": "true"})
+        wait_for(lambda: len(catalog.metadata("t")["snapshots"]) == 1, "the snapshots to expire", TIMEOUT)
+
+        node.produce("u", ['{"n": 1}'])
+        node.create("other", lake.sink(node, "u", catalog.settings | {"iceberg.tables.auto-create-props.ottla.maintenance": "false"}))
+        equal(lake.wait_position(node, lambda: catalog.metadata("u"), 1, "other")["properties"]["ottla.maintenance"], "false", "the property")
+
+
 def refuse_names(body, status=400):
     """Here a name has only letters, digits and underscores."""
     schemas = json.dumps([update.get("schema") for update in body["updates"]])
@@ -270,6 +299,22 @@ def a_refused_column_makes_misfits():
         catalog.check_commit = lambda body: refusal(400, "no rows") if "add-snapshot" in str(body) else None
         node.change("lake", {"iceberg.control.commit.interval-ms": 201})
         equal(node.wait_trace("lake", "no rows")["state"], "FAILED", "the task")
+
+
+@case(seconds=300, needs=())
+def passing_refusals_cost_no_column():
+    with ConnectNode(LOOPBACK_LISTED) as node, CatalogMock(node.path("catalog")) as catalog:
+        refusals = []
+        catalog.check_commit = lambda body: refusals.pop() if refusals else None
+        node.produce("t", ['{"n": 0}'])
+        node.create("lake", lake.sink(node, "t", catalog.settings))
+        catalog.wait_rows(node, "t", 1)
+
+        for total, n in enumerate((2, 1, 3), 2):
+            refusals += [refusal(400, "slow down")] * n
+            node.produce("t", [json.dumps({"n": n, f"new{n}": n})])
+            rows = catalog.wait_rows(node, "t", total)
+            equal([(row.get(f"new{n}"), row["_json"]) for row in rows if row["n"] == n], [(n, None)], f"the row after {n} refusals")
 
 
 @case(seconds=300, needs=())

@@ -115,6 +115,8 @@ static const char *find_property_problem(const char *name, const char *value) {
         return "Expected a whole number, 0 or more.";
 
     if (!*name) return "Add the name of a table property to this key.";
+    if (!strcmp(name, ICEBERG_MAINTENANCE_PROPERTY))
+        return strcmp(value, "true") != 0 && strcmp(value, "false") != 0 ? "Expected true or false." : NULL;
     if (connect_name_after(name, "ottla.")) return "The sink sets this property itself: leave it out.";
     if (!strcmp(name, "format-version") && strcmp(value, "2") != 0) return "Only format 2 is written.";
     if (!strcmp(name, "write.format.default") && strcasecmp(value, "parquet") != 0)

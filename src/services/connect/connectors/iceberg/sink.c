@@ -299,8 +299,8 @@ static bool has_columns(const struct connect_config *config) { return true; }
 
 const struct connect_sink connect_iceberg_sink = {
     .plugin = {CONNECT_SINK, ICEBERG_SINK_CLASS,
-               "Makes each topic an Apache Iceberg table, in a folder or in S3", iceberg_sink_keys,
-               iceberg_settings_validate, iceberg_settings_review},
+               "Makes each topic an Apache Iceberg table, in a folder, S3, Azure or Google Cloud",
+               iceberg_sink_keys, iceberg_settings_validate, iceberg_settings_review},
     .task_class = ICEBERG_SINK_CLASS "Task",
     .is_pinned = object_sink_is_pinned,
     .needs_deletes = has_upserts,

@@ -15,6 +15,7 @@ struct root {
     char *top_url; /* URL of the target's directory or bucket, to which its objects' names are relative */
     char *top, *prefix; /* the directory or the bucket's name, and the prefix; the target borrows them */
     struct object_target target;
+    bool is_for_job;
 };
 
 struct iceberg_store {
@@ -132,7 +133,8 @@ static int check_place(const struct iceberg_store *store, const struct object_si
     return err;
 }
 
-int iceberg_store_admit(struct iceberg_store *store, const char *location, struct connect_error *error) {
+static int admit(struct iceberg_store *store, const char *location, bool is_for_job,
+                 struct connect_error *error) {
     static const char *const kinds[] = {"a directory", "in S3", "in the connector's storage account of Azure",
                                         "in Google Cloud Storage"};
     const char *path = skip_scheme(location), *own_url = iceberg_store_url(store);
@@ -144,9 +146,11 @@ int iceberg_store_admit(struct iceberg_store *store, const char *location, struc
             "The catalog has put the table at %s, which is not %s. Give the connector the catalog's store.",
             location, kinds[kind]);
 
-    vec_each (root, &store->roots)
+    vec_each (root, &store->roots) {
+        if ((*root)->is_for_job && !is_for_job) continue;
         if (iceberg_url_beneath(location, (*root)->url) || kstr_is(kstr_of(skip_scheme((*root)->url)), path))
             return 0;
+    }
 
     struct object_sink_settings place = store->settings->objects;
     const char *slash = strchrnul(path, '/');
@@ -158,8 +162,30 @@ int iceberg_store_admit(struct iceberg_store *store, const char *location, struc
     struct kstr bucket_url = {location, (int32_t)(slash - location)};
     int err = check_place(store, &place, &cause) ?: add_root(store, place, bucket_url, &cause);
     free(bucket);
-    return err ? connect_fail(error, err, "The catalog has put the table at %s: %s", location, cause.message)
-               : 0;
+    if (err)
+        return connect_fail(error, err, "The catalog has put the table at %s: %s", location, cause.message);
+    store->roots.at[store->roots.n - 1]->is_for_job = is_for_job;
+    return 0;
+}
+
+int iceberg_store_admit(struct iceberg_store *store, const char *location, struct connect_error *error) {
+    return admit(store, location, false, error);
+}
+
+int iceberg_store_admit_for_job(struct iceberg_store *store, const char *folder,
+                                struct connect_error *error) {
+    return admit(store, folder, true, error);
+}
+
+void iceberg_store_end_job(struct iceberg_store *store) {
+    int kept = 0;
+    vec_each (root, &store->roots) {
+        if ((*root)->is_for_job)
+            free_root(*root);
+        else
+            store->roots.at[kept++] = *root;
+    }
+    store->roots.n = kept;
 }
 
 int iceberg_store_open(struct connect_task *task, const struct iceberg_settings *settings,

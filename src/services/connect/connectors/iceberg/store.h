@@ -21,6 +21,9 @@ void iceberg_store_close(struct iceberg_store *store);
 const char *iceberg_store_url(const struct iceberg_store *store);
 /* Makes a table's location reachable, if the connectors' guards allow it. */
 int iceberg_store_admit(struct iceberg_store *store, const char *location, struct connect_error *error);
+/* The same only until iceberg_store_end_job, since each admitted folder keeps its connections. */
+int iceberg_store_admit_for_job(struct iceberg_store *store, const char *folder, struct connect_error *error);
+void iceberg_store_end_job(struct iceberg_store *store);
 /* What follows the folder's URL and a slash, however the two spell their scheme; NULL: it is elsewhere. */
 const char *iceberg_url_beneath(const char *url, const char *folder);
 

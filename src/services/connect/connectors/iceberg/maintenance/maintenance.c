@@ -14,12 +14,19 @@ void iceberg_maintenance_init(struct iceberg_maintenance *maintenance, struct ic
     hashmap_init(&maintenance->unmergeable, clock_entropy());
 }
 
+static bool is_left_alone(const struct iceberg_table *table) {
+    if (iceberg_metadata_disables(table->metadata, ICEBERG_MAINTENANCE_PROPERTY)) return true;
+
+    struct kstr mark = kstr_of(iceberg_metadata_property(table->metadata, ICEBERG_MAINTENANCE_PROPERTY));
+    return table->settings->maintains_only_own && !kstr_is(mark, "true");
+}
+
 /* Each warning ends when the user has chosen either way, since another program may do the work. */
-static void warn_of_growth(const struct iceberg_table *table, bool is_left_alone) {
+static void warn_of_growth(const struct iceberg_table *table) {
     const struct iceberg_metadata *metadata = table->metadata;
     if (!table->settings->catalog_uri || iceberg_metadata_disables(metadata, "gc.enabled")) return;
 
-    if (is_left_alone && !iceberg_metadata_property(metadata, ICEBERG_MAINTENANCE_PROPERTY))
+    if (is_left_alone(table) && !iceberg_metadata_property(metadata, ICEBERG_MAINTENANCE_PROPERTY))
         table->task->warn(table->task,
                           "The sink expires no snapshots of the table %s.%s, so its metadata grows with each "
                           "commit. Set iceberg.maintenance.interval-ms=600000, or 0 if another program "
@@ -35,12 +42,10 @@ static void warn_of_growth(const struct iceberg_table *table, bool is_left_alone
 
 void iceberg_maintenance_schedule(struct iceberg_maintenance *maintenance) {
     const struct iceberg_table *table = maintenance->table;
-    struct kstr mark = kstr_of(iceberg_metadata_property(table->metadata, ICEBERG_MAINTENANCE_PROPERTY));
-    bool is_left_alone = table->settings->maintains_only_own && !kstr_is(mark, "true");
-    warn_of_growth(table, is_left_alone);
+    warn_of_growth(table);
 
     int64_t interval_ms = table->settings->maintenance_ms;
-    if (interval_ms && !is_left_alone && maintenance->due_ms == INT64_MAX)
+    if (interval_ms && !is_left_alone(table) && maintenance->due_ms == INT64_MAX)
         maintenance->due_ms = clock_mono_ms() + (interval_ms < FIRST_ROUND_MS ? interval_ms : FIRST_ROUND_MS);
 }
 
@@ -78,11 +83,16 @@ int iceberg_maintenance_step(struct iceberg_maintenance *maintenance, struct con
     struct iceberg_table *table = maintenance->table;
     int err = iceberg_table_reload(table, error);
     if (err) return err;
+    if (is_left_alone(table)) { /* its property may change again */
+        maintenance->due_ms = clock_mono_ms() + table->settings->maintenance_ms;
+        return 0;
+    }
 
     struct connect_error cause;
     bool has_more = false;
     int failure = run_stage(maintenance, &has_more, &cause);
     iceberg_workspace_end_job(table->workspace, failure);
+    iceberg_store_end_job(table->store);
     if (failure == OE_CLOSED) return failure;
 
     if (failure == OE_NOTFOUND) failure = iceberg_table_explain_missing(table, &cause);

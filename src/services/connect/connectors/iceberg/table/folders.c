@@ -11,6 +11,19 @@ static const struct {
     const char *name, *property;
 } folders[ICEBERG_FOLDERS] = {{"data", "write.data.path"}, {"metadata", "write.metadata.path"}};
 
+/* The configured directory may have any name. Elsewhere, each part must be one that an object's name can
+ * have. */
+static int admit_path(const struct iceberg_table *table, const char *path, struct connect_error *error) {
+    const char *own = iceberg_store_url(table->store), *scheme_end = strstr(path, "://");
+    const char *parts = scheme_end ? scheme_end + 3 : connect_name_after(path, "file:") ?: path;
+    parts = iceberg_url_beneath(path, own) ?: parts + (*parts == '/');
+
+    if (strcmp(path, own) != 0 && !object_name_is_valid(parts))
+        return connect_fail(error, OE_INVALID, "A part of %s is empty, begins with a dot, or is not text.",
+                            path);
+    return iceberg_store_admit(table->store, path, error);
+}
+
 int iceberg_folders_follow(struct iceberg_table *table, struct connect_error *error) {
     memset(table->paths, 0, sizeof table->paths);
     for (enum iceberg_folder folder = 0; folder < ICEBERG_FOLDERS; folder++) {
@@ -21,7 +34,7 @@ int iceberg_folders_follow(struct iceberg_table *table, struct connect_error *er
         const char *path = arena_strndup(&table->metadata->arena, text.s, (size_t)text.len);
         if (!path) return connect_fail(error, OE_AGAIN, "There is no memory for the table's metadata.");
 
-        int err = iceberg_store_admit(table->store, path, error);
+        int err = admit_path(table, path, error);
         if (err && err != OE_INVALID) return err;
 
         /* Readers find a file wherever it is. */
@@ -90,7 +103,7 @@ int iceberg_folders_admit_file(const struct iceberg_table *table, enum iceberg_f
         return 0;
 
     char *folder = xstrndup(url, (size_t)(slash - url));
-    int err = iceberg_store_admit(table->store, folder, error);
+    int err = iceberg_store_admit_for_job(table->store, folder, error);
     free(folder);
     return err;
 }

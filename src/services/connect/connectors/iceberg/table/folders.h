@@ -21,7 +21,7 @@ const char *iceberg_folder_new_url(const struct iceberg_table *table, enum icebe
 
 /* Is the file beneath the table's location, or beneath one of its paths? */
 bool iceberg_folders_have(const struct iceberg_table *table, const char *url);
-/* Before a file of this kind is read: makes it reachable if it may be in one of the table's former paths. */
+/* Before a file of this kind is read: makes it reachable for this job, if it may be in a former path. */
 int iceberg_folders_admit_file(const struct iceberg_table *table, enum iceberg_folder kind, const char *url,
                                struct connect_error *error);
 

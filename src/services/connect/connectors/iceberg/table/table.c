@@ -82,7 +82,8 @@ int iceberg_table_create(struct iceberg_table *table, struct connect_setting pro
 
     /* Not history.expire.*, which would turn off the expiry that S3 Tables does by itself. */
     if (settings->catalog_uri) {
-        vec_push(&properties, (struct connect_setting){ICEBERG_MAINTENANCE_PROPERTY, "true"});
+        if (!connect_config_has(settings->config, ICEBERG_PROPERTIES_PREFIX ICEBERG_MAINTENANCE_PROPERTY))
+            vec_push(&properties, (struct connect_setting){ICEBERG_MAINTENANCE_PROPERTY, "true"});
         if (!connect_config_has(settings->config, ICEBERG_PROPERTIES_PREFIX ICEBERG_OLD_METADATA_PROPERTY))
             vec_push(&properties, (struct connect_setting){ICEBERG_OLD_METADATA_PROPERTY, "true"});
     }

@@ -265,6 +265,7 @@ int iceberg_writer_commit(struct iceberg_writer *writer, struct connect_error *e
     free(earlier_file);
 
     iceberg_workspace_end_job(writer->table.workspace, err);
+    iceberg_store_end_job(writer->table.store);
     if (!err) iceberg_writer_unload(writer);
     vec_free(&commit.change.added);
     free(commit.position);

@@ -5,11 +5,16 @@
  *   2. drops the batch, and reads its records again. The refused fields then make misfits;
  *   3. commits before the first record that it has not read before. That record could have another such
  *      field, and a steady stream of them would let no commit succeed. */
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/sort.h"
 #include "services/connect/connectors/iceberg/format/field.h"
 #include "services/connect/connectors/iceberg/writer/writer.h"
+
+#define PROBE_PROPERTY "ottla.probe"
 
 enum { REFUSED_MAX = 10000 }; /* paths that are remembered from one batch to the next */
 
@@ -64,16 +69,30 @@ static void remember_refusal(struct iceberg_writer *writer, const struct iceberg
     hashmap_put(&writer->refused, path.s, path.len, path.s);
 }
 
+/* A catalog may answer any commit as it answers one with a bad column: when it throttles, or when the
+ * metadata is too large. So it must accept a commit without the field, and then refuse the field again. */
+static int confirm_refusal(struct iceberg_writer *writer, const struct candidate *candidate,
+                           struct connect_error *error) {
+    char value[24]; /* a new one, since a catalog may skip a commit that changes nothing */
+    snprintf(value, sizeof value, "%" PRIx64, clock_entropy());
+    struct iceberg_update update = iceberg_table_begin_update(&writer->table);
+    update.property = (struct connect_setting){PROBE_PROPERTY, value};
+    int err = iceberg_table_commit(&writer->table, &update, error);
+    if (err) return err == OE_INVALID ? OE_AGAIN : err;
+
+    err = offer_fields(writer, candidate, 1, error);
+    if (err != OE_MALFORMED) return err;
+    remember_refusal(writer, candidate->field);
+    return 0;
+}
+
 /* The fields are in the order of their ids, so that the table's last id only grows. */
 static int sift_fields(struct iceberg_writer *writer, const struct candidate *first, int n,
                        struct connect_error *error) {
     int err = offer_fields(writer, first, n, error);
     if (err != OE_MALFORMED) return err;
 
-    if (n == 1) {
-        remember_refusal(writer, first->field);
-        return 0;
-    }
+    if (n == 1) return confirm_refusal(writer, first, error);
     return sift_fields(writer, first, n / 2, error) ?: sift_fields(writer, first + n / 2, n - n / 2, error);
 }
 
@@ -88,13 +107,14 @@ int iceberg_writer_find_refused(struct iceberg_writer *writer, struct connect_er
     int err = sift_fields(writer, candidates.at, candidates.n, error);
     vec_free(&candidates);
     if (err) return err == OE_EXISTS ? iceberg_table_reload(&writer->table, error) : err;
-    if (writer->refused.count == known) return connect_fail(error, OE_INVALID, "%s", refusal.message);
 
-    writer->task->task.warn(
-        &writer->task->task,
-        "The table %s.%s lacks columns that its catalog refuses. Their values are in _json; "
-        "ReplaceField can rename them. %s",
-        writer->table.settings->namespace, writer->table.name, refusal.message);
+    /* Without a refused field, the table has all the columns, and a second refusal of the batch is final. */
+    if (writer->refused.count > known)
+        writer->task->task.warn(
+            &writer->task->task,
+            "The table %s.%s lacks columns that its catalog refuses. Their values are in _json; "
+            "ReplaceField can rename them. %s",
+            writer->table.settings->namespace, writer->table.name, refusal.message);
     writer->sifted_ends.n = 0;
     vec_each (partition, &writer->position.partitions) vec_push(&writer->sifted_ends, partition->offset);
     return 0;

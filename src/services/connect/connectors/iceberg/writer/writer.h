@@ -89,7 +89,7 @@ int iceberg_writer_read_position(struct iceberg_writer *writer, struct connect_e
 /* ---- refusal.c ---- */
 
 /* After the catalog has refused the batch's commit with OE_MALFORMED and this *error. 0: drop the batch, and
- * read it again. OE_INVALID: no new field is to blame. */
+ * read it again. OE_INVALID: it has no new field. OE_AGAIN: the catalog refuses other commits too. */
 int iceberg_writer_find_refused(struct iceberg_writer *writer, struct connect_error *error);
 /* Before each record, while there are sifted_ends: commits if the record lies beyond them. */
 int iceberg_writer_commit_sifted(struct iceberg_writer *writer, const struct connect_origin *next,
