@@ -47,7 +47,7 @@ static int compute_checksums(struct s3_store *s3, const struct bucket_request *r
 
     int err = bucket_compute_checksums(&s3->bucket, request, wanted, sums, error);
     if (has_hash) signature_hex(object->sha256, sums->hash);
-    if (!*sums->hash) strcpy(sums->hash, UNSIGNED_PAYLOAD);
+    if (!*sums->hash) snprintf(sums->hash, sizeof sums->hash, "%s", UNSIGNED_PAYLOAD);
     return err;
 }
 
