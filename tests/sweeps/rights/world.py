@@ -202,6 +202,9 @@ class World:
             "later": {"connector.class": "Scheduler", "topic": "jobs"},
             "to-file": {"connector.class": "FileStreamSink", "file": self.files / "sink", "topics": "lines"},
             "to-objects": {"connector.class": "ObjectSink", "topics": "lines", **self.store.settings},
+            "to-azure": {"connector.class": "ObjectSink", "topics": "lines", "store.url": f"http://{dead().address}/shop",
+                         "azblob.container.name": "lake", "azblob.account.name": "shop",
+                         "azblob.sas.token": f"sv=2024-11-04&sig={self.secrets.make('SAS token of to-azure')}"},
             "to-s3": {"connector.class": "S3SinkConnector", "topics": "lines", **self.store.settings, "s3.sse.customer.key": "",
                       "format.class": "io.confluent.connect.s3.format.json.JsonFormat", "flush.size": 1},
             "to-lake": {**tables, "topics": ",".join(TABLES.values()), "iceberg.catalog.token": "", "iceberg.catalog.credential": ""},
@@ -225,6 +228,8 @@ class World:
 
         for name, config in connectors.items():
             keys = self.web.must("GET", f"/connector-plugins/{config['connector.class']}/config")
+            other_stores = ("aws.", "s3.", "azblob.", "gcs.") if name == "to-azure" else ("azblob.", "gcs.")  # or they exclude each other
+            keys = [key for key in keys if not key["name"].startswith(other_stores)]
             passwords = {key["name"]: self.secrets.make(f"{key['name']} of {name}") for key in keys if key["type"] == "PASSWORD"}
             if "headers" in passwords:
                 passwords["headers"] = f"X-Api-Key: {passwords['headers']}"
