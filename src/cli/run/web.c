@@ -10,6 +10,7 @@
 
 #include "base/io/clock.h"
 #include "base/io/process/descriptors.h"
+#include "base/io/process/early_oom.h"
 #include "base/io/process/process.h"
 #include "base/io/readable.h"
 #include "base/io/thread.h"
@@ -105,6 +106,7 @@ static int serve(const struct web_process_options *o) {
     strbuf_free(&error);
     if (status) return status;
     if (o->supervised) live_with_server(web, o->figures);
+    early_oom_start(o->supervised);
     print_addresses(web, o->supervised);
     if (o->supervised) announce_addresses(web);
     sigwait(&signals, &number);

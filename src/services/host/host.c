@@ -1,14 +1,19 @@
 #include "services/host/host.h"
 
+#include <inttypes.h>
+
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/process/machine.h"
 #include "base/io/process/process.h"
+#include "base/log.h"
+#include "kafka/config/rest.h"
 
 #define MIB (INT64_C(1) << 20)
 
 enum {
     MEMORY_MIB_LEAST = 256, /* lower bound of the default */
+    MEMORY_MIB_SMALL = 64,  /* the same in a small container */
     MEMORY_MIB_MOST = 2048,
     BASE_MIB = 1024, /* beside requests: the registry, alerts, and the stacks of other threads */
     WORKER_MIB = 32, /* a lane may have one worker for each such amount of memory */
@@ -31,10 +36,22 @@ static int workers_of_lane(const struct service_host *host) {
     return (int)clamp(host->settings.memory_bytes / (WORKER_MIB * MIB), WORKERS_LEAST, WORKERS_MOST);
 }
 
+/* Requests cannot be killed one by one, so in a small container they leave half of the memory alone. */
+static int64_t default_memory(int64_t all_bytes) {
+    int64_t bytes = clamp(all_bytes / 4, MEMORY_MIB_LEAST * MIB, MEMORY_MIB_MOST * MIB);
+    return all_bytes ? clamp(all_bytes / 2, MEMORY_MIB_SMALL * MIB, bytes) : bytes;
+}
+
 static void divide_memory(struct service_host *host) {
     struct web_settings *settings = &host->settings;
-    if (!settings->memory_bytes)
-        settings->memory_bytes = clamp(machine_memory() / 4, MEMORY_MIB_LEAST * MIB, MEMORY_MIB_MOST * MIB);
+    int64_t all_bytes = machine_memory();
+    if (all_bytes && settings->memory_bytes > all_bytes)
+        LOG_WARN("web",
+                 CONFIG_REST "memory.bytes is %" PRId64 " MiB, but there are only %" PRId64
+                             ", so large requests can get this process killed. Lower it",
+                 settings->memory_bytes / MIB, all_bytes / MIB);
+
+    if (!settings->memory_bytes) settings->memory_bytes = default_memory(all_bytes);
     host->budget.limit = (size_t)settings->memory_bytes / HOST_JSON_PART;
     host->figures->limit_bytes = settings->memory_bytes;
 }

@@ -204,6 +204,49 @@ void cgroup_read(const char *root, struct cgroup_limits *l) {
     if (f) fclose(f);
 }
 
+/* ---- memory that cannot be dropped ---- */
+
+/* -1: the group does not show its figures. Version 1 does not say which of the kernel's memory is a cache. */
+static int64_t read_held_bytes(const char *root, const char *group, bool is_version_1) {
+    static const char *const v1[] = {"total_rss", "total_shmem", NULL};
+    static const char *const v2[] = {"anon",       "shmem", "sock", "kernel_stack", "slab_unreclaimable",
+                                     "pagetables", NULL};
+    int64_t bytes[sizeof v2 / sizeof *v2] = {0}, sum = 0;
+    if (!read_counters(root, group, "memory.stat", is_version_1 ? v1 : v2, bytes)) return -1;
+
+    for (size_t i = 0; i < sizeof bytes / sizeof *bytes; i++) sum += bytes[i];
+    return sum;
+}
+
+int64_t cgroup_memory_headroom(const char *root, const struct cgroup_limits *l) {
+    if (l->memory == INT64_MAX) return INT64_MAX;
+
+    bool is_v1 = l->memory_group.is_version_1;
+    int64_t headroom = INT64_MAX;
+    char path[CGROUP_PATH];
+    memcpy(path, l->memory_group.path, sizeof path);
+
+    do {
+        int64_t limit = read_memory_limit(root, path, is_v1);
+        if (is_v1) limit = least(limit, read_inherited_limit(root, path));
+
+        int64_t held = limit == INT64_MAX ? -1 : read_held_bytes(root, path, is_v1);
+        if (held >= 0) headroom = least(headroom, limit - least(limit, held));
+    } while (go_up(path, l->memory_group.top));
+    return headroom;
+}
+
+void cgroup_each_process(const char *root, const struct cgroup_limits *l, void (*visit)(void *arg, int pid),
+                         void *arg) {
+    FILE *f = open_in(root, l->memory_group.path, "cgroup.procs");
+    if (!f) return;
+
+    /* A process in another namespace is listed as 0. */
+    for (int pid; fscanf(f, "%d", &pid) == 1;)
+        if (pid > 0) visit(arg, pid);
+    fclose(f);
+}
+
 /* ---- dirty pages ---- */
 
 /* The lines of memory.stat and of /proc/vmstat that matter. Only the latter has the last two. */

@@ -30,6 +30,10 @@ int64_t machine_memory(void) {
     return ours < INT64_MAX && (!all || ours < all) ? ours : all;
 }
 
+const struct cgroup_limits *machine_container(void) {
+    return !simulated() && machine_memory() == our_limits()->memory ? our_limits() : NULL;
+}
+
 int machine_cores(void) {
     if (simulated()) return SIM_CORES;
     cpu_set_t mine; /* respects cpusets and taskset */

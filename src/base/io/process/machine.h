@@ -6,8 +6,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct cgroup_limits;
+
 /* Bytes of memory; 0: unknown. */
 int64_t machine_memory(void);
+/* The limits of the container, if they leave the process less memory than the machine has; else NULL. They
+ * last as long as the process. */
+const struct cgroup_limits *machine_container(void);
 /* At least 1. */
 int machine_cores(void);
 /* How many threads and processes there may be, this one's and those of its relatives together. */

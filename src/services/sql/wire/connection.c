@@ -250,7 +250,8 @@ static void report_crash(struct sql_connection *c, const char *how) {
 
     set_farewell(c, "57P02", "terminating connection because its process has crashed", "");
     sql_add_detail(&c->farewell, "It has ended with %s. Other connections are not affected.", how);
-    sql_add_hint(&c->farewell, "If the statement needs much memory, see " CONFIG_SQL "memory.bytes.");
+    sql_add_hint(&c->farewell, "Signal 9 may mean that the machine or the container was out of memory. "
+                               "If the statement needs much, see " CONFIG_SQL "memory.bytes.");
 }
 
 static void reap_backend(struct sql_connection *c) {

@@ -52,6 +52,9 @@ static struct sql_settings default_settings(int64_t memory_bytes, int cores) {
     settings.statements_max = clamp(cores, 16, 64);
     settings.memory_bytes = clamp(memory_bytes / 4, 256 * MIB, 16 * GIB);
     settings.threads = clamp(cores, 1, 32);
+
+    /* In a small container, a statement must begin to spill before it fills it. */
+    if (memory_bytes) settings.memory_bytes = clamp(memory_bytes / 2, 64 * MIB, settings.memory_bytes);
     return settings;
 }
 

@@ -251,6 +251,46 @@ static void without_a_limit_or_figures_the_host_decides(void **state) {
     }
 }
 
+/* ---- headroom ---- */
+
+#define V2_STAT(anon)                                                                                        \
+    "anon " anon "\nfile 300000\nkernel 9000\nkernel_stack 1\npagetables 20\nsock 300\nshmem 4000\n"         \
+    "slab_reclaimable 8000\nslab_unreclaimable 50000\n"
+
+static void caches_count_as_headroom(void **state) {
+    static const struct {
+        struct sample files[FILES];
+        int64_t headroom;
+    } trees[] = {
+        {{V2_GROUP("/"), {GROUPS "/memory.max", "954321\n"}, {GROUPS "/memory.stat", V2_STAT("600000")}},
+         300000},
+        {{V2_GROUP("/"), {GROUPS "/memory.high", "500000\n"}, {GROUPS "/memory.stat", V2_STAT("600000")}}, 0},
+        {{V2_GROUP("/pod/a"),
+          {GROUPS "/pod/a/memory.max", "954321\n"},
+          {GROUPS "/pod/a/memory.stat", V2_STAT("600000")},
+          {GROUPS "/pod/memory.max", "2054321\n"},
+          {GROUPS "/pod/memory.stat", V2_STAT("1900000")}},
+         100000},
+        {{{"/proc/self/cgroup", "11:memory:/pod/a\n"},
+          {"/proc/self/mountinfo", V1_MOUNTS("/pod/a")},
+          {GROUPS "/memory/memory.stat",
+           "rss 1\nhierarchical_memory_limit 900\ntotal_cache 400\ntotal_rss 300\ntotal_shmem 100\n"}},
+         500},
+        {{V2_GROUP("/"), {GROUPS "/memory.max", "max\n"}, {GROUPS "/memory.stat", V2_STAT("600000")}},
+         INT64_MAX},
+        {{V2_GROUP("/"), {GROUPS "/memory.max", "500000\n"}}, INT64_MAX},
+    };
+    for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) {
+        char root[] = "/tmp/ottla-test-cgroup-XXXXXX";
+        struct cgroup_limits l;
+        write_tree(root, trees[i].files);
+        cgroup_read(root, &l);
+        int64_t headroom = cgroup_memory_headroom(root, &l);
+        remove_tree(root);
+        assert_int_equal(headroom, trees[i].headroom);
+    }
+}
+
 static void the_machine_has_something(void **state) {
     assert_true(machine_memory() > 0);
     assert_true(machine_cores() >= 1);
@@ -261,6 +301,7 @@ int main(void) {
         cmocka_unit_test(the_least_limit_counts),
         cmocka_unit_test(a_container_has_a_threshold_of_its_own),
         cmocka_unit_test(without_a_limit_or_figures_the_host_decides),
+        cmocka_unit_test(caches_count_as_headroom),
         cmocka_unit_test(the_machine_has_something),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
