@@ -36,6 +36,16 @@ static int wrong(const struct reader *r, int error, const char *what) {
     return error;
 }
 
+/* What stands here is not what is expected. People write some things that JSON lacks, and those are named. */
+static int unexpected(const struct reader *r, const char *expected) {
+    size_t left = (size_t)(r->end - r->at);
+    if (left >= 2 && r->at[0] == '/' && (r->at[1] == '/' || r->at[1] == '*'))
+        return wrong(r, OE_MALFORMED, "JSON has no comments");
+    if (left >= 2 && r->at[0] == '#') return wrong(r, OE_MALFORMED, "JSON has no comments");
+    if (left && r->at[0] == '\'') return wrong(r, OE_MALFORMED, "JSON needs double quotes");
+    return wrong(r, OE_MALFORMED, expected);
+}
+
 static int too_large(const struct reader *r) {
     return wrong(r, r->rules.tells_nomem ? OE_NOMEM : OE_LIMIT, "it takes too much memory");
 }
@@ -68,7 +78,7 @@ static int copy_with_nul(struct reader *r, struct jvalue *v) {
 static int read_number(struct reader *r, struct jvalue *out) {
     const uint8_t *from = r->at;
     take(r, '-');
-    if (!take(r, '0') && !take_digits(r)) return wrong(r, OE_MALFORMED, "a value is expected");
+    if (!take(r, '0') && !take_digits(r)) return unexpected(r, "a value is expected");
     if (take(r, '.') && !take_digits(r)) return wrong(r, OE_MALFORMED, "a digit is expected");
     if (take(r, 'e') || take(r, 'E')) {
         if (!take(r, '-')) take(r, '+');
@@ -248,13 +258,23 @@ static int end_array(struct reader *r, uint32_t n, struct jvalue *out) {
 }
 
 static int read_name(struct reader *r, struct jvalue *out) {
-    if (peek(r) != '"') return wrong(r, OE_MALFORMED, "a name in double quotes is expected");
+    if (peek(r) != '"') return unexpected(r, "a name in double quotes is expected");
     int err = read_string(r, out);
     if (err) return err;
     if (r->rules.c_types && !jvalue_text(out)) return wrong(r, OE_MALFORMED, "a name has a NUL");
 
     peek(r);
-    return take(r, ':') ? 0 : wrong(r, OE_MALFORMED, "':' is expected");
+    return take(r, ':') ? 0 : unexpected(r, "':' is expected");
+}
+
+static int read_comma(struct reader *r, uint8_t closing) {
+    const uint8_t *comma = r->at;
+    if (!take(r, ','))
+        return unexpected(r, closing == '}' ? "',' or '}' is expected" : "',' or ']' is expected");
+    if (peek(r) != closing) return 0;
+
+    r->at = comma;
+    return wrong(r, OE_MALFORMED, "nothing follows this comma; remove it");
 }
 
 static int read_value(struct reader *r, int depth, struct jvalue *out);
@@ -267,9 +287,8 @@ static int read_container(struct reader *r, int depth, struct jvalue *out) {
     struct jmember m = {0};
     uint32_t n = 0;
     for (; peek(r) != closing; n++) {
-        if (n && !take(r, ','))
-            return wrong(r, OE_MALFORMED, object ? "',' or '}' is expected" : "',' or ']' is expected");
-        int err = object ? read_name(r, &m.name) : 0;
+        int err = n ? read_comma(r, closing) : 0;
+        if (!err && object) err = read_name(r, &m.name);
         m.offset = (uint32_t)(r->at - r->begin);
         if (!err) err = read_value(r, depth + 1, &m.value);
         if (err) return err;
@@ -317,7 +336,7 @@ int jvalue_parse_with(const char *text, size_t len, struct jvalue_rules rules, s
     if (!rules.depth_max) r.rules.depth_max = JVALUE_DEPTH_MAX;
 
     int err = len > TEXT_MAX ? too_large(&r) : read_value(&r, 0, out);
-    if (!err && peek(&r) >= 0) err = wrong(&r, OE_MALFORMED, "more text follows the value");
+    if (!err && peek(&r) >= 0) err = unexpected(&r, "more text follows the value");
     free(r.heap);
     return err;
 }

@@ -72,13 +72,28 @@ static int parse_properties(struct connect_api *api, struct kstr text, struct co
     return status;
 }
 
+/* JSON with a comment on top is not valid, but as properties it would fail for a wrong reason. */
+static bool looks_like_json(const char *text) {
+    text += strspn(text, " \t\r\n");
+    if (*text == '[') return true;
+
+    for (;; text += strspn(text, " \t\r\n")) {
+        const char *block_end = strncmp(text, "/*", 2) ? NULL : strstr(text + 2, "*/");
+        if (block_end)
+            text = block_end + 2;
+        else if (*text == '#' || !strncmp(text, "//", 2))
+            text += strcspn(text, "\r\n");
+        else
+            return *text == '{';
+    }
+}
+
 static int read_settings_file(struct connect_api *api, struct connector_settings *settings) {
     struct kstr text = KSTR("");
     int status = read_file(api, settings->file, &text);
     if (status) return status;
 
-    char first = text.s[strspn(text.s, " \t\r\n")];
-    if (first != '{' && first != '[') return parse_properties(api, text, settings);
+    if (!looks_like_json(text.s)) return parse_properties(api, text, settings);
 
     status = parse_json(api, settings->file, text, &settings->config);
     const struct jvalue *inner = status ? NULL : jvalue_get(settings->config, "config");

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/charset.h"
+#include "base/err.h"
 #include "base/prefix.h"
 #include "base/vec.h"
 #include "cli/cli.h"
@@ -14,6 +15,7 @@
 #include "cli/manage/registry_api.h"
 #include "cli/output.h"
 #include "cli/text.h"
+#include "data/formats/avro/json.h"
 #include "data/subjects/records.h"
 
 enum { PRINTED_MAX = 8 * SCHEMA_TEXT_MAX };
@@ -169,17 +171,30 @@ static bool is_json_schema(const struct jvalue *json) {
            has_any(json, keywords);
 }
 
-/* Without --type: by the file's name, else by its text. What could be Avro is taken for that. */
-static enum schema_type type_of(struct registry_api *l, const char *path, const char *text) {
+/* Without --type: by the file's name, else by its text. What could be Avro is taken for that. Broken JSON
+ * shows no type, and is refused here: with a wrong guess, the registry would blame the type. */
+static int choose_type(struct registry_api *l, const char *path, const char *text, enum schema_type *type) {
     const char *given = cli_get(l->c, "type");
-    if (given)
-        return !strcmp(given, "avro") ? SCHEMA_AVRO : !strcmp(given, "json") ? SCHEMA_JSON : SCHEMA_PROTOBUF;
-    if (str_ends_with(path, ".avsc")) return SCHEMA_AVRO;
-    if (str_ends_with(path, ".proto")) return SCHEMA_PROTOBUF;
-    if (is_json_schema(jvalue_load(text, strlen(text), (struct jvalue_rules){0}, &l->results, NULL)))
-        return SCHEMA_JSON;
-    return str_ends_with(path, ".json") || strchr("{[\"", text[strspn(text, " \t\r\n")]) ? SCHEMA_AVRO
-                                                                                         : SCHEMA_PROTOBUF;
+    if (given) {
+        *type = !strcmp(given, "avro") ? SCHEMA_AVRO : !strcmp(given, "json") ? SCHEMA_JSON : SCHEMA_PROTOBUF;
+        return 0;
+    }
+
+    *type = str_ends_with(path, ".proto") ? SCHEMA_PROTOBUF : SCHEMA_AVRO;
+    if (*type == SCHEMA_PROTOBUF || str_ends_with(path, ".avsc")) return 0;
+
+    /* Avro's reader, because it passes over comments. */
+    struct jvalue json;
+    struct schema_problem why;
+    int err = avro_json_parse_schema(text, strlen(text), &l->results, &json, &why);
+    if (!err && is_json_schema(&json)) *type = SCHEMA_JSON;
+    if (!err) return 0;
+
+    if (!str_ends_with(path, ".json") && !strchr("{[\"", text[strspn(text, " \t\r\n")]))
+        *type = SCHEMA_PROTOBUF;
+    else if (err == OE_MALFORMED)
+        return cli_fail("%s: %s", path, why.text);
+    return 0;
 }
 
 /* Adds each --reference NAME=SUBJECT[@VERSION]. */
@@ -233,7 +248,9 @@ static int read_draft(struct registry_api *l, struct registry_schema *draft) {
     if (!len) return cli_fail("%s is empty", name);
     if (!charset_is_utf8(text, len)) return cli_fail("%s is not UTF-8 text; save it as UTF-8", name);
 
-    *draft = (struct registry_schema){schema_type_name(type_of(l, path, text)), text, len};
+    enum schema_type type;
+    if (choose_type(l, name, text, &type)) return CLI_FAILED;
+    *draft = (struct registry_schema){schema_type_name(type), text, len};
     return read_references(l, draft);
 }
 

@@ -94,6 +94,29 @@ static void each_rule_refuses_what_it_names(void **state) {
                    "too large");
 }
 
+static void usual_mistakes_are_named(void **state) {
+    static const char *const texts[][2] = {
+        {"{\"a\": 1,\n}", "line 1, column 8: nothing follows this comma"},
+        {"[[1, ], 2]", "column 4: nothing follows this comma"},
+        {"// note\n{}", "line 1, column 1: JSON has no comments"},
+        {"{\n# note\n}", "line 2, column 1: JSON has no comments"},
+        {"{\"a\": 1 /* note */}", "column 9: JSON has no comments"},
+        {"{} // note", "column 4: JSON has no comments"},
+        {"{'a': 1}", "column 2: JSON needs double quotes"},
+        {"[,]", "column 2: a value is expected"},
+        {"[1,", "the text ends too early"},
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        char why[JVALUE_WHY];
+        struct arena arena;
+        struct jvalue v;
+        arena_init(&arena, 1 << 20);
+        assert_int_equal(jvalue_parse(texts[i][0], strlen(texts[i][0]), &arena, &v, why), OE_MALFORMED);
+        if (!strstr(why, texts[i][1])) fail_msg("%s: %s", texts[i][0], why);
+        arena_free(&arena);
+    }
+}
+
 static void c_types_outlive_the_text(void **state) {
     char text[] = "[\"a\",\"\\ud83d\\ude00\",\"a\\u0000b\",12345678901234567890.10]";
     struct arena arena;
@@ -181,6 +204,7 @@ int main(void) {
         cmocka_unit_test(any_byte_is_quoted_at_any_place),
         cmocka_unit_test(commas_go_between_values),
         cmocka_unit_test(each_rule_refuses_what_it_names),
+        cmocka_unit_test(usual_mistakes_are_named),
         cmocka_unit_test(c_types_outlive_the_text),
         cmocka_unit_test(members_keep_their_first_place_and_last_value),
         cmocka_unit_test(integers_are_exact),
