@@ -149,6 +149,23 @@ def names_and_limits_of_sql_backup_and_collect():
 
 
 @case(needs=())
+def the_real_cause_is_named():
+    with ConnectNode() as node:
+        command(node, "topic create jobs")
+        command(node, "share reset workers -t jobs --to 0 -x")
+        said = command(node, "consume jobs -g workers -e", status=1).stderr
+        check("'workers' is a share group" in said and "console-share-consumer" in said, said)
+
+        for comment in ("// the lake\n", "/* the\nlake */", "# the lake\n"):
+            said = command(node, "connector create lake -", comment + '{"connector.class": "IcebergSink"}', status=1).stderr
+            check("line 1, column 1: JSON has no comments" in said, said)
+
+        sink = f"# the lake\nconnector.class=IcebergSink\ntopics=jobs\ndirectory={node.path('lake')}\n"
+        said = command(node, "connector create lake - iceberg.control.commit.interval.ms=5000 iceberg.control.topic=c", sink).stderr
+        check("Did you mean iceberg.control.commit.interval-ms?" in said and "there is no control topic" in said, said)
+
+
+@case(needs=())
 def whose_refusal():
     with Guarded(**SECURED).start() as broker:
         command(broker, "topic create orders secret")

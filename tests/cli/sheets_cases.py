@@ -58,7 +58,7 @@ def cells_keep_what_they_say():
     equal(values_of("land,2025\nx,1.234\n", "--header-line", "1")[0], ['{"land":"x","2025":1.234}'], "a year as a name")
     equal(values_of("a;b\nx;1.234\n", "--decimal", "comma")[0], ['{"a":"x","b":1234}'], "--decimal")
     equal(values_of("sensor,value\na,5\n", "--as", "objects")[0], ['{"sensor":"a","value":5}'], "a column of that name")
-    check("`--as objects`" in values_of("sensor,value\na,5\n")[1], "no advice")
+    check("`--as objects`" in values_of("key,sensor,value\nk,a,5\n")[1], "no advice")
 
 
 @case()
@@ -95,6 +95,22 @@ def a_row_is_sent_before_the_pipe_ends():
         wait_for(topic.pairs, "the first row")
         writer.stdin.write(b"007,2.5\n")
     equal([value for _, value in topic.pairs()], ['{"id":1,"n":null}', '{"id":"007","n":2.5}'], "values")
+
+
+@case()
+def a_column_named_value_costs_no_other_column():
+    sheet = "Date,Sensor,Value\n2026-01-31,north,1.5\n"
+    equal(values_of(sheet)[0], ['{"Date":"2026-01-31","Sensor":"north","Value":1.5}'], "the whole row")
+    equal(values_of(sheet, "--as", "records")[0], ["1.5"], "--as records")
+    equal(values_of("Time,Value\n2026-01-31T12:00:00Z,1.5\n")[0], ["1.5"], "only columns of records")
+
+
+@case()
+def an_empty_input_is_noticed():
+    topic = Topic()
+    said = topic.produce(b"", "-H", "ottla.schedule.cancel=t8")
+    check("0 records" in said and "`echo | ottla produce" in said, said)
+    equal((topic.produce(b"\n", "-H", "ottla.schedule.cancel=t8"), topic.pairs()), ("", [(None, "")]), "what that advice does")
 
 
 @case()

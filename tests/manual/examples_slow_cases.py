@@ -95,6 +95,11 @@ def queues():
         reader.types("after.ms=2000")
         equal(reader.waits_for("cat done.txt", "20.0"), "each pays 30.0\neach pays 20.0\n", "the jobs that were done")
 
+        reader.shell("echo job | ottla produce jobs.later -H ottla.deliver.after.ms=900000 -H ottla.schedule.id=table-7")
+        reader.waits_for("ottla connector describe later --json", '"waiting":1')
+        reader.types("schedule.cancel")
+        reader.waits_for("ottla connector describe later --json", '"waiting":0')
+
 
 @case(needs=(), seconds=900)
 def java():

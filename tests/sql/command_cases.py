@@ -66,6 +66,7 @@ def formats():
         check(written[:4] == written[-4:] == b"PAR1" and b"=1+1" in written, f"a Parquet file: {written}")
 
         for status, words in ((2, [query, "--format", "parquet"]), (2, [query, "--json", "--format", "csv"]), (2, [query, "-f", path]),
+                              (2, [query, "-o", f"{folder}/x.XLSX"]), (2, [query, "-o", f"{folder}/x.csv.gz"]),
                               (1, ["show timezone", "-o", f"{folder}/x.parquet"]), (1, ["-f", f"{folder}/none"]),
                               (1, [query, "-o", f"{folder}/none/x"])):  # fmt: skip
             got = outcome([*sql, *words])

@@ -20,6 +20,7 @@
 #include "cli/records/kafka.h"
 #include "cli/text.h"
 #include "cli/time_options.h"
+#include "client/admin/groups/groups.h"
 #include "client/diagnosis/held_back.h"
 
 enum { POLL_MS = 100, LEADERS_MS = 3000, QUIET_MS = 3000, WRITE_AT = 1 << 16, BUFFER_MAX = 1 << 30 };
@@ -253,6 +254,27 @@ static void tell_held_back(struct consumer *k) {
 
 /* ---- reading ---- */
 
+/* The coordinator's error does not say what the group is instead. */
+static void report_other_group_type(struct consumer *k, const rd_kafka_message_t *m) {
+    struct admin a;
+    struct group_view group = {0};
+    bool is_missing = false;
+    bool is_known = !admin_begin(k->c, &a) && !group_ask(&a, k->group, &group, &is_missing) && !is_missing;
+
+    if (is_known && kstr_is(group.type, "share"))
+        cli_fail(
+            "'%s' is a share group, whose members take jobs from a queue. Omit --group to look at the jobs; "
+            "`ottla kafka-console-share-consumer --topic TOPIC --group GROUP` takes them",
+            k->group);
+    else if (is_known)
+        cli_fail("cannot join '%s', a group of the type %.*s whose members use another protocol or assignor; "
+                 "choose another name, or omit --group",
+                 k->group, (int)group.type.len, group.type.s);
+    else
+        cli_fail("reading: %s", rdk()->message_errstr(m));
+    admin_end(&a);
+}
+
 /* 0: continue; 1: finished; 2: failed. */
 static int handle_message(struct consumer *k, const rd_kafka_message_t *m) {
     if (m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
@@ -270,6 +292,8 @@ static int handle_message(struct consumer *k, const rd_kafka_message_t *m) {
         else if (m->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
             cli_fail("not authorized to read as group '%s'; grant Read on the group, or omit --group",
                      k->group);
+        else if (m->err == RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL && k->group)
+            report_other_group_type(k, m);
         else if (m->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED && m->rkt)
             kafka_denied(k->c, "read", rdk()->topic_name(m->rkt));
         else

@@ -246,8 +246,7 @@ static int open_input(struct producer *p, int file, struct input *in) {
     if (p->format == FORMAT_VALUE) return 0;
 
     if (!in->content) {
-        bool has_objects =
-            p->format == FORMAT_CSV ? csv_lacks_value_column(l) : object_begins_file(l, &p->record);
+        bool has_objects = p->format == FORMAT_CSV ? csv_is_sheet(l) : object_begins_file(l, &p->record);
         in->content = has_objects ? CONTENT_OBJECTS : CONTENT_RECORDS;
     }
     if (in->content == CONTENT_RECORDS) return 0;
@@ -556,6 +555,14 @@ static void print_summary(const struct sender *s) {
     json_print(&j);
 }
 
+/* An empty input is no failure, but headers or a key suggest that one record was meant. */
+static void notice_no_records(const struct producer *p) {
+    bool means_one = p->format == FORMAT_VALUE && (p->sender.headers_n || p->key);
+    fprint_escaped(stderr, "ottla: note: 0 records were sent to '%s', because the input has none%s\n",
+                   p->sender.topic,
+                   means_one ? "; `echo | ottla produce ...` sends one with an empty value" : "");
+}
+
 static int produce(struct cli *c) {
     struct producer p = {
         .c = c, .schemas = record_schemas_create(c), .sender = {.c = c, .topic = c->args[0]}};
@@ -578,6 +585,7 @@ static int produce(struct cli *c) {
     sender_finish(s);
 
     if (c->json) print_summary(s);
+    if (!c->json && !status && !p.read && !kafka_interrupted()) notice_no_records(&p);
     if (s->timed_out) kafka_check_every(c); /* finds out why */
     if (s->was_denied) kafka_denied(c, "write", s->topic);
     if (status && s->sent)

@@ -69,6 +69,7 @@ static enum read_result take_header(struct csv_reader *c, char separator) {
         enum csv_column column = column_named(name);
         if (*name) c->width = i + 1;
         if (column == CSV_COLUMNS) {
+            c->has_unknown_column |= *name != 0;
             if (*name)
                 lines_notice(l, "the column '%.*s' is ignored; `--as objects` sends whole rows", CSV_SHOWN,
                              name);
@@ -116,14 +117,17 @@ static enum read_result read_header(struct csv_reader *c) {
                          "omit -f csv to send each line unchanged");
 }
 
-bool csv_lacks_value_column(struct lines *lines) {
+bool csv_is_sheet(struct lines *lines) {
     struct csv_reader reader;
     csv_reader_init(&reader, lines);
     lines_look_ahead(lines);
     read_header(&reader);
     lines_rewind(lines);
     csv_reader_free(&reader);
-    return reader.lacks_header;
+
+    const int *at = reader.columns;
+    bool shows_records = at[CSV_KEY] >= 0 || at[CSV_PARTITION] >= 0 || at[CSV_HEADERS] >= 0;
+    return reader.lacks_header || (reader.has_unknown_column && !shows_records);
 }
 
 /* ---- records ---- */

@@ -21,7 +21,7 @@ enum csv_column {
 struct csv_reader {
     struct lines *lines; /* borrowed */
     struct csv_row row;
-    bool has_tombstones, lacks_header;
+    bool has_tombstones, lacks_header, has_unknown_column;
 
     /* From the header: */
     struct csv_dialect dialect;
@@ -34,7 +34,8 @@ void csv_reader_init(struct csv_reader *c, struct lines *lines);
 void csv_reader_free(struct csv_reader *c);
 /* Fills in a record that has been reset. It borrows from the reader until the next call. */
 enum read_result csv_reader_next(struct csv_reader *c, struct produce_record *r);
-/* Is the file readable, but without such a header? It looks ahead, and rewinds. */
-bool csv_lacks_value_column(struct lines *lines);
+/* True if the file has no such header. Also true if reading it as records would drop a column, unless one
+ * such as `key` shows that they are records. It looks ahead, and rewinds. */
+bool csv_is_sheet(struct lines *lines);
 
 #endif

@@ -16,6 +16,17 @@
 
 enum { RESPONSE_MAX = 256 << 20 };
 
+/* A table of text under such a name is a file that its program cannot open. */
+static bool is_binary_extension(const char *extension) {
+    static const char *const known[] = {"xlsx", "xlsm", "xlsb",   "xls",    "ods",   "numbers",
+                                        "docx", "pdf",  "avro",   "orc",    "arrow", "feather",
+                                        "pq",   "db",   "sqlite", "duckdb", "gz",    "zst",
+                                        "bz2",  "xz",   "lz4",    "zip",    "7z"};
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+        if (!strcasecmp(extension, known[i])) return true;
+    return false;
+}
+
 static int choose_format(const struct cli *c, enum results_format *format) {
     static const struct {
         const char *name;
@@ -30,7 +41,14 @@ static int choose_format(const struct cli *c, enum results_format *format) {
     if (c->json && name && strcmp(name, "json"))
         return cli_wrong_usage("--json cannot be used with --format %s", name);
     if (c->json) name = "json";
-    if (!name && path && strrchr(path, '.')) name = strrchr(path, '.') + 1;
+    if (!name && path && strrchr(path, '.')) {
+        name = strrchr(path, '.') + 1;
+        if (is_binary_extension(name))
+            return cli_wrong_usage(
+                "--output %s: ottla cannot write such a file; use .csv, which spreadsheets "
+                "open, or .jsonl or .parquet",
+                path);
+    }
 
     *format = RESULTS_TABLE;
     for (size_t i = 0; name && i < sizeof names / sizeof *names; i++)

@@ -249,8 +249,12 @@ static void warn_if_ignored(struct connect_check *check, const char *name) {
     }
     if (!key || !key->documentation) return; /* an unknown key or class is reported as such */
 
+    /* An ignored family also takes in the misspellings of a real key that has its prefix. */
+    const char *guess = key->flags & CONNECT_PREFIX ? connect_guess_key(check, name) : NULL;
     const char *reason = connect_name_after(key->documentation, "Ignored:");
-    if (reason)
+    if (guess && !strchr(guess, '*'))
+        connect_warning_add(&check->problems, name, "%.200s has no effect. Did you mean %s?", name, guess);
+    else if (reason)
         connect_warning_add(&check->problems, name, "%.200s has no effect:%s", name, reason);
     else
         connect_warning_add(&check->problems, name, "%.200s has no effect. %s", name, key->documentation);
