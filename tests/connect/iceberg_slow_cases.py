@@ -346,6 +346,16 @@ def a_damaged_table_is_not_built_on():
 
 
 @case(seconds=300, needs=())
+def the_first_rows_do_not_wait_for_the_interval():
+    with ConnectNode() as node:
+        topic = Topic(node.bootstrap)
+        topic.write("a")
+        node.create("lake", lake.sink(node, "t", {"iceberg.control.commit.interval-ms": None}))
+        wait_for(lambda: any(lake.position(lake.metadata_in(node.path("lake"), "t"))["offsets"]), "a commit within the first minute", 45)
+        topic.check_rows(read(node))
+
+
+@case(seconds=300, needs=())
 def wrong_settings_and_stores():
     with ConnectNode() as node:
         properties = "iceberg.tables.auto-create-props."

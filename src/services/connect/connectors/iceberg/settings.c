@@ -81,6 +81,7 @@ void iceberg_settings_read(struct iceberg_settings *settings, const struct conne
         .has_time_columns = connect_config_choice(config, "iceberg.time-of-day") == 1,
         .lowers_names = connect_config_choice(config, "iceberg.column-names") == 1,
         .commit_ms = connect_config_number(config, "iceberg.control.commit.interval-ms"),
+        .has_commit_interval = connect_config_has(config, "iceberg.control.commit.interval-ms"),
         .maintenance_ms = connect_config_number(config, "iceberg.maintenance.interval-ms"),
         .on_new_topic = (enum iceberg_new_topic)connect_config_choice(config, "iceberg.on-new-topic")};
     object_sink_read_store(&settings->objects, config);

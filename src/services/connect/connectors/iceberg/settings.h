@@ -23,8 +23,9 @@ struct iceberg_settings {
     bool lowers_names;     /* new columns are named in lower case */
     const struct postgres_placeholder *placeholder; /* set by the sink, which owns it */
     int64_t commit_ms;
-    int64_t maintenance_ms;  /* 0: none */
-    bool maintains_only_own; /* tables: those with ICEBERG_MAINTENANCE_PROPERTY */
+    bool has_commit_interval; /* it is not just the default */
+    int64_t maintenance_ms;   /* 0: none */
+    bool maintains_only_own;  /* tables: those with ICEBERG_MAINTENANCE_PROPERTY */
     enum iceberg_new_topic { NEW_TOPIC_FAIL, NEW_TOPIC_RESTART, NEW_TOPIC_CONTINUE } on_new_topic;
 };
 

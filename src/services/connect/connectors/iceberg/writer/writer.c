@@ -7,7 +7,7 @@
 #include "services/connect/connectors/iceberg/format/field.h"
 #include "services/connect/connectors/iceberg/writer/change_event.h"
 
-enum { SHOW_READING_MS = 10000 };
+enum { SHOW_READING_MS = 10000, FIRST_COMMIT_MS = 1000 };
 
 struct iceberg_writer *iceberg_writer_create(struct sink_task *task, const struct iceberg_table *shared,
                                              const char *topic) {
@@ -40,8 +40,16 @@ void iceberg_writer_close(struct iceberg_writer *writer) {
 
 /* ---- records ---- */
 
+/* Somebody who has just created the connector should not wait a minute to see that it works. */
+static void schedule_commit(struct iceberg_writer *writer) {
+    const struct iceberg_settings *settings = writer->table.settings;
+    bool is_early = !writer->has_scheduled && !writer->base.has_rows && !settings->has_commit_interval;
+    writer->due_ms = clock_mono_ms() + (is_early ? FIRST_COMMIT_MS : settings->commit_ms);
+    writer->has_scheduled = true;
+}
+
 static void note_progress(struct iceberg_writer *writer) {
-    if (writer->due_ms == INT64_MAX) writer->due_ms = clock_mono_ms() + writer->table.settings->commit_ms;
+    if (writer->due_ms == INT64_MAX) schedule_commit(writer);
     if (writer->show_at_ms == INT64_MAX) writer->show_at_ms = clock_mono_ms() + SHOW_READING_MS;
 }
 

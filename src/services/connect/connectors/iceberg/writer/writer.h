@@ -34,7 +34,8 @@ struct iceberg_writer {
     } base;
     struct iceberg_batch batch;
     struct iceberg_position position;
-    int64_t due_ms; /* monotonic time of the next commit; INT64_MAX: there is nothing to commit */
+    int64_t due_ms;     /* monotonic time of the next commit; INT64_MAX: there is nothing to commit */
+    bool has_scheduled; /* a commit, since the task began */
     bool has_new_misfits;
     VEC(int64_t) read_times; /* for upserts: the timestamp of each partition's last record; -1: not known */
     bool must_seek;          /* the task is not reading from `position`, so its records are ignored */
