@@ -157,7 +157,8 @@ def a_job_ends_in_good_order() -> None:
         scene.expect("job", "gone", "GroupGone", "either a job has ended, or a service was stopped")
         equal(severities(scene), {"job": "advice", "service": "warning", "hung": "warning"}, "the findings")
         alerts = json.loads(scene.ottla("alert", "list", "--json", status=None))["alerts"]
-        equal([a["severity"] for a in alerts if a["rule"] == "GroupGone"], ["warning"] * 3, "the alerts")
+        equal({a["labels"]["group"]: (a["severity"], a["fires_after_ms"]) for a in alerts if a["rule"] == "GroupGone"},
+              {"job": ("info", None), "service": ("warning", 0), "hung": ("warning", 0)}, "the alerts")  # fmt: skip
         scene.wait(25 * 3600)
         equal(severities(scene)["job"], "warning", "the finding after a night without the job")
 

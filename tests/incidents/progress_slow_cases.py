@@ -299,6 +299,24 @@ def a_group_falls_ever_further_behind() -> None:
         scene.expect("steady", "none")
 
 
+@slow_case
+def more_consumers_are_not_advised_for_a_hot_key() -> None:
+    with node_with_topic(3) as (scene, c):
+        create(c, "even", 3)
+        members = {topic: Classic(scene, topic, topic, "reader", (0, 1, 2)).join() for topic in ("t", "even")}
+        for turn in range(1, 28):
+            scene.wait(2)
+            for partition in range(3):
+                fill(c, "t", 1 if partition else 20, partition)
+                fill(c, "even", 20, partition)
+            members["t"].commit({0: 10 * turn, 1: turn, 2: turn})
+            members["even"].commit(dict.fromkeys(range(3), 10 * turn))
+
+        hot, even = (scene.expect(group, "slow", "GroupLagGrowing")["mend"] for group in members)
+        check("most new records go to t:0" in hot and "add " not in hot, hot)
+        check("add consumers" in even, even)
+
+
 class ShareMember:
     """Of the group g, which reads t from its start."""
 

@@ -83,7 +83,14 @@ static void print_alert(const struct board_alert *b) {
     char time[DURATION_TEXT];
     int64_t age = clock_wall_ms() - a->starts_ms;
     print_escaped("%-8s  %s: %s", severity_names[a->severity], alert_rules[a->rule].name, a->summary);
-    if (!strcmp(b->state, "firing")) printf(" (for %s)", format_duration(time, age > 0 ? age : 0));
+
+    /* One look does not show for how long something has lasted. */
+    if (!strcmp(b->state, "firing"))
+        printf(" (for %s)", format_duration(time, age > 0 ? age : 0));
+    else if (b->delay_ms < 0)
+        printf(" (pending: it may be intended)");
+    else if (b->delay_ms)
+        printf(" (pending until it has lasted %s)", format_duration(time, b->delay_ms));
     print_escaped("%s\n%10s%s\n%10s$ %s\n", b->silenced ? " (silenced)" : "", "", a->cause, "", a->fix);
 }
 

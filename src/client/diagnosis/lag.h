@@ -23,6 +23,7 @@ struct group_lag {
     const struct node_event *obstacle; /* a refusal or quota that stops its consumers; may be NULL */
     bool waits_for_coordinator;        /* health has found that its requests are held up there */
     bool has_instance_conflict;        /* health has found two consumers with one group.instance.id */
+    bool is_paused;                    /* health has found that its sink or query is paused */
     int64_t reported_ms;               /* monotonic: when `progress` came */
 };
 

@@ -343,6 +343,8 @@ const char *lag_stall_details(struct admin *a, const struct group_lag *l) {
 
 const char *lag_sentence(struct admin *a, const struct group_lag *l) {
     const char *text = NULL;
+    if (l->is_paused && l->verdict.cause != CAUSE_LOST) return "its connector or continuous query is paused";
+
     switch (l->verdict.cause) {
     case LAG_CAUSES:
     case CAUSE_NONE: text = keeps_up(a, l); break;
@@ -467,6 +469,34 @@ static const char *restart(struct admin *a, const struct group_lag *l, const cha
                         group);
 }
 
+/* Has the partition that is furthest behind lately got three quarters of its topic's records? */
+static bool is_hot_partition(const struct group_lag *l) {
+    struct kstr topic = l->view.partitions[l->verdict.worst].topic;
+    double all = 0, own = (double)l->partitions[l->verdict.worst].trend.arrived;
+    int32_t partitions = 0;
+
+    for (int32_t i = 0; i < l->view.partitions_n; i++) {
+        if (!kstr_equal(l->view.partitions[i].topic, topic)) continue;
+        all += (double)l->partitions[i].trend.arrived;
+        partitions++;
+    }
+    return partitions > 1 && own > 0 && own >= all * 3 / 4;
+}
+
+/* The members of a share group read a partition together, so more of them always help. */
+static const char *speed_up(struct admin *a, const struct group_lag *l) {
+    if (l->facts.is_share) return "if the lag does not shrink, add consumers, or make them faster";
+    if (l->verdict.worst >= 0 && is_hot_partition(l))
+        return arena_printf(&a->arena,
+                            "most new records go to %s, which only one consumer can read; spread the "
+                            "records over more keys, or make that consumer faster",
+                            place(a, l));
+
+    return l->facts.members && l->facts.members < l->view.partitions_n
+               ? "if the lag does not shrink, add consumers, or make them faster"
+               : "if the lag does not shrink, make the consumers faster, or add partitions and consumers";
+}
+
 static const char *remove_obstacle(struct admin *a, const struct group_lag *l) {
     const char *fix = event_fix(a, l->obstacle);
     return *fix ? fix : "`ottla why client` lists what the brokers have refused";
@@ -496,6 +526,7 @@ static const char *ask_service(struct admin *a, const struct group_lag *l) {
 
 const char *lag_fix(struct admin *a, const struct group_lag *l) {
     const char *group = format_shell_word(&a->arena, l->view.name), *text = NULL;
+    if (l->is_paused && l->verdict.cause != CAUSE_LOST) return "";
     if (l->obstacle) return remove_obstacle(a, l);
     if (is_held_by_coordinator(l))
         return "commits and rebalances wait for replication: check the coordinator and its followers first";
@@ -544,10 +575,7 @@ const char *lag_fix(struct admin *a, const struct group_lag *l) {
         text = arena_printf(&a->arena, "to see whether its offsets move: `ottla why group %s --watch 30`",
                             group);
         break;
-    case CAUSE_SLOW:
-        return l->facts.members && l->facts.members < l->view.partitions_n
-                   ? "if the lag does not shrink, add consumers, or make them faster"
-                   : "if the lag does not shrink, make the consumers faster, or add partitions and consumers";
+    case CAUSE_SLOW: text = speed_up(a, l); break;
     case CAUSE_NEVER_COMMITTED:
         return "see in the consumers' logs whether they fail on their first record; if not, and unless they "
                "keep their offsets elsewhere, set enable.auto.commit=true, or commit in the application";

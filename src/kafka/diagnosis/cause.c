@@ -15,7 +15,7 @@
  *  14. the offset has stayed for the threshold, and no member has it         unassigned
  *  15. the offset has stayed for the threshold, while there were members     stuck
  *      but the consumer fetches, and is not known to commit more often       uncommitted
- *  16. the group has rebalanced again and again                              rebalancing
+ *  16. the group has rebalanced again and again, last within the threshold   rebalancing
  *  17. otherwise                                                             slow
  *
  * Where a consumer is known to have read beyond its commit, that position counts as the offset from 5 on.
@@ -149,7 +149,9 @@ static enum lag_cause present_cause(const struct group_facts *g, const struct pa
         return p->is_unassigned && !p->in_transaction ? CAUSE_UNASSIGNED : CAUSE_STUCK;
     }
     if (p->age_ms < 0) return CAUSE_NONE;
-    return g->recent_rebalances >= MANY_REBALANCES ? CAUSE_REBALANCING : CAUSE_SLOW;
+
+    bool has_settled = g->rebalanced_ms >= g->stall_threshold_ms;
+    return g->recent_rebalances >= MANY_REBALANCES && !has_settled ? CAUSE_REBALANCING : CAUSE_SLOW;
 }
 
 /* Between two runs of a job, its absence says less than a loss does. */

@@ -207,6 +207,7 @@ void board_write(struct json *j, const struct board *b) {
         json_open(j, '{');
         alert_write(j, &a->alert);
         json_text(j, "state", a->state);
+        if (!strcmp(a->state, "found")) json_int_or_nil(j, "fires_after_ms", a->delay_ms);
         json_bool(j, "silenced", a->silenced);
         json_close(j, '}');
     }

@@ -10,8 +10,9 @@ struct board_alert {
     /* "firing", "pending"; "found": by a single inspection, which cannot tell since when. */
     const char *state;
     bool silenced;
-    int64_t ends_ms; /* alert_history.h: when it was resolved, since 1970; otherwise 0 */
-    bool accepted;   /* see book_accepts */
+    int64_t ends_ms;  /* alert_history.h: when it was resolved, since 1970; otherwise 0 */
+    bool accepted;    /* see book_accepts */
+    int64_t delay_ms; /* if it was "found": how long it must last to fire; -1: it will not, as things are */
 };
 
 struct board_receiver {

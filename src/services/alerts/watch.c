@@ -270,6 +270,12 @@ void watch_rules(struct watch *w, struct rule_values values[RULES]) {
     mutex_unlock(&w->lock);
 }
 
+void watch_copy_paused_sinks(struct watch *w, struct judge *to) {
+    mutex_lock(&w->lock);
+    judge_copy_paused_sinks(to, &w->judge);
+    mutex_unlock(&w->lock);
+}
+
 bool watch_has_room(struct watch *w, const struct silence *s) {
     mutex_lock(&w->lock);
     bool has_room = book_has_room(&w->book, s, clock_wall_ms());

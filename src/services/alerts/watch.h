@@ -43,6 +43,8 @@ const char *watch_why_mute(struct watch *w);
 /* Only if it does. Sends a test alert, which takes up to 20 s, and writes an array with the results. */
 void watch_test(struct watch *w, enum severity severity, struct json *j);
 void watch_rules(struct watch *w, struct rule_values values[RULES]);
+struct judge;
+void watch_copy_paused_sinks(struct watch *w, struct judge *to);
 bool watch_has_room(struct watch *w, const struct silence *s);
 /* Waits, for a few seconds at most, until the web process knows what has been written to the topic so far. */
 void watch_catch_up(struct watch *w);

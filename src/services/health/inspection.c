@@ -168,8 +168,11 @@ static bool fill_board(struct inspection *in, struct judge *judge, const struct 
     if (!board_begin(b, most, &m->book, clock_wall_ms())) return false;
 
     cursor = (struct judge_cursor){0};
-    for (const struct judged *found; (found = judge_next(judge, &cursor));)
+    for (const struct judged *found; (found = judge_next(judge, &cursor));) {
+        bool is_excused = found->delay_ms == DELAY_ENDLESS;
         board_add(b, &found->alert, "found", &m->book, clock_wall_ms());
+        b->alerts[b->alerts_n - 1].delay_ms = is_excused ? -1 : found->delay_ms;
+    }
 
     /* A command sees what fires, and looks at the connectors itself. The console shows the same. */
     for (const struct board_alert *w = m->watched.alerts; w < m->watched.alerts + m->watched.alerts_n; w++)
@@ -201,10 +204,12 @@ static bool may_have_connectors(struct inspection *in) {
 
 static void look_at_connectors(struct inspection *in, struct judge *judge, struct moment now) {
     const char *failure = NULL;
-    if (in->add_connectors)
+    if (in->add_connectors) {
         failure = in->add_connectors(in->ctx, in->admin, judge, now);
-    else if (in->watch)
+    } else if (in->watch) {
         failure = watch_why_blind_to_connectors(in->watch);
+        watch_copy_paused_sinks(in->watch, judge);
+    }
 
     if (failure && may_have_connectors(in)) judge_miss(judge, FROM_CONNECTORS, failure);
 }
@@ -242,7 +247,6 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
     }
 
     shorten_default_times(judge);
-    judge->gives_verdict = !in->only_alerts;
     judge->precedes_restart = in->wait != NULL;
     judge_probe(judge, &in->probe, now);
     if (!in->probe.reached) return NULL;
@@ -250,10 +254,11 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
     if (survey_take(&in->surveyor, in->admin, &in->probe, &groups, &in->survey))
         return admin_cstr(in->admin, kstr_of(client_why(in->admin->client)));
     in->survey.separate_web = web_reports_see(&book->web, now.wall_ms);
-    judge_survey(judge, &in->survey, now);
     in->board.notice = surveyor_notice(&in->surveyor);
 
+    /* The connectors come first, because a paused one explains the lag of its group. */
     if (!in->survey.is_headless) look_at_connectors(in, judge, now);
+    judge_survey(judge, &in->survey, now);
     return NULL;
 }
 

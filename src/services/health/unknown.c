@@ -18,6 +18,7 @@ static const struct area {
     {"SingleVoter", "the quorum", LABEL_NODE},
     {"EvenVoters", "the quorum", LABEL_NODE},
     {"Acl", "ACLs", LABELS},
+    {"Clock", "clocks", LABEL_NODE},
     {"Certificate", "certificates", LABEL_NODE},
     {"Disk", "disks", LABEL_NODE},
     {"LogDirectory", "disks", LABEL_NODE},

@@ -17,6 +17,7 @@ enum tie {
     TIE_REFUSAL,       /* the same group, unless the cause only follows an eviction */
     TIE_EVICTION,      /* the same group, if the effect only follows one */
     TIE_LOSS,          /* the effect is the fetches of the lost records */
+    TIE_CLOCK,         /* the node refuses the effect's clients for their timestamps */
     TIE_COORDINATOR,
     TIE_TRANSACTION
 };
@@ -55,6 +56,7 @@ static const struct {
     {"NoCoordinator", "", TIE_COORDINATOR},
     {"ListenerBlocked", "WrongAddress", TIE_NODE},
     {"ListenerBlocked", "ConnectionsCut", TIE_NODE},
+    {"ClockSkew", "", TIE_CLOCK},
     {"TransactionsTimingOut", "ProducerFailed", TIE_TOPIC},
     {"TimestampsTooOld", "GroupLostRecords", TIE_TOPIC},
     {"WritesStopped", "TopicSilent", TIE_TOPIC},
@@ -188,6 +190,15 @@ static bool needs_topic(const struct survey *survey, const struct alert *missing
     return false;
 }
 
+static bool refuses_timestamps(const struct survey *survey, int32_t node, const struct alert *alert) {
+    for (int i = 0; i < survey->symptoms.n; i++) {
+        const struct seen_symptom *s = &survey->symptoms.at[i];
+        if (symptom_is_about_time(s) && node_set_has(&s->nodes, node) && symptom_is_behind(s, alert))
+            return true;
+    }
+    return false;
+}
+
 static bool is_group_of_failing_query(const struct seen_queries *all, const char *group) {
     for (int i = 0; group && i < all->failing_n; i++)
         if (!strcmp(all->failing[i].group, group)) return true;
@@ -217,6 +228,7 @@ static bool is_tied(const struct survey *survey, const struct entry *cause, cons
     case TIE_LOSS: return have_same(from, to, LABEL_TOPIC) && has_only(survey, to, misses_records);
     case TIE_SINK:
         return is_group_of_sink(to->subject.labels[LABEL_GROUP], from->subject.labels[LABEL_CONNECTOR]);
+    case TIE_CLOCK: return refuses_timestamps(survey, alert_node(from), to);
     case TIE_COORDINATOR: return to->wait == WAITS_FOR_COORDINATOR;
     case TIE_TRANSACTION: return have_same(from, to, LABEL_TOPIC) && to->wait == WAITS_FOR_TRANSACTION;
     default: return true;

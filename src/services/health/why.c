@@ -173,6 +173,7 @@ int why_add_verdict(const struct inspection *in, struct explanation *x) {
         if (x->lag && v.alerts[i] && has_label(v.alerts[i], LABEL_GROUP, x->name)) {
             x->lag->waits_for_coordinator |= !strcmp(f->cause, "CoordinatorSlow");
             x->lag->has_instance_conflict |= !strcmp(f->cause, "GroupInstanceConflict");
+            x->lag->is_paused |= !strcmp(f->cause, "GroupPaused");
         }
 
         if (pending_cause) append_in_detail(x, pending_cause, details, details_n);

@@ -35,11 +35,13 @@ bool layout_describe(struct request *r, const struct image *image,
                      struct describe_causes_response_layout *out) {
     out->decommissioned = request_array(r, (size_t)image_brokers_n(image) + 1, sizeof *out->decommissioned);
     out->controllers = request_array(r, (size_t)image_controllers_n(image) + 1, sizeof *out->controllers);
-    if (!out->decommissioned || !out->controllers) return false;
+    out->shut_down = request_array(r, (size_t)image_brokers_n(image) + 1, sizeof *out->shut_down);
+    if (!out->decommissioned || !out->controllers || !out->shut_down) return false;
 
     for (int32_t i = 0; i < image_brokers_n(image); i++) {
         const struct broker *b = image_broker_at(image, i);
         if (is_decommissioned(r, image, b)) out->decommissioned[out->decommissioned_n++] = b->id;
+        if (b->in_controlled_shutdown) out->shut_down[out->shut_down_n++] = b->id;
     }
 
     const char *listener = config_listeners(r->node->config)->controller_name;

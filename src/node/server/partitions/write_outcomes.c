@@ -20,8 +20,9 @@ enum { EARLY_MS = 60000 }; /* less may be due to batching, or to clocks that dif
 /* ---- writes that stop ---- */
 
 struct write_history {
-    int64_t first_error_ms, last_error_ms;     /* on the clock of offset_times */
-    unsigned busy_periods;                     /* a bit for each period before the first error */
+    int64_t first_error_ms, last_error_ms; /* on the clock of offset_times */
+    int64_t straggling_ms;                 /* for which records may follow the error of one who gives up */
+    unsigned busy_periods;                 /* a bit for each period before the first error */
     bool has_outlived_first, has_reached_last; /* the writes, and those errors */
 };
 
@@ -44,7 +45,7 @@ static bool add_replica(struct write_history *history, struct replica *replica) 
     history->has_reached_last |= has_records_after(times, history->last_error_ms - PERIOD_MS);
 
     bool is_silent = (replica->in_isr || replica_leads(replica)) &&
-                     !has_records_after(times, history->last_error_ms + PERIOD_MS);
+                     !has_records_after(times, history->last_error_ms + history->straggling_ms);
     log_unlock(replica->log);
     return is_silent;
 }
@@ -56,6 +57,9 @@ bool write_outcomes_have_stopped(struct node *node, const struct image *image, c
     size_t len = strlen(s->resource);
     const struct topic *topic = image_topic_by_name(image, s->resource, len);
     struct write_history history = {s->streak.first_ms + ahead_ms, s->streak.last_ms + ahead_ms};
+
+    /* Producers retry the errors of an outage, so a record that follows the last one shows that they did. */
+    history.straggling_ms = error_is_outage(s->error) ? 0 : PERIOD_MS;
 
     for (int32_t i = 0; topic && topic_partition(topic, i); i++) {
         struct replica *replica = replicas_get(node->partitions->replicas, s->resource, len, i);

@@ -21,6 +21,8 @@ const char *advise_start(struct evaluation *e, const struct node_set *nodes);
 rule_check check_unreachable, check_split, check_alone, check_no_controller, check_two_controllers;
 rule_check check_voters_lagging, check_abstaining, check_single_voter, check_even_voters;
 rule_check check_node_down, check_decommissioned, check_certificate, check_certificate_due;
+/* in checks_peers.c: */
+rule_check check_clock_skew, check_odd_settings;
 /* in checks_replicas.c: */
 rule_check check_offline, check_under_min_isr, check_under_replicated, check_unregistered;
 rule_check check_throttle_left, check_single_replica, check_no_spare;
@@ -31,7 +33,7 @@ rule_check check_wrong_address, check_unchecked, check_no_coordinator;
 rule_check check_directory_failed, check_disk_hanging, check_disk_full, check_disk_low, check_disk_filling,
     check_damaged, check_lost;
 /* in checks_groups.c: */
-rule_check check_behind, check_lag_growing, check_stuck;
+rule_check check_behind, check_lag_growing, check_stuck, check_paused;
 rule_check check_dropped_records, check_blocked_letters;
 rule_check check_gone, check_lost_records, check_ahead, check_offsets_changed, check_instance_conflict,
     check_crashing, check_churn, check_open_transaction, check_hanging_transaction;

@@ -1,4 +1,5 @@
 /* The rules about consumer groups, and the transactions that hold them up. See checks.h. */
+#include "base/prefix.h"
 #include "client/diagnosis/lag.h"
 #include "client/text/words.h"
 #include "services/health/rules/checks.h"
@@ -9,39 +10,48 @@
 
 /* A group without members raises no alert about its lag, but it does not resolve one by losing its last
  * member. Other rules are about just such groups. */
-enum readers { WITH_MEMBERS, EMPTY_TOO };
+enum readers { WITH_MEMBERS = 0, EMPTY_TOO = 1, PAUSED_TOO = 2 };
 
 enum {
     JOB_RUN_MS = 3600 * 1000,        /* consumers that have run for longer count as a service */
     JOB_PAUSE_MS = 25 * 3600 * 1000, /* by then a daily job has run again */
 };
 
-static void each_reader(struct evaluation *e, enum readers which,
+/* The name of the connector that reads in this group, if an operator has paused it; else NULL. */
+static const char *find_paused_sink(const struct evaluation *e, const char *group) {
+    struct kstr name = kstr_after(kstr_of(group), "connect-");
+    return name.len > 0 ? hashmap_get(&e->judge->paused_sinks, name.s, (size_t)name.len) : NULL;
+}
+
+static bool is_paused(const struct evaluation *e, const char *group) {
+    const struct seen_queries *queries = &e->survey->queries;
+    for (int i = 0; i < queries->paused_n; i++)
+        if (!strcmp(queries->paused_groups[i], group)) return true;
+    return find_paused_sink(e, group) != NULL;
+}
+
+/* which: bits of enum readers. */
+static void each_reader(struct evaluation *e, unsigned which,
                         void (*check)(struct evaluation *e, const struct seen_reader *r,
                                       const struct subject *s)) {
     e->is_blind = !e->survey->has_all_groups;
     for (int i = 0; i < e->survey->readers_n; i++) {
         const struct seen_reader *r = &e->survey->readers[i];
         struct subject s = {.labels = {[LABEL_TOPIC] = r->topic, [LABEL_GROUP] = r->group}};
+        if (!(which & PAUSED_TOO) && is_paused(e, r->group)) continue;
+
         if (!r->topic)
             evaluation_mark_unknown(e, LABEL_GROUP, r->group);
         else if (e->values->all ||
-                 (!r->internal && (which == EMPTY_TOO || !r->empty || evaluation_is_firing(e, &s))))
+                 (!r->internal && ((which & EMPTY_TOO) || !r->empty || evaluation_is_firing(e, &s))))
             check(e, r, &s);
     }
 }
 
-/* What is found next may well be intended, and the broker cannot tell. So it is only advice, unless the
- * operator has chosen values for the rule. */
-static void doubt_next(struct evaluation *e) {
+/* Has the operator left the rule as it is? One who has chosen values wants to hear of doubtful cases too. */
+static bool has_standard_values(const struct evaluation *e) {
     const struct rule_values *standard = &alert_rules[e->rule].standard;
-    e->is_advice = e->values->severity == standard->severity && e->values->threshold == standard->threshold;
-}
-
-/* The same for a doubt that time resolves. An alert keeps its rule's severity, because a receiver that was
- * told `info` would never hear of the warning. */
-static void doubt_next_for_now(struct evaluation *e) {
-    if (e->judge->gives_verdict) doubt_next(e);
+    return e->values->severity == standard->severity && e->values->threshold == standard->threshold;
 }
 
 /* "group billing", or "continuous query totals" for the group that only serves that query. */
@@ -229,7 +239,7 @@ static void judge_absence(struct evaluation *e, const struct seen_reader *r, con
     bool worked_to_the_end = r->stalled_ms - gone_ms < r->facts.stall_threshold_ms;
     if (is_reported && !has_failed && !r->outside_ran_ms && worked_to_the_end && ran_ms < JOB_RUN_MS &&
         waited_ms < JOB_PAUSE_MS) {
-        doubt_next_for_now(e);
+        if (has_standard_values(e) && !evaluation_is_firing(e, s)) evaluation_excuse(e);
         cause = make_text(
             e, "%s, in good order, after a run of %s; either a job has ended, or a service was stopped",
             cause, duration_text(e, ran_ms));
@@ -242,6 +252,38 @@ static void judge_absence(struct evaluation *e, const struct seen_reader *r, con
 }
 
 void check_gone(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_absence); }
+
+/* The name is quoted once for SQL, and once for the shell. NULL: it has a quote itself. */
+static const char *resume_query_command(struct evaluation *e, struct kstr name) {
+    if (memchr(name.s, '"', (size_t)name.len)) return NULL;
+
+    const char *statement = make_text(e, "ALTER CONTINUOUS QUERY \"%.*s\" RESUME", name.len, name.s);
+    return make_text(e, "ottla sql %s", shell_quote(e, statement));
+}
+
+/* It stands in for the rules about lag, which leave such a group out. */
+static void judge_pause(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
+    if (!is_paused(e, r->group) || r->lag <= 0 || r->verdict == CAUSE_NONE) return;
+
+    const char *sink = find_paused_sink(e, r->group), *fix = NULL;
+    struct kstr query = lag_query_of_group(r->group);
+    if (sink)
+        fix = make_text(e, "ottla connector resume %s", shell_quote(e, sink));
+    else if (query.len > 0)
+        fix = resume_query_command(e, query);
+
+    if (r->lag_ms <= e->values->threshold * 1000 && !evaluation_is_firing(e, s)) evaluation_excuse(e);
+    evaluation_fire(
+        e, s,
+        make_text(e, "%s is paused (lag: %s of %s)",
+                  sink ? make_text(e, "connector %.200s", sink) : name_reader(e, r->group),
+                  count_text(e, r->lag, "record"), r->topic),
+        make_text(e, "the oldest has waited for %s; it misses those that retention deletes meanwhile",
+                  duration_text(e, r->lag_ms > 0 ? r->lag_ms : 0)),
+        fix);
+}
+
+void check_paused(struct evaluation *e) { each_reader(e, EMPTY_TOO | PAUSED_TOO, judge_pause); }
 
 void check_churn(struct evaluation *e) {
     e->is_blind = !e->survey->has_all_groups;
@@ -327,10 +369,10 @@ static void judge_ahead(struct evaluation *e, const struct seen_reader *r, const
                     r->cause, NULL);
 }
 
-void check_lost_records(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_loss); }
-void check_dropped_records(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_drops); }
-void check_blocked_letters(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_letters); }
-void check_ahead(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_ahead); }
+void check_lost_records(struct evaluation *e) { each_reader(e, EMPTY_TOO | PAUSED_TOO, judge_loss); }
+void check_dropped_records(struct evaluation *e) { each_reader(e, EMPTY_TOO | PAUSED_TOO, judge_drops); }
+void check_blocked_letters(struct evaluation *e) { each_reader(e, EMPTY_TOO | PAUSED_TOO, judge_letters); }
+void check_ahead(struct evaluation *e) { each_reader(e, EMPTY_TOO | PAUSED_TOO, judge_ahead); }
 
 void check_offsets_changed(struct evaluation *e) {
     e->is_blind = !e->survey->has_all_groups;
@@ -338,7 +380,7 @@ void check_offsets_changed(struct evaluation *e) {
         const struct seen_reset *r = &e->survey->resets[i];
         if (r->ago_ms > e->values->window_ms) continue;
 
-        if (!r->may_skip) doubt_next(e);
+        e->is_advice = !r->may_skip && has_standard_values(e);
         evaluation_fire(e, &(struct subject){.labels[LABEL_GROUP] = r->group},
                         make_text(e, "group %.200s has not continued where it had stopped", r->group),
                         make_text(e, "%s, so %s", r->change, r->effect), NULL);

@@ -2,6 +2,8 @@
 #include "services/health/rules/checks.h"
 #include "services/health/rules/judge.h"
 
+enum { RESTART_MS = 60000 }; /* that a broker may stay away after an orderly stop */
+
 static const struct subject whole_cluster;
 
 /* ---- the cluster ---- */
@@ -227,7 +229,17 @@ void check_even_voters(struct evaluation *e) {
 
 /* ---- single nodes ---- */
 
-static void found_node_down(struct evaluation *e, const struct seen_node *n) {
+/* It is remembered until the broker is back, because its new registration does not tell. */
+static bool was_stopped_in_order(struct evaluation *e, const struct seen_node *n) {
+    struct subject subject = {.labels[LABEL_NODE] = make_text(e, "%d", n->id)};
+    bool *has_stopped = evaluation_state(e, &subject, sizeof *has_stopped, n->has_shut_down);
+    if (!has_stopped) return false;
+
+    *has_stopped = n->has_shut_down || (*has_stopped && node_is_unreachable(n));
+    return *has_stopped;
+}
+
+static void found_node_down(struct evaluation *e, const struct seen_node *n, bool is_orderly) {
     const char *summary = make_text(e, "%s %d is down", n->is_broker ? "broker" : "controller", n->id);
     const char *cause = "it does not fetch from the active controller";
     const char *fix = advise_start(e, &(struct node_set){{n->id}, 1});
@@ -238,6 +250,10 @@ static void found_node_down(struct evaluation *e, const struct seen_node *n) {
         summary = make_text(e, "broker %d does not answer", n->id);
         cause = n->why;
     }
+
+    /* Its partitions have other leaders, or else other rules fire at once. */
+    if (is_orderly && e->values->for_ms == alert_rules[e->rule].standard.for_ms) e->delay_ms = RESTART_MS;
+    if (is_orderly && n->fenced) cause = "it was stopped in good order, and is not back yet";
 
     /* Only a node that is known to run may have its address blamed. */
     if (n->runs) {
@@ -261,8 +277,9 @@ void check_node_down(struct evaluation *e) {
         /* WrongAddress reports it, but does not hold up a restart. */
         if (n->is_misrouted && !e->judge->precedes_restart) continue;
 
+        bool is_orderly = was_stopped_in_order(e, n);
         if (node_is_unreachable(n))
-            found_node_down(e, n);
+            found_node_down(e, n, is_orderly);
         else if (n->is_broker && n->reply == REPLY_UNKNOWN)
             evaluation_mark_node_unknown(e, n->id);
     }

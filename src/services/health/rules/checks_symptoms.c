@@ -131,6 +131,10 @@ bool symptom_follows_eviction(const struct seen_symptom *s) {
     return error_class_of(s->error) == ERROR_EVICTED || error_class_of(s->error) == ERROR_CONFLICT;
 }
 
+bool symptom_is_about_time(const struct seen_symptom *s) {
+    return s->error == KERR_INVALID_TIMESTAMP || s->outcome == OUTCOME_EXPIRED;
+}
+
 bool symptom_is_fencing(const struct seen_symptom *s) {
     return s->activity == ACTIVITY_TRANSACTION &&
            (s->error == KERR_PRODUCER_FENCED || s->error == KERR_INVALID_PRODUCER_EPOCH);

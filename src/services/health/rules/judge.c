@@ -29,6 +29,7 @@ struct blind_label {
 
 void judge_init(struct judge *j, uint64_t seed) {
     *j = (struct judge){0};
+    hashmap_init(&j->paused_sinks, seed);
     for (int i = 0; i < RULES; i++) {
         struct rule_state *r = &j->rules[i];
         j->values[i] = alert_rules[i].standard;
@@ -78,6 +79,7 @@ static void clear_rule(struct judge *j, int rule) {
 void judge_free(struct judge *j) {
     j->changed = NULL;
     free(j->launches);
+    hashmap_free_with_values(&j->paused_sinks);
     for (int i = 0; i < RULES; i++) {
         clear_rule(j, i);
         hashmap_free(&j->rules[i].alerts);
@@ -203,6 +205,11 @@ static size_t room_for(const struct judge *j, const struct subject *s) {
 
 void evaluation_blame(struct evaluation *e, const struct node_set *nodes) { e->blamed = *nodes; }
 
+void evaluation_excuse(struct evaluation *e) {
+    e->is_advice = true;
+    e->delay_ms = DELAY_ENDLESS;
+}
+
 void evaluation_fire(struct evaluation *e, const struct subject *s, const char *summary, const char *cause,
                      const char *fix) {
     struct rule_state *r = &e->judge->rules[e->rule];
@@ -211,8 +218,10 @@ void evaluation_fire(struct evaluation *e, const struct subject *s, const char *
     struct node_set blamed = e->blamed;
     enum severity severity = e->is_advice ? SEVERITY_INFO : e->values->severity;
     enum alert_wait wait = e->wait;
+    int64_t delay_ms = e->delay_ms > e->values->for_ms ? e->delay_ms : e->values->for_ms;
     e->blamed = (struct node_set){0};
     e->is_advice = false;
+    e->delay_ms = 0;
     e->wait = WAITS_FOR_NOTHING;
 
     int last = LABELS - 1;
@@ -243,8 +252,8 @@ void evaluation_fire(struct evaluation *e, const struct subject *s, const char *
     a->evaluation = r->evaluations;
     a->misses = 0;
     a->found_ms = e->now.mono_ms;
-    if (!a->firing && e->now.mono_ms - a->since_ms >= e->values->for_ms &&
-        e->now.mono_ms >= e->judge->quiet_until_ms)
+    a->delay_ms = delay_ms;
+    if (!a->firing && e->now.mono_ms - a->since_ms >= delay_ms && e->now.mono_ms >= e->judge->quiet_until_ms)
         fire(e->judge, a);
 }
 
@@ -319,7 +328,23 @@ void judge_survey(struct judge *j, const struct survey *s, struct moment now) {
     run_rules(j, FROM_SURVEY, (struct evaluation){.survey = s, .now = now});
 }
 
+static void add_paused_sink(struct judge *j, const char *name) {
+    char *copy = xstrdup(name);
+    if (hashmap_get(&j->paused_sinks, name, strlen(name)))
+        free(copy);
+    else
+        hashmap_put(&j->paused_sinks, copy, strlen(copy), copy);
+}
+
+void judge_copy_paused_sinks(struct judge *to, const struct judge *from) {
+    hashmap_each (char, name, &from->paused_sinks) add_paused_sink(to, name);
+}
+
 void judge_connectors(struct judge *j, const struct seen_connectors *c, struct moment now) {
+    hashmap_free_with_values(&j->paused_sinks);
+    for (int i = 0; i < c->n; i++)
+        if (!c->at[i].is_started) add_paused_sink(j, c->at[i].name);
+
     run_rules(j, FROM_CONNECTORS, (struct evaluation){.connectors = c, .now = now});
 }
 
@@ -355,7 +380,7 @@ int64_t judge_due(const struct judge *j, enum rule_source source) {
     int64_t first = INT64_MAX;
     for (const struct judged *a; (a = judge_next(j, &c));) {
         const struct rule_state *r = &j->rules[a->alert.rule];
-        int64_t due = a->since_ms + j->values[a->alert.rule].for_ms;
+        int64_t due = a->since_ms + a->delay_ms;
         if (alert_rules[a->alert.rule].source != source || a->evaluation != r->evaluations) continue;
         if (due < j->quiet_until_ms) due = j->quiet_until_ms;
         if (a->firing) due = a->misses ? r->whole_ms[0] : INT64_MAX;

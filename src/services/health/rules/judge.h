@@ -18,10 +18,13 @@
 /* A rule has at most this many alerts, and one more that counts the rest. */
 enum { ALERTS_OF_A_RULE = 100 };
 
+#define DELAY_ENDLESS (INT64_MAX / 2)
+
 struct judged {
     struct alert alert;
     bool firing;
     int64_t since_ms, found_ms, doubted_ms; /* monotonic: the first evaluation, the last one; judge_doubt */
+    int64_t delay_ms;                       /* after since_ms, until it fires; DELAY_ENDLESS: not as it is */
     uint32_t evaluation;                    /* the last one that found or missed it */
     int misses;
 };
@@ -51,10 +54,10 @@ struct judge {
     void *ctx;
     struct rule_state rules[RULES];
 
-    bool gives_verdict;           /* the owner shows findings, not alerts */
     bool precedes_restart;        /* the owner is about to stop a node */
     struct node_launch *launches; /* from the last probe, for the advice of all rules */
     int launches_n;
+    struct hashmap paused_sinks; /* from the last look at the connectors: their names, which are the values */
 };
 
 /* With the rules' defaults. seed: of its hash maps. */
@@ -64,6 +67,8 @@ void judge_free(struct judge *j);
 void judge_probe(struct judge *j, const struct probe_result *p, struct moment now);
 void judge_survey(struct judge *j, const struct survey *s, struct moment now);
 void judge_connectors(struct judge *j, const struct seen_connectors *c, struct moment now);
+/* For a judge that gets no look at the connectors: it learns from another one which are paused. */
+void judge_copy_paused_sinks(struct judge *to, const struct judge *from);
 /* The source could not be seen, so all its rules are blind. */
 void judge_miss(struct judge *j, enum rule_source source, const char *why);
 /* The earliest time (monotonic) at which another evaluation of that source may change an alert that is on its
@@ -106,6 +111,7 @@ struct evaluation {
     const char *why_blind; /* it may set the reason for that, or for evaluation_mark_unknown */
     bool is_advice;        /* it sets this if what it finds next has only the severity `info` */
     enum alert_wait wait;  /* it sets this if the subject that it finds next waits for something */
+    int64_t delay_ms;      /* it sets this if what it finds next must last longer than the rule's `for` */
     /* the judge's own */
     struct judge *judge;
     int rule;
@@ -127,6 +133,8 @@ const char *shell_quote(struct evaluation *e, const char *name);
 /* What is found next is due to the absence of these nodes. It is shown as their effect, and silenced with
  * them. */
 void evaluation_blame(struct evaluation *e, const struct node_set *nodes);
+/* What is found next may be intended, and only time will tell. It is advice, and its alert stays pending. */
+void evaluation_excuse(struct evaluation *e);
 /* The rule holds for the subject. fix NULL: the usual command of the rule. */
 void evaluation_fire(struct evaluation *e, const struct subject *s, const char *summary, const char *cause,
                      const char *fix);

@@ -1,5 +1,7 @@
 #include "services/health/rules/symptom_words.h"
 
+#include <stdlib.h>
+
 #include "client/diagnosis/events.h"
 #include "client/text/words.h"
 #include "services/health/rules/advice.h"
@@ -202,7 +204,20 @@ static const char *advise_on_wait(struct evaluation *e, const struct seen_sympto
         s->nodes.ids[0]);
 }
 
+/* NULL: the clocks of the brokers that have seen it are right. */
+static const char *advise_on_clock(struct evaluation *e, const struct seen_symptom *s) {
+    int64_t allowed_ms = e->judge->values[rule_find("ClockSkew")].threshold * 1000;
+    for (const struct seen_broker *b = e->survey->brokers; b < e->survey->brokers + e->survey->brokers_n; b++)
+        if (llabs(b->clock_skew_ms) > allowed_ms && node_set_has(&s->nodes, b->id))
+            return make_text(e, "# synchronize the clock of broker %d, which differs from the others'",
+                             b->id);
+    return NULL;
+}
+
 const char *symptom_advice(struct evaluation *e, const struct seen_symptom *s) {
+    const char *of_clock = symptom_is_about_time(s) ? advise_on_clock(e, s) : NULL;
+    if (of_clock) return of_clock;
+
     const struct seen_change *change = s->change && s->change->explains ? s->change : NULL;
     const char *undo = change ? undo_command(e, change) : NULL;
     if (undo && s->kind == SYMPTOM_THROTTLED)

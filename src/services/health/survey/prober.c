@@ -563,6 +563,7 @@ static void list_nodes(struct prober *p, const struct quorum_view *q) {
         seen->launch = b->launch.kind ? &b->launch : NULL;
         seen->address = address_text(&p->arena, kstr_of(b->address.host), b->address.port);
         seen->decommissioned = id_list_has(p->layout.decommissioned, p->layout.decommissioned_n, seen->id);
+        seen->has_shut_down = id_list_has(p->layout.shut_down, p->layout.shut_down_n, seen->id);
         see_whether_it_runs(b, q, seen);
 
         if (seen->reply == REPLY_CAME && named++ < ADDRESSES)

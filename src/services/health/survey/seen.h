@@ -38,6 +38,7 @@ struct seen_node {
     bool runs;            /* it has fetched from the active controller since it has ceased to answer */
     bool may_run;         /* a later probe will tell */
     bool decommissioned;  /* fenced, cordoned and empty */
+    bool has_shut_down;   /* it has handed over its partitions, and has not registered since */
     int64_t caught_up_ms; /* when a voter was last caught up, by the active controller's clock */
 
     const struct launch *launch; /* as a broker last reported it; NULL: it has not */
@@ -132,6 +133,12 @@ struct seen_broker {
     bool fell_silent;      /* it has answered the probe, but not the questions about its logs */
     int32_t uncleanable;   /* compacted logs that its cleaner has given up */
     struct seen_web web;
+
+    /* Compared with the other brokers: */
+    bool has_clock;
+    int64_t clock_offset_ms;  /* ahead of the surveyor's clock */
+    int64_t clock_skew_ms;    /* ahead of theirs; 0: not known */
+    const char *odd_settings; /* a list for people; NULL: there are none, or they cannot be read */
 
     int64_t repair_stalled_ms; /* for how long its damaged logs have waited while none was repaired */
     bool is_catching_up;       /* a leader says so, */
@@ -377,9 +384,10 @@ struct seen_failing_query {
     const char *missing; /* its source or target, if the survey has not found that topic; or NULL */
 };
 
-/* Continuous queries that are not paused. */
 struct seen_queries {
     bool is_known;
+    const char **paused_groups; /* the groups of the paused queries, which the other fields leave out */
+    int paused_n;
     int failed, retrying;
     struct seen_failing_query *failing; /* none if not everybody who sees the survey may know them */
     int failing_n;

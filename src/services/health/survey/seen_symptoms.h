@@ -66,6 +66,8 @@ struct seen_symptoms {
 bool symptom_follows_eviction(const struct seen_symptom *symptom);
 /* Is this symptom a reason for that alert? */
 bool symptom_is_behind(const struct seen_symptom *symptom, const struct alert *alert);
+/* Does it come from comparing a record's timestamp with a broker's clock? */
+bool symptom_is_about_time(const struct seen_symptom *symptom);
 /* Has a coordinator fenced a transactional producer? */
 bool symptom_is_fencing(const struct seen_symptom *symptom);
 

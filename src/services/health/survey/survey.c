@@ -79,6 +79,8 @@ const char *surveyor_notice(const struct surveyor *s) {
 void surveyor_free(struct surveyor *s) {
     forget_topics(s, true);
     hashmap_free(&s->topics);
+    vec_each (odd, &s->odd_settings) free(odd->text);
+    vec_free(&s->odd_settings);
 }
 
 bool survey_ask(const struct surveyor *s, struct admin *a, int32_t node, int16_t key, int16_t at_most,
@@ -446,6 +448,7 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
     survey_replicas(s, a, &w.meta, out);
     for (int i = 0; i < out->brokers_n; i++) see_events(&w, &out->brokers[i]);
     survey_symptoms(s, a, &w.meta, out);
+    survey_peers(s, a, out);
     survey_copies(s, a, out);
     survey_queries(s, a, out);
     survey_transactions(s, a, out);

@@ -28,6 +28,12 @@ struct topic_past {
     VEC(struct partition_past) partitions; /* by index */
 };
 
+/* As in struct seen_broker. */
+struct odd_settings {
+    int32_t broker;
+    char *text;
+};
+
 struct surveyor {
     struct hashmap topics; /* name → struct topic_past */
     uint32_t surveys;
@@ -43,6 +49,7 @@ struct surveyor {
     bool hides_throttle;               /* the ACLs do not let it read the brokers' configuration */
     bool is_denied;                    /* the ACLs do not let it describe the cluster */
     struct state_message state_notice; /* about a state topic that may lose records; may be empty */
+    VEC(struct odd_settings) odd_settings;
 };
 
 /* Which groups to look at. */
@@ -67,12 +74,16 @@ void survey_replicas(struct surveyor *s, struct admin *a, const struct metadata_
                      struct survey *out);
 void survey_symptoms(const struct surveyor *s, struct admin *a, const struct metadata_response *meta,
                      struct survey *out);
+/* After survey_symptoms, which notes the clocks. */
+void survey_peers(struct surveyor *s, struct admin *a, struct survey *out);
 void survey_copies(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_queries(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_transactions(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *groups,
                    struct survey *out);
 
+/* The broker has just answered with this time, since 1970, and the answer has taken so long. */
+void survey_note_clock(struct seen_broker *b, int64_t its_ms, int64_t took_ms);
 /* NULL: there is none. */
 struct seen_broker *survey_broker(const struct survey *out, int32_t id);
 /* A copy of n items with room for `more`, in the admin's arena; NULL: that is full. */

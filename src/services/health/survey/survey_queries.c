@@ -64,14 +64,17 @@ static void see_queries(const struct surveyor *s, struct admin *a, const struct 
     sql_queries_load(&queries, table);
     out->idle = arena_calloc(&a->arena, (size_t)queries.n + 1, sizeof *out->idle);
     out->failing = arena_calloc(&a->arena, (size_t)queries.n + 1, sizeof *out->failing);
-    out->is_known = out->idle && out->failing;
+    out->paused_groups = arena_calloc(&a->arena, (size_t)queries.n + 1, sizeof *out->paused_groups);
+    out->is_known = out->idle && out->failing && out->paused_groups;
     int64_t deadline_ms = clock_mono_ms() + TIMEOUT_MS;
 
     for (int i = 0; out->is_known && i < queries.n; i++) {
         const struct sql_definition *query = queries.at[i];
-        if (query->is_paused) continue;
-
-        if (sql_failure_is_current(&query->failure)) {
+        if (query->is_paused) {
+            char group[SQL_GROUP_SIZE];
+            sql_body_group(&query->body, group);
+            out->paused_groups[out->paused_n++] = admin_cstr(a, kstr_of(group));
+        } else if (sql_failure_is_current(&query->failure)) {
             out->failed += query->failure.is_final;
             out->retrying += !query->failure.is_final;
             if (s->is_single) out->failing[out->failing_n++] = see_failure(s, a, &query->body);

@@ -259,7 +259,7 @@ void survey_symptoms(const struct surveyor *s, struct admin *a, const struct met
 
     VEC(struct part) parts = {0};
     struct route_check routes = {0};
-    for (const struct seen_broker *b = out->brokers; b < out->brokers + out->brokers_n; b++) {
+    for (struct seen_broker *b = out->brokers; b < out->brokers + out->brokers_n; b++) {
         struct describe_causes_response r;
         if (!b->up) continue;
 
@@ -270,6 +270,7 @@ void survey_symptoms(const struct surveyor *s, struct admin *a, const struct met
             continue;
         }
 
+        survey_note_clock(b, r.now_ms, clock_mono_ms() - asked_ms);
         const char *host = host_of(a, meta, b->id);
         if (host && !s->skips_routes) route_check_add(&routes, &r, host, clock_mono_ms() - asked_ms);
 

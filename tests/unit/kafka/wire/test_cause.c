@@ -37,7 +37,8 @@ static void each_cause_has_its_facts(void **state) {
     EXPECT("behind", p.still_ms = -1);
     EXPECT("rebalancing", g.rebalancing = true, p.still_ms = LONG);
     EXPECT("rebalancing", g.recent_rebalances = 3);
-    EXPECT("stuck", g.recent_rebalances = 3, p.still_ms = LONG); /* a record that crashes its consumer */
+    EXPECT("slow", g.recent_rebalances = 3, g.rebalanced_ms = LONG); /* it has been stable since */
+    EXPECT("stuck", g.recent_rebalances = 3, p.still_ms = LONG);     /* a record that crashes its consumer */
 }
 
 static void healthy_groups_are_not_accused(void **state) {
