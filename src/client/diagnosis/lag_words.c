@@ -220,9 +220,36 @@ static const char *gone(struct admin *a, const struct group_lag *l) {
                         l->facts.timed_out ? "timed out" : "left", format_duration(time, l->facts.left_ms));
 }
 
+static const char *dead_letters(struct admin *a, const struct group_lag *l) {
+    const struct partition_facts *worst = &l->partitions[l->verdict.worst];
+    char count[COUNT_TEXT];
+    format_count(count, worst->dropped, "record");
+    if (worst->is_rejecting)
+        return arena_printf(&a->arena,
+                            "its consumers have made dead letters of the last %s of %s, and accepted none",
+                            count, place(a, l));
+
+    return arena_printf(&a->arena,
+                        "%s of %s, such as offset %lld, became dead letters because no consumer had answered "
+                        "when the lock of their last delivery ended",
+                        count, place(a, l), (long long)worst->dropped_offset);
+}
+
+static const char *skipped(struct admin *a, const struct group_lag *l) {
+    const struct partition_facts *worst = &l->partitions[l->verdict.worst];
+    return arena_printf(
+        &a->arena,
+        "it has skipped offsets %lld to %lld of %s%s: it had no commit there, and began at the "
+        "end, as with auto.offset.reset=latest",
+        (long long)(worst->skipped_end - worst->skipped), (long long)worst->skipped_end - 1, place(a, l),
+        worst->skipped < l->verdict.lost ? ", and more elsewhere" : "");
+}
+
 static const char *lost(struct admin *a, const struct group_lag *l) {
     const struct partition_facts *worst = &l->partitions[l->verdict.worst];
     char count[COUNT_TEXT];
+    if (worst->has_letters) return dead_letters(a, l);
+    if (worst->skipped > 1) return skipped(a, l);
     if (worst->is_rejecting)
         return arena_printf(&a->arena,
                             "its consumers have rejected the last %s of %s, and accepted none; rejected "
@@ -429,6 +456,22 @@ static const char *accept_loss(struct admin *a, const struct group_lag *l, const
     static const char prevent[] =
         "produce them again if they are needed, and raise the topic's retention.ms or retention.bytes";
     const struct group_partition *p = &l->view.partitions[l->verdict.worst];
+    const struct partition_facts *worst = &l->partitions[l->verdict.worst];
+    if (worst->has_letters)
+        return worst->is_rejecting ? "look at the consumers' logs and at the dead letters; after a fix, "
+                                     "replay those in the console"
+                                   : "if the jobs only need more time, raise the group's "
+                                     "share.record.lock.duration.ms, or take "
+                                     "fewer at a time; otherwise see whether the consumers crash. Then "
+                                     "replay the dead letters "
+                                     "in the console";
+    if (worst->skipped > 1)
+        return arena_printf(&a->arena,
+                            "set auto.offset.reset=earliest; to read them, and again all later ones of that "
+                            "partition, stop the members and run `ottla group reset %s --topic %s --to %lld "
+                            "--execute`",
+                            group, format_shell_word(&a->arena, kstr_of(place(a, l))),
+                            (long long)(worst->skipped_end - worst->skipped));
     if (l->partitions[l->verdict.worst].dropped)
         return arena_printf(
             &a->arena,

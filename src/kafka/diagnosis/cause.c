@@ -85,7 +85,8 @@ int64_t lag_lost_ahead(const struct group_facts *g, const struct partition_facts
 }
 
 int64_t lag_lost(const struct group_facts *g, const struct partition_facts *p) {
-    return add_capped(lag_lost_ahead(g, p), add_capped(without_marker(p->passed), p->dropped));
+    int64_t behind_it = add_capped(without_marker(p->passed), without_marker(p->skipped));
+    return add_capped(lag_lost_ahead(g, p), add_capped(behind_it, p->dropped));
 }
 
 int64_t lag_stalled_ms(const struct group_facts *g, const struct partition_facts *p) {

@@ -30,7 +30,7 @@ enum lag_cause {
     CAUSE_UNASSIGNED,      /* records wait in a partition that no member has */
     CAUSE_REBALANCING,     /* now, or again and again */
     CAUSE_CRASHING,        /* its members come and go, and an offset stays at one record */
-    CAUSE_LOST,            /* records were deleted before it read them, or a share group dropped them */
+    CAUSE_LOST,            /* records were deleted before it read them, or it skipped or dropped them */
     LAG_CAUSES
 };
 extern const char *const lag_cause_names[LAG_CAUSES]; /* "none", "unsubscribed", …, "never-committed" */
@@ -147,6 +147,10 @@ struct partition_facts {
     int64_t passed;  /* deleted offsets that the group has asked for in vain, and has lately moved past */
     int64_t dropped, dropped_offset; /* records of a share group, after their last delivery; the last one */
     bool is_rejecting; /* `dropped` counts records that its consumers have rejected, without accepting any */
+    bool
+        has_letters; /* `dropped` counts dead letters; unless it is rejecting, their locks have kept ending */
+    int64_t skipped, skipped_end; /* offsets that a consumer without a commit has lately jumped over */
+    int64_t reading_ms;           /* for how long the group has committed in the topic; 0: not known */
     struct queue_facts queue;
 };
 
@@ -167,7 +171,7 @@ int64_t lag_stalled_ms(const struct group_facts *g, const struct partition_facts
 bool lag_is_unsubscribed(const struct group_facts *g, const struct partition_facts *p);
 /* The records that were deleted before the group read them, and that its offset still points to. */
 int64_t lag_lost_ahead(const struct group_facts *g, const struct partition_facts *p);
-/* Those, and the ones that it has moved past. */
+/* Those, and the ones that it has moved past, skipped or given up. */
 int64_t lag_lost(const struct group_facts *g, const struct partition_facts *p);
 
 enum lag_cause lag_cause_of(const struct group_facts *g, const struct partition_facts *p);

@@ -83,6 +83,7 @@ void progress_take_commit(const struct group_facts *g, struct partition_facts *p
     p->still_ms = reported->offset < 0 ? assigned_ms(g) : reported->still_ms;
     p->from_outside = reported->from_outside;
     p->rewinds = reported->rewinds;
+    p->reading_ms = topic->reading_ms;
 
     p->outside_ran_ms = topic->outside_ran_ms;
     p->has_outside_readers = progress_is_read_from_outside(topic, g->stall_threshold_ms);
@@ -114,6 +115,18 @@ static void ask_for_fetches(const struct group_facts *g, const struct partition_
                                                   .stall_threshold_ms = g->stall_threshold_ms};
 }
 
+/* Only while the partition has no commit, or the present members have made its first one. */
+static void ask_for_beginning(const struct group_facts *g, const struct partition_facts *p,
+                              struct describe_causes_request_position *at) {
+    int32_t member = p->reported->member;
+    if (g->is_share || p->reading_ms <= 0 || member < 1 || member > g->reported->readers_n) return;
+    if (p->offset >= 0 && !p->reported->first_commit) return;
+
+    const struct describe_causes_response_reader *reader = &g->reported->readers[member - 1];
+    at->beginner.key = progress_client_key(reader->client, reader->host);
+    at->beginner.reading_ms = p->reading_ms;
+}
+
 struct describe_causes_request_position progress_question(const struct group_facts *g,
                                                           const struct partition_facts *p, struct kstr group,
                                                           struct kstr topic, int32_t partition) {
@@ -133,6 +146,7 @@ struct describe_causes_request_position progress_question(const struct group_fac
     at.first_commit = p->reported->first_commit;
     at.seen_offset = p->reported->seen_offset;
     if (!at.seen_offset) ask_for_fetches(g, p, &at);
+    ask_for_beginning(g, p, &at);
     return at;
 }
 
@@ -202,9 +216,14 @@ static void take_share(const struct group_facts *g, struct partition_facts *p, c
     if (p->is_rejecting) {
         p->dropped = share->rejected;
         p->dropped_offset = share->rejected_offset;
-    } else if (share->dropped_ms / LOSS_THRESHOLDS < g->stall_threshold_ms) {
+        p->has_letters = share->rejected_are_letters;
+    } else if (share->dropped && share->dropped_ms / LOSS_THRESHOLDS < g->stall_threshold_ms) {
         p->dropped = share->dropped;
         p->dropped_offset = share->dropped_offset;
+    } else if (share->timed_out > 0 && share->timed_out_ms / LOSS_THRESHOLDS < g->stall_threshold_ms) {
+        p->dropped = share->timed_out;
+        p->dropped_offset = share->timed_out_offset;
+        p->has_letters = true;
     }
 }
 
@@ -238,6 +257,17 @@ static void take_uncommitted(const struct group_facts *g, struct partition_facts
     p->stored_ms = r->waited_ms;
     p->age_ms = r->new_waited_ms;
     p->records = !p->stored || !g->has_offsets || p->age_ms >= g->stall_threshold_ms ? p->stored : -1;
+}
+
+static void take_skipped(const struct group_facts *g, struct partition_facts *p, const record *r) {
+    bool is_recent = r->skipped_ms / LOSS_THRESHOLDS < g->stall_threshold_ms;
+    if (r->skipped <= 0 || r->skipped > r->skipped_end || !is_recent) return;
+
+    p->skipped = r->skipped;
+    p->skipped_end = r->skipped_end;
+
+    /* Without a commit they would count as waiting, although the member will never read them. */
+    if (p->offset < 0 && r->end_offset <= r->skipped_end) p->records = p->stored = 0;
 }
 
 static void take_read_ahead(struct partition_facts *p, const record *r) {
@@ -279,6 +309,7 @@ void progress_take_answer(const struct group_facts *g, struct partition_facts *p
             take_committed(g, p, answer);
 
         if (answer->queue) take_queue(p, answer->queue);
+        take_skipped(g, p, answer);
         p->may_prefetch = answer->may_prefetch;
         if (answer->read_ahead > 0) take_read_ahead(p, answer);
     }

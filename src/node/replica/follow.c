@@ -19,6 +19,7 @@
 #include "kafka/config/repair.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
+#include "node/replica/cut_report.h"
 #include "node/replica/fetching.h"
 #include "node/replica/internal.h"
 #include "node/replica/mirror.h"
@@ -337,6 +338,7 @@ static int save_tail(struct follow *f, int64_t from, bool committed, const char 
     if (committed) return log_put_committed_aside(log, from, now_ms, why) ? OE_INVALID : 0;
 
     log_put_aside(log, from, now_ms, why);
+    if (!follows_rewinds(f)) cut_report(f->replica, from);
     return 0;
 }
 

@@ -44,6 +44,7 @@ void replica_unref(struct replica *p) {
     free(p->leading);
     free(p->missed_reads);
     free(p->fetch_positions);
+    free(p->first_fetches);
     offset_times_free(&p->watermark_times);
     free(p->refusal);
     topic_unref(p->later);

@@ -121,6 +121,8 @@ struct replica {
     _Atomic bool moving;   /* to another directory; the mover reports the replica's place to the controller */
     uint64_t follow_order; /* number of the only order under which a fetcher may write to the log */
     struct fetch_positions *fetch_positions; /* owned; may be NULL */
+    struct first_fetches *first_fetches;     /* likewise */
+    int64_t acks_1_end; /* after the last record that this process has taken with acks=1; 0: there is none */
     struct offset_times watermark_times;
     /* since when the high watermark has been behind the log end, by offset_times_now; 0: it is not behind */
     int64_t watermark_held_ms;

@@ -22,6 +22,7 @@ static const struct area {
     {"Certificate", "certificates", LABEL_NODE},
     {"Disk", "disks", LABEL_NODE},
     {"LogDirectory", "disks", LABEL_NODE},
+    {"RecordsCut", "changes of leaders", LABEL_TOPIC},
     {"Records", "damage to logs", LABEL_NODE},
     {"Repair", "damage to logs", LABEL_NODE},
     {"StateLost", "state topics", LABELS},

@@ -40,6 +40,7 @@ static const struct {
     {"WrongAddress", "", TIE_SHARED_BLAME},
     {"UnderReplicated", "CatchUpStalled", TIE_NODE},
     {"UnderReplicated", "UnderMinIsr", TIE_BLAMED_NODE},
+    {"UncleanElection", "RecordsCut", TIE_TOPIC},
     {"PartitionOffline", "TopicSilent", TIE_TOPIC},
     {"UnderMinIsr", "TopicSilent", TIE_TOPIC},
     {"PartitionOffline", "Writes", TIE_TOPIC},

@@ -216,6 +216,7 @@ static bool add_topic(struct group_shard *s, const struct group_event *e, const 
     for (size_t i = 0; of && (entry = hashmap_next(&of->partitions, &i));) {
         const struct committed *c = entry->value;
         if (!add_commit(s, e, g, c, r->stall_threshold_ms, &t->partitions[t->partitions_n++])) return false;
+        if (since(s, c->trail.first.ms) > t->reading_ms) t->reading_ms = since(s, c->trail.first.ms);
         if (c->gap_ms && (!r->commit_gap_ms || c->gap_ms < r->commit_gap_ms)) r->commit_gap_ms = c->gap_ms;
     }
     for (int32_t i = 0; (size_t)t->partitions_n < n; i++)

@@ -141,7 +141,9 @@ static int16_t move_one(struct change *c, struct delivery *d, int8_t type) {
 
     share_write_add(c->w, d);
     if (type == SHARE_RELEASE) count_dropped(c->p, c->w, d);
-    if (d->rejected && to == RECORD_ARCHIVED) count_rejected(c->p, c->w, d);
+    bool is_letter = d->state == RECORD_ARCHIVING;
+    if (is_letter || (d->rejected && to == RECORD_ARCHIVED)) count_rejected(c->p, c->w, d);
+    c->w->has_letters |= is_letter;
     c->w->has_accepted |= type == SHARE_ACCEPT;
     count_complete(c->p, d);
     return 0;
@@ -279,6 +281,13 @@ void share_partition_release(struct share_partition *p, struct kstr member, cons
 
 /* ---- the end of locks ---- */
 
+static void count_timed_out(const struct share_partition *p, struct share_write *w,
+                            const struct delivery *d) {
+    int64_t first;
+    delivery_range(d, &first, &w->last_timed_out);
+    w->timed_out += share_counted(p, first, w->last_timed_out);
+}
+
 static void expire_one(struct share_partition *p, struct delivery *d, const struct share_limits *l,
                        struct share_write *w) {
     heap_remove(&p->locks, &d->lock);
@@ -297,6 +306,7 @@ static void expire_one(struct share_partition *p, struct delivery *d, const stru
     delivery_back_off(p, d, d->lock.key);
 
     w->expired += d->batch->offsets ? 1 : in_flight_size(d->batch);
+    if (d->state == RECORD_ARCHIVING) count_timed_out(p, w, d);
     share_write_add(w, d);
     count_dropped(p, w, d);
     count_complete(p, d);

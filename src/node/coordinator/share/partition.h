@@ -93,7 +93,9 @@ struct share_write {
     int64_t dropped, last_dropped;   /* at the delivery limit, or because their letter is no longer wanted */
     int64_t rejected, last_rejected; /* because a consumer has rejected them */
     int64_t expired;                 /* offsets whose locks have ended */
-    int32_t merges; /* counts the merges of finished ranges that this write repeats in the stored state */
+    int64_t timed_out, last_timed_out; /* those of them that become dead letters */
+    bool has_letters; /* `rejected` also counts some that do, whatever their consumers said */
+    int32_t merges;   /* counts the merges of finished ranges that this write repeats in the stored state */
     bool has_accepted;
 };
 

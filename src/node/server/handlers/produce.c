@@ -280,6 +280,7 @@ static void await_disk(struct produce *p, struct replica *replica, struct produc
 static void await_acks(struct produce *p, struct replica *replica, struct produce_slot *s) {
     bool all = p->acks == ACKS_ALL;
     int64_t end = s->wait.in_replica.offset;
+    if (p->acks == 1 && end > replica->acks_1_end) replica->acks_1_end = end;
     if (p->is_durable) await_disk(p, replica, s);
     if (all ? replica_has_committed(replica, end) : replica_has_flushed(replica, end)) return;
 

@@ -338,6 +338,13 @@ static void note_progress(struct shared_partition *p, const struct share_write *
         p->rejected.count += w->rejected;
         p->rejected.last_offset = w->last_rejected;
         p->rejected.last_ms = now;
+        p->rejected.has_letters = w->has_letters;
+    }
+
+    if (w->timed_out) {
+        p->timed_out.count += w->timed_out;
+        p->timed_out.last_offset = w->last_timed_out;
+        p->timed_out.last_ms = now;
     }
     if (w->dropped)
         shared_note_dropped(p, w->dropped, w->last_dropped,

@@ -87,7 +87,11 @@ struct shared_partition {
     int64_t dropped_offset, dropped_ms; /* and the last of them */
     struct {
         int64_t count, last_offset, first_ms, last_ms;
-    } rejected;                  /* records, since one was last accepted */
+        bool has_letters;
+    } rejected; /* records, since one was last accepted */
+    struct {
+        int64_t count, last_offset, last_ms;
+    } timed_out;                 /* dead letters whose last lock had ended */
     int64_t deleted, deleted_ms; /* offsets that the log's start has overtaken, and when it last did */
     struct timer timer;
     struct mail mail;

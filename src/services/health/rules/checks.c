@@ -24,6 +24,30 @@ static void note_missing_events(struct evaluation *e) {
 
 #define OF_TOPIC(t) (&(struct subject){.labels[LABEL_TOPIC] = (t)->name})
 
+void check_cuts(struct evaluation *e) {
+    note_missing_events(e);
+    for (const struct seen_topic *t = e->survey->topics; t < e->survey->topics + e->survey->topics_n; t++) {
+        const struct seen_cut *newest = NULL;
+        int64_t records = 0;
+        for (const struct seen_cut *cut = t->cuts; cut; cut = cut->next) {
+            if (cut->ago_ms >= e->values->window_ms) continue;
+            if (!newest || cut->ago_ms < newest->ago_ms) newest = cut;
+            records += cut->records;
+        }
+        if (!newest) continue;
+
+        evaluation_fire(
+            e, OF_TOPIC(t),
+            make_text(e, "%s may have lost %s in a change of leader", t->name,
+                      count_text(e, records, "record")),
+            make_text(e, "in partition %d on broker %d, %s", newest->partition, newest->node, newest->text),
+            make_text(e,
+                      "# produce them again, and use acks=all; broker %d keeps them for two weeks in a file "
+                      ".ottla-cut-… of its log directory, which `ottla log dump` reads",
+                      newest->node));
+    }
+}
+
 void check_unclean(struct evaluation *e) {
     note_missing_events(e);
     for (int i = 0; i < e->survey->topics_n; i++) {

@@ -27,7 +27,7 @@ rule_check check_clock_skew, check_odd_settings;
 rule_check check_offline, check_under_min_isr, check_under_replicated, check_unregistered;
 rule_check check_throttle_left, check_single_replica, check_no_spare;
 /* in checks.c: */
-rule_check check_unclean, check_silent, check_invalid, check_flapping, check_unbalanced;
+rule_check check_unclean, check_cuts, check_silent, check_invalid, check_flapping, check_unbalanced;
 rule_check check_acls_for_nobody;
 rule_check check_wrong_address, check_unchecked, check_no_coordinator;
 rule_check check_directory_failed, check_disk_hanging, check_disk_full, check_disk_low, check_disk_filling,

@@ -337,7 +337,8 @@ static void judge_loss(struct evaluation *e, const struct seen_reader *r, const 
     const char *why = make_text(e, "retention or a purge deleted them before it read them%s%s",
                                 r->lost_ahead ? "" : ", and it has skipped them",
                                 symptom_change_behind(e, r->topic, ERROR_NO_OFFSET));
-    if (r->facts.is_share && r->verdict == CAUSE_LOST && !r->dropped) why = r->cause;
+    if (r->has_skipped) why = "it had no commit in a partition, and began at the end there";
+    if ((r->facts.is_share || r->has_skipped) && r->verdict == CAUSE_LOST && !r->dropped) why = r->cause;
     evaluation_fire(e, s,
                     make_text(e, "group %.200s has lost %s of %s", r->group,
                               count_text(e, r->lost - r->dropped, "record"), r->topic),
@@ -351,8 +352,9 @@ static void judge_drops(struct evaluation *e, const struct seen_reader *r, const
                           ? r->cause
                           : "no consumer has accepted them, and they are not delivered again";
     evaluation_fire(e, s,
-                    make_text(e, "group %.200s has given up %s of %s without a dead letter", r->group,
-                              count_text(e, r->dropped, "record"), r->topic),
+                    make_text(e, "group %.200s has given up %s of %s%s", r->group,
+                              count_text(e, r->dropped, "record"), r->topic,
+                              r->has_letters ? "" : " without a dead letter"),
                     why, NULL);
 }
 

@@ -171,6 +171,14 @@ struct seen_outage {
     bool has_candidate;      /* an awaited broker has an intact log, or is still recovering it */
 };
 
+/* Records that a former leader has cut, although it may have acknowledged them. */
+struct seen_cut {
+    int32_t node, partition;
+    int64_t records, ago_ms;
+    const char *text;
+    struct seen_cut *next;
+};
+
 struct seen_topic {
     const char *name;
     bool internal;
@@ -195,6 +203,7 @@ struct seen_topic {
         int32_t partition, leader;
         int64_t ago_ms;
     } election;
+    struct seen_cut *cuts;
     struct node_set harmless_leaders; /* they have found that their unclean elections lost nothing */
 };
 
@@ -235,9 +244,11 @@ struct seen_reader {
     bool has_obstacle;          /* the cluster has refused or throttled its consumers */
     bool waits_for_transaction; /* `cause` says that one is still open */
     int64_t outside_ran_ms;     /* as in struct partition_facts */
+    bool has_skipped;           /* `lost` counts records that are still there */
 
     /* For a share group: */
     int64_t dropped;             /* the part of `lost` that it has given up itself */
+    bool has_letters;            /* some of those have become dead letters */
     const char *blocked_letters; /* why its dead letters cannot be written; NULL: they can */
     const char *letters_command; /* what lets them through; may be empty */
 };

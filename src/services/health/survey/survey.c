@@ -300,6 +300,18 @@ static void see_reported_election(struct taking *w, int32_t leader, const struct
     }
 }
 
+static void see_cut(struct taking *w, int32_t node, int64_t now_ms,
+                    const struct describe_causes_response_event *e) {
+    for (struct seen_topic *t = w->out->topics; t < w->out->topics + w->out->topics_n; t++) {
+        struct seen_cut *cut = kstr_is(e->resource, t->name) ? arena_alloc(&w->a->arena, sizeof *cut) : NULL;
+        if (!cut || e->amount <= 0 || e->amount > INT32_MAX || e->last_ms < 0) continue;
+
+        int64_t ago_ms = now_ms > e->last_ms ? now_ms - e->last_ms : 0;
+        *cut = (struct seen_cut){node, e->partition, e->amount, ago_ms, admin_cstr(w->a, e->text), t->cuts};
+        t->cuts = cut;
+    }
+}
+
 /* ---- invalid records, and clients that find no broker or coordinator ---- */
 
 static void see_missing_topic(struct taking *w, const struct describe_causes_response_event *e) {
@@ -365,6 +377,7 @@ static void see_events(struct taking *w, struct seen_broker *b) {
             unreached->absentee = event_sentence(w->a, &(struct node_event){*e});
         if (e->last_ms > r.now_ms - ASKS_AGAIN_MS) see_missing_topic(w, e);
         if (kstr_is(e->cause, "unclean-leader")) see_reported_election(w, b->id, &r, e);
+        if (kstr_is(e->cause, EVENT_RECORDS_CUT)) see_cut(w, b->id, r.now_ms, e);
 
         bool dead_letters = kstr_is(e->cause, EVENT_DEAD_LETTERS);
         if (!dead_letters && !kstr_is(e->cause, kerr_name(KERR_INVALID_RECORD))) continue;

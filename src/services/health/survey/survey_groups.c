@@ -57,7 +57,11 @@ static int32_t count_topic_partitions(const struct group_view *view, int32_t fir
 
 static void explain_failed_records(struct group_survey *g, const struct group_lag *lag,
                                    struct seen_reader *r) {
-    for (int32_t i = 0; i < lag->view.partitions_n; i++) r->dropped += lag->partitions[i].dropped;
+    for (int32_t i = 0; i < lag->view.partitions_n; i++) {
+        r->dropped += lag->partitions[i].dropped;
+        r->has_letters |= lag->partitions[i].has_letters;
+        r->has_skipped |= lag->partitions[i].skipped > 1;
+    }
 
     struct queue_facts queue = queue_totals(lag);
     if (!queue.obstacle) return;

@@ -6,6 +6,7 @@
 #include "base/io/clock.h"
 #include "kafka/diagnosis/cause.h"
 #include "kafka/wire/kerr.h"
+#include "node/replica/first_fetches.h"
 #include "node/replica/fetch_positions.h"
 #include "node/replica/missed_reads.h"
 #include "node/replica/next_record.h"
@@ -46,6 +47,7 @@ static void discount_markers(const struct position_reader *reader, struct replic
                              record *out) {
     struct describe_causes_response_share *share = out->share;
     if (share->dropped && is_marker(reader, p, share->dropped_offset)) share->dropped = 0;
+    if (share->timed_out && is_marker(reader, p, share->timed_out_offset)) share->timed_out = 0;
     if (out->queue || share->done == share->start_offset || !is_marker(reader, p, share->start_offset))
         return;
 
@@ -78,6 +80,10 @@ static void add_share(struct position_reader *reader, struct replica *p, const p
             .rejected_offset = shared->rejected.last_offset,
             .first_rejected_ms = now - shared->rejected.first_ms,
             .last_rejected_ms = now - shared->rejected.last_ms,
+            .rejected_are_letters = shared->rejected.has_letters,
+            .timed_out = shared->timed_out.count,
+            .timed_out_offset = shared->timed_out.last_offset,
+            .timed_out_ms = now - shared->timed_out.last_ms,
             .deleted = shared->deleted,
             .deleted_ms = now - shared->deleted_ms};
     }
@@ -167,6 +173,21 @@ static void add_read_ahead(const struct replica *p, const position *at, int64_t 
     out->waited_ms = read < out->end_offset ? now - offset_times_when(&p->watermark_times, read) : 0;
 }
 
+/* The member has begun by itself, not at a commit, if the group has none, or made its first one further on,
+ * or if nobody has read what lies before. Records from before the group's time are not its loss. */
+static void add_skipped(const struct replica *p, const position *at, int64_t now, record *out) {
+    bool is_lowest;
+    const struct first_fetch *first = first_fetches_find(p, (uint32_t)at->beginner.key, &is_lowest);
+    if (!first || !(at->offset < 0 || at->first_commit > first->offset || is_lowest)) return;
+
+    int64_t from = offset_times_end_at(&p->watermark_times, before(now, at->beginner.reading_ms));
+    if (from >= first->offset) return;
+
+    out->skipped = first->offset - from;
+    out->skipped_end = first->offset;
+    out->skipped_ms = now - first->fetched_ms;
+}
+
 /* A log that this process has not opened yet does not know its start. */
 static int open_for_offsets(const struct position_reader *reader, struct replica *p, int64_t offset) {
     if (reader->keeps_logs_closed) return 0;
@@ -220,6 +241,7 @@ static int16_t describe_locked(struct position_reader *reader, struct replica *p
     int64_t next = offset > out->start_offset ? offset : out->start_offset;
     add_waits(p, at, next, now, out);
     add_read_ahead(p, at, next, now, out);
+    if (at->beginner.key) add_skipped(p, at, now, out);
     next += out->read_ahead;
 
     *second_ms = out->waited_ms;

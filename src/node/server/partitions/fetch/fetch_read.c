@@ -11,6 +11,7 @@
 #include "kafka/record/control.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
+#include "node/replica/first_fetches.h"
 #include "node/replica/leader.h"
 #include "node/replica/missed_reads.h"
 #include "node/replica/read_lock.h"
@@ -284,9 +285,11 @@ static void read_replica(struct fetch_read *f, struct fetched *p, uint32_t limit
         p->wakes = atomic_load(&p->replica->wakes);
         p->unverified = false;
         p->error = read_locked(f, p, limit, min_one);
-        if (f->client.key && !p->error)
+        if (f->client.key && !p->error) {
             fetch_positions_note(&p->replica->fetch_positions, f->client, p->item->fetch_offset,
                                  p->slice.len > 0, f->read_ms);
+            first_fetches_note(p->replica, f->client.key, p->item->fetch_offset, f->read_ms);
+        }
         log_unlock(log);
         if (!p->unverified || f->cold) break;
 

@@ -1,0 +1,140 @@
+"""Records are acknowledged, and never reach a reader."""
+
+import pathlib
+import signal
+import struct
+
+from incidents.progress_slow_cases import Clocked, findings_of_groups, node_with_topic, slow_case
+from incidents.queues_slow_cases import queue_with_jobs
+from lib import wire
+from lib.case import check, equal, main, wait_for
+from lib.incidents import TIMEOUT, Scene, incident, quoted_commands
+from lib.nodes import BOTH, Nodes
+from lib.queues import ACCEPT, AGREES, LETTERS, REJECT, Worker
+from lib.records import batch
+from lib.why import Classic, fill, produce
+
+
+def take_over(member: Classic, *partitions: int) -> Classic:
+    """As after a refresh of its metadata."""
+    member.assignment = struct.pack(f">hih1si{len(partitions)}ii", 0, 1, 1, b"t", len(partitions), *partitions, -1)
+    return member.join()
+
+
+def fetch_new_partition(member: Classic, offset: int) -> None:
+    topics = [{"topic": "t", "partitions": [{"partition": 1, "fetchOffset": offset, "partitionMaxBytes": 1 << 20}]}]
+    equal(wire.errors_in(member.c.call("Fetch", 12, maxBytes=1 << 20, topics=topics)), {0}, "the errors of a fetch")
+
+
+def add_partition(scene: Clocked, c: wire.Connection, records: int) -> None:
+    scene.wait(10)
+    check("auto.offset.reset=latest" in scene.shell("ottla topic alter t -p 2"), "topic alter does not warn")
+    fill(c, "t", records, 1)
+    scene.wait(10)
+
+
+@slow_case
+def a_partition_is_added_under_its_consumers() -> None:
+    """`idle` and `busy` begin at its end, `careful` at its start, and `later` is a new group."""
+    with node_with_topic() as (scene, c):
+        fill(c, "t", 1)
+        members = {group: Classic(scene, group, "t", group).join() for group in ("idle", "busy", "careful", "handed-over")}
+        for member in members.values():
+            member.commit({0: 1})
+        add_partition(scene, c, 200)
+
+        members["later"] = Classic(scene, "later", "t", "later", (0, 1)).join()
+        for group, member in members.items():
+            fetch_new_partition(take_over(member, 0, 1), 0 if group in ("careful", "handed-over") else 200)
+        members["later"].commit({0: 1})
+        for group in ("careful", "handed-over"):
+            members[group].commit({1: 200})
+
+        members["handed-over"].leave()
+        fetch_new_partition(successor := Classic(scene, "handed-over", "t", "successor", (0, 1)).join(), 200)
+        said = scene.expect("idle", "lost", "GroupLostRecords", "200 records of t: it has skipped offsets 0 to 199 of t:1")
+
+        fill(c, "t", 1, 1)
+        for member in (members["busy"], members["careful"], members["later"], successor):
+            member.commit({1: 201})
+        scene.expect("busy", "lost", "GroupLostRecords", "offsets 0 to 199")
+        for group in ("careful", "later", "handed-over"):
+            scene.expect(group, "none")
+
+        members["idle"].leave()
+        scene.shell(*quoted_commands(said["mend"]))
+        fetch_new_partition(again := Classic(scene, "idle", "t", "idle", (0, 1)).join(), 0)
+        again.commit({1: 201})
+        equal([f["labels"]["group"] for f in findings_of_groups(scene) if "skipped" in f["problem"]], ["busy"], "the groups with a loss")
+
+
+@slow_case
+def jobs_take_longer_than_their_lock() -> None:
+    settings = {**LETTERS, "share.delivery.count.limit": "2", "share.record.lock.duration.ms": "15000"}
+    with node_with_topic() as (scene, _), Worker(queue := queue_with_jobs(scene, settings)) as worker:
+        queue.create("dlq.jobs", AGREES)
+        worker.settle(1, REJECT)
+        equal(len(queue.letters()), 1, "letters")
+        scene.expect("workers", "none")
+
+        queue.produce("jobs", [b"slow job"] * 3)
+        for _ in range(2):
+            worker.take()
+            scene.wait(18)
+        equal(len(queue.letters()), 4, "letters")
+        said = scene.expect("workers", "lost", "ShareRecordsDropped", "3 records of jobs:0, such as offset 3, became dead letters")
+        check("share.record.lock.duration.ms" in said["mend"], said)
+
+
+@slow_case
+def every_job_becomes_a_dead_letter() -> None:
+    with node_with_topic() as (scene, _), Worker(queue := queue_with_jobs(scene, LETTERS, 6)) as worker:
+        queue.create("dlq.jobs", AGREES)
+        worker.settle(6, REJECT)
+        scene.wait(20)
+        queue.produce("jobs", [b"job"] * 6)
+        worker.settle(6, REJECT)
+        equal(len(queue.letters()), 12, "letters")
+        scene.expect("workers", "lost", "ShareRecordsDropped", "dead letters of the last 12 records of jobs:0")
+
+        queue.produce("jobs", [b"job"])
+        worker.settle(1, ACCEPT)
+        scene.expect("workers", "none")
+
+
+@incident("RecordsCut")
+def a_leader_crashes_with_records_that_only_it_has() -> None:
+    """The producer of `safe` is idempotent, so it waits for all replicas, and gets no answer."""
+    with Scene(Nodes(BOTH, "broker", "broker")) as scene:
+        leader, follower = scene.nodes[2], scene.nodes[3]
+        scene.ottla("topic", "create", "orders", "safe", "--assignment", "2:3")
+        for topic in ("orders", "safe"):
+            scene.nodes.in_sync(leader, topic, 2)
+
+        with wire.Connection(leader.bootstrap) as c:
+            for topic in ("orders", "safe"):
+                wait_for(lambda topic=topic: not produce(c, topic, [b"first"], acks=-1), "a record on both", TIMEOUT)
+
+            # The follower's waiting fetch may still get the first write.
+            follower.signal(signal.SIGSTOP)
+            equal([produce(c, "orders", [b"x"] * count) for count in (1, 176)], [0, 0], "the errors of acks=1")
+            data = [{"name": "safe", "partitionData": [{"index": 0, "records": batch([b"x"], producer=(7, 0, 0))}]}]
+            check(wire.errors_in(c.call("Produce", 9, acks=-1, timeoutMs=100, topicData=data)) - {0}, "acks=all has succeeded")
+        leader.kill()
+        follower.signal(signal.SIGCONT)
+        for topic in ("orders", "safe"):
+            scene.ottla("produce", topic, stdin=b"after\n")
+        leader.start()
+
+        finding = scene.all_name("RecordsCut", ["topic", "orders"], saying=" to 177 were cut", topic="orders")
+        check("may have lost 176 records" in finding["problem"] or "may have lost 177 records" in finding["problem"], finding)
+        scene.nodes.in_sync(leader, "safe", 2)
+        equal([f["labels"] for f in scene.testimony()["health"] if f["cause"] == "RecordsCut"], [{"topic": "orders"}], "the topics")
+
+        (saved,) = pathlib.Path(leader.data).glob(".ottla-cut-*-orders.log")
+        check("177" in scene.shell(f'"$0" log dump {saved}'), "log dump does not read the file")
+        scene.await_window("RecordsCut")
+
+
+if __name__ == "__main__":
+    main()
