@@ -218,22 +218,44 @@ static int64_t read_held_bytes(const char *root, const char *group, bool is_vers
     return sum;
 }
 
+/* Beyond memory.high the kernel only slows a group down. */
+static int64_t read_hard_limit(const char *root, const char *group, bool is_version_1) {
+    if (!is_version_1) return as_limit(read_number(root, group, "memory.max"));
+    return least(read_memory_limit(root, group, true), read_inherited_limit(root, group));
+}
+
+/* How much more the group may swap out, if the machine has room. Version 1 limits memory and swap together. */
+static int64_t read_swap_room(const char *root, const char *group, bool is_version_1) {
+    char text[64];
+    read_file(root, group, is_version_1 ? "memory.memsw.limit_in_bytes" : "memory.swap.max", text);
+    int64_t limit = *text >= '0' && *text <= '9' ? strtoll(text, NULL, 10) : INT64_MAX;
+    if (limit >= UNLIMITED_BYTES) return INT64_MAX;
+    if (!is_version_1) return limit - least(limit, read_number(root, group, "memory.swap.current"));
+
+    int64_t swapped = 0;
+    read_counters(root, group, "memory.stat", (const char *[]){"total_swap", NULL}, &swapped);
+    limit -= least(limit, read_memory_limit(root, group, true));
+    return limit - least(limit, swapped);
+}
+
 int64_t cgroup_memory_headroom(const char *root, const struct cgroup_limits *l) {
     if (l->memory == INT64_MAX) return INT64_MAX;
 
     bool is_v1 = l->memory_group.is_version_1;
-    int64_t headroom = INT64_MAX;
+    int64_t headroom = INT64_MAX, swap_kib = 0;
     char path[CGROUP_PATH];
     memcpy(path, l->memory_group.path, sizeof path);
+    read_counters(root, "/proc", "meminfo", (const char *[]){"SwapFree:", NULL}, &swap_kib);
 
+    int64_t swap = swap_kib << 10;
     do {
-        int64_t limit = read_memory_limit(root, path, is_v1);
-        if (is_v1) limit = least(limit, read_inherited_limit(root, path));
+        if (swap) swap = least(swap, read_swap_room(root, path, is_v1));
 
+        int64_t limit = read_hard_limit(root, path, is_v1);
         int64_t held = limit == INT64_MAX ? -1 : read_held_bytes(root, path, is_v1);
         if (held >= 0) headroom = least(headroom, limit - least(limit, held));
     } while (go_up(path, l->memory_group.top));
-    return headroom;
+    return headroom == INT64_MAX ? headroom : headroom + swap;
 }
 
 void cgroup_each_process(const char *root, const struct cgroup_limits *l, void (*visit)(void *arg, int pid),

@@ -28,8 +28,8 @@ void cgroup_read(const char *root, struct cgroup_limits *l);
  * takes a few files. Any thread. */
 bool cgroup_has_many_dirty_pages(const char *root, const struct cgroup_limits *l);
 
-/* The bytes that may still be allocated before a limit is reached, if the kernel drops its caches for them.
- * INT64_MAX: there is no limit, or the figures cannot be read. It reads a few files. Any thread. */
+/* The bytes that may still be allocated before the kernel must kill, if it drops its caches and swaps.
+ * INT64_MAX: there is no such limit, or the figures cannot be read. It reads a few files. Any thread. */
 int64_t cgroup_memory_headroom(const char *root, const struct cgroup_limits *l);
 
 /* Calls `visit` for each process of the group whose memory is limited. Any thread. */

@@ -109,15 +109,15 @@ static void report_kill(const struct early_oom *watch, const struct member *vict
 }
 
 /* Rules 2 and 3. False: no child is worth it. */
-static bool kill_largest_child(const struct early_oom *watch, int64_t headroom) {
+static bool kill_largest_child(const struct early_oom *watch, int64_t headroom, bool is_urgent) {
     struct members members = {0};
     cgroup_each_process(watch->root, watch->limits, add_member, &members);
     find_families(&members);
 
     struct family family = find_largest_family(&members);
-    bool is_killed = family.bytes > headroom;
+    bool is_killed = family.largest && (is_urgent ? family.bytes : family.largest->bytes) > headroom;
     if (is_killed) {
-        ASSERT(family.largest && family.largest->pid > 0);
+        ASSERT(family.largest->pid > 0);
         child_kill(family.largest->pid);
         report_kill(watch, family.largest, headroom);
     }
@@ -126,12 +126,12 @@ static bool kill_largest_child(const struct early_oom *watch, int64_t headroom) 
     return is_killed;
 }
 
-/* Rule 4, with the exception of rule 3. */
-static void kill_self(const struct early_oom *watch, int64_t headroom) {
+/* Rule 4. */
+static void kill_self(const struct early_oom *watch, int64_t headroom, int64_t reserve) {
     struct member self;
     if (!read_member(getpid(), &self)) return;
     self.bytes = child_memory(self.pid);
-    if (self.bytes <= headroom) return;
+    if (headroom + self.bytes < reserve) return;
 
     report_kill(watch, &self, headroom);
     kill(self.pid, SIGKILL);
@@ -161,11 +161,12 @@ int early_oom_check(struct early_oom *watch, int64_t now_ms) {
     bool is_returning = watch->killed_ms && now_ms - watch->killed_ms < RETURN_MS;
     if (is_returning && headroom >= watch->killed_headroom / 2) return PAUSE_MS_LEAST;
 
-    if (kill_largest_child(watch, headroom)) {
+    bool is_urgent = headroom < reserve / 4;
+    if (kill_largest_child(watch, headroom, is_urgent)) {
         watch->killed_ms = now_ms;
         watch->killed_headroom = headroom;
-    } else if (watch->is_restarted && headroom < reserve / 4) {
-        kill_self(watch, headroom);
+    } else if (watch->is_restarted && is_urgent) {
+        kill_self(watch, headroom, reserve);
     }
     return pause_for(headroom / 2);
 }

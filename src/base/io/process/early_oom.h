@@ -2,11 +2,12 @@
  * Kubernetes has it kill all of a container's processes (memory.oom.group). Not in a simulation.
  *
  *   1. Nothing is killed while the reserve is free: an eighth of the limit, and at most 512 MiB. The page
- *      cache counts as free.
+ *      cache counts as free, and so does swap that the container may use.
  *   2. Only this process's children and their children are killed. Those whose child has the same name are a
  *      family, such as all connectors. The largest family loses its largest process.
- *   3. A family that has less memory than is still free is left alone: it is not what fills the container.
- *   4. A process that will be restarted kills itself last, when three quarters of the reserve are gone. */
+ *   3. A process that has less memory than is still free is left alone: it is not what fills the container.
+ *      In the last quarter of the reserve, that only holds if it is true of its whole family.
+ *   4. In that quarter, a process that will be restarted kills itself last, if that frees the reserve. */
 #ifndef OTTLA_BASE_IO_PROCESS_EARLY_OOM_H
 #define OTTLA_BASE_IO_PROCESS_EARLY_OOM_H
 

@@ -257,6 +257,9 @@ static void without_a_limit_or_figures_the_host_decides(void **state) {
     "anon " anon "\nfile 300000\nkernel 9000\nkernel_stack 1\npagetables 20\nsock 300\nshmem 4000\n"         \
     "slab_reclaimable 8000\nslab_unreclaimable 50000\n"
 
+#define SWAP                                                                                                 \
+    { "/proc/meminfo", "SwapTotal:   8 kB\nSwapFree:    1 kB\n" }
+
 static void caches_count_as_headroom(void **state) {
     static const struct {
         struct sample files[FILES];
@@ -264,7 +267,28 @@ static void caches_count_as_headroom(void **state) {
     } trees[] = {
         {{V2_GROUP("/"), {GROUPS "/memory.max", "954321\n"}, {GROUPS "/memory.stat", V2_STAT("600000")}},
          300000},
-        {{V2_GROUP("/"), {GROUPS "/memory.high", "500000\n"}, {GROUPS "/memory.stat", V2_STAT("600000")}}, 0},
+        {{V2_GROUP("/"), {GROUPS "/memory.high", "500000\n"}, {GROUPS "/memory.stat", V2_STAT("600000")}},
+         INT64_MAX},
+        {{V2_GROUP("/"),
+          {GROUPS "/memory.max", "954321\n"},
+          {GROUPS "/memory.stat", V2_STAT("600000")},
+          {GROUPS "/memory.swap.max", "70\n"},
+          {GROUPS "/memory.swap.current", "20\n"},
+          SWAP},
+         300050},
+        {{V2_GROUP("/"),
+          {GROUPS "/memory.max", "954321\n"},
+          {GROUPS "/memory.stat", V2_STAT("600000")},
+          {GROUPS "/memory.swap.max", "max\n"},
+          SWAP},
+         301024},
+        {{{"/proc/self/cgroup", "11:memory:/a\n"},
+          {"/proc/self/mountinfo", V1_MOUNTS("/a")},
+          {GROUPS "/memory/memory.limit_in_bytes", "900\n"},
+          {GROUPS "/memory/memory.memsw.limit_in_bytes", "970\n"},
+          {GROUPS "/memory/memory.stat", "total_rss 300\ntotal_swap 20\n"},
+          SWAP},
+         650},
         {{V2_GROUP("/pod/a"),
           {GROUPS "/pod/a/memory.max", "954321\n"},
           {GROUPS "/pod/a/memory.stat", V2_STAT("600000")},

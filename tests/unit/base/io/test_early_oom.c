@@ -149,13 +149,15 @@ static void a_grandchild_belongs_to_its_parents_family(void **state) {
     assert_false(lives(grandchild));
 }
 
-static void a_family_that_is_not_to_blame_is_left_alone(void **state) {
-    int small = start_child("connector", 10);
-    check_with(RESERVE_MIB - 1, 1);
-    assert_true(lives(small));
+static void small_processes_are_left_alone_for_longer(void **state) {
+    int small = start_child("connector", 3), larger = start_child("connector", 6);
+    for (int i = 0; i < 5; i++) start_child("connector", 3);
+    check_with(RESERVE_MIB / 4, 1);
+    assert_true(lives(small) && lives(larger));
 
-    check_with(5, 2);
-    assert_false(lives(small));
+    check_with(RESERVE_MIB / 4 - 1, 2);
+    assert_true(lives(small));
+    assert_false(lives(larger));
 }
 
 static void a_kill_has_time_to_take_effect(void **state) {
@@ -174,10 +176,10 @@ static void a_kill_has_time_to_take_effect(void **state) {
     assert_false(lives(third));
 }
 
-static bool kills_itself(bool is_restarted, int free_mebibytes) {
+static bool kills_itself(bool is_restarted, int own_mebibytes, int free_mebibytes) {
     int status, pid = fork();
     if (!pid) {
-        fill_memory(RESERVE_MIB);
+        fill_memory(own_mebibytes);
         watch.is_restarted = is_restarted;
         check_with(free_mebibytes, 1);
         _exit(0);
@@ -188,9 +190,10 @@ static bool kills_itself(bool is_restarted, int free_mebibytes) {
 }
 
 static void only_a_process_that_is_restarted_kills_itself(void **state) {
-    assert_false(kills_itself(true, RESERVE_MIB / 4));
-    assert_true(kills_itself(true, RESERVE_MIB / 4 - 1));
-    assert_false(kills_itself(false, 0));
+    assert_false(kills_itself(true, RESERVE_MIB, RESERVE_MIB / 4));
+    assert_true(kills_itself(true, RESERVE_MIB, RESERVE_MIB / 4 - 1));
+    assert_false(kills_itself(true, 10, 1));
+    assert_false(kills_itself(false, RESERVE_MIB, 0));
 }
 
 #define IN_CONTAINER(test) cmocka_unit_test_setup_teardown(test, make_container, remove_container)
@@ -200,7 +203,7 @@ int main(void) {
         IN_CONTAINER(nothing_is_killed_while_the_reserve_is_free),
         IN_CONTAINER(the_largest_family_loses_its_largest_process),
         IN_CONTAINER(a_grandchild_belongs_to_its_parents_family),
-        IN_CONTAINER(a_family_that_is_not_to_blame_is_left_alone),
+        IN_CONTAINER(small_processes_are_left_alone_for_longer),
         IN_CONTAINER(a_kill_has_time_to_take_effect),
         IN_CONTAINER(only_a_process_that_is_restarted_kills_itself),
     };
