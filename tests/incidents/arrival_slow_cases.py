@@ -118,7 +118,7 @@ def a_leader_crashes_with_records_that_only_it_has() -> None:
             # The follower's waiting fetch may still get the first write.
             follower.signal(signal.SIGSTOP)
             equal([produce(c, "orders", [b"x"] * count) for count in (1, 176)], [0, 0], "the errors of acks=1")
-            data = [{"name": "safe", "partitionData": [{"index": 0, "records": batch([b"x"], producer=(7, 0, 0))}]}]
+            data = [{"name": "safe", "partitionData": [{"index": 0, "records": batch([b"x"], producerId=7, producerEpoch=0, baseSequence=0)}]}]
             check(wire.errors_in(c.call("Produce", 9, acks=-1, timeoutMs=100, topicData=data)) - {0}, "acks=all has succeeded")
         leader.kill()
         follower.signal(signal.SIGCONT)

@@ -126,7 +126,8 @@ bool csv_is_sheet(struct lines *lines) {
     csv_reader_free(&reader);
 
     const int *at = reader.columns;
-    bool shows_records = at[CSV_KEY] >= 0 || at[CSV_PARTITION] >= 0 || at[CSV_HEADERS] >= 0;
+    bool shows_records = at[CSV_KEY] >= 0 || at[CSV_PARTITION] >= 0 || at[CSV_HEADERS] >= 0 ||
+                         at[CSV_OFFSET] >= 0 || at[CSV_ENCODING] >= 0;
     return reader.lacks_header || (reader.has_unknown_column && !shows_records);
 }
 

@@ -18,10 +18,9 @@ enum { RESPONSE_MAX = 256 << 20 };
 
 /* A table of text under such a name is a file that its program cannot open. */
 static bool is_binary_extension(const char *extension) {
-    static const char *const known[] = {"xlsx", "xlsm", "xlsb",   "xls",    "ods",   "numbers",
-                                        "docx", "pdf",  "avro",   "orc",    "arrow", "feather",
-                                        "pq",   "db",   "sqlite", "duckdb", "gz",    "zst",
-                                        "bz2",  "xz",   "lz4",    "zip",    "7z"};
+    static const char *const known[] = {"xlsx", "xlsm", "xlsb",  "xls",     "ods", "numbers", "docx",   "pdf",
+                                        "avro", "orc",  "arrow", "feather", "db",  "sqlite",  "duckdb", "gz",
+                                        "zst",  "bz2",  "xz",    "lz4",     "zip", "7z"};
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (!strcasecmp(extension, known[i])) return true;
     return false;

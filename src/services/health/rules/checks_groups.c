@@ -17,7 +17,7 @@ enum {
     JOB_PAUSE_MS = 25 * 3600 * 1000, /* by then a daily job has run again */
 };
 
-/* The name of the connector that reads in this group, if an operator has paused it; else NULL. */
+/* The name of the connector that reads in this group, if it is paused or stopped; else NULL. */
 static const char *find_paused_sink(const struct evaluation *e, const char *group) {
     struct kstr name = kstr_after(kstr_of(group), "connect-");
     return name.len > 0 ? hashmap_get(&e->judge->paused_sinks, name.s, (size_t)name.len) : NULL;
@@ -206,12 +206,13 @@ void check_crashing(struct evaluation *e) { each_reader(e, EMPTY_TOO, judge_rest
 /* Somebody who reads a few records and leaves in order is not missed, unless the cluster has refused them. */
 static void judge_absence(struct evaluation *e, const struct seen_reader *r, const struct subject *s) {
     struct presence {
-        bool has_members;
+        bool has_members, is_job;
         int64_t first_ms, last_ms; /* the surveys that have found members, without a gap */
     } *seen = evaluation_state(e, s, sizeof *seen, true);
     if (!r->empty && !seen->has_members) seen->first_ms = e->now.mono_ms;
     if (!r->empty) seen->last_ms = e->now.mono_ms;
     seen->has_members = !r->empty;
+    seen->is_job &= r->empty;
 
     if (r->is_suspect) evaluation_mark_unknown(e, LABEL_GROUP, r->group);
     bool was_shut_out = r->verdict == CAUSE_UNSUBSCRIBED && r->has_obstacle;
@@ -221,6 +222,7 @@ static void judge_absence(struct evaluation *e, const struct seen_reader *r, con
     bool is_reported = r->facts.left_ms >= 0;
     int64_t gone_ms = is_reported ? r->facts.left_ms : e->now.mono_ms - seen->last_ms;
     int64_t ran_ms = is_reported ? r->facts.awake_ms - r->facts.left_ms : seen->last_ms - seen->first_ms;
+    if (ran_ms < seen->last_ms - seen->first_ms) ran_ms = seen->last_ms - seen->first_ms;
     if (r->outside_ran_ms > 0) {
         ran_ms = r->outside_ran_ms;
         gone_ms = r->stalled_ms;
@@ -237,8 +239,9 @@ static void judge_absence(struct evaluation *e, const struct seen_reader *r, con
     /* A job that has ended looks the same as a service that was stopped soon after its start. */
     const char *cause = r->cause;
     bool worked_to_the_end = r->stalled_ms - gone_ms < r->facts.stall_threshold_ms;
-    if (is_reported && !has_failed && !r->outside_ran_ms && worked_to_the_end && ran_ms < JOB_RUN_MS &&
-        waited_ms < JOB_PAUSE_MS) {
+    if (is_reported)
+        seen->is_job = !has_failed && !r->outside_ran_ms && worked_to_the_end && ran_ms < JOB_RUN_MS;
+    if (seen->is_job && waited_ms < JOB_PAUSE_MS) {
         if (has_standard_values(e) && !evaluation_is_firing(e, s)) evaluation_excuse(e);
         cause = make_text(
             e, "%s, in good order, after a run of %s; either a job has ended, or a service was stopped",

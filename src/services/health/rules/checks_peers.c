@@ -22,9 +22,13 @@ void check_clock_skew(struct evaluation *e) {
 }
 
 void check_odd_settings(struct evaluation *e) {
-    for (const struct seen_broker *b = e->survey->brokers; b < e->survey->brokers + e->survey->brokers_n; b++)
-        if (b->odd_settings)
-            evaluation_fire_on_node(
-                e, b->id, make_text(e, "broker %d has other settings than its peers", b->id),
-                make_text(e, "clients are treated differently there, because of %s", b->odd_settings), NULL);
+    for (const struct seen_broker *b = e->survey->brokers; b < e->survey->brokers + e->survey->brokers_n;
+         b++) {
+        struct subject subject = {.labels[LABEL_NODE] = make_text(e, "%d", b->id)};
+        if (!b->up && evaluation_is_firing(e, &subject)) evaluation_mark_node_unknown(e, b->id);
+        if (!b->odd_settings) continue;
+
+        evaluation_fire(e, &subject, make_text(e, "broker %d has other settings than its peers", b->id),
+                        make_text(e, "it differs in %s", b->odd_settings), NULL);
+    }
 }

@@ -1,7 +1,9 @@
 /* Turns looks at a cluster into alerts. Pure: it gets what was seen and the time. One owner.
  *
- *   (none) -- found --> pending -- found for the rule's `for` --> firing -- not found twice --> (none)
+ *   (none) -- found --> pending -- found throughout its delay --> firing -- not found twice --> (none)
  *                       pending -- not found --> (none)
+ *
+ * The delay is the rule's `for`, or longer for something that may be intended.
  *
  * What cannot be seen is neither well nor ill: an alert stays as it is while its rule is blind to the
  * subject. So a broker that goes down does not resolve the alert about its disk. Health reports what a

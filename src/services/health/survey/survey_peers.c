@@ -52,12 +52,13 @@ static void compare_clocks(struct survey *out) {
 
 /* Does it name or size something of the broker's machine, or choose what runs there? */
 static bool is_about_machine(struct kstr name) {
-    static const char *const prefixes[] = {
-        "controller.", "listener.",  "advertised.", "cordoned.",      "rsm.",          "ottla.web.",
-        "ottla.rest.", "ottla.sql.", "ottla.http.", "ottla.connect.", "ottla.alerts.", "ottla.registry."};
-    static const char *const words[] = {"id",       "rack",   "roles",  "listeners", "dir",      "dirs",
-                                        "location", "path",   "paths",  "file",      "keytab",   "threads",
-                                        "fetchers", "buffer", "queued", "throttled", "principal"};
+    static const char *const prefixes[] = {"controller.", "listener.",      "advertised.",  "cordoned.",
+                                           "rsm.",        "ottla.web.",     "ottla.rest.",  "ottla.sql.",
+                                           "ottla.http.", "ottla.connect.", "ottla.alerts."};
+    static const char *const words[] = {"rack",     "roles",    "listeners", "dir",    "dirs",
+                                        "location", "path",     "paths",     "file",   "keytab",
+                                        "threads",  "fetchers", "buffer",    "queued", "throttled"};
+    if (kstr_ends_with(name, ".id")) return true;
     for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
         if (kstr_begins_with(name, prefixes[i])) return true;
 
