@@ -16,6 +16,7 @@ PATHS = {
     "packages": ("packages", "packaging/", "pyproject.toml", "package.json", "tools/releas", "meson.build", "src/cli/run/"),
     "deploy": ("packaging/", "src/cli/manage/", "src/cli/disk/", "src/cli/run/", "src/node/cluster/", "src/node/server/observe/endpoints/"),
     "formats": ("src/data/", "src/base/json/"),
+    "web/keycloak_slow": ("src/services/host/oidc/", "src/kafka/security/", "docs/guides/security/keycloak.md", "tests/lib/keycloak.py"),
     "web": ("src/services/", "src/client/", "src/data/"),
     "sql": ("src/services/sql/", "src/client/", "src/data/"),
     "connect": ("src/services/connect/", "src/services/collect/", "src/client/"),

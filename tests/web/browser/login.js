@@ -1,4 +1,4 @@
-// The console's single sign-on (tests/web/oidc_slow_cases.py).
+// The console's single sign-on (tests/web/oidc_slow_cases.py and keycloak_slow_cases.py).
 "use strict";
 const { check, judge, meanwhile, tell } = require("./reader.js");
 
@@ -31,5 +31,25 @@ tell({
     await page.goto(`${home}?error=x&error_description=made+up&state=x`);
     await button.waitFor();
     check(!(await page.getByText("made up").count()), "a link has put its text into the form");
+  },
+
+  async keycloak(page, name, password) {
+    const home = page.url();
+    const view = "#/topics/orders/partitions";
+    const button = page.getByRole("button", { name: "Log in with single sign-on" });
+
+    await page.goto(home + view);
+    await button.click();
+    await page.locator("#kc-form-login #username").fill(name);
+    await page.locator("#kc-form-login #password").fill(password);
+    await page.locator("#kc-login").click();
+    await page.getByRole("heading", { level: 1, name: "orders" }).waitFor();
+    await page.locator("#who").getByText(name).waitFor();
+    check(page.url() === home + view, `the login has ended at ${page.url()}`);
+
+    // Keycloak sends the browser back without a question, and asks for the password at the next login.
+    await Promise.all([page.waitForEvent("load"), page.getByRole("button", { name: "Log out" }).click()]);
+    await button.click();
+    await page.locator("#kc-form-login #password").waitFor();
   },
 });
