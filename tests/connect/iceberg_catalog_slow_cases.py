@@ -204,6 +204,11 @@ def tokens_for_users_with_passwords():
             cookie = f"ottla-{web.address.rpartition(':')[2]}={token.rpartition('-')[2]}"
             equal(web.ask("/api/session", headers={"Cookie": cookie})[0], 401, "the token as a cookie")
 
+            constant, wrong = (f"ottla-basic-{base64.b64encode(pair).decode()}" for pair in (b"bob:b", b"bob:wrong"))
+            equal([status(f"/iceberg/v1/{TABLES}/{table}", constant) for table in ("orders", "hr_pay")], [200, 404], "with a password as the token")
+            equal([status("/api/topics", constant), status("/iceberg/v1/config", wrong)], [401, 401], "outside the catalog, and with a wrong one")
+            says(web.ask("/iceberg/v1/config", headers={"Authorization": "Bearer ottla-basic-bob:b"}), "401", "base64 of name:password")
+
             stale = f"{token[:-4]}gone"
             equal((status("/iceberg/v1/config", stale), error(renew(stale, f"Bearer {stale}"))), (401, (401, "invalid_client")), "a stale token")
             by_header = ask_token(web, {"Authorization": basic}, grant_type="client_credentials")
@@ -216,7 +221,7 @@ def tokens_for_users_with_passwords():
                    (400, "invalid_request")], "the refusals")  # fmt: skip
 
             ottla(admin, "user", "delete", "bob", "--force")
-            wait_for(lambda: status("/iceberg/v1/config", token) == 401, "the token to end with its user", TIMEOUT)
+            wait_for(lambda: {status("/iceberg/v1/config", each) for each in (token, constant)} == {401}, "tokens to end with their user", TIMEOUT)
 
         own["ottla.rest.login.max.age.ms"] = 2000
         with Web(broker.guarded, *SCRAM, *(word for key, value in own.items() for word in ("-X", f"{key}={value}"))) as web:

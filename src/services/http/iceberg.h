@@ -10,6 +10,9 @@ enum { WEB_NO_SUCH_NAMESPACE = 40480, WEB_NO_SUCH_TABLE = 40481 };
 
 /* Tells the catalog's own bearer tokens from those of an identity provider. */
 #define WEB_CATALOG_TOKEN_PREFIX "ottla-catalog-"
+/* A bearer token with this prefix continues as HTTP Basic does. It is for clients such as Trino, which send
+ * only bearer tokens, and do not ask for a new one when a restart has ended theirs. */
+#define WEB_CATALOG_BASIC_PREFIX "ottla-basic-"
 
 bool web_is_for_iceberg(const struct web_request *q);
 void web_write_iceberg_error(struct json *json, int status, int code, const char *message);

@@ -106,6 +106,13 @@ int web_log_in_by_header(struct web_request *q, enum web_proof proof, struct str
     const char *token = credentials_of(q->authorization, "Bearer");
     const char *base64 = credentials_of(q->authorization, "Basic");
 
+    size_t prefix_len = strlen(WEB_CATALOG_BASIC_PREFIX);
+    bool holds_password = token && !strncmp(token, WEB_CATALOG_BASIC_PREFIX, prefix_len);
+    if (holds_password) {
+        base64 = web_is_for_iceberg(q) ? token + prefix_len : NULL;
+        token = NULL;
+    }
+
     int err = OE_INVALID;
     q->user = NULL;
     if (token && !strncmp(token, WEB_CATALOG_TOKEN_PREFIX, strlen(WEB_CATALOG_TOKEN_PREFIX)))
@@ -115,7 +122,10 @@ int web_log_in_by_header(struct web_request *q, enum web_proof proof, struct str
     else if (base64)
         err = log_in_by_basic(q, base64, &caller, why);
 
-    if (err && !why->len)
+    if (err && !why->len && holds_password)
+        strbuf_adds(why, "expected " WEB_CATALOG_BASIC_PREFIX " and the base64 of name:password, "
+                         "which works only for the Iceberg catalog");
+    else if (err && !why->len)
         strbuf_adds(why, "the header Authorization must be Basic with name:password, or Bearer with a token");
     return err;
 }

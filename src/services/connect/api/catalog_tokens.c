@@ -1,5 +1,5 @@
-/* The catalog's token endpoint, for clients such as Trino that know no other login. A token stands for a
- * Kafka user's login at this web process, and works only beneath /iceberg/. There are two grants:
+/* The catalog's token endpoint, for clients that log in by OAuth 2. A token stands for a Kafka user's login
+ * at this web process, and works only beneath /iceberg/. There are two grants:
  *
  *   client_credentials   (RFC 6749) The client's id and secret are the user's name and password.
  *   token-exchange       (RFC 8693) Iceberg's Java library renews a token with it. The header Authorization
