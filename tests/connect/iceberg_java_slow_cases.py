@@ -13,13 +13,14 @@ from lib import bound, conda, lake, spark
 from lib.broker import free_port
 from lib.case import case, case_folder, check, equal, main, run, wait_for
 from lib.connect import TIMEOUT, ConnectNode, ConnectWeb
+from lib.jvm import QUICK
 from lib.lake_tables import EXPIRING, MAINTAINED, UPSERTS, Topic, check_snapshots, summary
 from lib.sasl import Guarded
 from lib.web import SCRAM, Web
+from manual.pages import block
 
 LIBRARIES = ("org.apache.hadoop:hadoop-client-api:3.5.0", "org.apache.hadoop:hadoop-client-runtime:3.5.0", "org.xerial:sqlite-jdbc:3.54.1.0",
              "org.slf4j:slf4j-api:2.0.17")  # fmt: skip
-QUICK = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 
 
 @contextlib.contextmanager
@@ -43,9 +44,9 @@ def java(*words):
 
 @case(seconds=900, needs=())
 def as_the_sinks_catalog():
-    def load(namespace):
+    def load(namespace, table="t"):
         try:
-            with urllib.request.urlopen(f"{uri}/v1/namespaces/{namespace}/tables/t", timeout=TIMEOUT) as answer:
+            with urllib.request.urlopen(f"{uri}/v1/namespaces/{namespace}/tables/{table}", timeout=TIMEOUT) as answer:
                 return json.load(answer)
         except urllib.error.HTTPError as error:
             equal(error.code, 404, "the status")
@@ -86,6 +87,11 @@ def as_the_sinks_catalog():
             check_snapshots(table)
             equal(len(table.specs()), 1 if more else 2, "the specs")
             equal(len(list(pathlib.Path(table.location().removeprefix("file://")).glob("metadata/*.metadata.json"))), 4, "the metadata files")
+
+        node.produce("orders", ['{"id": 7}'])
+        printed = block("guides/data/iceberg.md", "iceberg.catalog.uri").replace("http://127.0.0.1:8181", uri).replace("/tmp/lake", node.path("lake"))
+        topic.cluster.ottla(*printed.split()[1:], "iceberg.control.commit.interval-ms=500")
+        lake.wait_position(node, lambda: load("kafka", "orders").get("metadata"), 1, "outside")
 
 
 @case(seconds=900, needs=())
