@@ -247,7 +247,11 @@ int64_t cgroup_memory_headroom(const char *root, const struct cgroup_limits *l) 
     memcpy(path, l->memory_group.path, sizeof path);
     read_counters(root, "/proc", "meminfo", (const char *[]){"SwapFree:", NULL}, &swap_kib);
 
+    /* With a swappiness of 0, the kernel does not swap for a group's limit. */
     int64_t swap = swap_kib << 10;
+    if (swap && !read_number(root, is_v1 ? path : "/proc/sys/vm", is_v1 ? "memory.swappiness" : "swappiness"))
+        swap = 0;
+
     do {
         if (swap) swap = least(swap, read_swap_room(root, path, is_v1));
 

@@ -257,8 +257,10 @@ static void without_a_limit_or_figures_the_host_decides(void **state) {
     "anon " anon "\nfile 300000\nkernel 9000\nkernel_stack 1\npagetables 20\nsock 300\nshmem 4000\n"         \
     "slab_reclaimable 8000\nslab_unreclaimable 50000\n"
 
-#define SWAP                                                                                                 \
+#define SWAP_FREE                                                                                            \
     { "/proc/meminfo", "SwapTotal:   8 kB\nSwapFree:    1 kB\n" }
+#define SWAP                                                                                                 \
+    SWAP_FREE, { "/proc/sys/vm/swappiness", "60\n" }
 
 static void caches_count_as_headroom(void **state) {
     static const struct {
@@ -287,8 +289,15 @@ static void caches_count_as_headroom(void **state) {
           {GROUPS "/memory/memory.limit_in_bytes", "900\n"},
           {GROUPS "/memory/memory.memsw.limit_in_bytes", "970\n"},
           {GROUPS "/memory/memory.stat", "total_rss 300\ntotal_swap 20\n"},
-          SWAP},
+          SWAP_FREE,
+          {GROUPS "/memory/memory.swappiness", "1\n"}},
          650},
+        {{V2_GROUP("/"),
+          {GROUPS "/memory.max", "954321\n"},
+          {GROUPS "/memory.stat", V2_STAT("600000")},
+          SWAP_FREE,
+          {"/proc/sys/vm/swappiness", "0\n"}},
+         300000},
         {{V2_GROUP("/pod/a"),
           {GROUPS "/pod/a/memory.max", "954321\n"},
           {GROUPS "/pod/a/memory.stat", V2_STAT("600000")},
