@@ -12,7 +12,7 @@ from lib.incidents import TIMEOUT, Scene, incident, quoted_commands
 from lib.nodes import BOTH, Nodes
 from lib.queues import ACCEPT, AGREES, LETTERS, REJECT, Worker
 from lib.records import batch
-from lib.why import Classic, fill, produce
+from lib.why import HOUR_MS, Classic, fill, produce
 
 
 def take_over(member: Classic, *partitions: int) -> Classic:
@@ -66,6 +66,31 @@ def a_partition_is_added_under_its_consumers() -> None:
         fetch_new_partition(again := Classic(scene, "idle", "t", "idle", (0, 1)).join(), 0)
         again.commit({1: 201})
         equal([f["labels"]["group"] for f in findings_of_groups(scene) if "skipped" in f["problem"]], ["busy"], "the groups with a loss")
+
+
+@slow_case
+def neither_a_late_start_nor_a_rewind_is_a_loss() -> None:
+    with node_with_topic() as (scene, c):
+        fill(c, "t", 1)
+        rewound = Classic(scene, "rewound", "t", "old").join()
+        rewound.commit({0: 1})
+        add_partition(scene, c, 1)
+        fill(c, "t", 1000, 1)
+
+        fetch_new_partition(take_over(rewound, 0, 1), 0)
+        rewound.commit({1: 200})
+        rewound.leave()
+        scene.ottla("group", "reset", "rewound", "--topic", "t:1", "--to", "150", "--execute")
+        fetch_new_partition(rewound := Classic(scene, "rewound", "t", "new", (0, 1)).join(), 150)
+
+        # The leader's times of old records get coarser with each new one.
+        fetch_new_partition(late := Classic(scene, "late", "t", "late", (1,), session_ms=HOUR_MS // 2).join(), 1001)
+        for end in range(1002, 1100):
+            fill(c, "t", 1, 1)
+            for member in (late, rewound):
+                member.commit({0: 1, 1: end})
+            scene.wait(5)
+        equal([f["problem"] for f in findings_of_groups(scene) if f["cause"] == "GroupLostRecords"], [], "the losses")
 
 
 @slow_case
@@ -127,7 +152,7 @@ def a_leader_crashes_with_records_that_only_it_has() -> None:
         leader.start()
 
         finding = scene.all_name("RecordsCut", ["topic", "orders"], saying=" to 177 were cut", topic="orders")
-        check("may have lost 176 records" in finding["problem"] or "may have lost 177 records" in finding["problem"], finding)
+        check("up to 176 records" in finding["problem"] or "up to 177 records" in finding["problem"], finding)
         scene.nodes.in_sync(leader, "safe", 2)
         equal([f["labels"] for f in scene.testimony()["health"] if f["cause"] == "RecordsCut"], [{"topic": "orders"}], "the topics")
 

@@ -9,7 +9,7 @@
 /* The numbers are part of DescribeCauses. */
 enum event_chapter {
     EVENTS_GROUP,      /* members that come and go, rebalances */
-    EVENTS_REPLICA,    /* changes of ISRs */
+    EVENTS_REPLICA,    /* changes of ISRs, and records that a change of leader has cost */
     EVENTS_BROKER,     /* brokers that stop and return */
     EVENTS_CONNECTION, /* connections that were refused or closed; their clients may not have logged in */
     EVENTS_REFUSAL,    /* requests that were denied, or answered with an error */

@@ -120,7 +120,7 @@ static void ask_for_beginning(const struct group_facts *g, const struct partitio
                               struct describe_causes_request_position *at) {
     int32_t member = p->reported->member;
     if (g->is_share || p->reading_ms <= 0 || member < 1 || member > g->reported->readers_n) return;
-    if (p->offset >= 0 && !p->reported->first_commit) return;
+    if (p->offset >= 0 && (!p->reported->first_commit || p->reported->was_rewound)) return;
 
     const struct describe_causes_response_reader *reader = &g->reported->readers[member - 1];
     at->beginner.key = progress_client_key(reader->client, reader->host);
@@ -238,6 +238,12 @@ static void take_queue(struct partition_facts *p, const struct describe_causes_r
                                     .letter_topic = queue->letter_topic,
                                     .problem = queue->problem};
     if (queue->retry_waited_ms > p->age_ms) p->age_ms = queue->retry_waited_ms;
+
+    /* Letters that cannot be written are a problem of their own, which comes first. */
+    if (p->has_letters && queue->obstacle) {
+        p->dropped = 0;
+        p->has_letters = p->is_rejecting = false;
+    }
 }
 
 static void take_committed(const struct group_facts *g, struct partition_facts *p, const record *r) {

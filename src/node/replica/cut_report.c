@@ -3,8 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "kafka/config/topic_name.h"
 #include "kafka/diagnosis/event.h"
 #include "kafka/record/batch.h"
+#include "kafka/security/own_names.h"
 #include "kafka/wire/acl.h"
 #include "node/replica/internal.h"
 #include "node/storage/directory/logdir.h"
@@ -27,8 +29,13 @@ static bool has_plain_batch(struct log *log, int64_t offset) {
     return is_plain;
 }
 
-/* Nobody remembers the acks of what was written before a crash. */
+/* Nobody remembers the acks of what was written before a crash. Coordinators and services use acks=all. */
 static bool is_tail_of_crash(const struct replica *replica) {
+    const struct replica_topic *topic = replica->topic;
+    if (topic_name_is_internal(topic->name, (size_t)topic->name_len) ||
+        topic_is_guarded(topic->name, topic->name_len))
+        return false;
+
     return !replica->has_led && !replica->watermark_times.n && !logdir_was_clean(log_dir(replica->log));
 }
 
@@ -37,7 +44,6 @@ void cut_report(struct replica *replica, int64_t offset) {
     if (offset >= end) return;
 
     bool is_certain = acknowledged_end > offset;
-    if (is_certain) replica->acks_1_end = offset;
     if (is_certain && acknowledged_end < end) end = acknowledged_end;
     if (!is_certain && !(is_tail_of_crash(replica) && has_plain_batch(replica->log, offset))) return;
 
@@ -45,7 +51,7 @@ void cut_report(struct replica *replica, int64_t offset) {
     snprintf(text, sizeof text, "offsets %lld to %lld were cut, because the new leader lacks them; %s",
              (long long)offset, (long long)end - 1,
              is_certain ? "a producer with acks=1 was told that they are stored"
-                        : "a producer with acks=1 would not have sent them again");
+                        : "they are lost unless their producer used acks=all");
 
     struct event e = event_new(EVENTS_REPLICA, EVENT_RECORDS_CUT);
     e.resource_type = ACL_TOPIC;

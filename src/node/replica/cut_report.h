@@ -7,7 +7,7 @@
 
 struct replica;
 
-/* The log is about to be truncated at this offset, which is not below its high watermark. With the log's lock
+/* The records from this offset on are about to be cut, because the leader lacks them. With the log's lock
  * held, and the log open. */
 void cut_report(struct replica *replica, int64_t offset);
 

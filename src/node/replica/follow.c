@@ -54,12 +54,14 @@ bool follow_is_current(const struct follow *f) { return still_follows(f); }
 
 /* Both with the log's lock held. Consumers read from followers too, and must hear of the new offsets. */
 static int cut_log(const struct follow *f, int64_t end) {
+    if (f->replica->acks_1_end > end) f->replica->acks_1_end = end;
     int err = log_truncate_to(f->replica->log, end, loop_wall(f->fetcher->loop));
     replica_wake(f->replica);
     return err;
 }
 
 static int empty_log(const struct follow *f, int64_t start) {
+    f->replica->acks_1_end = 0;
     int err = log_truncate_fully(f->replica->log, start, loop_wall(f->fetcher->loop));
     replica_wake(f->replica);
     return err;
@@ -338,7 +340,6 @@ static int save_tail(struct follow *f, int64_t from, bool committed, const char 
     if (committed) return log_put_committed_aside(log, from, now_ms, why) ? OE_INVALID : 0;
 
     log_put_aside(log, from, now_ms, why);
-    if (!follows_rewinds(f)) cut_report(f->replica, from);
     return 0;
 }
 
@@ -367,6 +368,7 @@ static int truncate_confirmed(struct follow *f, int64_t to, int64_t confirmed, i
     bool is_loss = cuts_committed(f, lost_from);
     err = save_tail(f, is_loss ? lost_from : to, is_loss, why);
     if (err) return err;
+    if (!is_loss && !realigns) cut_report(f->replica, lost_from);
     if (cuts)
         LOG_INFO("replica", "%s: truncated from offset %lld to %lld: %s", log_name(log),
                  (long long)log_end_offset(log), (long long)to, why);

@@ -96,3 +96,9 @@ int64_t offset_times_end_at(const struct offset_times *t, int64_t ms) {
     }
     return t->end;
 }
+
+int64_t offset_times_first_after(const struct offset_times *t, int64_t ms) {
+    for (int i = 0; i < t->n; i++)
+        if (ms < t->at[i].first_ms) return t->at[i].first_offset;
+    return t->end;
+}

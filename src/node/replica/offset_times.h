@@ -40,5 +40,7 @@ int64_t offset_times_when(const struct offset_times *t, int64_t offset);
 int64_t offset_times_latest(const struct offset_times *t, int64_t offset);
 /* Estimates what `end` was at that time. Returns the present `end` only if nothing has been passed since. */
 int64_t offset_times_end_at(const struct offset_times *t, int64_t ms);
+/* The lowest offset that was certainly passed after that time, or else `end`. */
+int64_t offset_times_first_after(const struct offset_times *t, int64_t ms);
 
 #endif

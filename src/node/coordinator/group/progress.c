@@ -173,6 +173,7 @@ static bool add_commit(const struct group_shard *s, const struct group_event *e,
         .still_ms = since(s, c->moved_ms),
         .committed_ms = since(s, c->commit_ms),
         .from_outside = is_from_outside(g, c),
+        .was_rewound = trail->last_rewind_ms != 0,
         .moved_since_earlier = commit_trail_moved_since(trail, last, s->now.wall - stall_threshold_ms / 2),
         .moved_since_earliest = commit_trail_moved_since(trail, last, s->now.wall - stall_threshold_ms),
         .rewinds = group_is_empty(g) ? 0 : commit_trail_circles(trail, s->now.wall, stall_threshold_ms)};

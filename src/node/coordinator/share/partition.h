@@ -89,7 +89,7 @@ struct share_write {
     int32_t state_epoch, delivery_complete;
     int64_t start_offset;
     struct state_batches batches; /* n 0: nothing to write. Belongs to the caller: share_write_free() */
-    /* Records among them that end without a dead letter, and the offset of the last: */
+    /* Records among them that are given up, and the offset of the last: */
     int64_t dropped, last_dropped;   /* at the delivery limit, or because their letter is no longer wanted */
     int64_t rejected, last_rejected; /* because a consumer has rejected them */
     int64_t expired;                 /* offsets whose locks have ended */

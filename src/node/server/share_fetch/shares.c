@@ -438,8 +438,9 @@ void shared_rest(struct shared_partition *p) {
     if (p->writes) atomic_store(&p->rests, true);
 
     /* Only this node knows of dropped records, and their alert must not end because the consumers have. */
-    bool has_dropped = p->dropped && offset_times_now() - p->dropped_ms <
-                                         (int64_t)LOSS_THRESHOLDS * CAUSE_STALL_THRESHOLD_MS;
+    int64_t since_ms = offset_times_now() - (int64_t)LOSS_THRESHOLDS * CAUSE_STALL_THRESHOLD_MS;
+    bool has_dropped =
+        (p->dropped && p->dropped_ms > since_ms) || (p->timed_out.count && p->timed_out.last_ms > since_ms);
     bool stays = p->state == SHARED_ACTIVE && (has_dropped || share_partition_has_pending_work(p->core));
     if (stays && !p->is_idle) {
         p->is_idle = true;

@@ -38,11 +38,12 @@ void check_cuts(struct evaluation *e) {
 
         evaluation_fire(
             e, OF_TOPIC(t),
-            make_text(e, "%s may have lost %s in a change of leader", t->name,
+            make_text(e, "%s may have lost up to %s in a change of leader", t->name,
                       count_text(e, records, "record")),
             make_text(e, "in partition %d on broker %d, %s", newest->partition, newest->node, newest->text),
             make_text(e,
-                      "# produce them again, and use acks=all; broker %d keeps them for two weeks in a file "
+                      "# with acks=1, produce them again, and change to acks=all; broker %d keeps them for "
+                      "two weeks in a file "
                       ".ottla-cut-… of its log directory, which `ottla log dump` reads",
                       newest->node));
     }

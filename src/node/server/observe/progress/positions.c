@@ -180,7 +180,7 @@ static void add_skipped(const struct replica *p, const position *at, int64_t now
     const struct first_fetch *first = first_fetches_find(p, (uint32_t)at->beginner.key, &is_lowest);
     if (!first || !(at->offset < 0 || at->first_commit > first->offset || is_lowest)) return;
 
-    int64_t from = offset_times_end_at(&p->watermark_times, before(now, at->beginner.reading_ms));
+    int64_t from = offset_times_first_after(&p->watermark_times, before(now, at->beginner.reading_ms));
     if (from >= first->offset) return;
 
     out->skipped = first->offset - from;
