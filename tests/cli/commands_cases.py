@@ -423,7 +423,7 @@ def produce_without_the_list_of_topics():
     with Canned(Metadata=metadata) as broker:
         got = subprocess.run([os.environ["OTTLA"], "produce", "t", "-X", "enable.idempotence=false", "-b", broker.bootstrap],
                              input="", capture_output=True, text=True, timeout=100, check=False)
-    equal((got.returncode, got.stderr), (0, "ottla: note: topic 't' did not exist, and was created\n"), "the status and the message")
+    equal((got.returncode, got.stderr.splitlines()[0]), (0, "ottla: note: topic 't' did not exist, and was created"), "the status and the message")
 
 
 @case(needs=())

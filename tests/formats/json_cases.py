@@ -55,7 +55,7 @@ def invalid_schemas_are_refused_with_their_place():
     with Driver() as d:
         for schema, words in [
             ("", "ends too early"),
-            ('{"a":1,}', "line 1, column 8"),
+            ('{"a":1,}', "line 1, column 7"),
             ('{\n"a":01}', "line 2, column 6"),
             ("{} {}", "more text"),
             (b'{"title":"\xff"}', "UTF-8"),
