@@ -151,6 +151,12 @@ def a_leader_crashes_with_records_that_only_it_has() -> None:
             scene.ottla("produce", topic, stdin=b"after\n")
         leader.start()
 
+        wait_for(lambda: "were cut" in scene.ottla("why", "topic", "orders"), "the cut", TIMEOUT)
+        scene.none_names("RecordsCut")
+        for node in (leader, follower):  # either may lead by now
+            with wire.Connection(node.bootstrap) as c:
+                produce(c, "orders", [b"again"])
+
         finding = scene.all_name("RecordsCut", ["topic", "orders"], saying=" to 177 were cut", topic="orders")
         check("up to 176 records" in finding["problem"] or "up to 177 records" in finding["problem"], finding)
         scene.nodes.in_sync(leader, "safe", 2)

@@ -29,6 +29,7 @@ enum { EVENT_RECENT_MS = 10 * 60 * 1000 };
 
 #define EVENT_DEAD_LETTERS "dead-letters" /* a cause among refusals; its amount is in records */
 #define EVENT_RECORDS_CUT "records-cut"   /* among those of replicas; likewise */
+#define EVENT_TAIL_CUT "tail-cut"         /* the same after a crash, when their acks are not known */
 
 static inline const char *event_chapter_name(int chapter) {
     static const char *const names[] = {"group",   "replica",  "broker",  "connection",

@@ -53,7 +53,7 @@ void cut_report(struct replica *replica, int64_t offset) {
              is_certain ? "a producer with acks=1 was told that they are stored"
                         : "they are lost unless their producer used acks=all");
 
-    struct event e = event_new(EVENTS_REPLICA, EVENT_RECORDS_CUT);
+    struct event e = event_new(EVENTS_REPLICA, is_certain ? EVENT_RECORDS_CUT : EVENT_TAIL_CUT);
     e.resource_type = ACL_TOPIC;
     e.resource = (struct kstr){replica->topic->name, replica->topic->name_len};
     e.partition = replica->index;

@@ -29,12 +29,16 @@ void check_cuts(struct evaluation *e) {
     for (const struct seen_topic *t = e->survey->topics; t < e->survey->topics + e->survey->topics_n; t++) {
         const struct seen_cut *newest = NULL;
         int64_t records = 0;
+        bool has_acks_1 = false;
         for (const struct seen_cut *cut = t->cuts; cut; cut = cut->next) {
             if (cut->ago_ms >= e->values->window_ms) continue;
             if (!newest || cut->ago_ms < newest->ago_ms) newest = cut;
             records += cut->records;
+            has_acks_1 |= cut->has_acks_1;
         }
-        if (!newest) continue;
+
+        /* Most producers use acks=all, and have sent them again. */
+        if (!newest || !(has_acks_1 || evaluation_is_firing(e, OF_TOPIC(t)))) continue;
 
         evaluation_fire(
             e, OF_TOPIC(t),

@@ -176,6 +176,7 @@ struct seen_cut {
     int32_t node, partition;
     int64_t records, ago_ms;
     const char *text;
+    bool has_acks_1; /* they had, or the partition's present leader gets such writes */
     struct seen_cut *next;
 };
 

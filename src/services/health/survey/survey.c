@@ -300,14 +300,38 @@ static void see_reported_election(struct taking *w, int32_t leader, const struct
     }
 }
 
+static bool takes_acks_1(struct taking *w, const char *name, int32_t index) {
+    const struct topic_past *past = hashmap_get(&w->s->topics, name, strlen(name));
+    if (!past || index < 0 || index >= past->partitions.n || past->partitions.at[index].end < 0) return false;
+
+    struct describe_causes_request_position at = {kstr_of(name), index, .offset = -1, .header_after_ms = -1};
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    q.positions = &at;
+    q.positions_n = 1;
+    return survey_ask(w->s, w->a, past->partitions.at[index].leader, API_DESCRIBE_CAUSES, 0, &q, &r) &&
+           r.records_n == 1 && r.records->has_acks1;
+}
+
 static void see_cut(struct taking *w, int32_t node, int64_t now_ms,
                     const struct describe_causes_response_event *e) {
+    if (e->amount <= 0 || e->amount > INT32_MAX || e->last_ms < 0) return;
+
     for (struct seen_topic *t = w->out->topics; t < w->out->topics + w->out->topics_n; t++) {
         struct seen_cut *cut = kstr_is(e->resource, t->name) ? arena_alloc(&w->a->arena, sizeof *cut) : NULL;
-        if (!cut || e->amount <= 0 || e->amount > INT32_MAX || e->last_ms < 0) continue;
+        if (!cut) continue;
 
-        int64_t ago_ms = now_ms > e->last_ms ? now_ms - e->last_ms : 0;
-        *cut = (struct seen_cut){node, e->partition, e->amount, ago_ms, admin_cstr(w->a, e->text), t->cuts};
+        /* One answer stands for the topic, so that a crash with many partitions costs few requests. */
+        bool has_acks_1 = kstr_is(e->cause, EVENT_RECORDS_CUT) ||
+                          (t->cuts ? t->cuts->has_acks_1 : takes_acks_1(w, t->name, e->partition));
+        *cut = (struct seen_cut){.node = node,
+                                 .partition = e->partition,
+                                 .records = e->amount,
+                                 .ago_ms = now_ms > e->last_ms ? now_ms - e->last_ms : 0,
+                                 .text = admin_cstr(w->a, e->text),
+                                 .has_acks_1 = has_acks_1,
+                                 .next = t->cuts};
         t->cuts = cut;
     }
 }
@@ -377,7 +401,8 @@ static void see_events(struct taking *w, struct seen_broker *b) {
             unreached->absentee = event_sentence(w->a, &(struct node_event){*e});
         if (e->last_ms > r.now_ms - ASKS_AGAIN_MS) see_missing_topic(w, e);
         if (kstr_is(e->cause, "unclean-leader")) see_reported_election(w, b->id, &r, e);
-        if (kstr_is(e->cause, EVENT_RECORDS_CUT)) see_cut(w, b->id, r.now_ms, e);
+        if (kstr_is(e->cause, EVENT_RECORDS_CUT) || kstr_is(e->cause, EVENT_TAIL_CUT))
+            see_cut(w, b->id, r.now_ms, e);
 
         bool dead_letters = kstr_is(e->cause, EVENT_DEAD_LETTERS);
         if (!dead_letters && !kstr_is(e->cause, kerr_name(KERR_INVALID_RECORD))) continue;

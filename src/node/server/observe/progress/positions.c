@@ -236,6 +236,7 @@ static int16_t describe_locked(struct position_reader *reader, struct replica *p
     out->end_offset = log_high_watermark(p->log);
     if (p->opened || !reader->keeps_logs_closed) out->unreplicated = log_end_offset(p->log) - out->end_offset;
     if (out->unreplicated > 0 && p->watermark_held_ms) out->held_ms = now - p->watermark_held_ms;
+    out->has_acks1 = p->acks_1_end > 0;
     if (p->missed_reads) add_missed_reads(reader->arena, p->missed_reads, now, out);
 
     int64_t next = offset > out->start_offset ? offset : out->start_offset;
