@@ -3,10 +3,12 @@
 import contextlib
 import csv
 import json
+import os
 import pathlib
 import random
 import struct
 import tempfile
+from unittest import mock
 
 from lib import wire
 from lib.broker import Broker
@@ -162,13 +164,37 @@ def order(n):
     return b"order-%d" % n, json.dumps(value, ensure_ascii=False).encode(), [("trace-id", b"7f%02x" % n)]
 
 
+def write_orders(web):
+    create(web, "orders", 3)
+    for partition in range(3):
+        numbers = range(partition, 45, 3)
+        write(web, "orders", [order(n) for n in numbers], partition, [n * 1000 for n in numbers])
+
+
+@story
+def text_in_any_case():
+    """Also where it lies across the border of two windows, in which a value is folded."""
+    word = "Alice ÄÖÞ ŁŹŠ ΟΔΌΣ ЁЖИК"
+    values = [b"\xc3" * before + word.encode() for before in range(4090, 4190)]
+    with console() as web:
+        create(web, "t")
+        write(web, "t", [(None, value, ()) for value in values] + [(word.encode(), b"", ()), (None, b"", [("h", word.encode())]), (None, b"{@", ())])
+        for query, wanted in (({"find": word.lower()}, 102), ({"value": word.swapcase()}, 100), ({"find": "[@"}, 0), ({"find": "{`"}, 0)):
+            equal(len(web.messages("t", limit=200, ignore_case="true", **query)) - 1, wanted, query)
+        equal(len(web.messages("t", find="alice")) - 1, 0, "without ignore_case")
+
+
+@case(seconds=400, needs=("browser",))
+def the_controls_of_a_search():
+    with console() as web, mock.patch.dict(os.environ, READER_ZONE="Asia/Tokyo"):
+        write_orders(web)
+        web.browse("messages", "controls")
+
+
 @case(seconds=400, needs=("browser",))
 def the_screen():
     with console() as web, tempfile.TemporaryDirectory() as folder:
-        create(web, "orders", 3)
-        for partition in range(3):
-            numbers = range(partition, 45, 3)
-            write(web, "orders", [order(n) for n in numbers], partition, [n * 1000 for n in numbers])
+        write_orders(web)
         create(web, "counts")
         write(web, "counts", [(struct.pack(">q", 2**62 + n), struct.pack(">d", n + 0.5), ()) for n in range(3)])
 

@@ -22,6 +22,7 @@ struct filter {
     struct kstr header;  /* "NAME": has one of this name; "NAME=VALUE": with this value */
     struct kstr text;    /* the key, the value or a header contains this */
     struct where *where; /* NULL: none */
+    bool ignores_case;   /* in `value` and `text` */
 };
 #define FILTER_NONE                                                                                          \
     (struct filter) { KSTR_NULL, KSTR_NULL, KSTR_NULL, KSTR_NULL, NULL }

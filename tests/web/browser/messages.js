@@ -68,6 +68,49 @@ async function typeFilters(page) {
   await sees(page, "3 records; 45 read");
 }
 
+/** A field needs no `value.`, text ignores case, and the controls and the chips show the same. */
+async function useControls(page) {
+  const control = (name) => page.getByLabel(name, { exact: true });
+  for (const [text, numbers] of [["total > 40", [44, 43, 42]], ["åSE o'neil total<8", [7, 4, 1]], ["total = 0.5 OR (items[0].count=2 AND key = 'order-9')", [9, 2]],
+    ["customer.name NOT LIKE '%total > 1%' AND total >= 42", [44]]]) {
+    await go(page, "#/topics/orders/messages", "orders");
+    await search(page, text);
+    await shows(page, numbers);
+  }
+  await search(page, "paid = yes");
+  await sees(page, "a text in single quotes");
+
+  await go(page, "#/topics/orders/messages", "orders");
+  await search(page, "SRC=X");
+  await shows(page, range(44, 0).filter((n) => n % 3 === 2));
+  await sees(page, "SRC=X is searched for as text");
+  await control("Match case").check();
+  await page.reload();
+  await sees(page, "No record matches.");
+
+  await go(page, "#/topics/orders/messages", "orders");
+  await control("In partition").selectOption("1");
+  await control("From offset").fill("ten");
+  await page.keyboard.press("Enter");
+  await sees(page, "offset: needs a whole number");
+  await control("From offset").fill("10");
+  await page.keyboard.press("Enter");
+  await shows(page, [31, 34, 37, 40, 43]);
+  await control("Until").fill("2023-11-15T07:13:57");
+  await shows(page, [31, 34, 37]);
+  await press(page, "Remove offset: 10");
+  await control("Since").fill("2023-11-15T07:13:54");
+  await shows(page, [34, 37]);
+
+  await page.reload();
+  await shows(page, [34, 37]);
+  const values = await Promise.all(["In partition", "From offset", "Since", "Until"].map((name) => control(name).inputValue()));
+  check(values.join() === "1,,2023-11-15T07:13:54,2023-11-15T07:13:57", `the controls have ${values}`);
+  await page.setViewportSize({ width: 390, height: 900 });
+  await press(page, "More");
+  await judgeLooks(page, "the controls of a search");
+}
+
 async function readRecord(page) {
   await press(page, "Columns");
   await page.getByLabel("value.id", { exact: true }).check();
@@ -190,6 +233,8 @@ async function copyWithTrouble(page) {
 }
 
 tell({
+  controls: useControls,
+
   async browse(page, exportPath) {
     for (const chapter of [turnPages, typeFilters, readRecord, chooseDecoders, exportAll]) await chapter(page);
 

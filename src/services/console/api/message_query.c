@@ -176,7 +176,8 @@ static bool read_filter(struct message_query *query) {
     char why[WHERE_WHY];
 
     *f = (struct filter){target_value(t, "key"), target_value(t, "value"), target_value(t, "header"),
-                         target_value(t, "find")};
+                         target_value(t, "find"),
+                         .ignores_case = kstr_is(target_value(t, "ignore_case"), "true")};
     if (base64.len >= 0 && (f->key.len >= 0 || base64_decode(base64.s, (size_t)base64.len, &query->key)))
         web_refuse(q, 400, 0, "key_base64 must be base64, and takes the place of key");
     else if (where.len > 0 && !(f->where = where_parse(where.s, query->now_ms, why)))

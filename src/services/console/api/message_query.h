@@ -6,6 +6,7 @@
  *   partition=N        only of this one
  *   key=, key_base64=  records with this key
  *   value=, find=      with this text in the value; in key, value or a header
+ *   ignore_case=true   for those two
  *   header=, where=    see client/scan/filter.h
  *   key_decoder=, value_decoder=   see message_decoders.h
  *   newest=true        only the newest record that fits

@@ -1,5 +1,5 @@
 // The search box of the Messages screen. What the user types becomes chips, one for each filter: `key:4711 since:2h value.total > 100`.
-import { absolute, h } from "./ui.js";
+import { absolute, h, time } from "./ui.js";
 
 /** @typedef {{name: string, value: string}} Chip */
 
@@ -19,6 +19,20 @@ const FILTERS = new Map([
 const NAMES = [...FILTERS.keys()].join("|");
 const NAMED = new RegExp(`^(${NAMES}):(.*)$`, "is");
 const CONDITION = /^(not\s+|\(\s*)*(key|value|header|partition|offset|timestamp)([.[](?:"[^"]*"|[^\s"<>=!])+)?(\s*([<>=]|!=)|\s+(not\s+)?like\s+'|\s+is\s+(not\s+)?null)/i;
+const SOURCE = /^(key|value|header|partition|offset|timestamp)($|[.[])/i;
+
+// A field without `value.`, before a comparison. `user=7` and `<b>bold` are no comparisons, since logs and markup are full of such text.
+const BARE_FIELD = String.raw`(?!(?:not|and|or)\s)[\p{L}_][\p{L}\p{N}_]*(?:\.[\p{L}\p{N}_]+|\[\d+\])*`;
+const COMPARISON = String.raw`\s+(?:[<>=!]=|<>|[<>=])\s|\s*(?:[<>!]=|<>|[<>])\s*-?\d|\s*[<>!]?=\s*'|\s+(?:not\s+)?like\s+'|\s+is\s+(?:not\s+)?null\b`;
+const BARE_CONDITION = new RegExp(String.raw`^(?:not\s+|\(\s*)*${BARE_FIELD}(?:${COMPARISON})`, "iu");
+const QUOTED_OR_FIELD = new RegExp(String.raw`'[^']*'|"[^"]*"|(?<![^\s(])(${BARE_FIELD})(?=\s*[<>=!]|${COMPARISON})`, "giu");
+
+/** @type {(text: string) => boolean} */
+const beginsCondition = (text) => CONDITION.test(text) || BARE_CONDITION.test(text);
+
+/** @type {(condition: string) => string} makes `value.amount > 100` of `amount > 100` */
+const withSources = (condition) => condition.replace(QUOTED_OR_FIELD, (all, name) => (name && !SOURCE.test(name) ? `value.${name}` : all));
+
 const WORD = /(?:"(?:\\.|[^"\\])*"|(?<!\w)'[^']*'|\S)+/g;
 
 /**
@@ -31,7 +45,7 @@ function splitFilters(text) {
   let isInCondition = false;
 
   for (const { index } of text.matchAll(WORD)) {
-    const rest = text.slice(index), isCondition = CONDITION.test(rest);
+    const rest = text.slice(index), isCondition = beginsCondition(rest);
     if (starts.length && !NAMED.test(rest) && (isInCondition || !isCondition)) continue;
     starts.push(index);
     isInCondition = isCondition || /^where:/i.test(rest);
@@ -53,12 +67,13 @@ function unquote(text) {
  * @returns {Chip} or throws an Error that says how to write it
  */
 function parseChip(text) {
-  const [, typedName, typedValue] = NAMED.exec(text) ?? [text, CONDITION.test(text) ? "where" : "text", text];
+  const [, typedName, typedValue] = NAMED.exec(text) ?? [text, beginsCondition(text) ? "where" : "text", text];
   const name = typedName.toLowerCase(), value = unquote(typedValue.trim());
   const wrong = (what) => new Error(`${name}: needs ${what}, like ${name}:${FILTERS.get(name)[1]}`);
 
   if (!value) throw wrong("a value");
   if (["since", "until"].includes(name)) absolute(value); // throws for a time that does not exist
+  if (name === "where") return { name, value: withSources(value) };
   if (!["partition", "offset"].includes(name)) return { name, value };
 
   // An offset may be pasted from the list, with its separators.
@@ -98,6 +113,49 @@ export function queryOf(chips) {
   return query;
 }
 
+/**
+ * A chip's time for a date field, in the user's zone. An age such as 15m gives "".
+ * @param {string} at
+ */
+function fieldTime(at) {
+  const ms = /^\d{4}-/.test(at) ? Date.parse(at.includes(":") && /(Z|[+-]\d\d:\d\d)$/.test(at) ? at : absolute(at)) : NaN;
+  return ms >= 0 ? time(ms).textContent.slice(0, 19).replace(" ", "T") : "";
+}
+
+/** Fields for the chips that say where to search. The chips are the state: a field shows its chip, and a change replaces it. */
+export class PlaceControls {
+  /** @type {Object<string, HTMLInputElement | HTMLSelectElement>} by the name of the chip */
+  #fields;
+
+  /**
+   * @param {number} partitions
+   * @param {(name: string, value: string) => void} changed the value is "" if the user has cleared the field
+   */
+  constructor(partitions, changed) {
+    const date = () => h("input", { type: "datetime-local", step: 1, max: "9999-12-31T23:59:59" });
+    this.#fields = {
+      partition: h("select", { "aria-label": "In partition" }, h("option", { value: "" }, "all"), Array.from({ length: partitions }, (_, i) => h("option", {}, i))),
+      offset: h("input", { inputmode: "numeric", autocomplete: "off", placeholder: "any", size: 10 }),
+      since: date(),
+      until: date(),
+    };
+    const labels = { partition: "In partition", offset: "From offset", since: "Since", until: "Until" };
+    this.elements = Object.entries(this.#fields).map(([name, field]) => {
+      field.onchange = () => changed(name, field.type === "datetime-local" ? field.value.replace("T", " ") : field.value.trim());
+      return h("label", { class: "row" }, labels[name], field);
+    });
+  }
+
+  /** @param {Chip[]} chips */
+  show(chips) {
+    for (const [name, field] of Object.entries(this.#fields)) {
+      const value = chips.find((chip) => chip.name === name)?.value ?? "", isDate = field.type === "datetime-local";
+      if (isDate && field === document.activeElement) continue; // the user may be halfway through it
+      field.value = isDate ? fieldTime(value) : value;
+    }
+  }
+}
+
 export class SearchBox {
   #list = h("span", { class: "chips" });
   #menu = h("ul", { id: "filter-offers", role: "listbox", "aria-label": "Filters", hidden: true, onmousedown: (event) => event.preventDefault() });
@@ -125,7 +183,7 @@ export class SearchBox {
   /** @param {Chip[]} chips */
   set(chips) {
     this.chips = chips;
-    this.input.placeholder = chips.length ? "Add a filter" : "Search text, or key:4711  since:15m  value.total > 100";
+    this.input.placeholder = chips.length ? "Add a filter" : "Search text, or key:4711  since:15m  total > 100";
     this.#list.replaceChildren(...chips.map((chip) => h("span", { class: "chip" },
       h("button", { type: "button", "aria-label": `Edit ${chip.name}: ${chip.value}`, onclick: () => this.#edit(chip) }, h("b", {}, `${chip.name}: `), chip.value),
       h("button", { type: "button", "aria-label": `Remove ${chip.name}: ${chip.value}`, onclick: () => this.#remove(chip) }, "×"))));
@@ -138,6 +196,16 @@ export class SearchBox {
   add(chip) {
     const kind = ({ name, value }) => (name === "where" ? `where ${value}` : name.replace("key64", "key"));
     this.set([...this.chips.filter((other) => kind(other) !== kind(chip)), chip]);
+  }
+
+  /**
+   * Replaces the chip of this name. If the value is wrong, this throws an Error that says why.
+   * @param {string} name
+   * @param {string} value "" removes the chip
+   */
+  replace(name, value) {
+    if (value) this.add(parseChip(`${name}:${value}`));
+    else this.set(this.chips.filter((chip) => chip.name !== name));
   }
 
   /** Turns the typed text into chips. If it is wrong, it stays, and this throws an Error that says why. */

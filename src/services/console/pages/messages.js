@@ -1,4 +1,4 @@
-// The Messages screen: a search, and one page of its records. The address has the API's parameters (api/message_query.h) and `columns`.
+// The Messages screen: a search, and one page of its records. The address has the API's parameters (api/message_query.h), `columns` and `match_case`.
 //
 // A page lies between two positions, each with an offset for every partition. The next page begins at one of them, so records that are
 // written meanwhile shift nothing. A page that is read against the order of the list is drawn from the bottom up.
@@ -7,7 +7,7 @@ import { copyRecords, offsetRange, replayRecords } from "./copy.js";
 import { exportPage, exportSearch } from "./message_export.js";
 import { DECODERS, encodeKey, fieldsOf, parseFields } from "./message_fields.js";
 import { columnHeads, readable, recordRow } from "./message_record.js";
-import { SearchBox, chipsOf, queryOf } from "./message_search.js";
+import { PlaceControls, SearchBox, chipsOf, queryOf } from "./message_search.js";
 import { sendAgain } from "./produce.js";
 import { needs } from "./rights.js";
 import { base64 } from "./transfer.js";
@@ -84,6 +84,12 @@ function keyVerdict(query, found, end) {
     end.note && h("p", { class: "note" }, isAbsent ? `No record has this key; ${end.note}.` : `${end.note[0].toUpperCase()}${end.note.slice(1)}.`)].filter(Boolean);
 }
 
+/**
+ * Text that may have been meant as a condition.
+ * @param {string} [text] that is searched for
+ */
+const textHint = (text) => (/[<>=]/.test(text ?? "") ? [h("p", { class: "hint quiet" }, `${text} is searched for as text. To compare a field, write it like amount > 100 or name = 'Ada'.`)] : []);
+
 class MessagesScreen {
   /** @type {Result} the search in view */
   #result = { filters: {}, records: [] };
@@ -109,8 +115,9 @@ class MessagesScreen {
    * @param {Object<string, string>} query of the address
    * @param {AbortSignal} left
    * @param {boolean} isWritable
+   * @param {number} partitions
    */
-  constructor(topic, query, left, isWritable) {
+  constructor(topic, query, left, isWritable, partitions) {
     this.topic = topic;
     this.isWritable = isWritable;
     /** @type {import("./message_record.js").View} */
@@ -128,6 +135,8 @@ class MessagesScreen {
     const sizes = [...new Set([...PAGE_SIZES, size])].sort((a, b) => a - b).map((n) => [n, `${number(n)} per page`]);
     const reload = () => this.#search(this.#result.turn);
     this.box = new SearchBox(chipsOf(query), () => this.#fields(), () => this.#search());
+    this.place = new PlaceControls(partitions, (name, value) => this.#search({}, () => this.box.replace(name, value)));
+    this.matchCase = h("input", { type: "checkbox", checked: query.match_case === "true", onchange: () => this.#search() });
     this.order = select("Order", ORDERS, orderOf(query), () => this.#changeOrder());
     this.size = select("Page size", sizes, size, reload);
     this.keyDecoder = select("Key decoder", DECODERS, query.key_decoder, reload);
@@ -155,9 +164,11 @@ class MessagesScreen {
         exporter("JSON", "The exact bytes, and what their schemas decode", "json")),
       this.#copy, this.#replay);
 
+    const place = h("div", { class: "bar view place" }, this.place.elements, h("label", { class: "row" }, this.matchCase, "Match case"));
+
     return h("div", { class: "messages" },
-      h("form", { class: "bar", role: "search", onsubmit: submit }, this.box.element, this.order, h("button", { class: "main" }, "Search"), foldOnPhone("More", options)),
-      options,
+      h("form", { class: "bar", role: "search", onsubmit: submit }, this.box.element, this.order, h("button", { class: "main" }, "Search"), foldOnPhone("More", place, options)),
+      place, options,
       this.#notes, h("div", { class: "scroll" }, this.#grid),
       h("div", { class: "bar foot" }, this.#pager, this.#stop, this.#progress, this.#state));
   }
@@ -178,6 +189,7 @@ class MessagesScreen {
    */
   #readControls(turn) {
     this.box.commit();
+    this.place.show(this.box.chips);
     this.view.decoders = { key: this.keyDecoder.value, value: this.valueDecoder.value };
     const filters = withoutEmpty({ ...queryOf(this.box.chips), key_decoder: this.keyDecoder.value, value_decoder: this.valueDecoder.value });
     if (filters.from && this.order.value !== "live") this.order.value = "start";
@@ -185,7 +197,8 @@ class MessagesScreen {
     const order = this.order.value, limit = order === "live" ? LIVE_LIMIT : Number(this.size.value);
     const from = filters.from ?? (order === "start" && "start");
     const mode = withoutEmpty({ from, live: order === "live", newest: order === "newest", limit: limit !== PAGE_SIZE && limit, ...turn });
-    keep({ ...filters, ...mode, columns: this.view.columns.join(",") });
+    keep({ ...filters, ...mode, columns: this.view.columns.join(","), match_case: this.matchCase.checked || null });
+    if ((filters.find || filters.value) && !this.matchCase.checked) filters.ignore_case = "true";
     this.view.isColoured = limit <= COLOURED;
 
     const key = filters.key && encodeKey(filters.key, this.keyDecoder.value);
@@ -196,8 +209,11 @@ class MessagesScreen {
     return { filters: withoutEmpty(filters), query: withoutEmpty(query) };
   }
 
-  /** @param {Turn} turn */
-  async #search(turn = {}) {
+  /**
+   * @param {Turn} turn
+   * @param {() => void} [prepare] changes the filters first; what it throws is shown
+   */
+  async #search(turn = {}, prepare = undefined) {
     if (this.box.input.value.trim()) turn = {}; // it is another search
     this.#result.search?.abort();
     this.#result = { search: new AbortController(), turn, filters: {}, records: [], sizes: [], held: 0, total: 0 };
@@ -207,6 +223,7 @@ class MessagesScreen {
     this.#copy.hidden = this.#replay.hidden = this.#progress.hidden = true;
 
     try {
+      prepare?.();
       Object.assign(result, this.#readControls(turn));
       result.isReversed = Boolean(this.order.value === "start" ? turn.before : turn.after);
       this.#drawPager();
@@ -277,7 +294,7 @@ class MessagesScreen {
   #showEnd(end) {
     const { records, query, turn } = Object.assign(this.#result, { page: end.page, hasEnded: true });
     const leftOut = omissions(this.topic, end);
-    this.#notes.replaceChildren(...leftOut, ...keyVerdict(query, records, end));
+    this.#notes.replaceChildren(...leftOut, ...keyVerdict(query, records, end), ...textHint(query.find));
     if (query.until) this.#notes.append(this.#untilHint(query.until));
     if (end.end !== "all" && end.end !== "limit") throw new Error(`The search broke off: ${end.end}`);
 
@@ -463,7 +480,8 @@ class MessagesScreen {
  * @param {Object<string, string>} query of the address
  * @param {AbortSignal} left
  * @param {boolean} isWritable false for a mirror
+ * @param {number} partitions
  */
-export async function messages(topic, query, left, isWritable) {
-  return new MessagesScreen(topic, query, left, isWritable).element;
+export async function messages(topic, query, left, isWritable, partitions) {
+  return new MessagesScreen(topic, query, left, isWritable, partitions).element;
 }

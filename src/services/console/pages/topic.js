@@ -71,7 +71,7 @@ async function readers(name, left) {
   return [list.box, more];
 }
 
-/** @type {import("./ui.js").Tab[]} with (topic, query, left, isWritable) => content */
+/** @type {import("./ui.js").Tab[]} with (topic, query, left, isWritable, partitions) => content */
 const parts = [
   ["Messages", "messages", messages],
   ["Produce", "write", (name, _, left) => produce(name, left)],
@@ -140,5 +140,5 @@ export async function topic([name, part], query, left) {
   return h("section", {}, h("div", { class: "bar" }, h("h1", {}, name, " ", about), foldOnPhone("Details", actions, summary), actions),
     internal && h("p", { class: "note" }, INTERNAL), role, summary,
     tabs(offered.map(([text, at]) => [text, `#/topics/${url(name)}/${at}`]), title),
-    await content(name, query, left, isWritable).catch(refusal));
+    await content(name, query, left, isWritable, like.partitions).catch(refusal));
 }
