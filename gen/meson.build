@@ -69,6 +69,8 @@ foreach name : [
     'schemas.js',
     'security.js',
     'shapes.js',
+    'sheet.js',
+    'sheet_number.js',
     'sql.js',
     'sql_chart.js',
     'sql_editor.js',

@@ -8,11 +8,7 @@ from commands_cases import ottla
 from input_cases import Topic, each_gives
 from lib.broker import Broker
 from lib.case import bootstrap, case, case_folder, check, equal, main, wait_for
-
-ORDERS = [("1", '{"id":1,"customer":"007","amount":19.99}'), ("2", '{"id":2,"customer":"12","amount":1234.50}'),
-          ("3", '{"id":3,"customer":null,"amount":-1.250}')]
-PLAIN = "id,customer,amount\n1,007,19.99\n2,12,1234.50\n3,,-1.250\n"
-GERMAN = "id;customer;amount\r\n1;007;19,99\r\n2;12;1.234,50\r\n3;;-1,250\r\n"
+from lib.saved import ORDERS, PLAIN, SHEETS
 
 
 def values_of(data, *args, form="csv"):
@@ -24,23 +20,7 @@ def values_of(data, *args, form="csv"):
 
 @case()
 def a_sheet_gives_the_same_records_however_it_was_saved():
-    files = {
-        "plain": PLAIN,
-        "german": GERMAN,
-        "french": GERMAN.replace("1.234", "1\u202f234").replace("-", "\u2212"),
-        "tabs": PLAIN.replace(",", "\t"),
-        "spaces": PLAIN.replace(",", ", "),
-        "grouped": PLAIN.replace("1234.50", '"1,234.50"'),
-        "quoted": "".join('"' + line.replace(";", '","') + '"\n' for line in GERMAN.splitlines()),
-        "title": f"Orders\n{PLAIN}",
-        "title-with-commas": f"Orders, north, final\n\n{PLAIN}",
-        "padded-titles": f"sep=;\nOrders;;\nExported:;31.01.2026;\n;;\n{GERMAN}",
-        "group-names": f"Order,,Money\n{PLAIN}",
-        "blank-lines": PLAIN.replace("\n", "\n\n,,\n"),
-        "empty-columns": "".join(f",{line},,\n" for line in PLAIN.splitlines()),
-        "joined": PLAIN.replace("\n2,", "\nid,customer,amount\n2,"),
-    }
-    said = each_gives(ORDERS, {name: text.encode() for name, text in files.items()}, "-f", "csv", "--key-column", "ID")
+    said = each_gives(ORDERS, {name: text.encode() for name, text in SHEETS.items()}, "-f", "csv", "--key-column", "ID")
     check("id (number), customer (text), amount (number)" in said and "padded-titles: the header is in line 5" in said, said)
 
 

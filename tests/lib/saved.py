@@ -53,6 +53,28 @@ JSON_FILES = {name: data if isinstance(data, bytes) else data.encode() for name,
     "api": "\n".join(['{"progress":{"seen":0,"left":5}}', *OF_API, '{"end":"all","seen":5}']),
 }.items()}
 
+# Sheets, which give these records if the column `id` has the keys.
+ORDERS = [("1", '{"id":1,"customer":"007","amount":19.99}'), ("2", '{"id":2,"customer":"12","amount":1234.50}'),
+          ("3", '{"id":3,"customer":null,"amount":-1.250}')]
+PLAIN = "id,customer,amount\n1,007,19.99\n2,12,1234.50\n3,,-1.250\n"
+GERMAN = "id;customer;amount\r\n1;007;19,99\r\n2;12;1.234,50\r\n3;;-1,250\r\n"
+SHEETS = {
+    "plain": PLAIN,
+    "german": GERMAN,
+    "french": GERMAN.replace("1.234", "1\u202f234").replace("-", "\u2212"),
+    "tabs": PLAIN.replace(",", "\t"),
+    "spaces": PLAIN.replace(",", ", "),
+    "grouped": PLAIN.replace("1234.50", '"1,234.50"'),
+    "quoted": "".join('"' + line.replace(";", '","') + '"\n' for line in GERMAN.splitlines()),
+    "title": f"Orders\n{PLAIN}",
+    "title-with-commas": f"Orders, north, final\n\n{PLAIN}",
+    "padded-titles": f"sep=;\nOrders;;\nExported:;31.01.2026;\n;;\n{GERMAN}",
+    "group-names": f"Order,,Money\n{PLAIN}",
+    "blank-lines": PLAIN.replace("\n", "\n\n,,\n"),
+    "empty-columns": "".join(f",{line},,\n" for line in PLAIN.splitlines()),
+    "joined": PLAIN.replace("\n2,", "\nid,customer,amount\n2,"),
+}
+
 # Format, bytes, and words that both say. Nothing of these is written.
 REFUSED_FILES = [
     ("csv", b"a,1\nb,value\nc,3\n", "no header with a column"),

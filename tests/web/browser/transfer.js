@@ -1,7 +1,7 @@
 // Export and import, with the files in a folder; tests/web/transfer_cases.py prepares them and judges the topics.
 const fs = require("fs");
 const path = require("path");
-const { check, go, tell } = require("./reader.js");
+const { check, go, judge, tell } = require("./reader.js");
 
 const folder = process.argv[4];
 
@@ -35,6 +35,28 @@ tell({
     await choose(page, "edited");
     await press(page);
     await page.getByText(/^Imported 1 record$/).waitFor();
+  },
+
+  /** Imports each sheet of `plan.json` with its choices, and prints what the console says about it. */
+  async sheets(page) {
+    const said = page.locator("form", { hasText: "Import a file" }).locator(".note");
+    for (const { name, topic, choices } of JSON.parse(fs.readFileSync(path.join(folder, "plan.json"), "utf8"))) {
+      await go(page, `#/topics/${topic}/write`, topic);
+      await choose(page, `${name}.csv`);
+      for (const [label, value] of Object.entries(choices)) {
+        const control = page.getByLabel(label);
+        if (await control.evaluate((e) => e.matches("select"))) await control.selectOption(value);
+        else await control.fill(value).then(() => control.blur());
+        await said.waitFor();
+      }
+
+      const text = await said.innerText();
+      console.log(JSON.stringify([name, text]));
+      if (name === "cells") await judge(page, "the preview of a sheet");
+      if (text.includes("cannot be imported")) continue;
+      await press(page);
+      await page.getByText(/^Imported \d+ record/).waitFor();
+    }
   },
 
   /** Imports each file that can be, in the order of their names, and prints what the console says about each. */

@@ -2,9 +2,12 @@
 //   - null is an empty cell without quotes, as in PostgreSQL, and a row of such cells is no record;
 //   - a cell that a spreadsheet would take for a formula gets an apostrophe in front, and so does one that looks as if it had got one;
 //   - the header is the first line with a cell `value`. Below a title it must also look like a header, or a file without one would lose rows.
-const SEPARATORS = [",", ";", "\t", "|"];
+import { formOf, isNumeric } from "./sheet_number.js";
+
+export const SEPARATORS = [",", ";", "\t", "|"];
 const TITLE_LINES = 20;
 const KNOWN = ["key", "value", "headers", "partition", "time", "encoding", "offset"];
+const TELLING = ["key", "headers", "partition", "encoding", "offset"]; // beside `value`, these show that the rows are records
 
 const cell = (v) => (v === null ? "" : `"${String(v).replace(/^'*[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`);
 
@@ -54,6 +57,7 @@ function namesOf(line, separator) {
   }
 }
 
+/** The header of a file of records; null: there is none. */
 function findHeader(text, notes) {
   const widest = new Map();
   for (let at = 0, number = 1; at < text.length && number <= TITLE_LINES + 1; number++) {
@@ -63,25 +67,54 @@ function findHeader(text, notes) {
       const filled = names.filter(Boolean).length, known = names.filter((name) => KNOWN.includes(name)).length;
       const isWidest = filled > (widest.get(separator) ?? 0);
       if (isWidest) widest.set(separator, filled);
-      if (!names.includes("value") || !(known > 1 || known === filled || isWidest)) continue;
+      const hasNumber = names.some((name) => isNumeric(formOf(name))); // a row of a sheet may have such words too: 7,value,key
+      if (!names.includes("value") || !((known > 1 && !hasNumber) || known === filled || isWidest)) continue;
       if (/[^\s,;|]/.test(text.slice(0, at))) notes.push(`The header is line ${number}; what is above it is left out.`);
       return { line, number, separator, names: names.slice(0, names.findLastIndex(Boolean) + 1), end: at + line.length };
     }
     at += line.length + matchAt(LINE_END, text, at + line.length).length;
   }
-  throw new Error("it has no header with a column `value`; add a first row like key,value, or load your own columns with `ottla produce -f csv`");
+  return null;
 }
 
-/** Each row below the header as [its line, its cells by the columns' names]. Adds to `notes` what is left out. */
-export function* csvRows(text, notes) {
-  const header = findHeader(text, notes), { names, separator } = header;
-  const twice = names.find((name, i) => KNOWN.includes(name) && names.indexOf(name) < i);
-  if (twice) throw new Error(`line ${header.number} has the column \`${twice}\` twice`);
-  for (const name of names) if (name && !KNOWN.includes(name)) notes.push(`The column "${name.slice(0, 60)}" is left out.`);
+/** Has the file the user's own columns (sheet.js), rather than those of records? */
+export function isSheet(text) {
+  const names = findHeader(text, [])?.names;
+  return !names || (names.some((name) => name && !KNOWN.includes(name)) && !names.some((name) => TELLING.includes(name)));
+}
 
-  const hasSpaces = header.line.includes(`${separator} `), isEmpty = new RegExp(`^[ ${separator}]*$`);
-  for (let at = header.end, number = header.number + 1; (at += matchAt(LINE_END, text, at).length) < text.length; number++) {
-    const line = matchAt(LINE, text, at), isHeader = names.length > 1 && line.replace(/^\ufeff/, "") === header.line;
+const lineBreaks = (text, from, to) => text.slice(from, to).match(/\r\n?|\n/g)?.length ?? 0;
+
+/** The rows from line `first` on, for the search for a header. With the wrong separator quotes are out of place, and such a line is one cell. */
+export function* firstRows(text, separator, first) {
+  for (let at = 0, number = 1; at < text.length; number++) {
+    const line = matchAt(LINE, text, at);
+    let row = { cells: ["?"], end: at + line.length };
+    try {
+      if (number >= first) row = readRow(text, at, separator, true);
+    } catch {
+      // it stays one cell
+    }
+
+    const lastNumber = number + lineBreaks(text, at, row.end);
+    if (number >= first) yield { ...row, line, number, lastNumber };
+    number = lastNumber;
+    at = row.end + matchAt(LINE_END, text, row.end).length;
+  }
+}
+
+/**
+ * Each row below a header as [its line, its cells]. Adds to `notes` what is left out.
+ * @param {string} text
+ * @param {{line: string, lastNumber: number, end: number, separator: string, hasSpaces: boolean, least: number, most: number}} header with the
+ *     number of cells that a row may have
+ * @param {string[]} notes
+ * @returns {Generator<[number, string[]]>}
+ */
+export function* dataRows(text, header, notes) {
+  const { separator, least, most } = header, isEmpty = new RegExp(`^[ ${separator}]*$`);
+  for (let at = header.end, number = header.lastNumber + 1; (at += matchAt(LINE_END, text, at).length) < text.length; number++) {
+    const line = matchAt(LINE, text, at), isHeader = least > 1 && line.replace(/^\ufeff/, "") === header.line;
     if (isHeader) notes.push(`Line ${number} repeats the header, and is left out.`);
     if (isHeader || isEmpty.test(line)) {
       at += line.length;
@@ -90,15 +123,36 @@ export function* csvRows(text, notes) {
 
     let row;
     try {
-      row = readRow(text, at, separator, hasSpaces);
+      row = readRow(text, at, separator, header.hasSpaces);
     } catch (e) {
       throw new Error(`line ${number}: ${e.message}`, { cause: e });
     }
     const { cells } = row;
-    while (cells.length > names.length && cells.at(-1) === null) cells.pop();
-    if (cells.length !== names.length) throw new Error(`line ${number}: the row has ${cells.length} cell${cells.length === 1 ? "" : "s"}, but the header has ${names.length}`);
-    yield [number, new Map(names.map((name, i) => [name, cells[i]?.replace(/^'('*[=+\-@\t\r])/, "$1") ?? null]))];
-    number += text.slice(at, row.end).split("\n").length - 1;
+    while (cells.length > most && cells.at(-1) === null) cells.pop();
+    if (cells.length < least || cells.length > most) throw new Error(`line ${number}: the row has ${cells.length} cell${cells.length === 1 ? "" : "s"}, but the header has ${most}`);
+    yield [number, cells];
+    number += lineBreaks(text, at, row.end);
     at = row.end;
   }
+}
+
+/** Each row of a file of records as [its line, its cells by the columns' names]. Adds to `notes` what is left out. */
+export function* csvRows(text, notes) {
+  const header = findHeader(text, notes);
+  if (!header) throw new Error("it has no header with a column `value`; add a first row like key,value");
+
+  const { names, separator } = header;
+  const twice = names.find((name, i) => KNOWN.includes(name) && names.indexOf(name) < i);
+  if (twice) throw new Error(`line ${header.number} has the column \`${twice}\` twice`);
+
+  const leftOut = new Set([...names.keys()].filter((i) => names[i] && !KNOWN.includes(names[i])));
+  const shape = { ...header, lastNumber: header.number, hasSpaces: header.line.includes(`${separator} `), least: names.length, most: names.length };
+  for (const [number, cells] of dataRows(text, shape, notes)) {
+    names.forEach((name, i) => !name && cells[i] && leftOut.add(i));
+    yield [number, new Map(names.map((name, i) => [name, cells[i]?.replace(/^'('*[=+\-@\t\r])/, "$1") ?? null]))];
+  }
+
+  // This note comes first, since only the first few are shown.
+  const listed = [...leftOut].map((i) => (names[i] ? `"${names[i].slice(0, 60)}"` : `number ${i + 1}`)).join(", ");
+  if (listed) notes.unshift(`${leftOut.size > 1 ? `The columns ${listed} are` : `The column ${listed} is`} left out. To send whole rows, read them as JSON objects.`);
 }

@@ -4,7 +4,7 @@ import { needs } from "./rights.js";
 import { link, named, shown } from "./schemas.js";
 import { shapeOf } from "./shapes.js";
 import { base64, imported } from "./transfer.js";
-import { ask, choice, count, dialog, field, h, indent, lines, meter, note, number, redraw, tick, url, v3 } from "./ui.js";
+import { ask, choice, count, dialog, field, h, indent, lines, meter, note, number, redraw, sideBySide, tick, url, v3 } from "./ui.js";
 
 const BATCH = 1000, BATCH_TEXT = 4 << 20; // records and characters in one request
 
@@ -161,10 +161,13 @@ async function bySchema(name, plain, subjects, usual) {
   return { elements: [chooser, plain, place], read: async () => ready?.then((form) => form.read()) };
 }
 
+/** Those that begin with the topic's name. Text can be written without a registry. */
+const askSubjects = (topic) => ask(`/subjects?subjectPrefix=${url(topic)}-&limit=200`).catch(() => []);
+
 /** The card for one record. It offers the subjects whose names begin with the topic's. */
 async function writer(topic) {
   const [key, value, tombstone, ...rest] = fields();
-  const subjects = await ask(`/subjects?subjectPrefix=${url(topic)}-&limit=200`).catch(() => []); // text can be written without a registry
+  const subjects = await askSubjects(topic);
   const offer = (name, plain, other) => {
     const some = subjects.filter((s) => s !== `${topic}-${other}`);
     return some.length ? bySchema(name, plain, some, `${topic}-${name.toLowerCase()}`) : { elements: plain, read: () => null };
@@ -213,21 +216,77 @@ async function checkPlaces(topic, records) {
     + `but ${topic} has ${count(partitions, "partition")}. If you do not keep the partitions, they are chosen by the keys.`);
 }
 
+/** The latest schemas of TOPIC-key and TOPIC-value, as sheet.js takes them. */
+async function askSchemas(topic) {
+  const subjects = await askSubjects(topic);
+  const [key, value] = await Promise.all([`${topic}-key`, `${topic}-value`].map(async (subject) => {
+    if (!subjects.includes(subject)) return undefined;
+    const latest = await ask(`/subjects/${named(subject)}/versions/latest?format=resolved`);
+    return { name: { subject, version: latest.version }, shape: shapeOf(latest), isOpen: latest.schemaType === "JSON" };
+  }));
+  return { key, value };
+}
+
+/** What `ottla produce -f csv` has options for. changed() is called when the user has chosen something. */
+function csvChoices(changed) {
+  const as = choice("Read the rows as", "as", [["", "the header suggests"], ["objects", "JSON objects"], ["records", "keys and values"]]);
+  const key = choice("Column for the keys", "key column", [["", "none"]]);
+  const mark = choice("Decimal mark", "mark", [["", "detect"], [".", "point: 19.99"], [",", "comma: 19,99"]]);
+  const line = field("Header's line", { type: "number", min: 1, placeholder: "detect" });
+  const texts = field("Columns to keep as text", { placeholder: "zip, phone" });
+  const labels = [as, key, mark, line, texts];
+  const element = h("details", { class: "choices", onchange: changed }, h("summary", {}, "How to read CSV"), h("div", { class: "fields" }, sideBySide(as, key, mark, line), texts));
+
+  return {
+    element,
+    read: () => ({
+      as: as.control.value, keyColumn: key.control.value, mark: mark.control.value || undefined, headerLine: Number(line.control.value) || undefined,
+      textColumns: texts.control.value.split(",").map((name) => name.trim()).filter(Boolean),
+    }),
+    reset: () => labels.forEach((label) => (label.control.value = "")),
+
+    /** @param {string[]} columns */
+    offer(columns) {
+      const chosen = key.control.value;
+      key.control.replaceChildren(key.control.firstChild, ...columns.map((name) => h("option", { value: name, selected: name === chosen }, name)));
+    },
+  };
+}
+
 function importer(topic, left) {
   let reading = null, stopped = false;
   const stop = h("button", { type: "button", hidden: true, onclick: () => (stopped = true) }, "Stop");
-  const read = (file) => imported(file).catch((e) => {
-    throw new Error(`${file.name} cannot be imported: ${e.message}`, { cause: e });
-  });
-  const preview = ({ records, notes }) => [`${count(records.length, "record")}, with ${count(records.filter((r) => !r.value).length, "tombstone")}, will be written to ${topic}.`, ...notes].join(" ");
-  const chosen = ({ target: { files: [file] } }) => {
-    const mine = (reading = file && read(file));
+  const preview = ({ records, notes, columns = null }) => [
+    [`${count(records.length, "record")}${columns ? "" : `, with ${count(records.filter((r) => !r.value).length, "tombstone")},`} will be written to ${topic}.`, ...notes].join(" "),
+    columns && records.length > 0 && h("pre", {}, (records[0].value.text ?? records[0].value.json).slice(0, 500))];
+
+  function read() {
+    const [file] = chooser.control.files;
+    const mine = (reading = file && imported(file, choices.read(), () => askSchemas(topic)).catch((e) => {
+      throw Object.assign(new Error(`${file.name} cannot be imported: ${e.message}`, { cause: e }), { columns: e.columns });
+    }));
     say(null);
-    mine?.then((all) => mine === reading && say("", preview(all)), (e) => say("error", e.message));
-  };
+
+    const show = ({ columns = null }, kind, content) => {
+      if (mine !== reading) return;
+      if (columns) choices.offer(columns);
+      choices.element.open ||= Boolean(columns) || /\.[ct]sv\b/i.test(file.name);
+      say(kind, content);
+    };
+    mine?.then((all) => show(all, "", preview(all)), (e) => show(e, "error", e.message));
+  }
+
+  function readAnother() {
+    choices.reset();
+    choices.offer([]);
+    read();
+  }
+
+  const choices = csvChoices(read);
+  const chooser = field("File", { type: "file", accept: ".csv,.tsv,.txt,.json,.jsonl,.ndjson,.gz", required: true, onchange: readAnother });
   const { form, say } = card("Import a file", [
-    h("p", { class: "quiet" }, "Raw CSV or JSON, as the Messages tab exports it or ottla consume -f json prints it. A CSV file of your own needs a header with the column value, and perhaps key."),
-    field("File", { type: "file", accept: ".csv,.tsv,.txt,.json,.jsonl,.ndjson,.gz", required: true, onchange: chosen }),
+    h("p", { class: "quiet" }, "A sheet of your own as CSV, whose rows become JSON objects. Or Raw CSV or JSON, as the Messages tab exports it or ottla consume -f json prints it."),
+    chooser, choices.element,
     tick("Keep each record's partition", { name: "partitions" }),
     tick("Keep each record's time; retention may then delete old ones at once", { name: "times" }),
   ], [h("button", { class: "main", ...needs("Write", "topic", topic) }, "Import"), stop], async (f) => {

@@ -3,9 +3,10 @@
 // In the console a record is as /api/topics/T/messages gives it: its key, its value and the values of its headers are null, {text} or {base64},
 // with `size` if they are only the beginning. A JSON file has the lines of `ottla consume -f json` (cli/records/produce.h); files in the form of the API
 // are read, too. In CSV (csv.js) `headers` is JSON, and `encoding` names what is not plain text: "key=base64 value=cut".
-import { csvRows, csvText } from "./csv.js";
+import { csvRows, csvText, isSheet } from "./csv.js";
 import { textOf } from "./decode.js";
 import { fieldValues, fieldsOf, unquoted } from "./message_fields.js";
+import { readSheet } from "./sheet.js";
 import { compact, members, values } from "./typed.js";
 import { absolute, h, utc } from "./ui.js";
 
@@ -123,7 +124,7 @@ export class ExportFile {
     if (this.format === "json") return download(`${this.topic}.jsonl`, "application/x-ndjson", this.#blobs);
     if (this.format === "csv") return download(`${this.topic}.csv`, "text/csv", [csvText([COLUMNS]), ...this.#blobs]);
 
-    // Without a column `value`, an import refuses the file instead of writing JSON in place of the bytes.
+    // By these names an import knows the file, and refuses it instead of writing JSON in place of the bytes.
     // Excel reads UTF-8 only after a byte order mark.
     const head = withFields(COLUMNS.map((name) => (name === "key" || name === "value" ? `decoded_${name}` : name)), this.fields);
     download(`${this.topic}-decoded.csv`, "text/csv", ["\ufeff", csvText([head]), ...this.#blobs]);
@@ -133,6 +134,8 @@ export class ExportFile {
 // ---- import ----
 
 const END_OF_1970 = Date.UTC(1971, 0);
+const NOTES_SHOWN = 10;
+const DECODED_HEADER = /^.*\bdecoded_key\b.*\bdecoded_value\b/;
 const CUT = "it was exported only in part, because it is too large";
 const OF_WRAPPER = ["text", "base64", "size", "schema", "decoded", "undecoded"];
 
@@ -221,11 +224,22 @@ function fromJson(json, notes) {
   return { timestamp: number("timestamp", timeOf), partition: number("partition", Number), key: part("key"), value: part("value"), headers: headersOf(typed("headers") ?? "null") };
 }
 
-/** All records of a file, each with its `line`, and sentences about how it was read. A time that is unclear is NaN.
- * Throws an Error that says what is wrong with the file, so that nothing of a wrong file is written. */
-export async function imported(file) {
+/**
+ * All records of a file, each with its `line`, and sentences about how it was read. A time that is unclear is NaN.
+ * Throws an Error that says what is wrong with the file, so that nothing of a wrong file is written. Only a sheet has `columns`.
+ * @param {File} file
+ * @param {import("./sheet.js").Choices & {as?: string}} choices as: what the rows of CSV are, "records" or "objects"
+ * @param {() => Promise<Object>} askSchemas gives those that encode a sheet
+ * @returns {Promise<{records: Object[], notes: string[], columns?: string[]}>}
+ */
+export async function imported(file, choices, askSchemas) {
   const notes = [], records = [], text = await textOf(file, notes);
   const isJson = /^\s*(\{|\[\s*[{\]])/.test(text);
+  if (!isJson && (choices.as ? choices.as === "objects" : isSheet(text))) {
+    if (!choices.as && DECODED_HEADER.test(text)) throw new Error("it is a Decoded CSV export, which lacks the records' bytes; export Raw CSV or JSON");
+    return { ...readSheet(text, choices, await askSchemas(), notes), notes: notes.slice(0, NOTES_SHOWN) };
+  }
+
   let unclear, early;
   for (const [line, item] of isJson ? values(text) : csvRows(text, notes)) {
     try {
@@ -241,5 +255,5 @@ export async function imported(file) {
   }
   if (unclear) notes.push(`The time in line ${unclear} is unclear, so the times cannot be kept.`);
   if (early) notes.push(`The time in line ${early} lies in 1970, as a number counts milliseconds.`);
-  return { records, notes: [...new Set(notes)].slice(0, 10) };
+  return { records, notes: [...new Set(notes)].slice(0, NOTES_SHOWN) };
 }
