@@ -2,9 +2,11 @@
 "use strict";
 const { HOSTILE, check, go, judge, meanwhile, tell } = require("./reader.js");
 
-const key = (page, name) => page.getByLabel(new RegExp(`^${name.replaceAll(".", "\\.")}( required)?$`));
+const key = (page, name) => page.getByLabel(new RegExp(`^(\\w[\\w ]* )?${name.replaceAll(".", "\\.")}( required)?$`));
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const state = (page, name) => page.locator("h1 .tag", { hasText: name }).waitFor();
+
+const visibleKeys = async (page) => (await page.locator(".connector .caption:visible").allTextContents()).map((text) => text.replace(/ required$/, "").split(" ").at(-1));
 
 async function begin(page, label) {
   await go(page, "#/connectors", "Connectors");
@@ -66,6 +68,9 @@ async function aConnectorsLife(page, file) {
 /** A whole configuration is validated as it is typed, and only the button reaches the database. */
 async function typingLogsInNowhere(page, port) {
   await begin(page, "PostgresConnector (source)");
+  const needed = "name database.hostname database.port database.user database.password database.dbname topic.prefix";
+  check((await visibleKeys(page)).join(" ") === needed, `the form begins with ${await visibleKeys(page)}`);
+  await judge(page, "connectors, a new form");
   const keys = { name: "shop", "database.hostname": "127.0.0.1", "database.port": port, "database.user": "u", "database.dbname": "d", "topic.prefix": "shop" };
   for (const [name, value] of Object.entries(keys)) await key(page, name).fill(value);
   const validated = page.waitForResponse((answer) => answer.request().postData()?.includes("half"));
@@ -80,13 +85,29 @@ async function typingLogsInNowhere(page, port) {
   await judge(page, "connectors, the form on a phone");
 }
 
+/** The keys of S3 come forward with a bucket, and a wrong key opens its fold. */
+async function keysComeForward(page) {
+  await begin(page, "IcebergSink (sink)");
+  check((await visibleKeys(page)).sort().join(" ") === "directory name s3.bucket.name topics", `the form begins with ${await visibleKeys(page)}`);
+  await key(page, "s3.bucket.name").fill("lake");
+  await key(page, "aws.access.key.id").waitFor();
+
+  await page.getByText("More settings").click();
+  await key(page, "tasks.max").fill("many");
+  await page.getByText("More settings").click();
+  await key(page, "name").fill("lake");
+  await page.locator("[aria-invalid]").and(key(page, "tasks.max")).waitFor();
+}
+
 tell({
   async connectors(page, file, port) {
     await aConnectorsLife(page, file);
     await typingLogsInNowhere(page, port);
   },
   async tables(page, directory) {
+    await keysComeForward(page);
     await begin(page, "IcebergSink (sink)");
+    await page.getByText("More settings").click();
     const shown = { name: "lake", topics: "orders", directory, "iceberg.control.commit.interval-ms": "200" };
     for (const [name, value] of Object.entries(shown)) await key(page, name).fill(value);
     for (const [name, value] of [["value.converter", "JsonConverter"], ["value.converter.schemas.enable", "false"]]) {

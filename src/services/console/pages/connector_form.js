@@ -8,6 +8,22 @@ import { ask, capital, count, dialog, field, h, redraw, request, url } from "./u
 
 const PAUSE = 400; // ms without typing before a validation
 
+/** The keys without which hardly a connector works, with their titles. A new form begins with these, and with any other that is required. */
+const NEEDED = new Map(Object.entries({
+  name: "Name", topics: "Topics to read", topic: "Topic to write", "topic.prefix": "Prefix of the topics", file: "File", "http.api.url": "URL",
+  directory: "Directory", "s3.bucket.name": "Bucket", "format.class": "Format", "flush.size": "Records in a file",
+  "database.hostname": "Host", "database.port": "Port", "database.user": "User", "database.password": "Password", "database.dbname": "Database",
+  "connection.url": "Database URL", "connection.user": "User", "connection.username": "User", "connection.password": "Password",
+}));
+
+/** These are needed once there is a bucket. */
+const NEEDED_FOR_BUCKET = new Map(Object.entries({ "s3.region": "Region", "store.url": "Endpoint", "aws.access.key.id": "Access key", "aws.secret.access.key": "Secret key" }));
+
+/** Opens the folds around an element. */
+function unfold(element) {
+  for (let fold = element.closest("details"); fold; fold = fold.parentElement.closest("details")) fold.open = true;
+}
+
 /** One key. input(text) is called as the reader types. */
 function keyField(id, { definition: key, value: { name, recommended_values: choices } }, text, input) {
   const offered = key?.type === "BOOLEAN" ? ["true", "false"] : choices, isSecret = key?.type === "PASSWORD";
@@ -17,7 +33,8 @@ function keyField(id, { definition: key, value: { name, recommended_values: choi
   control.oninput = () => input(control.value);
   if (isSecret) control.onfocus = () => control.select(); // typing replaces the mask of the stored one
   const errors = h("div", { id: `${id}-errors`, class: "bad" }), warnings = h("div", { id: `${id}-warnings` });
-  const element = h("div", {}, h("label", {}, h("span", { class: "caption" }, name, key?.required && h("small", {}, " required")), control), errors, warnings,
+  const title = NEEDED.get(name) ?? NEEDED_FOR_BUCKET.get(name), caption = title ? [h("b", {}, title), " ", h("code", { class: "quiet" }, name)] : name;
+  const element = h("div", {}, h("label", {}, h("span", { class: "caption" }, caption, key?.required && h("small", {}, " required")), control), errors, warnings,
     h("div", { id: `${id}-about`, class: "about" }, key?.documentation), h("datalist", { id: `${id}-list` }, offered.map((value) => h("option", { value }))));
   return { element, control, errors, warnings };
 }
@@ -25,7 +42,8 @@ function keyField(id, { definition: key, value: { name, recommended_values: choi
 /** stored: the name of the connector that is edited; none: a new one. */
 export async function connectorForm(config, left, stored) {
   const values = new Map(Object.entries(config)), fields = new Map(), groups = new Map(), touched = new Set(values.keys());
-  const first = h("div", { class: "fields" }), more = h("div", { class: "fields" }), verdict = h("div", { role: "status" });
+  const first = h("div", { class: "fields" }), common = h("div", { class: "fields" }), more = h("div", { class: "fields" }, common);
+  const verdict = h("div", { role: "status" });
   const className = config["connector.class"];
   let timer, made = 0, turn = 0, hasSecrets = true, isBusy = false;
 
@@ -42,12 +60,15 @@ export async function connectorForm(config, left, stored) {
     timer = setTimeout(() => validate(!hasSecrets).catch(failed), PAUSE);
   }
 
-  /** What matters, is set, or has appeared since comes first; the other keys are folded away by their groups. */
+  const isNeeded = (name) => NEEDED.has(name) || (NEEDED_FOR_BUCKET.has(name) && values.has("s3.bucket.name"));
+
+  /** What is needed or set comes first, and so do a new transformation's main keys. Behind the fold are the common keys, then the rest by their groups. */
   function placeOf({ definition: key, value: { name } }, isLate) {
-    if (!key || key.importance === "HIGH" || values.has(name)) return first;
+    if (!key || key.required || isNeeded(name) || values.has(name)) return first;
+    if (key.importance === "HIGH") return isLate ? first : common;
     if (!groups.has(key.group)) {
       groups.set(key.group, h("div", { class: "fields" }));
-      more.append(h("details", { open: isLate }, h("summary", {}, `More: ${key.group}`), groups.get(key.group)));
+      more.append(h("details", { open: isLate }, h("summary", {}, key.group), groups.get(key.group)));
     }
     return groups.get(key.group);
   }
@@ -70,13 +91,14 @@ export async function connectorForm(config, left, stored) {
         fields.get(name).control.readOnly = Boolean(stored) && name === "name";
         placeOf(c, isLate).append(fields.get(name).element);
       }
+      if (isNeeded(name) && !first.contains(fields.get(name).element)) first.append(fields.get(name).element);
       redraw(fields.get(name).warnings, warnings.map((text) => h("p", { class: "note warning" }, text)));
       if (showsAll && errors.length) touched.add(name);
       if (!errors.length || !touched.has(name)) continue;
       const f = fields.get(name);
       f.errors.textContent = errors.join(" ");
       f.control.ariaInvalid = "true";
-      f.element.closest("details")?.setAttribute("open", "");
+      unfold(f.element);
     }
     for (const group of groups.values()) group.parentNode.hidden = !group.childElementCount;
   }
@@ -130,7 +152,7 @@ export async function connectorForm(config, left, stored) {
     await validate(!hasSecrets);
     if (!values.get(name)) values.delete(name);
     other.control.value = "";
-    fields.get(name)?.element.closest("details")?.setAttribute("open", "");
+    if (fields.has(name)) unfold(fields.get(name).element);
     fields.get(name)?.control.focus();
   }
 
@@ -138,7 +160,7 @@ export async function connectorForm(config, left, stored) {
   left.addEventListener("abort", () => clearTimeout(timer));
   await validate(false);
   return h("section", {}, h("div", { class: "bar" }, h("h1", {}, stored ? `Edit ${stored}` : "New connector", " ", h("small", {}, className))),
-    h("form", { class: "card connector", onsubmit: pressed(save) }, first, more,
+    h("form", { class: "card connector", onsubmit: pressed(save) }, first, h("details", {}, h("summary", {}, "More settings"), more),
       h("div", { class: "item" }, other, h("button", { type: "button", class: "plain", onclick: pressed(addKey) }, "Add the key")), verdict,
       h("div", { class: "bar" }, h("button", { class: "main", ...needs("Alter", "cluster") }, stored ? "Save and restart" : "Create"),
         h("button", { type: "button", onclick: pressed(check) }, hasSecrets ? "Test the connection" : "Check"),
