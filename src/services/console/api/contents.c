@@ -1,14 +1,17 @@
 /* What topics hold, and for how long: their records, and the settings of retention and validation. This costs
  * more than the list of topics, so the pages ask for it apart, and less often. */
 
+#include "api/describe_producers.h"
 #include "base/sort.h"
 #include "client/admin/configs.h"
+#include "client/admin/send.h"
 #include "client/admin/offsets.h"
 #include "kafka/wire/acl.h"
 #include "services/console/routes.h"
 #include "services/rest/v3/v3.h"
 
 enum { PARTITIONS_MAX = 50000 }; /* a broker opens a log to tell its offsets */
+enum { PRODUCERS_TIMEOUT_MS = 2500 };
 
 typedef struct metadata_response_metadata_response_topic topic_metadata;
 typedef struct describe_configs_response_describe_configs_result topic_configs;
@@ -68,6 +71,74 @@ static const char *count_records(struct web_request *q, const struct offset_at *
     return arena_printf(&q->admin.arena, "%llu", (unsigned long long)sum);
 }
 
+/* ---- transactions ---- */
+
+/* A topic, and whether transactions have written to it. Their markers and aborted records take offsets. */
+struct use {
+    struct kstr topic;
+    bool is_transactional;
+};
+
+/* The partitions that this broker leads, of the topics that the user may read. false: there are none. */
+static bool list_led(struct arena *arena, const struct metadata_response *metadata, int32_t broker,
+                     struct describe_producers_request *request) {
+    *request = (struct describe_producers_request){
+        .topics = arena_calloc(arena, (size_t)metadata->topics_n + 1, sizeof *request->topics)};
+
+    for (int32_t t = 0; request->topics && t < metadata->topics_n; t++) {
+        const topic_metadata *topic = &metadata->topics[t];
+        if (topic->error_code || !(topic->topic_authorized_operations & 1 << ACL_READ)) continue;
+
+        int32_t n = 0;
+        for (int32_t p = 0; p < topic->partitions_n; p++) n += topic->partitions[p].leader_id == broker;
+        int32_t *led = n ? arena_calloc(arena, (size_t)n, sizeof *led) : NULL;
+        if (!led) continue;
+
+        for (int32_t p = 0, at = 0; p < topic->partitions_n; p++)
+            if (topic->partitions[p].leader_id == broker) led[at++] = topic->partitions[p].partition_index;
+        request->topics[request->topics_n++] = (struct describe_producers_request_topic_request){
+            .name = topic->name, .partition_indexes = led, .partition_indexes_n = n};
+    }
+    return request->topics_n > 0;
+}
+
+static bool has_transactions(const struct describe_producers_response_topic_response *topic) {
+    for (int32_t p = 0; p < topic->partitions_n; p++) {
+        for (int32_t i = 0; i < topic->partitions[p].active_producers_n; i++) {
+            const struct describe_producers_response_producer_state *producer =
+                &topic->partitions[p].active_producers[i];
+            if (producer->coordinator_epoch >= 0 || producer->current_txn_start_offset >= 0) return true;
+        }
+    }
+    return false;
+}
+
+/* An entry for each topic, sorted by name. Leaders forget idle producers. NULL: no memory. */
+static struct use *ask_uses(struct admin *admin, const struct metadata_response *metadata) {
+    int32_t n = metadata->topics_n;
+    struct use *uses = arena_calloc(&admin->arena, (size_t)n + 1, sizeof *uses);
+    if (!uses) return NULL;
+    for (int32_t i = 0; i < n; i++) uses[i].topic = metadata->topics[i].name;
+    sort_by(uses, n, topic);
+
+    for (int32_t b = 0; b < metadata->brokers_n; b++) {
+        int32_t broker = metadata->brokers[b].node_id;
+        struct describe_producers_request request;
+        struct describe_producers_response answer;
+        if (!list_led(&admin->arena, metadata, broker, &request) ||
+            admin_send_node(admin, broker, PRODUCERS_TIMEOUT_MS, API_DESCRIBE_PRODUCERS, &request, &answer))
+            continue;
+
+        for (int32_t t = 0; t < answer.topics_n; t++) {
+            const struct use *use = sorted_find(uses, n, topic, answer.topics[t].name);
+            if (use && has_transactions(&answer.topics[t])) uses[use - uses].is_transactional = true;
+        }
+    }
+    return uses;
+}
+
+/* ---- the route ---- */
+
 /* Reports the contents of all topics, or of the one in ?topic=. */
 void api_contents(struct web_request *q) {
     struct metadata_request_metadata_request_topic one = {.name = target_value(&q->target, "topic")};
@@ -85,6 +156,8 @@ void api_contents(struct web_request *q) {
     bool is_counted = starts && ends && n <= PARTITIONS_MAX;
     if (is_counted && (offsets_try(&q->admin, starts, n) || offsets_try(&q->admin, ends, n))) return;
 
+    const struct use *uses = is_counted ? ask_uses(&q->admin, &metadata) : NULL;
+
     struct json *j = &q->json;
     json_open(j, '[');
     for (int32_t i = 0, first = 0; i < metadata.topics_n; i++) {
@@ -95,6 +168,8 @@ void api_contents(struct web_request *q) {
         json_str(j, "topic", topic->name);
         json_text(j, "records",
                   is_counted ? count_records(q, &starts[first], &ends[first], topic->partitions_n) : NULL);
+        const struct use *use = uses ? sorted_find(uses, metadata.topics_n, topic, topic->name) : NULL;
+        if (use && use->is_transactional) json_bool(j, "transactional", true);
         add_configs(j, topic->name, &configs);
         json_close(j, '}');
         first += topic->partitions_n;

@@ -1,9 +1,9 @@
 // What a topic holds, for the list of topics and for its own page: size, records, retention and schema.
 import { link, TYPES } from "./schemas.js";
-import { ask, bytes, h, number, url } from "./ui.js";
+import { ask, bytes, h, lines, number, url } from "./ui.js";
 import { duration } from "./why.js";
 
-/** @typedef {{records?: ?string, configs: Record<string, string>, schemas?: {subject: string, type: string, version: number}[]}} Contents */
+/** @typedef {{records?: ?string, transactional?: boolean, committed?: number, configs: Record<string, string>, schemas?: {subject: string, type: string, version: number}[]}} Contents */
 
 /** @type {Contents} */
 export const UNKNOWN = { configs: {} };
@@ -32,10 +32,37 @@ const isCompacted = ({ configs }) => Boolean(configs["cleanup.policy"]?.includes
  */
 export const size = (n, isPartial) => (isPartial && n >= 0 ? h("span", { title: "Some brokers did not report their size." }, `≥ ${bytes(n)}`) : bytes(n));
 
+const COUNTED_OFFSETS = 10000, COUNTED_BYTES = 4 << 20; // a larger topic is not read just to count it
+
+/**
+ * Gives a function that counts the committed records of a small topic with transactions, by reading it. It reads again only when the topic has
+ * changed, and gives undefined if there is no such count.
+ * @param {string} topic
+ * @param {AbortSignal} left
+ * @returns {(contents: Contents, partitions: {size: number}[]) => Promise<number | undefined>}
+ */
+export function committedCounter(topic, left) {
+  let countedState, committed;
+  return async (contents, partitions) => {
+    const size = partitions.reduce((sum, p) => sum + Math.max(p.size, 0), 0), state = JSON.stringify([contents.records, partitions]);
+    if (!contents.transactional || !contents.records || Number(contents.records) > COUNTED_OFFSETS || size > COUNTED_BYTES) return undefined;
+    if (state === countedState) return committed;
+
+    // No record has this offset, so the answer has only the number of those that were read.
+    let last = {};
+    await lines(`/api/topics/${url(topic)}/messages?from=start&where=offset<0&key_decoder=text&value_decoder=text`, left, (line) => (last = line)).catch(() => {});
+    const isWhole = last.end === "all" && !last.missing && !last.unconfirmed && !last.damaged && !last.held_back;
+    [countedState, committed] = [state, isWhole ? last.seen : undefined];
+    return committed;
+  };
+}
+
 /** @param {Contents} contents */
 export function records(contents) {
+  if (contents.committed !== undefined) return h("span", { title: "The committed records, without transaction markers and aborted records." }, number(contents.committed));
+
   const title = "Counted by offsets, which include transaction markers, records that compaction has removed, and invalid ones that became dead letters.";
-  const hasGaps = isCompacted(contents) || contents.configs["ottla.invalid.records"] === "dead-letter";
+  const hasGaps = contents.transactional || isCompacted(contents) || contents.configs["ottla.invalid.records"] === "dead-letter";
   return h("span", { title }, hasGaps && Number(contents.records) > 0 && "≤ ", number(contents.records));
 }
 

@@ -1,7 +1,7 @@
 // One topic: its tabs, and those of them that no other file has.
 import { again } from "./app.js";
 import { configuration } from "./configuration.js";
-import { askContents, isOnlyCompacted, records, retention, schema, size, UNKNOWN } from "./contents.js";
+import { askContents, committedCounter, isOnlyCompacted, records, retention, schema, size, UNKNOWN } from "./contents.js";
 import { lag, state } from "./groups.js";
 import { history } from "./history.js";
 import { changed, live } from "./live.js";
@@ -130,9 +130,11 @@ export async function topic([name, part], query, left) {
       h("button", { class: "danger", ...needs("Delete", "topic", name), onclick: () => remove([name], () => (location.hash = "#/topics"), internal) }, "Delete"));
   };
   draw(UNKNOWN, []);
+  const countCommitted = committedCounter(name, left);
   live(left, async () => {
     const [contents, partitions] = await Promise.all([askContents(name), ask(`/api/topics/${url(name)}/partitions`).catch(() => [])]);
-    draw(contents.get(name) ?? UNKNOWN, partitions);
+    const own = contents.get(name) ?? UNKNOWN;
+    draw({ ...own, committed: await countCommitted(own, partitions) }, partitions);
   }, 15000);
 
   const offered = parts.filter((p) => isWritable || p[1] !== "write");
