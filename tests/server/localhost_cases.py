@@ -108,6 +108,9 @@ def make_cluster():
         for port in (9192, 9292, 9392):
             check_node(port)
 
+        # The tutorial's console must find a past.
+        wait_for(lambda: os.path.exists(f"/proc/{cluster.pid}/cwd/data-cluster/1/.ottla-history"), "the history", 60)
+
 
 @case(needs=())
 def nodes_for_tests():

@@ -35,4 +35,10 @@ def markers_are_no_records():
         web.browse("figures", "markers")
 
 
+@story
+def the_overview_waits_for_its_first_lines():
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        web.browse("figures", "begun")
+
+
 main()

@@ -1,8 +1,22 @@
 // Figures that count only what is the user's (reader.js). figures_slow_cases.py prepares the cluster.
 "use strict";
-const { go, judge, tell } = require("./reader.js");
+const { check, go, judge, tell } = require("./reader.js");
 
 tell({
+  /** The overview has no charts until they have lines. */
+  async begun(page) {
+    let values = [null, null, 512];
+    await page.route("**/api/history?*", (route) => route.fulfill({ json: { start: Date.UTC(2026, 0), step: 10000, series: { bytes_in: values }, allowed: true, nodes: [], topics: [] } }));
+    await page.reload();
+    await page.getByText("The nodes have just begun to record").waitFor();
+    check(!(await page.getByRole("slider").count()), "empty charts are shown");
+    await judge(page, "a history that has just begun");
+
+    values = [null, 512, 1024];
+    await page.keyboard.press("r");
+    await page.getByRole("slider", { name: "Traffic" }).waitFor();
+  },
+
   async markers(page) {
     await go(page, "#/topics", "Topics");
     await page.getByRole("row", { name: /ledger/ }).getByText("≤ 7", { exact: true }).waitFor();

@@ -9,6 +9,7 @@ const RANGES = ["15m", "1h", "6h", "24h", "7d", "30d"];
 const WORDS = { m: "minutes", h: "hours", d: "days" };
 const LINES_MOST = 6; // app.css has a colour for each
 const FEW_POINTS = 6; // until a history has that many, it is redrawn more often
+const LINE_POINTS = 2; // fewer make no line
 
 /** lines(answer) of a chart, from pairs of a label and the name of a series. */
 const of = (...pairs) => (found) => pairs.map(([name, series]) => ({ name, values: found.series[series] ?? [], atLeast: found.at_least?.[series] }));
@@ -56,6 +57,9 @@ const troubles = {
 
 const pointsKnown = (found) => Math.max(0, ...Object.values(found.series).map((values) => values.filter((v) => v !== null).length));
 
+/** Have the nodes only just begun to record? The cluster's charts would then be empty frames. */
+const hasJustBegun = (found, kind) => kind === "cluster" && !recalled().get("range") && !recalled().get("end") && found.step > 0 && pointsKnown(found) < LINE_POINTS;
+
 function remarks(found, kind) {
   const said = Object.entries(troubles).flatMap(([state, text]) => {
     const ids = found.allowed ? found.nodes.filter((n) => n.state === state).map((n) => n.id) : [];
@@ -63,6 +67,7 @@ function remarks(found, kind) {
   });
   if (!found.allowed) said.push("Your ACLs do not let you see the figures of the whole cluster.");
   if (found.partial) said.push(`A node keeps only its ${kind === "topic" ? "busiest topics" : "groups with the most lag"}, and this one was not always among them. Its lines may have gaps${kind === "topic" ? ", or be too low" : ""}.`);
+  if (hasJustBegun(found, kind) && !said.length) said.push("The nodes have just begun to record. Their charts appear here in a few seconds.");
   if (!pointsKnown(found) && found.step && !said.length && !recalled().get("end")) said.push("There are no figures yet. They appear here as soon as a node has measured them.");
   return said;
 }
@@ -120,7 +125,7 @@ export function history(kind, name, left, talkers) {
     if (points && !end) now = found.start + points * found.step;
     isNew = kind === "cluster" && points > FEW_POINTS && pointsKnown(found) < FEW_POINTS;
     redraw(said, remarks(found, kind).map((text) => h("p", { class: "quiet" }, text)));
-    grid.hidden = !points;
+    grid.hidden = !points || hasJustBegun(found, kind);
     choices.hidden = !points && found.allowed;
     all.during(found.start, found.step || 1, points || 1);
     if (points) drawn.forEach((c) => c.show(c.lines(found)));
