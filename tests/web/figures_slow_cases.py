@@ -1,8 +1,11 @@
 """The console's figures count only what is the user's (browser/figures.js)."""
 
+import statistics
+
+from history_cases import FAST, await_history, fall_behind, history, known, ottla, traffic
 from lib import wire
 from lib.broker import Broker
-from lib.case import case, equal, main, wait_for
+from lib.case import case, check, equal, main, wait_for
 from lib.messages import create, write
 from lib.web import Web
 
@@ -39,6 +42,30 @@ def markers_are_no_records():
 def the_overview_waits_for_its_first_lines():
     with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         web.browse("figures", "begun")
+
+
+@story
+def own_groups_are_set_apart():
+    with Broker("ottla", extra=FAST) as broker, Web(broker.start().bootstrap) as web:
+        fall_behind(broker, 3)
+        ottla(broker, "consume", "orders", "-g", "ottla-sql-totals-1", "-e")
+        ottla(broker, "produce", "orders", stdin=b"x\n")
+        web.browse("figures", "groups")
+
+
+@case(seconds=170, needs=())
+def own_traffic_is_left_out():
+    """The internal topic gets a thousand times the bytes of the user's."""
+    with Broker("ottla", extra={**FAST, "ottla.history.enable": "true"}) as broker, Web(broker.start().bootstrap) as web:
+        ottla(broker, "topic", "create", "orders", "__ottla_busy", "-p", "1")
+        with traffic([broker], orders=100, **{"__ottla_busy": 200000}):
+            await_history(web, "topics/__ottla_busy/", lambda f: sum(map(bool, known(f, "bytes_in"))) > 20, "the topic's own history")
+
+        # A write between the readings of the node and of its topics is counted for the users, so the median is judged.
+        found = history(web)
+        sizes = [size / n for size, n in zip(known(found, "bytes_in"), known(found, "records_in")) if n]
+        check(statistics.median(sizes) < 1000, f"the bytes of a record in the cluster's history: {sizes}")
+        equal([topic["name"] for topic in found["topics"]], ["orders"], "the top talkers")
 
 
 main()

@@ -17,6 +17,18 @@ tell({
     await page.getByRole("slider", { name: "Traffic" }).waitFor();
   },
 
+  async groups(page) {
+    const own = page.getByRole("row", { name: /^ottla-sql-totals-1/ });
+    await own.getByText("internal", { exact: true }).waitFor(); // among the groups that are behind
+    await go(page, "#/groups", "Consumer groups 1 group");
+    await page.getByRole("link", { name: "readers" }).waitFor();
+    check(!(await own.count()), "a group of ottla's is listed");
+    await page.getByLabel("Show internal").check();
+    await page.reload();
+    await own.getByText("internal", { exact: true }).waitFor();
+    await judge(page, "internal groups");
+  },
+
   async markers(page) {
     await go(page, "#/topics", "Topics");
     await page.getByRole("row", { name: /ledger/ }).getByText("≤ 7", { exact: true }).waitFor();

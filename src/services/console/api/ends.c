@@ -6,6 +6,7 @@
 #include "base/sort.h"
 #include "client/admin/groups/groups.h"
 #include "client/admin/groups/shares.h"
+#include "kafka/security/own_names.h"
 #include "services/console/routes.h"
 #include "services/rest/v3/v3.h"
 
@@ -84,6 +85,7 @@ static void add_group(struct web_request *q, const struct list_groups_response_l
     json_open(&q->json, '{');
     json_str(&q->json, "name", l->group_id);
     json_str(&q->json, "state", l->group_state);
+    if (own_name_find(ACL_GROUP, l->group_id, NULL)) json_bool(&q->json, "internal", true);
     json_int(&q->json, "partitions", read);
     if (!unknown)
         json_int(&q->json, "lag", lag);

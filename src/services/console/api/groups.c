@@ -7,6 +7,7 @@
 #include "client/admin/groups/reset.h"
 #include "client/admin/groups/shares.h"
 #include "client/diagnosis/explain.h"
+#include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/routes.h"
 #include "services/rest/v2/peers.h"
@@ -31,6 +32,7 @@ void api_groups(struct web_request *q) {
         json_str(j, "type", v[i].group_type);
         json_str(j, "state", v[i].group_state);
         json_str(j, "protocol", v[i].protocol_type);
+        if (own_name_find(ACL_GROUP, v[i].group_id, NULL)) json_bool(j, "internal", true);
         json_close(j, '}');
     }
     json_close(j, ']');

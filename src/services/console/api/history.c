@@ -8,7 +8,7 @@
  *   nodes         [{id, state, series}]: state is one of `states`; series only for the cluster, and only some
  *   partial       a node had no room for the topic or group in some steps: values are too low, or null
  *   allowed       false: the user may not describe the cluster, so there are only topics
- *   topics        [{name, bytes_in, bytes_out, records_in}]: the busiest of the range, per second
+ *   topics        [{name, bytes_in, bytes_out, records_in}]: the users' busiest in the range, per second
  *
  * Nodes may answer with different steps. The finest is used, and the values of the others are repeated. */
 #include <stdlib.h>
@@ -20,6 +20,7 @@
 #include "base/io/clock.h"
 #include "base/sort.h"
 #include "base/time/duration.h"
+#include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/api/period.h"
 #include "services/console/routes.h"
@@ -305,7 +306,9 @@ static void add_topics(struct history *h) {
     topic *all = arena_calloc(&h->q->admin.arena, (size_t)h->n * TOP_ASKED + 1, sizeof *all);
     size_t n = 0, merged = 0;
     for (const struct answer *a = h->answers; all && a < h->answers + h->n; a++)
-        for (int32_t i = 0; i < a->r.topics_n && i < TOP_ASKED; i++) all[n++] = a->r.topics[i];
+        for (int32_t i = 0; i < a->r.topics_n && i < TOP_ASKED; i++)
+            if (!internal_topic_holds(a->r.topics[i].name.s, a->r.topics[i].name.len))
+                all[n++] = a->r.topics[i];
     if (n) qsort(all, n, sizeof *all, by_name);
     for (size_t i = 0; i < n; i++) {
         const topic one = all[i];

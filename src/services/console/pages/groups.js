@@ -12,6 +12,7 @@ const REBALANCES = 20;
 
 const kind = (g) => KINDS[g.type || "classic"] ?? g.type;
 export const state = (text) => h("span", { class: `tag ${{ Stable: "good", Empty: "" }[text] ?? "warn"}` }, text || "unknown");
+export const internalTag = (g) => g.internal && h("span", { class: "tag", title: "One of ottla's services has this group." }, "internal");
 export const cause = (name, why) => (name && name !== "none" ? h("span", { class: `tag ${SEVERITIES[name] ?? ""}`, title: why }, name.replace("-", " ")) : "–");
 const offset = (text) => (text === "-1" ? "–" : number(text));
 const topicsOf = (names) => (names.length > 2 ? count(names.length, "topic") : names.join(", ") || "–");
@@ -29,8 +30,9 @@ export function lag(g) {
 export async function groups(left) {
   let all = [];
   const lags = new Map(), about = h("small");
+  const listed = () => all.filter((g) => !g.internal || recalled().has("internal"));
   const list = table("Consumer groups", [
-    { name: "Group", class: "name", sort: (g) => g.name, cell: (g) => h("a", { href: `#/groups/${url(g.name)}`, "data-group": g.name }, g.name) },
+    { name: "Group", class: "name", sort: (g) => g.name, cell: (g) => [h("a", { href: `#/groups/${url(g.name)}`, "data-group": g.name }, g.name), internalTag(g)] },
     { name: "Type", formerly: "Kind", class: "wide", sort: kind, cell: kind },
     { name: "State", sort: (g) => g.state, cell: (g) => state(g.state) },
     { name: "Topics", class: "wide", cell: (g) => topicsOf(lags.get(g.name)?.topics ?? []) },
@@ -38,12 +40,18 @@ export async function groups(left) {
     { name: "Lag", number: true, sort: (g) => lags.get(g.name)?.lag ?? -1, cell: (g) => (lags.has(g.name) ? known(lags.get(g.name).lag) : h("span", { class: "quiet" }, "…")) },
     { name: "Time lag", formerly: "Waiting", number: true, class: "wide", sort: (g) => lags.get(g.name)?.lag_seconds ?? -1, cell: (g) => duration(lags.get(g.name)?.lag_seconds) },
     { name: "Cause", sort: (g) => lags.get(g.name)?.cause ?? "", cell: (g) => cause(lags.get(g.name)?.cause, lags.get(g.name)?.why) },
-  ], [], () => (all.length ? "No group matches." : "No group yet. A group appears when its first consumer joins."));
-  const draw = () => list.update(all.filter((g) => words.fits(`${g.name} ${kind(g)} ${g.state}`)));
+  ], [], () => (listed().length ? "No group matches." : "No group yet. A group appears when its first consumer joins."));
+  const draw = () => {
+    redraw(about, count(listed().length, "group"));
+    list.update(listed().filter((g) => words.fits(`${g.name} ${kind(g)} ${g.state}`)));
+  };
+  const showInternal = tick("Show internal", { checked: recalled().has("internal"), onchange: (e) => {
+    remember({ internal: e.target.checked ? "1" : "" });
+    draw();
+  } });
   const words = search("Search groups", draw);
   await live(left, async () => {
     all = await ask("/api/groups");
-    redraw(about, count(all.length, "group"));
     draw();
   });
 
@@ -63,7 +71,7 @@ export async function groups(left) {
     await Promise.all(Array.from({ length: AT_ONCE }, askSome));
     draw();
   }, 500);
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Consumer groups ", about)), h("div", { class: "bar" }, words.input), list.box);
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Consumer groups ", about)), h("div", { class: "bar filters" }, words.input, showInternal), list.box);
 }
 
 // ---- new offsets ----

@@ -1,6 +1,6 @@
 // The first screen: is the cluster well, and if not, where to look.
 import { units } from "./charts.js";
-import { cause, lag, state } from "./groups.js";
+import { cause, internalTag, lag, state } from "./groups.js";
 import { history } from "./history.js";
 import { incident } from "./incident.js";
 import { live, panel } from "./live.js";
@@ -54,7 +54,7 @@ function topTalkers(left) {
   const box = panel(left, [past.box, present.box, quiet], async () => {
     if (period) return;
     const rates = await meter.measure();
-    written = [...(rates ?? [])].map(([name, n]) => ({ name, rate: n })).filter((t) => t.rate > 0 && !t.name.startsWith("__")).sort((a, b) => b.rate - a.rate);
+    written = [...(rates ?? [])].map(([name, n]) => ({ name, rate: n })).filter((t) => t.rate > 0 && !/^(__|_schemas$)/.test(t.name)).sort((a, b) => b.rate - a.rate);
     present.update(written.slice(0, TOP));
     if (rates) redraw(quiet, "No writes were seen.");
     draw();
@@ -72,7 +72,7 @@ function topTalkers(left) {
 
 function behind(left) {
   const list = table("Groups behind", [
-    { name: "Group", class: "name", cell: (g) => h("a", { href: `#/groups/${url(g.name)}` }, g.name) },
+    { name: "Group", class: "name", cell: (g) => [h("a", { href: `#/groups/${url(g.name)}` }, g.name), internalTag(g)] },
     { name: "State", cell: (g) => state(g.state) },
     { name: "Lag", number: true, cell: lag },
     { name: "Time lag", number: true, class: "wide", cell: (g) => duration(g.lag_seconds) },

@@ -2,7 +2,7 @@
 import { again } from "./app.js";
 import { configuration } from "./configuration.js";
 import { askContents, committedCounter, isOnlyCompacted, records, retention, schema, size, UNKNOWN } from "./contents.js";
-import { lag, state } from "./groups.js";
+import { internalTag, lag, state } from "./groups.js";
 import { history } from "./history.js";
 import { changed, live } from "./live.js";
 import { messages } from "./messages.js";
@@ -58,7 +58,7 @@ async function partitions(name, left, isWritable) {
 async function readers(name, left) {
   const more = h("p", { class: "quiet" });
   const list = table("Consumer groups", [
-    { name: "Group", class: "name", sort: (g) => g.name, cell: (g) => h("a", { href: `#/groups/${url(g.name)}` }, g.name) },
+    { name: "Group", class: "name", sort: (g) => g.name, cell: (g) => [h("a", { href: `#/groups/${url(g.name)}` }, g.name), internalTag(g)] },
     { name: "State", sort: (g) => g.state, cell: (g) => state(g.state) },
     { name: "Partitions", number: true, sort: (g) => g.partitions, cell: (g) => number(g.partitions) },
     { name: "Lag", number: true, sort: (g) => g.lag, cell: lag },

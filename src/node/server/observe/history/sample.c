@@ -13,6 +13,7 @@
 #include "base/io/process/process.h"
 #include "base/io/worker.h"
 #include "base/mem.h"
+#include "kafka/security/own_names.h"
 #include "node/cluster/log/node.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
@@ -105,8 +106,17 @@ static void read_node(const struct node *n, struct reading *r) {
         r->counts[FIGURE_REPLICATION_IN] = replicas_view(n->partitions->replicas).bytes_fetched;
 }
 
-/* row: NULL for the first reading. begins_step: later rates are measured from this reading. */
-static void read_topics(struct sampler *s, int64_t passed_ns, bool begins_step, struct row *row) {
+/* Adds what was written to a topic of ottla's services, and read from it, since the last reading. */
+static void count_internal(const struct counted *now, const struct counted *before, int64_t *internal) {
+    for (int v = 0; v < ROW_VALUES; v++) {
+        int64_t earlier = before ? before->counts[v] : 0;
+        if (now->counts[v] > earlier) internal[v] += now->counts[v] - earlier;
+    }
+}
+
+/* row and internal: NULL for the first reading. begins_step: later rates are measured from this reading. */
+static void read_topics(struct sampler *s, int64_t passed_ns, bool begins_step, struct row *row,
+                        int64_t *internal) {
     struct hashmap now;
     size_t n;
     struct replica **all = replicas_all(s->node->partitions->replicas, &n);
@@ -124,6 +134,8 @@ static void read_topics(struct sampler *s, int64_t passed_ns, bool begins_step, 
         put_counted(&now, &c);
         const struct counted *before = hashmap_get(&s->topics, &c.key, sizeof c.key);
         if (!row || (before && !memcmp(before, &c, sizeof c))) continue;
+        if (internal_topic_holds(t->name, t->name_len)) count_internal(&c, before, internal);
+
         struct row_entry e = {.key = c.key};
         for (int v = 0; v < ROW_VALUES; v++)
             e.values[v] = per_second(c.counts[v], before ? before->counts[v] : 0, passed_ns);
@@ -134,6 +146,19 @@ static void read_topics(struct sampler *s, int64_t passed_ns, bool begins_step, 
 
     hashmap_free_with_values(begins_step ? &s->topics : &now);
     if (begins_step) s->topics = now;
+}
+
+/* The node's traffic is that of its users. The topics are read a moment after the node, so they may be
+ * ahead. */
+static void leave_out_internal(const struct reading *now, const struct reading *last,
+                               const int64_t internal[ROW_VALUES], struct row *row) {
+    static const int figures[ROW_VALUES] = {[TOPIC_BYTES_IN] = FIGURE_BYTES_IN,
+                                            [TOPIC_BYTES_OUT] = FIGURE_BYTES_OUT,
+                                            [TOPIC_RECORDS_IN] = FIGURE_RECORDS_IN};
+    for (int v = 0; v < ROW_VALUES; v++) {
+        int64_t of_users = now->counts[figures[v]] - last->counts[figures[v]] - internal[v];
+        row->figures[figures[v]] = per_second(of_users > 0 ? of_users : 0, 0, now->at_ns - last->at_ns);
+    }
 }
 
 static int32_t under_replicated(struct sampler *s) {
@@ -170,7 +195,11 @@ static void take_counters(struct sampler *s, bool begins_step, struct row *row) 
     f[FIGURE_CONNECTIONS] = (float)connections;
     if (n->partitions->open) {
         f[FIGURE_UNDER_REPLICATED] = (float)under_replicated(s);
-        if (f[FIGURE_BYTES_IN] > 0 || f[FIGURE_BYTES_OUT] > 0) read_topics(s, passed, begins_step, row);
+        if (f[FIGURE_BYTES_IN] > 0 || f[FIGURE_BYTES_OUT] > 0) {
+            int64_t internal[ROW_VALUES] = {0};
+            read_topics(s, passed, begins_step, row, internal);
+            leave_out_internal(&now, last, internal, row);
+        }
     }
     if (begins_step) s->last = now;
 }
@@ -354,7 +383,7 @@ struct sampler *sampler_create(struct node *n, const struct rings *keys) {
     for (int i = 0; i < n->network->nets_n; i++)
         if (!n->network->nets[i]->measures) n->network->nets[i]->measures = measures_new(true);
     read_node(n, &s->last);
-    if (n->partitions->open) read_topics(s, 0, true, NULL);
+    if (n->partitions->open) read_topics(s, 0, true, NULL, NULL);
     return s;
 }
 
