@@ -65,6 +65,7 @@ foreach name : [
     'nodes.js',
     'overview.js',
     'produce.js',
+    'queue.js',
     'rights.js',
     'schemas.js',
     'security.js',

@@ -8,6 +8,7 @@ from lib import queues, wire
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.incidents import Scene
+from lib.messages import write
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
 from lib.sasl import Guarded
@@ -292,7 +293,7 @@ def events_are_marked_and_folded():
 
 @story
 def a_queue_shows_what_waits_and_replays_what_has_failed():
-    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+    with Broker("ottla", extra={"ottla.history.enable": "true", "ottla.history.step.ms": 1000}) as broker, Web(broker.start().bootstrap) as web:
         queue = queues.Queue(broker.bootstrap, {**queues.LETTERS, queues.BACKOFF: str(HOUR_MS)})
         queue.create("dlq.jobs", queues.AGREES)
         queue.reset(0)
@@ -302,6 +303,7 @@ def a_queue_shows_what_waits_and_replays_what_has_failed():
             worker.acknowledge(0, [queues.RELEASE, queues.REJECT])
         wait_for(lambda: queue.read("dlq.jobs"), "the letter")
 
+        write(web, "dlq.jobs", [(None, b"of another group", [("__dlq.errors.topic", b"jobs"), ("__dlq.errors.group", b"others")])])
         web.browse("actions", "queue")
         equal(queue.values("jobs"), [b"later", b"poison", b"poison"], "the jobs")
 

@@ -1,11 +1,13 @@
 """The console's figures count only what is the user's (browser/figures.js)."""
 
+import pathlib
 import statistics
 
 from history_cases import FAST, await_history, fall_behind, history, known, ottla, traffic
 from lib import wire
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
+from lib.connect import ConnectNode
 from lib.messages import create, write
 from lib.web import Web
 
@@ -66,6 +68,17 @@ def own_traffic_is_left_out():
         sizes = [size / n for size, n in zip(known(found, "bytes_in"), known(found, "records_in")) if n]
         check(statistics.median(sizes) < 1000, f"the bytes of a record in the cluster's history: {sizes}")
         equal([topic["name"] for topic in found["topics"]], ["orders"], "the top talkers")
+
+
+@story
+def connectors_have_charts():
+    strings = {"value.converter": "StringConverter", "key.converter": "StringConverter"}
+    with ConnectNode({"ottla.history.step.ms": 1000}) as node:
+        pathlib.Path(node.path("in")).write_text("a\nb\n")
+        node.create("in", {"connector.class": "FileStreamSource", "file": node.path("in"), "topic": "lines", **strings})
+        node.wait_records("lines", 2)
+        node.create("out", {"connector.class": "FileStreamSink", "file": node.path("out"), "topics": "lines", **strings})
+        node.web.browse("connectors", "charts")
 
 
 main()

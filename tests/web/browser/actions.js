@@ -1,6 +1,6 @@
 // Stories of topics' contents, transactions, disabled actions, the incident card and the marks in charts (reader.js).
 "use strict";
-const { HOSTILE, check, go, judge, meanwhile, tell } = require("./reader.js");
+const { HOSTILE, check, drawn, go, judge, meanwhile, tell } = require("./reader.js");
 
 const sees = (scope, text) => scope.getByText(text).filter({ visible: true }).first().waitFor();
 const button = (scope, name, disabled) => scope.getByRole("button", { name, exact: true, disabled }).first();
@@ -166,9 +166,16 @@ tell({
     await go(page, "#/groups/workers", "workers");
     await sees(page, "Waiting for a retry");
     await sees(page, "1 failed record will be retried");
+    for (const [name, figures] of [["Records written", /^jobs: .* highest (?!0\/s)/], [/^Backlog/, /Waiting for a retry: lowest 1,/]]) {
+      await drawn(page, name, figures);
+    }
+    await page.getByRole("region", { name: "Dead letters" }).getByRole("row", { name: /jobs, partition 0, offset 1 1 Offset rejected by client. poison$/ }).waitFor();
+    check(!(await page.getByText("of another group").count()), "the letter of another group is shown");
+    await page.setViewportSize({ width: 1280, height: 1400 });
     await judge(page, "queue");
 
-    await page.getByRole("link", { name: "dlq.jobs" }).click();
+    await page.getByRole("link", { name: "Show all, or replay" }).click();
+    await page.getByText(/^1 record; 2 read$/).waitFor();
     await page.getByText("Offset rejected by client.").click();
     await button(page, "Replay to jobs").click();
     await button(page, "Replay 1 record to jobs").click();

@@ -1,6 +1,6 @@
 // Stories of an operator who sets up connectors (reader.js).
 "use strict";
-const { HOSTILE, check, go, judge, meanwhile, tell } = require("./reader.js");
+const { HOSTILE, check, drawn, go, judge, meanwhile, tell } = require("./reader.js");
 
 const key = (page, name) => page.getByLabel(new RegExp(`^(\\w[\\w ]* )?${name.replaceAll(".", "\\.")}( required)?$`));
 const button = (page, name) => page.getByRole("button", { name, exact: true });
@@ -123,6 +123,14 @@ tell({
     await button(page, "Stop").click();
     await button(page, "Reset").click();
     await page.getByRole("dialog").getByText("continues where its tables end").waitFor();
+  },
+  async charts(page) {
+    await go(page, "#/connectors/in?range=5m", /^in/);
+    await drawn(page, "Records written, by all producers", /^lines: .* highest (?!0\/s)/);
+    await judge(page, "the charts of a source");
+    await go(page, "#/connectors/out?range=5m", /^out/);
+    await drawn(page, "Lag", /^Records: lowest \d/);
+    await judge(page, "the charts of a sink");
   },
   async scheduler(page) {
     await go(page, "#/connectors/later", /^later/);

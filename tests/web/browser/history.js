@@ -1,17 +1,9 @@
 // The charts of the console (console/history.js, console/charts.js).
 "use strict";
-const { check, go, judge, reach, tell } = require("./reader.js");
+const { check, drawn, go, judge, reach, tell } = require("./reader.js");
 
 const chart = (page, name) => page.getByRole("slider", { name, exact: true });
 const told = async (locator) => locator.getAttribute("aria-valuetext");
-
-/** Waits until the chart's summary for screen readers fits the pattern, and asks for new figures meanwhile. */
-async function drawn(page, name, pattern) {
-  for (const until = Date.now() + 60000; !pattern.test(await chart(page, name).getAttribute("aria-description")); await page.waitForTimeout(300)) {
-    check(Date.now() < until, `${name} never showed ${pattern}`);
-    await page.keyboard.press("r");
-  }
-}
 
 /** An answer of the web process in which a node was away for a while, and another one is no ottla. */
 function withGap() {

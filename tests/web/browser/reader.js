@@ -54,6 +54,14 @@ async function reach(page, locator) {
   throw new Error(`Tab does not reach ${locator}`);
 }
 
+/** Waits until the chart's summary for screen readers fits the pattern, and asks for new figures meanwhile. */
+async function drawn(page, name, pattern) {
+  for (const until = Date.now() + 60000; !pattern.test(await page.getByRole("slider", { name, exact: true }).getAttribute("aria-description")); await page.waitForTimeout(300)) {
+    check(Date.now() < until, `${name} never showed ${pattern}`);
+    await page.keyboard.press("r");
+  }
+}
+
 /** Asks the test that runs the story to do something, such as to kill a node, and waits until it has. */
 function meanwhile(what) {
   fs.writeSync(1, `do ${what}\n`);
@@ -85,4 +93,4 @@ async function tell(stories) {
   process.stdin.destroy();
 }
 
-module.exports = { HOSTILE, check, go, judge, meanwhile, reach, tell };
+module.exports = { HOSTILE, check, drawn, go, judge, meanwhile, reach, tell };

@@ -1,7 +1,8 @@
 // The connectors, by Kafka Connect's REST API: their list, and one of them with its tasks, offsets and topics.
 import { connectorForm } from "./connector_form.js";
-import { changed, live, panel } from "./live.js";
-import { needs, unavailable } from "./rights.js";
+import { history, topicHistory } from "./history.js";
+import { changed, live, panel, remade } from "./live.js";
+import { isAllowed, needs, unavailable } from "./rights.js";
 import { ask, attempt, bytes, choice, dialog, facts, h, number, redraw, request, search, table, time, url } from "./ui.js";
 import { duration } from "./why.js";
 
@@ -126,12 +127,26 @@ function icebergTables() {
   return { box, show };
 }
 
+/** A sink's charts are those of its group, and a source's those of the topics that it writes. */
+function connectorCharts(name, left) {
+  const part = remade(left);
+
+  async function show(type, config, topics) {
+    const group = config["consumer.override.group.id"] || `connect-${name}`;
+    if (type !== "sink") return part.show(topics, (signal) => topics.length > 0 && topicHistory("Records written, by all producers", topics, signal));
+
+    const isVisible = await isAllowed("Describe", "group", group);
+    part.show([group, isVisible], (signal) => isVisible && history("group", group, signal));
+  }
+  return { box: part.box, show };
+}
+
 async function details(name, left) {
   const action = (rest, method, done) => () => attempt(async () => {
     await ask(route(name, rest), method);
     changed(done);
   });
-  const head = h("div", { class: "bar" }), causes = h("div"), schedule = h("div"), used = h("p"), tables = icebergTables();
+  const head = h("div", { class: "bar" }), causes = h("div"), schedule = h("div"), used = h("p"), tables = icebergTables(), charts = connectorCharts(name, left);
   const reset = h("button", { class: "plain danger", ...needs("Alter", "cluster"), onclick: () => resetOffsets(name, !tables.box.hidden) }, "Reset");
   const tasks = table("Tasks", [
     { name: "Task", cell: (t) => t.id },
@@ -164,9 +179,10 @@ async function details(name, left) {
     tables.show(status.tables);
     keys.update(Object.entries(config));
     reset.hidden = state !== "STOPPED";
+    await charts.show(status.type, config, names.toSorted());
   });
   const showOffsets = async () => offsets.update((await ask(route(name, "/offsets"), "GET", undefined, left)).offsets.map(readableOffset));
-  return h("section", {}, head, causes, schedule, h("h2", {}, "Tasks"), tasks.box, !tables.box.hidden && tables.box, h("h2", {}, "Topics"), used,
+  return h("section", {}, head, causes, schedule, h("h2", {}, "Tasks"), tasks.box, !tables.box.hidden && tables.box, charts.box, h("h2", {}, "Topics"), used,
     h("div", { class: "halves" }, h("div", {}, h("div", { class: "bar" }, h("h2", {}, "Offsets"), reset), panel(left, offsets.box, showOffsets)), h("div", {}, h("h2", {}, "Configuration"), keys.box)));
 }
 

@@ -218,6 +218,7 @@ function head(g, now) {
 export async function group(name, query, left) {
   let g = await ask(`/api/groups/${url(name)}`), isFirst = true;
   const top = h("div"), isShare = g.type === "share";
+  const queue = isShare ? (await import("./queue.js")).queueParts(left) : null;
   const client = (i) => g.members[i]?.client ?? "–";
   const partitions = table("Partitions", [
     { name: "Topic", class: "name", sort: (p) => p.topic, cell: (p) => h("a", { href: `#/topics/${url(p.topic)}` }, p.topic) },
@@ -245,6 +246,7 @@ export async function group(name, query, left) {
     if (!isFirst) g = await ask(`/api/groups/${url(name)}`);
     isFirst = false;
     redraw(top, head(g, () => g));
+    queue?.show(g);
     partitions.update(g.partitions);
     members.update(g.members);
     tasks.update(g.tasks);
@@ -255,6 +257,6 @@ export async function group(name, query, left) {
     remember({ reset: "" });
     setTimeout(() => left.aborted || top.querySelector("button").click());
   }
-  return h("section", {}, top, isShare ? null : history("group", name, left), h("h2", {}, "Partitions"), partitions.box, h("h2", {}, "Members"), members.box,
+  return h("section", {}, top, queue?.box ?? history("group", name, left), h("h2", {}, "Partitions"), partitions.box, h("h2", {}, "Members"), members.box,
     g.type === "streams" ? [h("h2", {}, "Tasks"), tasks.box] : null, h("h2", {}, "Rebalances"), rebalances(name, left));
 }

@@ -2,7 +2,8 @@
 import { deck, moment, units } from "./charts.js";
 import { askEvents, drawEvents } from "./events.js";
 import { panel, refresh } from "./live.js";
-import { ask, h, recalled, redraw, remember, url } from "./ui.js";
+import { isAllowed } from "./rights.js";
+import { Refused, ask, h, recalled, redraw, remember, url } from "./ui.js";
 
 const MS = { s: 1000, m: 60000, h: 3600000, d: 86400000 };
 const RANGES = ["15m", "1h", "6h", "24h", "7d", "30d"];
@@ -78,10 +79,46 @@ function range() {
   return { text, span: Math.min(Number(n) * MS[unit], 366 * MS.d), end: Number.isSafeInteger(end) && end > 0 && end < 1e14 ? end : 0 };
 }
 
+/**
+ * The records of several topics as one answer, with a series for each by its name. One that is missing or hidden has none.
+ * @param {string[]} topics
+ * @param {(path: string) => Promise<Object>} askRange
+ */
+async function askTopics(topics, askRange) {
+  const results = await Promise.allSettled(topics.map(async (topic) => {
+    if (!(await isAllowed("Describe", "topic", topic))) throw new Refused(403, `You need the Describe permission on ${topic}.`);
+    return { ...(await askRange(`/api/topics/${url(topic)}/history`)), topic };
+  }));
+  const answers = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : [])), [first] = answers;
+  if (!first) throw /** @type {PromiseRejectedResult} */ (results[0]).reason;
+
+  // A step may have ended between two answers.
+  const aligned = (found, values) => (first.series.records_in ?? []).map((_, i) => values?.[Math.round((first.start + i * first.step - found.start) / found.step)] ?? null);
+  const byTopic = (part) => Object.fromEntries(answers.map((found) => [found.topic, aligned(found, found[part]?.records_in)]));
+  return { ...first, series: byTopic("series"), at_least: byTopic("at_least"), partial: answers.some((found) => found.partial) };
+}
+
 /** kind: "cluster", "node", "topic" or "group"; name: of the latter three. left: the signal that the reader has left the screen.
  * talkers(topics, range, isPast): gets the cluster's busiest topics, and the range in words. */
 export function history(kind, name, left, talkers) {
   const path = kind === "cluster" ? "/api/history" : `/api/${kind}s/${url(name)}/history`;
+  return drawHistory({ kind, name, talkers, shown: charts[kind], askFigures: (askRange) => askRange(path) }, left);
+}
+
+/**
+ * A chart of the records that were written to topics, with a line for each of the first few.
+ * @param {string} title
+ * @param {string[]} topics at least one
+ * @param {AbortSignal} left
+ */
+export function topicHistory(title, topics, left) {
+  const asked = topics.slice(0, LINES_MOST), part = topics.length > LINES_MOST ? `: ${LINES_MOST} of ${topics.length} topics` : "";
+  const shown = [[title + part, units.rate, of(...asked.map((topic) => [topic, topic]))]];
+  return drawHistory({ kind: "topic", name: asked[0], talkers: null, shown, askFigures: (askRange) => askTopics(asked, askRange) }, left);
+}
+
+/** shown: as in `charts`. askFigures(askRange) gives their figures, where askRange(path) asks a route for the chosen range. */
+function drawHistory({ kind, name, talkers, shown, askFigures }, left) {
   const choices = h("div", { class: "ranges", role: "group", "aria-label": "Range of time" }), period = h("span", { class: "quiet" }), said = h("div");
   let now = Date.now(); // by the cluster's clock, as soon as that is known
   const go = (text, end) => {
@@ -90,7 +127,7 @@ export function history(kind, name, left, talkers) {
     refresh();
   };
   const all = deck((from, to) => go(`${Math.max(Math.round((to - from) / MS.m), 1)}m`, to));
-  const drawn = charts[kind].map(([title, unit, lines, nothing]) => ({ ...all.add(title, unit, nothing), lines }));
+  const drawn = shown.map(([title, unit, lines, nothing]) => ({ ...all.add(title, unit, nothing), lines }));
   const grid = h("div", { class: "charts" }, drawn.map((c) => c.box));
 
   const button = (text, label, onclick) => h("button", { type: "button", "aria-label": label, onclick }, text);
@@ -120,7 +157,8 @@ export function history(kind, name, left, talkers) {
   let isNew = false;
   async function poll() {
     const { text, span, end } = range();
-    const found = await ask(`${path}?span=${span}&end=${end}&current=true&points=${span === MS.d ? 288 : 360}`, "GET", undefined, left); // a day has rows of 5 minutes
+    const query = `span=${span}&end=${end}&current=true&points=${span === MS.d ? 288 : 360}`; // a day has rows of 5 minutes
+    const found = await askFigures((path) => ask(`${path}?${query}`, "GET", undefined, left));
     const points = Object.values(found.series)[0]?.length ?? 0;
     if (points && !end) now = found.start + points * found.step;
     isNew = kind === "cluster" && points > FEW_POINTS && pointsKnown(found) < FEW_POINTS;

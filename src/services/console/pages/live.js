@@ -80,4 +80,22 @@ export function panel(left, content, step, pause = PAUSE) {
   return h("div", {}, instead, inside);
 }
 
+/**
+ * A part of a screen that is rebuilt when its subject changes. In show(subject, make), make(signal) gives the content, and the signal comes
+ * when that is replaced. Subjects are compared as JSON.
+ * @param {AbortSignal} left
+ */
+export function remade(left) {
+  const box = h("div");
+  let shown, replaced;
+
+  function show(subject, make) {
+    if (replaced && JSON.stringify(subject) === shown) return;
+    replaced?.abort();
+    [shown, replaced] = [JSON.stringify(subject), new AbortController()];
+    box.replaceChildren(h("div", {}, make(AbortSignal.any([left, replaced.signal])) || null));
+  }
+  return { box, show };
+}
+
 document.addEventListener("visibilitychange", refresh);

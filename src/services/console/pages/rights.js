@@ -41,12 +41,20 @@ function rightsOn(kind, name) {
 }
 
 /**
+ * Asks in advance, for a part of a page that the user has not asked for.
+ * @type {(...need: Need) => Promise<boolean>}
+ */
+export async function isAllowed(operation, kind, name) {
+  const { denied } = await ask(`/api/rights/${kind}${name === undefined ? "" : `?name=${url(name)}`}`).catch(() => ({ denied: [] }));
+  return !denied.includes(operation);
+}
+
+/**
  * For a part of a page that needs Describe on the cluster. The user has not asked for it, so the brokers must not log a denial.
  * @param {string} path
  */
 export async function askIfAllowed(path) {
-  const { denied } = await ask("/api/rights/cluster").catch(() => ({ denied: [] }));
-  if (denied.includes("Describe")) throw new Refused(403, "You need the Describe permission on the cluster.");
+  if (!(await isAllowed("Describe", "cluster"))) throw new Refused(403, "You need the Describe permission on the cluster.");
   return ask(path);
 }
 
