@@ -33,6 +33,7 @@ foreach name : [
     'app.css',
     'app.js',
     'audit.js',
+    'backups.js',
     'charts.js',
     'configuration.js',
     'connector_form.js',

@@ -67,6 +67,7 @@ def requests(cluster, member):
         ("DELETE", "moves/orders/0", None, 400),
         ("POST", "elections", None, 200),
         ("DELETE", "nodes/7", None, 400),
+        ("GET", "backups", None, 200),
         ("GET", "links", None, 200),
         ("GET", "links/east", None, 404),
         ("POST", "links", {"name": "no name", "from": dead().address}, 400),

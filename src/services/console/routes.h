@@ -124,6 +124,9 @@
     ROUTE(GET, "/api/links/{link}", api_link, 0, "a link and its mirrors", "Describe on the cluster") \
     ROUTE(POST, "/api/links/{link}/{verb}", api_change_link, 0, \
           "preview or execute pause, resume, promote, failover, reverse or delete", "Alter on the cluster") \
+    /* ---- backups ---- */ \
+    ROUTE(GET, "/api/backups", api_backups, 0, \
+          "the last backup to each URL, and its age", "Read on __ottla_backups") \
     /* ---- the audit log ---- */ \
     ROUTE(GET, "/api/audit", api_audit, 0, \
           "who has changed what; query: q, from, to, limit", "Describe on the cluster") \

@@ -47,7 +47,7 @@ const VIEWS = [
 // Other stories judge the looks of these.
 const ALL_VIEWS = [...VIEWS, ...["history", "why"].flatMap((tab) => [[`#/topics/orders/${tab}`, "orders"], [`#/nodes/1/${tab}`, "Broker 1"]]), ["#/security/refusals", "Security"]];
 
-const SERVICE_VIEWS = ["schemas", "connectors", "sql", "links", "alerts", "alerts/rules", "alerts/history", "audit"];
+const SERVICE_VIEWS = ["schemas", "connectors", "sql", "links", "backups", "alerts", "alerts/rules", "alerts/history", "audit"];
 
 async function logInAsBob(page) {
   const { button, sees, type } = hands(page);

@@ -28,6 +28,7 @@ const onDemand = (load) => (...args) => load().then((draw) => (args.at(-1).abort
 
 // The screens that are imported above share their code with the overview or the header.
 const audit = onDemand(async () => (await import("./audit.js")).audit);
+const backups = onDemand(async () => (await import("./backups.js")).backups);
 const connector = onDemand(async () => (await import("./connectors.js")).connector);
 const connectors = onDemand(async () => (await import("./connectors.js")).connectors);
 const security = onDemand(async () => (await import("./security.js")).security);
@@ -51,6 +52,7 @@ const menu = {
     { name: "Nodes", at: "nodes", key: "4", draw: (path, _, left) => (path.length ? node(path, left) : nodes(left)) },
     { name: "Reassignments", at: "reassignments", formerly: "moves", key: "5", draw: (_, query, left) => moves(query, left) },
     { name: "Links", at: "links", key: "l", draw: (path, _, left) => (path.length ? link(path[0], left) : links(left)) },
+    { name: "Backups", at: "backups", key: "b", draw: (_path, _query, left) => backups(left) },
     { name: "Alerts", at: "alerts", key: "7", draw: (path, _, left) => alerts(path[0], left) },
     { name: "Security", at: "security", key: "6", draw: (path, query, left) => security(path[0], query, left) },
     { name: "Audit log", at: "audit", key: "a", draw: (_path, _query, left) => audit(left) },

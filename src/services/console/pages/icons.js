@@ -12,6 +12,7 @@ const STROKES = {
   Nodes: "M2 2h12v5H2zM2 9h12v5H2zM4 4.5h1M4 11.5h1",
   Reassignments: "M2 5h12l-3-3M14 11H2l3 3",
   Links: "M6 5H4a3 3 0 0 0 0 6h2M10 5h2a3 3 0 0 1 0 6h-2M5 8h6",
+  Backups: "M2 3h12v3H2zM3 6v7h10V6M6.5 9h3",
   Alerts: "M2 12l2-3V6a4 4 0 0 1 8 0v3l2 3zM7 14.5h2",
   Security: "M3 7h10v7H3zM5 7V5a3 3 0 0 1 6 0v2",
   "Audit log": "M3 2h10v12H3zM6 5h4M6 8h4M6 11h2",
