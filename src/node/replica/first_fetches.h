@@ -1,5 +1,5 @@
-/* The lowest offset that each consumer has asked a new partition for. It shows the records that one has jumped
- * over, as with auto.offset.reset=latest.
+/* The lowest offset that each consumer has asked a new partition for. It shows the records that one has
+ * jumped over, as with auto.offset.reset=latest.
  *
  * That needs every fetch since the partition was empty. So only its first leader keeps this, only in memory,
  * and only for the first few consumers. Times are those of offset_times_now. With the log's lock held. */

@@ -224,7 +224,7 @@ static int64_t read_hard_limit(const char *root, const char *group, bool is_vers
     return least(read_memory_limit(root, group, true), read_inherited_limit(root, group));
 }
 
-/* How much more the group may swap out, if the machine has room. Version 1 limits memory and swap together. */
+/* How much more the group may swap out. Version 1 limits memory and swap together. */
 static int64_t read_swap_room(const char *root, const char *group, bool is_version_1) {
     char text[64];
     read_file(root, group, is_version_1 ? "memory.memsw.limit_in_bytes" : "memory.swap.max", text);
