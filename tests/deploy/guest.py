@@ -1,4 +1,4 @@
-"""A Debian machine under QEMU, with systemd, Docker and Compose, and without a network card.
+"""A Debian machine under QEMU, with systemd, Docker, Compose, containerd and the CNI plug-ins, and without a network card.
 
 Its root is built once, which needs root and Debian's archive, and is kept in the cache. A guest writes only to a throwaway
 overlay. Files go in on a second disk. The first serial line is the console, and the second one carries commands and their
@@ -20,8 +20,12 @@ from pathlib import Path
 from lib import bound, conda
 from lib.case import ROOT, Failure, Skip, check, run, wait_for
 
-TIMEOUT = 900  # seconds; without KVM everything takes about twenty times as long
+TIMEOUT = 1800  # seconds; without KVM everything takes about twenty times as long
 SHARED = "/mnt"  # where the guest has the files that it was given
+
+# These halve the cost of emulation. With ERMS memory is copied byte by byte, and with random addresses each process is translated anew.
+PROCESSOR = "max,la57=off,erms=off,smap=off,pku=off,pks=off"
+KERNEL_SPEED = "mitigations=off norandmaps init_on_alloc=0 audit=0"
 
 # Reads a script in base64 from each line, and answers with a line that has its exit status and its output in base64.
 AGENT = """#!/bin/bash
@@ -43,7 +47,7 @@ cd "$1"
 INITRD=No unshare --mount mmdebstrap --quiet --mode=root --variant=apt \\
     --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/locale/*' --dpkgopt=force-unsafe-io \\
     --include=linux-image-cloud-amd64,tiny-initramfs,systemd-sysv,dbus,docker.io,docker-cli,docker-compose \\
-    --include=adduser,tzdata,libpq5,kcat,curl,iproute2 trixie root
+    --include=containernetworking-plugins,adduser,tzdata,libpq5,kcat,curl,iproute2 trixie root
 printf %s '{AGENT}' > root/usr/local/bin/agent
 printf %s '{AGENT_UNIT}' > root/etc/systemd/system/agent.service
 ln -s ../agent.service root/etc/systemd/system/multi-user.target.wants/
@@ -109,11 +113,11 @@ def has_kvm() -> bool:
 def qemu_command(root: Path, folder: Path, commands: int) -> list[str]:
     """commands: the descriptor of a socket, for the second serial line."""
     command = ["qemu-system-x86_64", "-nodefaults", "-nic", "none", "-display", "none", "-no-reboot"]
-    command += ["-cpu", "max,la57=off", "-m", "3G"]
+    command += ["-cpu", PROCESSOR, "-m", "4G"]
 
     # With -icount the guest's clock counts instructions while it is busy, so a slow or loaded host causes no timeouts in there.
     command += ["-accel", "kvm", "-smp", "2"] if has_kvm() else ["-accel", "tcg", "-icount", "shift=0"]
-    command += ["-kernel", f"{root}/kernel", "-append", "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet panic=-1 mitigations=off"]
+    command += ["-kernel", f"{root}/kernel", "-append", f"root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet panic=-1 {KERNEL_SPEED}"]
     command += ["-serial", f"file:{folder}/console", "-chardev", f"socket,id=commands,fd={commands}", "-serial", "chardev:commands"]
 
     # Two kinds of disk, because the kernel numbers disks of one kind in any order.
@@ -123,15 +127,16 @@ def qemu_command(root: Path, folder: Path, commands: int) -> list[str]:
 
 
 @contextlib.contextmanager
-def running_guest(files: dict[str, str]) -> Iterator[Guest]:
-    """files: paths on the host, by their names in SHARED. If the case fails, prints the end of the guest's logs."""
+def running_guest(files: dict[str, str], show_logs: str) -> Iterator[Guest]:
+    """files: files and folders of the host, by their names in SHARED. show_logs: a script whose output is printed if the case fails."""
     root = built_root()
     ours, theirs = socket.socketpair()
     with tempfile.TemporaryDirectory(prefix="ottla-guest-") as name, ours:
         folder = Path(name)
         (folder / "shared").mkdir()
         for target, path in files.items():
-            shutil.copy(path, folder / "shared" / target)
+            copy = shutil.copytree if os.path.isdir(path) else shutil.copy
+            copy(path, folder / "shared" / target)
         run(["/sbin/mkfs.ext4", "-q", "-d", folder / "shared", folder / "disk", "2G"])
 
         with theirs:
@@ -144,7 +149,7 @@ def running_guest(files: dict[str, str]) -> Iterator[Guest]:
         except Exception:
             with contextlib.suppress(Failure, OSError):
                 print(*(folder / "console").read_text(errors="replace").splitlines()[-25:], sep="\n", file=sys.stderr)
-                print(guest.attempt("journalctl -n 15; for id in $(docker ps -aq); do docker logs -n 10 $id; done")[1], file=sys.stderr)
+                print(guest.attempt(show_logs)[1], file=sys.stderr)
             raise
         finally:
             qemu.kill()

@@ -10,6 +10,7 @@ OWN_ADDRESSES = ("192.0.2.1", "[2001:db8::1]")  # of a device of the guest that 
 DATA = "/var/lib/kafka/data"
 RESTRICTED = "--read-only --cap-drop ALL --security-opt no-new-privileges"
 COMPOSE = f"docker compose --progress quiet -f {SHARED}/compose.yaml"
+SHOW_LOGS = "journalctl -n 15; for id in $(docker ps -aq); do docker logs -n 10 $id; done"
 
 
 class Topic:
@@ -183,7 +184,7 @@ def build_artefacts(folder: str) -> dict[str, str]:
 
 @case(seconds=3000, needs=())
 def systemd_docker_and_compose() -> None:
-    with tempfile.TemporaryDirectory() as folder, running_guest(build_artefacts(folder)) as guest:
+    with tempfile.TemporaryDirectory() as folder, running_guest(build_artefacts(folder), SHOW_LOGS) as guest:
         add_addresses(guest)
         package_under_systemd(guest)
         guest.do(f"systemctl start docker; docker load -i {SHARED}/image.tar")
