@@ -1,4 +1,5 @@
-"""Helm installs, upgrades and removes the chart on Kubernetes' own control plane. What runs in the pods is in pods_slow_cases.py."""
+"""Helm installs, upgrades and removes the chart on Kubernetes' own control plane. What runs in the pods is in pods_slow_cases.py
+and kubelet_slow_cases.py."""
 import json
 
 from chart_slow_cases import EVERYTHING
