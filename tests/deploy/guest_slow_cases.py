@@ -1,6 +1,8 @@
 """The Debian package under systemd, and the image and the compose file under Docker, in one boot of the guest. kcat is the client."""
 import tempfile
+from pathlib import Path
 
+import memory_limit
 from guest import SHARED, Guest, running_guest
 from lib.case import ROOT, case, check, equal, main, run
 from packages.shared import PACKAGING, release
@@ -178,7 +180,8 @@ def build_artefacts(folder: str) -> dict[str, str]:
     # A later version. The guest installs it three times, so it is not compressed and has no SQL.
     repack = "dpkg-deb -R $0 new; rm new/usr/lib/ottla/*; sed -i 's/^Version: .*/Version: 1.1/' new/DEBIAN/control; dpkg-deb -Znone -b new new.deb"
     run(["sh", "-ec", repack, old], cwd=folder, seconds=600)
-    return {"old.deb": old, "new.deb": f"{folder}/new.deb", "image.tar": f"{folder}/ottla-image.tar",
+    memory_limit.write_session(Path(folder, "session"))
+    return {"session": f"{folder}/session", "old.deb": old, "new.deb": f"{folder}/new.deb", "image.tar": f"{folder}/ottla-image.tar",
             "compose.yaml": f"{ROOT}/packaging/compose/compose.yaml"}  # fmt: skip
 
 
@@ -187,6 +190,7 @@ def systemd_docker_and_compose() -> None:
     with tempfile.TemporaryDirectory() as folder, running_guest(build_artefacts(folder), SHOW_LOGS) as guest:
         add_addresses(guest)
         package_under_systemd(guest)
+        memory_limit.check_that_one_process_is_killed(guest)
         guest.do(f"systemctl start docker; docker load -i {SHARED}/image.tar")
         image_under_docker(guest)
         compose_file_under_docker(guest)
