@@ -39,12 +39,13 @@ const COUNTED_OFFSETS = 10000, COUNTED_BYTES = 4 << 20; // a larger topic is not
  * changed, and gives undefined if there is no such count.
  * @param {string} topic
  * @param {AbortSignal} left
- * @returns {(contents: Contents, partitions: {size: number}[]) => Promise<number | undefined>}
+ * @returns {(contents: Contents, partitions: {size: number, tier?: {remote_size: number}}[]) => Promise<number | undefined>}
  */
 export function committedCounter(topic, left) {
   let countedState, committed;
   return async (contents, partitions) => {
-    const size = partitions.reduce((sum, p) => sum + Math.max(p.size, 0), 0), state = JSON.stringify([contents.records, partitions]);
+    if (!partitions.length || partitions.some((p) => p.size < 0 || p.tier?.remote_size)) return undefined; // it may be of any size
+    const size = partitions.reduce((sum, p) => sum + p.size, 0), state = JSON.stringify([contents.records, partitions]);
     if (!contents.transactional || !contents.records || Number(contents.records) > COUNTED_OFFSETS || size > COUNTED_BYTES) return undefined;
     if (state === countedState) return committed;
 

@@ -23,9 +23,10 @@ const SOURCE = /^(key|value|header|partition|offset|timestamp)($|[.[])/i;
 
 // A field without `value.`, before a comparison. `user=7` and `<b>bold` are no comparisons, since logs and markup are full of such text.
 const BARE_FIELD = String.raw`(?!(?:not|and|or)\s)[\p{L}_][\p{L}\p{N}_]*(?:\.[\p{L}\p{N}_]+|\[\d+\])*`;
-const COMPARISON = String.raw`\s+(?:[<>=!]=|<>|[<>=])\s|\s*(?:[<>!]=|<>|[<>])\s*-?\d|\s*[<>!]?=\s*'|\s+(?:not\s+)?like\s+'|\s+is\s+(?:not\s+)?null\b`;
+const COMPARISON = String.raw`\s+(?:[<>=!]=|<>|[<>=])\s|\s*(?:[<>!]=|<>|[<>])\s*-?\d|\s+(?:not\s+)?like\s+'`;
+const LATER_COMPARISON = String.raw`${COMPARISON}|\s+is\s+(?:not\s+)?null\b`; // logs say "order is null", so that begins no condition
 const BARE_CONDITION = new RegExp(String.raw`^(?:not\s+|\(\s*)*${BARE_FIELD}(?:${COMPARISON})`, "iu");
-const QUOTED_OR_FIELD = new RegExp(String.raw`'[^']*'|"[^"]*"|(?<![^\s(])(${BARE_FIELD})(?=\s*[<>=!]|${COMPARISON})`, "giu");
+const QUOTED_OR_FIELD = new RegExp(String.raw`'[^']*'|"[^"]*"|(?<![^\s(])(${BARE_FIELD})(?=\s*[<>=!]|${LATER_COMPARISON})`, "giu");
 
 /** @type {(text: string) => boolean} */
 const beginsCondition = (text) => CONDITION.test(text) || BARE_CONDITION.test(text);

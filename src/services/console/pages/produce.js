@@ -218,8 +218,9 @@ async function checkPlaces(topic, records) {
 
 /** The latest schemas of TOPIC-key and TOPIC-value, as sheet.js takes them. */
 async function askSchemas(topic) {
-  const subjects = await askSubjects(topic);
   const [key, value] = await Promise.all([`${topic}-key`, `${topic}-value`].map(async (subject) => {
+    // A registry that fails must not pass for one without the subject: consumers could not decode the records.
+    const subjects = await ask(`/subjects?subjectPrefix=${url(subject)}`).catch((e) => (e.status === 404 ? [] : Promise.reject(e)));
     if (!subjects.includes(subject)) return undefined;
     const latest = await ask(`/subjects/${named(subject)}/versions/latest?format=resolved`);
     return { name: { subject, version: latest.version }, shape: shapeOf(latest), isOpen: latest.schemaType === "JSON" };

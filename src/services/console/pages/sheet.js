@@ -100,6 +100,7 @@ const branchesOf = (field) => (field.of().kind === "union" ? field.of().branches
 /** A column has the type of its field. Times are text, since a number in a sheet may count days, seconds or milliseconds. */
 function typeOfField(field) {
   const [only, another] = branchesOf(field).filter((shape) => shape.kind !== "null");
+  if (!another && only?.kind === "enum" && only.values.every((value) => typeof value === "number")) return "number";
   return another ? undefined : { number: "number", boolean: "boolean", string: "text", enum: "text", time: "text" }[only?.kind];
 }
 
@@ -181,6 +182,9 @@ function cellJson(sheet, column, cell, line) {
     if (!mark) throw new Error(`line ${line}: ${text} in the column ${shown(column.name)} may be a whole number or a fraction; ${CHOOSE_MARK}`);
     const number = parseNumber(text, mark);
     if (number) return number.json;
+  }
+  if (isTyped && column.field && column.isDeclared && !/^(NaN|-?Infinity)$/.test(text)) {
+    throw new Error(`line ${line}: ${shown(cell)} in the column ${shown(column.name)} is not a ${column.type}, as the schema demands`);
   }
   if (isTyped && !column.isDeclared) column.misfit ??= `In line ${line}, ${shown(cell)} in the column ${shown(column.name)} is not a ${column.type}; such cells are sent as text.`;
   return quoted(cell);

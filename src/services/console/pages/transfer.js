@@ -135,6 +135,7 @@ export class ExportFile {
 
 const END_OF_1970 = Date.UTC(1971, 0);
 const NOTES_SHOWN = 10;
+const SHEET_BYTES = 32 << 20;
 const DECODED_HEADER = /^.*\bdecoded_key\b.*\bdecoded_value\b/;
 const CUT = "it was exported only in part, because it is too large";
 const OF_WRAPPER = ["text", "base64", "size", "schema", "decoded", "undecoded"];
@@ -235,7 +236,10 @@ function fromJson(json, notes) {
 export async function imported(file, choices, askSchemas) {
   const notes = [], records = [], text = await textOf(file, notes);
   const isJson = /^\s*(\{|\[\s*[{\]])/.test(text);
-  if (!isJson && (choices.as ? choices.as === "objects" : isSheet(text))) {
+  const choosesSheet = !isJson && Boolean(choices.keyColumn || choices.mark || choices.headerLine || choices.textColumns?.length);
+  if (choosesSheet && choices.as === "records") throw new Error("the other choices are only for rows that are read as JSON objects");
+  if (!isJson && (choices.as ? choices.as === "objects" : choosesSheet || isSheet(text))) {
+    if (file.size > SHEET_BYTES) throw new Error("a sheet of more than 32 MiB is too large for a browser; use `ottla produce -f csv`");
     if (!choices.as && DECODED_HEADER.test(text)) throw new Error("it is a Decoded CSV export, which lacks the records' bytes; export Raw CSV or JSON");
     return { ...readSheet(text, choices, await askSchemas(), notes), notes: notes.slice(0, NOTES_SHOWN) };
   }
