@@ -121,7 +121,7 @@ static bool lives(int number) {
 }
 
 static int check_with(int free_mebibytes, int64_t now_ms) {
-    write_number("memory.stat", "w", "anon ", (long long)(LIMIT_MIB - free_mebibytes) * MIB);
+    write_number("memory.stat", "w", "anon ", limits.memory - (int64_t)free_mebibytes * MIB);
     return early_oom_check(&watch, now_ms);
 }
 
@@ -149,13 +149,18 @@ static void a_grandchild_belongs_to_its_parents_family(void **state) {
     assert_false(lives(grandchild));
 }
 
+/* The container is large, so that what a sanitizer adds to each process does not matter. */
 static void small_processes_are_left_alone_for_longer(void **state) {
-    int small = start_child("connector", 3), larger = start_child("connector", 6);
-    for (int i = 0; i < 5; i++) start_child("connector", 3);
-    check_with(RESERVE_MIB / 4, 1);
+    enum { LARGE_MIB = 4096, QUARTER_MIB = LARGE_MIB / 8 / 4 };
+    limits.memory = (int64_t)LARGE_MIB * MIB;
+    write_number("memory.max", "w", "", limits.memory);
+
+    int small = start_child("connector", 35), larger = start_child("connector", 60);
+    start_child("connector", 35);
+    check_with(QUARTER_MIB, 1);
     assert_true(lives(small) && lives(larger));
 
-    check_with(RESERVE_MIB / 4 - 1, 2);
+    check_with(QUARTER_MIB - 1, 2);
     assert_true(lives(small));
     assert_false(lives(larger));
 }
