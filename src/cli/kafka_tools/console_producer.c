@@ -6,6 +6,7 @@
 
 #include "cli/kafka_tools/console.h"
 #include "cli/kafka_tools/dispatch.h"
+#include "cli/records/idempotence.h"
 #include "cli/records/lines.h"
 #include "cli/records/refused_batch.h"
 
@@ -152,8 +153,9 @@ static struct admin *admin_of(struct tool_run *r) {
 
 /* As with Java's producer, the valid records of the batch fail, too. */
 static void tell_refusal(struct producer *p, rd_kafka_event_t *report) {
-    struct refused_batch *b = refused_batch_create(report);
-    bool is_written = refused_batch_explain(b, admin_of(p->r), tool_get(p->r, "topic"));
+    struct admin *admin = admin_of(p->r);
+    struct refused_batch *b = refused_batch_create(report, admin ? idempotence_ask_id(admin) : -1);
+    bool is_written = refused_batch_explain(b, admin, tool_get(p->r, "topic"));
 
     for (int32_t i = 0; i < b->n && !is_written; i++)
         tell_failure(p, b->records[i].opaque,
@@ -166,6 +168,7 @@ static void take_events(struct producer *p, int wait_ms) {
     for (rd_kafka_event_t *e; (e = rdk()->queue_poll(p->events, wait_ms)); wait_ms = 0) {
         size_t n = rdk()->event_type(e) == RD_KAFKA_EVENT_DR ? rdk()->event_message_count(e) : 0;
         p->in_flight -= (int64_t)n;
+        if (n) repeats_count_report(e);
         if (n && refused_for_its_records(rdk()->event_error(e))) tell_refusal(p, e);
         for (const rd_kafka_message_t *m; n && (m = rdk()->event_message_next(e));)
             if (m->err) tell_failure(p, m->_private, rdk()->err2str(m->err));
@@ -230,6 +233,7 @@ static bool loop(struct tool_run *r, rd_kafka_t *rk, struct line_reader *v) {
 
     lines_close(&input);
     wait_for_deliveries(&p);
+    repeats_warn(tool_get(r, "topic"), NULL);
     rdk()->queue_destroy(p.events);
     return ok;
 }

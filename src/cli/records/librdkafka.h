@@ -19,7 +19,9 @@
     F(commit_transaction)                                                                                    \
     F(committed)                                                                                             \
     F(conf_destroy)                                                                                          \
+    F(conf_dup)                                                                                              \
     F(conf_get)                                                                                              \
+    F(conf_interceptor_add_on_new)                                                                           \
     F(conf_new)                                                                                              \
     F(conf_properties_show)                                                                                  \
     F(conf_set)                                                                                              \
@@ -45,6 +47,7 @@
     F(event_error)                                                                                           \
     F(event_message_count)                                                                                   \
     F(event_message_next)                                                                                    \
+    F(event_stats)                                                                                           \
     F(event_type)                                                                                            \
     F(fatal_error)                                                                                           \
     F(flush)                                                                                                 \
@@ -55,10 +58,12 @@
     F(incremental_assign)                                                                                    \
     F(incremental_unassign)                                                                                  \
     F(init_transactions)                                                                                     \
+    F(interceptor_add_on_request_sent)                                                                       \
     F(last_error)                                                                                            \
     F(message_destroy)                                                                                       \
     F(message_errstr)                                                                                        \
     F(message_headers)                                                                                       \
+    F(message_status)                                                                                        \
     F(message_timestamp)                                                                                     \
     F(metadata)                                                                                              \
     F(metadata_destroy)                                                                                      \

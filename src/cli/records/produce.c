@@ -564,6 +564,21 @@ static void notice_no_records(const struct producer *p) {
                    means_one ? "; `echo | ottla produce ...` sends one with an empty value" : "");
 }
 
+/* Tells whoever is about to run the command again what the topic already has. An interrupt is the usual way
+ * to end standard input, but it leaves a file unfinished. */
+static void warn_of_second_run(const struct producer *p, int status) {
+    const struct sender *s = &p->sender;
+    bool is_cut_short = status || (kafka_interrupted() && p->c->args_n > 1);
+
+    if (is_cut_short && s->sent)
+        cli_fail("stopped after %lld record%s had been sent to '%s'; a second run would send %s again",
+                 (long long)s->sent, s->sent == 1 ? "" : "s", s->topic, s->sent == 1 ? "it" : "them");
+    if (s->in_doubt)
+        cli_fail("%lld failed record%s may be in '%s' nevertheless, because the broker did not confirm or "
+                 "reject the write; look there before you retry",
+                 (long long)s->in_doubt, s->in_doubt == 1 ? "" : "s", s->topic);
+}
+
 static int produce(struct cli *c) {
     struct producer p = {
         .c = c, .schemas = record_schemas_create(c), .sender = {.c = c, .topic = c->args[0]}};
@@ -589,9 +604,7 @@ static int produce(struct cli *c) {
     if (!c->json && !status && !p.read && !kafka_interrupted()) notice_no_records(&p);
     if (s->timed_out) kafka_check_every(c); /* finds out why */
     if (s->was_denied) kafka_denied(c, "write", s->topic);
-    if (status && s->sent)
-        cli_fail("stopped after %lld record%s had been sent to '%s'", (long long)s->sent,
-                 s->sent == 1 ? "" : "s", s->topic);
+    warn_of_second_run(&p, status);
     if (s->failed && !status)
         status =
             cli_fail("%lld of %lld record%s %s not sent to '%s'", (long long)s->failed, (long long)p.read,
@@ -628,7 +641,8 @@ static const struct cli_option options[] = {
     {0, "repartition", NULL, "choose partitions by key, even if the records specify a partition"},
     {'z', "compression", "CODEC", "the compression codec (default: none)", KAFKA_COMPRESSIONS},
     {'a', "acks", "ACKS", "which acknowledgements to wait for (default: all)", "0 1 all"},
-    {'i', "idempotent", NULL, "use an idempotent producer: no duplicates or reordering on retries"},
+    {'i', "idempotent", NULL,
+     "insist on an idempotent producer (default: idempotent if the settings and the cluster allow it)"},
     {'n', "count", "N", "stop after this many records"},
     {'0', "empty-is-null", NULL, "send empty values as null (tombstones)"},
     {'s', "value-schema", "SCHEMA",

@@ -9,6 +9,7 @@
 
 #include "base/io/clock.h"
 #include "cli/admin.h"
+#include "cli/records/idempotence.h"
 #include "cli/records/kafka.h"
 #include "cli/records/refused_batch.h"
 #include "kafka/record/record.h"
@@ -52,6 +53,12 @@ void sender_complain(struct sender *s, struct produce_place place, const char *w
 
 /* ---- deliveries ---- */
 
+/* NULL: ottla's own client cannot log in. */
+static struct admin *admin_of(struct sender *s) {
+    if (!s->admin.fail && kafka_can_check(s->c)) admin_begin(s->c, &s->admin);
+    return s->admin.client && !kafka_interrupted() ? &s->admin : NULL;
+}
+
 static void show_progress(struct sender *s) {
     char bytes[24];
     if (!progress_due(&s->progress)) return;
@@ -67,8 +74,10 @@ static void mark_overtaken(struct sender *s, int32_t partition) {
 static void take_report(struct sender *s, rd_kafka_event_t *report) {
     size_t n = rdk()->event_message_count(report);
     s->in_flight -= (int64_t)n;
+    repeats_count_report(report);
     if (n && refused_for_its_records(rdk()->event_error(report))) {
-        *s->refused_end = refused_batch_create(report);
+        struct admin *admin = s->why_not_idempotent ? NULL : admin_of(s);
+        *s->refused_end = refused_batch_create(report, admin ? idempotence_ask_id(admin) : -1);
         s->refused_end = &(*s->refused_end)->next;
         return;
     }
@@ -77,6 +86,7 @@ static void take_report(struct sender *s, rd_kafka_event_t *report) {
         s->timed_out |= m->err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT;
         s->was_denied |= m->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
         if (m->err) {
+            s->in_doubt += rdk()->message_status(m) != RD_KAFKA_MSG_STATUS_NOT_PERSISTED;
             sender_complain(s, place_of(m->_private), limit_of_delivery(&s->limit, s->c, s->topic, m->err));
             continue;
         }
@@ -168,12 +178,6 @@ static void give_up_valid(struct sender *s, const struct refused_batch *b, int32
     tell(s, place_of(b->records[0].opaque), why);
 }
 
-/* NULL: ottla's own client cannot log in. */
-static struct admin *admin_of(struct sender *s) {
-    if (!s->admin.fail && kafka_can_check(s->c)) admin_begin(s->c, &s->admin);
-    return s->admin.client && !kafka_interrupted() ? &s->admin : NULL;
-}
-
 static void settle_batch(struct sender *s, struct refused_batch *b) {
     int32_t valid = 0;
     bool is_written = refused_batch_explain(b, admin_of(s), s->topic);
@@ -232,6 +236,7 @@ void sender_finish(struct sender *s) {
     wait_for_deliveries(s);
     settle_refused(s);
     progress_end(&s->progress);
+    if (s->sent) repeats_warn(s->topic, s->why_not_idempotent);
 }
 
 int sender_start(struct sender *s) {
@@ -250,6 +255,9 @@ int sender_start(struct sender *s) {
         rdk()->conf_destroy(conf);
         return status;
     }
+
+    s->why_not_idempotent = idempotence_choose(s->c, conf, admin_of(s), s->topic);
+    repeats_watch(conf);
 
     s->rk = kafka_create(RD_KAFKA_PRODUCER, conf);
     if (!s->rk) return CLI_FAILED;

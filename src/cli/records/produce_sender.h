@@ -27,14 +27,16 @@ struct sender {
     int headers_n;
 
     struct refused_batch *refused, **refused_end; /* not explained yet; the oldest first */
-    struct admin admin;                           /* asks for the reasons; its client is NULL until then */
+    struct admin admin;                           /* for what librdkafka cannot ask; its client may be NULL */
 
     struct limit_text limit;
     struct progress progress;
     int64_t started_ms, in_flight, sent, failed, bytes; /* records; `bytes`: of keys and values */
     int64_t complaints;
-    bool timed_out;  /* a record has */
-    bool was_denied; /* the ACLs have refused a record */
+    int64_t in_doubt;               /* failed records that may have been written nevertheless */
+    const char *why_not_idempotent; /* static; NULL: the producer is idempotent */
+    bool timed_out;                 /* a record has */
+    bool was_denied;                /* the ACLs have refused a record */
 };
 
 /* Creates the producer from the command's options; c, topic and the headers are set. 0, or an exit status

@@ -37,11 +37,18 @@ static int add_message(struct refused_batch *b, const rd_kafka_message_t *m) {
     return err;
 }
 
-struct refused_batch *refused_batch_create(rd_kafka_event_t *report) {
+struct refused_batch *refused_batch_create(rd_kafka_event_t *report, int64_t producer_id) {
     struct refused_batch *b = xcalloc(1, sizeof *b);
     int err = 0;
     b->records = xcalloc(rdk()->event_message_count(report), sizeof *b->records);
-    batch_builder_init(&b->builder, &BATCH_OPTIONS_NONE, BATCH_MAX);
+
+    struct batch_options options = BATCH_OPTIONS_NONE;
+    if (producer_id >= 0) {
+        options.producer_id = producer_id;
+        options.producer_epoch = 0;
+        options.base_sequence = 0;
+    }
+    batch_builder_init(&b->builder, &options, BATCH_MAX);
 
     for (const rd_kafka_message_t *m; (m = rdk()->event_message_next(report)); b->n++) {
         b->partition = m->partition;

@@ -28,8 +28,9 @@ struct refused_batch {
 
 /* Is it an error for which a broker names single records? */
 bool refused_for_its_records(rd_kafka_resp_err_t error);
-/* Copies the records of a delivery report, which are those of one batch; reads all of the event. */
-struct refused_batch *refused_batch_create(rd_kafka_event_t *report);
+/* Copies the records of a delivery report, which are those of one batch; reads all of the event. The leader
+ * may accept the copy after all, and the request may be repeated. So give it an unused producer id, or -1. */
+struct refused_batch *refused_batch_create(rd_kafka_event_t *report, int64_t producer_id);
 void refused_batch_free(struct refused_batch *b);
 
 /* Gives at least one record its reason: if the broker names none, or `a` is NULL, all get that of the batch.

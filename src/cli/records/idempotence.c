@@ -1,0 +1,171 @@
+#include "cli/records/idempotence.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/init_producer_id.h"
+#include "base/io/clock.h"
+#include "cli/client_config.h"
+#include "cli/terminal.h"
+#include "client/admin/configs.h"
+#include "kafka/wire/kerr.h"
+
+enum {
+    ID_WAIT_MS = 3000, /* the controllers may be down, while the partitions' leaders work */
+    POLL_MS = 20,
+    IN_FLIGHT_MAX = 5, /* the number of batches that a leader remembers */
+    /* The newest InitProducerId of a broker that can still store message formats without producer ids. */
+    OLD_FORMATS_VERSION = 4,
+};
+
+/* ---- the user's settings ---- */
+
+static bool has_value(const rd_kafka_conf_t *conf, const char *name, const char *value) {
+    char text[32] = "";
+    size_t size = sizeof text;
+    rdk()->conf_get(conf, name, text, &size);
+    return !strcmp(text, value);
+}
+
+bool idempotence_is_on(const rd_kafka_conf_t *conf) { return has_value(conf, "enable.idempotence", "true"); }
+
+/* librdkafka's own default is far above the limit, but gives way to it. */
+static bool wants_many_in_flight(const struct client_config *f) {
+    const char *value = client_config_get(f, "max.in.flight.requests.per.connection")
+                            ?: client_config_get(f, "max.in.flight");
+    return value && strtoll(value, NULL, 10) > IN_FLIGHT_MAX;
+}
+
+static const char *forbidden_by_user(const struct client_config *f, const rd_kafka_conf_t *conf) {
+    if (client_config_get(f, "enable.idempotence")) return "enable.idempotence is false";
+    if (!has_value(conf, "acks", "-1")) return "acks is not all";
+    if (has_value(conf, "retries", "0")) return "retries is 0";
+    if (wants_many_in_flight(f)) return "max.in.flight.requests.per.connection is above 5";
+    if (has_value(conf, "queuing.strategy", "lifo")) return "queuing.strategy is lifo";
+    if (has_value(conf, "api.version.request", "false")) return "api.version.request is false";
+    return NULL;
+}
+
+/* ---- the cluster ---- */
+
+static int16_t init_error(const void *response) {
+    return ((const struct init_producer_id_response *)response)->error_code;
+}
+
+int64_t idempotence_ask_id(struct admin *admin) {
+    struct init_producer_id_request request;
+    struct init_producer_id_response response;
+    init_producer_id_request_init(&request);
+    request.transactional_id = KSTR_NULL;
+
+    int wait_ms = admin->timeout_ms < ID_WAIT_MS ? admin->timeout_ms : ID_WAIT_MS;
+    int err = client_do(admin->client, &(struct client_call){.key = API_INIT_PRODUCER_ID,
+                                                             .request = &request,
+                                                             .response = &response,
+                                                             .timeout_ms = wait_ms,
+                                                             .arena = &admin->arena,
+                                                             .error = init_error});
+    return err || response.error_code ? -1 : response.producer_id;
+}
+
+static bool has_old_format(struct admin *admin, const char *topic) {
+    struct describe_configs_response r;
+    struct kstr name = kstr_of(topic);
+    if (config_try(admin, CONFIG_TOPIC, &name, 1, false, &r) || r.results_n != 1) return false;
+
+    for (int32_t i = 0; i < r.results->configs_n; i++) {
+        struct kstr value = r.results->configs[i].value;
+        if (!kstr_equal(r.results->configs[i].name, KSTR("message.format.version"))) continue;
+        return value.len > 2 && !memcmp(value.s, "0.", 2) && !(value.len > 3 && !memcmp(value.s, "0.11", 4));
+    }
+    return false;
+}
+
+/* librdkafka shows only in its statistics whether it has an id, so a producer that sends nothing tries it. */
+static bool librdkafka_gets_id(const rd_kafka_conf_t *like) {
+    char why[300];
+    rd_kafka_conf_t *conf = rdk()->conf_dup(like);
+    rdk()->conf_set(conf, "enable.idempotence", "true", why, sizeof why);
+    rdk()->conf_set(conf, "statistics.interval.ms", "20", why, sizeof why);
+    rdk()->conf_set(conf, "log_level", "0", why, sizeof why);
+    rdk()->conf_set_events(conf, RD_KAFKA_EVENT_STATS | RD_KAFKA_EVENT_ERROR);
+    rd_kafka_t *rk = rdk()->new (RD_KAFKA_PRODUCER, conf, why, sizeof why);
+    if (!rk) {
+        rdk()->conf_destroy(conf);
+        return false;
+    }
+
+    bool has_id = false;
+    rd_kafka_queue_t *events = rdk()->queue_get_main(rk);
+    int64_t deadline = clock_mono_ms() + ID_WAIT_MS;
+    while (!has_id && !rdk()->fatal_error(rk, NULL, 0) && clock_mono_ms() < deadline) {
+        rd_kafka_event_t *e = rdk()->queue_poll(events, POLL_MS);
+        if (!e) continue;
+        has_id = rdk()->event_type(e) == RD_KAFKA_EVENT_STATS &&
+                 strstr(rdk()->event_stats(e), "\"idemp_state\": \"Assigned\"");
+        rdk()->event_destroy(e);
+    }
+
+    rdk()->queue_destroy(events);
+    rdk()->destroy(rk);
+    return has_id;
+}
+
+/* An idempotent producer without an id would send nothing until its records time out. */
+static const char *forbidden_by_cluster(const rd_kafka_conf_t *conf, struct admin *admin, const char *topic) {
+    bool gives_id = admin ? idempotence_ask_id(admin) >= 0 : librdkafka_gets_id(conf);
+    if (!gives_id)
+        return "the cluster gave no producer id (its controllers may be down, or Kafka before 2.8 needs the "
+               "right IdempotentWrite)";
+
+    if (admin && client_last_version(admin->client) <= OLD_FORMATS_VERSION && has_old_format(admin, topic))
+        return "the topic's message.format.version is older than 0.11";
+    return NULL;
+}
+
+const char *idempotence_choose(struct cli *c, rd_kafka_conf_t *conf, struct admin *admin, const char *topic) {
+    if (idempotence_is_on(conf)) return NULL; /* the user insists on it */
+
+    const char *why = forbidden_by_user(c->client_config, conf) ?: forbidden_by_cluster(conf, admin, topic);
+    if (!why) rdk()->conf_set(conf, "enable.idempotence", "true", NULL, 0);
+    return why;
+}
+
+/* ---- repeats ---- */
+
+/* A Produce request of librdkafka has one batch, and a batch has one report. So further requests are retries.
+ * The requests are counted on librdkafka's threads. */
+static _Atomic int64_t requests_sent;
+static int64_t batches_answered;
+
+static rd_kafka_resp_err_t count_request(rd_kafka_t *rk, int socket, const char *broker, int32_t broker_id,
+                                         int16_t api, int16_t version, int32_t correlation, size_t size,
+                                         void *opaque) {
+    if (api == API_PRODUCE) requests_sent++;
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+static rd_kafka_resp_err_t begin_counting(rd_kafka_t *rk, const rd_kafka_conf_t *conf, void *opaque,
+                                          char *why, size_t why_size) {
+    return rdk()->interceptor_add_on_request_sent(rk, "ottla", count_request, NULL);
+}
+
+void repeats_watch(rd_kafka_conf_t *conf) {
+    if (idempotence_is_on(conf) || has_value(conf, "retries", "0")) return;
+    rdk()->conf_interceptor_add_on_new(conf, "ottla", begin_counting, NULL);
+}
+
+/* An error of librdkafka's own, which is negative, may be about records that were never in a request. */
+void repeats_count_report(rd_kafka_event_t *report) {
+    batches_answered += rdk()->event_error(report) >= RD_KAFKA_RESP_ERR_UNKNOWN;
+}
+
+void repeats_warn(const char *topic, const char *why) {
+    if (requests_sent <= batches_answered) return;
+
+    fprint_escaped(stderr,
+                   "ottla: warning: some records may be in '%s' twice: they were sent again after a failed "
+                   "request, and the producer is not idempotent%s%s\n",
+                   topic, why ? ", because " : "", why ? why : "");
+}
