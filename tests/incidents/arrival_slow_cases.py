@@ -31,14 +31,14 @@ def fetch_new_partition(member: Classic, offset: int) -> None:
 def add_partition(scene: Clocked, c: wire.Connection, records: int) -> None:
     scene.wait(10)
     for command in "ottla topic alter t -p 2 --validate-only", "ottla topic alter t -p 2":
-        check("auto.offset.reset=latest" in scene.shell(command), f"{command} does not warn")
+        check("auto.offset.reset=earliest" in scene.shell(command), f"{command} does not warn")
     fill(c, "t", records, 1)
     scene.wait(10)
 
 
 @slow_case
 def a_partition_is_added_under_its_consumers() -> None:
-    """`idle` and `busy` begin at its end, `careful` at its start, and `later` is a new group."""
+    """`idle` and `busy` seek to its end, `careful` at its start, and `later` is a new group."""
     with node_with_topic() as (scene, c):
         fill(c, "t", 1)
         members = {group: Classic(scene, group, "t", group).join() for group in ("idle", "busy", "careful", "handed-over")}
@@ -69,6 +69,20 @@ def a_partition_is_added_under_its_consumers() -> None:
         fetch_new_partition(again := Classic(scene, "idle", "t", "idle", (0, 1)).join(), 0)
         again.commit({1: 201})
         equal([f["labels"]["group"] for f in findings_of_groups(scene) if "skipped" in f["problem"]], ["busy"], "the groups with a loss")
+
+
+@slow_case
+def an_added_partition_is_purged_while_its_group_is_stopped() -> None:
+    with node_with_topic() as (scene, c):
+        fill(c, "t", 1)
+        member = Classic(scene, "stopped", "t", "stopped").join()
+        member.commit({0: 1})
+        member.leave()
+        add_partition(scene, c, 200)
+
+        topics = [{"name": "t", "partitions": [{"partitionIndex": 1, "offset": 50}]}]
+        equal(wire.errors_in(c.call("DeleteRecords", 2, topics=topics, timeoutMs=10000)), {0}, "the errors of the purge")
+        scene.expect("stopped", "lost", "GroupLostRecords", "50 records")
 
 
 @slow_case
@@ -223,7 +237,7 @@ def a_leader_crashes_with_records_that_only_it_has() -> None:
                 wait_for(lambda topic=topic: not produce(c, topic, [b"first"], acks=-1), "a record on both", TIMEOUT)
 
             # The follower's waiting fetch may still get the first write.
-            follower.signal(signal.SIGSTOP)
+            follower.freeze()
             equal([produce(c, "orders", [b"x"] * count) for count in (1, 176)], [0, 0], "the errors of acks=1")
             data = [{"name": "safe", "partitionData": [{"index": 0, "records": batch([b"x"], producerId=7, producerEpoch=0, baseSequence=0)}]}]
             check(wire.errors_in(c.call("Produce", 9, acks=-1, timeoutMs=100, topicData=data)) - {0}, "acks=all has succeeded")

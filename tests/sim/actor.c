@@ -184,7 +184,11 @@ static void on_fetched(void *owner, struct sim_call *c, const void *response) {
     const struct offset_fetch_response_offset_fetch_response_group *r = response;
     a->fetch = NULL;
     if (!r || r->error_code || r->topics[0].partitions[0].error_code) return;
-    check_offsets_read(&a->w->offsets, a->key, r->topics[0].partitions[0].committed_offset, a->asked_at);
+
+    /* The manual promises 0 instead of no offset in a partition that was added. No actor commits 0. */
+    int64_t offset = r->topics[0].partitions[0].committed_offset;
+    if (offset == 0 && r->topics[0].partitions[0].partition_index >= FIRST_PARTITIONS) offset = OFFSET_NONE;
+    check_offsets_read(&a->w->offsets, a->key, offset, a->asked_at);
 }
 
 static void send_fetch(struct actor *a, int topic, int32_t partition) {

@@ -82,7 +82,7 @@ struct group_world *group_world_create(uint64_t seed, enum group_play play, int 
     w->group.shared = play == PLAY_SHARE;
     check_offsets_begin(&w->offsets, &w->sim);
     for (int t = 0; t < CHECK_TOPICS; t++) {
-        w->partitions[t] = 3;
+        w->partitions[t] = FIRST_PARTITIONS;
         sim_host_topic(&w->host, check_topics[t], w->partitions[t]);
     }
     w->actors_n = actors;

@@ -17,6 +17,8 @@ enum { ACTORS = 100, SESSION_MS = 6000, REBALANCE_MS = 5000, BEAT_MS = 1000, CAL
 
 enum group_play { PLAY_CONSUMER, PLAY_CLASSIC, PLAY_MIXED, PLAY_STREAMS, PLAY_SHARE, GROUP_PLAYS };
 
+enum { FIRST_PARTITIONS = 3 }; /* of each topic; the others are added later */
+
 struct group_world;
 struct actor;
 

@@ -2,6 +2,7 @@
 #include "cli/manage/topic.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "api/create_partitions.h"
 #include "api/create_topics.h"
@@ -227,8 +228,24 @@ static int alter_partitions(struct cli *c, struct admin *a) {
     if (!c->json) printf("%s %s %d partitions\n", c->args[0], q.validate_only ? "can have" : "has", t.count);
     if (!c->json)
         fprintf(stderr,
-                "ottla: note: running consumers with auto.offset.reset=latest skip what a new partition "
-                "gets before they notice it, which can take five minutes\n");
+                "ottla: note: a key may go to a different partition from now on, so a consumer can read its "
+                "new records before its old ones. Groups that read the topic begin a new partition at its "
+                "start; on Apache Kafka or an earlier ottla they need auto.offset.reset=earliest for that\n");
+    return 0;
+}
+
+/* A user who may not read the configuration gets no warning. */
+static int confirm_if_compacted(struct cli *c, struct admin *a) {
+    struct describe_configs_response r;
+    struct kstr name = kstr_of(c->args[0]);
+    if (config_try(a, CONFIG_TOPIC, &name, 1, false, &r) || r.results_n != 1) return 0;
+
+    for (int32_t i = 0; i < r.results->configs_n; i++) {
+        bool is_policy = kstr_equal(r.results->configs[i].name, KSTR("cleanup.policy"));
+        if (is_policy && strstr(admin_cstr(a, r.results->configs[i].value), "compact"))
+            return confirm_warning(c, "the topic is compacted: if a key moves to another partition, neither "
+                                      "a new value nor a tombstone removes its value from the old one");
+    }
     return 0;
 }
 
@@ -243,7 +260,7 @@ static int topic_alter(struct cli *c) {
 
     /* Whatever may ask a question comes first, so that "no" changes nothing. */
     if (!status && cli_has(c, "partitions"))
-        status = confirm_internal_topic(c, c->args[0], "adding partitions");
+        status = confirm_internal_topic(c, c->args[0], "adding partitions") ?: confirm_if_compacted(c, &a);
     if (!status && configs) status = config_alter(c, &a, CONFIG_TOPIC, c->args[0], "config", "unset");
     if (!status && configs && !c->json)
         printf("%s: %s\n", c->args[0],

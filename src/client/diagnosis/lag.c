@@ -130,6 +130,12 @@ static void take_progress(struct group_lag *l) {
             if (!at) continue;
 
             struct partition_facts *facts = &l->partitions[at - l->view.partitions];
+            /* OffsetFetch answers 0 for an added partition, but that is no commit by which to judge a
+             * member. */
+            if (p->offset < 0 && !l->facts.is_share) {
+                facts->offset = -1;
+                facts->deleted = 0;
+            }
             progress_take_commit(&l->facts, facts, topic, p);
             facts->is_unreachable = at->end < 0;
         }

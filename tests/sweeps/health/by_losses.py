@@ -4,7 +4,7 @@ import signal
 import time
 
 from lib import records, wire
-from lib.case import frozen
+from lib.case import equal, frozen
 from sweeps.health.clients import PARTITIONS
 from sweeps.health.happening import WITH_OFFSETS, Event, happening
 from sweeps.health.services import CountedSink, Jobs, Query
@@ -65,8 +65,8 @@ def unread_records_deleted(world):
 
 
 @happening(consumers=WITH_OFFSETS, producers=("plain", "idempotent"))
-def new_partition_skipped(world):
-    """The consumer is frozen for a moment, so that it cannot be there before the first records."""
+def new_partition_under_latest(world):
+    """The consumer is frozen for a moment, so that it cannot be there before the first records. It must read them all the same."""
 
     def write():
         record = time.monotonic()
@@ -83,7 +83,8 @@ def new_partition_skipped(world):
         world.wait_for(lambda: write() >= 5, "records in the new partition")
 
     world.wait_for(lambda: write() and world.consumer.done_later, "the consumer to read the new partition")
-    yield LOSS
+    equal(world.consumer.done_later[0][1], 0, "the first offset that the consumer has read in the new partition")
+    yield Event(seconds=20)
 
 
 @happening(consumers=WITH_OFFSETS)

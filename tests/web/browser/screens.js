@@ -157,7 +157,7 @@ tell({
 
     await link("Partitions");
     await button("Add partitions");
-    await sees("skip what a new partition gets");
+    await sees("begin a new partition at its start");
     await confirm("Add");
     await page.getByRole("button", { name: "move partition 1" }).waitFor();
 

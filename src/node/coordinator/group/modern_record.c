@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "kafka/wire/reader.h"
 #include "node/coordinator/group/modern.h"
+#include "node/coordinator/group/offsets/added_partitions.h"
 #include "node/coordinator/group/record.h"
 #include "records/group.h"
 
@@ -76,7 +77,11 @@ int modern_replay_target_epoch(struct group_shard *s, struct modern *m, struct r
 /* ---- tombstones ---- */
 
 void modern_record_if_emptied(struct group_shard *s, const struct modern *m, int32_t gone) {
-    if (m->members.count == (size_t)gone) modern_record_target_epoch(s, m, m->epoch + 1, 0);
+    if (m->members.count != (size_t)gone) return;
+    modern_record_target_epoch(s, m, m->epoch + 1, 0);
+
+    struct group *g = group_find(s, m->id);
+    if (g) added_forget_uncommitted(g);
 }
 
 void modern_record_member_gone(struct group_shard *s, const struct modern *m, struct kstr member) {

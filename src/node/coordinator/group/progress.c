@@ -9,6 +9,7 @@
 #include "node/cluster/image/links.h"
 #include "node/coordinator/group/consumer/consumer.h"
 #include "node/coordinator/group/modern.h"
+#include "node/coordinator/group/offsets/added_partitions.h"
 #include "node/coordinator/group/progress_members.h"
 #include "node/coordinator/group/share/share_group.h"
 #include "node/coordinator/group/state.h"
@@ -204,6 +205,23 @@ static bool owes_offsets(const struct group *g, const struct describe_causes_res
     return may_restart && !t->was_unsubscribed;
 }
 
+/* A stopped group owes no offsets, but the records of an added partition wait for it since its last
+ * commit. */
+static bool add_added_partitions(const struct group_shard *s, const struct group_event *e,
+                                 const struct group *g, const struct topic_offsets *of,
+                                 struct partition_range added, struct describe_causes_response_topic *t) {
+    struct committed start = {.expire_ms = -1, .leader_epoch = -1};
+    hashmap_each (const struct committed, c, &of->partitions)
+        if (c->commit_ms > start.commit_ms) start.commit_ms = c->commit_ms;
+    start = offsets_follow(NULL, start, s->config->stall_threshold_ms);
+
+    for (start.partition = added.first; start.partition < added.end; start.partition++)
+        if (!topic_offsets_get(of, start.partition) &&
+            !add_commit(s, e, g, &start, s->config->stall_threshold_ms, &t->partitions[t->partitions_n++]))
+            return false;
+    return true;
+}
+
 static bool add_topic(struct group_shard *s, const struct group_event *e, const struct group *g,
                       struct kstr name, struct describe_causes_response_progress *r) {
     const struct topic_offsets *of = offsets_topic(&g->offsets, name);
@@ -221,6 +239,10 @@ static bool add_topic(struct group_shard *s, const struct group_event *e, const 
     int32_t owed = topic && owes_offsets(g, r, t) ? topic->partitions_n : 0;
     size_t n = of ? of->partitions.count : 0;
     for (int32_t i = 0; i < owed; i++) n += !of || !topic_offsets_get(of, i);
+
+    struct partition_range added = {0};
+    if (of && !owed && !r->members && !group_is_simple(g)) added = added_partitions(s, g, name);
+    for (int32_t i = added.first; i < added.end; i++) n += !topic_offsets_get(of, i);
     t->partitions = arena_calloc(e->arena, n + 1, sizeof *t->partitions);
     if (!t->partitions) return false;
 
@@ -231,6 +253,8 @@ static bool add_topic(struct group_shard *s, const struct group_event *e, const 
         if (since(s, c->trail.first.ms) > t->reading_ms) t->reading_ms = since(s, c->trail.first.ms);
         if (c->gap_ms && (!r->commit_gap_ms || c->gap_ms < r->commit_gap_ms)) r->commit_gap_ms = c->gap_ms;
     }
+    if (added.first < added.end) return add_added_partitions(s, e, g, of, added, t);
+
     for (int32_t i = 0; (size_t)t->partitions_n < n; i++)
         if (!of || !topic_offsets_get(of, i))
             t->partitions[t->partitions_n++] = (struct describe_causes_response_partition){

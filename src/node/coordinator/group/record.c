@@ -147,6 +147,7 @@ void record_offset(struct group_shard *s, struct kstr group, struct kstr topic, 
         .commit_timestamp = c->commit_ms,
         .expire_timestamp = c->expire_ms,
         .topic_id = c->topic_id,
+        .first_added_partition = c->first_added,
     };
     if (!r || !begin(s, &w, 2 + offset_commit_value_size(&v, version), version)) return;
     offset_commit_value_encode(&v, &w, version);
@@ -281,6 +282,7 @@ static int replay_offset(struct group_shard *s, int64_t offset, int64_t producer
                    .leader_epoch = v.leader_epoch,
                    .topic_id = v.topic_id,
                    .metadata = v.metadata,
+                   .first_added = v.first_added_partition,
                });
     return 0;
 }

@@ -13,6 +13,7 @@
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/assignors/target_job.h"
 #include "node/coordinator/group/consumer/consumer.h"
+#include "node/coordinator/group/offsets/added_partitions.h"
 #include "node/coordinator/group/own.h"
 #include "node/coordinator/group/record.h"
 #include "node/coordinator/group/share/share_group.h"
@@ -53,6 +54,7 @@ static void free_group(struct group_shard *s, struct group *g) {
     if (g->classic) classic_free(s, g->classic);
     if (g->modern) g->modern->kind->free(g->modern);
     offsets_free(&g->offsets);
+    added_forget_all(g);
     kstr_disown(&g->id);
     free(g);
 }
@@ -96,6 +98,7 @@ struct group *group_find_or_add(struct group_shard *s, struct kstr id) {
     g->id = kstr_own(id);
     g->story.awake_ms = s->now.wall;
     offsets_init(&g->offsets, s->seed);
+    hashmap_init(&g->added_notes, s->seed);
     hashmap_put(&s->groups, g->id.s, (size_t)g->id.len, g);
     return g;
 }
@@ -332,6 +335,8 @@ static bool concerns(const struct modern *m, const struct shard_topics *changed)
 void group_shard_set_image(struct group_shard *s, struct image *image, const struct shard_topics *changed,
                            bool added) {
     ASSERT(!s->result && image);
+    if (changed) added_note_growth(s, image, changed);
+
     image_unref(s->image);
     s->image = image_ref(image);
     if (added || s->topics_added < 0) s->topics_added = image->offset;
@@ -451,6 +456,7 @@ void group_shard_loaded(struct group_shard *s, struct shard_now now) {
         struct classic *c = g->classic;
         g->story = (struct story){.awake_ms = now.wall};
         if (g->modern) g->modern->kind->loaded(s, g->modern);
+        added_note_after_load(s, g);
         if (!c) continue;
         for (struct classic_member *m = c->members; m; m = m->next) session_set(s, m, m->session_timeout_ms);
         if (c->members_n > s->config->classic.max_size)

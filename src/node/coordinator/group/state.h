@@ -32,6 +32,7 @@ struct group {
     struct offsets offsets;
     struct changes changes; /* uncommitted changes to the group itself; offsets keep their own */
     struct story story;
+    struct hashmap added_notes; /* by topic name; see offsets/added_partitions.h */
 };
 
 /* The progress of expiry, which looks at some offsets at a time, because other groups wait meanwhile.

@@ -27,9 +27,10 @@ async function partitions(name, left, isWritable) {
   let rows = await read(), isFresh = true;
   const isTiered = rows.some((r) => r.tier), problems = h("div");
   const add = () => dialog("Add partitions", "Add", [
-    h("p", {}, "Records with a key may go to a different partition than before. Partitions cannot be removed later."),
-    h("p", {}, "Running consumers with ", h("code", {}, "auto.offset.reset=latest"),
-      " skip what a new partition gets before they notice it, which can take five minutes."),
+    h("p", {}, "A key may go to a different partition than before, so a consumer can read its new records before its old ones. ",
+      "In a compacted topic, its old value then stays forever. Partitions cannot be removed later."),
+    h("p", {}, "Groups that read the topic begin a new partition at its start. On Apache Kafka or an earlier ottla, they need ",
+      h("code", {}, "auto.offset.reset=earliest"), " for that."),
     field("New number of partitions", { name: "n", type: "number", min: rows.length + 1, value: rows.length + 1, required: true }),
   ], async (form) => {
     await ask(await v3(`topics/${url(name)}`), "PATCH", { partitions_count: Number(form.get("n")) });

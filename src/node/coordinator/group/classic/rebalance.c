@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "kafka/wire/kerr.h"
+#include "node/coordinator/group/offsets/added_partitions.h"
 #include "node/coordinator/group/own.h"
 #include "node/coordinator/group/record.h"
 #include "node/coordinator/group/state.h"
@@ -172,6 +173,7 @@ void rebalance_complete_join(struct group_shard *s, struct classic *c) {
     if (c->state == CLASSIC_EMPTY) {
         LOG_INFO("group", "%.*s: generation %d is empty", KSTR_ARG(c->group->id), c->generation);
         story_ended(s, c->group, c->generation, 0);
+        added_forget_uncommitted(c->group);
         record_group(s, c, NULL);
         s->result->replay = false;
         return;

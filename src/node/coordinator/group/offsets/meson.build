@@ -1,3 +1,3 @@
 sources += files(
-  'commit_trail.c', 'copied_commits.c', 'offset_steps.c', 'offsets.c',
+  'added_partitions.c', 'commit_trail.c', 'copied_commits.c', 'offset_steps.c', 'offsets.c',
 )

@@ -7,6 +7,7 @@
 #include "base/java/jstring.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/group/consumer/consumer.h"
+#include "node/coordinator/group/offsets/added_partitions.h"
 #include "node/coordinator/group/own.h"
 #include "node/coordinator/group/record.h"
 #include "node/coordinator/group/state.h"
@@ -83,6 +84,8 @@ static void commit_topic(struct group_shard *s, const struct group_event *e,
                          const struct offset_commit_request_offset_commit_request_topic *t,
                          struct offset_commit_response_offset_commit_response_topic *out) {
     const struct offset_commit_request *q = commit_of(e);
+    int32_t first_added = added_first_for_commit(s, group_existing(s, q->group_id), t);
+
     for (int32_t i = 0; i < t->partitions_n; i++) {
         const struct offset_commit_request_offset_commit_request_partition *p = &t->partitions[i];
         out->partitions[i].partition_index = p->partition_index;
@@ -99,6 +102,7 @@ static void commit_topic(struct group_shard *s, const struct group_event *e,
                           .leader_epoch = p->committed_leader_epoch,
                           .topic_id = t->topic_id,
                           .metadata = kstr_null(p->committed_metadata) ? KSTR("") : p->committed_metadata,
+                          .first_added = first_added,
                       });
     }
 }
@@ -211,47 +215,85 @@ static bool fetch_one(const struct group_event *e, int32_t partition, const stru
     return !lost(out->metadata);
 }
 
-static bool fetch_some(const struct group_event *e, const struct group *all, const struct group *g,
-                       struct offset_fetch_response_offset_fetch_response_group *r) {
-    const struct group_offset_fetch *q = e->request;
-    const struct offset_fetch_request_offset_fetch_request_group *asked = q->group;
-    r->topics = arena_calloc(e->arena, (size_t)asked->topics_n, sizeof *r->topics);
-    if (!r->topics) return false;
-    for (; r->topics_n < asked->topics_n; r->topics_n++) {
-        const struct offset_fetch_request_offset_fetch_request_topics *t = &asked->topics[r->topics_n];
-        struct offset_fetch_response_offset_fetch_response_topics *out = &r->topics[r->topics_n];
-        struct topic_offsets *known = g ? offsets_topic(&g->offsets, t->name) : NULL;
-        out->name = t->name;
-        out->topic_id = t->topic_id;
-        out->partitions = arena_calloc(e->arena, (size_t)t->partition_indexes_n, sizeof *out->partitions);
-        if (!out->partitions) return false;
-        for (; out->partitions_n < t->partition_indexes_n; out->partitions_n++) {
-            int32_t p = t->partition_indexes[out->partitions_n];
-            struct committed *c = known ? topic_offsets_get(known, p) : NULL;
-            bool unstable = q->require_stable && all && offsets_has_open(&all->offsets, t->name, p);
-            if (c && id_differs(c, &t->topic_id)) c = NULL;
-            if (!fetch_one(e, p, c, unstable, &out->partitions[out->partitions_n])) return false;
-        }
+/* What an added partition has instead of an offset. */
+static const struct committed start_of_partition = {.offset = 0, .leader_epoch = -1};
+
+struct fetch {
+    struct group_shard *s;
+    const struct group_event *e;
+    const struct group *all; /* also one that has only pending offsets; may be NULL */
+    const struct group *g;   /* the one whose offsets count; may be NULL */
+    struct assigned_counts assigned;
+};
+
+static bool is_unstable(const struct fetch *f, struct kstr topic, int32_t partition) {
+    const struct group_offset_fetch *q = f->e->request;
+    return q->require_stable && f->all && offsets_has_open(&f->all->offsets, topic, partition);
+}
+
+static bool fetch_topic(struct fetch *f, const struct offset_fetch_request_offset_fetch_request_topics *t,
+                        struct offset_fetch_response_offset_fetch_response_topics *out) {
+    const struct topic_offsets *known = f->g ? offsets_topic(&f->g->offsets, t->name) : NULL;
+    struct partition_range added = f->g ? added_partitions(f->s, f->g, t->name) : (struct partition_range){0};
+    out->name = t->name;
+    out->topic_id = t->topic_id;
+    out->partitions = arena_calloc(f->e->arena, (size_t)t->partition_indexes_n, sizeof *out->partitions);
+    if (!out->partitions) return false;
+
+    for (; out->partitions_n < t->partition_indexes_n; out->partitions_n++) {
+        int32_t p = t->partition_indexes[out->partitions_n];
+        const struct committed *c = known ? topic_offsets_get(known, p) : NULL;
+        if (c && id_differs(c, &t->topic_id)) c = NULL;
+
+        bool is_added = p >= added.first && p < added.end;
+        if (!c && f->g && (is_added || added_is_ahead_of_image(f->s, f->g, &f->assigned, t->name, p)))
+            c = &start_of_partition;
+        if (!fetch_one(f->e, p, c, is_unstable(f, t->name, p), &out->partitions[out->partitions_n]))
+            return false;
     }
     return true;
 }
 
-static bool fetch_all(const struct group_event *e, const struct group *g,
-                      struct offset_fetch_response_offset_fetch_response_group *r) {
-    const struct group_offset_fetch *q = e->request;
-    if (!g) return true;
-    r->topics = arena_calloc(e->arena, g->offsets.topics.count, sizeof *r->topics);
+static bool fetch_some(struct fetch *f, struct offset_fetch_response_offset_fetch_response_group *r) {
+    const struct group_offset_fetch *q = f->e->request;
+    const struct offset_fetch_request_offset_fetch_request_group *asked = q->group;
+    r->topics = arena_calloc(f->e->arena, (size_t)asked->topics_n, sizeof *r->topics);
     if (!r->topics) return false;
-    hashmap_each (struct topic_offsets, t, &g->offsets.topics) {
-        struct offset_fetch_response_offset_fetch_response_topics *out = &r->topics[r->topics_n++];
-        out->name = copied(e, t->name);
-        out->partitions = arena_calloc(e->arena, t->partitions.count, sizeof *out->partitions);
-        if (!out->partitions || lost(out->name)) return false;
-        hashmap_each (struct committed, c, &t->partitions) {
-            bool unstable = q->require_stable && offsets_has_open(&g->offsets, t->name, c->partition);
-            if (!fetch_one(e, c->partition, c, unstable, &out->partitions[out->partitions_n++])) return false;
-        }
-    }
+
+    for (; r->topics_n < asked->topics_n; r->topics_n++)
+        if (!fetch_topic(f, &asked->topics[r->topics_n], &r->topics[r->topics_n])) return false;
+    return true;
+}
+
+static bool list_topic(const struct fetch *f, const struct topic_offsets *t,
+                       struct offset_fetch_response_offset_fetch_response_topics *out) {
+    /* Consumers that use assign() may never want an added partition, so it must not show up as their lag. */
+    struct partition_range added = {0};
+    if (!group_is_simple(f->g)) added = added_partitions(f->s, f->g, t->name);
+
+    size_t most = t->partitions.count + (size_t)(added.end > added.first ? added.end - added.first : 0);
+    out->name = copied(f->e, t->name);
+    out->partitions = arena_calloc(f->e->arena, most, sizeof *out->partitions);
+    if (!out->partitions || lost(out->name)) return false;
+
+    bool fits = true;
+    hashmap_each (const struct committed, c, &t->partitions)
+        fits &= fetch_one(f->e, c->partition, c, is_unstable(f, t->name, c->partition),
+                          &out->partitions[out->partitions_n++]);
+    for (int32_t p = added.first; p < added.end; p++)
+        if (!topic_offsets_get(t, p))
+            fits &= fetch_one(f->e, p, &start_of_partition, is_unstable(f, t->name, p),
+                              &out->partitions[out->partitions_n++]);
+    return fits;
+}
+
+static bool fetch_all(const struct fetch *f, struct offset_fetch_response_offset_fetch_response_group *r) {
+    if (!f->g) return true;
+    r->topics = arena_calloc(f->e->arena, f->g->offsets.topics.count, sizeof *r->topics);
+    if (!r->topics) return false;
+
+    hashmap_each (const struct topic_offsets, t, &f->g->offsets.topics)
+        if (!list_topic(f, t, &r->topics[r->topics_n++])) return false;
     return true;
 }
 
@@ -269,9 +311,12 @@ void offset_fetch_step(struct group_shard *s, const struct group_event *e) {
     /* A group that does not exist has no offsets, unless its deletion is not committed yet. */
     if (error) g = committed && all && all->offsets.changes.newest ? all : NULL;
     if (r) r->group_id = q->group->group_id;
+
+    struct fetch fetch = {.s = s, .e = e, .all = all, .g = g};
     if (committed && all) uncommitted_turn_back(all);
-    bool done = r && (q->group->topics_n < 0 ? fetch_all(e, g, r) : fetch_some(e, all, g, r));
+    bool done = r && (q->group->topics_n < 0 ? fetch_all(&fetch, r) : fetch_some(&fetch, r));
     if (committed && all) uncommitted_turn_forth(all);
+    hashmap_free_with_values(&fetch.assigned.by_topic);
     step_answer(s, done ? r : NULL);
 }
 
@@ -289,16 +334,20 @@ static bool is_subscribed(const struct group *g, struct kstr topic) {
     return g->classic && classic_subscribed(g->classic, topic);
 }
 
-static void delete_topic(struct group_shard *s, const struct group *g,
+static void delete_topic(struct group_shard *s, const struct group *g, struct removed_offsets *removed,
                          const struct offset_delete_request_offset_delete_request_topic *t,
                          struct offset_delete_response_offset_delete_response_topic *out) {
     bool subscribed = is_subscribed(g, t->name);
     for (; out->partitions_n < t->partitions_n; out->partitions_n++) {
         int32_t p = t->partitions[out->partitions_n].partition_index;
         out->partitions[out->partitions_n].partition_index = p;
-        if (subscribed)
+        if (subscribed) {
             out->partitions[out->partitions_n].error_code = KERR_GROUP_SUBSCRIBED_TO_TOPIC;
-        else if (offsets_get(&g->offsets, t->name, p) || offsets_has_open(&g->offsets, t->name, p))
+            continue;
+        }
+
+        removed_offsets_add(removed, t->name, p);
+        if (offsets_get(&g->offsets, t->name, p) || offsets_has_open(&g->offsets, t->name, p))
             record_offset_tombstone(s, g->id, t->name, p);
     }
 }
@@ -312,6 +361,8 @@ void offset_delete_step(struct group_shard *s, const struct group_event *e) {
         step_fail(s, error);
         return;
     }
+
+    struct removed_offsets removed = {.s = s, .g = g};
     if (r) r->topics = arena_calloc(e->arena, (size_t)q->topics_n, sizeof *r->topics);
     for (int32_t i = 0; r && r->topics && i < q->topics_n; i++) {
         struct offset_delete_response_offset_delete_response_topic *t = &r->topics[i];
@@ -322,15 +373,17 @@ void offset_delete_step(struct group_shard *s, const struct group_event *e) {
             break;
         }
         r->topics_n++;
-        delete_topic(s, g, &q->topics[i], t);
+        delete_topic(s, g, &removed, &q->topics[i], t);
     }
     if (s->result->records_n) story_offsets_removed(s, g, OFFSETS_DELETED);
     group_count(s, GROUP_COUNT_DELETED, s->result->records_n);
+    removed_offsets_finish(&removed);
     step_answer(s, r && r->topics ? r : NULL);
 }
 
 void offset_delete_all(struct group_shard *s, struct group *g) {
     if (g->offsets.topics.count) story_offsets_removed(s, g, OFFSETS_DELETED);
+    added_forget_all(g);
     hashmap_each (struct topic_offsets, t, &g->offsets.topics)
         hashmap_each (struct committed, offset, &t->partitions)
             record_offset_tombstone(s, g->id, t->name, offset->partition);
@@ -369,7 +422,7 @@ static bool is_expired(const struct group_shard *s, const struct group *g, struc
 }
 
 static void expire_topic(struct group_shard *s, const struct group *g, const struct topic_offsets *t,
-                         struct expiry *w) {
+                         struct expiry *w, struct removed_offsets *removed) {
     struct hashmap_entry *e;
     if (is_subscribed(g, t->name)) {
         w->left = true;
@@ -377,10 +430,12 @@ static void expire_topic(struct group_shard *s, const struct group *g, const str
     }
     for (size_t i = 0; (e = hashmap_next(&t->partitions, &i)); w->looks--) {
         const struct committed *o = e->value;
-        if (is_expired(s, g, t->name, o))
+        if (is_expired(s, g, t->name, o)) {
             record_offset_tombstone(s, g->id, t->name, o->partition);
-        else
+            removed_offsets_add(removed, t->name, o->partition);
+        } else {
             w->left = true;
+        }
     }
 }
 
@@ -392,8 +447,11 @@ bool offset_expire(struct group_shard *s, struct group *g, struct expiry *w) {
     ASSERT(w->looks > 0);
     /* What earlier slices left is there still. */
     w->left = g->offsets.open.count || (hashmap_next(topics, &first) && first <= w->topic);
-    while (w->looks > 0 && (e = hashmap_next(topics, &w->topic))) expire_topic(s, g, e->value, w);
+
+    struct removed_offsets removed = {.s = s, .g = g};
+    while (w->looks > 0 && (e = hashmap_next(topics, &w->topic))) expire_topic(s, g, e->value, w, &removed);
     if (s->result->records_n > before) story_offsets_removed(s, g, OFFSETS_EXPIRED);
     group_count(s, GROUP_COUNT_EXPIRED, s->result->records_n - before);
+    removed_offsets_finish(&removed);
     return !hashmap_next(topics, &(size_t){w->topic});
 }

@@ -127,6 +127,14 @@ struct committed offsets_follow(const struct committed *before, struct committed
     return next;
 }
 
+static void follow_first_added(struct topic_offsets *t, const struct committed *c) {
+    bool is_same_topic = uuid_equal(&t->first_added_topic_id, &c->topic_id);
+    if (c->first_added <= (is_same_topic ? t->first_added : 0)) return;
+
+    t->first_added = c->first_added;
+    t->first_added_topic_id = c->topic_id;
+}
+
 bool offsets_put(struct offsets *o, struct kstr topic, const struct committed *value) {
     struct topic_offsets *t = offsets_topic(o, topic);
     if (!t) {
@@ -139,6 +147,7 @@ bool offsets_put(struct offsets *o, struct kstr topic, const struct committed *v
     bool is_new = !c;
     if (is_new) c = committed_create();
     assign(c, value);
+    follow_first_added(t, c);
     if (is_new) hashmap_put(&t->partitions, &c->partition, sizeof c->partition, c);
     ASSERT(topic_offsets_get(t, value->partition) == c && c->partition == value->partition);
     return is_new;

@@ -31,6 +31,7 @@ struct committed {
     int32_t partition, leader_epoch;      /* -1: none */
     struct uuid topic_id;                 /* zero: not known */
     struct kstr metadata;                 /* owned by the store's copy */
+    int32_t first_added;                  /* see added_partitions.h; 0: not known */
     int64_t moved_ms;  /* commit_ms of the commit that changed the offset; see offsets_follow */
     bool has_advanced; /* that commit moved it forward */
     uint32_t gap_ms;   /* and came so long after the move before it; 0: not known */
@@ -44,6 +45,9 @@ struct topic_offsets {
     struct kstr name;          /* owned */
     struct hashmap partitions; /* int32_t partition → struct committed */
     bool was_unsubscribed;     /* after the last rebalance that left the group with members; see story.c */
+    /* The highest `first_added` that its offsets have had, and the topic that they were committed to. */
+    int32_t first_added;
+    struct uuid first_added_topic_id;
 };
 
 /* Changes that are not replicated yet: uncommitted.h. */
