@@ -95,6 +95,16 @@ static int keep_snapshot(struct exporting *e, struct log *l) {
     return log_put_snapshot(l, e->out->end, bytes->s, bytes->len);
 }
 
+/* The snapshot at the first segment's base is unusable. Readers use no snapshot, so they continue. */
+static int drop_first_snapshot(struct exporting *e, struct log *l) {
+    log_admit_readers(l);
+    bool lent = log_lend_or_keep(l, KEEP_TO_REPAIR);
+    int err = logdir_begin_changes(l->dir);
+    if (!err) err = producers_delete_snapshot(&l->open->producers, e->fs, e->dir, e->out->base);
+    log_reclaim(l, lent);
+    return err;
+}
+
 /* `err` is that of the reading. */
 static int conclude(struct exporting *e, struct log *l, int err, const struct stretch *damage) {
     if (l->deleted || log_open(l, l->last_used) || !segment_view_holds(l, &e->view)) return OE_AGAIN;
@@ -107,7 +117,7 @@ static int conclude(struct exporting *e, struct log *l, int err, const struct st
     if (err) return err;
 
     if (e->lacks_first_snapshot) {
-        err = producers_delete_snapshot(&l->open->producers, e->fs, e->dir, e->out->base);
+        err = producers_has_snapshot(&l->open->producers, e->out->base) ? drop_first_snapshot(e, l) : 0;
         if (!err && log_misses_remote_producers(l)) {
             err = damage_make_incomplete(l, e->out->base);
             if (!err) return OE_CORRUPT;
