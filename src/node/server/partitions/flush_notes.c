@@ -279,6 +279,11 @@ void flush_notes_apply(struct flush_notes *notes, const struct image_delta *delt
     if (is_due) run_round_soon(notes);
 }
 
+/* The metadata names the new directory before the log moves, so no change of it follows. */
+void flush_notes_log_moved(struct flush_notes *notes) {
+    if (notes->topics.count) run_round_soon(notes);
+}
+
 /* ---- life ---- */
 
 struct flush_notes *flush_notes_create(struct node *n) {

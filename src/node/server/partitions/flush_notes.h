@@ -21,6 +21,8 @@ bool flush_notes_configure(struct flush_notes *notes, const struct uuid *topic, 
 /* Gives a log, which has its configuration, the note of the last run. */
 void flush_notes_restore(struct flush_notes *notes, const struct uuid *topic, struct log *log);
 void flush_notes_apply(struct flush_notes *notes, const struct image_delta *delta);
+/* Call when a log has moved to another directory, because a note holds for only one. */
+void flush_notes_log_moved(struct flush_notes *notes);
 /* After the control thread and the workers have ended. Takes NULL. */
 void flush_notes_destroy(struct flush_notes *notes);
 

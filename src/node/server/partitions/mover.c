@@ -35,6 +35,7 @@
 #include "node/server/control/node_dirs.h"
 #include "node/server/node.h"
 #include "node/server/partitions/assignments.h"
+#include "node/server/partitions/flush_notes.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
@@ -269,7 +270,10 @@ static void slice_done(struct mail *mail) {
     unlink_first(w);
     pace_take(&m->pace, w->moved, clock_mono_ms());
     say_end(w, v);
-    if (w->done) replicas_moved(m->node->partitions->replicas, v->replica);
+    if (w->done) {
+        replicas_moved(m->node->partitions->replicas, v->replica);
+        flush_notes_log_moved(m->node->partitions->flush_notes);
+    }
     if (w->done || w->result || w->gives_up) {
         housekeeping_wake(m->node->partitions->housekeeping);
         end_move(m, v);
