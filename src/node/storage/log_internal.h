@@ -195,6 +195,7 @@ struct log {
     _Atomic bool lacks_files;  /* log_lacks_files */
     bool rebuilding;           /* it lacks files, and has started over */
     bool has_rebuild_end;      /* `reached` is from a leader of this run */
+    bool is_rebuilt;           /* it has flushed that far, so the manifest lists it as complete */
     bool start_moved;          /* since the last clean stop, so the manifest may not know it */
     bool misses_segments;      /* until it is opened: the write marks have more closed segments */
     bool writes_were_kept;     /* no power cut has come since it was last open */

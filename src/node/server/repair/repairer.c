@@ -119,11 +119,27 @@ static void start_rebuild(struct node *n, struct replica *p) {
 
 /* ---- rounds ---- */
 
+/* On a worker. One checkpoint serves all logs that have fetched their records again. */
+static void end_rebuilds(const struct repaired_dir *d) {
+    bool is_any_rebuilt = false;
+    for (size_t i = 0; i < d->replicas_n && !d->all->stopping; i++)
+        if (log_lacks_files(d->replicas[i]->log))
+            is_any_rebuilt |= log_flush_rebuilt(d->replicas[i]->log, clock_wall_ms());
+    if (!is_any_rebuilt || logdir_checkpoint(d->dir)) return;
+
+    for (size_t i = 0; i < d->replicas_n && !d->all->stopping; i++) {
+        struct replica *p = d->replicas[i];
+        if (!log_lacks_files(p->log) || log_end_rebuild(p->log)) continue;
+
+        log_lock(p->log);
+        if (!log_lacks_files(p->log)) replica_repaired(p, clock_wall_ms());
+        log_unlock(p->log);
+    }
+}
+
 /* For a log that lacks files; on a worker. True: it is going to start over, so a repair would be in vain. */
 static bool tend_loss(struct replica *p) {
     int64_t now_ms = clock_wall_ms();
-    log_end_rebuild(p->log, now_ms);
-
     log_lock(p->log);
     const struct log_config *config = log_config(p->log);
     bool prefers_service = p->replicas_n == 1 && config->unclean_leader_election && !config->repairs_paused;
@@ -144,6 +160,7 @@ static void repair_replicas(struct job *j) { /* on a worker */
                                  .stopping = &d->all->stopping,
                                  .is_interrupted = &d->again,
                                  .explains = d->explained_ms == d->began_ms};
+    end_rebuilds(d);
     for (size_t i = 0; i < d->replicas_n && !d->all->stopping; i++) {
         struct replica *p = d->replicas[i];
         if (!log_needs_repair(p->log)) continue;

@@ -95,7 +95,7 @@ static void add_manifest_entry(struct strbuf *content, const struct log *l) {
                                    .checksums_written = l->checksums_written,
                                    .checksums_synced = l->checksums_synced,
                                    .start_inside = l->start_inside || log_has_remote(l),
-                                   .lacks_files = l->lacks_files,
+                                   .lacks_files = l->lacks_files && !l->is_rebuilt,
                                    .replicated = l->replicated,
                                    .had_open_txns = log_may_have_open_txns(l)};
     memcpy(entry.name, l->name, strlen(l->name) + 1);

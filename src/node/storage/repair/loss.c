@@ -71,7 +71,7 @@ void loss_note(struct log *l, const char *why) {
     LOG_ERROR("storage", "%s lacks records, and does not lead until it has them again: %s", l->name, why);
 
     l->lacks_files = true;
-    l->rebuilding = false;
+    l->rebuilding = l->is_rebuilt = false;
     logdir_note_stored(l);
     loss_save(l); /* if that fails, the write marks and the manifest still know */
     logdir_count_damage(l->dir);
@@ -143,7 +143,7 @@ int log_note_caught_up(struct log *l) {
     if (!err) err = fs_sync_dir(log_fs(l), log_entry_path(l, "", path));
     if (err && err != OE_NOTFOUND) return log_failed(l, err, "ending a rebuild");
 
-    l->lacks_files = l->rebuilding = false;
+    l->lacks_files = l->rebuilding = l->is_rebuilt = false;
     l->reached = 0;
     write_marks_note_lack(l);
     l->dir->stale = true; /* the manifest would have the next start repeat all this */
@@ -226,6 +226,7 @@ int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms) {
     l->rebuilding = true;
     l->reached = leader_end;
     l->has_rebuild_end = true;
+    l->is_rebuilt = false;
     err = loss_save(l);
     return err ? log_failed(l, err, "rebuilding") : 0;
 }
@@ -234,16 +235,26 @@ static bool has_come_far_enough(const struct log *l) {
     return l->lacks_files && l->rebuilding && l->has_rebuild_end && !l->deleted && l->end >= l->reached;
 }
 
-int log_end_rebuild(struct log *l, int64_t now_ms) {
+static bool has_flushed_far_enough(const struct log *l) {
+    return has_come_far_enough(l) && l->recovery_point >= l->reached;
+}
+
+bool log_flush_rebuilt(struct log *l, int64_t now_ms) {
     log_lock(l);
     bool is_due = has_come_far_enough(l);
     log_unlock(l);
-    int err = is_due ? log_flush(l, now_ms) : 0;
-    if (!is_due || err) return err;
+    if (!is_due || log_flush(l, now_ms)) return false;
 
     log_lock(l);
-    is_due = has_come_far_enough(l) && l->recovery_point >= l->reached;
-    if (is_due) err = log_note_caught_up(l);
+    bool is_rebuilt = l->is_rebuilt = has_flushed_far_enough(l);
+    log_unlock(l);
+    return is_rebuilt;
+}
+
+int log_end_rebuild(struct log *l) {
+    log_lock(l);
+    bool is_due = l->is_rebuilt && has_flushed_far_enough(l);
+    int err = is_due ? log_note_caught_up(l) : 0;
     if (is_due && !err) LOG_INFO("storage", "%s is complete again", l->name);
     log_unlock(l);
     return err;

@@ -277,7 +277,8 @@ static void fetch_all(struct copy *c, struct copy *leader) {
     while (log_end_offset(c->l) < log_end_offset(leader->l)) {
         uint8_t *batch;
         size_t len;
-        assert_int_equal(log_end_rebuild(c->l, COPY_NOW), 0);
+        assert_false(log_flush_rebuilt(c->l, COPY_NOW));
+        assert_int_equal(log_end_rebuild(c->l), 0);
         assert_true(log_lacks_files(c->l));
         log_lock(leader->l);
         assert_int_equal(log_read_batch(leader->l, log_end_offset(c->l), &batch, &len), 0);
@@ -285,7 +286,9 @@ static void fetch_all(struct copy *c, struct copy *leader) {
         append_bytes(c, batch, len);
         free(batch);
     }
-    assert_int_equal(log_end_rebuild(c->l, COPY_NOW), 0);
+    assert_true(log_flush_rebuilt(c->l, COPY_NOW));
+    assert_int_equal(logdir_checkpoint(log_dir(c->l)), 0);
+    assert_int_equal(log_end_rebuild(c->l), 0);
 }
 
 static void heal(struct copy *c, struct copy *leader) {
