@@ -20,6 +20,7 @@ from lib.records import batch, headers_of, records_of
 TRANSACTIONAL, CONTROL = 0x10, 0x20
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0, "delete.retention.ms": 0}
 DAY_MS = 86400000
+NOT_LEADER_OR_FOLLOWER = 6
 REBUILDS = "rebuilding the log"
 
 
@@ -100,13 +101,16 @@ def offset_at(node, timestamp, isolation=0):
     return node.ask("ListOffsets", 5, replicaId=-1, isolationLevel=isolation, topics=asked)["topics"][0]["partitions"][0]["offset"]
 
 
+def fetch(node, offset):
+    asked = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": offset, "partitionMaxBytes": 1 << 20}]}]
+    return node.ask("Fetch", 12, replicaId=-1, maxWaitMs=500, minBytes=1, topics=asked)["responses"][0]["partitions"][0]
+
+
 def read(node):
     """(offset, key, value) of all that the leader serves. A marker has the key "marker"."""
     found, offset, end = [], offset_at(node, -2), offset_at(node, -1)
     while offset < end:
-        asked = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": offset, "partitionMaxBytes": 1 << 20}]}]
-        answer = node.ask("Fetch", 12, replicaId=-1, maxWaitMs=500, minBytes=1, topics=asked)
-        for fields, raw in headers_of(answer["responses"][0]["partitions"][0]["records"] or b""):
+        for fields, raw in headers_of(fetch(node, offset)["records"] or b""):
             found += [(at, "marker" if fields["attributes"] & CONTROL else key, value) for at, key, value, _ in records_of(raw)]
             offset = fields["baseOffset"] + fields["lastOffsetDelta"] + 1
     return found
@@ -236,6 +240,31 @@ def a_loss_passes_for_no_gap_without_the_checksums():
 
         nodes[3].start()
         wait_for(lambda: nodes[3].says("its keys differ"), "the comparison", 60)
+        elect(nodes[3])
+        equal(keys(nodes[3]), {b"kept", b"filler"}, "the keys that the replica serves")
+
+
+@case(needs=(), seconds=120)
+def a_leader_serves_no_keys_before_they_are_compared():
+    with cluster() as nodes:
+        create(nodes, [3, 1, 2], COMPACTED)
+        write(nodes[3], [(b"kept", b"1"), (b"filler", b"x")])
+        clean_until(nodes[3], lambda: all(offset != 1 for offset, _, _ in read(nodes[3])), "a gap")
+        for node in nodes[1], nodes[2], nodes[3]:
+            stop(node)
+        for path in [*pathlib.Path(nodes[3].data, "t-0").glob(".ottla-checksums-*"), pathlib.Path(nodes[3].data, f"t-0/{0:020}.log")]:
+            path.write_bytes(b"")
+
+        nodes[3].start()
+        await_leader(nodes[3])
+        wait_for(lambda: offset_at(nodes[3], -1) > 0, "its log to be recovered", 60)
+        equal(fetch(nodes[3], 0)["errorCode"], NOT_LEADER_OR_FOLLOWER, "the answer of the leader, which lacks a key")
+        wait_for(lambda: nodes[3].says("t-0 cannot be read: after its repair"), "the warning", 60)
+
+        nodes[1].start()
+        nodes[2].start()
+        wait_for(lambda: "is complete again" in pathlib.Path(nodes[3].log).read_text().partition("its keys differ")[2], "the rebuild", 60)
+        await_isr(nodes[1], [1, 2, 3])
         elect(nodes[3])
         equal(keys(nodes[3]), {b"kept", b"filler"}, "the keys that the replica serves")
 

@@ -258,6 +258,10 @@ int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t 
 
 void replica_fail_commits(struct replica *p) { waits_fail(&p->commits, OE_NOT_LEADER); }
 
+bool replica_has_unchecked_keys(const struct replica *p) {
+    return log_needs_check(p->log) && p->replicas_n > 1 && !log_config(p->log)->unclean_leader_election;
+}
+
 void replica_repaired(struct replica *p, int64_t now_ms) {
     p->repair_failed = log_needs_repair(p->log);
     if (p->deleted || replica_open(p, now_ms)) return;

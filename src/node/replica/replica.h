@@ -192,6 +192,9 @@ int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t 
                  struct arena *aborted_to, struct log_slice *s);
 /* Records that are not committed are about to be given up: every waiter for a commit gets OE_NOT_LEADER. */
 void replica_fail_commits(struct replica *p);
+/* R-257. May a repair have brought deleted keys back, or lost some? Then nobody but other replicas may read
+ * the log, until it has been compared with one of them. */
+bool replica_has_unchecked_keys(const struct replica *p);
 /* Some of its log has been repaired: it takes up its role, if it can now, and readers look again. */
 void replica_repaired(struct replica *p, int64_t now_ms);
 

@@ -190,6 +190,8 @@ static int find_slice(const struct coordinator *k, struct replica *p, int64_t of
     if (!replica_leads(p)) return OE_NOT_LEADER;
     int err = replica_open(p, clock_wall_ms());
     if (err) return err;
+    if (replica_has_unchecked_keys(p)) return OE_NOT_LEADER;
+
     int64_t start = log_start_offset(p->log), end = log_end_offset(p->log);
     if (offset < start) offset = start;
     if (offset >= end) return 0;

@@ -127,5 +127,12 @@ void repair_check(struct replica *p, const struct repair_round *round) {
     log_lock(p->log);
     if (partition->replicas_n == 1) log_end_check(p->log);
     if (!p->deleted && log_needs_check(p->log)) act_on(p, verdict, broker, partition->leader_epoch);
+    if (p->leads && partition->isr_n < 2 && replica_has_unchecked_keys(p))
+        LOG_LIMITED(
+            LOG_WARN, "replica",
+            "%s cannot be read: after its repair, keys may be missing or deleted ones may be back, and "
+            "no other replica is in sync to compare it with. Start one. To read it unchecked, set "
+            "unclean.leader.election.enable=true for the topic",
+            log_name(p->log));
     log_unlock(p->log);
 }

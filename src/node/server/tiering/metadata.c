@@ -144,6 +144,7 @@ static int read_own_log(struct replica *p, int64_t offset, struct piece *piece, 
     while (err == OE_UNVERIFIED) {
         err = replica_leads(p) ? replica_open(p, clock_wall_ms()) : OE_NOT_LEADER;
         if (err) return err;
+        if (replica_has_unchecked_keys(p)) return OE_NOT_LEADER;
 
         /* A new leader's high watermark may still be below what the last one had committed. */
         int32_t epoch;

@@ -193,7 +193,8 @@ static int open_log(struct fetch_read *f, struct replica *r) {
     bool hides_losses = log_must_rebuild(r->log) && log_config(r->log)->cleanup_compact; /* among its gaps */
     if (f->for_repair && hides_losses) return OE_CORRUPT;
     if (f->for_repair) return err == OE_NOT_LEADER ? 0 : err;
-    return !err && log_may_lack_records(r->log) ? OE_NOT_LEADER : err;
+    if (err) return err;
+    return log_may_lack_records(r->log) || replica_has_unchecked_keys(r) ? OE_NOT_LEADER : 0;
 }
 
 /* With the log's lock held. */
