@@ -18,6 +18,7 @@
 #include "base/io/sim/sim_host.h"
 #include "base/log.h"
 #include "kafka/wire/kerr.h"
+#include "sim/script.h"
 
 enum {
     CONNECT_MS = 3000,
@@ -62,6 +63,12 @@ void sim_client_start(struct sim_client *c, struct cluster *cluster, const char 
     cluster->clients++;
     c->host = sim_host_add(cluster->sim, c->name, NULL);
     sim_host_start(c->host, kind, run, c);
+}
+
+void sim_client_init_actor(struct sim_client *c, struct sim_actor *actor) {
+    actor->name = c->name;
+    actor->script = c->cluster->script;
+    random_seed(&actor->random, random_u64(&c->random));
 }
 
 uint64_t sim_client_below(struct sim_client *c, uint64_t n) { return random_below(&c->random, n); }

@@ -11,6 +11,7 @@
 enum { SIM_NO_ANSWER = -2 };                 /* returned in place of an error code */
 enum { SIM_LATEST = -1, SIM_EARLIEST = -2 }; /* timestamps of ListOffsets */
 
+struct sim_actor;
 struct fetch_response_partition_data;
 
 struct sim_client {
@@ -36,6 +37,8 @@ void sim_client_start(struct sim_client *c, struct cluster *cluster, const char 
                       void (*run)(struct sim_client *c));
 /* Closes its connections if they are to another cluster. */
 void sim_client_go_to(struct sim_client *c, struct cluster *site);
+/* Gives an actor the client's name, its cluster's script, and a seed. Call it before anything else is drawn. */
+void sim_client_init_actor(struct sim_client *c, struct sim_actor *actor);
 uint64_t sim_client_below(struct sim_client *c, uint64_t n);
 /* The open connection to a member; NULL, after a short pause, if there is none. */
 struct client_connection *sim_client_connect(struct sim_client *c, int member);

@@ -36,6 +36,7 @@ enum {
 struct image;
 struct node;
 struct partition;
+struct script;
 struct sim;
 struct sim_host;
 
@@ -71,6 +72,7 @@ struct member {
 
 struct cluster {
     struct sim *sim;
+    const struct script *script;
     struct member members[CLUSTER_MEMBERS];
     int members_n, partitions;
     int brokers_n;       /* brokers are the first of the members */

@@ -23,6 +23,7 @@
 #include "kafka/link/verbs.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/links.h"
+#include "sim/script.h"
 
 enum {
     VERB_MS = 15000,
@@ -340,19 +341,33 @@ static void look_on(struct director *d) {
     for (int32_t p = 0; p < d->l->home->partitions; p++) sim_table_check(d->c, member, p);
 }
 
+static const struct link_step {
+    struct step_kind kind;
+    void (*take)(struct director *d);
+} link_steps[] = {
+    {{"promote", 2}, promote},        {{"reverse", 1}, reverse},
+    {{"failover", 2}, fail_over},     {{"lose-tail", 3}, lose_tail},
+    {{"pause", 2}, pause_and_resume}, {{"move-before-markers", 2}, move_before_markers},
+};
+
 void sim_director(struct sim_client *c) {
-    typedef void step(struct director *);
-    static step *const steps[] = {
-        promote,   promote,   reverse,          fail_over,        fail_over,           lose_tail,
-        lose_tail, lose_tail, pause_and_resume, pause_and_resume, move_before_markers, move_before_markers};
     struct director d = {.c = c, .l = c->cluster->linked, .h = &c->cluster->history};
+    struct sim_actor actor = {ACTOR_TABLE(link_steps), .nodes = 1, .one_in = 1};
+    sim_client_init_actor(c, &actor);
+
     sim_client_pause(c, WORK_MOST_MS);
     do_verb(&d, d.l->standby, LINK_VERB_CREATE, runs);
     await_following(&d);
     look_on(&d);
 
-    while (!d.l->trouble_over || !d.l->moves) {
-        steps[sim_client_below(c, sizeof steps / sizeof *steps)](&d);
+    while (!d.l->trouble_over || (!d.l->moves && sim_actor_has_more(&actor))) {
+        int node;
+        const struct link_step *step = sim_actor_poll(&actor, &node, &c->random);
+        if (!step) {
+            clock_sleep_ms(POLL_MS);
+            continue;
+        }
+        step->take(&d);
         look_on(&d);
     }
     d.l->directed = true;

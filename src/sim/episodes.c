@@ -10,11 +10,12 @@
 #include "node/server/node.h"
 #include "node/storage/directory/logdir.h"
 #include "sim/harm.h"
+#include "sim/script.h"
 #include "sim/trouble.h"
 
 enum {
     ROUND_MS = 50,
-    BETWEEN_MS = 2000,
+    ROUNDS_APART = 13, /* on average, between two steps */
     RESTART_MOST_MS = 2500,
     HEAD_START_MS = 7000, /* longer than a broker's session */
     ABSENCE_MS = 6 * EPISODES_DELETE_RETENTION_MS,
@@ -31,6 +32,7 @@ struct episode {
     struct trouble *t;
     struct cluster *c;
     struct member *victim;
+    struct member *named; /* by the step */
     struct harm harms[2 * AT_ONCE_MOST];
     int harms_n;
     struct vote_harms vote_harms;
@@ -145,20 +147,23 @@ static bool await_replacement(struct episode *e) {
     return clock_mono_ms() < until;
 }
 
-/* F5. The leaders must be of the processes that run now. `existed` says which topics were there before. */
-static bool has_leaders(struct cluster *c, const bool existed[WATCH_TOPICS]) {
+/* F5. The leaders must be of the processes that run now. `existed` says which topics were there before.
+ * Returns the topic of a partition that has none, with its index in *index; or NULL. */
+static const char *find_leaderless(struct cluster *c, const bool existed[WATCH_TOPICS], int32_t *index) {
     for (int t = 0; t < WATCH_TOPICS; t++)
-        for (int32_t i = 0; existed[t] && i < HISTORY_PARTITIONS; i++) {
-            const struct partition *p = cluster_partition(c, watch_topics[t], i);
-            if (p && p->leader < 0 && p->adding_n) continue;
-            if (p && (p->leader < 0 || !cluster_has_in_isr(c, watch_topics[t], i, p->leader - 1)))
-                return false;
+        for (*index = 0; existed[t] && *index < HISTORY_PARTITIONS; ++*index) {
+            const struct partition *p = cluster_partition(c, watch_topics[t], *index);
+            if (!p || (p->leader < 0 && p->adding_n)) continue;
+            if (p->leader < 0 || !cluster_has_in_isr(c, watch_topics[t], *index, p->leader - 1))
+                return watch_topics[t];
         }
-    return cluster_partition(c, CLUSTER_TOPIC, 0) != NULL;
+
+    *index = 0;
+    return cluster_partition(c, CLUSTER_TOPIC, 0) ? NULL : CLUSTER_TOPIC;
 }
 
 static void leave_one_down(struct episode *e) {
-    struct member *m = &e->c->members[below(e, (uint64_t)e->c->members_n)];
+    struct member *m = e->named;
     bool existed[WATCH_TOPICS];
     for (int t = 0; t < WATCH_TOPICS; t++) existed[t] = cluster_partition(e->c, watch_topics[t], 0) != NULL;
 
@@ -166,29 +171,31 @@ static void leave_one_down(struct episode *e) {
     LOG_INFO("sim", "%s stays down", m->name);
 
     m->start_at = INT64_MAX;
-    for (int64_t until = clock_mono_ms() + ELECT_MS; !has_leaders(e->c, existed); pass_time(e, 0))
+    int64_t until = clock_mono_ms() + ELECT_MS;
+    int32_t index;
+    for (const char *topic; (topic = find_leaderless(e->c, existed, &index)); pass_time(e, 0))
         if (clock_mono_ms() > until)
-            client_history_broken(&e->c->history, "F5: partitions have no leader while %s is down", m->name);
+            client_history_broken(&e->c->history, "F5: %s-%d has no leader while %s is down", topic, index,
+                                  m->name);
     m->start_at = soon(e, RESTART_MOST_MS);
 }
 
-static void first_fault(struct episode *e) {
-    uint64_t kind = below(e, 16);
-    if (kind < 3) {
-        harm_victim(e, false);
-    } else if (kind < 7) {
-        end_member(e, e->victim, some_ending(e, true));
-        harm_victim(e, !below(e, 3) && await_replacement(e));
-    } else if (kind < 13) {
-        end_all(e, some_ending(e, e->c->flushes));
-        harm_victim(e, false);
-    } else if (kind < 14) {
-        leave_one_down(e);
-    } else {
-        end_member(e, e->victim, some_ending(e, true));
-        e->victim->start_at += ABSENCE_MS;
-        e->t->counts.absences++;
-    }
+static void harm_running(struct episode *e) { harm_victim(e, false); }
+
+static void end_and_harm(struct episode *e) {
+    end_member(e, e->victim, some_ending(e, true));
+    harm_victim(e, !below(e, 3) && await_replacement(e));
+}
+
+static void end_all_and_harm(struct episode *e) {
+    end_all(e, some_ending(e, e->c->flushes));
+    harm_victim(e, false);
+}
+
+static void keep_away(struct episode *e) {
+    end_member(e, e->victim, some_ending(e, true));
+    e->victim->start_at += ABSENCE_MS;
+    e->t->counts.absences++;
 }
 
 /* Strikes soon after the victim has started, which is when it recovers, repairs and catches up. */
@@ -278,21 +285,50 @@ static void heal(struct episode *e) {
     e->c->damage.spots_n = 0;
 }
 
+/* ---- one after the other ---- */
+
+static const struct first_fault {
+    struct step_kind kind;
+    void (*happen)(struct episode *e); /* NULL: the victim's disk only gets a snapshot, for later harms */
+} first_faults[] = {
+    {{"harm", 3}, harm_running},
+    {{"end-and-harm", 4}, end_and_harm},
+    {{"end-all-and-harm", 6}, end_all_and_harm},
+    {{"leave-one-down", 1}, leave_one_down},
+    {{"absence", 2}, keep_away},
+    {{"snapshot", 10}, NULL},
+};
+
+static void play_episode(struct episode *e, const struct first_fault *fault) {
+    await(e, is_in_sync, "the nodes are not in sync");
+    fault->happen(e);
+    if (!below(e, 3)) second_fault(e);
+    heal(e);
+}
+
 void episodes_until(struct trouble *t, int64_t ms) {
     struct cluster *c = t->clusters;
     struct episode e = {.t = t, .c = c, .victim = c->victim};
+    struct sim_actor actor = {.script = c->script,
+                              .name = "episodes",
+                              ACTOR_TABLE(first_faults),
+                              .nodes = c->members_n,
+                              .one_in = ROUNDS_APART};
+    random_seed(&actor.random, random_u64(&t->random));
     trouble_heal_network(t);
     await(&e, is_in_sync, "the nodes are not in sync");
 
     while (clock_mono_ms() < ms) {
         e = (struct episode){.t = t, .c = c, .victim = c->victim};
-        if (below(&e, 3)) harm_remember(e.victim);
-        pass_time(&e, ROUND_MS + (int64_t)below(&e, BETWEEN_MS));
-        await(&e, is_in_sync, "the nodes are not in sync");
-        if (t->calm) continue;
+        pass_time(&e, 0);
 
-        first_fault(&e);
-        if (!below(&e, 3)) second_fault(&e);
-        heal(&e);
+        int node;
+        const struct first_fault *fault = t->calm ? NULL : sim_actor_poll(&actor, &node, &t->random);
+        if (!fault) continue;
+        e.named = &c->members[node];
+        if (fault->happen)
+            play_episode(&e, fault);
+        else
+            harm_remember(e.victim);
     }
 }

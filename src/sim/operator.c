@@ -15,24 +15,27 @@
 #include "api/incremental_alter_configs.h"
 #include "api/remove_raft_voter.h"
 #include "base/id_list.h"
+#include "base/io/clock.h"
 #include "base/log.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
 #include "sim/client.h"
+#include "sim/script.h"
 #include "sim/settings.h"
 
-enum { ANSWER_MS = 8000, PAUSE_MS = 3000, LIMIT = 16 << 20, PARTITIONS_MOST = 6 };
+enum { ANSWER_MS = 8000, ROUND_MS = 50, ROUNDS_APART = 30, LIMIT = 16 << 20, PARTITIONS_MOST = 6 };
 #define OWN_TOPIC "the-operators"
 
 struct operator_client {
     struct sim_client *c;
     struct client_connection *k;
     struct arena arena;
+    struct random choices;        /* of the present step */
     int32_t partitions;           /* the last requested partition count of its own topic */
     const struct member *removed; /* a voter that must be added again, or NULL */
 };
 
-static uint64_t below(struct operator_client *o, uint64_t n) { return sim_client_below(o->c, n); }
+static uint64_t below(struct operator_client *o, uint64_t n) { return random_below(&o->choices, n); }
 
 static int16_t call(struct operator_client *o, int16_t key, int16_t at_most, const void *request,
                     void *response) {
@@ -279,30 +282,39 @@ static void configure(struct operator_client *o) {
 
 /* ---- its life ---- */
 
-static void do_something(struct operator_client *o) {
-    static void (*const works[])(struct operator_client * o) = {
-        move, move, move, move, move, cancel, cancel, elect, delete, grow, configure, configure, configure};
-    const struct cluster *c = o->c->cluster;
-    if (c->victim && below(o, 2))
-        let_victim_lead(o);
-    else if (c->dynamic_voters && !c->victim &&
-             !below(o, 4)) /* with fewer voters, the victim could be needed */
-        change_voters(o);
-    else if (c->dirs_n > 1 && !below(o, 4))
-        change_directory(o);
-    else
-        works[below(o, sizeof works / sizeof *works)](o);
-    o->c->cluster->history.operations++;
-}
+struct operation {
+    struct step_kind kind;
+    void (*perform)(struct operator_client *o);
+};
 
 void sim_operator(struct sim_client *c) {
+    const struct cluster *cluster = c->cluster;
+    bool changes_voters = cluster->dynamic_voters && !cluster->victim; /* the victim could be needed */
+    const struct operation operations[] = {
+        {{"reassign", 5}, move},
+        {{"cancel-reassignment", 2}, cancel},
+        {{"elect", 1}, elect},
+        {{"recreate-topic", 1}, delete},
+        {{"add-partitions", 1}, grow},
+        {{"configure", 3}, configure},
+        {{"change-directory", cluster->dirs_n > 1 ? 4 : 0}, change_directory},
+        {{"change-voters", changes_voters ? 5 : 0}, change_voters},
+        {{"let-victim-lead", cluster->victim ? 15 : 0}, let_victim_lead},
+    };
+    struct sim_actor actor = {ACTOR_TABLE(operations), .nodes = cluster->brokers_n, .one_in = ROUNDS_APART};
     struct operator_client o = {.c = c};
-    while (!c->cluster->ready) sim_client_pause(c, PAUSE_MS);
-    while (!c->cluster->finishing) {
-        o.k = sim_client_connect(c, (int)below(&o, (uint64_t)c->cluster->brokers_n));
+    sim_client_init_actor(c, &actor);
+
+    for (; !cluster->finishing; clock_sleep_ms(ROUND_MS)) {
+        int broker;
+        const struct operation *operation =
+            cluster->ready ? sim_actor_poll(&actor, &broker, &o.choices) : NULL;
+        o.k = operation ? sim_client_connect(c, broker) : NULL;
+        if (!o.k) continue;
+
         arena_init(&o.arena, LIMIT);
-        if (o.k) do_something(&o);
+        operation->perform(&o);
         arena_free(&o.arena);
-        sim_client_pause(c, PAUSE_MS);
+        c->cluster->history.operations++;
     }
 }

@@ -24,11 +24,14 @@
 #include "node/cluster/log/promises.h"
 #include "node/server/node.h"
 #include "sim/client.h"
+#include "sim/script.h"
 
 enum {
     BROKERS = 3,
     CONTROLLER = BROKERS,
     READERS = 4,
+    ROUND_MS = 50,
+    ROUNDS_APART = 10, /* on average, between two steps */
     BYTES_MAX = 1 << 20,
     ANSWER_MS = 6000,
     HEAL_MS = 120000,
@@ -58,7 +61,7 @@ struct restorer {
     struct position_reader readers[READERS];
     VEC(struct entries) seen; /* by offset: each entry that a replica has had there */
     int64_t numbers, deadline_ms;
-    bool has_snapshot;
+    int named; /* the member that the present step names */
 };
 
 static uint64_t below(struct restorer *r, uint64_t n) { return sim_client_below(r->client, n); }
@@ -162,7 +165,8 @@ static void check_reader(struct restorer *r, struct position_reader *reader,
         client_history_broken(h, "P2: a reader at offset %d gets the verdict %d for offset %lld",
                               reader->read.n, check.verdict, (long long)check.offset);
 
-    /* Where tags prove nothing, ottla's consumers compare the last record (client/fetch/divergence.c). */
+    /* Tags alone would be more than the manual promises: "When a log is cut" in reliability.md says that a
+     * power cut can take one. Then ottla's readers compare the last record (client/fetch/divergence.c). */
     int last = reader->read.n - 1;
     bool is_unproven = check.verdict == POSITION_SAME && !check.is_proven && last >= 0 && last < log->n;
     if (reader->may_have_lost && is_unproven && log->at[last].number != reader->read.at[last].number)
@@ -187,8 +191,8 @@ static void check_reader(struct restorer *r, struct position_reader *reader,
     }
 }
 
-/* Another node's metadata may be from before the restore. */
-/* NULL: the node does not run, or does not know the partition. */
+/* Another node's metadata may be from before the restore.
+ * NULL: the node does not run, or does not know the partition. */
 static const struct partition *partition_at(const struct restorer *r, int member) {
     const struct node *node = r->cluster->members[member].node;
     if (!node || !node->image) return NULL;
@@ -253,7 +257,7 @@ static bool end_member(struct restorer *r, struct member *m, bool may_lose_power
 }
 
 static void restart_one(struct restorer *r) {
-    int member = (int)below(r, BROKERS + 1);
+    int member = r->named;
     end_member(r, &r->cluster->members[member], member == CONTROLLER);
     if (member != CONTROLLER) produce_records(r, below(r, 3));
 }
@@ -262,7 +266,6 @@ static void restart_one(struct restorer *r) {
 static void take_snapshots(struct restorer *r) {
     LOG_INFO("sim", "all disks get a snapshot");
     for (int i = 0; i <= CONTROLLER; i++) sim_disk_remember(r->cluster->members[i].disk, MEMBER_DATA);
-    r->has_snapshot = true;
 }
 
 static void remove_metadata(struct member *m) {
@@ -316,27 +319,39 @@ static void restore_some(struct restorer *r) {
     help_refusing_brokers(r);
 }
 
+static const struct restorer_step {
+    struct step_kind kind;
+    void (*take)(struct restorer *r);
+} steps[] = {
+    {{"snapshot", 2}, take_snapshots}, {{"restart", 3}, restart_one}, {{"restore", 3}, restore_some}};
+
+static void write_and_judge(struct restorer *r) {
+    r->deadline_ms = clock_mono_ms() + HEAL_MS;
+    produce_records(r, below(r, 6));
+    judge_logs(r);
+}
+
 void sim_restorer(struct sim_client *c) {
     static const char *const configs[] = {"min.insync.replicas=1", "unclean.leader.election.enable=true",
                                           "segment.ms=1000000000000000", NULL};
     struct restorer r = {.client = c, .cluster = c->cluster};
+    struct sim_actor actor = {ACTOR_TABLE(steps), .nodes = BROKERS + 1, .one_in = ROUNDS_APART};
+    sim_client_init_actor(c, &actor);
+
     start_members(&r, ~0u);
     sim_client_create(c, CLUSTER_TOPIC, 1, configs);
+    write_and_judge(&r);
+    clock_sleep_ms((int)below(&r, ROUND_MS * ROUNDS_APART));
+    take_snapshots(&r);
 
-    while (!c->cluster->finishing) {
+    for (; !c->cluster->finishing; clock_sleep_ms(ROUND_MS)) {
+        const struct restorer_step *step = sim_actor_poll(&actor, &r.named, &c->random);
+        if (!step) continue;
+
         r.deadline_ms = clock_mono_ms() + HEAL_MS;
-        produce_records(&r, below(&r, 6));
-        judge_logs(&r);
-        sim_client_pause(c, 1000);
-
-        uint64_t kind = below(&r, 8);
-        if (kind < 2 || !r.has_snapshot)
-            take_snapshots(&r);
-        else if (kind < 5)
-            restart_one(&r);
-        else
-            restore_some(&r);
+        step->take(&r);
         start_members(&r, ~0u);
+        write_and_judge(&r);
     }
 
     for (int i = 0; i < READERS; i++) vec_free(&r.readers[i].read);

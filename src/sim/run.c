@@ -12,15 +12,16 @@
 #include "base/mem.h"
 #include "sim/client.h"
 #include "sim/episodes.h"
+#include "sim/script.h"
 #include "sim/store.h"
 #include "sim/trouble.h"
 
 enum {
-    CLUSTERS_MAX = 5,
     CLIENTS_MAX = 20,
     PRODUCERS = 4,
     GROUP_MEMBERS = SHARERS,
-    FINISH_MS = 300000, /* a single member of a share group may have to read 30,000 records */
+    FINISH_MS = 300000,
+    RECORDS_PER_FINISH = 30000, /* a single member of a share group reads so many in that time */
     POLL_MS = 100,
     ROUNDS_APART = 30,
     SETTLE_MS = 3000,
@@ -33,7 +34,7 @@ enum {
 struct run {
     const struct sim_run_options *options;
     struct sim *sim;
-    struct cluster clusters[CLUSTERS_MAX];
+    struct cluster clusters[SIM_CLUSTERS_MAX];
     int clusters_n;
     struct sim_client *clients;
     int clients_n;
@@ -111,14 +112,35 @@ static void start_clients(struct run *r, struct cluster *c) {
     if (r->options->seed % WIDE_READER_EVERY == 1) start_client(r, c, "wide", 0, sim_wide_reader);
 }
 
-/* Clients begin nothing new. What they have begun must finish, now that there are no faults. */
+/* How often the group has got through RECORDS_PER_FINISH records. */
+static int64_t progress_of(const struct cluster *c) {
+    int64_t records = 0;
+    for (int p = 0; p < c->partitions; p++)
+        records += c->history.covered[p] + c->classic.committed[p] + c->sharing.partitions[p].next;
+    return records / RECORDS_PER_FINISH;
+}
+
+static const char *unfinished_client(const struct run *r, const struct cluster *c) {
+    for (const struct sim_client *client = r->clients; client < r->clients + r->clients_n; client++)
+        if (client->cluster == c && sim_host_runs(client->host)) return client->name;
+    return "a client";
+}
+
+/* Clients begin nothing new. What they have begun must finish, now that there are no faults.
+ *
+ * The members of a group pause a lot, and so fall behind the producers. The manual promises them no speed
+ * beyond their own, so the time allowed grows with the records that they get through. */
 static void finish(struct run *r, struct cluster *c) {
-    int64_t until = clock_mono_ms() + FINISH_MS;
-    c->finishing = true;
-    while (c->clients && clock_mono_ms() < until) clock_sleep_ms(POLL_MS);
-    if (c->clients)
-        client_history_broken(&c->history, "%d clients do not come to their end in %d s without trouble",
-                              c->clients, FINISH_MS / 1000);
+    int64_t progress = -1, until = 0;
+    for (c->finishing = true; c->clients; clock_sleep_ms(POLL_MS)) {
+        if (progress_of(c) > progress) {
+            progress = progress_of(c);
+            until = clock_mono_ms() + FINISH_MS;
+        }
+        if (clock_mono_ms() > until)
+            client_history_broken(&c->history, "%s does not come to its end in %d s without trouble",
+                                  unfinished_client(r, c), FINISH_MS / 1000);
+    }
 }
 
 /* Waits until every replica is in sync. */
@@ -248,6 +270,7 @@ static void build(struct run *r) {
             o = (struct cluster_options){name,      .brokers = 3,         .controllers = 1,   .partitions = 1,
                                          .dirs = 1, .flushes = o.flushes, .is_restored = true};
         cluster_init(c, r->sim, &o);
+        c->script = r->options->script;
         for (int k = 0; k < c->members_n; k++) {
             sim_disk_forget(c->members[k].disk);
             if (r->options->lie) sim_disk_lie(c->members[k].disk);
@@ -321,13 +344,17 @@ static void describe(const struct run *r, char line[SIM_LINE]) {
              "%d slow nets; %d slow and %d full disks, %d limits of descriptors, %d losses, %d flipped bits, "
              "found %lld times, %d failed background writes; "
              "%s%llu switches, hash %016llx",
-             (unsigned long long)r->options->seed, why ? "BROKEN: " : "ok", why ? why : "",
+             (unsigned long long)sim_run_number(r->options), why ? "BROKEN: " : "ok", why ? why : "",
              (double)sim_now_ns(r->sim) / 1e9, (long long)acknowledged, (long long)read, (long long)commits,
              (long long)topics, (long long)transactions, (long long)shared, (long long)operations, t->kills,
              t->cuts, t->stops, t->disk_kills, t->disk_cuts, t->disk_errors, t->starts, t->pauses, t->jumps,
              t->resets, t->blocks, t->slow, t->slow_disks, t->full_disks, t->few_descriptors, t->lost,
              t->flips, (long long)found, t->failed_writes, describe_copies(r, copies),
              (unsigned long long)sim_switches(r->sim), (unsigned long long)sim_hash(r->sim));
+}
+
+uint64_t sim_run_number(const struct sim_run_options *o) {
+    return o->script->is_played ? o->schedule : o->seed;
 }
 
 bool sim_run_seed(const struct sim_run_options *o, char line[SIM_LINE]) {
@@ -339,10 +366,12 @@ bool sim_run_seed(const struct sim_run_options *o, char line[SIM_LINE]) {
     struct run *r = xcalloc(1, sizeof *r);
     r->options = o;
     r->sim = sim_create(&settings);
-    r->clusters_n = o->clusters < CLUSTERS_MAX ? o->clusters : CLUSTERS_MAX;
+    r->clusters_n = o->clusters;
     if (o->links) r->clusters_n = 2;
     log_divert(o->trace ? print_line : count_line);
+    script_record_options(o->script, o);
     build(r);
+    if (o->schedule) sim_reschedule(r->sim, o->schedule);
     sim_run(r->sim);
     log_divert(NULL);
     describe(r, line);

@@ -14,11 +14,14 @@
 #include "node/cluster/image/image.h"
 #include "sim/client.h"
 #include "sim/loss.h"
+#include "sim/script.h"
 #include "sim/settings.h"
 #include "sim/store.h"
 
 enum {
     ROUND_MS = 50,
+    STORE_ROUNDS_APART = 80,
+    LINE_ROUNDS_APART = 250,
     RESTART_MOST_MS = 3000,
     ABSENCE_MOST_MS = 40000,
     SPARE_MOST_MS = 6000,
@@ -30,11 +33,6 @@ enum {
 };
 
 static uint64_t below(struct trouble *t, uint64_t n) { return random_below(&t->random, n); }
-
-static struct member *some_member(struct trouble *t) {
-    struct cluster *c = &t->clusters[below(t, (uint64_t)t->clusters_n)];
-    return &c->members[below(t, (uint64_t)c->members_n)];
-}
 
 void trouble_heal_network(struct trouble *t) {
     sim_net_heal(t->sim);
@@ -149,9 +147,9 @@ static void slow_network(struct trouble *t, struct member *m) {
 static void heal_network(struct trouble *t, struct member *m) { trouble_heal_network(t); }
 
 static void disk_fault(struct trouble *t, struct member *m) {
-    static const enum sim_fault faults[] = {SIM_KILL,  SIM_POWER_CUT,   SIM_KILL,   SIM_POWER_CUT, SIM_EIO,
-                                            SIM_NOSPC, SIM_SHORT_WRITE, SIM_UNPLUG, SIM_UNPLUG};
-    enum sim_fault fault = faults[below(t, sizeof faults / sizeof *faults)];
+    static const enum sim_fault kinds[] = {SIM_KILL,  SIM_POWER_CUT,   SIM_KILL,   SIM_POWER_CUT, SIM_EIO,
+                                           SIM_NOSPC, SIM_SHORT_WRITE, SIM_UNPLUG, SIM_UNPLUG};
+    enum sim_fault fault = kinds[below(t, sizeof kinds / sizeof *kinds)];
     if (!may_forget(m)) fault = SIM_KILL;
     if (!sim_host_runs(m->host) || m->fault) return;
     m->fault = fault;
@@ -231,43 +229,8 @@ static void fail_writeback(struct trouble *t, struct member *m) {
 
 static void scrub_it(struct trouble *t, struct member *m) { m->scrubs = true; }
 
-static const struct {
-    void (*happen)(struct trouble *t, struct member *m);
-    int weight;
-} kinds[] = {{kill_it, 6},
-             {cut_it, 3},
-             {stop_it, 2},
-             {pause_it, 2},
-             {jump_it, 1},
-             {reset_some, 3},
-             {block_it, 3},
-             {slow_network, 2},
-             {heal_network, 4},
-             {disk_fault, 5},
-             {slow_disk, 1},
-             {fill_disk, 1},
-             {rot, 4},
-             {end_all, 1},
-             {copy_disk, 2},
-             {unplug_it, 3},
-             {few_descriptors, 2},
-             {rot_while_down, 2},
-             {fail_writeback, 3},
-             {scrub_it, 1}};
-
-static void something(struct trouble *t) {
-    int all = 0;
-    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) all += kinds[i].weight;
-    int at = (int)below(t, (uint64_t)all);
-    size_t i = 0;
-    while (at >= kinds[i].weight) at -= kinds[i++].weight;
-    kinds[i].happen(t, some_member(t));
-}
-
-static void trouble_store(struct trouble *t, struct sim_store *store) {
-    sim_store_heal(store, false);
-    if (below(t, 80)) return;
-    sim_store_cause_fault(store, &t->random);
+static void fail_store(struct trouble *t, struct member *m) {
+    sim_store_cause_fault(t->clusters->tiered.store, &t->random);
     t->counts.store_faults++;
 }
 
@@ -281,17 +244,64 @@ static void set_line(struct trouble *t, uint64_t ways) {
         }
 }
 
-static void trouble_line(struct trouble *t) {
-    if (t->line_heals_at && clock_mono_ms() >= t->line_heals_at) {
-        set_line(t, 0);
-        t->line_heals_at = 0;
-    }
-    if (t->line_heals_at || below(t, 250)) return;
+static void break_line(struct trouble *t, struct member *m) {
+    if (t->line_heals_at) return;
 
     set_line(t, 1 + below(t, 3));
     t->line_heals_at = clock_mono_ms() + 1 + (int64_t)below(t, below(t, 6) ? RESTART_MOST_MS : FULL_MOST_MS);
     t->counts.broken_lines++;
 }
+
+/* ---- which of it happens ---- */
+
+struct fault {
+    struct step_kind kind;
+    void (*happen)(struct trouble *t, struct member *m);
+};
+
+static const struct fault faults[] = {
+    {{"kill", 6}, kill_it},
+    {{"power-cut", 3}, cut_it},
+    {{"stop", 2}, stop_it},
+    {{"pause", 2}, pause_it},
+    {{"clock-jump", 1}, jump_it},
+    {{"reset-connections", 3}, reset_some},
+    {{"block", 3}, block_it},
+    {{"slow-network", 2}, slow_network},
+    {{"heal-network", 4}, heal_network},
+    {{"disk-fault", 5}, disk_fault},
+    {{"slow-disk", 1}, slow_disk},
+    {{"fill-disk", 1}, fill_disk},
+    {{"damage", 4}, rot},
+    {{"end-all", 1}, end_all},
+    {{"snapshot", 2}, copy_disk},
+    {{"unplug-disk", 3}, unplug_it},
+    {{"few-descriptors", 2}, few_descriptors},
+    {{"damage-while-down", 2}, rot_while_down},
+    {{"fail-writeback", 3}, fail_writeback},
+    {{"scrub", 1}, scrub_it},
+};
+static const struct fault store_faults[] = {{{"fail", 1}, fail_store}};
+static const struct fault line_faults[] = {{{"break", 1}, break_line}};
+
+/* Its steps name the members of all clusters, one cluster after the other. */
+static void init_actor(struct trouble *t, struct sim_actor *actor) {
+    actor->script = t->clusters->script;
+    for (int i = 0; i < t->clusters_n; i++) actor->nodes += t->clusters[i].members_n;
+    random_seed(&actor->random, random_u64(&t->random));
+}
+
+static void cause_due_fault(struct trouble *t, struct sim_actor *actor) {
+    int node;
+    const struct fault *fault = sim_actor_poll(actor, &node, &t->random);
+    if (!fault) return;
+
+    struct cluster *c = t->clusters;
+    for (; node >= c->members_n; c++) node -= c->members_n;
+    fault->happen(t, &c->members[node]);
+}
+
+/* ---- faults that are aimed at a link ---- */
 
 /* The leader of some partition of CLUSTER_TOPIC, or NULL. */
 static struct member *some_leader(struct trouble *t, struct cluster *c) {
@@ -328,7 +338,10 @@ static void hit_rewind(struct trouble *t, struct linked *l) {
 }
 
 static void trouble_link(struct trouble *t, struct linked *l) {
-    trouble_line(t);
+    if (t->line_heals_at && clock_mono_ms() >= t->line_heals_at) {
+        set_line(t, 0);
+        t->line_heals_at = 0;
+    }
     if (l->wants_lag) cause_lag(t, l);
     if (l->parted[0] && !below(t, 160)) linked_rejoin(l);
     hit_rewind(t, l);
@@ -462,13 +475,23 @@ static void heal(struct trouble *t) {
 
 void trouble_until(struct trouble *t, int64_t ms) {
     struct linked *linked = t->clusters->linked;
+    struct sim_store *store = t->clusters->tiered.store;
+    struct sim_actor of_nodes = {.name = "trouble", ACTOR_TABLE(faults), .one_in = t->rounds_apart};
+    struct sim_actor of_store = {.name = "store", ACTOR_TABLE(store_faults), .one_in = STORE_ROUNDS_APART};
+    struct sim_actor of_line = {.name = "line", ACTOR_TABLE(line_faults), .one_in = LINE_ROUNDS_APART};
+    init_actor(t, &of_nodes);
+    init_actor(t, &of_store);
+    init_actor(t, &of_line);
+
     trouble_heal_network(t);
     round_of(t, true);
     while (clock_mono_ms() < ms) {
         clock_sleep_ms(ROUND_MS);
         round_of(t, false);
-        if (!t->calm && !below(t, (uint64_t)t->rounds_apart)) something(t);
-        if (!t->calm && t->clusters->tiered.store) trouble_store(t, t->clusters->tiered.store);
+        if (store) sim_store_heal(store, false);
+        if (!t->calm) cause_due_fault(t, &of_nodes);
+        if (!t->calm && store) cause_due_fault(t, &of_store);
+        if (!t->calm && linked) cause_due_fault(t, &of_line);
         if (!t->calm && linked) trouble_link(t, linked);
         if (linked) release_markers(t, linked);
         if (linked && linked->wants_blackout) black_out(t, linked);

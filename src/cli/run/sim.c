@@ -1,5 +1,7 @@
 /* ottla sim: runs seeds of the simulator (sim/run.h), each in a process of its own. The process's end frees
  * all that a run leaves behind, and a run that crashes or hangs is only one broken seed. */
+#include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,16 +9,21 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/err.h"
+#include "base/io/fs/file.h"
 #include "base/json/json.h"
 #include "base/mem.h"
 #include "cli/cli.h"
 #include "cli/command.h"
 #include "sim/run.h"
+#include "sim/script.h"
 
-enum { REAL_SECONDS_LEAST = 60, JOBS_MAX = 256 };
+enum { REAL_SECONDS_LEAST = 60, JOBS_MAX = 256, SCRIPT_BYTES_MAX = 64 << 20 };
 
 struct seeds {
     struct sim_run_options options;
+    struct script script;
+    int record_fd; /* -1: no script is recorded */
     uint64_t next, left;
     int jobs, running, limit_s;
     bool quiet, json;
@@ -44,19 +51,19 @@ static _Noreturn void run_one(const struct seeds *s) {
     char line[SIM_LINE];
     alarm((unsigned)s->limit_s); /* kills a run that hangs */
     bool ok = sim_run_seed(&s->options, line);
-    if (!ok || !s->quiet) report(s, s->options.seed, ok, line);
+    if (!ok || !s->quiet) report(s, sim_run_number(&s->options), ok, line);
     _exit(ok ? CLI_DONE : CLI_FAILED);
 }
 
 static int start_one(struct seeds *s) {
-    s->options.seed = s->next++;
+    *(s->script.is_played ? &s->options.schedule : &s->options.seed) = s->next++;
     fflush(stdout);
     pid_t pid = fork();
     if (pid < 0) return cli_fail("cannot start a process for a seed");
     if (!pid) run_one(s);
     s->left--;
     s->children[s->running].pid = pid;
-    s->children[s->running++].seed = s->options.seed;
+    s->children[s->running++].seed = sim_run_number(&s->options);
     return 0;
 }
 
@@ -77,36 +84,93 @@ static void end_one(struct seeds *s) {
     report(s, seed, false, line);
 }
 
-static int run_seeds(struct cli *c) {
-    struct seeds *s = xcalloc(1, sizeof *s);
+/* ---- options ---- */
+
+static int check_world(const struct sim_run_options *o) {
+    if (o->clusters > 1 && (o->tiering || o->links || o->files))
+        return cli_wrong_usage("--clusters does not go with --tiering, --links or --files");
+    if (o->links && o->nodes && o->nodes < 3)
+        return cli_wrong_usage("--links needs at least three nodes in each cluster");
+    if (o->files && o->links) return cli_wrong_usage("--files works on one cluster, without --links");
+    if (o->files && o->nodes && o->nodes < 3) return cli_wrong_usage("--files needs at least three nodes");
+
+    bool has_other_world = o->tiering || o->links || o->files || o->calm || o->nodes || o->clusters > 1;
+    if (o->restores && has_other_world)
+        return cli_wrong_usage("--restores has its own cluster and faults, so no option may choose them");
+    return 0;
+}
+
+static int read_script(struct cli *c, struct seeds *s, const char *path) {
+    static const char *const in_script[] = {"seconds", "nodes",    "clusters", "tiering", "links",
+                                            "files",   "restores", "calm",     "lie",     "record"};
+    for (size_t i = 0; i < sizeof in_script / sizeof *in_script; i++)
+        if (cli_has(c, in_script[i]))
+            return cli_wrong_usage("--%s does not go with --script, which has its own options", in_script[i]);
+
+    uint8_t *text;
+    size_t size;
+    int err = fs_read_all(fs_real(), path, SCRIPT_BYTES_MAX, &text, &size);
+    if (err) return cli_fail("cannot read %s: %s", path, oerr_text(err));
+
+    struct strbuf error;
+    strbuf_init(&error, SIM_LINE);
+    err = script_parse((const char *)text, size, &s->script, &s->options, &error);
+    int status = err ? cli_fail("%s is no script: %s", path, strbuf_str(&error)) : 0;
+    strbuf_free(&error);
+    free(text);
+
+    s->next = (uint64_t)cli_number(c, "seed", 0, INT64_MAX, 0);
+    if (!cli_has(c, "seeds") && !cli_has(c, "seed")) s->left = (uint64_t)s->script.schedules;
+    return status;
+}
+
+/* Each line is written at once, because the run may crash. */
+static void record_line(void *seeds, const char *line) {
+    if (dprintf(((struct seeds *)seeds)->record_fd, "%s", line) < 0)
+        _exit(cli_fail("cannot write the script"));
+}
+
+static int begin_recording(struct seeds *s, const char *path) {
+    if (s->left > 1) return cli_wrong_usage("--record takes the steps of one seed, so leave out --seeds");
+    s->record_fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    if (s->record_fd < 0) return cli_fail("cannot create %s: %s", path, strerror(errno));
+
+    s->script.record = record_line;
+    s->script.to = s;
+    return 0;
+}
+
+static int read_options(struct cli *c, struct seeds *s) {
     s->next = (uint64_t)cli_number(c, "seed", 0, INT64_MAX, 1);
     s->left = (uint64_t)cli_number(c, "seeds", 1, INT64_MAX, 1);
     s->jobs = (int)cli_number(c, "jobs", 1, JOBS_MAX, 1);
-    s->options.seconds = (int)cli_number(c, "seconds", 0, 86400, 60);
-    s->options.nodes = (int)cli_number(c, "nodes", 0, 5, 0);
-    s->options.clusters = (int)cli_number(c, "clusters", 1, 5, 1);
-    s->options.tiering = cli_has(c, "tiering");
-    s->options.links = cli_has(c, "links");
-    s->options.files = cli_has(c, "files");
-    s->options.restores = cli_has(c, "restores");
-    s->options.calm = cli_has(c, "calm");
-    s->options.trace = cli_has(c, "trace");
-    s->options.lie = cli_has(c, "lie");
     s->quiet = cli_has(c, "quiet");
     s->json = c->json;
-    s->limit_s = REAL_SECONDS_LEAST + 2 * s->options.seconds * s->options.clusters * 5;
+    s->options = (struct sim_run_options){.seed = 1,
+                                          .script = &s->script,
+                                          .seconds = (int)cli_number(c, "seconds", 0, SIM_SECONDS_MAX, 60),
+                                          .nodes = (int)cli_number(c, "nodes", 0, SIM_NODES_MAX, 0),
+                                          .clusters = (int)cli_number(c, "clusters", 1, SIM_CLUSTERS_MAX, 1),
+                                          .tiering = cli_has(c, "tiering"),
+                                          .links = cli_has(c, "links"),
+                                          .files = cli_has(c, "files"),
+                                          .restores = cli_has(c, "restores"),
+                                          .calm = cli_has(c, "calm"),
+                                          .trace = cli_has(c, "trace"),
+                                          .lie = cli_has(c, "lie")};
+
     int status = c->failed;
-    if (!status && s->options.tiering + s->options.links + (s->options.clusters > 1) > 1)
-        status = cli_wrong_usage("give only one of --tiering, --links and --clusters");
-    if (!status && s->options.links && s->options.nodes && s->options.nodes < 3)
-        status = cli_wrong_usage("--links needs at least three nodes in each cluster");
-    if (!status && s->options.files && (s->options.links || s->options.clusters > 1))
-        status = cli_wrong_usage("--files works on one cluster, without --links");
-    if (!status && s->options.files && s->options.nodes && s->options.nodes < 3)
-        status = cli_wrong_usage("--files needs at least three nodes");
-    bool has_other_world = s->options.tiering || s->options.links || s->options.files || s->options.calm;
-    if (!status && s->options.restores && (has_other_world || s->options.nodes || s->options.clusters > 1))
-        status = cli_wrong_usage("--restores has its own cluster and faults, so no option may choose them");
+    if (!status && cli_has(c, "script")) status = read_script(c, s, cli_get(c, "script"));
+    if (!status) status = check_world(&s->options);
+    if (!status && cli_has(c, "record")) status = begin_recording(s, cli_get(c, "record"));
+    s->limit_s = REAL_SECONDS_LEAST + 2 * s->options.seconds * s->options.clusters * 5;
+    return status;
+}
+
+static int run_seeds(struct cli *c) {
+    struct seeds *s = xcalloc(1, sizeof *s);
+    s->record_fd = -1;
+    int status = read_options(c, s);
     while (!status && (s->left || s->running)) {
         if (s->left && s->running < s->jobs)
             status = start_one(s);
@@ -116,6 +180,9 @@ static int run_seeds(struct cli *c) {
     if (!status && s->done > 1 && !s->json)
         printf("%llu seeds, %llu broken\n", (unsigned long long)s->done, (unsigned long long)s->broken);
     if (!status && s->broken) status = CLI_FAILED;
+
+    if (s->record_fd >= 0) close(s->record_fd);
+    script_free(&s->script);
     free(s);
     return status;
 }
@@ -131,6 +198,8 @@ static const struct cli_option options[] = {
     {0, "files", NULL, "damage, remove or roll back any file of one node, or keep that node offline"},
     {0, "restores", NULL,
      "restore the disks of brokers and the controller from snapshots, and check readers"},
+    {0, "record", "FILE", "write the seed's faults into a script"},
+    {0, "script", "FILE", "inject only the faults of this script; seeds then choose the timing (default: 0)"},
     {'j', "jobs", "N", "seeds to run in parallel (default: 1)"},
     {0, "trace", NULL, "print every node's log to standard error"},
     {0, "calm", NULL, "inject no faults"},
@@ -145,6 +214,7 @@ static const struct cli_example examples[] = {
     {"ottla sim --tiering --seeds 10", "ten clusters with tiered storage"},
     {"ottla sim --links --seeds 10", "ten pairs of clusters with a link"},
     {"ottla sim --seed 7 --trace 2>trace", "save the logs of one run"},
+    {"ottla sim --seed 7 --record faults", "save the faults of one run; --script plays them again"},
     {0},
 };
 const struct cli_command cli_sim_command = {

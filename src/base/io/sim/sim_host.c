@@ -45,6 +45,8 @@ void sim_stop(struct sim *s) {
     sim_yield();
 }
 
+void sim_reschedule(struct sim *s, uint64_t number) { random_seed(&s->random, sim_draw(s) ^ number); }
+
 uint64_t sim_hash(const struct sim *s) { return s->hash; }
 uint64_t sim_switches(const struct sim *s) { return s->switches; }
 int64_t sim_now_ns(const struct sim *s) { return s->now; }

@@ -37,6 +37,8 @@ void sim_destroy(struct sim *s);
 /* Runs until a task calls sim_stop, or no task can ever run again. */
 void sim_run(struct sim *s);
 void sim_stop(struct sim *s);
+/* Lets chance take another course from here on. Each number gives another one. */
+void sim_reschedule(struct sim *s, uint64_t number);
 /* A hash of everything that has happened so far: equal for equal runs. */
 uint64_t sim_hash(const struct sim *s);
 uint64_t sim_switches(const struct sim *s);
