@@ -12,13 +12,14 @@
 #include "base/io/sim/sim_host.h"
 #include "base/random.h"
 #include "base/vec.h"
+#include "kafka/record/compress.h"
 
 enum { VALUE_LEAST = 8 };
 
 void client_history_init(struct client_history *h, const char *name, int partitions) {
     ASSERT(partitions <= HISTORY_PARTITIONS);
     struct random r;
-    *h = (struct client_history){.name = name, .partitions_n = partitions};
+    *h = (struct client_history){.name = name, .partitions_n = partitions, .codec = codec_create()};
     random_seed(&r, 1);
     random_bytes(&r, h->noise, sizeof h->noise);
     for (int g = 0; g < HISTORY_GROUPS; g++)
@@ -33,6 +34,7 @@ void client_history_free(struct client_history *h) {
         vec_free(&h->partitions[p].cuts);
     }
     vec_free(&h->records);
+    codec_destroy(h->codec);
 }
 
 void client_history_broken(struct client_history *h, const char *format, ...) {

@@ -35,6 +35,8 @@
 
 #include "base/vec.h"
 
+struct codec;
+
 enum { HISTORY_PARTITIONS = 8, HISTORY_GROUPS = 8, HISTORY_VALUE_MAX = 4096, HISTORY_UNKNOWN = 256 };
 
 struct sent_record {
@@ -82,6 +84,7 @@ struct client_history {
     bool counted_all; /* there are no others, and there will be none */
     bool replicated;  /* several nodes have each committed record */
     int cuts; /* power cuts. A cut may undo what was requested before it, unless it was acknowledged */
+    struct codec *codec;                  /* for readers that do not wait within a batch */
     const char *name;                     /* the cluster's name, borrowed */
     uint8_t noise[2 * HISTORY_VALUE_MAX]; /* values are taken from this */
     char broken[400];                     /* the broken promise; "" if there is none */

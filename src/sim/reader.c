@@ -33,7 +33,7 @@ struct asked {
 static void read_batch(struct client_history *h, struct asked *q, const uint8_t *batch, size_t n) {
     struct record_iter it;
     struct record r;
-    int err = record_iter_start(&it, NULL, batch, n, LIMIT), got = 0;
+    int err = record_iter_start(&it, h->codec, batch, n, LIMIT), got = 0;
     while (!err && (got = record_iter_next(&it, &r)) > 0) {
         if (r.offset < q->next) continue;
         if (r.offset > q->next && q->remote)

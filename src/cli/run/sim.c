@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/io/fs/file.h"
+#include "base/io/process/process.h"
 #include "base/json/json.h"
 #include "base/mem.h"
 #include "cli/cli.h"
@@ -50,6 +51,7 @@ static void report(const struct seeds *s, uint64_t seed, bool ok, const char *li
 static _Noreturn void run_one(const struct seeds *s) {
     char line[SIM_LINE];
     alarm((unsigned)s->limit_s); /* kills a run that hangs */
+    process_use_huge_heap();
     bool ok = sim_run_seed(&s->options, line);
     if (!ok || !s->quiet) report(s, sim_run_number(&s->options), ok, line);
     _exit(ok ? CLI_DONE : CLI_FAILED);

@@ -265,14 +265,17 @@ static void add_place(struct strbuf *to, const struct properties *file, const ch
 }
 
 /* " -e 'log.dirs=/my data'", quoted for a shell where it must be. */
-static const char *add_argument(struct arena *a, const char *before, char option, const char *value) {
+static void add_argument(struct strbuf *to, char option, const char *value) {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:,=@%+";
-    const char *text = text_format(a, "%s-%c ", before, option);
-    if (*value && !value[strspn(value, plain)]) return text_format(a, "%s%s ", text, value);
-    text = text_format(a, "%s'", text);
+    if (*value && !value[strspn(value, plain)]) {
+        strbuf_addf(to, "-%c %s ", option, value);
+        return;
+    }
+
+    strbuf_addf(to, "-%c '", option);
     for (size_t n; n = strcspn(value, "'"), value[n]; value += n + 1)
-        text = text_format(a, "%s%.*s'\\''", text, (int)n, value);
-    return text_format(a, "%s%s' ", text, value);
+        strbuf_addf(to, "%.*s'\\''", (int)n, value);
+    strbuf_addf(to, "%s' ", value);
 }
 
 bool config_is_password(const char *name) {
@@ -289,9 +292,14 @@ static bool sets_password(struct arena *a, const char *override) {
 /* Without passwords: it is shown in errors, and formatting needs none. */
 static const char *origin_of(struct arena *a, const struct properties *file, const char *const *overrides,
                              int32_t n) {
-    const char *text = file ? add_argument(a, "", 'c', file->path) : "";
+    struct strbuf arguments;
+    strbuf_init(&arguments, SIZE_MAX / 2);
+    if (file) add_argument(&arguments, 'c', file->path);
     for (int32_t i = 0; i < n; i++)
-        if (!sets_password(a, overrides[i])) text = add_argument(a, text, 'e', overrides[i]);
+        if (!sets_password(a, overrides[i])) add_argument(&arguments, 'e', overrides[i]);
+
+    const char *text = text_format(a, "%s", strbuf_str(&arguments));
+    strbuf_free(&arguments);
     return text;
 }
 

@@ -6,12 +6,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/io/process/child.h"
+#include "base/io/pages.h"
 #include "base/io/sim/sim.h"
 
 #if defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__
@@ -89,6 +91,18 @@ void process_keep_one_heap(void) {
      * again. To set that limit with mallopt would stop it from growing. */
     void *volatile block = malloc(4 << 20);
     free(block);
+#endif
+}
+
+void process_use_huge_heap(void) {
+#ifdef __GLIBC__
+    enum { HEAP_BYTES = 1 << 30 }; /* only addresses, until they are used */
+    mallopt(M_MMAP_MAX, 0);
+    mallopt(M_TRIM_THRESHOLD, -1);
+
+    char *volatile heap = malloc(HEAP_BYTES);
+    if (heap) madvise(heap + -(uintptr_t)heap % HUGE_PAGE, HEAP_BYTES - HUGE_PAGE, MADV_HUGEPAGE);
+    free(heap);
 #endif
 }
 

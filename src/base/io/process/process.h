@@ -26,6 +26,9 @@ void process_give_memory_back(void);
 /* Before the first thread starts. All threads allocate from one heap, which costs some speed; in return
  * process_give_memory_back finds all that is free. */
 void process_keep_one_heap(void);
+/* For a short-lived process with one thread that allocates much: its heap has huge pages, and never
+ * shrinks. */
+void process_use_huge_heap(void);
 /* If the machine or the control group runs out of memory, the kernel ends this process before a node, but
  * after the processes of base/io/process/child.h. */
 void process_die_before_node(void);

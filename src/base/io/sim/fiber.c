@@ -25,16 +25,26 @@ _Noreturn void unchecked_longjmp(jmp_buf to, int value) __asm__("_longjmp");
 
 static size_t page(void) { return (size_t)sysconf(_SC_PAGESIZE); }
 
-void fiber_init(struct fiber *f, size_t stack, void (*entry)(void)) {
-    size_t guard = page(), size = (stack + guard - 1) / guard * guard;
+static void *map_stack(size_t size) {
+    size_t guard = page();
     char *p =
         mmap(NULL, guard + size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     ASSERT(p != MAP_FAILED);
     int err = mprotect(p, guard, PROT_NONE);
     ASSERT(!err);
-    err = getcontext(&f->context);
+    return p + guard;
+}
+
+static void unmap_stack(void *stack, size_t size) {
+    int err = munmap((char *)stack - page(), size + page());
     ASSERT(!err);
-    f->stack = p + guard;
+}
+
+void fiber_init(struct fiber *f, struct fiber_stacks *spare, size_t stack, void (*entry)(void)) {
+    size_t size = stack > FIBER_STACK ? (stack + page() - 1) / page() * page() : FIBER_STACK;
+    int err = getcontext(&f->context);
+    ASSERT(!err);
+    f->stack = size == FIBER_STACK && spare->n ? spare->at[--spare->n] : map_stack(size);
     f->size = f->bottom_size = size;
     f->bottom = f->stack;
     f->fake = NULL;
@@ -45,14 +55,21 @@ void fiber_init(struct fiber *f, size_t stack, void (*entry)(void)) {
     makecontext(&f->context, entry, 0);
 }
 
-void fiber_free(struct fiber *f) {
+void fiber_free(struct fiber *f, struct fiber_stacks *spare) {
     if (!f->stack) return;
 #ifdef ASAN
-    __asan_unpoison_memory_region(f->stack, f->size); /* for the next mapping at these addresses */
+    __asan_unpoison_memory_region(f->stack, f->size); /* for the next user of these addresses */
 #endif
-    int err = munmap((char *)f->stack - page(), f->size + page());
-    ASSERT(!err);
+    if (f->size == FIBER_STACK)
+        vec_push(spare, f->stack);
+    else
+        unmap_stack(f->stack, f->size);
     f->stack = NULL;
+}
+
+void fiber_stacks_free(struct fiber_stacks *spare) {
+    vec_each (stack, spare) unmap_stack(*stack, FIBER_STACK);
+    vec_free(spare);
 }
 
 static _Noreturn void go_on(struct fiber *f) {

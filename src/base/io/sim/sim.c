@@ -20,7 +20,7 @@
 #include "base/io/thread.h"
 #include "base/mem.h"
 
-enum { DEFAULT_STACK = 1 << 20, SWITCH_NS = 400, SWITCH_SPREAD_NS = 1600 };
+enum { SWITCH_NS = 400, SWITCH_SPREAD_NS = 1600 };
 
 struct sim *sim_running;
 
@@ -88,7 +88,7 @@ static void switch_out(struct sim *s) {
 }
 
 static void free_task(struct sim_task *t) {
-    fiber_free(&t->fiber);
+    fiber_free(&t->fiber, &t->host->sim->spare_stacks);
     free(t);
 }
 
@@ -133,7 +133,7 @@ struct sim_task *sim_task_make(struct sim_host *h, const char *name, size_t stac
     t->after = h->tasks;
     if (t->after) t->after->before = t;
     h->tasks = t;
-    fiber_init(&t->fiber, stack > DEFAULT_STACK ? stack : DEFAULT_STACK, entry);
+    fiber_init(&t->fiber, &h->sim->spare_stacks, stack, entry);
     make_ready(t);
     return t;
 }

@@ -67,6 +67,7 @@ struct sim {
     int64_t now;
     struct heap events;
     struct fiber main;
+    struct fiber_stacks spare_stacks;
     struct sim_task *current; /* NULL: the scheduler */
     int64_t began_cpu_ns;     /* real_cpu_ns when that was picked, if its host is metered */
     struct sim_task *gone;    /* a task that has ended; its stack is in use until the next switch */

@@ -15,12 +15,13 @@
 #include "base/mem.h"
 #include "base/random.h"
 
-enum { NAME = 320, COLD = 8 };
+enum { NAME = 320, COLD = 8, NODES_PER_COLLECTION = 128 };
 
 struct sim_disk {
     struct fs fs;           /* must be first */
     struct sim_shmem shmem; /* must be second */
     struct node *nodes, *root;
+    struct node *dead_nodes; /* nodes_collect */
     struct random random;
     uint64_t next_inode;
     int64_t operations, syncs, fault_at, now_ms;
@@ -67,6 +68,8 @@ static void takes(const struct sim_disk *d, bool sync) {
 }
 
 static struct node *new_node(struct sim_disk *d, bool is_dir) {
+    if (d->next_inode % NODES_PER_COLLECTION == 0) nodes_collect(&d->nodes, &d->dead_nodes);
+
     struct node *n = xcalloc(1, sizeof *n);
     n->is_dir = is_dir;
     n->inode = d->next_inode++;
@@ -516,12 +519,17 @@ struct sim_disk *sim_disk_create(uint64_t seed) {
     return d;
 }
 
-void sim_disk_destroy(struct sim_disk *d) {
-    sim_shmem_restart(&d->shmem, true);
-    for (struct node *n = d->nodes, *next; n; n = next) {
+static void free_nodes(struct node *list) {
+    for (struct node *n = list, *next; n; n = next) {
         next = n->next;
         node_free(n);
     }
+}
+
+void sim_disk_destroy(struct sim_disk *d) {
+    sim_shmem_restart(&d->shmem, true);
+    free_nodes(d->nodes);
+    free_nodes(d->dead_nodes);
     free(d);
 }
 

@@ -36,6 +36,7 @@ void sim_destroy(struct sim *s) {
         free(h);
     }
     heap_free(&s->events);
+    fiber_stacks_free(&s->spare_stacks);
     free(s);
     sim_running = NULL;
 }

@@ -191,6 +191,37 @@ const uint8_t *node_past_bytes(const struct node *n, size_t *size) {
     return n->past->bytes;
 }
 
+/* ---- files that are gone ---- */
+
+static void reach(const struct names *names) {
+    for (int i = 0; i < names->n; i++) names->at[i].node->is_reached = true;
+}
+
+/* Directories are few, so all of them count, even those that have no name. */
+void nodes_collect(struct node **list, struct node **dead) {
+    for (struct node *dir = *list; dir; dir = dir->next) {
+        reach(&dir->names);
+        reach(&dir->durable_names);
+        if (dir->past) reach(&dir->past->names);
+        vec_each (change, &dir->changes)
+            if (change->node) change->node->is_reached = true;
+    }
+
+    for (struct node *n; (n = *list);) {
+        if (n->is_dir || n->is_reached || n->open) {
+            n->is_reached = false;
+            list = &n->next;
+            continue;
+        }
+        *list = n->next;
+        forget(n);
+        free(n->now);
+        free(n->durable);
+        *n = (struct node){.next = *dead};
+        *dead = n;
+    }
+}
+
 void node_free(struct node *n) {
     forget(n);
     node_drop_changes(n);

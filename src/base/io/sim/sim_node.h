@@ -2,7 +2,8 @@
  * leave it. A file has two contents, now and durable. A directory has its names now, its durable names, and
  * the changes that lead from the latter to the former; a power cut applies a prefix of them.
  *
- * Nodes are freed only with the disk, because a power cut may bring back the name of any of them. */
+ * Nodes are freed only with the disk, because files from before a restart may still point to them. A file
+ * gives up its bytes when neither a power cut nor a snapshot can bring its name back. */
 #ifndef OTTLA_BASE_IO_SIM_SIM_NODE_H
 #define OTTLA_BASE_IO_SIM_SIM_NODE_H
 
@@ -36,10 +37,11 @@ struct node {
     size_t size, cap, durable_size, durable_cap;
     size_t dirty_from, dirty_to;    /* written since the last sync; equal: nothing */
     uint64_t writes, synced_writes; /* so far; when the newest successful sync began */
-    bool lost;   /* a sync or a background write has failed, and dropped what it should have written */
-    bool failed; /* a background write has, and no sync of the file has reported that yet */
-    bool rotten; /* the disk has other bytes than the page cache (sim_disk_overwrite) */
-    int open;    /* files */
+    bool lost;       /* a sync or a background write has failed, and dropped what it should have written */
+    bool failed;     /* a background write has, and no sync of the file has reported that yet */
+    bool rotten;     /* the disk has other bytes than the page cache (sim_disk_overwrite) */
+    bool is_reached; /* during nodes_collect */
+    int open;        /* files */
     struct names names, durable_names;
     VEC(struct change) changes;
     struct node_past *past; /* node_remember */
@@ -69,6 +71,9 @@ void node_go_back(struct node *n);
 /* The child of this name as it was remembered, or NULL; and the bytes of such a file. */
 struct node *node_past_child(const struct node *dir, const char *name);
 const uint8_t *node_past_bytes(const struct node *n, size_t *size);
+/* Moves the files of the list that are closed and can never have a name again to `dead`, without their
+ * bytes. */
+void nodes_collect(struct node **list, struct node **dead);
 void node_free(struct node *n);
 
 #endif
