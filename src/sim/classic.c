@@ -183,13 +183,15 @@ static bool begin_at_committed(struct classic *m, int32_t p) {
     struct client_connection *k = sim_client_connect(m->c, m->coordinator);
     int16_t code = sim_client_committed(m->c, k, GROUP, p, &offset, ANSWER_MS);
     if (!take_code(m, API_OFFSET_FETCH, code)) return false;
-    if (offset < known && cluster_is_aware(m->c->cluster, m->coordinator, "__consumer_offsets"))
+    bool is_rewound = m->c->site->watch.suspended; /* by `reverse`, before the clients have moved */
+    if (offset < known && !is_rewound && cluster_is_aware(m->c->site, m->coordinator, "__consumer_offsets"))
         client_history_broken(
             h, "G2: generation %d of " GROUP " begins partition %d at %lld, and %lld was committed",
             m->generation, p, (long long)offset, (long long)known);
     m->at[p] = offset < 0 ? 0 : offset;
     if (!h->replicated && offset > h->partitions[p].end)
         m->at[p] = h->partitions[p].end; /* a power cut has taken the records */
+    client_history_group_begins(h, GROUP, p, m->at[p]);
     return true;
 }
 
@@ -230,7 +232,7 @@ static void turn(struct classic *m) {
     else if (clock_mono_ms() >= m->heartbeat_at)
         heartbeat(m, &a);
     else if (m->has >> p & 1 && (m->at[p] >= 0 || begin_at_committed(m, p))) {
-        if (!sim_read(m->c, p, &m->at[p]))
+        if (!sim_read_for_group(m->c, p, &m->at[p]))
             m->at[p] = -1;
         else if (m->at[p] > group(m)->committed[p])
             commit(m, p);
@@ -250,10 +252,11 @@ void sim_classic(struct sim_client *c) {
     while (!k->finishing || !all_is_committed(k)) {
         struct classic m = {.c = c, .coordinator = -1, .generation = -1};
         int64_t until = clock_mono_ms() + 5000 + (int64_t)sim_client_below(c, 30000);
-        while (clock_mono_ms() < until && (!k->finishing || !all_is_committed(k))) {
+        bool moved = false;
+        while (!moved && clock_mono_ms() < until && (!k->finishing || !all_is_committed(k))) {
             turn(&m);
-            sim_client_pause(c, PAUSE_MS);
+            moved = sim_client_rest(c, PAUSE_MS);
         }
-        if (sim_client_below(c, 3)) leave(&m); /* otherwise its session times out */
+        if (!moved && sim_client_below(c, 3)) leave(&m); /* otherwise its session times out */
     }
 }

@@ -229,12 +229,12 @@ void sim_client_create(struct sim_client *c, const char *name, int32_t partition
 void sim_creator(struct sim_client *c) {
     static const char *const local_sizes[] = {"local.retention.bytes=0", "local.retention.bytes=30000",
                                               "local.retention.bytes=300000"};
-    const char *configs[3] = {0};
+    const char *configs[4] = {0}, **next = configs;
     if (c->cluster->tiered.store) {
-        configs[0] = "remote.storage.enable=true";
-        configs[1] = local_sizes[sim_client_below(c, 3)];
+        *next++ = "remote.storage.enable=true";
+        *next++ = local_sizes[sim_client_below(c, 3)];
     }
-    if (c->cluster->linked && !c->cluster->flushes) configs[0] = "flush.messages=1000000000";
+    if (c->cluster->linked && !c->cluster->flushes) *next = "flush.messages=1000000000";
     sim_client_create(c, CLUSTER_TOPIC, c->cluster->partitions, configs);
     c->cluster->ready = true;
 }

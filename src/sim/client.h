@@ -95,8 +95,9 @@ void sim_client_pause(struct sim_client *c, int most_ms);
 /* The same between two pieces of work; most_ms may be 0. With a link, the client also waits here while the
  * director moves the clients. True: that happened, so coordinators and offsets are void (sim/linked.h). */
 bool sim_client_rest(struct sim_client *c, int most_ms);
-/* Reads and checks some records of a partition, and moves *offset forward. false: not possible now. */
-bool sim_read(struct sim_client *c, int32_t partition, int64_t *offset);
+/* Reads and checks some records of a partition, notes that the cluster's group was given them, and moves
+ * *offset forward. false: not possible now. */
+bool sim_read_for_group(struct sim_client *c, int32_t partition, int64_t *offset);
 
 /* The kinds of clients. */
 void sim_producer(struct sim_client *c);       /* acks=all; odd ones are idempotent */

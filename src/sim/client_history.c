@@ -190,6 +190,14 @@ void client_history_cut(struct client_history *h, int32_t partition, int64_t off
         if (r->partition == partition && r->acknowledged >= offset) r->acknowledged = -1;
 }
 
+void client_history_group_begins(struct client_history *h, const char *group, int32_t partition,
+                                 int64_t offset) {
+    if (offset > h->given[partition])
+        client_history_broken(
+            h, "H11: group %s begins partition %d at %lld, and was given records up to %lld only", group,
+            partition, (long long)offset, (long long)h->given[partition]);
+}
+
 void client_history_move_group(struct client_history *h, int32_t partition, int64_t end) {
     if (h->given[partition] > end) h->given[partition] = end;
     h->covered[partition] = 0;

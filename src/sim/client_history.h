@@ -116,6 +116,9 @@ void client_history_whole_begin(struct client_history *h, int32_t partition);
 void client_history_whole_end(struct client_history *h, int32_t partition);
 /* The clients continue in a log that ends here, and may have forgotten its producers. */
 void client_history_cut(struct client_history *h, int32_t partition, int64_t offset);
+/* H11: a member of the group begins to read the partition at this offset. */
+void client_history_group_begins(struct client_history *h, const char *group, int32_t partition,
+                                 int64_t offset);
 /* The consumer group continues in another cluster, whose log ends here. */
 void client_history_move_group(struct client_history *h, int32_t partition, int64_t end);
 /* Was a commit of this offset left without an answer? */

@@ -104,7 +104,7 @@ struct cluster_options {
     int dirs;
     bool flushes, dynamic_voters;
     bool secured; /* everybody speaks TLS */
-    bool tiered;  /* at most one cluster of a simulation */
+    bool tiered;
     bool has_victim, is_restored;
     struct linked *linked;
 };

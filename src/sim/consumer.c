@@ -144,10 +144,7 @@ static bool begin_at_committed(struct consumer *m, struct client_connection *k, 
     if (!h->replicated && offset > h->partitions[p].end)
         m->at[p] = h->partitions[p].end; /* a power cut has taken the records */
     LOG_INFO("sim", "member %s begins partition %d at %lld", m->id, p, (long long)m->at[p]);
-    if (m->at[p] > h->given[p])
-        client_history_broken(
-            h, "H11: group " GROUP " begins partition %d at %lld, and was given records up to %lld only", p,
-            (long long)m->at[p], (long long)h->given[p]);
+    client_history_group_begins(h, GROUP, p, m->at[p]);
     return true;
 }
 
@@ -169,12 +166,10 @@ static bool commit(struct consumer *m, struct client_connection *k, int32_t p) {
 static void read_some(struct consumer *m, struct client_connection *k, int32_t p, struct arena *a) {
     struct client_history *h = &m->c->cluster->history;
     if (m->at[p] < 0 && !begin_at_committed(m, k, p, a)) return;
-    int64_t from = m->at[p];
-    if (!sim_read(m->c, p, &m->at[p])) {
+    if (!sim_read_for_group(m->c, p, &m->at[p])) {
         m->at[p] = -1;
         return;
     }
-    if (from <= h->given[p] && m->at[p] > h->given[p]) h->given[p] = m->at[p];
     if (m->at[p] > h->covered[p]) commit(m, k, p);
 }
 

@@ -84,12 +84,29 @@ static bool active_mirrors(const struct linked *l) { return are_mirrors(l->activ
 
 /* ---- verbs ---- */
 
+enum { LOGIN_KEYS = 9 };
+
+/* The link logs in as the clients do. */
+static int32_t login_of_link(const struct secured *secured,
+                             struct alter_link_request_property to[LOGIN_KEYS]) {
+    static const char *const keys[LOGIN_KEYS] = {
+        "security.protocol", "ssl.truststore.type", "ssl.truststore.certificates",
+        "ssl.keystore.type", "ssl.keystore.key",    "ssl.keystore.certificate.chain",
+        "sasl.mechanism",    "sasl.username",       "sasl.password"};
+    int32_t count = secured->asks_for_login ? LOGIN_KEYS : LOGIN_KEYS - 3;
+    for (int32_t i = 0; i < count; i++)
+        to[i] = (struct alter_link_request_property){
+            .name = kstr_of(keys[i]), .value = kstr_of(secured_client_setting(secured, keys[i]))};
+    return count;
+}
+
 static void send_verb(struct director *d, enum link_verb verb, struct arena *a) {
     static const char *const names[LINK_VERBS] = {"create",  "alter",    "pause",   "resume",
                                                   "promote", "failover", "reverse", "delete"};
     struct client_connection *k = sim_client_any(d->c);
     struct alter_link_request request;
     struct alter_link_response response;
+    struct alter_link_request_property login[LOGIN_KEYS];
     char source[CLUSTER_NAME + 8];
     if (!k) return;
 
@@ -104,6 +121,8 @@ static void send_verb(struct director *d, enum link_verb verb, struct arena *a) 
         request.source = kstr_of(source);
         request.topic_pattern = KSTR(CLUSTER_TOPIC "|" CLUSTER_TRANSACTIONS "|" CLUSTER_TABLE);
         request.group_pattern = KSTR(COMMITTERS_GROUP "|the-.*");
+        request.properties = login;
+        if (d->l->home->secured.n) request.properties_n = login_of_link(&d->l->home->secured, login);
     }
 
     /* Any call may have its effect, so the first one says what must be kept, unless this one succeeds. */

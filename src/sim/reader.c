@@ -163,9 +163,12 @@ static bool read_once(struct sim_client *c, struct asked *q, int16_t at_most) {
     return ok;
 }
 
-bool sim_read(struct sim_client *c, int32_t partition, int64_t *offset) {
+bool sim_read_for_group(struct sim_client *c, int32_t partition, int64_t *offset) {
     struct asked q = {.partition = partition, .offset = *offset};
     if (!read_once(c, &q, READ_VERSION) || q.code) return false;
+
+    int64_t *given = &c->cluster->history.given[partition];
+    if (q.offset <= *given && q.next > *given) *given = q.next;
     *offset = q.next;
     return true;
 }

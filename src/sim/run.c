@@ -63,16 +63,16 @@ static void start_client(struct run *r, struct cluster *c, const char *kind, int
     sim_client_start(&r->clients[r->clients_n++], c, kind, number, run);
 }
 
-/* Starts one of the three kinds of groups. A single node, or two linked clusters, get a consumer group. */
+/* Starts one of the three kinds of groups. A single node gets a consumer group. */
 static void start_group(struct run *r, struct cluster *c) {
     static const struct {
         const char *kind;
         void (*run)(struct sim_client *c);
     } kinds[] = {{"consumer", sim_consumer}, {"classic", sim_classic}, {"sharer", sim_sharer}};
-    size_t kind = c->members_n > 1 && !c->linked ? sim_draw(r->sim) % 3 : 0;
+    size_t kind = c->members_n > 1 ? sim_draw(r->sim) % 3 : 0;
     for (int i = 0; i < GROUP_MEMBERS; i++) start_client(r, c, kinds[kind].kind, i, kinds[kind].run);
 
-    c->sharing.is_queue = kinds[kind].run == sim_sharer && r->options->seed % 2;
+    c->sharing.is_queue = kinds[kind].run == sim_sharer && !c->linked && r->options->seed % 2;
     if (c->sharing.is_queue) start_client(r, c, "letters", 0, sim_letter_reader);
 }
 
@@ -103,10 +103,10 @@ static void start_clients(struct run *r, struct cluster *c) {
     start_client(r, c, "transactor", 1, sim_transactor);
     start_client(r, c, "auditor", 0, sim_auditor);
     if (c->members_n > 1) start_client(r, c, "operator", 0, sim_operator);
-    if (c->secured.asks_for_login) start_client(r, c, "security", 0, sim_security_admin);
+    if (c->secured.asks_for_login && !c->linked) start_client(r, c, "security", 0, sim_security_admin);
     if (c->victim) start_client(r, c, "ledger", 0, sim_ledger);
     if (c->victim) start_client(r, c, "examiner", 0, sim_examiner);
-    if (c->tiered.store) start_client(r, c, "retainer", 0, sim_retainer);
+    if (c->tiered.store && !c->linked) start_client(r, c, "retainer", 0, sim_retainer);
 
     /* This reader opens all logs of a broker, which would hide the faults of logs that nobody uses. */
     if (r->options->seed % WIDE_READER_EVERY == 1) start_client(r, c, "wide", 0, sim_wide_reader);
@@ -204,6 +204,8 @@ static void check_linked(struct run *r, struct linked *l) {
     for (int i = 0; i < r->clusters_n; i++) finish(r, &r->clusters[i]);
     for (int i = 0; i < r->clusters_n; i++) wait_in_sync(&r->clusters[i]);
     linked_await_mirrors(l);
+    for (int i = 0; i < r->clusters_n; i++)
+        if (r->clusters[i].tiered.store) tiered_cluster_check_tidy(&r->clusters[i]);
     read_all(r, l->home);
 }
 
@@ -247,7 +249,6 @@ static void choose_world(struct run *r, struct cluster_options *o) {
 /* A client has one connection for each member, so both clusters have the same roles. */
 static void choose_linked_world(struct run *r, struct cluster *c, struct cluster_options *o) {
     o->linked = &r->linked;
-    o->secured = false;
     if (c == r->linked.home && sim_draw(r->sim) % 2) o->flushes = false; /* so that it can lose its tail */
     o->flushes &= c == r->linked.home || r->linked.home->flushes;        /* the link copies flush.messages */
     o->brokers = r->options->nodes ? r->options->nodes : 3 + (r->options->seed % 4 == 0);
@@ -314,7 +315,7 @@ static const char *describe_copies(const struct run *r, char text[COPIES_TEXT]) 
     if (r->options->files)
         snprintf(text, COPIES_TEXT, "%d harmed files, %d long absences, %lld compacted replicas read; ",
                  r->trouble.counts.harms, r->trouble.counts.absences, (long long)r->clusters->history.scans);
-    else if (tiered->store)
+    else if (tiered->store && !r->options->links)
         snprintf(text, COPIES_TEXT, "%d segments copied, %lld remote reads, %d faults of the store; ",
                  sim_store_segments(tiered->store)->n, (long long)tiered->remote_reads,
                  r->trouble.counts.store_faults);

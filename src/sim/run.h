@@ -18,7 +18,7 @@ struct sim_run_options {
     int seconds;                 /* how long there are faults, in the simulation's time */
     int nodes;                   /* in a cluster, each being broker and controller; 0: the seed decides */
     int clusters;                /* independent of each other */
-    bool tiering;                /* one cluster, with tiered storage */
+    bool tiering;                /* with tiered storage */
     bool links;                  /* two clusters of at least three nodes, with a link */
     bool files;                  /* one cluster of at least three nodes, with the faults of sim/episodes.h */
     bool restores;               /* one cluster, with the faults and promises of sim/restorer.c */

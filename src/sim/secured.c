@@ -25,14 +25,16 @@ static int draw(unsigned char *to, int n) {
 
 static int always(void) { return 1; }
 
-/* A certificate that signs itself and names every member. */
+/* A certificate that signs itself and names every member, also those that a link's second cluster may have. */
 static X509 *make_certificate(const struct cluster *c, EVP_PKEY *key) {
-    char names[CLUSTER_MEMBERS * (CLUSTER_NAME + 8)];
+    char names[2 * CLUSTER_MEMBERS * (CLUSTER_NAME + 8)];
     int n = 0;
     X509V3_CTX v3;
     X509 *x = X509_new();
     for (int i = 0; i < c->members_n; i++)
         n += snprintf(names + n, sizeof names - (size_t)n, "%sDNS:%s", i ? "," : "", c->members[i].name);
+    for (int i = 0; c->linked && i < CLUSTER_MEMBERS; i++)
+        n += snprintf(names + n, sizeof names - (size_t)n, ",DNS:k2-%d", i + 1);
     X509_set_version(x, X509_VERSION_3);
     ASN1_INTEGER_set(X509_get_serialNumber(x), 1);
     ASN1_TIME_set_string(X509_getm_notBefore(x), "20200101000000Z"); /* OpenSSL asks the machine's clock */
@@ -100,6 +102,12 @@ static const char *get_for_guest(const void *from, const char *name) {
 void secured_init(struct cluster *c) {
     static const RAND_METHOD from_the_seed = {.bytes = draw, .pseudorand = draw, .status = always};
     struct secured *s = &c->secured;
+    if (c->linked && c != c->linked->home) {
+        *s = c->linked->home->secured;
+        s->is_borrowed = true;
+        return;
+    }
+
     RAND_set_rand_method(&from_the_seed);
     EVP_PKEY *key = EVP_EC_gen("P-256");
     X509 *x = make_certificate(c, key);
@@ -129,7 +137,11 @@ void secured_init(struct cluster *c) {
     strbuf_free(&error);
 }
 
+const char *secured_client_setting(const struct secured *s, const char *name) { return get(s, name); }
+
 void secured_free(struct secured *s) {
+    if (s->is_borrowed) return;
+
     client_security_free(s->client);
     client_security_free(s->guest);
     for (int i = 0; i < s->n; i++) free(s->overrides[i]);

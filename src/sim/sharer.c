@@ -134,19 +134,22 @@ static bool has_records(const struct krecords *r, int64_t first, int64_t last) {
 static void handle_acquired(struct sharer *m, int node, const struct share_fetch_response_partition_data *r,
                             struct shared_delivery d) {
     struct cluster *c = m->c->cluster;
-    uint64_t lease = sharing_lease(c, node, d.partition);
+    uint64_t lease = sharing_lease(m->c->site, node, d.partition);
     if (lease != d.lease) d.lease = 0;
     for (int32_t i = 0; i < r->acquired_records_n; i++) {
         d.first = r->acquired_records[i].first_offset;
         d.last = r->acquired_records[i].last_offset;
         d.count = r->acquired_records[i].delivery_count;
         LOG_INFO("sim", "sharer %s, session %d: %s, epoch %d: partition %d: %lld to %lld, delivery %d", m->id,
-                 d.session, c->members[node].name, d.epoch, d.partition, (long long)d.first,
+                 d.session, m->c->site->members[node].name, d.epoch, d.partition, (long long)d.first,
                  (long long)d.last, d.count);
         if (!has_records(&r->records, d.first, d.last))
             client_history_broken(&c->history,
                                   "S1: partition %d: %lld to %lld are given without all their records",
                                   d.partition, (long long)d.first, (long long)d.last);
+
+        /* `reverse` rewinds this cluster before the clients have moved, and all is given out again. */
+        if (m->c->site->watch.suspended) sharing_move(&c->sharing, d.partition, INT64_MAX);
         sharing_given(c, &d);
         if (m->held_n == HELD) continue; /* no room: the member lets the lock time out */
         m->holders[m->held_n] = node;
@@ -168,7 +171,7 @@ static void fetch_from(struct sharer *m, int node, struct arena *a) {
     for (int32_t p = 0; p < c->cluster->partitions; p++) {
         asked[p] = (struct shared_delivery){.partition = p,
                                             .session = s->id,
-                                            .lease = sharing_lease(c->cluster, node, p),
+                                            .lease = sharing_lease(c->site, node, p),
                                             .asked = sharing_now()};
         asked[p].epoch = sharing_epoch(asked[p].lease);
         if (m->has[p] && c->leaders[p] == node)
@@ -270,7 +273,7 @@ static void settle(struct sharer *m, struct arena *a) {
     if (type == SHARE_REJECT) sharing_rejected(s, &d);
     /* If the lease is another one, this was an earlier delivery: the node leads again, and has given the
      * member the record once more since. */
-    if (type == SHARE_RELEASE && d.lease == sharing_lease(m->c->cluster, node, d.partition))
+    if (type == SHARE_RELEASE && d.lease == sharing_lease(m->c->site, node, d.partition))
         sharing_returned(s, &d);
     if (type == SHARE_RENEW) {
         sharing_renewed(s, &d);
@@ -358,12 +361,22 @@ static bool all_know(const struct cluster *c) {
     return true;
 }
 
+/* A link copies the settings only of a group that has a position, so both clusters get them. */
+static void await_configuration(struct sim_client *c, struct cluster *at) {
+    while (!all_know(at)) {
+        struct cluster *site = c->site;
+        sim_client_go_to(c, at);
+        if (!c->number) configure(c);
+        sim_client_go_to(c, site);
+        sim_client_rest(c, PAUSE_MS);
+    }
+}
+
 void sim_sharer(struct sim_client *c) {
     while (!c->cluster->ready) sim_client_pause(c, PAUSE_MS);
-    while (!all_know(c->cluster)) {
-        if (!c->number) configure(c);
-        sim_client_pause(c, PAUSE_MS);
-    }
+    await_configuration(c, c->cluster);
+    if (c->roams) await_configuration(c, c->cluster + 1);
+
     while (!c->cluster->finishing || !sharing_is_complete(c->cluster)) {
         struct sharer m = {.c = c, .coordinator = -1};
         struct uuid id = uuid_random(&c->random);
@@ -371,12 +384,13 @@ void sim_sharer(struct sim_client *c) {
         int64_t until = clock_mono_ms() + 5000 + (int64_t)sim_client_below(c, 30000);
         /* If a request to begin or end a session arrives late, it would end the member's next session. So the
          * member is replaced. */
-        while (!m.ended && clock_mono_ms() < until &&
+        bool moved = false;
+        while (!m.ended && !moved && clock_mono_ms() < until &&
                (!c->cluster->finishing || !sharing_is_complete(c->cluster))) {
             turn(&m);
-            sim_client_pause(c, PAUSE_MS);
+            moved = sim_client_rest(c, PAUSE_MS);
         }
-        if (sim_client_below(c, 3)) leave(&m); /* otherwise its session times out */
+        if (!moved && sim_client_below(c, 3)) leave(&m); /* otherwise its session times out */
         for (int i = 0; i < c->cluster->members_n; i++) {
             end_session(&m, i);
             if (sim_client_below(c, 2)) client_connection_close(&c->connections[i]);

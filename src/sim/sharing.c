@@ -159,6 +159,13 @@ void sharing_letter_read(struct cluster *c, int32_t partition, int64_t offset) {
     set_outcome(&c->sharing, r, &r->has_letter);
 }
 
+void sharing_move(struct sharing *s, int32_t partition, int64_t end) {
+    typeof(&s->partitions[0]) p = &s->partitions[partition];
+    if (p->records.n > end) p->records.n = (int)end;
+    if (p->next > end) p->next = end;
+    vec_each (r, &p->records) *r = (struct shared_record){.given = r->given};
+}
+
 bool sharing_is_complete(struct cluster *c) {
     for (int32_t p = 0; p < c->partitions; p++) {
         int64_t *next = &c->sharing.partitions[p].next;

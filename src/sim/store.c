@@ -262,7 +262,7 @@ struct sim_store *sim_store_create(struct cluster *c) {
     s->disk = sim_disk_create(sim_draw(c->sim));
     s->inner = sim_disk_fs(s->disk);
     random_seed(&s->random, sim_draw(c->sim));
-    sim_share_disk(c->sim, s->disk, &s->fs);
+    for (int i = 0; i < c->members_n; i++) sim_share_disk(c->members[i].host, s->disk, &s->fs);
     return s;
 }
 

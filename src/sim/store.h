@@ -31,7 +31,7 @@ struct stored_segments {
     VEC_OF(struct stored_segment);
 };
 
-/* One for a simulation. */
+/* Call this once all members have their hosts. */
 struct sim_store *sim_store_create(struct cluster *c);
 void sim_store_destroy(struct sim_store *s);
 

@@ -89,6 +89,7 @@ void switchover_cut_history(struct director *d, struct cluster *at) {
             if (t == WATCH_RECORDS) {
                 client_history_cut(d->h, p, cut);
                 client_history_acknowledged(d->h, number, cut);
+                sharing_move(&l->home->sharing, p, cut);
             }
             for (director_begin_wait(d); t == WATCH_TABLE && !sim_table_move(d->c, p, cut);)
                 director_wait(d, "L6", "a compacted topic to be read");
@@ -129,6 +130,7 @@ static void check_commits(struct director *d) {
         group->acknowledged = group->tried = offset;
         client_history_move_group(d->h, p, cut);
     }
+    d->l->home->classic = (struct classic_group){0}; /* generations are not copied */
 }
 
 void switchover_check_copied_commits(struct director *d) {

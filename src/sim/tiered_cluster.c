@@ -6,6 +6,7 @@
 #include "base/io/clock.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
+#include "node/replica/role.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/remote_part.h"
@@ -16,10 +17,12 @@ enum { POLL_MS = 100, STUCK_MS = 2500, PROGRESS_MS = 60000, TIDY_MS = 120000, WH
 
 /* ---- T1, T2 ---- */
 
-static int64_t due_to(const struct log *log) {
+static int64_t due_to(const struct replica *r) {
+    const struct log *log = r->log;
     int64_t limit = log_config(log)->local_retention_bytes;
     struct local_segment first;
     if (limit < 0 || !log_local_segment(log, 0, &first) || first.active) return -1;
+    if (replica_is_mirror(r) && first.end >= log_end_offset(log)) return -1; /* it keeps its last record */
     return log_size(log) - first.size >= limit ? first.end : -1;
 }
 
@@ -35,7 +38,7 @@ static void check_log(struct member *m, int t, int32_t index, struct replica *r,
     const struct log *log = r->log;
     int64_t deletable = c->watch.partitions[t][index].deletable;
     *seen = (struct tiered_replica){.seen = true,
-                                    .due_to = due_to(log),
+                                    .due_to = due_to(r),
                                     .start = log_start_offset(log),
                                     .local_start = log_local_start_offset(log)};
     if (replica_leads(r)) c->tiered.closed_to[t][index] = closed_to(log);
@@ -55,6 +58,12 @@ static void check_log(struct member *m, int t, int32_t index, struct replica *r,
 void tiered_cluster_look(struct member *m) {
     struct replicas *replicas = m->node->partitions->replicas;
     if (!m->node->is_broker || !replicas) return;
+
+    /* A rewind deletes segments from the store before all replicas have been cut back. */
+    if (m->cluster->watch.suspended) {
+        tiered_cluster_forget(m);
+        return;
+    }
 
     for (int t = 0; t < WATCH_CLIENT_TOPICS; t++)
         for (int32_t p = 0; p < m->cluster->partitions; p++) {

@@ -230,7 +230,7 @@ static void fail_writeback(struct trouble *t, struct member *m) {
 static void scrub_it(struct trouble *t, struct member *m) { m->scrubs = true; }
 
 static void fail_store(struct trouble *t, struct member *m) {
-    sim_store_cause_fault(t->clusters->tiered.store, &t->random);
+    sim_store_cause_fault(m->cluster->tiered.store, &t->random);
     t->counts.store_faults++;
 }
 
@@ -448,10 +448,15 @@ static void await_repairs(struct trouble *t, struct member *m) {
                               m->name, HEAL_MS / 1000);
 }
 
+static void heal_stores(struct trouble *t, bool all) {
+    for (struct cluster *c = t->clusters; c < t->clusters + t->clusters_n; c++)
+        if (c->tiered.store) sim_store_heal(c->tiered.store, all);
+}
+
 /* Clears all faults, and restarts what has failed. */
 static void heal(struct trouble *t) {
     trouble_heal_network(t);
-    if (t->clusters->tiered.store) sim_store_heal(t->clusters->tiered.store, true);
+    heal_stores(t, true);
     for (int i = 0; i < t->clusters_n; i++)
         for (int k = 0; k < t->clusters[i].members_n; k++) {
             struct member *m = &t->clusters[i].members[k];
@@ -475,7 +480,6 @@ static void heal(struct trouble *t) {
 
 void trouble_until(struct trouble *t, int64_t ms) {
     struct linked *linked = t->clusters->linked;
-    struct sim_store *store = t->clusters->tiered.store;
     struct sim_actor of_nodes = {.name = "trouble", ACTOR_TABLE(faults), .one_in = t->rounds_apart};
     struct sim_actor of_store = {.name = "store", ACTOR_TABLE(store_faults), .one_in = STORE_ROUNDS_APART};
     struct sim_actor of_line = {.name = "line", ACTOR_TABLE(line_faults), .one_in = LINE_ROUNDS_APART};
@@ -488,9 +492,9 @@ void trouble_until(struct trouble *t, int64_t ms) {
     while (clock_mono_ms() < ms) {
         clock_sleep_ms(ROUND_MS);
         round_of(t, false);
-        if (store) sim_store_heal(store, false);
+        heal_stores(t, false);
         if (!t->calm) cause_due_fault(t, &of_nodes);
-        if (!t->calm && store) cause_due_fault(t, &of_store);
+        if (!t->calm && t->clusters->tiered.store) cause_due_fault(t, &of_store);
         if (!t->calm && linked) cause_due_fault(t, &of_line);
         if (!t->calm && linked) trouble_link(t, linked);
         if (linked) release_markers(t, linked);

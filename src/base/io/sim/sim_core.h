@@ -41,6 +41,7 @@ struct sim_host {
     struct sim *sim;
     struct sim_host *next;
     struct sim_disk *disk;
+    struct fs *shared_fs; /* or NULL */
     struct random random;
     int id;
     char name[SIM_HOST_NAME], address[SIM_HOST_NAME];
@@ -77,7 +78,6 @@ struct sim {
     uint32_t next_task;
     uint64_t hash, switches;
     struct sim_net *net;
-    struct fs *shared_fs; /* or NULL */
     bool over;
 };
 

@@ -106,7 +106,7 @@ static void end_process(struct sim_host *h, int status, bool off) {
 /* The fault planned for the disk was a kill or a power cut, so it strikes the whole host. */
 static void disk_died(void *arg, bool cut) { end_process(host_of(arg), KILLED, cut); }
 
-/* ---- the disk that all hosts share ---- */
+/* ---- a disk that hosts share ---- */
 
 static void shared_disk_takes(void *arg, bool sync) { disk_takes(sim_current_host(), sync); }
 
@@ -115,14 +115,15 @@ static int64_t shared_disk_clock(void *arg) {
     return s->settings.wall_start_ms + s->now / MILLION;
 }
 
-void sim_share_disk(struct sim *s, struct sim_disk *disk, struct fs *fs) {
-    s->shared_fs = fs;
-    sim_disk_in_machine(
-        disk, &(struct sim_disk_machine){.takes = shared_disk_takes, .clock = shared_disk_clock, .arg = s});
+void sim_share_disk(struct sim_host *h, struct sim_disk *disk, struct fs *fs) {
+    h->shared_fs = fs;
+    sim_disk_in_machine(disk, &(struct sim_disk_machine){
+                                  .takes = shared_disk_takes, .clock = shared_disk_clock, .arg = h->sim});
 }
 
 struct fs *sim_shared_fs(void) {
-    return sim_running->shared_fs ? sim_running->shared_fs : sim_fs();
+    struct fs *shared = sim_current_host()->shared_fs;
+    return shared ? shared : sim_fs();
 }
 
 /* ---- hosts ---- */

@@ -50,11 +50,12 @@ void sim_saw(struct sim *s, const void *bytes, size_t n);
 /* "host/task" of the running task, for logs. */
 const char *sim_who(char text[64]);
 
-/* Gives all hosts one more disk, which the caller owns: the folders of object stores are on it. Waiting for
- * it takes as long as for a host's own disk. It outlives kills and power cuts of hosts, and must have none of
- * its own. Hosts use it through `fs`, which is the disk's own or passes calls on to that. */
-void sim_share_disk(struct sim *s, struct sim_disk *disk, struct fs *fs);
-/* For a task: that file system, or its host's own if no disk is shared. */
+/* Gives the host one more disk, which the caller owns and may give to others too: the folders of object
+ * stores are on it. Waiting for it takes as long as for a host's own disk. It outlives kills and power cuts
+ * of hosts, and must have none of its own. The host uses it through `fs`, which is the disk's own or passes
+ * calls on to that. */
+void sim_share_disk(struct sim_host *h, struct sim_disk *disk, struct fs *fs);
+/* For a task: that file system, or its host's own if it shares no disk. */
 struct fs *sim_shared_fs(void);
 
 /* Makes a machine with a name that others find it by. disk: owned by the caller; NULL: the host has none. */
