@@ -22,7 +22,7 @@
 #   make deb                 Debian packages, with a systemd unit: build/deb/; make rpm: for Fedora, RHEL and SUSE: build/rpm/
 #   make packages            what tests in Java, Node and Go install (docs/guides/develop/testing.md): build/packages/
 #   make dist                all of these, a wheel, their sources and SHA256SUMS: build/dist/ (packaging/README.md); MACHINE=aarch64: also
-#                            the files for arm64
+#                            the files for arm64. It makes nothing while tests/open-failures has a line
 #   make bench               ottla, Apache Kafka and the floor under the same load, and the ratios; QUICK=1: a few short scenarios
 #   make bench-cluster       three nodes of ottla and three of Apache Kafka (bench/cluster)
 #   make sim                 the coordinators in a simulated world (tests/sim), SEEDS=1000 lives from SEED=1 in each, and whole nodes
@@ -33,6 +33,8 @@
 #                            tiering of random histories) or SWEEP=values, postgres or logs (data through SQL, connectors and
 #                            the log agent) or SWEEP=health (health says whether clients suffer) or SWEEP=readers (a log is cut under
 #                            every kind of reader) or SWEEP=hidden (migrations of hidden columns): tests/sweeps
+#   make search              new seeds of the simulator and the sweeps, on a frozen copy and at low priority, until Ctrl-C or for MINUTES;
+#                            it continues where it was, and adds what fails to tests/open-failures (tests/search/README.md)
 #   make soak                one node under everything at once for MINUTES (30), and what must hold then
 #   make fuzz                fuzz each target for SECONDS=60; TARGETS="tests/fuzz/fuzz_messages.c": only these
 #   make reference           write the generated pages of docs/reference again: settings, metrics, commands, routes, alert rules
@@ -95,7 +97,7 @@ endif
 
 DEPS_TARGETS := $(addprefix deps-,build sql deb rpm image packages bench check test)
 
-.PHONY: all build program sql release deb rpm image packages dist run cluster test sql-if-possible test-required test-share test-all test-apps test-kafka test-cluster check bench bench-cluster sim sweep soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
+.PHONY: all build program sql release deb rpm image packages dist run cluster test sql-if-possible test-required test-share test-all test-apps test-kafka test-cluster check bench bench-cluster sim sweep search no-open-failures soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
 all: build
 
 deps: deps-build deps-sql deps-check deps-test
@@ -130,7 +132,11 @@ image: deps-image release
 packages: deps-packages release
 	@packages/build $(B)/release/ottla-$$(uname -m) $(B)/packages
 
-dist: deps-rpm deps-packages program deps-sql
+no-open-failures:
+	@! grep '^[^#]' tests/open-failures >&2 || { echo "make: no release while tests/open-failures has a line: fix these first" >&2; exit 1; }
+
+dist: no-open-failures
+	@$(MAKE) -s deps-rpm deps-packages program deps-sql
 	@tools/release --build $(B)
 	@$(if $(MACHINE),tools/release --build $(B) --machine $(MACHINE))
 	@tools/dist --build $(B) $(if $(MACHINE),--also $(MACHINE))
@@ -194,6 +200,9 @@ endif
 
 sweep: program $(if $(filter rights copies values health readers,$(SWEEP)),sql)
 	@OTTLA=$(abspath $(B))/ottla tests/sweeps/run $(or $(SWEEP),damage) --minutes $(or $(MINUTES),10)
+
+search: program sql-if-possible deps-test
+	@tests/search/run --build $(B) $(if $(MINUTES),--minutes $(MINUTES)) $(SEARCH)
 
 soak: build
 	@tests/soak/run $(if $(MINUTES),--minutes $(MINUTES)) $(SOAK)

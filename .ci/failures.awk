@@ -5,6 +5,7 @@ BEGIN { LINES = 40; REPORTS = 8; WIDTH = 300 }
 /^FAIL  / { heading[++failed] = $0; names = names " " $2; in_report = 1; next }
 in_report && /^      / { if (NF) report[failed, ++size[failed]] = substr($0, 1, WIDTH); next }
 { in_report = 0 }
+/^for tests\/open-failures: / && ++replays <= REPORTS { replay[replays] = substr($0, 1, WIDTH) }
 
 END {
     if (!failed) exit
@@ -21,5 +22,6 @@ END {
             else if (i == first + 1) print "      ..."
         }
     }
+    for (i = 1; i in replay; i++) print replay[i]
     print "failed:" substr(names, 1, 10 * WIDTH)
 }

@@ -9,6 +9,7 @@ import tempfile
 import threading
 import time
 
+from lib import open_failures
 from lib.case import FAILURE_HEADING, SKIPPED
 from runner import lists, tiers, times
 from runner.catalog import Test
@@ -50,6 +51,7 @@ class Run:
         self.fixtures, self.reports = Fixtures(args, self.processes), SanitizerReports()
         self.print_lock = threading.Lock()
         self.passed, self.failed, self.skipped, self.left_out = 0, [], {}, []
+        self.replays = {}  # by failed test: the lines for tests/open-failures that it has printed itself
         self.begin, self.times = time.monotonic(), {}
         self.end = self.begin + (args.minutes * 60 if args.share is None else args.share * 60 + GRACE)
         self.seconds_alone = sum(tiers.expected_seconds(test) for test in tests if test.alone)
@@ -66,6 +68,7 @@ class Run:
                 self.passed += 1
             elif result == "FAIL":
                 self.failed.append(test.name)
+                self.replays[test.name] = open_failures.printed_in(text)
             else:
                 self.skipped.setdefault(text, []).append(test.name)
             if self.progress:
@@ -213,6 +216,10 @@ class Run:
 
         for name in self.failed:
             print(f"failed: {name}")
+        commit = open_failures.commit() if self.failed else None
+        for name in self.failed:
+            for line in self.replays[name] or [open_failures.line(f"tests/run {name}", "keep this line if it has failed by chance", commit)]:
+                print(open_failures.HEADING + line)
         for reason, names in self.skipped.items():
             print(f"skipped {len(names)}: {reason} ({', '.join(names)})")
         print(f"{sum(len(n) for n in self.skipped.values())} skipped")

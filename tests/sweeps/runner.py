@@ -23,6 +23,7 @@ import time
 import traceback
 import typing
 
+from lib import open_failures
 from sweeps.dice import Dice, Impossible
 
 NAMES = sorted(os.path.dirname(path) for path in glob.glob("*/sweep.py", root_dir=os.path.dirname(os.path.abspath(__file__))))
@@ -118,6 +119,9 @@ class Report:
             if len(alike) > MOST_SHOWN:
                 lines.append(f"! and {len(alike) - MOST_SHOWN} more")
         print(*lines, f"replay: {self.replay_command(trial.dice.seed)}", sep="\n    ", flush=True)
+        if trial.findings:
+            symptom = f"{self.name}: {trial.findings[0].symptom}"
+            print(open_failures.HEADING + open_failures.line(self.replay_command(trial.dice.seed), symptom), flush=True)
 
     def finish(self, first_seed):
         """Returns whether the sweep has passed. One that has judged no case has not."""

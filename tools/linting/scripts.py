@@ -21,7 +21,8 @@ JS_PLATFORMS = {
     "src/": ["--module", "esnext", "--moduleResolution", "bundler", "--lib", "esnext,dom"],
     "packages/": ["--module", "nodenext", "--lib", "es2022", "--types", "node", "--typeRoots", f"{TYPESCRIPT}/node_modules/@types"],
 }
-TYPED_TESTS = ("tests/incidents/nodes_", "tests/incidents/partitions_", "tests/lib/incidents.py", "tests/deploy/")
+TYPED_TESTS = ("tests/incidents/nodes_", "tests/incidents/partitions_", "tests/lib/incidents.py", "tests/deploy/", "tests/search/",
+               "tests/lib/open_failures.py")
 IMPORTED_FROM = ["tools", "gen", "tests", "tests/reference", "packages/python"]  # what scripts add to sys.path
 
 
