@@ -75,7 +75,7 @@ def losses_of_state():
             host.expect({"a.log": lines})
             return said
 
-        check("has no state yet" in send(b"one"), "a first start says so")
+        check("has no state yet" in (said := send(b"one")) and "WARN" not in said, said)
         equal(send(b"two"), "", "what a later start says")
         shutil.copytree(host.state, host.state + "-backup")
 
@@ -224,13 +224,17 @@ def logins_and_rights():
         host.write("password", [b"secret"])
         login = ["a.log", "--login", "alice", "--login-file", "password"]
         check("(--offsets-topic)" in (said := host.once(*login, "--timeout-ms", 1000, status=1)), said)
-        host.once(*login, "--offsets-topic", "offsets")
+        said = host.once(*login, "--offsets-topic", "offsets")
+        check("cannot check whether" in said and "can read the logs" not in said, said)
         host.expect({"a.log": [b"as alice"]})
 
         # The option may be added to an agent that has committed without it.
-        host.ottla("acl", "add", "alice", "read", "topic", host.topic)
+        host.ottla("acl", "add", "alice", "read,describe-configs", "topic", host.topic)
+        host.ottla("config", "set", "topic", host.topic, "cleanup.policy=compact")
         shutil.rmtree(host.state)
-        host.once(*login)
+        said = host.once(*login)
+        check("can read the logs of all others" in said and "is compacted: it will keep only" in said and "cannot check" not in said, said)
+        host.ottla("config", "set", "topic", host.topic, "cleanup.policy=delete")
         for line in (b"one", b"two"):
             host.write("a.log", [line])
             equal(host.once(*login, "--offsets-topic", "offsets"), "", "what it says")

@@ -4,6 +4,7 @@ import contextlib
 import gzip
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -188,7 +189,8 @@ def content_decides():
         patterns += ("*-link.txt",)
         said = host.once(*patterns[:3])
         host.expect(wanted)
-        check("regrown.log was truncated" in said and "copied.log" not in said and "short.log" not in said, said)
+        check("regrown.log was truncated" in said and "copied.log was" not in said and "short.log was" not in said, said)
+        equal(set(re.findall(r"([\w-]+)\.log is rotated with copytruncate", said)), {"copied", "cut-later", "short"}, said)
 
         # Other patterns in between, a disk with other inodes, and a file that somebody has unpacked change nothing.
         host.once("tiny.log")
@@ -252,7 +254,7 @@ def other_names_and_folders():
                 write(name, BANNER)
         write("worker.1.log", [b"goes on"])
         write("worker-3.log", BANNER)
-        equal(host.once("*.log"), "", "what it says")
+        equal([line for line in host.once("*.log").splitlines() if "cut.log is rotated with copytruncate" not in line], [], "what it says")
         equal(by_key(), {name: lines for name, lines in wanted.items() if lines}, "the lines of each log")
 
         # What it cannot find.
@@ -479,7 +481,7 @@ def files_that_go_away():
             check(int(io.readline().split()[1]) < 100 << 20, "it has read the hole")
         host.stop()
         host.expect(wanted)
-        check("WARN" not in host.said(), host.said())
+        equal([line for line in host.said().splitlines() if "WARN" in line and "hole.log is rotated with" not in line], [], "its warnings")
 
 
 @case(seconds=200, needs=())

@@ -161,7 +161,14 @@ def what_cannot_work_is_said():
             connection.sendall(b"<13>one\n<13>two\n")
         host.agent.send_signal(signal.SIGTERM)
         equal(host.agent.wait(TIMEOUT), 1, "the status of a stop without a cluster")
-        check("2 records that cannot be read again" in host.said(), host.said())
+        check("2 records that cannot be read again" in host.said() and "no login" not in host.said(), host.said())
+
+        # The agent has a network of its own, so nothing can reach the port.
+        isolated = ["unshare", "--user", "--map-root-user", "--net"]
+        if subprocess.run([*isolated, "true"], capture_output=True, check=False).returncode:
+            raise Skip("user namespaces are not allowed here")
+        host.start("--syslog", "udp://:0", prefix=isolated)
+        host.wait_until_said("syslog has no TLS and no login")
 
 
 if __name__ == "__main__":

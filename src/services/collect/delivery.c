@@ -12,6 +12,7 @@
 #include "client/consumer/positions.h"
 #include "client/producer/producer.h"
 #include "client/text/suggest.h"
+#include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
 
 enum {
@@ -194,6 +195,35 @@ static void read_topic_config(struct delivery *d) {
     d->was_too_large = false;
 }
 
+/* The rights on the log topic, as bits of enum acl_operation. Negative: the cluster does not report them. */
+static int32_t ask_rights(struct delivery *d) {
+    struct metadata_request_metadata_request_topic topic = {.name = kstr_of(d->topic)};
+    struct metadata_request request = {
+        .topics = &topic, .topics_n = 1, .include_topic_authorized_operations = true};
+    struct metadata_response response;
+    if (admin_send(&d->admin, API_METADATA, &request, &response) || response.topics_n != 1) return -1;
+    return response.topics->error_code ? -1 : response.topics->topic_authorized_operations;
+}
+
+/* For an agent's first run. One that may do anything, as without an authorizer, has no rights to narrow. */
+static void warn_of_rights(struct delivery *d) {
+    int32_t rights = d->has_checked_rights ? -1 : ask_rights(d);
+    d->has_checked_rights = true;
+    if (rights < 0) return;
+
+    bool is_restricted = acl_supported(ACL_TOPIC) & ~(uint32_t)(rights | 1 << ACL_ALL);
+    if (is_restricted && rights & 1 << ACL_READ && !strcmp(d->offsets_topic, d->topic))
+        LOG_WARN("collect",
+                 "without --offsets-topic the agent needs Read on topic %s, so this host can read the logs "
+                 "of all others. Set that option, and remove the right",
+                 d->topic);
+    if (!(rights & 1 << ACL_DESCRIBE_CONFIGS))
+        LOG_WARN("collect",
+                 "cannot check whether topic %s is compacted, which would keep only the last line of each "
+                 "log. Grant the agent DescribeConfigs on it",
+                 d->topic);
+}
+
 /* The newer of both topics' tags, since an earlier run may have had no offsets topic. */
 static int16_t ask_tag(struct delivery *d, struct state_tag *tag) {
     struct position positions[] = {{.topic = kstr_of(d->topic), .metadata = KSTR_NULL},
@@ -242,6 +272,7 @@ int delivery_connect(struct delivery *d, const struct agent_batch *batch, struct
     /* The transaction is empty: beginning it has done the fencing. */
     if (!code) code = producer_abort(d->producer);
     if (!code) code = ask_tag(d, committed);
+    if (!code && committed->number < 0) warn_of_rights(d);
     if (!code) return 0;
 
     drop_producer(d);

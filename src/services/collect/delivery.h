@@ -27,7 +27,7 @@ struct delivery {
     int32_t record_max;        /* bytes, as max.message.bytes counts them */
     bool was_too_large;        /* the last failure was a record within that */
     bool ignores_times;        /* the topic has refused a timestamp of this batch */
-    bool has_warned_of_compaction, has_checked_spelling;
+    bool has_warned_of_compaction, has_checked_spelling, has_checked_rights;
 
     int64_t pace;                           /* bytes, as a batch's `wire_bytes` */
     int transaction_ms, transaction_max_ms; /* the producer's timeout; the most that the cluster may allow */

@@ -309,6 +309,29 @@ static void tell_of_empty_log(struct plan *plan) {
     }
 }
 
+/* Has the generation moved to another file, while the one that was being written still has the base name? */
+static bool is_left_in_copy(struct plan *plan, const struct fate *fate) {
+    const struct generation *g = fate->generation;
+    if (!(g->flags & IS_LIVE)) return false;
+
+    vec_each (member, &plan->members) {
+        if (file_identity_equal(&member->stat.identity, &g->stat.identity))
+            return member != fate->member && name_is_base(&member->parsed);
+    }
+    return false;
+}
+
+/* Nothing shows whether a line was written in that gap, so this reports the method, once in each run. */
+static void tell_of_copytruncate(struct family *family) {
+    if (family->has_warned_of_copytruncate) return;
+
+    family->has_warned_of_copytruncate = true;
+    LOG_WARN("collect",
+             "%s is rotated with copytruncate, which drops the lines that are written between the copy and "
+             "the truncation. Rotate it by renaming",
+             family->path);
+}
+
 static void move_to_copy(struct follower *f, const struct fate *fate) {
     struct generation *g = fate->generation;
     generation_close(f, g);
@@ -324,6 +347,7 @@ static void apply_fate(struct follower *f, struct plan *plan, const struct fate 
     struct generation *g = fate->generation;
     if (fate->was_cut || fate->has_new_copy) g->flags |= WAS_COPIED;
     if (fate->member) {
+        if (is_left_in_copy(plan, fate)) tell_of_copytruncate(plan->family);
         if (fate->has_moved) move_to_copy(f, fate);
         set_member(f, g, fate->member);
         return;

@@ -115,7 +115,7 @@ struct family {
     int64_t measured_ms;  /* monotonic: by a plan, since its last turn; 0: it was not */
     bool has_missed_turn; /* because that plan was out of date; it gets the next one */
     bool is_holding;      /* back a record, for a few seconds */
-    bool has_warned_of_unfinished;
+    bool has_warned_of_unfinished, has_warned_of_copytruncate;
     int64_t due_ms; /* monotonic: it is read again then; 0: only after an event or a scan */
 
     int64_t records, lost;

@@ -12,6 +12,7 @@
 #include "base/host_port.h"
 #include "base/io/clock.h"
 #include "base/io/local_zone.h"
+#include "base/io/net/connect.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/collect/syslog/message.h"
@@ -123,6 +124,7 @@ static int start_listening(struct syslog_input *syslog, const char *address, str
     int port = parsed.port;
     const char *why;
     syslog->receiver = syslog_receiver_start(address[0] == 't', host, &port, &syslog->queue, &why);
+    bool is_local = connect_is_loopback(host);
     free(host);
     if (!syslog->receiver) {
         strbuf_addf(error, "cannot listen at %s: %s", address, why);
@@ -131,6 +133,11 @@ static int start_listening(struct syslog_input *syslog, const char *address, str
 
     syslog->address = xasprintf("%.*s:%d", (int)(strrchr(address, ':') - address), address, port);
     LOG_INFO("collect", "receiving syslog at %s", syslog->address);
+    if (!is_local)
+        LOG_WARN("collect",
+                 "syslog has no TLS and no login, so whoever can reach %s can forge messages, and they can "
+                 "be read on their way. Keep the port inside your network",
+                 syslog->address);
     return 0;
 }
 
