@@ -11,6 +11,7 @@
  *   many small objects at the end                      are fetched again as one, so that points stay small */
 #include "client/backup/create/copy.h"
 #include "kafka/record/hole.h"
+#include "kafka/record/likeness.h"
 
 enum {
     MERGED_OBJECTS = 16,
@@ -25,15 +26,15 @@ static enum likeness compare_last_batch(const struct copy *copy, const uint8_t *
     if (batch_magic(batch) != 2) return OTHER_LOG;
     if (batch_base_offset(batch) >= copy->base->end) return copy->is_compacted ? NOT_COMPARABLE : OTHER_LOG;
 
-    bool is_in_place = batch_base_offset(batch) == saved->base &&
-                       batch_last_offset(batch) + 1 == copy->base->end &&
-                       batch_leader_epoch(batch) == saved->epoch;
-    if (!is_in_place) return OTHER_LOG;
-    if (batch_crc(batch) == saved->crc) return SAME_LOG;
-    if (batch_is_hole(batch) && saved->count > 0) return OTHER_LOG;
+    struct batch_print then = {saved->base, copy->base->end - 1, saved->epoch, saved->count, saved->crc};
+    struct batch_print now = batch_print_of(batch);
+    enum batch_likeness likeness = batch_compare(then, now);
+    if (likeness == BATCH_IS_SAME) return SAME_LOG;
+    if (likeness == BATCH_IS_OTHER || (batch_is_hole(batch) && saved->count > 0)) return OTHER_LOG;
 
-    bool may_be_cleaned = batch_count(batch) < saved->count || batch_has_horizon(batch);
-    return copy->is_compacted && may_be_cleaned ? NOT_COMPARABLE : OTHER_LOG;
+    /* The saved batch is the earlier one, so only what the cleaner has done since explains a difference. */
+    bool was_cleaned_since = now.count < then.count || now.has_horizon;
+    return copy->is_compacted && was_cleaned_since ? NOT_COMPARABLE : OTHER_LOG;
 }
 
 static enum likeness compare_with_base(struct backup_worker *worker, struct copy *copy) {

@@ -27,7 +27,7 @@
 #include "base/io/objects/store.h"
 #include "base/log.h"
 #include "base/search.h"
-#include "kafka/record/batch.h"
+#include "kafka/record/likeness.h"
 #include "kafka/record/reader_position.h"
 #include "kafka/remote/record.h"
 #include "node/replica/remote/cache.h"
@@ -244,7 +244,7 @@ static int has_same_batch(struct check *c, struct remote_found *segment, int64_t
     if (err) return *same ? 0 : err;
 
     err = tiering_download(c->tiering, segment, offset, offset + 1, keep_header, stored, c->problem);
-    *same = !memcmp(own, stored, BATCH_HEADER);
+    *same = batch_compare(batch_print_of(own), batch_print_of(stored)) == BATCH_IS_SAME;
     return err;
 }
 
