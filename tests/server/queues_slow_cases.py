@@ -7,6 +7,7 @@ import subprocess
 from lib import wire
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
+from lib.disks import write_marks_of
 from lib.nodes import BOTH, Nodes, NodeWithClock
 from lib.queues import ACCEPT, AGREES, BACKOFF, BROKER, DLQ, LETTERS, REJECT, RELEASE, TOPIC, Queue, Worker
 from lib.records import batch
@@ -20,12 +21,12 @@ own_node = case(needs=(), seconds=300)
 
 
 @contextlib.contextmanager
-def one_node(settings, topic_settings=None, kind="ottla", release="4.4"):
+def one_node(settings, topic_settings=None, kind="ottla", release="4.4", start=0):
     """It must stop cleanly, whatever it was doing."""
     with Broker(kind) as broker:
         broker.format(None, "--release-version", release)
         queue = Queue(broker.start().bootstrap, settings, topic_settings)
-        queue.reset(0)
+        queue.reset(start)
         yield broker, queue
         check(broker.stop() or kind == "kafka", "the node has not stopped cleanly")
 
@@ -210,6 +211,7 @@ def waiting_letters_are_given_up_with_their_setting_or_their_source():
         queue.set(LETTERS)
         reject_all(queue, [b"b"])
         queue.call("DeleteTopics", 5, topicNames=["jobs"], timeoutMs=20000)
+        broker.wait_for_log("the topic was deleted, with records that waited for a retry (0) or for their dead letter (1)")
         queue.ask_coordinator("DeleteGroups", 2, groupsNames=["workers"])
 
 
@@ -341,6 +343,63 @@ def a_reset_reaches_a_partition_with_waiting_records():
         queue.reset(0)
         with Worker(queue) as worker:
             equal(worker.take(), [(0, 1, 1)], "the records after the reset")
+
+
+def write_singly(queue, count):
+    for _ in range(count):
+        equal(queue.produce("jobs", [b"x"])["errorCode"], 0, "the error of a job")
+
+
+def cut_jobs(broker, size):
+    """As a power cut does. Only the jobs lose their tail."""
+    marks = write_marks_of(broker)
+    broker.kill()
+    for mark in marks:
+        os.unlink(mark)
+    os.truncate(os.path.join(broker.data, "jobs-0", f"{0:020}.log"), size)
+    broker.start()
+
+
+def size_of_jobs(broker):
+    return os.path.getsize(os.path.join(broker.data, "jobs-0", f"{0:020}.log"))
+
+
+@own_node
+def a_group_that_has_acknowledged_nothing_goes_back_to_a_cut():
+    """It has begun at offset 3: after a reset, or because that was the end of the log."""
+    for start in 3, -1:
+        with one_node({"share.auto.offset.reset": "latest"}, start=start) as (broker, queue):
+            write_singly(queue, 1)
+            kept = size_of_jobs(broker)
+            write_singly(queue, 2)
+            with Worker(queue) as worker:
+                wait_for(lambda: write_singly(queue, 1) or worker.poll(), "the group to begin", 60)
+                cut_jobs(broker, kept)  # a session that ends would release its records, and so write the state
+
+            with Worker(queue) as worker:
+                write_singly(queue, 4)
+                equal(worker.take()[0][0], 1, "the first record after the cut")
+
+
+@own_node
+def a_group_that_began_at_the_end_stays_there_until_it_acknowledges():
+    """Apache Kafka skips to the new end instead. Its start offset is unknown meanwhile in both."""
+    with one_node({"share.auto.offset.reset": "latest"}, start=-1) as (broker, queue):
+        write_singly(queue, 2)
+        with Worker(queue) as worker:
+            first = wait_for(lambda: write_singly(queue, 1) or worker.poll(), "the group to begin", 60)[0][0]
+            check(first >= 2 and queue.lag() == -1, f"it has begun at {first}, with the lag {queue.lag()}")
+            broker.kill()
+
+        for setting, wanted in ("latest", first), ("earliest", 0):
+            broker.start()
+            queue.fetch("jobs")  # waits for the leader
+            queue.set({"share.auto.offset.reset": setting})
+            with Worker(queue) as worker:
+                write_singly(queue, 1)
+                equal(worker.take()[0][0], wanted, f"the first record after a restart, with {setting}")
+                broker.kill()
+        broker.start()
 
 
 if __name__ == "__main__":

@@ -55,12 +55,20 @@ static int64_t find_fork(struct log *log, const struct log_history *history, str
     return fork < delivered_to ? fork : -1;
 }
 
+/* The offset below which the stored state skips records. Negative: it names none. */
+static int64_t stored_end(const struct share_state_response *stored) {
+    struct reader_position begun;
+    if (stored->batches_n) return stored->batches[stored->batches_n - 1].last + 1;
+    if (stored->start_offset < 0 && reader_position_parse(&begun, stored->log_position)) return begun.offset;
+    return stored->start_offset;
+}
+
 int16_t share_history_check(struct shared_partition *p, const struct share_state_response *stored,
                             struct share_log_mark *mark, int64_t *fork) {
-    int64_t delivered_to =
-        stored->batches_n ? stored->batches[stored->batches_n - 1].last + 1 : stored->start_offset;
+    int64_t delivered_to = stored_end(stored);
     *fork = -1;
-    if (delivered_to <= 0) return 0;
+    *mark = (struct share_log_mark){0};
+    if (delivered_to < 0) return 0;
 
     struct log *log = p->replica->log;
     struct log_history history;
@@ -72,7 +80,7 @@ int16_t share_history_check(struct shared_partition *p, const struct share_state
     if (!error) error = kerr_of_storage(replica_open(p->replica, loop_wall(p->home->loop)));
     if (!error) error = kerr_of_storage(log_get_history(log, -1, &arena, &history));
     if (!error && p->replica->mirror != MIRROR_REWINDING) { /* then the link moves the group */
-        *fork = find_fork(log, &history, stored->log_position, delivered_to, &arena);
+        if (delivered_to) *fork = find_fork(log, &history, stored->log_position, delivered_to, &arena);
         set_mark(mark, &history, *fork < 0 ? delivered_to : *fork);
     }
     log_unlock(log);
@@ -86,6 +94,17 @@ int16_t share_history_check(struct shared_partition *p, const struct share_state
                  (int)p->group.len, p->group.s, p->index, p->replica->topic->name, (long long)*fork,
                  (long long)delivered_to - 1, (long long)*fork);
     return error;
+}
+
+struct share_log_mark share_history_mark_at(struct shared_partition *p, int64_t offset) {
+    struct share_log_mark mark = {0};
+    struct log_history history;
+    struct arena arena;
+    arena_init(&arena, ARENA_MAX);
+    if (p->replica->mirror != MIRROR_REWINDING && !log_get_history(p->replica->log, -1, &arena, &history))
+        set_mark(&mark, &history, offset);
+    arena_free(&arena);
+    return mark;
 }
 
 void share_history_pass(struct shared_partition *p, int64_t last_offset) {

@@ -3,7 +3,8 @@
  * find where to start. While the coordinator is not available (its topic is being created, its partition
  * loads), the job waits on the home loop and tries again.
  *
- * If a load finds that the log was truncated (share_history.h), its job writes that, and then reads again.
+ * If a load finds that the log was truncated (share_history.h), its job writes that, and then reads again. So
+ * it does if the state has no position in the log yet.
  *
  * A share partition makes its writes one after the other. If a repeated write came after a later one, it
  * would take back that one's start offset, and with it the acknowledgements below. */
@@ -41,6 +42,7 @@ enum {
     GIVE_UP_MS = 30000,
     ARENA_MAX = 256 << 20, /* a state that was written fits */
     START_UNKNOWN = -1,
+    COMPLETE_UNKNOWN = -1,
 };
 
 struct persist {
@@ -57,6 +59,7 @@ struct persist {
     struct share_retry retry;
     struct remote_search search; /* finds a start offset by time, during a load */
     bool waits_for_store;        /* likewise */
+    bool is_pinning, has_pinned; /* a load writes the state's first position; it has tried that */
     bool is_check, revives;      /* a read for an idle partition; a member waits for it */
     int64_t began_ns;            /* when the load began, if it is measured */
     struct persist *next, *prev; /* links in the list of those that wait to try again */
@@ -156,7 +159,10 @@ static int16_t first_offset(struct persist *j, const struct share_settings *s, s
     int err = replica_open(p->replica, now);
     if (err) return kerr_of_storage(err);
     switch (s->start) {
-    case SHARE_START_LATEST: *start = log_high_watermark(log); return 0;
+    case SHARE_START_LATEST:
+        if (!*j->mark.text) j->mark = share_history_mark_at(p, log_high_watermark(log));
+        *start = *j->mark.text ? j->mark.end : log_high_watermark(log);
+        return 0;
     case SHARE_START_EARLIEST: *start = log_start_offset(log); return 0;
     case SHARE_START_BY_DURATION:
         err = remote_offset_for_timestamp(p->replica, now - s->start_duration_ms, &j->search, codec, &at);
@@ -202,11 +208,8 @@ static void activate(struct shared_partition *p) {
     shared_wake(p);
 }
 
-static int16_t load(struct persist *j, const struct share_state_response *from) {
+static int16_t load(struct persist *j, const struct share_state_response *from, int64_t start) {
     struct shared_partition *p = j->p;
-    int64_t start = from->start_offset;
-    int16_t error = start == START_UNKNOWN ? find_start(j, &start) : 0;
-    if (error) return error;
     shared_lock(p);
     p->mark = j->mark;
     int err = p->state == SHARED_LOADING
@@ -228,21 +231,41 @@ static void begin_truncation(struct persist *j, const struct share_state_respons
     submit(j);
 }
 
-static void end_truncation(struct persist *j) {
+/* A start offset of 0 skips nothing, and one beyond the log's end has no position. A coordinator of Apache
+ * Kafka drops the position, so a load tries only once. */
+static bool needs_pinning(const struct persist *j, const struct share_state_response *stored, int64_t start) {
+    if (j->has_pinned || stored->log_position.len > 0 || stored->batches_n || !stored->start_offset)
+        return false;
+    return *j->mark.text && j->mark.end == start;
+}
+
+/* Makes the job the write that adds the position, and changes nothing else. */
+static void begin_pinning(struct persist *j, const struct share_state_response *stored) {
+    j->op.api = SHARE_STATE_WRITE;
+    j->is_pinning = j->has_pinned = true;
+    j->in.state_epoch = stored->state_epoch;
+    j->in.start_offset = stored->start_offset;
+    j->in.delivery_complete = stored->start_offset == START_UNKNOWN ? COMPLETE_UNKNOWN : 0;
+    j->in.log_position = kstr_of(j->mark.text);
+    submit(j);
+}
+
+/* After either of those two writes. */
+static void read_again(struct persist *j) {
     shared_lock(j->p);
-    j->p->truncations++;
+    j->p->truncations += j->in.is_truncated;
     shared_unlock(j->p);
 
     j->op.api = SHARE_STATE_READ;
-    j->in.is_truncated = false;
+    j->in.is_truncated = j->is_pinning = false;
     submit(j);
 }
 
 static void end_load(struct persist *j) {
     const struct share_state_response *from = j->op.response;
     int16_t error = from ? for_client(from->error) : KERR_UNKNOWN_SERVER_ERROR;
-    if (!error && j->in.is_truncated) {
-        end_truncation(j);
+    if (!error && j->op.api == SHARE_STATE_WRITE) {
+        read_again(j);
         return;
     }
 
@@ -254,8 +277,15 @@ static void end_load(struct persist *j) {
     }
 
     j->waits_for_store = false;
-    if (!error) error = load(j, from);
+    int64_t start = error ? START_UNKNOWN : from->start_offset;
+    if (!error && start == START_UNKNOWN) error = find_start(j, &start);
     if (j->waits_for_store && try_again(j, KERR_COORDINATOR_LOAD_IN_PROGRESS)) return;
+    if (!error && needs_pinning(j, from, start)) {
+        begin_pinning(j, from);
+        return;
+    }
+
+    if (!error) error = load(j, from, start);
 
     if (j->began_ns && !error)
         histogram_record(&j->p->home->measures->share_load, clock_mono_ns() - j->began_ns);
@@ -393,7 +423,7 @@ static void on_written(struct persist *j, int16_t error) { /* coordinator's thre
 /* ---- both ---- */
 
 static bool is_queued_write(const struct persist *j) {
-    return j->op.api == SHARE_STATE_WRITE && !j->in.is_truncated;
+    return j->op.api == SHARE_STATE_WRITE && !j->in.is_truncated && !j->is_pinning;
 }
 
 static void on_done(struct coord_op *op) { /* coordinator's thread */

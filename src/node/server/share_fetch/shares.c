@@ -12,6 +12,7 @@
 #include "base/hashmap.h"
 #include "base/io/ahead.h"
 #include "base/io/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"
 #include "kafka/wire/kerr.h"
@@ -500,8 +501,27 @@ void shares_disconnected(struct shares *s, struct share_link *link) {
 
 static void fence(struct shared_partition *p, const void *arg) { shared_remove(p, SHARED_FENCED, KERR_NONE); }
 
+/* Its other records go with the topic too, but only these were promised a retry or a letter. */
+static void warn_of_deleted_work(struct shared_partition *p) {
+    shared_lock(p);
+    bool is_active = p->state == SHARED_ACTIVE;
+    int64_t retries = is_active ? share_partition_backing_off(p->core) : 0;
+    int64_t letters = is_active ? share_partition_archiving(p->core) : 0;
+    shared_unlock(p);
+
+    if (retries || letters)
+        LOG_WARN(
+            "share",
+            "group %.*s, partition %d of %s: the topic was deleted, with records that waited for a retry "
+            "(%lld) or for their dead letter (%lld)",
+            (int)p->group.len, p->group.s, p->index, p->replica->topic->name, (long long)retries,
+            (long long)letters);
+}
+
 static void fence_if_moved(struct shared_partition *p, const void *arg) {
     const struct topic *t = ((const struct topic_change *)arg)->after;
+    if (!t) warn_of_deleted_work(p);
+
     const struct partition *now = t ? topic_partition(t, p->index) : NULL;
     if (!now || now->leader != p->shares->node->id || now->leader_epoch != p->leader_epoch) fence(p, NULL);
 }
